@@ -51,8 +51,8 @@ func Redact(text string) string {
 type Hash [sha256.Size]byte
 
 // HashSecret returns the hash by which a table identifies secret. It ignores case and surrounding
-// whitespace. It also ignores the four bits that the last character has to spare: a client may
-// choose its own secret, and the hash does not tell which spelling its holder uses.
+// whitespace. It also ignores the four unused bits of the last character. A client may choose its
+// own secret with any value in those bits, and the stored hash does not show which value it chose.
 func HashSecret(secret string) (Hash, error) {
 	secret = strings.TrimSpace(secret)
 	const length = len(secretMark) + (secretBytes*8+4)/5

@@ -114,7 +114,8 @@ func (t *Table) Keys() []Key {
 }
 
 // Revokes reports whether t denies anything that an earlier table allowed. An unprotected ledger
-// allows everything. Any change to an existing access key counts, because a rotation ends secrets.
+// allows everything. Any change to an existing access key counts, because a rotation makes old
+// secrets expire.
 func (t *Table) Revokes(earlier *Table) bool {
 	if t == nil || earlier == nil {
 		return t != nil

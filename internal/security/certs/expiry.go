@@ -15,8 +15,9 @@ type expiry struct {
 	at   time.Time
 	file string
 	ca   string // the CA's name; empty for the node's own certificate
-	// spare marks a trusted CA that did not issue the node's certificate and that another CA in the
-	// file outlives, as during a rotation. Only peers may still depend on it.
+	// spare marks a trusted CA that did not issue the node's certificate and that expires before
+	// another CA in the file, as during a rotation. Only the certificates of peers may still depend
+	// on it.
 	spare bool
 }
 
@@ -40,7 +41,8 @@ func (f Files) listExpiries(chain, cas []*x509.Certificate) []expiry {
 		all = append(all, expiry{at: ca.NotAfter, file: f.CA, ca: nameOf(ca), spare: isOutlived && !isIssuer})
 	}
 	slices.SortStableFunc(all, func(a, b expiry) int { return a.at.Compare(b.at) })
-	// A certificate that scribe certs issued may end with its CA, and cannot be renewed alone.
+	// A certificate from scribe certs may expire at the same time as its CA. List the CA first,
+	// because the certificate cannot be renewed without it.
 	if len(all) > 1 && all[0].ca == "" && all[1].at.Equal(all[0].at) && !all[1].spare {
 		all[0], all[1] = all[1], all[0]
 	}
@@ -59,8 +61,8 @@ func nameOf(x *x509.Certificate) string {
 	return cmp.Or(x.Subject.CommonName, x.Subject.String(), "unnamed")
 }
 
-// nextExpiry returns the earliest expiry that matters. A spare CA no longer does once it has
-// expired, so that it cannot hide a later one.
+// nextExpiry returns the earliest expiry that matters. It ignores a spare CA that has already
+// expired, so that this CA cannot hide a later expiry.
 func (m *material) nextExpiry(now time.Time) expiry {
 	return m.expiries[slices.IndexFunc(m.expiries, func(e expiry) bool { return !e.spare || now.Before(e.at) })]
 }

@@ -63,8 +63,9 @@ func (m *Members) Secure(ctx context.Context, raw net.Conn) (net.Conn, error) {
 		if !slices.Contains(hello.SupportedProtos, memberProtocol) {
 			return nil, nil
 		}
-		// An auth frame explains more than an alert. No CAs are listed, because a node whose
-		// certificate is from none of them would send no certificate.
+		// The certificate is verified later, because an auth frame can explain a rejection better
+		// than a TLS alert. No CAs are listed, because a node whose certificate is from an unlisted
+		// CA would then send no certificate.
 		return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{memberProtocol}, Certificates: config.Certificates,
 			ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true}, nil
 	}
@@ -148,7 +149,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	switch {
 	case err != nil:
 		_ = conn.Close() // err takes precedence
-		// A member without TLS hangs up on the first record. One with TLS reports the problem.
+		// A member without TLS hangs up on the first record. A member with TLS reports the problem.
 		hungUp := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		if hungUp && m.plain && ctx.Err() == nil {
 			return d.DialContext(ctx, "tcp", addr)

@@ -18,7 +18,8 @@ type pemBlock struct {
 }
 
 var (
-	// joinedBlocks matches the seam of two files, of which the first had no final newline.
+	// joinedBlocks matches the point at which two files were concatenated, if the first had no
+	// final newline.
 	joinedBlocks = regexp.MustCompile(`(-----END [^-]+-----)[\s\x{feff}]*(-----BEGIN )`)
 	// strayLine matches the remains of a block's first or last line, or the start of its contents.
 	strayLine = regexp.MustCompile(`(?i:-----(BEGIN|END))|(BEGIN|END) [A-Z0-9 ]*(CERTIFICATE|KEY)|^MI[A-Za-z0-9+/]{60,}`)
@@ -76,7 +77,8 @@ func decodePEM(data string) (blocks []pemBlock, problem string) {
 func (b pemBlock) isPrivateKey() bool { return strings.HasSuffix(b.Type, "PRIVATE KEY") }
 
 // parseCertificates returns the certificates in PEM data. There must be at least one. The data may
-// also hold a private key and its parameters, but nothing else that a user could expect to count.
+// also hold a private key and its parameters, but no other type of block, because a user could
+// expect such a block to take effect.
 func parseCertificates(part Part, name, data string) (out []*x509.Certificate, err error) {
 	wrong := func(format string, args ...any) error {
 		return &Error{Part: part, File: name, Problem: fmt.Sprintf(format, args...)}

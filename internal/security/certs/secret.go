@@ -26,8 +26,9 @@ const (
 // parseSecrets returns the secrets in a file, or a description of the problem.
 //
 // Older versions did not decode the file, so for them a byte-order mark or UTF-16 is part of a
-// secret. A member proves both readings: the undecoded one to older members with the same file, and
-// the decoded one to members whose file was saved differently.
+// secret. A member therefore proves that it knows both forms of a secret. The undecoded form is for
+// older members with the same file. The decoded form is for members whose file was saved in another
+// encoding.
 func parseSecrets(data string) (all []secret, problem string) {
 	decoded, problem := splitSecrets(plaintext.Decode([]byte(data)))
 	all, _ = splitSecrets(data) // nil if older versions reject the file

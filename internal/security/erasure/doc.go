@@ -7,16 +7,17 @@
 // neither the key nor the ciphertext.
 //
 // Each subject's keys have a generation. A system entry holds the subject's [Status], which states
-// through which generation they are erased.
+// the last generation that is erased.
 //
 // # Invariants
 //
-//   - The generations in a Status never decrease, so every version proves a permanent erasure.
+//   - The generations in a Status never decrease, so an erasure that any version of a Status
+//     records is permanent.
 //   - A write states the [State] revision at which its keys were chosen, and is rejected if one of
-//     them was erased since. No entry is therefore appended under a key whose erasure precedes it,
-//     except by reconciliation.
-//   - Without a Salt, which only a subject's key or the key store's keyring yields, nothing in the
-//     ledger can confirm a guess of a value or of a subject's name.
+//     those keys has been erased since. Once a key is erased, therefore, only reconciliation can
+//     append an entry under it.
+//   - Confirming a guess of a value or of a subject's name against the ledger requires a Salt. A
+//     Salt can be derived only from a subject's key or from the key store's keyring.
 //
 // The package performs no I/O and reads no clock. Nodes, auditors and clients share it.
 package erasure

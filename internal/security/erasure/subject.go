@@ -31,7 +31,7 @@ func CheckName(name string) error {
 	return nil
 }
 
-// A Salt is the secret that opens a commitment: to a subject's name, or to one value.
+// A Salt is the secret that opens a commitment to a subject's name or to one value.
 type Salt [32]byte
 
 // A SubjectID is the pseudonym of a subject in the ledger and in the key store.

@@ -56,7 +56,8 @@ func (w *waiters) addDemand(size uint64, until time.Time) {
 
 // roundInterval returns the minimum time between rounds while callers are waiting. A round costs a
 // log entry, so a few callers must not slow down many writers. If there are about as many callers
-// as unsigned entries, however, the writers themselves are waiting.
+// as unsigned entries, however, the callers are the writers themselves, and the interval is
+// shorter.
 func (w *waiters) roundInterval(unsigned uint64) time.Duration {
 	if 2*w.arrived.Load() >= unsigned {
 		return time.Millisecond

@@ -15,13 +15,13 @@ import (
 // whether to respond. A holder with TLS between members responds only through Host.SendSecret. A
 // holder without TLS sends only generated keys, sealed to a key in the request.
 //
-// Every member requests, including those that will not get the key: the requests also tell a holder
-// who lacks it (see isSoleHolder).
+// Every member sends requests, including members that will not get the key, because the requests
+// also show a holder which members lack the key (see isSoleHolder).
 
 const (
 	// maxRequestInterval is the longest time between a member's requests for a key.
 	maxRequestInterval = 2 * time.Second
-	// requestLifetime is how long a request shows that its sender lacks the key.
+	// requestLifetime is how long a request counts as evidence that its sender lacks the key.
 	requestLifetime = 3 * maxRequestInterval
 )
 
@@ -121,9 +121,9 @@ func (d *Daemon) handleKeyRequest(from uint64, request *keyMessage, now time.Tim
 // isSoleHolder records a request and reports whether every other member has recently requested the
 // same key.
 //
-// Older versions stored both the keys that they generated and the keys that they received over TLS,
-// which an operator may have supplied. A received key has a second holder, its sender. A stored key
-// that no other member holds is therefore taken to be generated.
+// Older versions stored generated keys and keys received over TLS without distinguishing them, and
+// a received key may have come from an operator. A received key has a second holder, its sender. A
+// stored key that no other member holds is therefore taken to be generated.
 func (d *Daemon) isSoleHolder(request requestedKey, members raft.Membership, now time.Time) bool {
 	received := d.fetching.received
 	maps.DeleteFunc(received, func(_ requestedKey, at time.Time) bool { return now.Sub(at) > requestLifetime })

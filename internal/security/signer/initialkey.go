@@ -71,7 +71,7 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 		}
 	}
 	waited := now.Sub(b.since)
-	// a silent member may be checking the origin with archive and witnesses
+	// a silent member may be busy checking the origin against the archive and the witnesses
 	other = other || silent && state != nil
 	if silent && waited < silentMemberTimeout || other && waited < keyHolderTimeout {
 		return d.pollForKeys(st, now)
@@ -155,8 +155,8 @@ func (d *Daemon) proposeKeyChange(c *sign.Change, key *sign.Key, vouching []*sig
 }
 
 // nextOrigin returns the origin under which this cluster signs. A cluster that restored or
-// recovered the ledger gets its own origin below the previous one, because the previous cluster may
-// have signed entries that are missing here, or may still be running.
+// recovered the ledger gets its own origin, which extends the previous one, because the previous
+// cluster may have signed entries that are missing here, or may still be running.
 func (d *Daemon) nextOrigin(state *sign.State) string {
 	origin := d.host.Ledger().Origin()
 	if state != nil {

@@ -11,9 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A restored or recovered ledger keeps its origin only if it contains every entry that a served
-// checkpoint covered. The operator supplies the newest such checkpoint (Options.LastCheckpoint),
-// and the archive and witnesses are queried for a newer one.
+// A restored or recovered ledger keeps its origin only if it contains every entry covered by any
+// checkpoint that was ever served. The operator supplies the newest such checkpoint
+// (Options.LastCheckpoint), and the archive and witnesses are queried for a newer one.
 
 // externalCheckTimeout limits the queries to the archive and the witnesses.
 const externalCheckTimeout = 10 * time.Second

@@ -27,8 +27,8 @@ type source string
 const (
 	// sourceGenerated is a key that a member generated. No other key is sent without TLS.
 	sourceGenerated source = "generated"
-	// sourceOther is a key that an operator supplied, or may have: a key that arrives over TLS does
-	// not state its source.
+	// sourceOther is a key that an operator supplied or may have supplied. A key that arrives over
+	// TLS does not state its source.
 	sourceOther source = "other"
 	// sourceUnrecorded is a key that an older version stored. It is never written to the file.
 	sourceUnrecorded source = "unrecorded"

@@ -31,8 +31,8 @@ func (d *Daemon) Status() nodeapi.SigningStatus {
 	return out
 }
 
-// HasNewestKey reports whether this node holds the ledger's newest signing key. That key is enough
-// to sign, and the only one without an expiry. It is safe for concurrent use.
+// HasNewestKey reports whether this node holds the ledger's newest signing key. That key alone is
+// enough to sign, and it is the only key without an expiry. It is safe for concurrent use.
 func (d *Daemon) HasNewestKey() bool {
 	state := d.host.Ledger().Signing()
 	return state != nil && d.privateKey(state.Keys[0].Verifier) != nil

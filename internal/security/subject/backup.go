@@ -67,9 +67,9 @@ func (k *Keys) isWanted(object string) (bool, error) {
 	return !status.IsErased(id), err
 }
 
-// Restore adds an object of a backup to the key store, and reports whether it belongs there. An
-// erased key does not, nor does an old keyring. The caller must restore the keyring first, and call
-// Sweep at the end, since an erasure may run concurrently.
+// Restore adds an object of a backup to the key store, and reports whether it did. It skips erased
+// keys and old keyrings. The caller must restore the keyring first, and call Sweep at the end,
+// since an erasure may run concurrently.
 func (k *Keys) Restore(ctx context.Context, o Object) (isRestored bool, err error) {
 	if isKeyringObject(o.Name) {
 		return k.restoreKeyring(ctx, o)
@@ -133,8 +133,8 @@ func (k *Keys) restoreKeyring(ctx context.Context, o Object) (bool, error) {
 	return isNeeded, err
 }
 
-// putOrRepair puts an object that the caller has authenticated, also over a copy that fails the
-// store's checksum.
+// putOrRepair puts an object that the caller has authenticated. It overwrites an existing copy that
+// fails the store's checksum.
 func (s *store) putOrRepair(ctx context.Context, o Object) error {
 	if _, err := s.get(ctx, o.Name); isCorrupt(err) {
 		if err := s.delete(ctx, o.Name); err != nil {

@@ -69,8 +69,9 @@ func (c *cache) add(k *Key, isWritable bool) {
 	})
 }
 
-// remember caches a key unless it is erased, and reports whether it did. The status is read last, so
-// either that or Forget sees a concurrent erasure.
+// remember caches a key unless it is erased, and reports whether it did. It reads the subject's
+// status after it has cached the key. If an erasure runs concurrently, either that read sees the
+// erasure, or the erasure's call to Forget drops the key.
 func (k *Keys) remember(key *Key, isWritable bool) (bool, error) {
 	k.cache.add(key, isWritable)
 	live, err := k.unlessErased(key)
@@ -98,7 +99,8 @@ func (k *Keys) unlessErased(key *Key) (*Key, error) {
 // subject's status.
 func (k *Keys) Forget(id erasure.SubjectID) { k.cache.subjects.Invalidate(id) }
 
-// ForgetAll empties the cache. A node calls it after it has skipped changes with a snapshot.
+// ForgetAll empties the cache. A node calls it after it has installed a snapshot, which skips the
+// individual changes.
 func (k *Keys) ForgetAll() { k.cache.subjects.InvalidateAll() }
 
 // Close empties the cache and stops its goroutine. k may be nil.

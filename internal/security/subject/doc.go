@@ -12,13 +12,13 @@
 // # Invariants
 //
 //   - A key is durable in the store before it encrypts a value.
-//   - A key first encrypts a value after a read barrier has shown that it is not erased. Any later
-//     order is therefore followed by a listing that finds the key.
+//   - A key encrypts its first value only after a read barrier has shown that the key is not
+//     erased. An erasure that is ordered later therefore finds the key when it lists the store.
 //   - Only keys of generations that the ledger has erased are deleted. A delayed deletion cannot
 //     reach a newer key.
-//   - A cached key decrypts only for a request that has passed a read barrier. Other requests read the
-//     key from the store. So no request that starts after an erasure is complete returns its values,
-//     even on a member that is cut off, and no clock is involved.
+//   - A cached key decrypts only for a request that has passed a read barrier. Other requests read
+//     the key from the store. Once an erasure is complete, therefore, no new request returns the
+//     erased values, even on a member that is cut off. This guarantee does not depend on a clock.
 //   - Only a Status in the ledger makes a value erased. A key that is merely absent is an error.
 //   - No error contains a subject's name, a value or a key.
 //

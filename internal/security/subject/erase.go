@@ -30,8 +30,8 @@ func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Descriptio
 	return d, err
 }
 
-// knownInventory returns ErrUnknown for a subject without a trace. Its name was probably mistyped, so
-// an erasure or a hold must not appear to succeed.
+// knownInventory returns ErrUnknown for a subject that has left no trace in the ledger or the
+// store. Its name was probably mistyped, so an erasure or a hold must not appear to succeed.
 func (k *Keys) knownInventory(ctx context.Context, id erasure.SubjectID, s erasure.Status) (*inventory, error) {
 	v, err := k.store.inventory(ctx, id)
 	if err == nil && len(v.keys) == 0 && v.destroyed == 0 && s == (erasure.Status{}) {
@@ -41,11 +41,11 @@ func (k *Keys) knownInventory(ctx context.Context, id erasure.SubjectID, s erasu
 }
 
 // Erase erases every value that was written for a subject before the call, and returns once the
-// completion is recorded. It returns ErrHold or ErrUnknown before it has changed anything. After
+// completion is recorded. If it returns ErrHold or ErrUnknown, it has changed nothing. After
 // another error, the erasure may have been ordered, and then Resume completes it.
 //
-// Each call erases one more generation, even if that has no key. The store may have lost the key,
-// and a restore must not bring it back.
+// Each call erases one more generation, even if that generation has no key. The store may have lost
+// the key, and a restore must not bring it back.
 func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
 	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		v, err := k.knownInventory(ctx, id, s)
@@ -59,9 +59,9 @@ func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status,
 	return k.complete(ctx, id)
 }
 
-// Replay brings a subject's status up to one that another copy of the ledger has recorded. It never
-// releases a hold, and returns ErrHold if one prevents the erasure. It returns ErrUnknown if neither
-// the ledger nor the store has had a subject.
+// Replay advances a subject's status to the status other, which another copy of the ledger has
+// recorded. It never releases a hold, and returns ErrHold if a hold prevents the erasure. It
+// returns ErrUnknown if neither the ledger nor the store has had a subject.
 func (k *Keys) Replay(ctx context.Context, id erasure.SubjectID, other erasure.Status) (erasure.Status, error) {
 	if k.ledger.Erasure().Revision == 0 { // the ledger may be older than the store
 		if _, err := k.readKeyring(ctx); errors.Is(err, errNoKeyring) {
@@ -101,7 +101,7 @@ func (k *Keys) Resume(ctx context.Context) error {
 	return nil
 }
 
-// complete destroys a subject's erased keys and records that.
+// complete destroys a subject's erased keys and records their destruction in the ledger.
 func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
 	ordered, err := k.status(id)
 	if err != nil || ordered.Erased == 0 {

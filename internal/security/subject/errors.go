@@ -32,7 +32,8 @@ func (e *StoreError) Error() string { return fmt.Sprintf("the key store %s: %v",
 
 func (e *StoreError) Unwrap() error { return e.Err }
 
-// A MissingKeyError indicates that the store lacks a key whose erasure the ledger does not record.
+// A MissingKeyError indicates that a key is missing from the store, although the ledger records no
+// erasure of it.
 type MissingKeyError struct {
 	Key erasure.KeyID
 	// IsDestroyed indicates that the store has the tombstone of an erasure. This copy of the ledger

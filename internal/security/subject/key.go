@@ -64,7 +64,8 @@ func (k *Key) Decrypt(entryKey []byte, e *erasure.Envelope, ciphertext []byte) (
 	aead, salt := k.derive(e)
 	sealed, data := newBuffers(e, entryKey, len(ciphertext))
 	value, err := aead.Open(sealed, zeroNonce[:], append(append(sealed, ciphertext...), e.Tag[:]...), data)
-	// The salt comes from the key, so the commitment also excludes a second key that GCM accepts.
+	// GCM alone can accept one ciphertext under two keys. The salt is derived from the key, so
+	// checking the commitment also rules out a second key.
 	if err != nil || !e.Matches(&salt, k.Name, value) {
 		return Plaintext{}, fmt.Errorf("decrypt a value of subject %s: %w", k.ID.Subject, ErrCorrupt)
 	}

@@ -43,9 +43,9 @@ type Options struct {
 	Store
 	// IsArchive indicates that Ledger may be arbitrarily old, so that no Reader may use the cache.
 	IsArchive bool
-	// CheckStore returns an error unless new keys would be safe in the store: other members reach it,
-	// and it retains no deleted object. It is called for each write and each erasure, so it should
-	// remember its result. It may be nil.
+	// CheckStore returns an error unless new keys would be safe in the store: other members must be
+	// able to reach the store, and it must not retain deleted objects. It is called for each write
+	// and each erasure, so it should remember its result. It may be nil.
 	CheckStore func(ctx context.Context) error
 	// CheckRotation returns an error if a member lacks the first master key. It may be nil.
 	CheckRotation func(ctx context.Context) error
@@ -65,7 +65,8 @@ type Keys struct {
 	loading  sync.Mutex                    // held while ring is loaded
 	cache    *cache
 	choosing singleflight.Group // of the keys for writes, by subject
-	// cutOffUntil is when, in Unix nanoseconds, readers next wait for a barrier that has failed.
+	// cutOffUntil is set when a read barrier fails. Until that time, in Unix nanoseconds, readers
+	// do not wait for another barrier.
 	cutOffUntil atomic.Int64
 }
 

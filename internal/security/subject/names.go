@@ -28,7 +28,8 @@ func keyObject(id erasure.KeyID) string {
 	return fmt.Sprintf("%s%08x-%x", subjectPrefix(id.Subject), id.Generation, id.Random)
 }
 
-// tombstoneObject names the empty object that states that keys are destroyed through a generation.
+// tombstoneObject names a tombstone: an empty object that marks a subject's keys as destroyed, up
+// to and including a generation.
 func tombstoneObject(id erasure.SubjectID, generation uint32) string {
 	return fmt.Sprintf("%s%08x-erased", subjectPrefix(id), generation)
 }
@@ -39,7 +40,7 @@ func parseObject(object string) (id erasure.KeyID, isTombstone, ok bool) {
 	if len(parts) != 3 {
 		return id, false, false
 	}
-	// An invalid part does not survive the comparison below.
+	// Parse errors are ignored here, because an invalid part fails the comparison below.
 	id.Subject, _ = erasure.ParseSubjectID(parts[0])
 	generation, _ := strconv.ParseUint(parts[1], 16, 32)
 	random, _ := hex.DecodeString(parts[2])

@@ -31,7 +31,8 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 		}
 	}()
 	if locking, ok := k.store.objects.(objstore.Locking); ok {
-		// The query needs a permission of its own. Without it, the probe's version reveals the lock.
+		// Querying the object lock needs its own permission, so an error is ignored. In that case,
+		// the version check of the probe below still detects the lock.
 		if isLocked, _ := locking.LockAvailable(ctx); isLocked {
 			return errRetains
 		}
@@ -72,7 +73,8 @@ func (s *store) checkUnversioned(ctx context.Context, object string) error {
 	})
 }
 
-// ReadProbe returns the first secret of another member's probe that a master key opens.
+// ReadProbe reads another member's probe, and returns the first of its secrets that a local master
+// key can decrypt.
 func (k *Keys) ReadProbe(ctx context.Context, name string) ([]byte, error) {
 	object := probesPrefix + name
 	content, err := k.store.get(ctx, object)
@@ -91,8 +93,8 @@ func (k *Keys) ReadProbe(ctx context.Context, name string) ([]byte, error) {
 	return nil, errors.New("it has another master key")
 }
 
-// MasterOf returns the position, in the master key file, of the key that a result of ReadProbe shows,
-// or -1.
+// MasterOf identifies the master key with which another member obtained result from ReadProbe. It
+// returns that key's position in the local master key file, or -1.
 func (p *Probe) MasterOf(result []byte) int {
 	return slices.IndexFunc(p.secrets, func(s secret) bool { return bytes.Equal(s[:], result) })
 }

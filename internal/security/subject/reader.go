@@ -12,7 +12,7 @@ import (
 const (
 	// barrierTimeout is how long a stale read waits for a barrier before it turns to the store.
 	barrierTimeout = 250 * time.Millisecond
-	// cutOffTime is how long stale reads do not wait after a barrier has failed.
+	// cutOffTime is how long stale reads skip the barrier after one has failed.
 	cutOffTime = time.Second
 	// maxOwnKeys limits the keys that a Reader holds outside the cache.
 	maxOwnKeys = 1024

@@ -7,11 +7,12 @@ import (
 )
 
 // RotateMaster wraps the keyring with the first master key, and deletes the keyrings that other
-// master keys can open. Keys that are created from now on are out of reach of those, even with a
-// backup of the store. It returns the keyring's new version.
+// master keys can open. Those other master keys cannot decrypt subject keys that are created
+// afterwards, even with a backup of the store. It returns the keyring's new version.
 //
 // If the first master key already wraps the keyring, RotateMaster completes an interrupted rotation
-// or returns ErrSameMaster. A success would lead the operator to discard the key that is in use.
+// or returns ErrSameMaster. Reporting success without a rotation would lead the operator to discard
+// the key that is in use.
 func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 	if _, err := k.currentKeyring(ctx); err != nil {
 		return 0, err

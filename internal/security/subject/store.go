@@ -55,7 +55,8 @@ func (s *store) get(ctx context.Context, object string) (content []byte, err err
 	return content, err
 }
 
-// put durably creates an object. It fails with objstore.ErrChanged if that has other content.
+// put durably creates an object. It fails with objstore.ErrChanged if the object exists with other
+// content.
 func (s *store) put(ctx context.Context, object string, content []byte) error {
 	return s.do(ctx, func(ctx context.Context) error {
 		_, _, err := objstore.PutSame(ctx, s.objects, object, objstore.BytesBody(content), objstore.PutOptions{})
@@ -63,7 +64,7 @@ func (s *store) put(ctx context.Context, object string, content []byte) error {
 	})
 }
 
-// sync makes an object durable that another process has created.
+// sync ensures that an object created by another process is durable.
 func (s *store) sync(ctx context.Context, object string) error {
 	return s.do(ctx, func(ctx context.Context) error { return objstore.Sync(ctx, s.objects, object) })
 }
@@ -146,8 +147,8 @@ func (s *store) readKey(ctx context.Context, r *keyring, id erasure.KeyID) (*Key
 	return nil, &MissingKeyError{Key: id, IsDestroyed: id.Generation <= v.destroyed}
 }
 
-// destroy deletes a subject's keys through a generation. The tombstone comes last, because in a
-// folder it also makes the removals durable.
+// destroy deletes a subject's keys up to and including a generation. It writes the tombstone last,
+// because in a folder store that write also makes the removals durable.
 func (s *store) destroy(ctx context.Context, id erasure.SubjectID, through uint32) error {
 	if err := s.do(ctx, func(ctx context.Context) error { return s.abortPuts(ctx, id, through) }); err != nil {
 		return err

@@ -16,8 +16,8 @@ type SweepResult struct {
 }
 
 // Sweep makes the ledger and the key store agree, after either was restored or a failover has lost
-// entries. It destroys the keys that the ledger has erased, and records the erasures of which the
-// store has a tombstone. It lists the whole store.
+// entries. It destroys the keys that the ledger has erased, and records in the ledger each erasure
+// for which the store has a tombstone. It lists the whole store.
 func (k *Keys) Sweep(ctx context.Context) (result SweepResult, err error) {
 	if _, err := k.currentKeyring(ctx); errors.Is(err, ErrUnknown) {
 		return result, nil

@@ -16,9 +16,11 @@ import (
 const (
 	// maxRequests limits the concurrent requests to the store that one call makes.
 	maxRequests = 32
-	// chooseTimeout limits the choice of one key, which several writes may await.
+	// chooseTimeout limits the time for choosing one key. Several writes may be waiting for that
+	// choice.
 	chooseTimeout = 15 * time.Second
-	// maxChoices limits how often one write chooses again because an erasure came first.
+	// maxChoices limits how many times one write chooses a key, if each chosen key is erased before
+	// it can be used.
 	maxChoices = 16
 )
 
@@ -63,8 +65,9 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 	return keys, revision, group.Wait()
 }
 
-// Placeholders returns a key for each named subject that has only the subject's ID. It serves to
-// compute the request hash of a write. Nothing that it encrypts may be stored.
+// Placeholders returns a placeholder key for each named subject. A placeholder has only the
+// subject's ID, and serves to compute the request hash of a write. Nothing that a placeholder
+// encrypts may be stored.
 func (k *Keys) Placeholders(ctx context.Context, names []string) ([]*Key, error) {
 	r, err := k.keyring(ctx)
 	if err != nil {
@@ -103,7 +106,7 @@ func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key
 			if result.Err != nil {
 				return nil, result.Err
 			}
-			// The choice may be older than this write's revision.
+			// The shared choice may predate this write's revision, so check the status again.
 			if key, err := k.unlessErased(result.Val.(*Key)); key != nil || err != nil {
 				return key, err
 			}
@@ -112,7 +115,8 @@ func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key
 	return nil, k.store.wrapError(errors.New("each key of the subject was destroyed before it could be used"))
 }
 
-// choose clears a subject's live key for writes. It returns nil if an erasure has overtaken it.
+// choose reads or creates a subject's live key, and approves it for writes. It returns nil if the
+// key was erased in the meantime.
 func (k *Keys) choose(ctx context.Context, r *keyring, name string) (*Key, error) {
 	key, err := k.readOrCreate(ctx, r, name)
 	if _, isGone := errors.AsType[*MissingKeyError](err); isGone {

@@ -46,7 +46,7 @@ func store(files vfs.FS, name string, data []byte) error {
 }
 
 // retryShared calls do, and on Windows repeats it for a short time if it fails. There, a rename
-// fails while a reader has the file open, and the reverse.
+// fails while a reader has the file open, and opening the file fails during a rename.
 func retryShared(do func() error) error {
 	for tries := 1; ; tries++ {
 		if err := do(); err == nil || runtime.GOOS != "windows" || errors.Is(err, fs.ErrNotExist) || tries == 50 {

@@ -73,8 +73,8 @@ func (k Keys) Follow(changes ...string) Keys {
 }
 
 // applySuccession records the end of an origin if a trusted key of that origin signed the change,
-// or if a key of the new origin endorsed it. Only the former replaces the keys. A verifier without
-// keys checks no signature and relies on its pin.
+// or if a key of the new origin endorsed it. It replaces the trusted keys only in the first case. A
+// verifier without keys checks no signature and relies on its pin.
 func (k *Keys) applySuccession(change *sign.Change, signed []string, text string, endorsed bool) (applied, trusted bool) {
 	at, _ := change.End()
 	end, known := k.ends[at.Origin]
@@ -141,8 +141,9 @@ func (k Keys) Equal(o Keys) bool {
 }
 
 // MayBeOutdated reports whether a verifier should fetch the key changes before it checks a
-// checkpoint. A ledger has one key without an expiry. It has therefore changed its keys if several
-// such keys are trusted for the checkpoint's origin, or if an unknown key signed in its name.
+// checkpoint. A ledger has one key without an expiry. The ledger has therefore changed its keys if
+// the verifier trusts several such keys for the checkpoint's origin, or if an unknown key has
+// signed under that origin's name.
 func (k Keys) MayBeOutdated(note string) bool {
 	origin, _, _ := strings.Cut(note, "\n")
 	permanent := 0
