@@ -142,7 +142,6 @@ func (s Consistency) addTo(q *query) {
 
 // splitBytes returns the JSON form of a byte string: text if it is valid UTF-8, otherwise base64
 // for the field with the suffix _b64.
-
 func splitBytes(s string) (text, b64 *string) {
 	if utf8.ValidString(s) {
 		return &s, nil
