@@ -38,7 +38,8 @@ const (
 	// bootstrapLogInterval is the time between such logs.
 	bootstrapLogDelay    = time.Second
 	bootstrapLogInterval = 10 * time.Second
-	// maxCallers limits the callers queued for a probe in return.
+	// maxCallers limits the nodes that have contacted this one and are queued to be probed in
+	// return.
 	maxCallers = 16
 )
 
@@ -102,9 +103,9 @@ func (p *process) bootstrapCluster(opts *node.Options) error {
 	return p.runBootstrapper(opts, false)
 }
 
-// clearRestored returns when a directory from scribe restore can be opened for the first time. That
-// start creates a cluster, so no member of another may be found. The store is not inspected: it is
-// expected to hold this ledger, and archive ownership protects it.
+// clearRestored waits until a directory from scribe restore can be opened for the first time. That
+// start creates a cluster, so it may proceed only if no member of another cluster is found. The
+// store is not inspected: it is expected to hold this ledger, and archive ownership protects it.
 func (p *process) clearRestored(opts node.Options) error {
 	if err := p.startFinder(discovery.State{Instance: randomInstance()}, "", true); err != nil {
 		return err
@@ -181,8 +182,9 @@ func (f *bootstrapper) run(ctx context.Context) error {
 }
 
 // nextStep decides the next step from the evidence so far. The step is empty unless the verdict is
-// to proceed. An agreement was cleared before it was recorded, and its cluster may since have
-// started and claimed the store, so it is not evaluated again.
+// to proceed. Once an agreement is recorded, the evidence is not evaluated again. It was checked
+// before the agreement was recorded, and the agreed cluster may since have started and claimed the
+// store.
 func (f *bootstrapper) nextStep() (step bootstrap.Step, verdict bootstrap.Verdict, err error) {
 	verdict.Action = bootstrap.Proceed
 	agreed := f.directory != nil && f.directory.State().Agreed != nil
@@ -297,8 +299,8 @@ func (f *bootstrapper) sendResult(ctx context.Context, r probeResult) bool {
 	}
 }
 
-// probeCallers identifies the nodes that contact this one. A caller that names its cluster needs no
-// probe, which could take too long across regions.
+// probeCallers identifies the nodes that contact this one. A caller that names its cluster is not
+// probed, because a probe across regions could take too long.
 func (f *bootstrapper) probeCallers(ctx context.Context) {
 	for {
 		select {

@@ -15,8 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// checkConfig runs the startup checks that config.Load does not. It writes no files, binds no ports
-// and sends no requests, so it is safe to run next to a live node.
+// checkConfig runs the startup checks that config.Load does not run. It writes no files, binds no
+// ports and sends no requests, so it is safe to run next to a live node.
 func checkConfig(c config.Config) error {
 	return cmp.Or(checkPaths(c), checkFiles(c), checkKeyStore(c), checkJoin(c))
 }

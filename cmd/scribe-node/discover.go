@@ -74,7 +74,8 @@ func (p *process) findCluster(opts *node.Options, join *joiner) error {
 		return &identity.RefusedError{Dir: opts.Dir, Reason: "this node has committed to bootstrapping a cluster by " +
 			"discovery; start it with cluster.expect as before, or empty the data directories of all initial members"}
 	}
-	// This node supports no bootstrap proposal, so nodes that discover it wait for its cluster.
+	// This node does not take part in any bootstrap proposal, so nodes that discover it wait for
+	// its cluster.
 	if err := p.startFinder(discovery.State{Instance: randomInstance()}, "", len(p.config.Cluster.InitialMembers()) <= 1); err != nil {
 		return err
 	}
@@ -258,8 +259,9 @@ func (p *process) newSeeker(opts *node.Options, store *storeWatch) discovery.See
 		}}
 }
 
-// awaitPublication returns the publication that a promised cluster restores. After a restart, the
-// promise may be fulfilled before the store has been read.
+// awaitPublication returns the publication to restore for the bootstrap proposal that this node has
+// committed to (promise). It may have to wait: after a restart, the proposal can succeed before
+// this node has read the store.
 func awaitPublication(ctx context.Context, store *storeWatch, promise *discovery.Proposal) (*archive.Published, error) {
 	plan, _ := promise.Agreement()
 	for {

@@ -18,8 +18,8 @@ const (
 	// inspectInterval is the time between inspections of the store, and inspectTimeout limits one.
 	inspectInterval = time.Second
 	inspectTimeout  = 10 * time.Second
-	// keptPublications is how many publications a storeWatch keeps. A bootstrap may finish with one
-	// that has just been superseded.
+	// keptPublications is how many publications a storeWatch keeps. A bootstrap may finish with a
+	// publication that has just been superseded.
 	keptPublications = 3
 )
 

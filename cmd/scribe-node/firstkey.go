@@ -59,7 +59,8 @@ func isProtectedDir(dir string) bool {
 }
 
 // addConfiguredKeys starts adding the first access key and a recovered one, unless it has already
-// done so. It is called whenever a node becomes ready, because the first one may never be.
+// done so. It is called whenever a node becomes ready, because the first node that the process
+// opens may never become ready.
 func (p *process) addConfiguredKeys() {
 	if p.keysAdded {
 		return
@@ -143,13 +144,13 @@ const awaitingFirstKey = "the ledger is waiting for its first access key, from a
 // A keyRequirement results from access.admin_key_file, which declares the ledger protected. The
 // node then serves no anonymous request, even while its ledger has no access keys.
 type keyRequirement struct {
-	// keys holds only the key in that file, so that its owner can monitor the node until then. It
-	// may be nil.
+	// keys holds only the key in that file, so that the key's owner can monitor the node until the
+	// ledger has access keys. It may be nil.
 	keys *access.Table
 }
 
-// requireKeys closes a starting node whose ledger is or may be protected. It must be called before
-// the HTTP server starts.
+// requireKeys makes a starting node reject anonymous requests if its ledger is or may be protected.
+// It must be called before the HTTP server starts.
 func (p *process) requireKeys() error {
 	c, protected := p.config, isProtectedDir(p.config.Node.DataDir)
 	if c.Access.AdminKeyFile != "" {
@@ -197,7 +198,8 @@ func (o nodeBackend) Access() (*access.Table, error) {
 	return keys, err
 }
 
-// LastAccess returns the node's last known access keys, or the configured one if it knows none.
+// LastAccess returns the node's last known access keys, or the key from access.admin_key_file if
+// the node knows none.
 func (o nodeBackend) LastAccess() *access.Table {
 	if o.isAwaitingKeys() {
 		return o.required.keys

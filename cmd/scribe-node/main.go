@@ -10,10 +10,10 @@
 //
 // Under systemd, the process reports startup, status, liveness and shutdown with sd_notify(3).
 // READY=1 does not mean that the node is serving: the first node of a cluster waits for the others,
-// which must not block an operator who starts them one at a time. It is therefore sent when the
-// node is ready or after a few seconds, and the status line shows which. The watchdog is fed unless
-// a loop is stuck in one step. A loop that is waiting for work, a leader or disk space is not in a
-// step.
+// which must not block an operator who starts them one at a time. READY=1 is therefore sent when
+// the node is ready, or after a few seconds if it is not. The status line shows which case applies.
+// The watchdog is fed unless a loop is stuck in one step. A loop that is waiting for work, a leader
+// or disk space is not in a step.
 package main
 
 import (

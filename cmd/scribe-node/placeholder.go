@@ -49,8 +49,8 @@ func (a *placeholder) err() error {
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: a.reason}
 }
 
-// Status returns the status of the next node, if there is one, and the reason it is not serving
-// yet.
+// Status returns the status of the node that is being opened, if there is one, and the reason it is
+// not serving yet.
 func (a *placeholder) Status() nodeapi.Status {
 	out := nodeapi.Status{NodeID: a.id, Role: "none", Members: a.members}
 	if a.next != nil {

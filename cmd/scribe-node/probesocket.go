@@ -7,8 +7,9 @@ import (
 )
 
 // A probe reads its TLS settings and client certificate from files that may have been replaced with
-// invalid ones, while the node continues with what it had. On Linux, a node with TLS therefore also
-// serves the probe routes on an abstract Unix socket, which is private to its network namespace.
+// invalid ones, while the node continues with the settings that it loaded earlier. On Linux, a node
+// with TLS therefore also serves the probe routes on an abstract Unix socket, which is private to
+// its network namespace.
 
 // localAddr returns the address at which a local process reaches a listener.
 func localAddr(listenAddr string) string {

@@ -208,8 +208,8 @@ func (p *process) apiURL(addr string) string {
 }
 
 // joinTLS returns the source of the TLS configuration for join requests, which is empty if no
-// endpoint uses https. The node presents its own certificate on request. A join can wait for long,
-// so the source follows the files.
+// endpoint uses https. The node presents its own certificate on request. A join can wait for a long
+// time, so the source rereads the files when they change.
 func joinTLS(c config.Config) (source client.CredentialSource, err error) {
 	if !slices.ContainsFunc(joinEndpoints(c), func(url string) bool { return strings.HasPrefix(url, "https://") }) {
 		return source, nil

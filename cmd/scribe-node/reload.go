@@ -38,7 +38,8 @@ func (p *process) followStoreCredentials(t config.Tier) {
 			p.logs.Error("cannot use the new object store credentials; keeping the current ones", "error", err)
 			return
 		}
-		// Naming the configured secrets again keeps frequent renewals from displacing them.
+		// Add the configured secrets again, so that frequent renewals do not push them out of the
+		// list of secrets to redact.
 		p.logs.recent.AddSecrets(append(secrets, p.config.Secrets(os.Environ(), diag.ReadSecrets)...))
 		p.logs.Info("loaded object store credentials")
 	})

@@ -14,7 +14,7 @@ const (
 
 // collectSmallHeap forces a collection if the heap is small and has grown. It is called once a
 // second. Without it, a brief spike would set the next collection at five times the spike, and an
-// idle node would slowly fill all of that with garbage.
+// idle node would slowly fill all of that memory with garbage.
 func collectSmallHeap() {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(s)

@@ -125,8 +125,8 @@ func (p *process) findStore() (backup, moved bool, err error) {
 	return known.Backup && restores && !takesOver, now.Store != known.Store, nil
 }
 
-// rememberClaim records that the store holds the ledger's claim. A failure does not stop tiering,
-// which may be needed to free a full disk.
+// rememberClaim records that this node has seen the ledger's claim in the store. A failure does not
+// stop tiering, which may be needed to free a full disk.
 func (p *process) rememberClaim() {
 	p.tier.setClaim(tier.ClaimMade)
 	if err := p.rememberStore(); err != nil {

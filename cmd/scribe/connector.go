@@ -161,7 +161,8 @@ func (consumedStdin) Read([]byte) (int, error) {
 // clientOptions adds the access key and TLS settings to o.
 func (r *target) clientOptions(o client.Options) (client.Options, error) {
 	o.Key, o.KeyInClear = r.key, r.inClear
-	// A renewed certificate may belong to the TLS key of the login.
+	// A certificate may be given without its key, because a renewed certificate may match the TLS
+	// key in the saved login.
 	if (r.files.Cert == "") != (r.files.Key == "") && (r.files.Cert == "" || r.saved.CertKey == "") {
 		return o, &usageError{"--cert-file and --key-file (" + certFileEnv + ", " + keyFileEnv + ") must be given together; " +
 			"to give an access key, use --key-from"}
@@ -245,7 +246,8 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 // context, it returns the saved login. It is an error to give endpoints that are not in the
 // context. The exception is that --endpoint overrides a context named by the environment variable.
 //
-// Endpoints that override a login also do so if it cannot be read.
+// If the given endpoints override a login or context, it is not an error if that login or context
+// cannot be read.
 func (cn *connector) selectLogin(r *target) (l savedLogin, err error) {
 	name := cmp.Or(cn.contexts.contextName, cn.env.getenv(contextEnv))
 	isOverridden := len(r.endpoints) > 0

@@ -155,8 +155,8 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 	return f, err
 }
 
-// request calls MakeEvidence. An archive that this process reads may end the period at any time,
-// however long ago.
+// request calls MakeEvidence. If this process reads an archive directly, request accepts whichever
+// end of the period the archive can prove, however old.
 func (es evidenceSaver) request(ctx context.Context, c *client.Client, o client.EvidenceOptions) (*client.EvidenceFile, error) {
 	f, err := c.MakeEvidence(ctx, o)
 	stale, ok := errors.AsType[*client.StaleError](err)

@@ -65,7 +65,8 @@ func (f *fencedDialer) dial(addr string, former bool) (*client.Client, error) {
 	return client.New([]string{url}, o)
 }
 
-// memberURL returns the URL of a member. An address without a scheme gets that of the endpoints.
+// memberURL returns the URL of a member. An address without a scheme gets the scheme of the
+// endpoints.
 func (r *target) memberURL(addr string) string {
 	switch {
 	case isURL(addr):
@@ -76,7 +77,8 @@ func (r *target) memberURL(addr string) string {
 	return "https://" + addr
 }
 
-// inspect surveys the cluster, and warns of members that might have known of a failover.
+// inspect surveys the cluster, and warns about each skipped member if it finds no failover, because
+// such a member might know of one.
 func (f *fencedDialer) inspect(ctx context.Context, c *client.Client) (*failback.Survey, error) {
 	f.named = append(f.named, f.moved...)
 	survey, err := failback.Inspect(ctx, c, f.dial)

@@ -130,7 +130,8 @@ func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
 	return p.Err
 }
 
-// addAmbiguityFlags adds the flags that decide input which the import would otherwise reject.
+// addAmbiguityFlags adds the flags that resolve ambiguous input, which the import would otherwise
+// reject.
 func addAmbiguityFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
 	f := cmd.Flags()
 	addChoice := func(choice *bulk.Choice, name, drop, what string) {

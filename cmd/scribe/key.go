@@ -209,7 +209,8 @@ func (kc *keyRotateCmd) run(ctx context.Context, c *client.Client, args []string
 	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		r, err := c.RotateKey(ctx, args[0], secret, wait)
-		// If the wrong key was named, the login may be the last copy of an admin key.
+		// Update the login only if an admin key was rotated. If the user named the wrong key, the
+		// login may hold the last copy of an admin key, which must not be overwritten.
 		if err == nil && previous != "" && r.Role == string(access.Admin) {
 			if err := kc.conn.contexts.replaceKey(at.namedURLs(), previous, secret); err != nil {
 				fmt.Fprintf(kc.env.stderr, "scribe: warning: cannot update the saved login: %v; run scribe login again\n", err)

@@ -15,8 +15,9 @@ func (r *target) namedURLs() []string {
 	return r.endpoints
 }
 
-// canSendKey reports whether the access key may go to url. That is the case if the user named it,
-// in the endpoints, the login or also, or if the user's own CA will verify its certificate.
+// canSendKey reports whether the access key may go to url. It may if the user has named url: in the
+// endpoints, in the login or in the argument also. It may also if the user's own CA will verify the
+// server's certificate.
 //
 // Being in the member list is not sufficient, because an operator can put any address there. Nor is
 // a certificate that the system trusts, which anyone can get for a name of their own.

@@ -51,8 +51,8 @@ func digestName(text string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// filePrefix starts the names of the state files of an origin. An archive always lags its ledger,
-// so each has a state of its own. archive is empty for a server.
+// filePrefix returns the prefix of the names of an origin's state files. An archive always lags its
+// ledger, so each archive has its own state. archive is empty for a server.
 func filePrefix(origin, archive string) string { return digestName(origin+"\n"+archive) + "-" }
 
 func (k knownLedgers) path(file string) string { return filepath.Join(k.dir, filepath.Base(file)) }

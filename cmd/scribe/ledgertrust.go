@@ -46,8 +46,9 @@ func newLedgerTrust(cmd *cobra.Command, run *runner) *ledgerTrust {
 	return t
 }
 
-// establish configures the client from the flags and from the state file, which is by default
-// that of the known ledger. If neither has keys, it trusts those that the server presents.
+// establish configures the client from the flags and from the state file. The default state file is
+// the one remembered for the ledger. If neither the flags nor the file supply keys, it trusts the
+// keys that the server presents.
 func (t *ledgerTrust) establish(ctx context.Context, c *client.Client) error {
 	if err := t.flags.configure(t.env, t.exit, c); err != nil {
 		return err
@@ -123,8 +124,9 @@ func (t *ledgerTrust) loadKnownLedger(ctx context.Context, c *client.Client, pre
 	return t.continueFormer(c, keys, changes)
 }
 
-// generatedOrigin starts an origin that contains the ledger's random ID. A new ledger never has the
-// generated origin of a known one, so it must have the same history, whichever key signs it.
+// generatedOrigin is the prefix of an origin that contains the ledger's random ID. Two ledgers
+// never share such an origin. A server that presents a known generated origin must therefore have
+// the known history, whichever key signs it.
 const generatedOrigin = "scribe/"
 
 // pinNewestOf pins the newest checkpoint in the given state files.
@@ -149,8 +151,9 @@ func isMissing(err error) bool {
 
 func (t *ledgerTrust) isAt(a knownAddress) bool { return slices.Contains(t.addresses, a.Address) }
 
-// continueFormer binds a ledger that claims to continue the former one at its address to that
-// ledger's checkpoint. This is the case after a failover, a restore or the loss of a key.
+// continueFormer handles a ledger that claims to continue the one that was last seen at its
+// address, as after a failover, a restore or the loss of a key. It pins the former ledger's
+// checkpoint, which the new ledger must then extend.
 func (t *ledgerTrust) continueFormer(c *client.Client, keys, changes []string) error {
 	lostKey := slices.ContainsFunc(changes, func(text string) bool {
 		change, _, err := sign.ParseChange(text)
@@ -205,8 +208,8 @@ func (t *ledgerTrust) continueUnsigned(c *client.Client, err error) bool {
 	return c.SetVerifiers() == nil
 }
 
-// remember saves the state of a verified ledger among the known ones. It returns the file
-// that holds the state, or "" if there is none. A file that cannot be written is only a warning.
+// remember saves the state of a verified ledger among the known ones. It returns the file that
+// holds the state, or "" if there is none. If the file cannot be written, it only prints a warning.
 func (t *ledgerTrust) remember(ctx context.Context, c *client.Client) (file string, err error) {
 	if t.flags.state != "" {
 		return t.flags.state, nil

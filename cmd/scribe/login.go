@@ -231,8 +231,9 @@ func (cs *contextStore) saveLogin(l savedLogin) error {
 	return err
 }
 
-// replaceKey replaces the access key old in the login and all contexts that are for the endpoints.
-// Another ledger, such as a restored one, may still accept the old key.
+// replaceKey replaces the access key old with key in the login and in each context, provided that
+// they are for the given endpoints. It leaves the others alone, because another ledger, such as a
+// restored one, may still accept the old key.
 func (cs *contextStore) replaceKey(endpoints []string, old, key string) error {
 	replace := func(l savedLogin, err error) error {
 		if err != nil || l.Key != old || !l.coversEndpoints(endpoints) {

@@ -106,7 +106,7 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 }
 
 // reportUnread warns of every member and failover that was not read. It returns an error if the
-// operator must confirm that with --incomplete, or if there is no tail at all.
+// operator must accept those omissions with --incomplete, or if there is no tail at all.
 func (r *reconcileCmd) reportUnread(ctx context.Context, c *client.Client, clusters []*failback.FormerCluster) error {
 	var gaps []string
 	hasTail := false

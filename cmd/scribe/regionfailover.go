@@ -70,7 +70,7 @@ func (rc *regionFailoverCmd) run(ctx context.Context, c *client.Client, _ []stri
 			return err
 		}
 	}
-	// Force only past warnings that the operator was shown.
+	// Use Force only to override warnings that the operator was shown.
 	rc.request.Confirm, rc.request.Region, rc.request.Cluster = true, plan.Region, plan.Cluster
 	rc.request.Force = rc.request.Force && (rc.yes || len(plan.Warnings) > 0)
 	for _, m := range plan.Survivors {

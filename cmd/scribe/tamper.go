@@ -213,8 +213,8 @@ func (d *tamperDemo) forgeValue() (*audit.Forgery, string, error) {
 		if err != nil {
 			return nil, "", err
 		}
-		// An object in a folder store has a trailer. Without one, it is treated as a file that was
-		// placed there manually.
+		// An object in a folder store has a trailer. Drop the trailer: the store then treats the
+		// object as a file that was placed there manually.
 		b = b[:segmentLength(b)]
 		f, err := audit.Forge(b, d.key)
 		if errors.Is(err, audit.ErrNothingToForge) {

@@ -24,9 +24,9 @@ func (t *trustFlags) addFlags(cmd *cobra.Command) {
 }
 
 // apply configures the client to verify responses as the flags require. The client keeps the state
-// file up to date. A state file without keys is a usage error unless there is a key, because the
-// responses would not be verified. Without a state file, a known ledger must extend its remembered
-// checkpoint.
+// file up to date. It is a usage error if a state file is given but neither that file nor a flag
+// supplies a key, because the responses would not be verified. Without a state file, a known ledger
+// must extend its remembered checkpoint.
 func (t *trustFlags) apply(env *environment, exit *exitPolicy, c *client.Client) error {
 	if err := t.configure(env, exit, c); err != nil {
 		return err
@@ -40,8 +40,8 @@ func (t *trustFlags) apply(env *environment, exit *exitPolicy, c *client.Client)
 	return loadRemembered(env.known, exit, c)
 }
 
-// loadRemembered binds the client to what scribe verify has remembered about the ledger with the
-// client's keys, if anything.
+// loadRemembered finds the known ledger that has the client's keys, if any, and binds the client to
+// the state that scribe verify has remembered for it.
 func loadRemembered(known knownLedgers, exit *exitPolicy, c *client.Client) error {
 	keys := c.Verifiers()
 	files, err := known.listFiles(filePrefix(sign.Public{Verifier: keys[0]}.Origin(), ""))
