@@ -58,7 +58,8 @@ func requestCheckpoint(n *node.Node) (none sign.Signed, _ error) {
 	ctx, cancel := context.WithTimeout(context.Background(), stallTimeout)
 	defer cancel()
 	if n.Ledger().NextSeq() == 0 && n.FeatureLevel() < identity.Level {
-		// The first start was interrupted, so the node no longer counts the ledger as new.
+		// The first start was interrupted, so the node no longer counts the ledger as new and does
+		// not raise its feature level by itself.
 		if err := n.ConfirmUpgrade(ctx); err != nil {
 			return none, err
 		}
@@ -66,8 +67,9 @@ func requestCheckpoint(n *node.Node) (none sign.Signed, _ error) {
 	return n.Covering(ctx, n.Ledger().NextSeq())
 }
 
-// pinAll makes c verify and pin a checkpoint of all entries. It fails if c has pinned more entries:
-// a client tolerates that in a member that lags, but here the entries are lost.
+// pinAll makes c verify and pin a checkpoint of all entries. It fails if c has pinned more entries
+// than the node has. A client normally tolerates that, because a cluster member can lag, but an
+// embedded ledger has lost those entries.
 func pinAll(c *client.Client, n *node.Node) error {
 	pinned := c.Pin()
 	signed, err := awaitCheckpoint(n)

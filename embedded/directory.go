@@ -153,8 +153,8 @@ func (d directory) isMissing(name string) bool {
 }
 
 // checkSigningKey returns an error if the ledger has a signing key but the directory has no key
-// file. A new or restored ledger has none until it generates one. In a case that cannot be decided
-// here, the node finds out once it is open.
+// file. A new or restored ledger has no signing key until it generates one. If the directory's
+// files do not settle the question, a missing key is detected once the node is open.
 func (d directory) checkSigningKey(id *identity.Record, sealed *manifest.State) error {
 	if d.has(signer.KeyFileName) {
 		_, err := signer.ReadOwnKeyFile(d.fs, d.path)

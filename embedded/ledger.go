@@ -135,7 +135,8 @@ func (l *localLedger) sleep(ctx context.Context, d time.Duration) error {
 // soleBackend is the backend of a node that cannot reach other members.
 type soleBackend struct{ wiring.Backend }
 
-// Join rejects every new member, which could never catch up and would make Open reject the directory.
+// Join rejects every new member. Such a member could never catch up, and Open would then reject the
+// directory.
 func (soleBackend) Join(context.Context, nodeapi.JoinRequest) (nodeapi.JoinResult, error) {
 	return nodeapi.JoinResult{}, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 		Reason: "an embedded ledger cannot have other members; serve its directory with scribe-node first"}

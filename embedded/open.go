@@ -52,7 +52,8 @@ func OpenMemory(opts ...Option) (*client.Client, error) {
 	return open(vfs.NewMem(), "memory", opts, useSmallLogFiles)
 }
 
-// useSmallLogFiles suits a vfs.Mem, where the cost of a sync grows with the size of the file.
+// useSmallLogFiles shrinks the log files for a vfs.Mem, where the cost of a sync grows with the
+// size of the file.
 func useSmallLogFiles(c *config.Config) { c.Storage.WALFileBytes = 128 << 10 }
 
 // open opens a ledger with the default configuration, which adjust may change if it is not nil.
@@ -134,7 +135,8 @@ func connect(l *localLedger, s settings) (*client.Client, error) {
 	if err := pinAll(c, l.node); err != nil {
 		return nil, err
 	}
-	// This request rejects an unknown access key. A valid one may lack the right to make it.
+	// This request rejects an unknown access key. A valid access key may not be allowed to make the
+	// request, so "forbidden" is ignored.
 	if _, err := c.Checkpoint(context.Background()); err != nil && !client.IsCode(err, client.CodeForbidden) {
 		return nil, err
 	}

@@ -88,9 +88,9 @@ func WithAccessKey(key string) Option {
 	}
 }
 
-// WithMasterKeyFile allows writes with a subject, whose values can be erased. The file holds 32 random
-// bytes in base64. The keys of subjects are stored in the folder subject-keys of the data directory,
-// and cannot be used without the file. Keep it outside that directory.
+// WithMasterKeyFile allows writes with a subject, whose values can be erased. The file holds 32
+// random bytes in base64. The keys of subjects are stored in the folder subject-keys of the data
+// directory, and cannot be used without the file. Keep the file outside the data directory.
 func WithMasterKeyFile(name string) Option {
 	return func(s *settings) error {
 		if name == "" {

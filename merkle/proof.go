@@ -11,7 +11,7 @@ var ErrRange = errors.New("merkle: outside the tree")
 
 // A NodeFunc returns the hash of the complete subtree over leaves [index<<level, (index+1)<<level).
 // A proof requests only subtrees that lie entirely within its tree size, at most about 3·log2(size)
-// of them. It requests them from the root downward, so those within one 256-leaf tile are
+// of them. It requests them from the root downward, so the requests within one 256-leaf tile are
 // consecutive.
 type NodeFunc func(level uint, index uint64) (Hash, error)
 
@@ -86,11 +86,10 @@ func inclusionProof(index, size uint64, node NodeFunc, edge func(from uint64) (H
 	return proof, nil
 }
 
-// ConsistencyProof returns the proof that the tree of the first from leaves is a prefix of the tree
-// of the first to leaves. This is PROOF(from, D[to]) of RFC 6962 §2.1.2. The proof is empty if the
-// two sizes are equal. It is also empty if from is 0, a case that the RFC leaves undefined, because
-// every tree extends the empty tree. It returns ErrRange unless from <= to, and passes on errors
-// from node.
+// ConsistencyProof returns the proof that the tree of size from is a prefix of the tree of size to.
+// This is PROOF(from, D[to]) of RFC 6962 §2.1.2. The proof is empty if the two sizes are equal. It
+// is also empty if from is 0, a case that the RFC leaves undefined, because every tree extends the
+// empty tree. It returns ErrRange unless from <= to, and passes on errors from node.
 func ConsistencyProof(from, to uint64, node NodeFunc) ([]Hash, error) {
 	if from > to {
 		return nil, fmt.Errorf("%w: cannot prove consistency from %d to %d leaves", ErrRange, from, to)
@@ -129,8 +128,9 @@ func ConsistencyProof(from, to uint64, node NodeFunc) ([]Hash, error) {
 }
 
 // inclusionShape returns the structure of the proof for index in a tree of size leaves, where index
-// < size. The first inner hashes are left or right siblings according to the bits of index, up to
-// where the path joins the tree's right edge. The border hashes above them are all left siblings.
+// < size. The result inner counts the hashes below the point where the path joins the tree's right
+// edge. Each is a left or right sibling according to the bits of index. The result border counts
+// the hashes above that point, which are all left siblings.
 func inclusionShape(index, size uint64) (inner, border int) {
 	inner = bits.Len64(index ^ (size - 1))
 	return inner, bits.OnesCount64(index >> inner)

@@ -134,9 +134,9 @@ func (c *Change) validate() error {
 	return nil
 }
 
-// ParseChange parses the output of Sign. signed lists the keys that have validly signed the change,
-// out of verifiers and the keys in the change itself. At least one of the keys in the change must
-// have signed it. ParseChange may return tlog.ErrMalformed or ErrUnsigned.
+// ParseChange parses the output of Sign. The result signed lists the keys that have validly signed
+// the change. Only verifiers and the keys in the change itself are considered. At least one of the
+// keys in the change must have signed it. ParseChange may return tlog.ErrMalformed or ErrUnsigned.
 func ParseChange(text string, verifiers ...string) (c Change, signed []string, err error) {
 	malformed := func(what string) error { return fmt.Errorf("%w: key change: %s", tlog.ErrMalformed, what) }
 	body, _, ok := strings.Cut(text, "\n\n")

@@ -11,8 +11,8 @@ import (
 // alongside another key that has since leaked. Following that change would trust the leaked key
 // again.
 //
-// A handover only narrows the trust in older keys. An expiring key is dropped if the change omits
-// it, its expiry never moves later, and it is not added if it was not trusted before.
+// A handover only narrows the trust in older keys. A key with an expiry is dropped if the change
+// omits it. Its expiry never moves later. If such a key was not trusted before, it is not added.
 func HandOver(trusted []Public, change *Change, signed []string) ([]Public, bool) {
 	next, ok := slices.Clone(trusted), false
 	for _, k := range trusted {

@@ -6,8 +6,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// minPeekedLeaves is the smallest part of a tile for which peeking at the whole tile is cheaper
-// than reading that part.
+// minPeekedLeaves is the smallest number of leaves for which peeking at their whole tile (see
+// LeafPeeker) is cheaper than reading only those leaves.
 const minPeekedLeaves = 8
 
 // readTile returns the first n leaves of a complete tile.
@@ -19,8 +19,9 @@ func (s *treeState) readTile(tile uint64, n int, leaves LeafReader) ([]merkle.Ha
 	return dst, readLeaves(leaves, tile*merkle.TileWidth, dst)
 }
 
-// peekTile fills dst with the first leaves of a complete tile, if leaves is a LeafPeeker whose
-// result matches the tile's node. It reports whether it did.
+// peekTile fills dst with the first leaves of a complete tile, and reports whether it succeeded. It
+// fails unless the argument leaves is a LeafPeeker whose result matches the tile's hash in the
+// tree.
 func (s *treeState) peekTile(tile uint64, dst []merkle.Hash, leaves LeafReader) bool {
 	p, ok := leaves.(LeafPeeker)
 	if !ok || len(dst) < minPeekedLeaves {

@@ -22,8 +22,8 @@ type LeafReader interface {
 	ReadLeaves(first uint64, dst []merkle.Hash) error
 }
 
-// A LeafPeeker is a LeafReader with a cheaper way to read leaves, which may return wrong ones. A
-// Tree checks the result against its own nodes, and calls ReadLeaves if they do not match.
+// A LeafPeeker is a LeafReader with a cheaper way to read leaves. That way may return wrong leaves.
+// A Tree checks the result against its own nodes, and calls ReadLeaves if they do not match.
 type LeafPeeker interface {
 	LeafReader
 	// PeekLeaves is like ReadLeaves, and reports whether it has filled dst.
@@ -148,9 +148,8 @@ func (t *Tree) Inclusion(index, size uint64, leaves LeafReader) ([]merkle.Hash, 
 	return p.inclusionProof(t, index, leaves)
 }
 
-// Consistency returns the proof that the tree of the first from leaves is a prefix of the tree of
-// the first to leaves. It returns merkle.ErrRange unless from <= to <= Size, and passes on errors
-// from leaves.
+// Consistency returns the proof that the tree of size from is a prefix of the tree of size to. It
+// returns merkle.ErrRange unless from <= to <= Size, and passes on errors from leaves.
 func (t *Tree) Consistency(from, to uint64, leaves LeafReader) ([]merkle.Hash, error) {
 	s := t.snapshot()
 	if err := s.checkSize(to); err != nil {

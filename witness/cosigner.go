@@ -23,11 +23,10 @@ type Options struct {
 	Timeout time.Duration
 	// Required allows publishing only checkpoints that satisfy the policy.
 	Required bool
-	// Proof returns the consistency proof between the ledger's first from entries and its first to
-	// entries.
+	// Proof returns the consistency proof between the ledger's trees of the sizes from and to.
 	Proof func(from, to uint64) ([]merkle.Hash, error)
-	// Published, if set, returns the ledger's published checkpoint. Status uses it to learn who has
-	// cosigned when another member queries the witnesses.
+	// Published, if set, returns the ledger's published checkpoint. If another member is the one
+	// that queries the witnesses, Status uses this checkpoint to learn which of them have cosigned.
 	Published func() sign.Signed
 
 	Logger     *slog.Logger          // optional

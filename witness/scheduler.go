@@ -94,8 +94,9 @@ func (r *scheduler) dueRequests(now time.Time) (out []request) {
 	return out
 }
 
-// needsCosignature reports whether witness i should cosign the target. One that has cosigned a
-// newer checkpoint of this ledger will not.
+// needsCosignature reports whether witness i should cosign the target. It reports false for a
+// witness that has cosigned a newer checkpoint of this ledger, because that witness would not
+// cosign the target.
 func (r *scheduler) needsCosignature(i int) bool {
 	s := &r.states[i]
 	return r.text != "" && !r.signed.Has(i) && r.policy.Witnesses[i].URL != "" && (s.size <= r.target.Size || !s.ahead.IsZero())

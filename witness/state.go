@@ -31,10 +31,10 @@ const (
 	// silentAfter is the number of consecutive failures after which a witness is Silent.
 	silentAfter = 3
 	// aheadAfter is how long a witness must be ahead before that is a fault. Another member may
-	// have signed a checkpoint that has not reached this one yet.
+	// have signed a checkpoint that has not reached this member yet.
 	aheadAfter = 5 * time.Second
-	// maxSteps is how many times in a row a witness may report a different size, which happens when
-	// another member queries it concurrently.
+	// maxSteps is how many times in a row a witness may report a size other than the expected one.
+	// A witness does so when another member queries it concurrently.
 	maxSteps = 3
 )
 

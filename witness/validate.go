@@ -45,9 +45,10 @@ func checkURL(text string) string {
 	return ""
 }
 
-// Names returns a *PolicyError if the policy does not apply to a ledger that has had one of these
-// origins. A policy that lists no log applies to every ledger, and any policy applies if origins is
-// empty. A restored ledger continues under an extension of its former origin.
+// Names checks that the policy applies to a ledger that has had the given origins, and returns a
+// *PolicyError if it does not. A policy that lists no log applies to every ledger, and any policy
+// applies if origins is empty. A log in the policy also matches an extension of its origin, because
+// a restored ledger continues under such an extension.
 func (p *Policy) Names(origins ...string) error {
 	if len(p.Logs) == 0 || len(origins) == 0 {
 		return nil
