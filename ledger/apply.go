@@ -208,7 +208,8 @@ func (a *applier) applyRecord(d tlog.Descriptor, now int64) error {
 		a.l.notifyPartition()
 		return nil
 	}
-	// Allow installation only now, so that a caller waiting for it also sees the record.
+	// Allow installation only now, so that a caller that waits for the installation also sees the
+	// record.
 	return a.l.flusher.setRecorded(s, d)
 }
 

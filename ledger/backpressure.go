@@ -81,13 +81,14 @@ func (l *Ledger) UnflushedBytes() int64 {
 
 // checkSpace returns an error that satisfies vfs.IsNoSpace if there is not enough space to compact
 // inputs. A compaction is useless until it completes, so it must not use the space that flushes
-// need. Unlike client writes, a compaction may use the reserve. If the file system does not report
-// its free space, the compaction is attempted.
+// need. Unlike client writes, a compaction may use the node's disk space reserve. If the file
+// system does not report its free space, the compaction is attempted.
 func (c *compactor) checkSpace(inputs []*table) error {
 	var need int64
 	for _, t := range inputs {
 		info := t.Info()
-		// Head blocks can add an eighth, in the output and again in the scratch file.
+		// Head blocks can add an eighth of the input's size to the output, and another eighth to
+		// the scratch file.
 		need += int64(info.Bytes+info.Bytes/4) + compactionScratchBytes*int64(info.Entries)
 	}
 	space, err := c.l.opts.FS.Space(c.l.opts.Dir)

@@ -47,7 +47,8 @@ func (l *Ledger) AppendBundle(dst []byte, index uint64, width int) (_ []byte, er
 		}
 		next++
 	}
-	// The root of a complete tile vouches for its records without a read of the scattered leaves.
+	// The records of a complete tile are verified against the tile's root, which avoids reading the
+	// leaves that are scattered over the segment.
 	if root := l.tree.Load().Level8(first, first+uint64(width)); len(root) == 0 || root[0] != merkle.RootOf(b.leaves) {
 		leaves, err := l.TileHashes(merkle.Tile{Index: index, Width: width})
 		if err == nil {

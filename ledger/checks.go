@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxLookupLag limits the entries that applying a command examines for its range checks. It
-// determines outcomes, so it is part of the command format.
+// maxLookupLag limits the entries that applying a command examines for its range checks. The limit
+// affects the outcome of commands, so it is part of the command format.
 const maxLookupLag = 1 << 18
 
 // Evaluate evaluates checks against the current state, without the log. It returns the ledger size
@@ -34,7 +34,8 @@ func (l *Ledger) Evaluate(ctx context.Context, checks []Check) (size uint64, err
 	return found.Size, nil
 }
 
-// lookupAt returns lookup i. An empty ledger has no lookups, and no versions.
+// lookupAt returns lookup i. A command that was checked against an empty ledger has no lookups,
+// which means that no key had a version.
 func lookupAt(lookups []Lookup, i int) Lookup {
 	if len(lookups) == 0 {
 		return Lookup{}
@@ -46,12 +47,12 @@ func failedCheck(i int, newest Lookup) error {
 	return &PreconditionError{OpIndex: i, IsCheck: true, Exists: newest.Exists, Seq: newest.Seq}
 }
 
-// evaluateChecks returns the reason that a command's checks prevent it from appending, or nil.
-// older holds their lookups among the first size entries.
+// evaluateChecks returns the reason that a command's checks prevent it from appending, or nil. The
+// argument older holds the checks' lookup results among the first size entries.
 //
-// It examines only the active memtable, so it performs no I/O. If the entries since the lookups are
-// not all there, or are too many, it returns ErrStaleLookups. The log alone determines where the
-// active memtable starts, so all replicas agree.
+// It examines only the active memtable, so it performs no I/O. If some entries since the lookups
+// are not in that memtable, or if there are too many of them, it returns ErrStaleLookups. The log
+// alone determines where the active memtable starts, so all replicas agree.
 func (a *applier) evaluateChecks(checks []Check, size uint64, older []Lookup) error {
 	if len(checks) == 0 {
 		return nil
@@ -77,7 +78,8 @@ func (a *applier) evaluateChecks(checks []Check, size uint64, older []Lookup) er
 	if a.next-size > maxLookupLag {
 		return ErrStaleLookups
 	}
-	// Check rejects a seq beyond size, so every entry from size on is a change.
+	// Ledger.Check rejects a check whose seq is beyond size, so any entry from size on that falls
+	// in a range violates that range's check.
 	ranges.index()
 	for seq, key := range a.active.Writes(size, a.next) {
 		if i, changed := ranges.find(key); changed && !a.l.Indexes().Hides(key) {

@@ -33,8 +33,9 @@ func (s coldSource) ReadFresh(p []byte, off int64) (n int, err error) {
 	return n, s.translateError(off, err)
 }
 
-// translateError converts a store error to the error returned to readers. It still reports the
-// corruption, because if the store lacks the compacted object too, another member must supply it.
+// translateError converts a store error to the error returned to readers. Even for a segment that
+// has been compacted, it reports the corruption to the node. The store may also lack the object of
+// the compaction's output, and another member must then supply that object.
 func (s coldSource) translateError(off int64, err error) error {
 	if err == nil || uint64(off) >= s.t.object.MetaOffset || !errors.As(err, new(*vfs.CorruptError)) || !s.t.isCompacted() {
 		return err

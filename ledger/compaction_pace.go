@@ -21,8 +21,9 @@ const (
 // are proposed later and have more inputs, so each entry is rewritten fewer times while the CPU is
 // busy. This affects only what a leader proposes, never what a replica builds.
 //
-// A load that overwrites keys is exempt. Its segments all have the same keys, so a scan pays for
-// every segment once per key, and a backlog of them would multiply the cost of reads.
+// A load that overwrites keys is exempt. The segments of such a load all have the same keys, so a
+// scan reads each key from every segment. A backlog of these segments would multiply the cost of
+// reads.
 type compactionPace struct {
 	mu         sync.Mutex
 	last       time.Time     // when the last full memtable was flushed; guarded by mu

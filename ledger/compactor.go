@@ -196,7 +196,8 @@ func (c *compactor) nextCompaction() (span manifest.Range, inputs []*table, err 
 	p := c.l.partition.Load()
 	spans := append(v.adoptableCompactions(p), p.compactions...)
 	// A recorded segment that spans several local tables is a compaction that this replica lacks.
-	// A pending compaction that covers it may stall, and the segment must still be uploaded.
+	// Build it even if a pending compaction covers it, because that compaction may stall and the
+	// segment must still be uploaded.
 	for _, r := range p.recorded {
 		spans = append(spans, manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq})
 	}

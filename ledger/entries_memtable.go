@@ -9,7 +9,7 @@ import (
 )
 
 // maxSortedRefs limits the keys and versions of a memtable that are visited in key order and then
-// sorted. A reader that pages repeats that work for each page.
+// sorted. A paginating reader repeats that work for each page.
 const maxSortedRefs = 4096
 
 // A memtableScan yields the selected entries of a memtable in seq order. The zero value is empty.
@@ -31,7 +31,7 @@ func scanMemtable(m *memtable.Table, only *Selection, from, end uint64) memtable
 }
 
 // sortSelected returns the entries with a key in spans and a seq in [from, end), in seq order. It
-// gives up when examining the seqs would cost less.
+// gives up if examining every entry in that seq range would cost less.
 func sortSelected(m *memtable.Table, spans []KeySpan, from, end uint64) (refs []memtable.Ref, ok bool) {
 	steps := min(int(end-from)/8, maxSortedRefs) - 4*len(spans)
 	for i := 0; i < len(spans) && steps > 0; i++ {

@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Erasure returns the erasure state as of the last applied command. It is never nil. The entries of
-// all its changes are readable.
+// Erasure returns the erasure state as of the last applied command. It is never nil. The status
+// entries of all changes in that state are visible to readers.
 func (l *Ledger) Erasure() *erasure.State { return l.erasure.Load() }
 
 // SubjectStatus returns the newest status of a subject, which is zero if the subject has none. It
@@ -51,15 +51,16 @@ func (l *Ledger) checkRoot() *index.RootInUseError {
 	if l.Indexes() != nil {
 		return nil
 	}
-	// Load the table again, because the key may be that of the first system entry.
+	// Load the index table again. The ledger may have appended its first system entry in the
+	// meantime, and the key that was found may belong to that entry.
 	if key := l.peekView().lastReservedKey(); key != nil && l.Indexes() == nil {
 		return &index.RootInUseError{Key: key}
 	}
 	return nil
 }
 
-// applyErasure appends the entry of a change. If that is no longer possible, the result is
-// ErrStaleLookups, and the proposer finds the reason in its own state.
+// applyErasure appends the status entry of an erasure change. If the change can no longer be
+// applied, the result is ErrStaleLookups, and the proposer finds the reason in its own state.
 func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error {
 	next, err := a.l.CheckErasureChange(c)
 	if err != nil {
@@ -85,8 +86,9 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 	return nil
 }
 
-// recentErasures lets the applier reject exactly the writes that an erasure has overtaken, without
-// reading a segment. Each seal resets it, so it depends only on the log since the seal point.
+// recentErasures lets the applier reject exactly the writes whose encryption key was erased between
+// their encryption and their application, without reading a segment. Each seal resets it, so it
+// depends only on the log since the seal point.
 type recentErasures struct {
 	since    uint64                       // the revision at the seal point
 	erased   map[erasure.SubjectID]uint32 // the last erased generation of each subject changed since

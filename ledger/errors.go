@@ -37,9 +37,9 @@ var (
 	// ErrKeysChanged means that an access key change was validated against an older revision of the
 	// key table and must be validated again.
 	ErrKeysChanged = errors.New("ledger: the access keys changed after this change was validated")
-	// ErrStaleLookups means that a command appended nothing because the lookups for its checks
-	// were too old, or the indexes changed or one of its keys was erased after it was encoded. It
-	// must be encoded again.
+	// ErrStaleLookups means that a command appended nothing because it was out of date: the lookups
+	// for its checks were too old, the indexes changed after it was encoded, or one of its
+	// encryption keys was erased after it was encoded. The command must be encoded again.
 	ErrStaleLookups = errors.New("ledger: the lookups for the command's checks are too old")
 	// ErrCheckBeyondEnd means that a check refers to entries that the ledger does not have.
 	ErrCheckBeyondEnd = errors.New("ledger: the seq of a check is beyond the end of the ledger")

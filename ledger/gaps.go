@@ -7,16 +7,17 @@ import (
 )
 
 // Segment summaries skip the keys that are deleted within a segment. A scan still has to step over
-// tombstones in memtables, and over puts that a later segment deletes. It then records the key
-// range as a gap, so that the next scan examines only the writes since. A queue that is polled at
-// its head therefore pays for each deleted job once.
+// tombstones in memtables, and over puts that a later segment deletes. The scan then records the
+// key range as a gap, so that the next scan examines only the writes that came after the gap was
+// recorded. A queue that is polled at its head therefore pays for each deleted job once.
 const (
 	// gapLookupKeys is the number of consecutive deleted keys after which a scan looks for a gap.
 	// It looks again whenever that number has doubled.
 	gapLookupKeys = 16
 	// minGapKeys is the number of deleted keys that makes a gap worth recording.
 	minGapKeys = 128
-	// maxGapAge is the number of later entries after which a gap that was used is recorded again.
+	// maxGapAge is the age, in ledger entries, at which a scan that uses a gap records that gap
+	// again.
 	maxGapAge = 1024
 	// maxGaps limits the gaps of a ledger. The oldest one is dropped first.
 	maxGaps = 1024
@@ -56,8 +57,9 @@ func (c *gapCache) find(key []byte, asOf uint64) (best *gap) {
 	return best
 }
 
-// add records g and drops the older gaps within it, except for the one that scans as of a slightly
-// earlier seq would use.
+// add records g and drops older gaps that g contains. Of those, it keeps the newest gap that is at
+// least maxGapAge entries older than g, and all newer ones, because scans as of a slightly earlier
+// seq still use them.
 func (c *gapCache) add(g *gap) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

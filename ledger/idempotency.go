@@ -24,7 +24,7 @@ type keyMatch struct {
 	isClaim         bool
 }
 
-// keyMatchesOf yields the matches of a command in order of precedence.
+// keyMatchesOf yields the keyMatch values of a command in order of precedence.
 func keyMatchesOf(w *Command) iter.Seq[keyMatch] {
 	return func(yield func(keyMatch) bool) {
 		both := func(m keyMatch, sent string) bool {

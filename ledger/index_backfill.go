@@ -9,7 +9,7 @@ import (
 )
 
 // A backfill command ends with the document that reaches one of these limits. Client writes wait
-// while it is applied, which takes a few milliseconds.
+// while the command is applied, which takes a few milliseconds.
 const (
 	backfillRows      = 4096
 	backfillRowBytes  = 1 << 20

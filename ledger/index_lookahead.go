@@ -46,7 +46,7 @@ func (it *indexIterator) lookUp(key []byte, asOf uint64) (*Entry, error) {
 }
 
 // addNextRows adds the documents of the rows that follow the current candidate to the batch. It
-// leaves errors to the query, which reads the same rows.
+// ignores errors, because the query reads the same rows and reports them.
 func (it *indexIterator) addNextRows() {
 	a := &it.ahead
 	a.size = min(max(4*a.size, minLookahead), maxLookahead)

@@ -24,12 +24,14 @@ type IndexQuery struct {
 	Rest *index.Span
 	// Size is the ledger size at which rows are read. The index must be ready at that size.
 	Size uint64
-	// AsOf is the last seq at which documents are read. It may precede the index.
+	// AsOf is the last seq at which documents are read. It may precede the entry that added the
+	// index.
 	AsOf     uint64
 	History  bool // also return the versions that were replaced or deleted
 	Reverse  bool
 	KeysOnly bool // do not read large values
-	// Visible, if set, selects the keys of documents. Other rows affect neither Work nor Rest.
+	// Visible, if set, reports whether the query may see the document with this key. The rows of
+	// other documents affect neither Work nor Rest.
 	Visible func(key []byte) bool
 	// MaxWork, unless it is zero, ends the iteration once IndexIterator.Work has reached it.
 	MaxWork int
@@ -42,7 +44,8 @@ type IndexIterator interface {
 	// Row returns the key of the current document's row.
 	Row() []byte
 	// Rest returns the part of the span after the rows that have been examined. Unless the query is
-	// for history, it does not divide a group. Its slices are never modified.
+	// for history, the result never starts or ends inside a group of rows. Its slices are never
+	// modified.
 	Rest() index.Span
 	// Work returns the number of lookups so far. Parsing a large document counts as several.
 	Work() int
@@ -160,8 +163,8 @@ func (it *indexIterator) isVisible(rowKey []byte) bool {
 	return !ok || it.q.Visible(r.Key)
 }
 
-// examineCandidate consumes the current row or, for current documents, its group. It returns the
-// document if that is a result.
+// examineCandidate consumes the current row. Unless the query is for history, it consumes the row's
+// whole group. It returns the row's document if that document is a result.
 func (it *indexIterator) examineCandidate() (*Entry, error) {
 	it.work++
 	key := bytes.Clone(it.rows.head().Key)
@@ -202,8 +205,9 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	return e, nil
 }
 
-// isFirstRow reports whether no other row of the document e precedes r in the query's whole span.
-// Deriving the rows again keeps a query's memory and cursor independent of its results.
+// isFirstRow reports whether r is the first row of the document e in the query's whole span. It
+// derives the document's rows again, so that a query need not remember its earlier results in
+// memory or in its cursor.
 func (it *indexIterator) isFirstRow(r index.Row, e *Entry) (bool, error) {
 	value, err := documentValue{it.view, e}.Value()
 	if err != nil {

@@ -16,7 +16,7 @@ type indexState struct {
 	key      []byte // buffer for the key of a row
 }
 
-// edit returns the table for modification. It is copied once per batch, and not once per write.
+// edit returns the table for modification. The table is copied once per batch, not once per write.
 func (s *indexState) edit() *index.Table {
 	if !s.isEdited {
 		s.table, s.isEdited = s.table.Clone(), true
@@ -24,7 +24,8 @@ func (s *indexState) edit() *index.Table {
 	return s.table
 }
 
-// publishIndexes makes the table visible to readers. It must precede the publication of entries.
+// publishIndexes makes the table visible to readers. It must be called before the entries are
+// published.
 func (a *applier) publishIndexes() {
 	if a.indexes.isEdited {
 		a.indexes.isEdited = false
@@ -32,15 +33,16 @@ func (a *applier) publishIndexes() {
 	}
 }
 
-// A fencePlan places a fence in each segment and tree that has rows. The next trees start at the
-// end of the last one, and then every memtable.MaxTreeEntries entries. The plan is reset by each
-// seal and tree, so it depends only on the log since the seal point.
+// A fencePlan places a fence in each segment and tree that has rows. A future tree can start at the
+// end of the last tree, or at any multiple of memtable.MaxTreeEntries entries after that. The plan
+// is reset by each seal and tree, so it depends only on the log since the seal point.
 type fencePlan struct {
 	start       uint64 // of the next tree
 	fencedUntil uint64 // a row below this seq is in the same tree as a fence
 }
 
-// place reports whether the entry seq must be a fence instead of a row, and assumes that it is.
+// place reports whether the entry seq must be a fence instead of a row. If so, it updates the plan
+// on the assumption that the caller appends that fence.
 func (p *fencePlan) place(seq uint64) bool {
 	if seq < p.fencedUntil {
 		return false
@@ -59,8 +61,8 @@ func (p fencePlan) endOfRows(seq uint64, count int) uint64 {
 	return seq
 }
 
-// admitToIndexes rejects a write whose rows were derived from other definitions than the current
-// ones, or that has a key of the indexes.
+// admitToIndexes rejects a write whose rows were derived from outdated index definitions. It also
+// rejects a write to a key that is reserved for index entries.
 func (a *applier) admitToIndexes(c *command.Command) error {
 	t := a.indexes.table
 	if c.IndexRevision != t.Revision() {

@@ -15,7 +15,8 @@ import (
 func (l *Ledger) Indexes() *index.Table { return l.indexes.Load() }
 
 // CheckAddIndex returns the reason why d cannot be added now: index.ErrExists, index.ErrTooMany or
-// an *index.RootInUseError. Otherwise it reports whether the ledger already has the index.
+// an *index.RootInUseError. If there is no such reason, it reports whether the ledger already has
+// the index.
 func (l *Ledger) CheckAddIndex(d index.Definition) (exists bool, err error) {
 	if inUse := l.checkRoot(); inUse != nil {
 		return false, inUse
@@ -23,8 +24,8 @@ func (l *Ledger) CheckAddIndex(d index.Definition) (exists bool, err error) {
 	return l.Indexes().CheckAdd(d)
 }
 
-// lastReservedKey returns the greatest key from system.Root on that was ever written, or nil. It
-// performs no I/O.
+// lastReservedKey returns the greatest key with the prefix system.Root that was ever written, or
+// nil. It performs no I/O.
 func (v *view) lastReservedKey() (last []byte) {
 	consider := func(key []byte) {
 		if system.IsKey(key) && bytes.Compare(key, last) > 0 {
@@ -71,7 +72,8 @@ func (a *applier) applyIndexChange(c *command.Command, now int64) error {
 }
 
 // applyBackfill appends the rows of earlier documents, and declares the index ready after the last
-// one. It returns ErrStaleLookups unless the command continues exactly where the last one ended.
+// one. It returns ErrStaleLookups unless the command continues exactly where the previous backfill
+// ended.
 func (a *applier) applyBackfill(c *command.Command, now int64) error {
 	f := c.Backfill
 	if x := a.indexes.table.ByID(f.Index); x == nil || x.Ready || x.Backfilled != f.From || f.To > x.Added {

@@ -16,9 +16,9 @@ import (
 // apply loop may call it. Readers continue to use the views that they hold.
 //
 // The durable installation marker is the commit point. A crash before the marker is written leaves
-// the old state. After a later crash, Open completes the installation. After an error the owner
-// must shut down and let the next Open recover. The exception is ErrNoSpace, after which nothing
-// has changed and Install may be retried.
+// the old state. After a crash that follows the marker, Open completes the installation. After an
+// error the owner must shut down and let the next Open recover. The exception is ErrNoSpace, after
+// which nothing has changed and Install may be retried.
 func (l *Ledger) Install(s *Staging) error {
 	if s.ready == nil {
 		return errors.New("ledger: install: the snapshot is not prepared")

@@ -59,7 +59,7 @@ func (l *Ledger) Manifest() ManifestInfo {
 	return out
 }
 
-// A Placement is a segment of the manifest and its location on this node.
+// A Placed is a segment of the manifest and its location on this node.
 type Placed struct {
 	// Segment is this member's manifest entry. Bytes is the size of the local file, or of the
 	// object if the segment is cold. Object is set once the log has recorded one, even if the

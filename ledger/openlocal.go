@@ -13,7 +13,8 @@ import (
 // openAvailable opens a segment from its local file. If the file is missing and the segment has an
 // object, it opens the segment from the object and its metadata tail. It downloads the tail only if
 // the local copy is missing or corrupt, so a ledger with all of its tails opens while the store is
-// unavailable. The data that Open reads is verified, including the leaves starting at seq tail.
+// unavailable. The data that Open reads is verified, including the leaves from the seq given by the
+// argument tail.
 //
 // A corrupt file is quarantined and its object is used instead. If the manifest does not list the
 // object yet, the caller supplies the object recorded in the log.
@@ -54,8 +55,8 @@ func (s *segments) openAvailable(g manifest.Segment, tail uint64) (*table, error
 	return t, nil
 }
 
-// listObjects returns state with the tiers of its open tables. If an object has replaced a file, it
-// also writes the manifest so that it lists the object.
+// listObjects returns state with the tiers of its open tables. If an object has replaced a file,
+// listObjects also rewrites the manifest to list the object.
 func (s *segments) listObjects(state *manifest.State, tables []*table) (*manifest.State, error) {
 	next := withTiers(state, tables)
 	for i, t := range tables {

@@ -67,8 +67,9 @@ func residentOffset(g manifest.Segment) uint64 {
 }
 
 // residentEnd returns the end of the data to buffer. Retained idempotency keys follow the resident
-// data, and a reader of an archive never needs them. Finding their start costs extra requests, so
-// residentEnd does so only if there is more data than an index and its filters normally take.
+// data, and a reader of an archive never needs them. Finding where those keys start costs extra
+// requests, so residentEnd looks for that offset only if there is more data than an index and its
+// filters normally take.
 func residentEnd(src segfile.Source, g manifest.Segment) (end uint64, err error) {
 	from, end := residentOffset(g), g.Object.Bytes
 	if end-from > 1<<20+8*g.Entries {

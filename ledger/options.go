@@ -64,9 +64,9 @@ type Options struct {
 	// segments and its cache, and does not close it.
 	Earlier *Ledger
 	// Leaves optionally supplies the leaf hashes of entries first, first+1, and so on. It is an
-	// alternative to the segments, which may need one request per leaf. first is the start of a
-	// ledger tree tile, and dst has the tile's length. The result is verified, and on error the
-	// segments are read instead.
+	// alternative to reading them from the segments, which may take one request per leaf. first is
+	// the start of a ledger tree tile, and dst has the tile's length. The result is verified, and
+	// on error the segments are read instead.
 	Leaves func(first uint64, dst []merkle.Hash) error
 
 	// Notify is called when the result of DueCommands or Installed may have changed. It may be
@@ -82,7 +82,8 @@ type Options struct {
 	// readable. It is not called for the changes that a snapshot skips.
 	OnSubjectChange func(erasure.SubjectID)
 	// Superseded, if set, is polled while ApplyBatch waits for the object store. It returns true if
-	// a snapshot will replace this state, which makes ApplyBatch return its error.
+	// a snapshot will replace this state. ApplyBatch then stops waiting and returns the store's
+	// error.
 	Superseded func() bool
 	// Rebuild opens the ledger without a state, ignoring the manifest. Reads return ErrRebuilding
 	// until Install.

@@ -44,9 +44,9 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 // checkPreconditionsWithRetry evaluates the checks and then calls checkPreconditions, retrying
 // while the object store is unavailable.
 //
-// The store is needed in only two cases. A segment sealed after the lookups may
-// already be evicted, as during log replay or after a snapshot. Or the command may come from a
-// version without lookups.
+// The store is needed in only two cases. First, a segment that was sealed after the lookups may
+// already be evicted, as during log replay or after a snapshot. Second, the command may come from
+// an older version that does not include lookups.
 func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcome, err error) {
 	if found.Size > a.next {
 		found = Lookups{} // lookups cannot cover entries that were never committed

@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxEvidenceValue is the size of the largest value that an Evidence holds. It limits the memory that
-// the proof can gain between two calls of Progress.
+// maxEvidenceValue is the size of the largest value that an Evidence holds. It limits how much the
+// proof's memory can grow between two calls of Progress.
 const maxEvidenceValue = 32 << 10
 
 // EvidenceOptions selects the versions for ProveEvidence.
@@ -144,7 +144,7 @@ func (s *selection) appendRange(r *run) error {
 }
 
 // appendKey appends the versions of key that are in the period, or only the newest of them. Of the
-// versions on either side, it appends just enough to prove that they are outside the result.
+// key's newer and older versions, it appends just enough to prove that they are outside the result.
 func (s *selection) appendKey(r *run, key []byte) error {
 	if err := r.skipVersions(key, s.period.end, false); err != nil {
 		return r.t.wrapError(err)
@@ -180,8 +180,8 @@ func (s *selection) add(version *Entry) {
 	s.versions = append(s.versions, s.size.addVersion(version, s.Values))
 }
 
-// addVersion counts a version of the result, and returns a copy that has its value only if that is
-// requested and small.
+// addVersion counts a version of the result, and returns a copy of the version. The copy includes
+// the value only if values are requested and the value is small.
 func (s *EvidenceSize) addVersion(version *Entry, values bool) Entry {
 	e := *version
 	e.Sum()

@@ -9,8 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// An excerpt is a set of a link's leaves, which are chosen in any order and share one multi-proof.
-// Its errors name the link.
+// An excerpt is the set of a link's leaves that a proof shows. The leaves are chosen in any order
+// and share one multi-proof. Its errors name the link.
 type excerpt struct {
 	*link
 	it      entryScan
@@ -56,8 +56,8 @@ func (x *excerpt) show(ordinal uint64) (*Entry, error) {
 	return e, err
 }
 
-// showAround shows the entries on both sides of the boundary before an ordinal, if they exist. It
-// returns the one at the ordinal, or nil.
+// showAround shows the entries at ordinal-1 and ordinal, if they exist. It returns the entry at the
+// ordinal, or nil.
 func (x *excerpt) showAround(ordinal uint64) (*Entry, error) {
 	if ordinal > 0 {
 		if _, err := x.show(ordinal - 1); err != nil {

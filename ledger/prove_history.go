@@ -41,7 +41,8 @@ func (l *Ledger) ProveHistory(key []byte, opts HistoryProofOptions, cover Cover)
 }
 
 // proveVersions proves one run of each link, newest first, until a limit is reached. It opens the
-// runs in groups of doubling size, so that it reads cold segments concurrently but few in vain.
+// runs in groups of doubling size, so that it reads cold segments concurrently but rarely reads a
+// segment that the proof does not need.
 func (s *segments) proveVersions(c chain, key []byte, left HistoryProofOptions) (out []RunOfSegment, err error) {
 	for width := 1; len(c) > 0; width *= 2 {
 		group := c[max(0, len(c)-width):]
@@ -69,8 +70,9 @@ func (s *segments) proveVersions(c chain, key []byte, left HistoryProofOptions) 
 	return out, nil
 }
 
-// appendHistory appends versions of key and counts them against left. If they end before a limit
-// does, it appends the right neighbor. left.Versions is 0 once either limit is reached.
+// appendHistory appends versions of key and counts them against the limits in left. If the versions
+// run out before a limit is reached, it appends the right neighbor. left.Versions is 0 once either
+// limit is reached.
 func (r *run) appendHistory(key []byte, left *HistoryProofOptions) error {
 	for r.isAt(key) {
 		before := r.bytes

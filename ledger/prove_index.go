@@ -17,8 +17,9 @@ type IndexProofOptions struct {
 	Span            index.Span
 	History, Values bool   // as in EvidenceOptions
 	AtMost          uint64 // if not 0, documents are as of at most this many entries
-	// Limit, if not 0, lets the proof cover only a page of Span: its first Limit candidates, or its
-	// last with Reverse. The page has fewer if its records and values would exceed Bytes.
+	// Limit, if not 0, lets the proof cover only a page of Span: the first Limit candidates, or the
+	// last Limit candidates with Reverse. The page has fewer candidates if its records and values
+	// would exceed Bytes.
 	Limit, Bytes int
 	Reverse      bool
 	Progress     func(EvidenceSize) error // as in EvidenceOptions
@@ -107,8 +108,9 @@ func (b *indexProver) collect(v *view, c chain) error {
 	if err := showDocuments(); err != nil {
 		return err
 	}
-	// The file's time is that of the first entry that the answer excludes, which is often the newest
-	// link's record. If the file cannot show that entry, the time is that of the one before it.
+	// The time of the evidence file is that of the first entry that the answer excludes. That entry
+	// is often the newest link's record. If the file cannot show that entry, it uses the time of
+	// the preceding entry.
 	if b.Limit == 0 && b.asOf != c[len(c)-1].record.seq {
 		if err := b.showEntry(v, min(b.asOf, c.size()-1)); err != nil {
 			return err

@@ -36,8 +36,8 @@ func (b *indexProver) showCurrent() error {
 	})
 }
 
-// splitGap reports whether a gap has the row of the version seq. It shows that row, or else the
-// rows on both sides of its place.
+// splitGap reports whether a gap has the row of the version seq. If so, it shows that row.
+// Otherwise it shows the rows on both sides of the position that the row would have.
 func (b *indexProver) splitGap(gap *rowGap, seq uint64) (found bool, err error) {
 	if seq <= gap.first.Seq || seq >= gap.last.Seq {
 		return false, nil
@@ -64,8 +64,8 @@ func (b *indexProver) showNewest(keys [][]byte, asOf uint64, found func(Entry) e
 	return err
 }
 
-// showPositions is showNewest for one link. It returns the keys that the link does not have, in the
-// memory of keys.
+// showPositions is showNewest for one link. It returns the keys that the link does not have. The
+// result reuses the memory of the slice keys.
 func (b *indexProver) showPositions(x *excerpt, keys [][]byte, maxSeq uint64, found func(Entry) error) ([][]byte, error) {
 	absent := keys[:0]
 	for searches := 0; len(keys) > 0; searches++ {
@@ -135,8 +135,8 @@ func (b *indexProver) showVersion(x *excerpt, key []byte, seq uint64) error {
 	return b.step()
 }
 
-// prefetch reads what the proof of n versions needs from a link into the cache, concurrently: their
-// blocks, and the inner nodes of their tiles.
+// prefetch concurrently loads into the cache the parts of a link that are needed to prove n
+// versions: their blocks, and the inner nodes of their tiles.
 func (b *indexProver) prefetch(x *excerpt, n int, version func(i int) (key []byte, maxSeq uint64)) error {
 	if n > maxPrefetch || n < 2*minShare && !x.isCold() {
 		return nil
@@ -156,6 +156,6 @@ func (b *indexProver) prefetch(x *excerpt, n int, version func(i int) (key []byt
 	})
 }
 
-// maxPrefetch limits the blocks that prefetch relies on the cache to hold. More versions than that
-// are dense enough for read-ahead.
+// maxPrefetch limits the blocks that prefetch relies on the cache to hold. If a proof has more
+// versions than that, they are dense enough for read-ahead to work.
 const maxPrefetch = 2_000

@@ -113,7 +113,8 @@ func (b *indexProver) showRow(x *excerpt, ordinal uint64) (row shownRow, err err
 	return row, b.step()
 }
 
-// skipGroup moves lo past the rows in the group of a row. It searches only if there are any.
+// skipGroup moves lo past the rows in the group of a row. It performs a search only if r has such
+// rows.
 func (r *rowRange) skipGroup(row []byte) error {
 	if r.lo == r.hi {
 		return nil
@@ -127,14 +128,14 @@ func (r *rowRange) skipGroup(row []byte) error {
 	return err
 }
 
-// searchGroup returns the ordinal of the first row in the group of a row with a Seq of at least
-// seq, or the ordinal that it would have.
+// searchGroup searches the group that the given row belongs to. It returns the ordinal of the
+// group's first row with a Seq of at least seq, or the ordinal that such a row would have.
 func (x *excerpt) searchGroup(row []byte, seq uint64) (uint64, error) {
 	return x.search(binary.BigEndian.AppendUint64(slices.Clip(index.Group(row)), seq), math.MaxUint64)
 }
 
-// narrowSpan reduces Span to its first Limit candidates, or to its last. A candidate is a group, or
-// a row with History.
+// narrowSpan reduces Span to its first Limit candidates, or to its last Limit candidates with
+// Reverse. A candidate is a group, or a single row if History is set.
 func (b *indexProver) narrowSpan(ranges []*rowRange) error {
 	for _, r := range ranges {
 		if err := r.readHead(b.Reverse); err != nil {

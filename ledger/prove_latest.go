@@ -103,8 +103,8 @@ func (pr *prover) provePositions(p *LatestProof, c chain, key []byte) error {
 	}))
 }
 
-// fromNewest returns the newest version of key in the chain, and the links from the one that holds
-// it onwards. If the key has no version, it returns all links.
+// fromNewest returns the newest version of key in the chain, together with the link that holds it
+// and all newer links. If the key has no version, it returns all links.
 func (c chain) fromNewest(key []byte) (chain, *Entry, error) {
 	hash := sstable.HashKey(key)
 	for i, t := range slices.Backward(c) {

@@ -7,17 +7,17 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Unless a proof is compact, it can omit versions only at the ends of a page. A page thus ends at a
-// key whose unneeded versions would cost clearly more than another page: more than minPageBreak
-// bytes of records, and more than pageBreakPerSegment for each segment. A page's hashes take about
-// 4 KiB per segment.
+// Unless a proof is compact, it can omit versions only at the ends of a page. A page therefore ends
+// at a key whose unneeded versions would cost clearly more than starting another page. That is the
+// case if their records take more than minPageBreak bytes, and also more than pageBreakPerSegment
+// bytes per segment. A page's hashes take about 4 KiB per segment.
 const (
 	minPageBreak        = 12 << 10 // 16 KiB in base64
 	pageBreakPerSegment = 6 << 10
 )
 
 // maxColdGaps limits how often one page of a proof skips ahead in cold segments. A skip defeats
-// read-ahead, so each can cost a round trip to the object store.
+// read-ahead, so each skip can cost a round trip to the object store.
 const maxColdGaps = 128
 
 // yieldProofKeys is the number of keys between calls of RangeProofOptions.Yield.
@@ -117,7 +117,8 @@ func (p *rangePage) passVersions(key []byte, minSeq uint64) (ok bool, err error)
 	return err == nil, err
 }
 
-// affordableVersions returns how many unneeded versions of key are preferable to another page.
+// affordableVersions returns how many unneeded versions of key the page can include before starting
+// another page becomes cheaper.
 func (p *rangePage) affordableVersions(key []byte) uint64 {
 	budget := min(p.bytesLeft(), max(minPageBreak, len(p.runs)*pageBreakPerSegment))
 	i := slices.IndexFunc(p.runs, func(r *run) bool { return r.pending > 0 })

@@ -21,7 +21,8 @@ type Bound struct {
 	Inclusion []merkle.Hash
 }
 
-// An UnboundedError indicates that no provable segment record is as late as the end of a period.
+// An UnboundedError indicates that the end of a period cannot be proven, because all provable
+// segment records precede it.
 type UnboundedError struct {
 	Latest int64 // the latest end that can be proven, or math.MinInt64 if there is none
 }
@@ -123,8 +124,8 @@ func (c chain) lastRecordBefore(seq uint64) (*Bound, error) {
 	return nil, nil
 }
 
-// countRecords returns how many of the link's segment records are before seq, and how many it has.
-// They are its first leaves, in seq order.
+// countRecords returns how many of the link's segment records are before seq, and how many it has
+// in total. The segment records are the link's first leaves, in seq order.
 func (t *link) countRecords(seq uint64) (below, all uint64, err error) {
 	if _, all, _, err = t.Find(nil, math.MaxUint64); err != nil {
 		return 0, 0, t.wrapError(err)

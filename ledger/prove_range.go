@@ -17,7 +17,7 @@ type RangeProofOptions struct {
 	// compacted segment spans AsOf, the proof is for a larger size and also includes newer
 	// versions.
 	AsOf uint64
-	// AtMost, if not 0, limits the size that a zero AsOf selects.
+	// AtMost, if not 0, limits the size that is chosen when AsOf is 0.
 	AtMost uint64
 	Keys   int // maximum number of keys per proof, including deleted keys
 	Bytes  int // the proof ends once its records have this size
@@ -96,8 +96,8 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 }
 
 // withoutIndexes limits a key range to the keys of clients. A proof still states the requested
-// range, because its right neighbor shows that only index entries follow. The caller must already
-// have its chain.
+// range, because the range's right neighbor shows that only index entries follow. The caller must
+// get the proof's chain before calling withoutIndexes.
 func (l *Ledger) withoutIndexes(start, end []byte) (_, _ []byte) {
 	table, root := l.Indexes(), []byte(system.Root)
 	if table.Hides(start) {

@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// minGap is the smallest number of versions that a compact proof replaces with hashes. Fewer would
-// save too little to be worth a read of their leaf tile.
+// minGap is the smallest number of versions that a compact proof replaces with hashes. Replacing
+// fewer versions would save too little to be worth a read of their leaf tile.
 const minGap = 3
 
 // A run collects entries of a segment in order: the left neighbor of a range, followed by the

@@ -18,9 +18,10 @@ import (
 // recordSeqs maps segments to the seqs of their records. It contains the records applied since the
 // state was opened and those found in searched segments, at about 50 bytes each.
 type recordSeqs struct {
-	// bounds holds the first seq of each segment in the opened state, and the size of that state.
-	// A search skips records with other bounds. They are obsolete, like the many records of trees,
-	// or were added when they were applied.
+	// bounds holds the first seq of each segment in the opened state, and the size of that state. A
+	// search skips any record whose range does not start and end at these bounds. Such a record is
+	// either obsolete, like the many records of in-memory trees, or was already added to seqs when
+	// it was applied.
 	bounds map[uint64]bool
 
 	mu   sync.Mutex

@@ -90,7 +90,7 @@ func (it *KeyIterator) Seek(key []byte) bool {
 	return it.settle()
 }
 
-// settle makes the first live key from the merger's position on current.
+// settle moves to the first live key at or after the merger's position.
 func (it *KeyIterator) settle() bool {
 	m := &it.merger
 	if it.entry = nil; it.view == nil || it.err != nil {
@@ -134,8 +134,8 @@ func (it *KeyIterator) skipDeleted() {
 		it.skipGap(g)
 		n, isStale = 0, isStale || it.opts.AsOf-g.asOf >= maxGapAge
 	}
-	// If Yield has ended the scan, the gap lets a retry continue from there. A scan with Since
-	// may have passed live keys.
+	// Record the gap even if Yield has ended the scan, so that a retry can continue from there. A
+	// scan with Since records no gap, because it may have passed live keys.
 	if first != nil && m.err == nil && it.opts.Since == 0 && (isStale || it.deleted-before >= minGapKeys) {
 		it.view.gaps.add(it.gapFrom(first))
 	}
@@ -149,8 +149,8 @@ func (it *KeyIterator) stepOver(m *keyMerger) {
 	m.next()
 }
 
-// skipGap moves the merger, which is on a deleted key in g, to the next key in g that was put after
-// g was found, or past g.
+// skipGap moves the merger, which must be on a deleted key in g. It moves to the next key in g that
+// was put after g was recorded, or past g if there is no such key.
 func (it *KeyIterator) skipGap(g *gap) {
 	m, o := &it.merger, it.opts
 	o.Since, o.KeysOnly = max(o.Since, g.asOf+1), true

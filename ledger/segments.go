@@ -92,7 +92,7 @@ func (s *segments) forEach(n int, concurrent bool, do func(i int) error) error {
 const minShare = 8
 
 // forShares divides n random reads into shares, and calls do for each concurrently. Local reads get
-// one share per processor. Cold reads mostly wait, so each is a share.
+// one share per processor. Cold reads mostly wait, so each cold read gets its own share.
 func (s *segments) forShares(n int, isCold bool, do func(from, to int) error) error {
 	shares := n
 	if !isCold {

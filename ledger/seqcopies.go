@@ -88,7 +88,7 @@ func (c *seqCopies) sweep() {
 	}
 }
 
-// close deletes the files. Iterators that are still open create no others.
+// close deletes the files. Iterators that are still open create no new files.
 func (c *seqCopies) close() {
 	c.mu.Lock()
 	if c.closed = true; c.timer != nil {

@@ -40,8 +40,8 @@ func (a *applier) compareSigned(c *tlog.Checkpoint) error {
 	own, err := a.l.tree.Load().RootAt(c.Size, a.l)
 	switch {
 	case err != nil:
-		// During log replay the required leaves may be in the object store. Skipping is safe,
-		// because every later root also depends on them.
+		// During log replay the required leaves may be in the object store. Skipping the comparison
+		// is safe, because every later root also depends on those leaves.
 		a.l.opts.Logger.Warn("accepting signed checkpoint without comparing its root", "size", c.Size, "error", err)
 		return nil
 	case own != c.Root:

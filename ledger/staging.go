@@ -22,8 +22,8 @@ type StageOptions struct {
 	// tail. By default this applies only to segments that the sender has evicted.
 	Adopt bool
 	// LocalBytes, if nonzero, limits the total size of local segment files. The oldest segments
-	// that have objects are adopted until the rest fit, except those for which the optional Keep
-	// returns true. A file that is already local is still used.
+	// that have objects are adopted until the rest fit. If Keep is set, a segment for which it
+	// returns true is exempt. A file that is already local is still used.
 	LocalBytes uint64
 	Keep       func(*manifest.Segment) bool
 }

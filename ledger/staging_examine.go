@@ -193,9 +193,9 @@ func (s *views) planParts(state *manifest.State, suspect map[string]bool) (parts
 	return parts
 }
 
-// commonBoundary returns the lengths of the shortest prefixes of the lists own and theirs that end
-// at the same seq. Both lists must start at the same seq. If there is no common boundary, it
-// returns 0 and len(theirs).
+// commonBoundary finds the first seq at which both a segment of own and a segment of theirs end. It
+// returns the number of segments up to that seq in each list. Both lists must start at the same
+// seq. If there is no common boundary, it returns 0 and len(theirs).
 func commonBoundary(own, theirs []manifest.Segment) (m, n int) {
 	for i, j := 0, 0; i < len(own) && j < len(theirs); {
 		switch a, b := own[i].LastSeq, theirs[j].LastSeq; {

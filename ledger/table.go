@@ -87,7 +87,7 @@ func (t *table) readTree(tail uint64) (err error) {
 }
 
 // markObsolete schedules t's file for removal once it is unused. The caller must hold manifestMu
-// and remove t from the current view before releasing it.
+// and must remove t from the current view before releasing that lock.
 func (t *table) markObsolete() {
 	t.obsolete.Store(true)
 	t.owner.files.markObsolete(tlog.SegmentID(t.first, t.last))

@@ -13,8 +13,8 @@ import (
 type Compression uint8
 
 const (
-	// DefaultCompression is S2. A cold point read is as fast as without compression, whereas zstd
-	// takes 1.7 times as long and makes files a third smaller.
+	// DefaultCompression is S2. With S2, a cold point read is as fast as without compression. With
+	// zstd, it takes 1.7 times as long, and files are a third smaller.
 	DefaultCompression Compression = iota
 	// NoCompression stores blocks uncompressed.
 	NoCompression

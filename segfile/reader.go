@@ -127,7 +127,8 @@ func (r *Reader) Block(h Handle, dst []byte) ([]byte, error) {
 func (r *Reader) readBlock(h Handle, dst []byte) (_ []byte, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer recoverFault(r.Name(), h.Offset, &err)
-	// The result is decoded or copied from stored, so stored can be released on return.
+	// The result is decoded or copied from the buffer stored, so that buffer can be released on
+	// return.
 	var stored []byte
 	if r.lender != nil {
 		b, loan := r.lender.Lend(int64(h.Offset), int64(h.Length))

@@ -6,9 +6,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Checksums detect accidents, not tampering, because anyone can recompute them. These functions do
-// so, for tests and demonstrations of tamper detection. They require a file that was valid before
-// some bytes were changed, none of which was a length or an offset.
+// Checksums detect accidents, not tampering, because anyone can recompute them. These functions
+// recompute them, for tests and demonstrations of tamper detection. The file must have been valid
+// before it was modified, and the modification must not have changed a length or an offset.
 
 // ResealBlock recomputes the checksum of the block at offset.
 func ResealBlock(file []byte, offset uint64) {

@@ -53,7 +53,8 @@ func (m *batchMap) find(first, seq uint64) Batch {
 	if i/64 >= uint64(len(m.members)) || m.members[i/64]&(1<<(i%64)) == 0 {
 		return Batch{}
 	}
-	// The batch runs from the last clear bit of continues at or before i to the first one after i.
+	// The batch starts at the last clear bit of m.continues at or before i, and ends before the
+	// first clear bit after i.
 	w := i / 64
 	starts := ^m.continues[w] << (63 - i%64) >> (63 - i%64)
 	for ; starts == 0; starts = ^m.continues[w] {

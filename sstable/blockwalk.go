@@ -6,7 +6,8 @@ import (
 )
 
 // A blockWalk visits the blocks that an Iter must read. It skips the data blocks that hold no
-// visible put, and substitutes a head block for its run when it reads as of the segment's end.
+// visible put. When it reads as of the segment's end, it reads a head block (see summary.go) in
+// place of the run of data blocks that the head block covers.
 //
 // The embedded cursor is on the walk's block. In a head block, its blockRef is the data block at
 // which the walk leaves the run.
@@ -61,8 +62,9 @@ func (w *blockWalk) seekBlock(key []byte) bool {
 // nextBlock moves to the next block that may have a visible entry.
 func (w *blockWalk) nextBlock() bool { return w.enter(blockRef{w.at.p, w.at.i + w.step}) }
 
-// enter loads the first block from at on that may have a visible entry, and positions the cursor
-// on that block's first entry in the walk's direction. at may be just outside its partition.
+// enter starts at the block given by at, loads the first block that may have a visible entry, and
+// positions the cursor on that block's first entry in the walk's direction. The argument at may
+// point just outside its partition.
 func (w *blockWalk) enter(at blockRef) bool {
 	for w.err == nil && at.p != nil {
 		if at.i < 0 || at.i == at.p.count {
@@ -85,7 +87,7 @@ func (w *blockWalk) stop() bool {
 	return false
 }
 
-// load makes the data block at, or the head block that replaces it, current.
+// load moves to the data block that at identifies, or to the head block that replaces it.
 func (w *blockWalk) load(at blockRef) bool {
 	var run *headRun
 	if w.index != nil && w.asOf == w.t.props.LastSeq && !w.opts.AllDeletes {
@@ -110,7 +112,7 @@ func (w *blockWalk) load(at blockRef) bool {
 	return true
 }
 
-// loadData makes the data block at w.at current, or its extract.
+// loadData moves to the data block at w.at, or to that block's extract.
 func (w *blockWalk) loadData() (err error) {
 	t, canExtract := w.t, !w.opts.AllDeletes
 	w.separator, w.isInHeads, w.hidesDeletes = w.at.p.separatorOf(w.at.i), false, false
@@ -147,8 +149,9 @@ func (w *blockWalk) useExtract(x *extract) {
 	w.b, w.isInHeads, w.hidesDeletes = &x.heads, true, x.hasDeletes
 }
 
-// findPartition returns the block at which the walk enters the first relevant partition from
-// number n on, or the zero blockRef if there is none within the bounds.
+// findPartition finds the first relevant partition, starting at number n, and returns the block at
+// which the walk enters it. It returns the zero blockRef if there is no such partition within the
+// bounds.
 func (w *blockWalk) findPartition(n int) (at blockRef) {
 	for top := w.t.top; top.keyed <= n && n < len(top.parts); n += w.step {
 		if ref := &top.parts[n]; w.isOutside(ref.separator, ref.nextSep) {
@@ -179,8 +182,8 @@ func (w *blockWalk) summaryOf(at blockRef) *summary {
 	return &w.summaries.blocks[at.i]
 }
 
-// isRelevant reports whether the blocks that s describes must be read. If not, the walk
-// skips them, and isRelevant records whether that hides tombstones.
+// isRelevant reports whether the blocks that s describes must be read. If not, the walk skips them,
+// and isRelevant records whether the skipped blocks have tombstones.
 func (w *blockWalk) isRelevant(s *summary) bool {
 	first := w.t.props.FirstSeq
 	if first+uint64(s.newest) < w.opts.Since {
@@ -194,8 +197,8 @@ func (w *blockWalk) isRelevant(s *summary) bool {
 }
 
 // skipVersions returns at, unless that block is in the middle of one key's versions and lacks the
-// visible one. It then returns the next block that the index does not rule out. This bounds the
-// cost of a key in a segment without summaries.
+// visible version. In that case it returns the next block that the index does not rule out. This
+// bounds the cost of a key in a segment without summaries.
 func (w *blockWalk) skipVersions(at blockRef) blockRef {
 	sep := at.p.separatorOf(at.i)
 	if w.err != nil || !sep.splitsKey() {

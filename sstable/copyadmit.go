@@ -2,11 +2,12 @@ package sstable
 
 import "slices"
 
-// This file holds the Transposer's side of the rule in copyreader.go: the accounts of the copies
-// that do not exist yet, and the admission of a pass.
+// This file holds the Transposer's side of the ski-rental rule in copyreader.go. For each copy that
+// does not exist yet, an account tracks what readers have paid for its absence. The file also
+// decides whether to admit a pass, which is the scan of a segment that builds a copy.
 
-// trackCopy returns the copy of s that covers seq. If there is none, it opens an account for one,
-// in place of the least recently used account if necessary.
+// trackCopy returns the copy of s that covers seq. If there is none, it opens an account for a new
+// copy, replacing the least recently used account if necessary.
 func (x *Transposer) trackCopy(s *subset, seq uint64) *seqCopy {
 	if c := x.findCopy(s, seq); c != nil {
 		return c
@@ -40,7 +41,8 @@ func (x *Transposer) addDebt(c *seqCopy, cost, entries uint64) (isDue bool) {
 	c.debt -= min(c.debt, entries)
 	c.debt += cost
 	price := c.blocks * localMissCost
-	// A window that is a small part of the segment may never repay its pass.
+	// If the copy's window is a small part of the segment, the copy may never save as much as its
+	// pass costs.
 	canRepay := min(c.entries, c.end-c.first)*c.t.missCost() >= 2*price
 	return c.isAdmitted || canRepay && c.debt >= price/rentDivisor
 }
@@ -93,7 +95,8 @@ func (x *Transposer) startPass(c *seqCopy) bool {
 }
 
 // admitCopy reserves the space of c, if necessary by dropping copies that are not in use. If there
-// is no space, it drops c, so that its readers pay again and plan for the space that there is then.
+// is no space, it drops c. The readers of c then start a new account, and plan a copy that fits the
+// space available at that time.
 func (x *Transposer) admitCopy(c *seqCopy) bool {
 	spare, now := x.opts.SpareBytes(), x.opts.Now()
 	x.mu.Lock()
@@ -101,7 +104,7 @@ func (x *Transposer) admitCopy(c *seqCopy) bool {
 	needMemory, needDisk := c.usage()
 	for needDisk <= spare/2 {
 		count, memory, disk := x.usage()
-		// Counting all reservations against the spare space covers those that are not yet written.
+		// Count all reservations against the spare space, because some of them are not written yet.
 		if count < maxCopies && memory+needMemory <= 2*x.share &&
 			(needDisk == 0 || disk+needDisk <= min(maxScratchBytes, spare/2)) {
 			c.isAdmitted = true

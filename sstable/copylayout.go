@@ -1,8 +1,9 @@
 package sstable
 
 const (
-	// A reader loads a whole bucket, so a bucket should not be much larger than a page of a list.
-	// The target size is between the first two limits. A bucket omits entries beyond the third.
+	// A reader loads a whole bucket, so a bucket should not be much larger than one page of a
+	// paginated read. The target size is between the first two of these constants. A bucket omits
+	// the entries that would make it exceed the third.
 	smallBucketBytes = 512 << 10
 	largeBucketBytes = 1 << 20
 	maxBucketBytes   = 4 << 20
@@ -13,7 +14,7 @@ const (
 	maxWindowBytes = 4<<30 - 1
 )
 
-// A copyLayout is the window of a copy and its division into buckets.
+// A copyLayout is the window (the range of seqs) of a copy, and its division into buckets.
 type copyLayout struct {
 	first, end uint64 // the window of seqs
 	bucketSeqs uint64

@@ -1,10 +1,11 @@
 package sstable
 
-// A copy is built by a ski-rental rule. Readers pay for each block that they miss in the cache,
-// less what the entries would have cost them from a copy. Once they have paid a fraction of the
+// A copy is built by a ski-rental rule: only once its absence has cost enough. Building a copy
+// takes one pass over the segment's blocks. Readers pay for each block that they miss in the cache,
+// minus the cost of reading the same entries from a copy. Once they have paid a fraction of the
 // price of a pass, each further miss advances the pass by a few blocks. A short read therefore
-// never starts a pass, no reader waits for a whole one, and a segment whose keys follow its seqs is
-// not copied. The unit of cost is one entry read from a copy.
+// never starts a pass, and no reader waits for a whole pass. A segment whose key order matches its
+// seq order is not copied. The unit of cost is one entry read from a copy.
 const (
 	localMissCost  = 4                  // reading one block of a file
 	remoteMissCost = 32 * localMissCost // a request to the object store

@@ -62,7 +62,7 @@ func (c *cursor) readBlock() (*dataBlock, error) {
 	return b, err
 }
 
-// readUncached reads the block at the cursor's position into own.
+// readUncached reads the block at the cursor's position into c.own.
 func (c *cursor) readUncached() (*dataBlock, error) {
 	if c.own == nil || !c.reuse {
 		c.own = new(dataBlock)
@@ -74,7 +74,7 @@ func (c *cursor) canCache() bool {
 	return c.fill && c.t.cache != nil && (!c.reuse || c.filled < c.t.cache.scanBudget())
 }
 
-// cacheOwn gives own to the cache, if the budget allows it.
+// cacheOwn hands the block c.own over to the cache, if the budget allows it.
 func (c *cursor) cacheOwn() {
 	if c.canCache() {
 		c.addToCache(c.t.cacheKey(c.at), cacheValue{block: c.own})

@@ -29,9 +29,9 @@
 // hashes and the seq index are stored in small checksummed tiles that are read through the cache on
 // demand. Large values are read in pieces ([Table.OpenValue]) and bypass the cache.
 //
-// [Table.BySeq] reads in seq order, optionally only a [Selection] of keys. A [Transposer] gives its
-// readers disposable copies in seq order of the segments that exceed the cache. A copy never causes
-// an error: a reader that cannot use it reads the segment.
+// [Table.BySeq] reads in seq order, optionally only a [Selection] of keys. If a segment exceeds the
+// cache, a [Transposer] gives those readers a disposable copy of it that is sorted by seq. A copy
+// never causes an error: a reader that cannot use it reads the segment.
 //
 // An [Iter] reads the newest version of each key. Block summaries and head blocks (see summary.go)
 // let it skip superseded versions, deleted keys and entries outside its seq bounds.

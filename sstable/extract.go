@@ -7,25 +7,27 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// extractShare is the fraction of a block's entries up to which its visible puts are extracted.
+// extractShare limits extracts: a block's visible puts are extracted only if they are at most
+// 1/extractShare of its entries.
 const extractShare = 8
 
 // An extract is a head block in memory, with the puts of one data block that are live at a seq.
 //
 // Stored head blocks serve only scans as of a segment's end. A scan of an earlier state, or of a
-// segment without summaries, can need a data block for each key. It caches the extract in place of
-// the block, so that the history around those keys does not displace other data.
+// segment without summaries, can need a data block for each key. Such a scan caches the extract in
+// place of the block, so that the history around those keys does not displace other data.
 type extract struct {
 	heads      dataBlock
 	from, to   uint64 // the extract is the same as of every seq in [from, to)
 	hasDeletes bool   // in the data block
 }
 
-// extractKey uses an offset inside the data block, which cannot collide with another block's key.
+// extractKey returns the cache key of a data block's extract. It uses an offset inside the data
+// block, which cannot collide with another block's key.
 func (t *Table) extractKey(at blockRef) cacheKey { return cacheKey{t.number, at.handle().Offset + 1} }
 
 // cachedExtract returns a data block's extract as of a seq from the cache, or nil. Most blocks have
-// none, so that does not count as a miss.
+// no extract, so its absence does not count as a cache miss.
 func (t *Table) cachedExtract(at blockRef, asOf uint64) *extract {
 	if key := t.extractKey(at); t.cache.contains(key) {
 		if c, _ := t.cache.get(key); c.extract != nil && c.extract.from <= asOf && asOf < c.extract.to {
@@ -41,7 +43,8 @@ type extractor struct {
 	heads     headBuilder
 }
 
-// extract returns the extract of b as of a seq, or nil if b has no or many live puts then.
+// extract returns the extract of b as of a seq, or nil if b has no live puts at that seq, or too
+// many.
 func (x *extractor) extract(t *Table, b *dataBlock, sep separator, asOf uint64) (*extract, error) {
 	x.positions = x.positions[:0]
 	hasDeletes := false

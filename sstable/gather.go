@@ -11,9 +11,9 @@ import (
 const gatherGap = 32 << 10
 
 // Gather visits the entries with seqs [first, first+n), which must be in the segment, in no
-// particular order. It takes them from a copy in copies, which may be nil, or else reads each
-// relevant block once, concurrently if the source supports prefetching. Entries have ValueHash but
-// no Value, and are valid only until visit returns.
+// particular order. It takes them from a seq-ordered copy if copies, which may be nil, has one.
+// Otherwise it reads each relevant block once, concurrently if the source supports prefetching.
+// Entries have ValueHash but no Value, and are valid only until visit returns.
 func (t *Table) Gather(first uint64, n int, copies *Transposer, visit func(*Entry) error) error {
 	var e Entry
 	var ordinals []uint64

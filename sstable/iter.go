@@ -35,8 +35,9 @@ type IterOptions struct {
 // yieldBlocks is the number of blocks between calls of IterOptions.Yield.
 const yieldBlocks = 32
 
-// An Iter iterates over the newest version of each key. It yields every such put, but skips the
-// tombstones of blocks that it does not need to read. [Iter.HasSkippedDelete] accounts for those.
+// An Iter iterates over the newest version of each key. It yields every newest version that is a
+// put, but skips the tombstones in blocks that it does not need to read. [Iter.HasSkippedDelete]
+// detects the skipped tombstones.
 //
 // Next and Seek report whether the iterator is on an entry. False means either the end or a
 // permanent error, which Err returns. An Iter is not safe for concurrent use.
@@ -191,7 +192,8 @@ func (it *Iter) Load() bool {
 func (it *Iter) Entry() *Entry { return &it.entry }
 
 // An entry that is more than maxLeafStride ordinals from the previous one would share its leaf tile
-// with few others. Hashing it is then cheaper, unless its value exceeds maxRehashBytes.
+// with few other visited entries. Hashing the entry is then cheaper than reading the tile, unless
+// its value exceeds maxRehashBytes.
 const (
 	maxLeafStride  = 16
 	maxRehashBytes = 2 << 10

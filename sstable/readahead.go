@@ -87,7 +87,8 @@ func (a *readAhead) moveTo(t *Table, at blockRef) {
 	}
 }
 
-// shrinkWindow returns a window that, once quadrupled, is a quarter of w.
+// shrinkWindow returns a sixteenth of w, so that the next request, which quadruples the window,
+// uses a quarter of w.
 func shrinkWindow(w uint64) uint64 { return max(w/16, minReadAhead/4) }
 
 // isNextBlock reports whether b directly follows a. Across partitions it compares only their

@@ -47,7 +47,7 @@ func (x *retainedIndex) fence(tile int) uint64 {
 }
 
 // FindRetainedKey returns the key with this digest if it expires after now, or nil. It reads only
-// the meta tail. Corruption yields a *vfs.CorruptError, never nil.
+// the meta tail. Corruption yields a *vfs.CorruptError, and is never reported as an absent key.
 func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
 	if t.retained.expires[d.scope()] <= now {
 		return nil, nil

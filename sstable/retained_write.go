@@ -15,15 +15,15 @@ type RetainedSource func(after int64, visit func(*RetainedKey) error) error
 //
 // The segment omits the keys that have expired by the time of its last entry. Any member that has
 // the segment applies only commands at or after that time, even if it replays its log or lags, so
-// no outcome depends on such a key. The stored keys therefore follow from the log alone, whenever
-// and from whichever inputs the segment is built.
+// no outcome depends on such a key. The log alone therefore determines the stored keys, regardless
+// of when and from which inputs the segment is built.
 func (w *Writer) SetRetainedKeys(source RetainedSource) { w.retained = source }
 
 // SortRetainedKeys returns a source for keys, which must have distinct digests. It does not modify
 // keys.
 func SortRetainedKeys(keys []RetainedKey) RetainedSource {
-	// Sorting integers is several times faster than sorting records. Each has the start of a digest
-	// in its upper half and an index in its lower half.
+	// Sorting integers is several times faster than sorting records. Each integer has the start of
+	// a digest in its upper half and an index in its lower half.
 	order := make([]uint64, len(keys))
 	for i := range keys {
 		order[i] = keys[i].Key.prefix()>>32<<32 | uint64(i)
@@ -49,8 +49,9 @@ func SortRetainedKeys(keys []RetainedKey) RetainedSource {
 	}
 }
 
-// MergeRetainedKeys returns a source for the keys of adjacent segments, which holds one tile per
-// segment. The digests are distinct, because a key is reused only after it has expired.
+// MergeRetainedKeys returns a source for the keys of adjacent segments. The source holds one tile
+// per segment in memory. The digests are distinct, because a key is reused only after it has
+// expired.
 func MergeRetainedKeys(inputs []*Table) RetainedSource {
 	return func(after int64, visit func(*RetainedKey) error) error {
 		var heads []*retainedCursor // descending by digest, so that the next key is last

@@ -108,8 +108,9 @@ func (s *subset) fitsInCache() bool {
 }
 
 // isWorthSorting reports whether sorting the subset costs less than searching the given number of
-// seqs in the seq index. A reader that pages sorts for each page, but searches only as far as the
-// page extends, so the limit grows with the square root of the number of seqs.
+// seqs in the seq index. A paginating reader repeats the sort for each page, whereas it searches
+// only as far as the page extends. The largest subset that is worth sorting therefore grows with
+// the square root of the number of seqs.
 func (s *subset) isWorthSorting(seqs uint64) bool {
 	const fewBlocks = 64
 	return s.entries <= seqs/8 && s.entries*s.entries <= 64*seqs && (s.blocks <= fewBlocks || s.fitsInCache())

@@ -15,7 +15,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // A seqCopy holds the entries of a subset that fall in a window of seqs, grouped into buckets of
 // consecutive seqs. One pass over the subset's blocks builds it. A copy may omit any entry, which
-// is then read from the segment. That keeps it within its limits whatever the sizes of the entries.
+// is then read from the segment. Omitting entries keeps the copy within its limits, whatever the
+// sizes of the entries.
 type seqCopy struct {
 	subset
 	copyLayout

@@ -13,8 +13,8 @@ type SeqOptions struct {
 	Only       *Selection // nil selects all entries
 	KeysOnly   bool       // omit values
 	LeaveLarge bool       // as in ScanOptions
-	// Copies supplies copies in seq order of the segments that are too large for the block cache.
-	// If it is nil, an entry of such a segment may cost a block read.
+	// Copies supplies seq-ordered copies of the segments that are too large for the block cache. If
+	// it is nil, an entry of such a segment may cost a block read.
 	Copies *Transposer
 }
 
@@ -47,11 +47,11 @@ type SeqIter struct {
 }
 
 // lookupEntries is the number of entries that an iterator yields before it counts as a scan. A
-// lookup of a few entries neither loads a bucket of a copy nor pays toward one.
+// lookup of a few entries neither loads a bucket of a copy nor counts toward building a copy.
 const lookupEntries = 4
 
-// BySeq iterates in ledger order. Its cost depends on the entries that it yields, apart from a
-// search of the seq index, at a few bytes per seq, if opts.Only selects many entries.
+// BySeq iterates in ledger order. Its cost is proportional to the entries that it yields. If
+// opts.Only selects many entries, it also searches the seq index, which costs a few bytes per seq.
 func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 	it := &SeqIter{opts: opts, next: max(opts.From, t.props.FirstSeq), end: t.props.LastSeq + 1}
 	if opts.End > 0 {

@@ -22,8 +22,8 @@ import (
 //	parts, each encoded as its future block after: kind u8 · length u32 · xxhash64
 //
 // Entries arrive in key order, but the seq index is in seq order. A bucket has one slot per seq, so
-// its position in the file is known in advance and it is written sequentially. Finish sorts one
-// bucket at a time in memory.
+// the bucket's position in the file is known in advance and the bucket is written sequentially.
+// Finish sorts one bucket at a time in memory.
 const (
 	bucketSeqs   = 1 << 16
 	bucketRecord = 6

@@ -14,8 +14,9 @@ import (
 
 // Summaries let an Iter skip history. Each data block of keys has a summary that tells at which
 // seqs the block holds a live entry. The puts that are live at the end of the segment are its
-// heads. Where other entries outnumber them, heads are also listed in head blocks. All of this is
-// derived from the entries and optional: an Iter reads a segment without it block by block.
+// heads. Where other entries outnumber them, heads are also listed in head blocks. Summaries and
+// head blocks are derived from the entries and are optional. If a segment has none, an Iter reads
+// it block by block.
 //
 // A head block has the format of a data block. The value of each entry is either the head's leaf
 // hash and value, or empty. An empty value makes the entry a reference, which has only a key and a
@@ -47,8 +48,9 @@ func (l *lifetime) extend(other lifetime) {
 
 // A summary describes a data block, or all blocks of a partition.
 type summary struct {
-	// The lifetimes of the puts. A block in which one key's oldest versions meet the next key's
-	// newest is of no use at the seqs in between, so the last key has a range of its own.
+	// The lifetimes of the puts. The last key has a range of its own. A block may hold one key's
+	// oldest versions followed by the next key's newest versions, and a single range would then
+	// also cover the seqs in between, at which the block has no live put.
 	others, lastKey lifetime
 	newest          uint32 // the highest seq
 	hasDeletes      bool

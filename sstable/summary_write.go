@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// headShare limits the entries of head blocks to this fraction of the bytes of their data blocks and
-// leaf hashes.
+// headShare limits the size of a head block's entries to 1/headShare of the bytes of the data
+// blocks and leaf hashes that they cover.
 const headShare = 8
 
 // A summaryBuilder derives the summaries and head blocks from a Writer's data blocks. It keeps
@@ -78,8 +78,8 @@ func (s *summaryBuilder) addBlock(raw []byte, h segfile.Handle, sep separator) e
 	return nil
 }
 
-// planHeads decides whether to list the heads of the current data block, and whether with their
-// values, in at most budget bytes.
+// planHeads decides whether to list the heads of the current data block, and whether to include
+// their values. The listed heads must fit in budget bytes.
 func (s *summaryBuilder) planHeads(budget int) (isListed, withValues bool) {
 	b, keys, values := &s.block, 0, 0
 	if 3*len(s.positions) > 2*b.count {

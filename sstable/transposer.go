@@ -12,8 +12,9 @@ const (
 	maxCopies        = 16      // admitted at a time
 	maxTrackedCopies = 64      // including those that readers are still paying for
 	maxLoadedBuckets = 64
-	// A copy is in use until it has had no reader for copyInUse, or all have reached its end.
-	// Only a copy that is not in use gives way to another, so readers cannot evict each other.
+	// A copy is in use until it has had no reader for copyInUse, or until all of its readers have
+	// reached its end. Only a copy that is not in use is dropped to make space for another, so
+	// readers cannot evict each other's copies.
 	copyInUse = 10 * time.Second
 	copyIdle  = time.Minute // after which Sweep drops a copy; copyInUse if it was read to its end
 )
@@ -31,8 +32,8 @@ type TransposerOptions struct {
 	// MemoryBytes limits the memory: two thirds for passes and for copies that have no file, and
 	// one third for the buckets that were read last.
 	MemoryBytes uint64
-	// SpareBytes returns the disk space that nothing else needs. A new copy takes at most a
-	// quarter of it. If there is none, copies are in memory and have small windows.
+	// SpareBytes returns the disk space that nothing else needs. A new copy takes at most a quarter
+	// of it. If there is no spare space, copies are kept in memory and have small windows.
 	SpareBytes func() uint64
 	CreateFile func() (ScratchFile, error)
 	Now        func() time.Time
@@ -40,10 +41,10 @@ type TransposerOptions struct {
 	OnFailure  func(error) // called when a copy is abandoned; its readers continue without it
 }
 
-// A Transposer keeps disposable copies in seq order of segments that are being read in seq order.
-// With random keys, consecutive seqs are in unrelated blocks, so a reader of a segment that exceeds
-// the block cache would otherwise read a block for each entry. The readers of a segment build its
-// copy and share it. A Transposer is safe for concurrent use and starts no goroutines.
+// A Transposer keeps disposable, seq-ordered copies of the segments that are being read in seq
+// order. With random keys, consecutive seqs are in unrelated blocks, so a reader of a segment that
+// exceeds the block cache would otherwise read a block for each entry. The readers of a segment
+// build its copy and share it. A Transposer is safe for concurrent use and starts no goroutines.
 type Transposer struct {
 	opts    TransposerOptions
 	share   uint64     // a third of the memory
@@ -137,8 +138,8 @@ func (x *Transposer) dropIf(matches func(*seqCopy) bool) {
 	x.loaded = slices.DeleteFunc(x.loaded, func(b *loadedBucket) bool { return b.copy.isDropped.Load() })
 }
 
-// abandon drops a copy after an error. The error is not the reader's: if it concerns a block that
-// the reader needs, the reader finds it again.
+// abandon drops a copy after an error. The error is not returned to the reader. If it concerns a
+// block that the reader needs, the reader gets the same error when it reads that block.
 func (x *Transposer) abandon(c *seqCopy, err error) {
 	x.mu.Lock()
 	isNew := !c.isDropped.Load() // otherwise the error may come from closing the file

@@ -112,7 +112,7 @@ func (w *verifier) verifyEntry(e *Entry, p *partition, block uint64) error {
 }
 
 // verifyLeafTile compares the computed leaves with the stored tile. A tile that spans two pieces is
-// compared in two parts and hashed with the second.
+// compared in two parts, and is hashed when the second piece is verified.
 func (w *verifier) verifyLeafTile() error {
 	if len(w.leaves) == 0 {
 		return nil

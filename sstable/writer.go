@@ -47,11 +47,13 @@ const (
 	// with 16 KiB blocks, such a read takes 0.6 times as long, and the file is 2 to 5% larger (see
 	// BenchmarkBlockBytes).
 	DefaultBlockBytes = 8 << 10
-	// MaxBlockBytes is the largest target size. It leaves space for any final entry.
+	// MaxBlockBytes is the largest target size. It leaves space for a block's last entry, whatever
+	// that entry's size.
 	MaxBlockBytes = 64 << 10
 
 	defaultLargeValueBytes = 32 << 10
-	// plus MaxBlockBytes, the longest key and the columns, this stays below segfile.MaxBlockBytes
+	// the sum of this limit, MaxBlockBytes, the longest key and the columns stays below
+	// segfile.MaxBlockBytes
 	maxLargeValueBytes = 128 << 10
 )
 

@@ -1,7 +1,7 @@
 package vfs
 
-// A sync of the log waits for the data that other files have ahead of it, in the page cache and in
-// the device. An Appender limits both.
+// A sync of the log has to wait for other files' data that is queued ahead of it, both in the page
+// cache and in the device. An Appender limits the amount of its data in both places.
 const (
 	startSyncBytes = 1 << 20 // written before writeback is started
 	syncBytes      = 4 << 20 // written between syncs

@@ -3,14 +3,14 @@
 //
 //   - OS makes the real calls: fdatasync, fallocate, mmap, msync and flock.
 //   - Mem keeps files in memory and tracks which bytes a power failure could lose. CrashClone
-//     returns a possible state after one.
+//     returns a possible state after such a failure.
 //   - Inject wraps another FS so that a test can fail any call or inspect the state just before it.
 //
 // Callers can rely on the following:
 //
 //   - Durability is explicit. Data is durable once File.Sync or Mapping.Sync returns nil, and a
-//     name once SyncDir of its directory returns nil. Mem can discard everything else, so it is
-//     stricter than ext4, which often keeps more than it guarantees.
+//     name is durable once SyncDir of its directory returns nil. Mem can discard everything else,
+//     so it is stricter than ext4, which often keeps more than it guarantees.
 //   - Space is explicit. Once Preallocate returns nil, a store into a mapping of that range cannot
 //     fail for lack of space, unless the file system is copy-on-write (see DisableCopyOnWrite).
 //   - Mapping.Sync makes bytes durable, but not the file's size. A file that has grown needs one

@@ -63,7 +63,7 @@ func (f *Fault) ShortWrite(n int64) *Fault {
 }
 
 // Fired returns the number of operations that the fault has failed. A test that iterates over n =
-// 0, 1, 2, ... is done when it stays 0.
+// 0, 1, 2, ... is done when Fired stays 0.
 func (f *Fault) Fired() int64 { return f.fired.Load() }
 
 // Hook implements the fault. Use it as NewInject(inner, fault.Hook).

@@ -71,8 +71,8 @@ func (k OpKind) String() string {
 	return fmt.Sprintf("operation %d", uint8(k))
 }
 
-// Mutates reports whether the operation can change the stored or durable state. A crash before any
-// other operation is equivalent to a crash before the next mutating one.
+// Mutates reports whether the operation can change the stored or durable state. A crash before a
+// non-mutating operation is equivalent to a crash before the next mutating one.
 func (k OpKind) Mutates() bool {
 	switch k {
 	case OpCreate, OpRemove, OpRename, OpLink, OpMkdirAll, OpSyncDir, OpLock, OpWriteAt, OpTruncate, OpPreallocate,

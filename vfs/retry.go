@@ -13,8 +13,9 @@ func (w Wait) Retry(call func() error) error {
 	}
 }
 
-// RetrySyncs returns an FS whose directory syncs wait for a file descriptor. A directory sync
-// follows a change that the caller cannot undo, and cannot rely on until the sync succeeds.
+// RetrySyncs returns an FS whose directory syncs wait for a file descriptor. They wait because the
+// caller can neither undo the preceding directory change nor rely on that change until the sync
+// succeeds.
 func RetrySyncs(fsys FS, wait Wait) FS { return syncRetrier{fsys, wait} }
 
 // RetryOpens is like RetrySyncs, but opens and listings wait too. It is meant for work that cannot

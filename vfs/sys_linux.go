@@ -25,8 +25,9 @@ func lowerThreadPriority() {
 	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, whoProcess, uintptr(tid), backgroundIO)
 }
 
-// lockSideThread locks the goroutine to a thread other than the main thread, whose priority is that
-// of the process and which never exits. If it finds none, it locks nothing.
+// lockSideThread locks the goroutine to a thread other than the main thread. The main thread is
+// unsuitable because its priority is that of the process and it never exits. If lockSideThread
+// finds no other thread, it locks nothing.
 func lockSideThread() (tid int, ok bool) {
 	done := make(chan struct{})
 	defer close(done)
@@ -36,7 +37,8 @@ func lockSideThread() (tid int, ok bool) {
 			return tid, true
 		}
 		runtime.UnlockOSThread()
-		// A new goroutine normally runs next on this thread, and then keeps the caller off it.
+		// A new goroutine normally runs next on this thread, and then occupies the thread, so that
+		// the caller resumes on another one.
 		occupied := make(chan struct{})
 		go func() {
 			runtime.LockOSThread()

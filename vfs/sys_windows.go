@@ -76,8 +76,8 @@ func msync([]byte) error { return nil }
 func munmap([]byte) error { return nil }
 
 // lockFile locks a file without blocking. It returns EWOULDBLOCK if the lock is held. It locks a
-// byte far beyond the end, because other processes cannot read a locked range and the file
-// identifies the holder.
+// byte far beyond the end, because other processes must read the file to identify the holder, and
+// they cannot read a locked range.
 func lockFile(fd int, exclusive bool) error {
 	flags := uint32(windows.LOCKFILE_FAIL_IMMEDIATELY)
 	if exclusive {

@@ -9,7 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 )
 
-// MaxBoundBytes limits a bound of a range check. The successor of the longest key fits.
+// MaxBoundBytes limits the start and the end of a range check. It is large enough for the successor
+// of the longest key.
 const MaxBoundBytes = MaxKeyBytes + 1
 
 // A Check is a condition on a key or a key range that writes nothing. Like the condition of an op,

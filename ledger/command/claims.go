@@ -10,10 +10,10 @@ import (
 
 // A Claim states that some ops of a write are a request of their own: an operation of a stream, or
 // a request that a former cluster accepted. Applying the write gives those ops the request's
-// idempotency key, so a later retry of the request appends nothing. If one of its keys is in use,
-// the write appends nothing.
+// idempotency key, so a later retry of the request appends nothing. If the key of any claim is
+// already in use, the write appends nothing.
 //
-// FirstSeq is the index of the first such op. Time and Leaf are ignored.
+// FirstSeq is the index of the first op that the claim covers. Time and Leaf are ignored.
 type Claim = manifest.KeyedWrite
 
 // LevelClaims is the feature level that claims require.

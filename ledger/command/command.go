@@ -34,7 +34,7 @@ const (
 	// requires feature level 5.
 	KindExtended Kind = 12
 	// KindIndexed wraps a write of any kind with its index rows. A decoded Command has the kind of
-	// the write. It and the following kinds require feature level 5.
+	// the wrapped write. KindIndexed and the following kinds require feature level 5.
 	KindIndexed   Kind = 13
 	KindAddIndex  Kind = 14
 	KindDropIndex Kind = 15

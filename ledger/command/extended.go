@@ -27,7 +27,7 @@ func (w *Write) IsExtended() bool { return w.flags()&^flagClaims != 0 }
 
 // AtLevel returns the write to propose in a cluster at the given feature level. Below
 // LevelExtended, that is a copy without the retention and the batch mark. Checks decide the outcome
-// and cannot be dropped, so they result in ErrLevel.
+// and cannot be dropped, so below that level AtLevel returns ErrLevel for a write that has checks.
 func (w *Write) AtLevel(level uint16) (*Write, error) {
 	if level >= LevelExtended || !w.IsExtended() {
 		return w, nil

@@ -88,7 +88,8 @@ type Backfill struct {
 	From, To uint64
 }
 
-// AddVersion adds what an index does with an existing version of a document, for EncodeBackfill.
+// AddVersion indexes an existing version of a document and adds the outcome and any rows to r, for
+// EncodeBackfill.
 func (r *Rows) AddVersion(def *index.Definition, version *tlog.Record, value []byte) {
 	d := Document{Index: def.ID, Position: version.Seq, Key: version.Key}
 	d.Tuples, d.Outcome = def.Tuples(d.Key, &index.Value{Bytes: value, IsEncrypted: erasure.IsEnvelope(version.ContentType)})

@@ -32,8 +32,8 @@ type Lookups struct {
 	// Newest has one element per op that depends on its key, followed by one per check. It is empty
 	// if there are no lookups. For a range check, it holds any one entry that violates the check.
 	Newest []Lookup
-	// KeysUnusedBelow indicates that no entry below this seq retains an unexpired idempotency key
-	// that the write matches. It is encoded only for a write with a retention.
+	// KeysUnusedBelow is a seq below which no entry retains an unexpired idempotency key that the
+	// write matches. It is encoded only for a write with a retention.
 	KeysUnusedBelow uint64
 }
 

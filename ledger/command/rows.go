@@ -21,8 +21,9 @@ const (
 var ErrTooManyRows = fmt.Errorf("the batch needs more than %d index rows, or more than %d MiB of them: split it into smaller batches",
 	MaxRows, MaxRowBytes>>20)
 
-// Rows states what indexes do with some documents. The proposer derives it from their values, so
-// that applying a command parses no JSON. The zero value is empty.
+// Rows holds the result of indexing some documents: for each document and index, the outcome and
+// any rows. The proposer derives Rows from the documents' values, so that applying a command parses
+// no JSON. The zero value is empty.
 //
 // Each document is encoded as:
 //
@@ -90,7 +91,8 @@ func appendBytes(b, field []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
 }
 
-// Documents yields the documents of a decoded write or backfill. Each is valid until the next.
+// Documents yields the documents of a decoded write or backfill. Each document is valid until the
+// next one is yielded.
 func (c *Command) Documents() iter.Seq[*Document] {
 	return func(yield func(*Document) bool) {
 		for d := wire.NewDecoder(c.Rows.encoded); d.Left() > 0; {

@@ -40,14 +40,17 @@ type Write struct {
 	// The remaining fields require LevelExtended; see AtLevel.
 	Checks []Check // evaluated before the conditions of Ops
 	// Retention is how long the ledger remembers IdempotencyKey and the keys of Claims. If it is
-	// zero, only the idempotency window does. It is not encoded if there is no such key.
+	// zero, only the idempotency window remembers them. Retention is not encoded if the write has
+	// no idempotency key and no claims.
 	Retention Duration
 	IsBatch   bool // the ledger records that the entries belong to one batch
 
 	// ErasureRevision is the revision of the erasure state at which the values were encrypted, or 0.
-	// The node sets it. The write is stale if one of its keys was erased since.
+	// The node sets it. The write is stale if one of its encryption keys has been erased since that
+	// revision.
 	ErasureRevision uint64
-	// Follows makes a write with an ErasureRevision stale if the one before it in the log was.
+	// Follows makes a write with an ErasureRevision stale if the previous encrypted write in the
+	// log was stale.
 	Follows bool
 }
 
@@ -58,7 +61,7 @@ func OwnedKey(principal, key string) string { return principal + "\x00" + key }
 // SentKey returns the idempotency key as the client sent it.
 func (w *Write) SentKey() string { return SentKey(w.Principal, w.IdempotencyKey) }
 
-// SentKey reverses OwnedKey. It returns a key that principal does not own unchanged.
+// SentKey reverses OwnedKey. If principal does not own the key, SentKey returns the key unchanged.
 func SentKey(principal, key string) string {
 	if rest, ok := strings.CutPrefix(key, principal); ok && principal != "" && strings.HasPrefix(rest, "\x00") {
 		return rest[1:]

@@ -77,8 +77,8 @@ func (w *IdempotencyWindow) Snapshot() []*KeyedWrite {
 }
 
 // Since returns copies of the writes that start at or after seq, oldest first and without their
-// leaf hashes. The list is complete from the seq complete, which is greater than seq if the window
-// may have evicted such a write.
+// leaf hashes. The result named complete is the seq from which the list is complete. It is greater
+// than seq if the window may have evicted a write that starts at or after seq.
 func (w *IdempotencyWindow) Since(seq uint64) (writes []*KeyedWrite, complete uint64) {
 	w.mu.Lock()
 	order := w.Snapshot()

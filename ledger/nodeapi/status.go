@@ -40,9 +40,11 @@ type Status struct {
 	EarlierFailovers []*Failover
 	// the new HTTP addresses that fenced members have announced, by node ID
 	Moved map[uint64]string
-	// the members that have returned from every failover that lost them, even if removed since
+	// the members that have returned after every failover that listed them as lost, including
+	// members that have since been removed
 	Returned []uint64
-	// the free space of the data directory, and how much of it writes must leave; 0 if unknown
+	// the free space of the data directory, and how much of that space writes must leave free; 0 if
+	// unknown
 	FreeBytes, ReserveBytes uint64
 }
 
