@@ -28,8 +28,8 @@ func (p *backoff) recordFailure(now time.Time, err error, random float64) time.D
 }
 
 // Each segment has its own backoff, so one that cannot be uploaded, evicted or fetched does not
-// delay the others. When objstore.StoreFails different segments fail consecutively, the store is
-// assumed to be failing and all of them wait.
+// delay the others. When the number of different segments that fail consecutively reaches
+// objstore.StoreFails, the store is assumed to be failing and all segments wait.
 
 // failure holds the last upload or eviction error of one segment, and its backoff.
 type failure struct {

@@ -35,7 +35,8 @@ type Daemon struct {
 	cancel   context.CancelFunc
 
 	// verified holds the uploads waiting to be recorded in the log. announced is the state that
-	// this node published as leader. Their values, and that of checkedLatest, are immutable.
+	// this node published as leader. The values that these two fields and checkedLatest point to
+	// are immutable.
 	verified  atomic.Pointer[[]*upload]
 	announced atomic.Pointer[published]
 	// fenced is set if the archive must not be modified, because it belongs to another cluster or

@@ -27,8 +27,8 @@ type Host struct {
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
-	// Manual means that the caller drives the steps and the clock does not advance during one. All
-	// work runs inline.
+	// Manual means that the caller drives the steps and the clock does not advance during a step.
+	// All work runs inline.
 	Manual    bool
 	Heartbeat time.Duration
 	// AnswerTimeout is how long to wait for another member's response. LeaderPatience is how long
@@ -47,7 +47,8 @@ type Host struct {
 	NumberedNames func() bool
 
 	// RestoredFrom reports whether this ledger was restored from the given publication. MayTakeOver
-	// reports whether this cluster may take over an archive whose newest publication it is.
+	// reports whether this cluster may take over an archive, given that archive's newest
+	// publication.
 	RestoredFrom, MayTakeOver func(*archive.Latest) bool
 	// FailedOver means that the cluster was created by a failover.
 	FailedOver bool
@@ -70,7 +71,7 @@ type Host struct {
 	Incarnation func() uint64
 
 	// OtherMembers returns the IDs of the other members. Repair fetches a segment's file from one
-	// of them, and Repairing reports whether that may still succeed.
+	// of them, and Repairing reports whether such a fetch may still succeed.
 	OtherMembers func() []uint64
 	Repair       func(segment, problem string)
 	Repairing    func(segment string) bool

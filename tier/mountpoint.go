@@ -17,13 +17,14 @@ import (
 type Claim string
 
 const (
-	// ClaimMade means that the node has seen the directory's claim. It is never claimed again.
+	// ClaimMade means that the node has seen the directory's claim. The directory is never claimed
+	// again.
 	ClaimMade Claim = ""
-	// ClaimNew is for the directory of a new ledger, or one configured to replace another store. It
-	// is claimed.
+	// ClaimNew is for the directory of a new ledger, or for a directory that is configured to
+	// replace another store. The node claims such a directory.
 	ClaimNew Claim = "new"
-	// ClaimJoined is for the directory that a node joined with. Only the leader of a ledger with no
-	// objects claims it.
+	// ClaimJoined is for the directory that a node joined with. The node claims that directory only
+	// if the node is the leader and the ledger has no objects.
 	ClaimJoined Claim = "joined"
 )
 

@@ -12,9 +12,9 @@ type Options struct {
 	Store  objstore.Store   // required; the caller closes it
 	Ranges *objstore.Ranges // for cold reads; required; the caller closes it after Node.Close
 	// Private means that no other member can reach the store, as with a directory inside this
-	// node's data directory. It is written only while the ledger has one member. With more members
-	// it is read-only, and its contents are served to members that fetch them. By default all
-	// members share the store.
+	// node's data directory. Such a store is written only while the ledger has one member. With
+	// more members it is read-only, and its contents are served to members that fetch them. By
+	// default all members share the store.
 	Private bool
 	// Backup means that the ledger was restored from this store, which is then read-only.
 	Backup bool
@@ -40,8 +40,8 @@ type Options struct {
 	DeleteAfter time.Duration
 	// Pins are key prefixes. Segments that may contain such keys are not evicted.
 	Pins [][]byte
-	// Region, if set, decides which files are evicted and fetched instead of MinAge and FetchReads.
-	// Pins and MaxLocalBytes still apply.
+	// Region, if set, replaces MinAge and FetchReads in deciding which files are evicted and
+	// fetched. Pins and MaxLocalBytes still apply.
 	Region *RegionRule
 	// UploadBytesPerSecond limits uploads and, separately, read-backs. The default is no limit. It
 	// is ignored in manual mode.

@@ -42,7 +42,7 @@ func (t *Daemon) nextPublication(now time.Time) *task {
 		return nil
 	}
 	if term := t.host.Status().Term; a.term != term {
-		// A new leader reads the archive immediately, because it may lack a revocation.
+		// A new leader reads the archive immediately, because the archive may lack a revocation.
 		a.term, a.known, a.due, a.backoff = term, false, true, backoff{}
 	}
 	if !a.due || t.running[jobPublish] > 0 || now.Before(a.until) {
@@ -193,8 +193,9 @@ func (t *Daemon) readPublished(ctx context.Context, latest archive.Latest) (publ
 }
 
 // selectState returns the state to publish and the next candidate. The state to publish is the
-// newest complete one, or nil if no complete state differs from the published state. A candidate is
-// kept until it is complete, because under load the newest state is never complete.
+// newest complete one, or nil if no complete state differs from the published state. A state is
+// complete once all of its segments have objects. A candidate is kept until it is complete, because
+// under load the newest state is never complete.
 func (t *Daemon) selectState(was published, candidate *manifest.State) (state, next *manifest.State, err error) {
 	newest := t.host.Ledger().Candidate()
 	for _, c := range []*manifest.State{newest, candidate} {

@@ -94,8 +94,8 @@ func (t *Daemon) planRegionMoves(placed []ledger.Placed, now time.Time) {
 }
 
 // regionPolicy implements LocalPolicy for a node with a RegionRule. A manifest has only key ranges,
-// so installing a snapshot fetches a segment only if its range proves that the rule keeps it. Later
-// rounds fetch the other kept segments, space permitting.
+// so installing a snapshot fetches a segment only if the segment's key range proves that the rule
+// keeps that segment. Later rounds fetch the other kept segments, space permitting.
 func (t *Daemon) regionPolicy(must func(*manifest.Segment) bool) (localBytes uint64, keep func(*manifest.Segment) bool) {
 	return 1, func(g *manifest.Segment) bool {
 		v, _ := t.opts.Region.classifyRange(g.MinKey, g.MaxKey)

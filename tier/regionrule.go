@@ -40,7 +40,8 @@ func (r *RegionRule) classifyRange(minKey, maxKey []byte) (v verdict, open [][]b
 }
 
 // spareBytes is the free space to maintain on top of the node's reserve. With less free space, even
-// files that the rule keeps are evicted. A fetch must leave twice as much, to avoid thrashing.
+// files that the rule keeps are evicted. A fetch must leave twice as much space free, to avoid
+// thrashing.
 const spareBytes = 64 << 20
 
 // classifiedSegment is a segment as input to planByRule.
@@ -51,9 +52,10 @@ type classifiedSegment struct {
 	evictable bool // its file can be evicted now
 }
 
-// planByRule plans one round. Released files are always evicted. Others are evicted only when space
-// is short, least read first. limit caps the total file size unless it is 0, and free is the
-// available disk space. Kept segments are fetched newest first, space permitting.
+// planByRule plans one round. Files with the verdict released are always evicted. Other files are
+// evicted only when space is short, least read first. limit caps the total file size unless it is
+// 0, and free is the available disk space. Kept segments are fetched newest first, space
+// permitting.
 func planByRule(segments []classifiedSegment, limit, free uint64) (evictions, fetches []placement) {
 	var local uint64
 	for _, g := range segments {

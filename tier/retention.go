@@ -21,9 +21,9 @@ type hold struct {
 // segment only if there are none. st is the leader's status. recordedAt is a log index at or after
 // the record of the object's replacement, or 0 if it has no replacement.
 //
-// A member whose log lacks that record still reads the object, and would have no other copy if it
-// continued the ledger after a failover or recovery. A lost member may need any object, because the
-// leader does not know its history.
+// A member whose log lacks that record still reads the object. If that member continued the ledger
+// after a failover or recovery, it would have no other copy of the segment. A lost member may need
+// any object, because the leader does not know its history.
 func holdFor(st *raft.Status, recordedAt uint64, lost []uint64) hold {
 	h := hold{lost: lost}
 	for _, p := range st.Peers {
@@ -42,7 +42,8 @@ func holdFor(st *raft.Status, recordedAt uint64, lost []uint64) hold {
 // is the newest publication of this ledger, or nil.
 //
 // A failover may turn out to be void. The former cluster then takes the archive back and sweeps the
-// objects that it does not know, unless a publication shows it that the histories have diverged.
+// objects that it does not know. It refrains only if a publication shows that the two histories
+// have diverged.
 func awaitsPublication(lastSeq uint64, failedOver bool, latest *archive.Latest) bool {
 	return failedOver && (latest == nil || lastSeq >= latest.TreeSize)
 }

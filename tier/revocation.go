@@ -8,10 +8,11 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// Archive readers and restored ledgers use the access keys of the published state. When the ledger
+// Archive readers and restored ledgers use the access keys of the published state. If the ledger
 // revokes access that a published or sealed state allows, the leader therefore does not wait for
-// the policy. It seals the revocation, and then starts a request that uploads and publishes
-// everything. The need is derived from the states, so a new leader continues the work.
+// the tiering policy. It seals the memtable that contains the revocation, and then starts a request
+// that uploads and publishes everything. The leader detects an unpublished revocation by comparing
+// these states with the ledger, so a new leader continues the work.
 
 // revocationRetry is the time between attempts while the store fails. It does not grow, because
 // readers accept the revoked key until an attempt succeeds.

@@ -18,10 +18,10 @@ import (
 //	meta tail      checksums and root   the object
 //	object         recorded SHA-256     the segment's file, here or on another member
 //
-// Each member reads its own files. Only the leader reads objects, so that each is read once, and it
-// does so less often because reads may cost money. A pass is spread over its interval and starts at
-// a random copy, so a node that restarts often reads no more than others. Copies in which a read
-// found corruption take priority (scrubsuspect.go).
+// Each member reads its own files. Only the leader reads objects, so that each is read once. It
+// reads objects less often than files, because object reads may cost money. A pass is spread over
+// its interval and starts at a random copy, so a node that restarts often reads no more than
+// others. Copies in which a read found corruption take priority (scrubsuspect.go).
 //
 // Corruption must be seen twice before a copy is replaced: a repair rereads the file, and the
 // scrubber rereads the object. The scrubber holds a reference to the table it reads, but no lock. A
@@ -53,12 +53,12 @@ type Scrubber struct {
 	retrying string
 	// uploading is the name of the object that a repair is uploading, or "".
 	uploading string
-	// suspects maps the segments in whose object or meta tail a read found corruption to the time
-	// of their check.
+	// suspects holds the segments for which a read found corruption in the object or the meta tail.
+	// It maps each segment to the time of its check.
 	suspects     map[string]time.Time
 	checkedUntil map[string]time.Time // earliest recheck of a checked suspect
 	// unreadable holds the objects that could not be read, by segment ID. unreadableStreak holds
-	// those since the last successful read.
+	// the objects that have failed since the last successful read.
 	unreadable       map[string]*backoff
 	unreadableStreak failureStreak
 	watched          findings
@@ -69,8 +69,9 @@ type Scrubber struct {
 type ScrubOptions struct {
 	Store          objstore.Store // may be nil
 	BytesPerSecond int64          // Step's read rate; if not positive, only suspects are read
-	// Interval is the minimum duration of a pass over this node's files, and ObjectsInterval of a
-	// pass over the objects. A negative ObjectsInterval disables object passes.
+	// Interval is the minimum duration of a pass over this node's files, and ObjectsInterval is the
+	// minimum duration of a pass over the objects. A negative ObjectsInterval disables object
+	// passes.
 	Interval, ObjectsInterval time.Duration
 	Seed                      uint64 // selects where the first passes start
 }

@@ -106,8 +106,8 @@ func (s *Scrubber) lockEviction(id string) (done func(), ok bool) {
 	return s.repairMu.Unlock, true
 }
 
-// fileFetched records that a segment's file was fetched, and reports whether that was for an object
-// repair.
+// fileFetched records that a segment's file was fetched, and reports whether the file was fetched
+// in order to repair an object.
 func (s *Scrubber) fileFetched(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -22,9 +22,9 @@ import (
 // node stops at that point, the next leader to read the object repairs it.
 //
 // The corruption may have happened in transit while the object is intact. Three things are
-// therefore checked before deleting it: the local file has the recorded SHA-256, the store has
-// accepted and returned the same bytes under another name (scrubtrial.go), and a reread shows the
-// same corruption. Corruption in transit would differ between reads.
+// therefore checked before the object is deleted: the local file has the recorded SHA-256, the
+// store has accepted and returned the same bytes under another name (scrubtrial.go), and a reread
+// shows the same corruption. Corruption in transit would differ between reads.
 
 var (
 	errFileRequested = errors.New("the segment file is being fetched from a member to rebuild the object")

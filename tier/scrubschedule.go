@@ -41,8 +41,8 @@ func (r *schedule) wakeAt(now time.Time) time.Time {
 	return r.due
 }
 
-// advancePast moves to the copy after this one. The delay is this copy's share of the interval, by
-// bytes.
+// advancePast moves to the copy after this one. The delay is a fraction of the interval,
+// proportional to this copy's share of the total bytes.
 func (r *schedule) advancePast(now time.Time, first, bytes, total uint64) {
 	r.nextSeq = first + 1
 	r.due = now.Add(time.Duration(float64(r.interval) * float64(bytes) / float64(max(total, 1))))

@@ -26,7 +26,8 @@ func (s *Scrubber) ReportCorruptObject(err error) {
 	}
 }
 
-// corruptSegmentID returns the segment whose object err refers to, or "" if that is unknown.
+// corruptSegmentID returns the ID of the segment whose object is named in err, or "" if that is
+// unknown.
 func corruptSegmentID(err error, store objstore.Store) string {
 	if cold := (*ledger.ColdError)(nil); errors.As(err, &cold) {
 		return cold.Segment
@@ -117,8 +118,8 @@ func (s *Scrubber) checkOutdated(id string, o manifest.Object) {
 
 // hasIntactCompaction reports whether the compaction that absorbed a segment has an intact object,
 // as far as this member knows. If another member is the leader, that member repairs a corrupt
-// object. If this member is the leader, it has no file to repair from, so the object must read back
-// intact now.
+// object. If this member is the leader, it has no file to repair from, so it reads the object now
+// and requires it to be intact.
 func (s *Scrubber) hasIntactCompaction(id string) bool {
 	first, last, err := tlog.ParseSegmentID(id)
 	if err != nil {

@@ -112,8 +112,8 @@ func (t *Daemon) problemOf(job job) condition.Report {
 	return report
 }
 
-// Damaged appends the corrupt objects and failed uploads known to this node. A follower appends
-// nothing. t may be nil.
+// Damaged appends to out the corrupt objects and failed uploads known to this node. A follower
+// appends nothing. t may be nil.
 func (t *Daemon) Damaged(out []nodeapi.Damage) []nodeapi.Damage {
 	if t == nil || !t.IsLeader() {
 		return out

@@ -112,7 +112,8 @@ func (t *Daemon) noteRecorded(name string) *objectRecord {
 }
 
 // isHeld reports whether a member may still need an object that is due for deletion (see holdFor).
-// A member that has caught up gets another Options.DeleteAfter to switch to the replacement.
+// Once a member has caught up, the object is kept for another Options.DeleteAfter, so that the
+// member can switch to the replacement.
 func (t *Daemon) isHeld(o objstore.Object) bool {
 	replacement, lost := t.compactedObject(o.Key), t.host.AwaitedMembers()
 	t.mu.Lock()
@@ -148,8 +149,8 @@ func (t *Daemon) forgetUnrecorded() {
 
 // isNeeded reports whether an object must be kept. These objects are needed: the object of any
 // recorded segment, even if its upload is not yet recorded; any object in the published state; and
-// the inputs of a compaction whose output is not yet published. The archive consists of those
-// inputs until then, and members may read them.
+// the inputs of a compaction whose output is not yet published. Until the output is published, the
+// archive still references those inputs, and members may read them.
 func (t *Daemon) isNeeded(name string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

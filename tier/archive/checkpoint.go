@@ -8,8 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// putCheckpoint stores the checkpoint under its size and returns the stored note. The first write
-// wins, so the note may be another publisher's, with different signatures or none.
+// putCheckpoint stores the checkpoint under its size and returns the stored note. If the object
+// already exists, it is kept, so the returned note may be another publisher's, with different
+// signatures or none.
 func (w *publisher) putCheckpoint(ctx context.Context) ([]byte, error) {
 	name := objstore.CheckpointNameAt(w.treeSize())
 	err := w.putOnce(ctx, name, w.p.Checkpoint)

@@ -19,7 +19,7 @@ import (
 type CopyOptions struct {
 	Retry    objstore.Retry // per object; the zero value makes 3 attempts
 	Parallel int            // concurrent objects; default 8
-	// SegmentsOnly omits the published state. It is for a cluster that will publish again in the
+	// SegmentsOnly omits the published state. Use it if a cluster will publish its own state to the
 	// copy, since the source may now belong to another cluster.
 	SegmentsOnly bool
 	// Scratch creates temporary storage for one object, which is verified before it is uploaded.
@@ -70,8 +70,8 @@ type CopyError struct {
 const maxCopyErrors = 100
 
 // Copy copies an archive to another store. A plain file copy does not work, because each kind of
-// store has its own object format. The target's latest is updated only after everything it
-// references has been copied. Objects already in the target are skipped, so calling Copy again
+// store has its own object format. The target's pointer "latest" is updated only after everything
+// it references has been copied. Objects already in the target are skipped, so calling Copy again
 // resumes an interrupted copy.
 //
 // An error means that the copy cannot continue: a store is failing, the source has no archive, or
@@ -111,7 +111,7 @@ func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copi
 	return &c.result, c.publishPointers(ctx, latest, now, etag)
 }
 
-// readNeeded reads the source's latest and fills in c.need.
+// readNeeded reads the source's "latest" object and fills in c.need.
 func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	c.need = make(map[string]manifest.Object)
 	latest, err := ReadLatest(ctx, c.from)
@@ -132,7 +132,7 @@ func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	return latest, nil
 }
 
-// readTarget returns the target's latest and its ETag. It returns an error if the target's latest
+// readTarget returns the target's "latest" object and its ETag. It returns an error if that object
 // is newer than the source's, which means that a cluster is publishing to the target.
 func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, etag string, err error) {
 	now, etag, err = readLatest(ctx, c.to)
@@ -210,8 +210,8 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 	return nil
 }
 
-// publishPointers sets the target's pointers to the source's values at the start of the copy. now
-// and etag describe the target's current latest.
+// publishPointers sets the target's pointers to the source's values at the start of the copy. The
+// arguments now and etag describe the target's current "latest" object.
 func (c *copier) publishPointers(ctx context.Context, latest, now Latest, etag string) error {
 	p, err := ReadVersion(ctx, c.to, latest)
 	if err != nil {

@@ -13,20 +13,21 @@
 //
 // Invariants:
 //
-//   - Everything that latest references is complete. All objects except the two pointers are
-//     immutable and are written before latest. The archive is therefore always readable, even after
-//     a crash at any point in Publish.
+//   - Everything that "latest" references is complete. All objects above except the two pointers,
+//     "latest" and "checkpoint", are immutable and are written before "latest". The archive is
+//     therefore always readable, even after a crash at any point in Publish.
 //   - The published tree only grows. Publish first reads the published state and proceeds only if
-//     the local tree has the same root at that size. A ledger that has diverged, such as a survivor
-//     of a cluster that was restored, gets a *ConflictError. Pointers are updated with If-Match, so
-//     concurrent publishers cannot silently overwrite each other.
+//     the local tree has the same root at that size. A ledger that has diverged, such as that of a
+//     member which kept running after its cluster was restored elsewhere, gets a *ConflictError.
+//     Pointers are updated with If-Match, so concurrent publishers cannot silently overwrite each
+//     other.
 //   - An archive is owned by one cluster, and only the owner publishes. Ownership changes only
-//     through TakeOver, which rewrites latest with If-Match so that the previous owner cannot
+//     through TakeOver, which rewrites "latest" with If-Match so that the previous owner cannot
 //     publish afterwards. Publish returns an *OwnerError to any other cluster. Readers can ignore
 //     ownership.
-//   - A state is never replaced by a less compacted one. Over the entries they share, every segment
-//     boundary of the new state is also one of the published state, because the objects of
-//     compacted segments may have been deleted.
+//   - A state is never replaced by a less compacted one. Within the entries that both states have,
+//     every segment boundary of the new state must also be a boundary in the published state. The
+//     reason is that the objects of a compaction's inputs may have been deleted.
 //   - The identity, manifest, frontier and checkpoint that Read returns are consistent. Read does
 //     not read segments. Callers that open them must check them against the roots in the manifest.
 //

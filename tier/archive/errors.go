@@ -59,8 +59,8 @@ func (e *ConflictError) Error() string {
 		e.Store, e.Object, e.Size, root(e.Published), root(e.Own))
 }
 
-// OwnerError means that the archive belongs to another cluster of the same ledger, which was
-// restored from it or published first. Nothing was changed.
+// OwnerError means that the archive belongs to another cluster of the same ledger. That cluster was
+// restored from the archive, or was the first to publish. Nothing was changed.
 type OwnerError struct {
 	Store string
 	Owner Owner

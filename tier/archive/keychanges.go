@@ -7,9 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// A checkpoint is signed at publication, and the ledger's key may have changed since its last
-// entry. A published manifest therefore carries the most recent key change notes, which let a
-// reader get from an old key to the signing key. They are not part of the state.
+// A checkpoint is signed at publication, and the ledger's key may have changed since the last
+// published entry. A published manifest therefore carries the most recent key change notes, which
+// let a reader get from an old key to the signing key. They are not part of the state.
 
 const (
 	keyChangesSetting = "key_changes"

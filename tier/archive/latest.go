@@ -15,7 +15,7 @@ import (
 // segments.
 const maxManifestBytes = 512 << 20
 
-// Latest is the content of the latest object, which references the newest published state.
+// Latest is the content of the object named "latest", which references the newest published state.
 type Latest struct {
 	Version        uint64 // incremented on every update
 	LedgerID       string
@@ -111,9 +111,9 @@ func (o *Owner) validate(version uint64) error {
 	return nil
 }
 
-// ReadLatest reads latest with one small request, which makes it suitable for polling. It returns
-// ErrNothingPublished if latest does not exist, a *vfs.CorruptError if latest is unreadable, or the
-// store's error.
+// ReadLatest reads the "latest" object with one small request, which makes it suitable for polling.
+// It returns ErrNothingPublished if the object does not exist, a *vfs.CorruptError if it is
+// unreadable, or the store's error.
 func ReadLatest(ctx context.Context, s objstore.Store) (Latest, error) {
 	l, _, err := readLatest(ctx, s)
 	return l, err

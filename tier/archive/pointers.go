@@ -7,9 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// updateLatest points latest at the new state and records the publishing cluster as the owner. The
-// update is conditional, so it cannot overwrite a concurrent takeover: latest must still match
-// etag, or must not exist if the version is 0.
+// updateLatest points the "latest" object at the new state and records the publishing cluster as
+// the owner. The update is conditional, so it cannot overwrite a concurrent takeover: the object
+// must still match etag, or must not exist if the version is 0.
 func (w *publisher) updateLatest(ctx context.Context, now *Latest, etag string) error {
 	w.latest.Version, w.latest.Owner = now.Version+1, now.Owner
 	if now.Owner.Cluster != w.p.Cluster {

@@ -36,14 +36,14 @@ type Publication struct {
 // maxPointerAttempts limits how often Publish restarts after losing a race with another publisher.
 const maxPointerAttempts = 4
 
-// Publish publishes a state. It writes the tiles, checkpoint and manifest, then latest, then the
-// checkpoint pointer. It is idempotent and may be retried after any error. If the state is already
-// published, it completes any remaining steps and succeeds.
+// Publish publishes a state. It writes the tiles, checkpoint and manifest, then the "latest"
+// pointer, then the checkpoint pointer. It is idempotent and may be retried after any error. If the
+// state is already published, it completes any remaining steps and succeeds.
 //
-// It returns an *OwnerError if another cluster owns the archive, ErrBehind if the published state
-// is newer or the local tree is shorter, a *ConflictError if the published tree is not a prefix of
-// the local tree, a *ForeignError for another ledger's archive, a *vfs.CorruptError for a corrupt
-// object, or an error from the store or the tree.
+// It returns an *OwnerError if another cluster owns the archive, and a *ForeignError if the archive
+// belongs to another ledger. It returns ErrBehind if the published state is newer or the local tree
+// is shorter, and a *ConflictError if the published tree is not a prefix of the local tree. A
+// corrupt object results in a *vfs.CorruptError. Other errors come from the store or the tree.
 func Publish(ctx context.Context, s objstore.Store, p Publication) error {
 	w, err := newPublisher(s, p)
 	if err != nil {
@@ -205,8 +205,8 @@ func (w *publisher) checkCompactions(ctx context.Context, now *Latest) error {
 	return nil
 }
 
-// putObjects uploads everything that latest will reference except the segments, which already
-// exist. from is the published tree size.
+// putObjects uploads everything that the "latest" object will reference, except the segments, which
+// already exist. from is the published tree size.
 func (w *publisher) putObjects(ctx context.Context, from uint64) (err error) {
 	if err := w.putTiles(ctx, from); err != nil {
 		return err

@@ -8,14 +8,14 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TakeOver transfers ownership of the archive, for a restore that continues in the archive it reads
-// from. The previous owner can then no longer publish, so the restored state stays the newest until
-// the new cluster publishes. claimant receives the current latest and returns the new owner, or ""
-// to change nothing. Only the owner and the version are updated, using If-Match. Nothing changes if
-// the cluster is already the owner, so an interrupted restore can be rerun, by the same cluster or
-// by another.
+// TakeOver transfers ownership of the archive. It is for a restored cluster that will publish to
+// the archive from which it was restored. The previous owner can then no longer publish, so the
+// restored state stays the newest until the new cluster publishes. The function claimant receives
+// the current Latest and returns the new owner, or "" to change nothing. Only the owner and the
+// version are updated, using If-Match. Nothing changes if the cluster is already the owner, so an
+// interrupted restore can be rerun, by the same cluster or by another.
 //
-// TakeOver returns the resulting latest. It does not retry failed requests. It returns the errors
+// TakeOver returns the resulting Latest. It does not retry failed requests. It returns the errors
 // of ReadLatest and the store.
 func TakeOver(ctx context.Context, s objstore.Store, claimant func(now Latest) string) (Latest, error) {
 	for range maxPointerAttempts {

@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// newTiles yields the tiles in a tree of to leaves that are not in a tree of from leaves. These are
-// full tiles, plus a partial tile at the right edge of each level.
+// newTiles yields the tiles that are added when a tree grows from the size from to the size to.
+// These are full tiles, plus a partial tile at the right edge of each level.
 func newTiles(from, to uint64) iter.Seq[merkle.Tile] {
 	return func(yield func(merkle.Tile) bool) {
 		for level := 0; level < 8; level++ {
@@ -29,7 +29,7 @@ func newTiles(from, to uint64) iter.Seq[merkle.Tile] {
 	}
 }
 
-// putTiles uploads the tiles added since the tree had from leaves.
+// putTiles uploads the tiles that were added since the tree had the size from.
 func (w *publisher) putTiles(ctx context.Context, from uint64) error {
 	if w.p.Parallel == 1 {
 		for t := range newTiles(from, w.treeSize()) {

@@ -24,9 +24,9 @@ type Body struct {
 	Size   int64
 	SHA256 [sha256.Size]byte // hash of all Size bytes
 
-	// sum is the xxhash64 of the content that NewBody read, whose SHA-256 is sumOf. It detects a
-	// later read returning different bytes at a tenth of the cost of SHA-256. It is valid only
-	// while SHA256 equals sumOf.
+	// sum is the xxhash64 of the content that NewBody read, whose SHA-256 is sumOf. With sum, a
+	// later read that returns different bytes is detected at a tenth of the cost of SHA-256. sum is
+	// valid only while SHA256 equals sumOf.
 	sum   uint64
 	sumOf [sha256.Size]byte
 }

@@ -8,10 +8,10 @@
 // Every store guarantees the following:
 //   - Objects are created atomically. [Store.Put] never overwrites. Concurrent puts of one key,
 //     from any process, create one object, and exactly one of them succeeds. Only the archive's
-//     mutable pointers use [Store.Replace].
+//     mutable pointers and its signed time use [Store.Replace].
 //   - An object is never created with contents that do not match the SHA-256 given with them.
-//     Readers detect later corruption, using the block checksum for a block and [ReadAll] for a
-//     whole object.
+//     Readers detect later corruption: a read of one block verifies the block's checksum, and
+//     [ReadAll] verifies a whole object.
 //   - There are no short reads. A body that ends before the requested length is an error, and
 //     nothing is read past that length.
 //   - ETags are opaque and must not be treated as hashes.
@@ -24,11 +24,12 @@
 // These components are built on a store, and each serves one ledger:
 //
 //   - [Ranges] performs range reads of sealed objects for all readers, and [Cold] exposes one
-//     object as a segfile.Source. A read returns within its deadline with the data, with an
-//     [*UnavailableError], which implies nothing about the object, or with a *vfs.CorruptError if
-//     the object is missing or differs from its record. The caller verifies the block checksum and,
-//     on a mismatch, retries once bypassing all caches ([Cold.ReadFresh]). Ranges runs one
-//     goroutine per request in flight and waits for them in Close. [RangeCache] runs none.
+//     object as a segfile.Source. A read returns within its deadline, with one of three results:
+//     the data; an [*UnavailableError], which implies nothing about the object; or a
+//     *vfs.CorruptError, if the object is missing or differs from its record. The caller verifies
+//     the block checksum and, on a mismatch, retries once bypassing all caches ([Cold.ReadFresh]).
+//     Ranges runs one goroutine per request in flight and waits for them in Close. [RangeCache]
+//     runs none.
 //   - [Uploader] uploads a segment and reads it back. It is the only source of a [SealedObject]
 //     that may be recorded.
 //   - [Sweep] deletes unreferenced objects. Its Keep function must cover every object that is

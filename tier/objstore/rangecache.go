@@ -24,8 +24,8 @@ type RangeCacheOptions struct {
 	// MaxRanges limits the in-memory index, at about 150 bytes per range. The default is 262,144.
 	MaxRanges int
 	// ReserveBytes returns the disk space that must remain free. The cache does not grow into the
-	// reserve, and evicts old files to restore it when it admits new ranges. If nil, nothing is
-	// reserved.
+	// reserve, and evicts old files to free the reserve again when it admits new ranges. If nil,
+	// nothing is reserved.
 	ReserveBytes func() int64
 	Now          func() time.Time // default time.Now
 	Logger       *slog.Logger     // optional

@@ -41,14 +41,14 @@ type prefetchChunk struct {
 }
 
 const (
-	// A request costs both sides about as much as transferring a large fraction of a MiB, so scans
-	// that announce large ranges get larger chunks.
+	// For both the client and the store, a request costs about as much as transferring a large
+	// fraction of a MiB. Scans that announce large ranges therefore get larger chunks.
 	chunkBytes          = 1 << 20
 	largeChunkBytes     = 2 << 20
 	largeChunkThreshold = 8 << 20
 	maxPrefetchChunks   = 512
-	// An unread chunk may be evicted after chunkStaleAfter, and a fully read chunk immediately.
-	// Otherwise it remains available to other scans until chunkExpireAfter.
+	// An unread chunk may be evicted after chunkStaleAfter, and a fully read chunk immediately. A
+	// chunk that is not evicted remains available to other scans until chunkExpireAfter.
 	chunkStaleAfter  = 2 * time.Second
 	chunkExpireAfter = 15 * time.Second
 )

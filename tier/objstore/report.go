@@ -38,8 +38,8 @@ func (r Report) Lacks() []string {
 }
 
 // Usable reports whether the store is safe for segments. It must never overwrite objects and must
-// support range reads. If Object Lock is wanted, it must support that too. Reading uploads back
-// compensates for the other capabilities.
+// support range reads. If Object Lock is wanted, the store must support that too. The other
+// capabilities are optional, because reading uploads back compensates for their absence.
 func (r Report) Usable() bool {
 	return r.ConditionalPuts && r.ConditionalParts && r.Ranges && (r.ObjectLock || !r.LockWanted)
 }

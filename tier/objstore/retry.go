@@ -17,8 +17,9 @@ type Backoff struct {
 	Max  time.Duration // default 30 s
 }
 
-// Delay returns the wait after the given number of failures, which is at least 1. The result is at
-// least after, the delay requested by the store (see [Temporary]). random is in [0, 1).
+// Delay returns the wait after the given number of failures. That number must be at least 1. The
+// result is no shorter than the argument after, which is the delay requested by the store (see
+// [Temporary]). random is in [0, 1).
 func (b Backoff) Delay(failures int, after time.Duration, random float64) time.Duration {
 	base, limit := cmp.Or(b.Base, 100*time.Millisecond), cmp.Or(b.Max, 30*time.Second)
 	return max(backoff.Delay(base, limit, failures, random), after)

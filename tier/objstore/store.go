@@ -23,8 +23,9 @@ type Store interface {
 	// Replace atomically creates or overwrites an object of at most [MaxReplaceBytes]. It returns
 	// ErrChanged if ifMatch is not empty and differs from the current ETag.
 	//
-	// Only the archive's mutable pointers, to the latest manifest and the latest checkpoint, may be
-	// replaced. Segments, tiles and manifests are written once with Put.
+	// Only the archive's mutable objects may be replaced: the pointers to the latest manifest and
+	// the latest checkpoint, and the signed time. Segments, tiles and manifests are written once
+	// with Put.
 	Replace(ctx context.Context, key string, body Body, ifMatch string, opts PutOptions) (Object, error)
 
 	// Get opens the range [off, off+n) of an object, or everything from off if n is [Rest]. It
@@ -36,18 +37,18 @@ type Store interface {
 	// Head returns an object's attributes.
 	Head(ctx context.Context, key string) (Object, error)
 
-	// List returns, in key order, up to limit objects whose keys start with prefix and sort after
-	// after. limit is capped at [MaxListed], which 0 also selects. SHA256 and Metadata are not set
-	// in the results.
+	// List returns, in key order, up to limit objects whose keys start with prefix and are greater
+	// than the argument after. limit is capped at [MaxListed], and a limit of 0 means MaxListed.
+	// SHA256 and Metadata are not set in the results.
 	List(ctx context.Context, prefix, after string, limit int) (Page, error)
 
 	// Delete permanently removes an object. A missing object is not an error. It returns ErrLocked
 	// if retention forbids the deletion.
 	Delete(ctx context.Context, key string) error
 
-	// Uploads returns up to limit incomplete uploads under prefix that sort after after, ordered by
-	// key and ID. limit is capped at [MaxListed], which 0 also selects. Uploads in progress are
-	// included.
+	// Uploads returns up to limit incomplete uploads under prefix that follow the argument after,
+	// ordered by key and ID. limit is capped at [MaxListed], and a limit of 0 means MaxListed.
+	// Uploads in progress are included.
 	Uploads(ctx context.Context, prefix string, after Upload, limit int) (UploadPage, error)
 
 	// AbortUpload aborts an upload and frees its parts. A missing upload is not an error.
@@ -65,7 +66,8 @@ type Syncer interface {
 	Sync(ctx context.Context, key string) error
 }
 
-// Sync makes an object durable that the caller has found, but has not put.
+// Sync makes an existing object durable. It is for a caller that found the object in the store and
+// did not put it.
 func Sync(ctx context.Context, s Store, key string) error {
 	if syncer, ok := s.(Syncer); ok {
 		return syncer.Sync(ctx, key)

@@ -17,21 +17,23 @@ type SweepOptions struct {
 	// published manifest references it or this process is uploading it. It is called just before
 	// the object would be deleted. It is required.
 	Keep func(name string) bool
-	// Instead returns the object that superseded one rejected by Keep, or "" if there is none. The
-	// old object is deleted only when its replacement is also older than Age, which gives its
-	// readers that long to switch. It is optional.
+	// Instead is called for an object for which Keep returned false. It returns the object that
+	// superseded that one, or "" if there is none. The old object is deleted only when its
+	// replacement is also older than Age, which gives the old object's readers that long to switch.
+	// Instead is optional.
 	Instead func(name string) string
-	// Known returns how long a replacement object has been known to be recorded, since its own
-	// timestamp may be from the start of its upload. If nil, only the timestamp is used.
+	// Known returns how long a replacement object has been known to be recorded, since the object's
+	// own timestamp may be from the start of its upload. If nil, only the timestamp is used.
 	Known func(name string) time.Duration
 	// Held reports whether a segment object that is otherwise due for deletion must be kept for
 	// now. It is the last check before the deletion. It is optional.
 	Held func(o Object) bool
-	// Published is the size of the published tree, which the caller has read and owns. Earlier
-	// manifests may be deleted. If it is 0, none are.
+	// Published is the size of the published tree. The caller must have read that size from the
+	// archive, and must own the archive. Manifests of smaller trees may be deleted. If Published is
+	// 0, no manifest is deleted.
 	Published uint64
-	// Uploading reports whether this process is uploading key. While it is, no upload of that key
-	// is aborted, regardless of age. It is optional.
+	// Uploading reports whether this process is uploading key. While Uploading returns true, no
+	// upload of that key is aborted, regardless of age. It is optional.
 	Uploading func(key string) bool
 	// Age is the minimum age, by the store's clock, of anything deleted. It must exceed the time
 	// from an object's creation until Keep knows about it. The default is 1 h.

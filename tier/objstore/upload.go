@@ -35,12 +35,13 @@ type UploaderOptions struct {
 	// Sent and Received, if set, limit the rate of bytes sent and read back.
 	Sent, Received Limiter
 	// CheckOther is called if the object already exists as a different file of the same segment,
-	// after its content was verified against its SHA-256. It must check that the content is this
-	// segment by recomputing the root. If it is nil, such an upload fails with ErrChanged.
+	// once the object's content has been verified against its SHA-256. CheckOther must check that
+	// the content is this segment by recomputing the root. If it is nil, such an upload fails with
+	// ErrChanged.
 	CheckOther func(ctx context.Context, o SealedObject, want SegmentMetadata) error
-	// OtherNames reports whether an alternate name may be used when the first holds a wrong object
-	// that cannot be replaced, which requires all archive readers to support such names. If nil,
-	// alternate names are not used.
+	// OtherNames reports whether an alternate name may be used when the first name holds a wrong
+	// object that cannot be replaced. It should return true only if all archive readers support
+	// such names. If nil, alternate names are not used.
 	OtherNames func() bool
 }
 
@@ -64,9 +65,9 @@ func NewUploader(store Store, opts UploaderOptions) *Uploader {
 //
 // Upload replaces a corrupt existing object (see uploadrepair.go), so the caller must ensure that
 // no object of the segment is recorded yet. A *vfs.CorruptError identifies a wrong object that
-// remains in the store. If the error also matches ErrMismatch, the replacement read back corrupt
-// too. Other errors come from the store, the file or the context. They imply nothing about the
-// object, and the call may be retried.
+// remains in the store. If the error also matches ErrMismatch, the replacement was also corrupt
+// when it was read back. Other errors come from the store, the file or the context. They imply
+// nothing about the object, and the call may be retried.
 func (u *Uploader) Upload(ctx context.Context, f SegmentFile) (o SealedObject, made bool, err error) {
 	body, err := u.throttledBody(ctx, f)
 	if err != nil {

@@ -56,8 +56,8 @@ func NewField(path string, t Type) (Field, error) {
 var foreignPath = compileOnce(`\[(\d*|\*|['"].*)\]|(^|\.)\*($|\.)|^\$$`)
 
 // ParseField is like NewField, for a path that a person has typed. It removes a leading "$." and
-// rejects the other syntax of JSONPath, which would be taken as a member's name and permanently add
-// an index that finds nothing.
+// rejects all other JSONPath syntax. Such syntax would otherwise be taken as a member's name, which
+// would permanently add an index that finds nothing.
 func ParseField(path string, t Type) (Field, error) {
 	if path = strings.TrimPrefix(path, "$."); foreignPath().MatchString(path) {
 		return Field{}, fmt.Errorf("invalid field %.80q: write items.sku for every element of an array, or items.0.sku for the first", path)

@@ -8,7 +8,8 @@
 //
 // # Invariants
 //
-//   - Definitions and rows are the entries of package system with the principal of indexes.
+//   - Definitions and rows are system entries (see package system) with the principal
+//     system.IndexPrincipal.
 //   - An index has exactly one row for each [Tuple] of each version of a document, once it is ready.
 //     The rows of a write precede its documents, so this holds for every later size of the ledger.
 //   - The tuples of a value are part of the stored format: [Definition.Tuples] must not change.

@@ -22,7 +22,8 @@ const (
 // MaxValueBytes limits an indexed text, and the significant digits of a number.
 const MaxValueBytes = 512
 
-// Each encoding sorts like its values, and no encoded value is a prefix of another.
+// Encoded values sort in the same order as the values themselves, and no encoded value is a prefix
+// of another.
 
 const textEnd = "\x00\x01"
 

@@ -13,16 +13,17 @@ import (
 // maxPlanSpans limits the combinations of listed values that a plan looks up.
 const maxPlanSpans = 256
 
-// A Plan has spans in which every document that matches a filter has a row. They may also have
-// rows of other documents.
+// A Plan lists the spans to read for a filter. Every document that matches the filter has a row in
+// one of them. The spans may also contain rows of other documents.
 type Plan struct {
 	Index *Definition
 	Spans []Span // ascending and disjoint
 	Score int    // grows with the number of fields that narrow the spans
 }
 
-// NewPlan returns x's plan for the documents that meet all conditions. ok is false unless they
-// constrain the first field, and the counts show that no skipped document can meet them.
+// NewPlan returns x's plan for the documents that meet all conditions. ok is true only if the
+// conditions constrain the first field, and the index's outcome counts show that no document
+// without rows can meet the conditions.
 func NewPlan(x *Index, conditions jsonfilter.Set) (p Plan, ok bool) {
 	if !x.Ready || x.Outcomes[TooLong]+x.Outcomes[Encrypted] > 0 {
 		return Plan{}, false
@@ -67,7 +68,8 @@ type constraint struct {
 
 func (c *constraint) isSet() bool { return c.oneOf != nil || c.min != nil || c.max != nil }
 
-// add narrows c by a node that must hold, if the node concerns c's field.
+// add narrows c by a filter node that every matching document satisfies. It ignores a node that
+// does not concern c's field.
 func (c *constraint) add(node jsonfilter.Node) {
 	switch n := node.(type) {
 	case jsonfilter.And:
@@ -97,7 +99,8 @@ func (c *constraint) add(node jsonfilter.Node) {
 	}
 }
 
-// isField reports whether o is c's field, without a conversion that accepts unindexed values.
+// isField reports whether o is c's field. It returns false if o converts the field in a way that
+// could match values that are not indexed.
 func (c *constraint) isField(o jsonfilter.Operand) bool {
 	t := c.field.Type
 	return (o.As == jsonfilter.Null || o.As == jsonfilter.Time && t == Time || o.As == jsonfilter.Number && t == Number && c.areTypesRight) &&

@@ -9,9 +9,9 @@ import (
 // Setting is the name of the manifest setting that stores the table at the seal point.
 const Setting = "indexes"
 
-// Encode returns the value of the manifest setting, which is empty for the nil Table. A line with
-// the last ID and the number of changes is followed by a line for each index: its counters, and
-// then its definition.
+// Encode returns the value of the manifest setting, which is empty for the nil Table. The first
+// line has the last ID and the number of changes. Each index then has a line with its counters,
+// followed by its definition.
 func (t *Table) Encode() string {
 	if t == nil {
 		return ""

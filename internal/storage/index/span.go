@@ -35,7 +35,8 @@ func (s Span) Intersect(t Span) Span {
 	return s
 }
 
-// Span returns the rows that q selects. An error describes a mistake in q to its author.
+// Span returns the rows that q selects. An error describes a mistake in q, and is worded for the
+// person who wrote the query.
 func (d *Definition) Span(q Query) (s Span, err error) {
 	switch n := len(d.Fields); {
 	case len(q.Eq) > n:

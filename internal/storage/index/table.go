@@ -12,7 +12,7 @@ type Index struct {
 	*Definition
 	// Added is the seq of the entry that added the index. Later writes carry their own rows.
 	Added uint64
-	// Backfilled is the seq below which the earlier documents have their rows.
+	// Backfilled is the progress of the backfill: the documents below this seq have their rows.
 	Backfilled uint64
 	Ready      bool
 	// Completed is the seq of the entry that declared the index ready. All backfilled rows precede it.
@@ -21,9 +21,9 @@ type Index struct {
 	Outcomes  [NumOutcomes]uint64 // counts versions of documents
 }
 
-// A Table is the replicated state of a ledger's indexes. It is immutable once it is shared. The nil
-// Table is that of a ledger that never had an index or a subject, in which keys from system.Root on
-// are ordinary keys.
+// A Table is the replicated state of a ledger's indexes. It is immutable once it is shared. A
+// ledger that never had an index or a subject has a nil Table. In such a ledger, keys with the
+// prefix system.Root are ordinary keys.
 type Table struct {
 	indexes []Index // in the order of their IDs
 	lastID  uint32

@@ -12,7 +12,7 @@ import (
 // MaxRowsPerDocument limits the rows of one version in one index, and the values of one field.
 const MaxRowsPerDocument = 256
 
-// An Outcome is what an index does with a version of a document.
+// An Outcome is the result of indexing one version of a document.
 type Outcome uint8
 
 // The outcomes. All but Indexed are reasons why the version has no row.

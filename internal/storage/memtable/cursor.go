@@ -89,7 +89,8 @@ func (c *Cursor) advanceToVisible() bool {
 }
 
 // writesPerKeyStep is the number of writes that can be examined in seq order for the cost of
-// stepping over one key. A cursor that has spent as much on steps as jumpToWrite costs, jumps.
+// stepping over one key. A cursor calls jumpToWrite once its steps have cost as much as that call
+// would.
 const writesPerKeyStep = 4
 
 // jumpToWrite positions the cursor before the first key after current, in its direction, that has a

@@ -11,8 +11,9 @@ type names struct {
 const (
 	// nameBytes is the memory overhead per name.
 	nameBytes = 64
-	// maxSharedName is the length above which a name is compared only with the last such name. The
-	// content type of an encrypted value is longer and never repeats, so a map would only cost time.
+	// maxSharedName is the length above which a name is not looked up in the map, but only compared
+	// with the previous long name. The content type of an encrypted value exceeds this length and
+	// never repeats, so a map would only cost time.
 	maxSharedName = 128
 )
 

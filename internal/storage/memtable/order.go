@@ -61,8 +61,9 @@ func orderWith(order uint64, i, slot int) uint64 {
 // A head is a key together with its first 16 bytes as integers. Unequal heads are ordered like
 // their keys.
 //
-// The keys of indexes start with many bytes 0xFF, which would leave nothing to compare. The head of
-// a key that starts with 0xFF is therefore 0xFF, the number of such bytes, and the next 14 bytes.
+// The keys of index entries start with many 0xFF bytes, which would leave few distinguishing bytes
+// in the head. The head of a key that starts with 0xFF therefore consists of 0xFF, the number of
+// leading 0xFF bytes, and the next 14 bytes.
 type head struct {
 	hi, lo uint64
 	key    []byte

@@ -84,7 +84,8 @@ func (t *Table) Keys() int { return t.index.keys }
 // their segment.
 func (t *Table) Bytes() int64 { return t.bytes.Load() }
 
-// AddBytes adds to Bytes the memory of data that the owner keeps with the table and flushes with it.
+// AddBytes increases Bytes by n. The owner uses it to account for other data that it keeps and
+// flushes together with the table.
 func (t *Table) AddBytes(n int64) { t.bytes.Add(n) }
 
 // Oldest returns the seq of the oldest put or delete and its timestamp in microseconds since the

@@ -11,9 +11,10 @@ import "slices"
 const (
 	// MaxTreeEntries limits the size of a tree, and with it the time that NextTree takes.
 	MaxTreeEntries = 1 << 18
-	// absorbRatio is the maximum size of an absorbed tree, relative to the tree that absorbs it. An
-	// entry's tree grows by at least half each time, so an entry is in at most 31 trees in turn.
-	// Auditors accept 64 nested descriptors, including those of compactions.
+	// absorbRatio is the maximum size of an absorbed tree, relative to the tree that absorbs it.
+	// Each absorption makes an entry's tree at least half again as large, so an entry belongs to at
+	// most 31 successive trees. Auditors accept 64 nested descriptors, including those of
+	// compactions.
 	absorbRatio = 2
 )
 

@@ -25,8 +25,9 @@ type credentials struct {
 }
 
 // RenewCredentials gives a store opened by this package the credentials in t, if it uses any. While
-// the store is in use, it rereads their files every second. report, if not nil, receives the secrets
-// that a change has put in use, or the reason for keeping the previous ones.
+// the store is in use, it rereads their files every second. After a change, it calls report, if not
+// nil, with the secrets that are now in use. If the previous secrets were kept, report also
+// receives the reason.
 func RenewCredentials(store objstore.Store, t config.Tier, report func(secrets []string, err error)) {
 	s, ok := store.(*s3store.Store)
 	if !ok {
@@ -36,7 +37,7 @@ func RenewCredentials(store objstore.Store, t config.Tier, report func(secrets [
 	if used.id == "" {
 		used, _ = used.rereadShared() // the SDK reports problems with these files
 	}
-	// The value serializes the three functions, which share used.
+	// The reload.Value serializes calls to the three functions, which share the variable used.
 	value, _ := reload.NewValue(used, // installing cannot fail
 		func() (credentials, error) { return used.reread(t.S3) },
 		func(c credentials) (struct{}, error) {

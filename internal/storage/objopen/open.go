@@ -19,8 +19,8 @@ type Options struct {
 	// Existing makes opening fail with objstore.ErrNoBucket if the directory does not exist. It is
 	// meant for read-only users. By default the directory is created on the first put.
 	Existing bool
-	// AwaitDir neither creates the directory nor requires it when opening. Every operation fails
-	// with objstore.ErrNoBucket until it exists.
+	// AwaitDir lets the store open without its directory, and keeps the store from creating the
+	// directory. Every operation fails with objstore.ErrNoBucket until the directory exists.
 	AwaitDir bool
 	// Now is the clock for retention and for the folder store's objects. The default is the system
 	// clock.

@@ -112,8 +112,8 @@ func (e *publication) verifyRoot() error {
 	return nil
 }
 
-// readTile reads tree leaves from the archive's tiles. That takes one request, whereas within a
-// segment each leaf may be in a different tile.
+// readTile reads tree leaves from the archive's tiles. That takes one request, whereas reading them
+// from a segment may take one request per leaf, because each leaf may be in a different tile there.
 func (a *Archive) readTile(first uint64, dst []merkle.Hash) error {
 	tile := merkle.Tile{Index: first / merkle.TileWidth, Width: len(dst)}
 	ctx, cancel := context.WithTimeout(a.ctx, a.opts.ReadTimeout)

@@ -7,8 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 )
 
-// Subjects returns the keys of the ledger's subjects, or nil without Options.KeyStore. They only
-// decrypt, and read each key from the store, because the publication may precede an erasure.
+// Subjects returns the keys of the ledger's subjects, or nil without Options.KeyStore. The result
+// can only decrypt. It reads each key from the key store, because an erasure may have happened
+// after the publication.
 func (a *Archive) Subjects() *subject.Keys { return a.subjects }
 
 // Erasure returns the published erasure state.
@@ -19,7 +20,8 @@ func (a *Archive) SubjectStatus(id erasure.SubjectID) (erasure.Status, error) {
 	return readCurrent(a, func(e *publication) (erasure.Status, error) { return e.ledger.SubjectStatus(id) })
 }
 
-// subjectLedger implements subject.Ledger. Every change of the key store needs a barrier.
+// subjectLedger implements subject.Ledger. Its Barrier always fails. That keeps the key store
+// read-only, because every change to the key store needs a barrier.
 type subjectLedger struct{ *Archive }
 
 func (subjectLedger) Barrier(context.Context) error { return readOnlyError(noMembers) }

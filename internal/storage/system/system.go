@@ -2,8 +2,8 @@ package system
 
 import "github.com/scribe-ledger/scribe/tlog"
 
-// Root is the prefix of all system entries. Every key that sorts after it starts with it, so a key
-// range excludes them by ending at Root.
+// Root is the prefix of all system entries. Every key that sorts after Root also starts with Root,
+// so a key range that ends at Root excludes all system entries.
 const Root = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"
 
 // The keys of system entries, in order.

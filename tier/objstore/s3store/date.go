@@ -13,8 +13,9 @@ import (
 )
 
 // lockedUntil returns the retain-until date for an object created now. It uses the store's clock,
-// which also enforces the lock, because a compliance lock set from a wrong local clock cannot be
-// shortened. It queries the store every time, since this machine may have been suspended.
+// which is also the clock that enforces the lock. A wrong local clock could set a compliance lock
+// that is too long, and such a lock cannot be shortened. It queries the store every time, since
+// this machine may have been suspended.
 func (s *Store) lockedUntil(ctx context.Context, key string) (time.Time, error) {
 	var date time.Time
 	out, err := s.headObject(ctx, key, "")

@@ -111,7 +111,7 @@ func parseContentRange(v string) (first, last, total int64, ok bool) {
 	return first, last, total, ok
 }
 
-// responseBody is a response body with a deadline.
+// body is a response body with a deadline.
 type body struct {
 	ctx    context.Context // request context, which records the cancellation cause
 	caller context.Context

@@ -75,9 +75,10 @@ func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (
 	return page, nil
 }
 
-// Uploads implements objstore.Store. Servers order the uploads of one key differently, the order
-// changes as parts arrive, and some reject markers within a key. Uploads therefore paginates by
-// key. If a page ends within a key, it lists all of that key's uploads and sorts them by ID.
+// Uploads implements objstore.Store. Servers differ in how they order the uploads of one key, and
+// that order changes as parts arrive. Some servers also reject a marker that points between two
+// uploads of one key. Uploads therefore paginates by key. If a page ends within a key, it lists all
+// of that key's uploads and sorts them by ID.
 func (s *Store) Uploads(ctx context.Context, prefix string, after objstore.Upload, limit int) (objstore.UploadPage, error) {
 	if err := objstore.CheckPrefix(prefix); err != nil {
 		return objstore.UploadPage{}, permanentError("list uploads", prefix, err)

@@ -144,9 +144,9 @@ func (s *Store) kmsKey() *string {
 	return aws.String(s.opts.KMSKeyID)
 }
 
-// requestBody is a body for the SDK. It deliberately hides WriteTo. The SDK would hold its lock on
-// the body for the whole call, and block on that lock if the server responds early and stops
-// reading.
+// requestBody is a body for the SDK. It deliberately hides WriteTo. With WriteTo, the SDK would
+// hold its lock on the body for the whole call, and would block on that lock if the server responds
+// early and stops reading.
 type requestBody struct{ io.ReadSeeker }
 
 // hashRange writes n bytes of body at off to w through a small buffer. The bytes are read again for
