@@ -91,7 +91,7 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 // depends only on the log since the seal point.
 type recentErasures struct {
 	since    uint64                       // the revision at the seal point
-	erased   map[erasure.SubjectID]uint32 // the last erased generation of each subject changed since
+	erased   map[erasure.SubjectID]uint32 // last erased generation, for subjects changed since the seal
 	wasStale bool                         // admit rejected the last write
 }
 

@@ -21,7 +21,7 @@ type table struct {
 	file     vfs.File
 	nodes    []merkle.Hash // preloaded ledger tree nodes; if nil, they are read on demand
 	refs     atomic.Int64
-	reads    atomic.Uint64 // successful lookups and scans; see Placement
+	reads    atomic.Uint64 // successful lookups and scans; see Placed.Reads
 	obsolete atomic.Bool   // the segment was compacted or is now read from another file
 
 	record   atomic.Pointer[segmentRecord] // this segment's record, cached on first use
