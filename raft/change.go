@@ -28,8 +28,8 @@ func (c *Core) ProposeMembers(target Membership) (Position, error) {
 		return Position{}, ErrMembershipPending
 	case c.log.commit < c.termStartIndex:
 		// Until the leader commits an entry of its own term, an earlier leader's change that it has
-		// not seen could still commit. This is the known bug in the thesis's single-server changes;
-		// the check applies to every kind of change.
+		// not seen could still commit. This is the known bug in the single-server changes of the
+		// Raft thesis. The check applies to every kind of change.
 		return Position{}, fmt.Errorf("%w: no entry of term %d is committed yet", ErrMembershipPending, c.term)
 	case c.transferee != 0 || c.log.last() >= MaxIndex:
 		return Position{}, ErrOverloaded
@@ -44,8 +44,8 @@ func (c *Core) ProposeMembers(target Membership) (Position, error) {
 }
 
 // withObservedInstances returns the current configuration with missing instances filled in for the
-// members that target removes. It uses the instance that responded to this leader, so that the
-// removed node can be distinguished from a later node with the same ID.
+// members that target removes. Each missing instance is taken from the member's responses to this
+// leader, so that the removed node can be distinguished from a later node with the same ID.
 func (c *Core) withObservedInstances(target Membership) Membership {
 	m := c.members
 	m.Members = slices.Clone(m.Members)

@@ -34,7 +34,7 @@ type Core struct {
 	forwarded      []readBatch // reads forwarded to the leader and awaiting a response
 	forwardedCount int         // total number of reads in forwarded
 	// readToken identifies the latest batch. It starts at a random value so that replies from
-	// before a restart do not match
+	// before a restart do not match a new batch.
 	readToken uint64
 
 	snapshot        Snapshot // latest durable snapshot, which is offered to lagging peers
@@ -107,7 +107,7 @@ func (c *Core) Tick() error {
 	case c.role == Leader:
 		c.fault = c.tickLeader()
 	case !c.canCampaign():
-		// forget a silent leader, as a voter would
+		// Forget a silent leader, as a voter would.
 		if c.leader != 0 && c.elapsed >= c.upstream.scaleTimeout(c.timeout) {
 			c.becomeFollower(c.term, 0)
 		}

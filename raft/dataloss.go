@@ -2,8 +2,8 @@ package raft
 
 // A member whose data directory was restored from an old copy has lost acknowledged entries, and
 // possibly a vote. Its instance is unchanged, but its earlier promises no longer hold. The leader
-// detects this through heartbeats: each names an entry that the member is known to have, and the
-// member rejects the heartbeat if it does not.
+// detects this through heartbeats. Each heartbeat names an entry that the member has acknowledged,
+// and the member rejects the heartbeat if it lacks that entry.
 
 // markDataLost records that a peer has lost acknowledged entries. Replication restarts so that the
 // peer learns of later configuration changes. This leader excludes the peer from quorums until the

@@ -70,9 +70,9 @@
 //     committed.
 //   - Committed entries are dispatched in order, once per Core, and only after they are durable on
 //     this node. The state machine is never ahead of the durable log.
-//   - A read's index is at least the commit index at the time the read arrived. It is released only
-//     after a quorum has acknowledged a heartbeat round that started after that time. Reads do not
-//     depend on clocks.
+//   - A read's index is at least the commit index at the time the read arrived. The read is
+//     released only after a quorum has acknowledged a heartbeat round that started after the read
+//     arrived. Reads do not depend on clocks.
 //   - A node that is in contact with its leader grants no votes, and a node starts an election only
 //     after winning a pre-vote. A partitioned or removed node therefore cannot disrupt the cluster
 //     (thesis §4.2.3, §9.6). A leader that loses contact with a quorum steps down.
@@ -81,8 +81,8 @@
 //     joint configuration, in which decisions need a majority of both voter sets.
 //   - A member is identified by its ID and its instance, which identifies its data directory.
 //     Responses from an instance other than the configured one are rejected, and a removed instance
-//     is rejected permanently. Votes are granted on log and term alone, and name the instance that
-//     received them.
+//     is rejected permanently. Votes are granted on log and term alone, and each vote names the
+//     candidate's instance.
 //   - A member that has lost acknowledged entries does not count toward any quorum.
 //   - A snapshot never discards acknowledged entries: if the log contains the snapshot's last
 //     entry, the entries after it are kept.

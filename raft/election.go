@@ -15,12 +15,12 @@ func (c *Core) Campaign() error {
 	return c.fault
 }
 
-// canCampaign reports whether this node may start an election. It may if it is a voter in the
-// current configuration. It also may if it is a voter in an earlier configuration that could still
-// be the latest committed one. Such a node may have the only log that can win an election, although
-// its own vote counts only in configurations that include it (thesis §4.2.2). A configuration that
-// assigns this ID to another instance is final: the replacement or removal was committed before the
-// ID could be reused.
+// canCampaign reports whether this node may start an election. The node must be a voter, either in
+// the current configuration or in an earlier one that could still be the latest committed
+// configuration. In the second case, the node may have the only log that can win an election,
+// although its own vote counts only in configurations that include it (thesis §4.2.2). The node
+// never campaigns once a configuration assigns its ID to another instance, because its replacement
+// or removal was committed before the ID could be reused.
 func (c *Core) canCampaign() bool {
 	for i := len(c.configs) - 1; i >= 0; i-- {
 		members := c.configs[i].members
@@ -95,9 +95,9 @@ func (c *Core) hasLeader() bool {
 
 // isUpToDate reports whether the candidate's log is at least as up to date as this node's (Raft
 // §5.4.1). A candidate with an empty log qualifies only if the configuration identifies it as a
-// member. A node that is waiting to join therefore never votes for such a candidate. Members added
-// later receive the log first, so an unrecognized empty log belongs to an initial member that has
-// lost its data.
+// member. A node that is waiting to join therefore never votes for such a candidate. A member that
+// is added later receives the log before it can campaign, so an unrecognized candidate with an
+// empty log must be an initial member that has lost its data.
 func (c *Core) isUpToDate(m Message) (bool, error) {
 	if m.Index == 0 && !c.members.HasInstance(m.From, m.Instance) {
 		return false, nil

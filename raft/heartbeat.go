@@ -68,7 +68,7 @@ func (c *Core) sendHeartbeat(p *peer, round uint64) {
 	m.Context, m.Hint = round, p.relayHint()
 	known := min(p.match, c.log.commit)
 	p.sentCommit = max(p.sentCommit, known)
-	// otherwise the entry is compacted; a later commit index will cover it
+	// If the entry is compacted, send no commit index. A later commit index will cover the entry.
 	if t, err := c.log.term(known); err == nil {
 		m.Commit, m.LogTerm = known, t
 	}
@@ -76,8 +76,8 @@ func (c *Core) sendHeartbeat(p *peer, round uint64) {
 }
 
 // onHeartbeat handles a heartbeat on a follower. The follower commits an entry only if its log
-// contains that entry. If the follower's data was replaced, the leader's match index refers to a
-// different log.
+// contains that entry. The check is needed because, if the follower's data was replaced, the
+// leader's match index refers to a different log.
 func (c *Core) onHeartbeat(m Message) error {
 	c.becomeFollower(m.Term, m.From)
 	c.setRelay(m.Hint)

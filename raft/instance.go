@@ -4,8 +4,8 @@ import "slices"
 
 // A member is identified by its ID and its instance, which identifies its data. That pair is what
 // the Raft paper calls a server. A removed node and its successor may run under the same ID at the
-// same time. Each has its own votes, log and responses, and those of one are never credited to the
-// other.
+// same time. Each node has its own votes, log and responses, which are never credited to the other
+// node.
 
 // HasInstance reports whether the node with the given ID and instance is a member. If the
 // configuration records no instance for the ID, any instance that has not been removed matches.
@@ -32,8 +32,8 @@ func (c *Core) isRemoved(id, instance uint64) bool {
 func (c *Core) checkSender(m Message) error {
 	switch {
 	case m.isFromLeader() && m.Term >= c.term:
-		// A majority elected the sender. This node may be lagging, and the ID may belong to a
-		// member again.
+		// Accept a leader, because a majority elected it. Even if this node considers the sender
+		// removed, this node may be lagging, and the sender's ID may belong to a member again.
 	case m.Kind == MsgVote || m.Kind == MsgPreVote:
 		// A lagging node cannot know which members were replaced, so candidates are evaluated on
 		// log and term alone (thesis §4.2.2). A committed removal, however, is permanent.

@@ -31,8 +31,8 @@ const (
 	// none.
 	MsgHeartbeat MessageKind = 7
 	// MsgHeartbeatReply responds to MsgHeartbeat and echoes Context. A sender in another region
-	// also sets Index to its last committed and durable entry, Hint to its relay if that is
-	// unreachable, and Transfer if it is receiving a large message.
+	// sets three more fields. Index is its last committed and durable entry. Hint is its relay's
+	// ID, if that relay is unreachable. Transfer is set if the sender is receiving a large message.
 	MsgHeartbeatReply MessageKind = 8
 	// MsgSnapshot offers a snapshot to a follower. Snapshot holds only the metadata; the content is
 	// fetched separately.
@@ -47,8 +47,8 @@ const (
 	// MsgRelay forwards committed entries within a region. It carries Entries, a Snapshot offer, or
 	// neither. Index is the preceding entry and Context is the relay's epoch.
 	MsgRelay MessageKind = 13
-	// MsgRelayAsk requests the committed entries after Index. Reject indicates that a MsgRelay of
-	// the epoch in Context left a gap.
+	// MsgRelayAsk requests the committed entries after Index. Reject indicates that the sender
+	// received a MsgRelay that did not connect to its log. Context is the epoch of that MsgRelay.
 	MsgRelayAsk MessageKind = 14
 	// MsgMembers announces the leader's configuration to a member whose log does not have it yet.
 	// Snapshot holds its index and members.

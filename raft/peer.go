@@ -10,8 +10,8 @@ import (
 // flight.
 type peer struct {
 	id uint64
-	// instance is the instance that this state describes. If the configuration records none, it is
-	// 0 until the first response supplies it.
+	// instance is the member instance that this state describes. If the configuration records no
+	// instance, the field is 0 until the first response supplies it.
 	instance     uint64
 	createdRound uint64 // last heartbeat round started before this state was created
 	lost         bool   // the peer has lost acknowledged entries

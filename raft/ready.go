@@ -175,7 +175,8 @@ func (c *Core) Ready() (Ready, error) {
 		rd.SoftState = new(s) // &s would allocate in every Ready
 	}
 	rd.Entries = c.log.takeUnwritten()
-	// A change to Commit alone never triggers a write, because a hint is not worth a sync.
+	// A change to Commit alone never triggers a write, because Commit is only a hint and is not
+	// worth a sync.
 	if hs := c.hardState(); c.hasHardStateChanged() || rd.Install != nil || (len(rd.Entries) > 0 && hs != c.dispatchedHard) {
 		c.dispatchedHard = hs
 		rd.HardState = new(hs)

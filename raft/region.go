@@ -8,10 +8,11 @@ import "slices"
 
 // Relay selection parameters. Durations are in election timeouts.
 const (
-	// relayTimeout is how long a relay may fail before it is replaced, or be unreachable from a
-	// learner before it is bypassed.
+	// relayTimeout is how long a relay may fail before it is replaced. It is also how long a
+	// learner may be unable to reach the relay before the leader replicates to that learner
+	// directly.
 	relayTimeout = 2
-	// relayPenalty is how long a relay's replacement is remembered.
+	// relayPenalty is how long the leader remembers that it replaced a failing relay.
 	relayPenalty = 60
 	// maxDoublings limits the exponential backoff of relayTimeout after consecutive replacements.
 	maxDoublings = 4
@@ -139,8 +140,8 @@ func (r *region) bestCandidate(electionTicks int) (best *peer) {
 	return best
 }
 
-// ranksBefore reports whether p is a better candidate than o. It prefers the older failure, then
-// the higher match index, then a voter.
+// ranksBefore reports whether p is a better candidate than o. It prefers the peer that has gone
+// longer without failing as a relay, then the higher match index, then a voter.
 func (p *peer) ranksBefore(o *peer) bool {
 	switch {
 	case p.penalty != o.penalty:

@@ -87,7 +87,8 @@ func (c *Core) sendRelayMessages() error {
 		if len(m.Entries) == 0 {
 			m.Snapshot = c.snapshotFor(n)
 		}
-		// otherwise stay silent, so that the target falls back to the leader
+		// If the target needs trimmed entries and there is no snapshot to offer, send nothing, so
+		// that the target falls back to the leader.
 		if !n.trimmed || m.Snapshot != nil {
 			c.messages = append(c.messages, m)
 		}

@@ -62,8 +62,8 @@ func (c *Core) dispatchMessage(m Message) error {
 }
 
 // onStale rejects a request from an earlier term so that its sender learns the current term. This
-// makes a deposed leader step down. It also deposes a leader that this node cannot follow because
-// this node has advanced to a later term on its own. Stale replies are ignored.
+// makes a deposed leader step down. It also deposes the current leader if this node has advanced to
+// a later term on its own and therefore cannot follow that leader. Stale replies are ignored.
 func (c *Core) onStale(m Message) {
 	var kind MessageKind
 	switch m.Kind {

@@ -10,8 +10,8 @@ type upstream struct {
 	awaited   *Snapshot // the leader's snapshot offer, until it is restored or withdrawn
 }
 
-// remoteTimeoutFactor multiplies a follower's timeouts when the leader is in another region, where
-// elections do not depend on them.
+// remoteTimeoutFactor multiplies a follower's timeouts when the leader is in another region.
+// Elections do not depend on the timeouts of such a follower.
 const remoteTimeoutFactor = 2
 
 // scaleTimeout returns ticks, extended if the leader is in another region.

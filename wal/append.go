@@ -79,8 +79,8 @@ func (l *Log) appendTo(f *logFile, hs *raft.HardState, entries []raft.Entry) err
 		return l.poison(fmt.Errorf("write %s: %w", f.path, err))
 	}
 	began := time.Now()
-	// Sync from f.good. Syncing a mapped range covers only its pages, and recovery needs the
-	// preceding note, which may be in the previous page.
+	// Sync from f.batchEnd, the end of the previous batch. Syncing a mapped range covers only its
+	// pages, and recovery needs the previous batch's note, which may be in the previous page.
 	if err := f.sync(l.opts.Method, f.batchEnd, f.end-f.batchEnd+size); err != nil {
 		return l.poison(fmt.Errorf("sync %s: %w", f.path, err))
 	}

@@ -31,9 +31,10 @@ func (t *logIndex) continuesFrom(index, term uint64) bool {
 	if before := t.termBefore(first); before != 0 {
 		return before == term
 	}
-	// No header records the preceding term if a conflict replaced the first entry and the earlier
-	// file was trimmed. Terms never decrease, so a log that continues with a lower term is a
-	// different history. Otherwise keep the log, because it may hold acknowledged entries. If it is
-	// a different history after all, no leader has its entries and the next leader replaces them.
+	// The term before the first entry is unknown. That happens if a conflict replaced the first
+	// entry and the earlier file was trimmed. Terms never decrease, so if the first entry's term is
+	// lower than term, the log is a different history. Otherwise report that the log continues,
+	// because it may hold acknowledged entries. If the log is a different history after all, no
+	// leader has its entries and the next leader replaces them.
 	return first == t.next || t.files[t.findFile(first)].span.term(first) >= term
 }

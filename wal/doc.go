@@ -3,6 +3,9 @@
 // implements raft.LogReader. docs/reference/format/wal.md describes the format and the states that
 // a crash can leave.
 //
+// Each batch ends with a marker record. Once the batch is durable, a note record is written after
+// the marker to record that fact.
+//
 // Invariants:
 //
 //   - Append returns nil only when the whole batch is durable. After a crash, an unacknowledged

@@ -19,8 +19,8 @@ type inspector struct {
 	broken bool
 }
 
-// addFault records a problem in a file and the entries [from, to] that are lost to it. from > to
-// means none.
+// addFault records a problem in a file and the entries [from, to] that are lost because of it. If
+// from > to, no entries are lost.
 func (in *inspector) addFault(file string, err error, from, to uint64) {
 	f := Fault{File: file, Err: err}
 	var corrupt *vfs.CorruptError

@@ -31,8 +31,8 @@ type gap struct {
 	fromMarkers uint64 // highest index mentioned by a marker or note after the gap
 }
 
-// visitRecords visits the records of f and reports the entries lost to replayErr, the error from
-// replay.
+// visitRecords visits the records of f and reports the entries that are lost because of replayErr,
+// the error from replay.
 func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, successor *header, last bool) error {
 	limit := int64(len(f.buf))
 	if successor != nil && successor.prevEnd <= limit {
@@ -177,7 +177,8 @@ func (w *walker) skipGap(off int64) (next int64, prev uint64) {
 	return w.limit, 0
 }
 
-// boundGaps records the last index that a marker or note reports in the gaps before it.
+// boundGaps takes the last index from rec, if rec is a marker or note, and stores it in all gaps
+// that precede rec.
 func (w *walker) boundGaps(rec *record) {
 	last := uint64(0)
 	switch rec.typ {

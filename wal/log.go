@@ -23,8 +23,8 @@ var (
 // A Log is an open write-ahead log. One goroutine appends, and any number of others may call the
 // remaining methods concurrently.
 //
-// The lock orders are appendMu, trimMu, mu and prepareMu, mu. The spare pool's lock is always taken
-// last.
+// Locks are taken in one of two orders: appendMu → trimMu → mu, or prepareMu → mu. The spare pool's
+// lock is always taken last.
 type Log struct {
 	opts    Options
 	metrics *metrics

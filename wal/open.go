@@ -9,9 +9,9 @@ import (
 )
 
 // Open opens or creates the log in Options.Dir. It syncs existing files before reading them and
-// verifies every record. It then pins the end of the log, normally with a durable note after the
-// last batch. If nonzero bytes follow that batch, Open instead creates a new file whose header
-// records where the old file ends. On a full disk it reuses the existing files.
+// verifies every record. It then durably records where the log ends, normally by writing a note
+// record after the last batch. If nonzero bytes follow that batch, Open instead creates a new file
+// whose header records where the old file ends. On a full disk it reuses the existing files.
 //
 // Open returns a *vfs.CorruptError if acknowledged bytes are corrupt or missing, and an *OwnerError
 // if the log belongs to another member. In both cases the files are left unchanged.
@@ -56,7 +56,8 @@ func (l *Log) listDir() (ls listing, err error) {
 		} else if name == originName {
 			ls.origin = true
 		} else if name != originName+".tmp" {
-			// left by a crash in vfs.WriteFileAtomic, which overwrites it next time
+			// The origin's temporary file is exempt. A crash in vfs.WriteFileAtomic can leave it
+			// behind, and the next write overwrites it.
 
 			l.opts.Logger.Warn("unexpected file in the log directory", "dir", l.opts.Dir, "name", name)
 		}

@@ -103,7 +103,7 @@ func (l *Log) dropFiles(n int) error {
 // retireFile renames a trimmed log file to a spare, or removes it. It does not add the spare to the
 // pool.
 func (l *Log) retireFile(name string, size int64) (sp spare, kept bool, err error) {
-	// the file predates the directory's no-copy-on-write flag
+	// A file that predates the directory's no-copy-on-write flag is still copied on write.
 	copies := l.inPlace && !l.opts.FS.DisableCopyOnWrite(name)
 	if size != l.opts.FileBytes || copies || !l.spares.reserveSlot(l.opts.SpareFiles) {
 		if err := l.opts.FS.Remove(name); err != nil {
