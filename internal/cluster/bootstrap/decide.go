@@ -33,10 +33,11 @@ type Step struct {
 	Record []uint64
 	// Begin indicates that the cluster of the recorded agreement may start.
 	Begin bool
-	// Member is a node that already belongs to a cluster unknown to this directory, which must
-	// therefore not bootstrap.
+	// Member is a node that already belongs to a cluster that this directory does not know. This
+	// directory must therefore not bootstrap.
 	Member uint64
-	// Replaced lists the members whose agreed directories are gone, if too few remain to start.
+	// Replaced lists the members that have lost the directories named in the agreement. It is set
+	// only if too few of those directories remain to start the cluster.
 	Replaced []uint64
 	// Waits lists the members that have not yet confirmed that they are empty, or that they agree.
 	Waits []uint64

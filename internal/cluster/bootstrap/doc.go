@@ -11,9 +11,9 @@
 //     any peer, provided that the agreement names the member's own directory.
 //   - The cluster ID is the hash of the plan and the agreement, so it is as random as the instance
 //     IDs.
-//   - A member starts voting and storing entries once two conditions hold. Every initial member has
-//     either recorded the agreement or lost its original directory, and a majority still have their
-//     directories.
+//   - A member starts voting and storing entries once two conditions hold. First, every initial
+//     member has either recorded the agreement or lost its original directory. Second, a majority
+//     of the initial members still have their directories.
 //
 // As a result, once any node has started, every surviving initial directory knows the cluster and
 // refuses to bootstrap another. A member whose directory was replaced learns of the cluster as long

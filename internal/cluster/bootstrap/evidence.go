@@ -54,9 +54,10 @@ type Verdict struct {
 	Reason string
 }
 
-// Evaluate decides whether a new data directory may take part in a bootstrap. Every way to
-// bootstrap must pass it before the node records an agreement or writes to the store. A running
-// member takes precedence over a restore, which would lose the entries that are not published.
+// Evaluate decides whether a new data directory may take part in a bootstrap. Every bootstrap
+// method must pass this check before the node records an agreement or writes to the store. A
+// running member takes precedence over a restore, which would lose the entries that are not
+// published.
 func Evaluate(e Evidence) Verdict {
 	s := e.Store
 	switch {

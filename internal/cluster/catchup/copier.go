@@ -118,7 +118,7 @@ func (s *Copier) SetGoal(g Goal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.staged != nil && s.handed && !s.claimed {
-		// The core has been offered another snapshot and no longer needs this one.
+		// The core has been offered another snapshot and no longer needs the staged one.
 		s.handed = false
 		s.staged.Close()
 		s.staged = nil

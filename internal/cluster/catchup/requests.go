@@ -118,7 +118,8 @@ func (s *Copier) handleResponse() bool {
 	default:
 		ok, err = s.handleChunk(r, a.frame)
 	}
-	// the first "later" response cancels the requests after it
+	// The first "later" response cancels the requests after it, so further "later" responses are
+	// not counted as unsolicited.
 	if !ok && err == nil && a.frame.kind != bulkLater {
 		s.metrics.dropped.WithLabelValues("not asked for").Inc()
 	}

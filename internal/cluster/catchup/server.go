@@ -152,7 +152,8 @@ func (s *server) step() (worked bool) {
 
 // buildResponse returns the response frame for a request and the number of snapshot bytes in it.
 func (s *server) buildResponse(from uint64, f bulkFrame, now time.Time) (payload []byte, bytes int, err error) {
-	// load this first, because the share ends only after its segments are installed
+	// Load the share before looking for the segment, because the share ends only after its segments
+	// are installed.
 	sh, neighbor := s.shareWith(from)
 	s.keepLent(sh, neighbor, now)
 	if f.kind == bulkManifestRequest {

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// An age is underestimated by at most grain or one part in precision, and never overestimated.
+	// An age is underestimated by at most grain or by age/precision, and is never overestimated.
 	grain     = 100 * time.Millisecond
 	precision = 32
 	// maxMarks is enough for a century at that precision.

@@ -16,8 +16,8 @@
 //     the consequences for reads.
 //   - [Ages] measures how long entries have been in the ledger, regardless of their timestamps.
 //
-// Entry timestamps never decrease, so a time that is too late has a lasting effect and one that is
-// too early does not. When the clocks are ambiguous, the earlier time is used.
+// Entry timestamps never decrease, so a timestamp that is too late has a lasting effect, whereas a
+// timestamp that is too early does not. When the clocks are ambiguous, the earlier time is used.
 //
 // # Replica staleness
 //

@@ -39,8 +39,9 @@ func (r Report) Offset() time.Duration { return r.Wall.Sub(r.Cluster) }
 // LedgerAhead returns how far the newest entry is ahead of the cluster time, or 0.
 func (r Report) LedgerAhead() time.Duration { return max(0, r.Newest.Sub(r.Cluster)) }
 
-// MeansNewest reports whether a read as of t refers to the present in a ledger whose timestamps are
-// ahead. Filtering such a read by timestamp would hide recent writes.
+// MeansNewest reports whether a read as of time t asks for the present, while the ledger's
+// timestamps are ahead of the cluster time. Filtering such a read by timestamp would hide recent
+// writes.
 func (r Report) MeansNewest(t time.Time) bool {
 	return isSet(r.Cluster) && r.LedgerAhead() > Tolerance && !t.Before(r.Cluster.Add(-presentSlack))
 }

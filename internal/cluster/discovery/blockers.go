@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// listenFor is how long a node looks for an existing ledger before it backs a bootstrap: ten
-// beacons.
+// listenFor is how long a node looks for an existing ledger before it backs a bootstrap. That is
+// long enough for ten beacons.
 const listenFor = time.Second
 
 // bootstrapBlocker returns the reason not to bootstrap, or "".

@@ -24,8 +24,8 @@ func (c *Core) SetClearance(to Clearance) {
 	c.veto, c.self.Restores = to.Veto, to.Restores
 }
 
-// storeBlocker returns the veto, if it applies. The archive that the initial members restore is
-// expected in the store of a node that only joins.
+// storeBlocker returns the veto, if it applies. The veto does not apply to a node that only joins
+// while the initial members restore an archive, because that archive is expected in its store.
 func (c *Core) storeBlocker(candidates []*Card) string {
 	if !c.self.canBootstrap() && len(candidates) > 0 && candidates[0].Restores != "" {
 		return ""

@@ -7,8 +7,9 @@
 // in response to its own calls:
 //
 //  1. A node that learns of a cluster member records that fact, joins, and never bootstraps.
-//  2. Otherwise it backs the empty node with the lowest instance ID, unless something blocks a
-//     bootstrap (blockers.go), such as a ledger in its object store (clearance.go).
+//  2. Otherwise it backs (agrees to accept a proposal from) the empty node with the lowest instance
+//     ID, unless something blocks a bootstrap (blockers.go), such as a ledger in its object store
+//     (clearance.go).
 //  3. A node that all its peers back drafts a Proposal, polls them again, and then promises to it.
 //  4. The other initial members promise when they see the proposal. A promise is the agreement of
 //     package bootstrap, so the cluster starts once all initial members have recorded it.
@@ -16,15 +17,18 @@
 // # Invariants
 //
 //   - A State is durable before it appears on a card.
-//   - A proposal names one ticket of each initial member. A ticket backs one node and makes at most
-//     one promise, and tickets only increase.
-//   - A promise is abandoned only if an initial member has spent its ticket on something else. Such
-//     a proposal has not started and never will. A directory therefore bootstraps at most one
-//     cluster, and fewer than 2×Expect directories never bootstrap two.
+//   - Each node has a ticket, a number that only increases (State.Ticket). A proposal names one
+//     ticket of each initial member. Under one ticket, a node backs one proposer and makes at most
+//     one promise.
+//   - A promise is abandoned only if an initial member has used the ticket that the proposal names
+//     for something else. The cluster of such a proposal has not started and never will. A
+//     directory therefore bootstraps at most one cluster, and fewer than 2×Expect directories never
+//     bootstrap two.
 //   - If two proposals both start, at least one was made without a response from any member of the
-//     other. A member backs its proposer from before the draft until it promises, so it could have
-//     backed the other proposer only before that draft. Each proposer polls after its own draft, so
-//     each draft would have to precede the other.
+//     other proposal. To see why, suppose that each proposer had such a response. A member backs
+//     its own proposer from before that proposer's draft until it promises, so it could have backed
+//     the other proposer only before that draft. Each proposer polls after its own draft, so each
+//     draft would have to precede the other, which is impossible.
 //   - No node proposes while Expect listed addresses are unresponsive, so nodes that are all listed
 //     never bootstrap two clusters.
 //
@@ -36,9 +40,10 @@
 // (Suggest, List, Called, Answered, Failed), calls the addresses that Due returns, and acts on
 // Next. If Next returns Step.Record, the caller runs WriteState, Recorded and Next again.
 //
-// Finder drives both for one process: StartFinder, Seek (empty nodes only), Joined, Close. Incoming
-// calls arrive on the raft port, whose owner passes them to Finder.Guest. Finder runs one goroutine
-// that schedules calls, one per call, one for DNS and, with broadcast or multicast, one sender and
-// one receiver per socket. Close waits for all of them. One mutex guards both state machines and is
-// never held during I/O.
+// Finder drives both state machines for one process. The caller calls StartFinder, Seek (empty
+// nodes only), Joined and Close, in that order. Incoming calls arrive on the raft port, whose owner
+// passes them to Finder.Guest. Finder runs one goroutine that schedules calls, one goroutine per
+// call, and one for DNS. With broadcast or multicast, it also runs one sender, and one receiver per
+// socket. Close waits for all of them. One mutex guards both state machines and is never held
+// during I/O.
 package discovery

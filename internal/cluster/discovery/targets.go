@@ -187,8 +187,8 @@ func (c *Core) Failed(addr string, why error) {
 	c.targets[i].calling, c.targets[i].failure = false, why.Error()
 }
 
-// Called handles the card of an incoming call. The card's age is unknown, so a change only triggers
-// a call back.
+// Called handles the card of an incoming call. The card's age is unknown, so a changed card only
+// makes this node call the sender back.
 func (c *Core) Called(now time.Duration, card Card) {
 	if card.Name != c.self.Name {
 		return

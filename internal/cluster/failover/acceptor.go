@@ -160,9 +160,11 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 			_ = a.amendIdentity(func(id *identity.Record) { id.Failover = f }) // retried on the next call
 		}
 	case isVoid(id, a.host.Status(), f):
-		// If the removal is not committed and is later rolled back, a later call fences this member.
+		// Ignore a void failover. If the removal of its members is not committed and is later
+		// rolled back, a later call fences this member.
 	case sender != id.ClusterID && isNewcomer(id, a.host.Status(), f):
-		// If f is not void, this member catches up and hears of it again, or a fenced peer reports it.
+		// Ignore f for now. If f is not void, this member learns of it again after catching up, or
+		// from a fenced peer.
 	case id.Promise.Halted && memberList(f.Members).has(id.NodeID) && !a.own.Final:
 		// wait for a later call, when the log is final
 	case canFollow(id, a.own.Position, f):

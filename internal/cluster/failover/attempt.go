@@ -46,8 +46,8 @@ func (a *Agent) Begin(r Request) *Attempt {
 	t := &Attempt{agent: a, request: r, done: make(chan struct{}), survey: survey{members: memberListOf(st.Members)}, membersIndex: st.MembersIndex}
 	home, _ := t.members.homeRegion()
 	f := a.Failover()
-	// A request repeats the completed failover if it names the former cluster or asks for nothing
-	// different.
+	// A request is a repeat of the completed failover if it names the former cluster, or if it asks
+	// for nothing that differs from that failover.
 	repeated := f != nil && !r.Abort && (r.Cluster == f.Former || r.Cluster == "" && !a.Halted() && (!r.Force || st.Leader != 0) &&
 		(r.Region == f.Region || named == "" && !r.Force && st.Leader != 0) && (home == f.Region || a.Passive() || a.id.Load().Interim != 0))
 	switch {

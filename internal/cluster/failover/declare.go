@@ -34,8 +34,8 @@ type proposedSet struct {
 }
 
 // update brings the declaration up to date and adds the wanted sets. isSettled indicates that st is
-// that of a leader whose membership is known to be committed. Until then nothing is withdrawn,
-// because a proposed change may still take effect.
+// the status of a leader whose membership is known to be committed. Without isSettled, no set is
+// withdrawn, because a proposed change may still take effect.
 func (d *declaration) update(st *raft.Status, isSettled bool, wanted []electorSet, now time.Time) {
 	if d.term != st.Term || d.recorded == nil {
 		*d = declaration{term: st.Term, recorded: map[uint64]uint64{}}
@@ -90,9 +90,10 @@ func (d *declaration) hasRecorded(id uint64, sets []electorSet) bool {
 }
 
 // ApproveChange returns nil if the leader may propose target as the next membership. Otherwise it
-// starts to obtain the approval and explains what is missing, and the caller should keep calling.
-// Only the raft loop may call it, with the core's current status. The caller must publish the
-// status of a proposal before the next Tick.
+// starts to obtain the approval and returns an error that explains what is missing. The caller
+// should then call it again until it succeeds. Only the raft loop may call it, with the core's
+// current status. After proposing target, the caller must publish the core's new status before the
+// next Tick.
 func (a *Agent) ApproveChange(st *raft.Status, target raft.Membership) error {
 	if a.opts.FenceAfter == 0 {
 		return nil
@@ -129,7 +130,7 @@ func (a *Agent) declare(st *raft.Status, wanted []electorSet) (isSettled bool) {
 }
 
 // recordElectorates persists a declaration unless a later one is known. It reports whether e, which
-// may be nil, is now the recorded one.
+// may be nil, is now the recorded declaration.
 func (a *Agent) recordElectorates(e *identity.Electorates) bool {
 	if known := a.id.Load().Electorates; !e.IsAfter(known) {
 		return e != nil && !known.IsAfter(e)

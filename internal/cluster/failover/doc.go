@@ -22,9 +22,10 @@
 //   - Promises, acceptances and fences are written to IDENTITY before they are announced.
 //   - The head's log contains every entry that a survivor knows to be committed.
 //   - A member that granted a lease (Options.FenceAfter) blocks any decision until the lease
-//     expires. The electorate changes only after half of it has recorded the next one
-//     (electorate.go), so a lease also blocks members whose membership is out of date.
-//   - A failover that only removed members made fences their own cluster and no other (removed.go).
+//     expires. The electorate changes only after half of its members have recorded the next
+//     electorate (electorate.go), so a lease also blocks members whose membership is out of date.
+//   - If every member that took part in a failover has been removed, the failover is void. The
+//     cluster that it created is fenced, and no other cluster is (removed.go).
 //
 // rule.go, electorate.go and succession.go perform no I/O. An Agent starts no goroutines and
 // accesses files, time and the network through its Host. Its methods are safe for concurrent use,

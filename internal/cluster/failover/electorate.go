@@ -10,11 +10,12 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A lease from half of the electorate blocks every majority of that electorate, but not a majority
-// of an earlier one, which partitioned members may still believe in. The leader therefore changes
-// the electorate in two phases. Half of the current electorate first records the next one
-// (identity.Electorates). Every majority of the current electorate then contains a member that
-// demands a majority of the next one too. Only then does the leader propose the change.
+// A lease from half of the electorate prevents every majority of that electorate from failing over.
+// It does not stop a majority of an earlier electorate, which partitioned members may still
+// consider current. The leader therefore changes the electorate in two phases. First, half of the
+// current electorate records the next electorate (identity.Electorates). Every majority of the
+// current electorate then contains a member that also requires a majority of the next electorate
+// for a failover. Only then does the leader propose the change.
 
 // electorSet is an electorate with its instances, sorted by ID.
 type electorSet = []identity.Elector
@@ -31,9 +32,9 @@ func electorsOf(members raft.Membership) electorSet {
 func isSameSet(a, b electorSet) bool { return slices.EqualFunc(a, b, identity.Elector.Is) }
 
 // newElectorates returns the electorates that must be declared before the membership changes from
-// current to target, including that of the joint configuration in between. Nothing is needed if the
-// current electorate is empty, because an empty electorate cannot fail over. Nor is anything needed
-// while the members of a single region are recording its name.
+// current to target, including the electorate of the joint configuration in between. Nothing is
+// needed if the current electorate is empty, because an empty electorate cannot fail over. Nor is
+// anything needed while the members of a single-region cluster are recording their region's name.
 func newElectorates(current, target raft.Membership) (sets []electorSet) {
 	if namesOneRegion(slices.Concat(current.Members, target.Members)) {
 		return nil
@@ -68,8 +69,8 @@ func namesOneRegion(members []raft.Member) bool {
 
 func compareIDs(a, b raft.Member) int { return cmp.Compare(a.ID, b.ID) }
 
-// canBlockFailover reports whether the electors for which agrees holds are at least half of set, so
-// that the others are not a majority.
+// canBlockFailover reports whether the function agrees returns true for at least half of set, so
+// that the other electors are not a majority.
 func canBlockFailover(set electorSet, agrees func(identity.Elector) bool) bool {
 	return 2*len(dissenters(set, agrees)) <= len(set)
 }
@@ -106,9 +107,10 @@ func AddressesFirst(current, target raft.Membership) raft.Membership {
 	return moved
 }
 
-// isObsolete reports whether a member's log has every change that a declaration led to. That is so
-// once it has applied an entry of a later term, or knows that a later electorate is committed,
-// because any further change needs a new declaration.
+// isObsolete reports whether a member's log has every change that a declaration led to. That is
+// true once the member has applied an entry of a later term than the declaration's. It is also true
+// once the member knows that a later electorate is committed, because any further change needs a
+// new declaration.
 func isObsolete(e *identity.Electorates, st *raft.Status, appliedTerm uint64) bool {
 	return e.Term < appliedTerm ||
 		!st.MembersPending && st.MembersIndex > e.Index && len(e.Sets) > 0 && !isSameSet(electorsOf(st.Members), e.Sets[0])

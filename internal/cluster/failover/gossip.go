@@ -157,9 +157,9 @@ func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, p pac
 	})
 }
 
-// pollMembers queries the members that would know of a failover. It does so if this node has just
-// woken, has no leader, is a leader that has lost contact with those members, or needs a lease. A
-// healthy cluster makes calls only for leases.
+// pollMembers queries the members that would know of a failover. It does so in four cases: this
+// node has just woken, it has no leader, it leads but has lost contact with those members, or it
+// needs a lease. A healthy cluster makes calls only for leases.
 func (a *Agent) pollMembers(st *raft.Status) {
 	now, leads := a.host.Now(), st.Role == raft.Leader
 	a.gate.tick(now, leads)
@@ -195,7 +195,8 @@ func (a *Agent) pollMembers(st *raft.Status) {
 				if reply != nil && reply.Granted && ask.Lease > 0 && now.After(c.granted) {
 					c.granted = now
 				}
-				// Below the feature level, a fresh lease is the only confirmation available.
+				// Below identity.LevelElectorates, a fresh lease is the only confirmation
+				// available.
 				if reply != nil && (reply.Recorded || reply.Granted && ask.Lease > 0 && ask.Electorates == nil) {
 					a.declared.noteRecorded(m.NodeID, declared)
 				}

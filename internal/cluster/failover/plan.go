@@ -16,8 +16,8 @@ type Request struct {
 	Force   bool   `json:"force"`   // proceed despite a leader, a missing majority or a missing decided head
 	Finish  bool   `json:"finish"`  // never replace a decision, even with Force
 	Abort   bool   `json:"abort"`   // release the members from an undecided failover
-	// Survivors are those of the approved plan. Without one of them, fewer entries might be kept
-	// than the plan stated.
+	// Survivors lists the survivors in the plan that the operator approved. If one of them were
+	// missing, fewer entries might be kept than the plan stated.
 	Survivors []uint64 `json:"survivors"`
 }
 
@@ -62,7 +62,8 @@ type Progress struct {
 	Signed   uint64    `json:"signed_size"`     // entries covered by its newest signed checkpoint
 	SignedAt time.Time `json:"signed_at,omitzero"`
 	HeardAt  time.Time `json:"heard_at,omitzero"` // last contact with a leader; zero if none since it started
-	// log entries it lacks that some survivor knows to be committed
+	// Behind counts the log entries that the member lacks and that some survivor knows to be
+	// committed.
 	Behind uint64 `json:"behind"`
 }
 

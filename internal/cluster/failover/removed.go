@@ -8,11 +8,13 @@ import (
 )
 
 // Members that are removed while they are partitioned do not learn of it, and can still fail over.
-// Their failover is void. It fences no member of the ledger's real cluster. That cluster responds
-// with a reversal, which fences the cluster of the removed members instead.
+// Their failover is void. It fences no member of the ledger's real cluster. The real cluster
+// responds with a reversal: a failover record that fences the cluster of the removed members
+// instead.
 
 // isVoid reports whether f was made only by members that this node's cluster has removed. If this
-// cluster has since failed over from the same cluster as f, the membership at that time decides.
+// node's cluster was itself created by a failover from f's former cluster, isVoid uses the
+// membership at the time of that failover.
 func isVoid(id *identity.Record, st *raft.Status, f *identity.Failover) bool {
 	own := failoverFor(id, f.Former)
 	if f.Former != id.ClusterID && (own == nil || own.Former != f.Former) {
@@ -54,8 +56,9 @@ func wasReused(members raft.Membership, id uint64) bool {
 }
 
 // reversalFor returns the fence for a member of cluster that has announced f, which may be nil. It
-// returns nil unless f is void and the removals are committed. A fenced node decides for the
-// cluster that fenced it, whose members the caller may not know.
+// returns nil unless f is void and the removals are committed. A fenced node responds on behalf of
+// the cluster that fenced it, because the member that announced f may not know that cluster's
+// members.
 func reversalFor(id *identity.Record, st *raft.Status, f *identity.Failover, cluster string) *identity.Failover {
 	members, isCommitted := memberListOf(st.Members), !st.MembersPending
 	if fence := id.Fenced; fence != nil {
@@ -75,8 +78,9 @@ func reversalFor(id *identity.Record, st *raft.Status, f *identity.Failover, clu
 // maxVoidClusters limits Agent.void.
 const maxVoidClusters = 8
 
-// noteVoid remembers that a cluster descends from a void failover. Its members may be switched off
-// before they announce it again, so it is persisted if the feature level allows.
+// noteVoid remembers that a cluster descends from a void failover. That cluster's members may be
+// switched off before they announce the failover again, so its ID is persisted if the feature level
+// allows.
 func (a *Agent) noteVoid(cluster string) {
 	if !slices.Contains(a.void, cluster) {
 		a.void = append(slices.Clone(a.void[max(0, len(a.void)-maxVoidClusters+1):]), cluster)
@@ -88,7 +92,7 @@ func (a *Agent) noteVoid(cluster string) {
 }
 
 // IsVoidCluster reports whether this node has learned that removed members created the given
-// cluster. This node's cluster may then take the archive back from it.
+// cluster. This node's cluster may then take the archive back from that cluster.
 func (a *Agent) IsVoidCluster(cluster string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 
 // A member that returns after a failover may be removed later, and must not count as absent again.
 // The list of removed members cannot show a return: a failback adds a member before that member has
-// saved its unreplicated writes, and an interrupted failback may end with its removal. Each member
-// therefore records the returns that it has seen.
+// saved its unreplicated writes, and an interrupted failback may end with that member's removal.
+// Each member therefore records the returns that it has seen.
 
 // confirmReturns queries the lost members that the membership lists again, until they respond as
 // members of this cluster.
@@ -37,7 +37,8 @@ func (a *Agent) confirmReturns(st *raft.Status) {
 	}
 }
 
-// recordReturns persists returns from the known failovers, and forgets those from other failovers.
+// recordReturns persists the returns of members that were lost in the known failovers. It forgets
+// returns that belong to any other failover.
 func (a *Agent) recordReturns(seen ...identity.Return) {
 	id := a.id.Load()
 	var next []identity.Return

@@ -33,8 +33,8 @@ func buildFailover(former string, d *identity.Decision, members raft.Membership,
 	return f, &identity.MembersEntry{Index: d.Index + 1, Term: d.Term, Members: raft.AppendMembership(nil, members.WithSurvivors(stay))}
 }
 
-// withoutInterim returns the next membership in demoting the head to a learner, if the head is
-// outside the chosen region. The head loses its vote once the other voters have the log.
+// withoutInterim returns the membership for the next step of demoting the head to a learner, if the
+// head is outside the chosen region. The head loses its vote once the other voters have the log.
 func withoutInterim(st *raft.Status, head uint64) raft.Membership {
 	next := st.Members
 	at := slices.IndexFunc(next.Members, func(m raft.Member) bool { return m.ID == head })
@@ -64,8 +64,8 @@ func canFollow(id *identity.Record, at Position, f *identity.Failover) bool {
 }
 
 // fenceBy returns the fence to record for a member that cannot follow f. It returns nil if f does
-// not affect the member. If two failovers were forced from one cluster, the later one wins, and
-// their histories diverge where the cluster with the shorter history started.
+// not affect the member. If two failovers were forced from one cluster, the later one wins. The
+// histories of the two new clusters then diverge at the smaller of their starting sizes.
 func fenceBy(id *identity.Record, f *identity.Failover) *identity.Failover {
 	own := failoverFor(id, f.Former)
 	switch {
@@ -89,8 +89,8 @@ func knownFailovers(id *identity.Record) []*identity.Failover {
 
 // failoverFor returns the failover to report to a member of cluster. That is the failover that
 // ended the member's cluster, if there is one. Otherwise it is the failover that created this
-// node's cluster. A node that a reversal has fenced reports only that, because its own failover is
-// void.
+// node's cluster. A node that was fenced by a reversal always reports that reversal, because its
+// own failover is void.
 func failoverFor(id *identity.Record, cluster string) *identity.Failover {
 	if f := id.Fenced; f != nil && f.IsReversal() {
 		return f

@@ -33,8 +33,9 @@ type Failover struct {
 	Instances map[uint64]uint64 `json:"instances,omitempty"`
 }
 
-// IsReversal reports whether f fences a cluster that removed members created with a failover of
-// their own. f.Cluster is then the cluster that removed them, and f.Former is theirs.
+// IsReversal reports whether f fences a cluster that was created by a void failover, which is a
+// failover of removed members. f.Cluster is then the cluster that removed those members, and
+// f.Former is the cluster that they created.
 func (f *Failover) IsReversal() bool { return f.Head == 0 }
 
 // Overrules reports whether f and other are competing failovers of one cluster, and f wins.

@@ -41,7 +41,8 @@ func (l Location) IsSamePlace(o Location) bool {
 	return l.Host == o.Host && (l.RaftAddr == o.RaftAddr || l.Host != "" && withoutPort(l.RaftAddr) == withoutPort(o.RaftAddr))
 }
 
-// IsCopyIn reports whether the directory was marked as a copy while it belonged to a cluster.
+// IsCopyIn reports whether the directory was marked as a copy while it belonged to the given
+// cluster.
 func (l Location) IsCopyIn(cluster string) bool { return l.Original != "" && l.ClusterID == cluster }
 
 // IsUnstartedIn reports whether the directory was restored offline into a cluster that has not run
@@ -90,8 +91,8 @@ func NewCopyError(dir, original string) *CopyError {
 }
 
 // CheckCopy returns a *CopyError if the directory must not start because it is a copy. A directory
-// that has only moved is accepted. So is a copy that a recovery has put in a cluster of its own,
-// unless it would take over its original's archive.
+// that has only moved is accepted. A copy is also accepted if a recovery has put it in a cluster of
+// its own, unless it would take over its original's archive.
 func CheckCopy(dir string, s Start) error {
 	recovered := s.Was.ClusterID != s.Now.ClusterID
 	renamed := s.Was.Name != "" && s.Was.Name != s.Now.Name && s.Was.Name != s.FormerName

@@ -28,7 +28,7 @@ type Record struct {
 	NodeID    uint64 `json:"node_id"`
 	ClusterID string `json:"cluster_id"`
 	// FirstCluster is the cluster that created the ledger, if a restore or recovery has since
-	// changed ClusterID. LedgerID covers both cases.
+	// changed ClusterID. Use LedgerID, which works whether or not this field is set.
 	FirstCluster string `json:"ledger_id,omitempty"`
 	// Origin is the checkpoint origin, if one was chosen at bootstrap. It applies until the ledger
 	// has a signing key, which then defines the origin for all members.
@@ -39,8 +39,8 @@ type Record struct {
 	Instance Instance     `json:"instance"`         // 0 if written by a version without instance IDs
 	Founding []Member     `json:"founding_members"` // the initial members; empty for a node that joined
 	// Contacts are the other members, unless they are the initial members. A joining node contacts
-	// them until its log contains the membership, as does a node whose log and manifest no longer
-	// contain it.
+	// them until its log contains the membership. A node also contacts them if its log and manifest
+	// no longer contain the membership.
 	Contacts []Member `json:"contacts,omitempty"`
 	// FormerFounders holds the result of Listed from before a failback, so that the node can start
 	// with unchanged settings.
@@ -54,10 +54,11 @@ type Record struct {
 	// EarlierFailovers are the most recent failovers before Failover, newest first. Their lost
 	// members may still return.
 	EarlierFailovers []*Failover `json:"earlier_failovers,omitempty"`
-	// Returned lists the lost members of those failovers that have returned, from LevelElectorates.
+	// Returned lists the members that were lost in those failovers and have returned. It is written
+	// from LevelElectorates on.
 	Returned []Return `json:"returned,omitempty"`
-	// VoidClusters lists the newest clusters that removed members of this cluster created, from
-	// LevelElectorates.
+	// VoidClusters lists the newest clusters that were created by members that this cluster had
+	// removed. It is written from LevelElectorates on.
 	VoidClusters []string `json:"void_clusters,omitempty"`
 	// Promise is this member's acceptor state for a failover from its current cluster.
 	Promise Promise `json:"promise,omitzero"`
@@ -160,8 +161,8 @@ func (r *Record) LedgerID() string {
 	return r.ClusterID
 }
 
-// LogCluster returns the cluster ID in the log files. They keep it when a recovery moves the
-// directory to another cluster.
+// LogCluster returns the cluster ID in the log files. The files keep that ID when a recovery moves
+// the directory to another cluster.
 func (r *Record) LogCluster() string {
 	if r.Recovered != nil {
 		return r.Recovered.Former[0]

@@ -14,8 +14,8 @@ import (
 // Entry, and the next node or recovery to open the directory appends it (FinishRecovery).
 type Recovered struct {
 	// Former lists the directory's previous clusters, oldest first; there is at least one. The log
-	// files permanently carry the first. The archive may still belong to any of them, and this
-	// cluster takes it over.
+	// files permanently carry the first cluster's ID. The archive may still belong to any of these
+	// clusters, and the current cluster takes it over.
 	Former []string `json:"former_clusters"`
 	// Members holds the addresses that were passed to the recovery, if any.
 	Members []MovedMember `json:"members,omitempty"`
@@ -49,8 +49,8 @@ func (r *Recovered) isWellFormed() bool {
 	})
 }
 
-// Moved returns m with the address to dial. While the log still has the member's old address, that
-// is the address set by the recovery. r may be nil.
+// Moved returns m with the address to dial. While the log still has the member's old address, the
+// address to dial is the one that the recovery set. r may be nil.
 func (r *Recovered) Moved(m raft.Member) raft.Member {
 	if r == nil {
 		return m

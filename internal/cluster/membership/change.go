@@ -72,8 +72,8 @@ func (c Change) CheckSupportedBy(leader uint64, level uint16) error {
 		return conflictError("the leader, node %d, runs a version that cannot demote voters; upgrade it first", leader)
 	}
 	if level < Level && c.Op == Join && c.NodeID == 0 {
-		// That leader would respond with Invalid. The node then requests ID 1, as older versions
-		// do.
+		// Return Invalid, as that older leader would. The joining node then requests ID 1, as older
+		// versions do.
 		return &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: fmt.Sprintf("the leader, node %d, runs a version that does not assign node ids; upgrade it, or set "+
 			"node.id on the joining node", leader)}
 	}

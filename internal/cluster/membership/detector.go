@@ -34,7 +34,8 @@ type memberState struct {
 	id, instance uint64
 	since        time.Duration            // when the Detector learned of the member
 	heard        map[uint64]time.Duration // each other member's last contact with it
-	// the part of its silence that this node ticked through as leader of this term
+	// missed is how long the member has been silent, counted in the ticks of this node as the
+	// leader of this term.
 	missed time.Duration
 	alone  time.Duration // the unbroken part of missed during which its region was reachable
 
@@ -93,8 +94,8 @@ func (d *Detector) Tick(now, heartbeat time.Duration, st *raft.Status) (report b
 
 // isRegionReachable reports whether any member of a region had recent contact. The last contacts of
 // members that are partitioned together differ by up to one report, so the threshold is well below
-// the silence limit. Otherwise the last of those members would make the region appear reachable
-// after the first is considered silent.
+// the silence limit. Otherwise the member with the latest contact would make the region appear
+// reachable after another of those members is already considered silent.
 func (d *Detector) isRegionReachable(members raft.Membership, region string) bool {
 	for i, m := range members.Members {
 		if region == "" || m.Region != region {

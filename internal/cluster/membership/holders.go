@@ -40,7 +40,8 @@ func (h Holdings) CountVoters(members raft.Membership) (holders, quorum int) {
 }
 
 // CheckRemoval returns a *nodeapi.ChangeError if target removes or replaces a member that may hold
-// the key, and no member that stays is up and known to hold it. It runs on the leader.
+// the key. It allows the change if a remaining member is up and is known to hold the key. It runs
+// on the leader.
 func (h Holdings) CheckRemoval(st *raft.Status, target raft.Membership) (err error) {
 	for _, m := range st.Members.Members {
 		next, stays := target.Get(m.ID)

@@ -25,7 +25,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 			return members, nil
 		}
 		// A non-voter has made no promises, so another directory may replace it, as after an
-		// interrupted first start. The leader first checks that it is gone (Displaced).
+		// interrupted first start. The leader first checks that the non-voter is gone (Displaced).
 	}
 	if at < 0 && len(members.Members) == raft.MaxMembers {
 		return members, conflictError("the cluster already has the maximum of %d members", raft.MaxMembers)
@@ -116,9 +116,10 @@ func (c Change) IDIn(members raft.Membership) uint64 {
 	return c.NodeID
 }
 
-// Displaced returns the member whose place a new data directory takes in target, unless that member
-// is known to be gone. Such a change must not be proposed: the new node may have a copy of the
-// member's settings. silent lists the members with which no other member has contact.
+// Displaced returns the member whose place a new data directory takes in target, and reports
+// whether that member may still be running. If it may, the change must not be proposed, because the
+// new node may merely have a copy of the member's settings. silent lists the members with which no
+// other member has contact.
 func Displaced(st *raft.Status, target raft.Membership, silent map[uint64]time.Duration) (m raft.Member, mayRun bool) {
 	for _, p := range st.Peers {
 		m, _ := st.Members.Get(p.ID)
@@ -126,8 +127,9 @@ func Displaced(st *raft.Status, target raft.Membership, silent map[uint64]time.D
 		if !ok || m.Instance == 0 || next.Instance == m.Instance {
 			continue
 		}
-		// At the member's own address, contact may come from the new directory, which only raft
-		// tells apart. A member that was rolled back reclaims its ID in this way.
+		// At the member's own address, contact may come from the new directory. Only raft's peer
+		// status distinguishes the new directory from the member. A member that was rolled back
+		// reclaims its ID in this way.
 		if next.RaftAddr == m.RaftAddr {
 			return m, p.Active && !p.Lost
 		}

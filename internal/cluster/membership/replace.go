@@ -37,9 +37,9 @@ func (p Policy) Replaced(st *raft.Status, e Evidence) (next raft.Membership, gon
 	return st.Members, 0
 }
 
-// Vacated is like Replaced, but removes a voter whose ID or address is requested by a node with a
-// new directory, as after the loss of a disk. The new node is the successor, although it cannot be
-// a standby until the voter is removed.
+// Vacated is like Replaced, but removes a voter because a node with a new directory requests the
+// voter's ID or address, as after the loss of a disk. The new node is the successor, although it
+// cannot be a standby until the voter is removed.
 func (p Policy) Vacated(st *raft.Status, e Evidence, c Change) (next raft.Membership, gone uint64) {
 	if c.Op != Join || c.Instance == 0 || c.Learner {
 		return st.Members, 0

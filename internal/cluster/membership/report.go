@@ -68,7 +68,7 @@ func ParseReport(b []byte) (Report, error) {
 	return r, nil
 }
 
-// ReportOf derives a report from the peer status of a leader that sends none.
+// ReportOf derives a report from a leader's peer status, for a leader that sends no reports.
 func ReportOf(peers []raft.PeerStatus, members raft.Membership) (r Report) {
 	for _, p := range peers {
 		if m, ok := members.Get(p.ID); ok && isResponsive(p) {

@@ -19,14 +19,15 @@ const (
 	backfillTimeout = 30 * time.Second
 	// backfillRetry is the pause after a failure.
 	backfillRetry = time.Second
-	// A backfill that has only failed for backfillWarnAfter is reported every backfillWarnEvery.
+	// Once a backfill has failed continuously for backfillWarnAfter, a warning is logged every
+	// backfillWarnEvery.
 	backfillWarnAfter = 10 * time.Second
 	backfillWarnEvery = time.Minute
 )
 
-// backfiller indexes the documents that precede an index, while this node is the leader. It has one
-// command in flight at a time. Its progress is in the replicated index table, so any leader
-// continues where the last one stopped.
+// backfiller indexes the documents that were written before an index was added. It works only while
+// this node is the leader. It has one command in flight at a time. Its progress is in the
+// replicated index table, so any leader continues where the last one stopped.
 type backfiller struct {
 	opts      *Options
 	ledger    *ledger.Ledger
@@ -42,8 +43,8 @@ type backfiller struct {
 	warnAt  time.Time // zero unless the last attempt failed
 }
 
-// wake is called after entries were applied. They may have added an index, resolved the pending
-// command or started this node's term.
+// wake is called after entries were applied. Those entries may have added an index, resolved the
+// pending command or started this node's term.
 func (b *backfiller) wake() {
 	if b.ledger.Indexes().Building() != nil {
 		signal(b.wakeup)

@@ -347,7 +347,8 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 	case c.Op == membership.Join && cc.opts.KeyStore != nil && cc.opts.KeyStore.IsPrivate && cc.ledger.Erasure().Revision > 0:
 		return true, errJoinPrivateKeyStore
 	case c.Op == membership.Join:
-		// A new cluster first records its voters' regions, which decide who may fail over.
+		// Wait until a new cluster has recorded its voters' regions, because the regions determine
+		// which members may fail over.
 		if cc.opts.Region != "" && cc.raft.ticks-c.queuedAt < uint64(3*cc.opts.ElectionTicks) && hasVoterWithoutRegion(st.Members) {
 			return false, nil
 		}
@@ -486,7 +487,7 @@ func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
 
 // prepareLevel returns level if the leader may propose it now. Otherwise it returns the cluster's
 // current level. The log cleaner must first mark the leader's own directory. If the log writer had
-// to do that on a full disk, it would block all writes.
+// to mark the directory on a full disk, it would block all writes.
 func (cc *confChanger) prepareLevel(members raft.Membership, level uint16) uint16 {
 	if uint32(level) <= cc.identity.level.Load() {
 		return level

@@ -108,7 +108,8 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	s.refreshedAt, s.refreshed = now, true
 	d.descriptors.record(d.descriptors.probe())
 	free, need, hysteresis, err := d.measureSpace()
-	// Scratch files go before the reserve is reached, because writes continue until the next refresh.
+	// Delete scratch files before the reserve is reached, because writes continue until the next
+	// refresh.
 	if err == nil && free < need+hysteresis+scratchMarginBytes && d.ledger.DropScratch() {
 		free, need, hysteresis, err = d.measureSpace()
 	}

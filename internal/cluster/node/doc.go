@@ -42,12 +42,11 @@
 //
 // # Steps and goroutines
 //
-// The node does all its work in steps: Tick, Turn, PersistStep, ApplyStep, CleanLogStep, FetchStep,
-// ServeStep, SignStep, TierStep and ScrubStep. Steps block only on the disk, except that the last
-// two also block on the object store in manual mode. They depend only on the node's inputs,
-// Options.Now and Options.Seed. With Options.Manual, the caller runs all steps from one goroutine,
-// so a test can run a whole cluster deterministically. Otherwise Open starts the following
-// goroutines, and Close waits for them:
+// The node does all its work in steps, such as Tick, Turn and PersistStep (steps.go lists them
+// all). Steps block only on the disk, except that TierStep and ScrubStep also block on the object
+// store in manual mode. Steps depend only on the node's inputs, Options.Now and Options.Seed. With
+// Options.Manual, the caller runs all steps from one goroutine, so a test can run a whole cluster
+// deterministically. Otherwise Open starts the following goroutines, and Close waits for them:
 //
 //   - The raft loop (Tick, Turn) is the only goroutine that uses the core.
 //   - The log writer (PersistStep) is the only goroutine that appends to the log.
@@ -59,6 +58,8 @@
 //   - The tier daemon (TierStep) decides which segments to upload, evict and download. It runs each
 //     task in its own goroutine and limits their number.
 //   - The scrubber (ScrubStep) verifies copies of segments and schedules repairs.
+//   - The backfiller (BackfillStep) indexes the documents that were written before an index was
+//     added.
 //   - The eraser completes pending erasures and sweeps the key store, if there is one. It has no
 //     step for manual mode.
 //

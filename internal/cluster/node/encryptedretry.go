@@ -11,9 +11,9 @@ import (
 )
 
 // resolveRetry returns the result that applying cmd would have, if cmd has a subject and one of its
-// idempotency keys is in use. Otherwise it returns nil. Such a command must not be encrypted: after
-// an erasure, that would create a key with the subject's name, and put the erased value in the log
-// under it.
+// idempotency keys is in use. Otherwise it returns nil. Such a retry must not be encrypted. If the
+// subject was erased after the first attempt, encrypting the retry would create a new key with the
+// subject's name, and would put the erased value in the log under that key.
 func (e *encrypter) resolveRetry(ctx context.Context, cmd *ledger.Command) *ledger.Result {
 	if e.keys == nil || !e.ledger.Erasure().HasStatuses() || !hasSubject(cmd.Ops) {
 		return nil
@@ -43,8 +43,8 @@ func (e *encrypter) resolveRetry(ctx context.Context, cmd *ledger.Command) *ledg
 	return &ledger.Result{Receipt: first.Receipt}
 }
 
-// findOutcome returns the write that has used an idempotency key, or nil. It leaves errors to the
-// lookups that precede a proposal.
+// findOutcome returns the write that has used an idempotency key, or nil. It ignores errors,
+// because the lookups that precede a proposal report them.
 func (e *encrypter) findOutcome(key string) *ledger.Outcome {
 	if key == "" {
 		return nil
@@ -53,9 +53,9 @@ func (e *encrypter) findOutcome(key string) *ledger.Outcome {
 	return first
 }
 
-// checkReplay returns ErrIdempotencyMismatch if cmd was answered with the entries of an earlier
-// request that has other values for its subjects. The request hash cannot show that. An erased value
-// matches any other.
+// checkReplay returns ErrIdempotencyMismatch if r replays an earlier request whose values with a
+// subject differ from those in cmd. The request hash cannot reveal such a difference, because it
+// does not cover the plaintext. An erased value matches any value.
 func (e *encrypter) checkReplay(ctx context.Context, cmd *ledger.Command, r *ledger.Receipt) error {
 	if !r.Replayed || !hasSubject(cmd.Ops) {
 		return nil

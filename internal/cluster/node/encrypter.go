@@ -34,8 +34,9 @@ func hasSubject(ops []ledger.WriteOp) bool {
 	return false
 }
 
-// encrypt returns cmds if no op has a subject, and otherwise encrypted copies. Each copy follows the
-// one before it, so that no command of a chain overtakes one that must be encrypted again.
+// encrypt returns cmds if no op has a subject, and otherwise encrypted copies. Each copy after the
+// first has Follows set, so it is stale whenever the previous copy is. A command of a chain
+// therefore never overtakes an earlier command that must be encrypted again.
 func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command) ([]*ledger.Command, error) {
 	names, err := subjectsOf(cmds)
 	switch {
@@ -79,8 +80,9 @@ func subjectsOf(cmds []*ledger.Command) (names []string, err error) {
 	return names, nil
 }
 
-// adoptStoreForEnvelopes records the key store before reconciliation appends encrypted values, if
-// the failover has lost that record too.
+// adoptStoreForEnvelopes records the key store in the ledger before reconciliation appends
+// encrypted values. That is needed if the failover lost the ledger's record of the store along with
+// the values.
 func (e *encrypter) adoptStoreForEnvelopes(ctx context.Context, cmds []*ledger.Command) (err error) {
 	if e.keys == nil || e.ledger.Erasure().Revision > 0 {
 		return nil
@@ -94,8 +96,8 @@ func (e *encrypter) adoptStoreForEnvelopes(ctx context.Context, cmds []*ledger.C
 	return err
 }
 
-// encryptCommand returns an encrypted copy of cmd. It takes one of keys for each op with a subject,
-// and returns the rest.
+// encryptCommand returns an encrypted copy of cmd. It uses one element of keys for each op with a
+// subject, and returns the unused keys.
 func encryptCommand(cmd *ledger.Command, keys []*subject.Key) (*ledger.Command, []*subject.Key) {
 	out := *cmd
 	if !hasSubject(cmd.Ops) {

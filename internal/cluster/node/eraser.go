@@ -15,11 +15,12 @@ import (
 )
 
 const (
-	// eraserTicks is the number of heartbeats between two looks for work. After failures, the pause
-	// doubles up to maxEraserPause.
+	// eraserTicks is the number of heartbeats between two checks for work. After failures, the
+	// pause doubles up to maxEraserPause.
 	eraserTicks    = 10
 	maxEraserPause = 30 * time.Second
-	// resumeTimeout limits one attempt to complete the pending erasures. The next one continues.
+	// resumeTimeout limits one attempt to complete the pending erasures. The next attempt continues
+	// where it stopped.
 	resumeTimeout = time.Minute
 	sweepInterval = 24 * time.Hour
 )
@@ -96,7 +97,8 @@ func (e *eraser) resume(ctx context.Context) error {
 	return e.keys.Resume(ctx)
 }
 
-// sweep sweeps once in each term, since a restore or a failover starts one, and then daily.
+// sweep sweeps the key store once in each term, and then daily. A restore or a failover starts a
+// new term, so each is followed by a sweep.
 func (e *eraser) sweep(ctx context.Context) error {
 	term := e.status.Load().Term
 	if !e.isLeader() || term == e.sweptTerm && e.opts.Now().Sub(e.sweptAt) < sweepInterval {

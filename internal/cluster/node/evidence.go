@@ -42,7 +42,7 @@ func InspectStore(ctx context.Context, t *tier.Options) (s bootstrap.Store) {
 	if s.InUse || s.Problem != "" {
 		return s
 	}
-	// Segments may outlast the loss of both of those objects.
+	// The store may still hold segments even if latest and ledger.json are both lost.
 	if page, err := t.Store.List(ctx, objstore.SegmentPrefix, "", 1); err != nil || len(page.Objects) > 0 {
 		note(err)
 	}

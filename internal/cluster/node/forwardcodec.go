@@ -119,9 +119,10 @@ const (
 	codeStaleLookups outcomeCode = 12
 )
 
-// sentinelOutcomes lists the errors that a response encodes with a code alone. The first can occur
-// in any cluster. The others occur only when every member supports them: the next three in a
-// protected ledger, and the last two from feature levels 3 and 5.
+// sentinelOutcomes lists the errors that a response encodes with a code alone. codeMismatch can
+// occur in any cluster. The other codes occur only when every member supports them:
+// codeSignersNewer from feature level 3, codeStaleLookups from level 5, and the rest in a protected
+// ledger.
 var sentinelOutcomes = map[outcomeCode]error{
 	codeMismatch:    ledger.ErrIdempotencyMismatch,
 	codeAnonymous:   ledger.ErrAnonymous,

@@ -3,8 +3,8 @@ package node
 import "slices"
 
 const (
-	// dedupWindowSize is how many batches can overtake an older one before it can no longer be
-	// distinguished from a duplicate.
+	// dedupWindowSize is how many batches can overtake an older batch. Beyond that, the older batch
+	// cannot be distinguished from a duplicate.
 	dedupWindowSize = 1024
 	// maxIncarnations limits the incarnations of one node that are tracked within a term. The one
 	// that was seen first is evicted first.

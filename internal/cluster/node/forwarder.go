@@ -15,8 +15,9 @@ const (
 	// maxForwardWait is how long a forwarded write without a deadline waits for its response.
 	maxForwardWait = 30 * time.Second
 
-	// largeBatchBit is set in the incarnation of a large batch. More small batches than fit in a
-	// deduplication window can overtake a large one, so large batches get a window of their own.
+	// largeBatchBit is set in the incarnation of a large batch. A large batch can be overtaken by
+	// more small batches than fit in a deduplication window, so large batches get a window of their
+	// own.
 	largeBatchBit = 1
 
 	// localApplyTimeouts is how many election timeouts a confirmed write waits to be applied
@@ -27,8 +28,8 @@ const (
 
 // forwarder sends a follower's writes to the leader. It runs on the raft loop.
 //
-// Each batch is addressed to the leader of one specific term. That leader proposes a batch only the
-// first time it receives it, and responds for each write. It never forwards a batch again, so
+// Each batch is addressed to the leader of one specific term. That leader proposes a batch only on
+// its first arrival, and sends a response for each write. It never forwards a batch again, so
 // batches cannot loop. Writes that the leader definitely did not propose are queued again for the
 // next leader. Without a response the outcome is unknown, and the write is not resent.
 //

@@ -28,9 +28,9 @@ func (n *Node) DropIndex(ctx context.Context, principal, name string) error {
 	return n.indexChanger.change(ctx, indexChange{principal: principal, name: name})
 }
 
-// BeginIndexChange makes one non-blocking attempt to add the index d, or to drop the named index if
-// d is nil, for manual mode. Its outcome is ledger.ErrStaleLookups if another change was applied
-// first. It writes no audit trail entry. A zero deadline means no deadline.
+// BeginIndexChange, for manual mode, makes one non-blocking attempt to add the index d. If d is
+// nil, it drops the named index instead. Its outcome is ledger.ErrStaleLookups if another change
+// was applied first. It writes no audit trail entry. A zero deadline means no deadline.
 func (n *Node) BeginIndexChange(principal, name string, d *index.Definition, deadline time.Time) *Pending {
 	data, err := indexChange{principal: principal, add: d, name: name}.encode(n.ledger)
 	if data == nil {
@@ -81,7 +81,8 @@ type indexChanger struct {
 	keys      *keyChanger
 }
 
-// change validates c against the newest table and proposes it, again if another change came first.
+// change validates c against the newest index table and proposes it. It repeats both steps if
+// another change was applied first.
 func (ic *indexChanger) change(ctx context.Context, c indexChange) error {
 	for {
 		if err := ic.reads.barrier(ctx); err != nil {

@@ -8,9 +8,10 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// initialLevel delays the first requests to a new cluster, which is ready a moment before its leader
-// has raised the feature level. A write in that moment would lose its retention and its batch mark,
-// and a check would be rejected. It is safe for concurrent use.
+// initialLevel delays the first requests to a new cluster. Such a cluster is ready shortly before
+// its leader has raised the feature level. A write in that interval would lose its idempotency
+// key's retention and the mark that groups its entries as a batch, and a write with checks would be
+// rejected. It is safe for concurrent use.
 type initialLevel struct {
 	status    *atomic.Pointer[raft.Status]
 	net       *peerNetwork
@@ -25,7 +26,7 @@ func (il *initialLevel) isPending() bool {
 }
 
 // await waits for the level to rise, if the node has caught up. It waits for at most startGrace,
-// and never again after that has passed once.
+// and once a wait has timed out, later calls do not wait.
 func (il *initialLevel) await(ctx context.Context) {
 	const pollInterval = 2 * time.Millisecond
 	for waited := time.Duration(0); il.isPending() && il.lifecycle.caughtUp.Load(); waited += pollInterval {

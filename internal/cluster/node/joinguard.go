@@ -14,8 +14,8 @@ const displacementWait = 4 * time.Second
 
 // joinGuard keeps a new node from taking the place of a running member. It runs on the raft loop.
 type joinGuard struct {
-	// rejected holds the last rejected node by member ID, so that the node does not succeed by
-	// retrying until the member restarts.
+	// rejected holds the last rejected node by member ID, so that the node cannot take the member's
+	// place by retrying until the member happens to restart.
 	rejected map[uint64]rejectedJoin
 }
 

@@ -124,7 +124,8 @@ func (kc *keyChanger) prepareChange(principal string, change func(*access.Table)
 		return nil, ledger.ErrAnonymous
 	case !keys.Protected():
 		if err := kc.checkPrefix(c.Prefix); kc.ledger.Access().Protected() {
-			// The existing entry may be another client's first key.
+			// The ledger has just become protected, so any entry that checkPrefix found may be
+			// another client's first access key.
 			return nil, ledger.ErrKeysChanged
 		} else if err != nil {
 			return nil, err
@@ -248,8 +249,8 @@ func (kc *keyChanger) newReservedProposal(principal string, c access.Change) (*p
 	return newProposal(data), nil
 }
 
-// unsupportedError returns the error for a cluster in which a member does not support a feature,
-// which is a plural noun.
+// unsupportedError returns the error for a cluster in which a member does not support a feature.
+// The argument feature must be a plural noun.
 func unsupportedError(feature, reason string) error {
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 		Detail: feature + " require a version that every member supports: " + reason}

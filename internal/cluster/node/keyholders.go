@@ -15,7 +15,7 @@ import (
 )
 
 // keySpreadTime is how long a signing key may take to reach the other members, and their reports to
-// reach this node. A shortage of holders has no consequences until it has lasted that long.
+// reach this node. A shortage of key holders is ignored until it has lasted that long.
 const keySpreadTime = 3 * time.Second
 
 // keyHolders tracks which members hold the ledger's newest signing key. It runs on the raft loop,

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// probeQuery starts the query that asks a member to read a probe. The probe's name follows. The
-	// result is probeRead and a secret of the probe, or probeFailed and the reason.
+	// probeQuery is the prefix of the query that asks a member to read a probe. The probe's name
+	// follows the prefix. The result is either probeRead followed by a secret of the probe, or
+	// probeFailed followed by the reason.
 	probeQuery  = "key-store-probe "
 	probeRead   = "+"
 	probeFailed = "-"
@@ -37,8 +38,8 @@ var (
 		Reason: "the key store is in the leader's data directory, which a new member cannot reach; " + shareKeyStore}
 )
 
-// keyStoreChecker verifies that keys are safe in the key store: it can destroy them, and they survive
-// the loss of this node. It is safe for concurrent use.
+// keyStoreChecker verifies that keys are safe in the key store: the store can destroy them, and
+// they survive the loss of this node. It is safe for concurrent use.
 type keyStoreChecker struct {
 	opts    *Options
 	status  *atomic.Pointer[raft.Status]
@@ -89,8 +90,9 @@ type probeResult struct {
 	problem  string // empty if the member has read the probe
 }
 
-// askMembers returns an error unless a quorum of voters, and some other member if there is one, can
-// read p. Before a rotation, every member that responds must read it with the first master key.
+// askMembers returns an error unless a quorum of voters can read p. If the cluster has other
+// members, at least one of them must read p too. Before a rotation, every member that responds must
+// read p with the first master key.
 func (c *keyStoreChecker) askMembers(ctx context.Context, p *subject.Probe, members []raft.Member, isRotation bool) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

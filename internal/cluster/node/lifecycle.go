@@ -53,8 +53,9 @@ func (l *lifecycle) sleep(d time.Duration) bool {
 }
 
 // startBackground starts a goroutine that calls runSteps at low priority. It is meant for steps
-// that hash and copy large amounts of data and are not urgent. It is not for routine work: on a busy
-// machine, the thread holds a Go processor while it waits for a CPU, which delays requests.
+// that hash and copy large amounts of data and are not urgent. It is not for routine work: on a
+// busy machine, a low-priority thread holds a Go processor while it waits for a CPU, which delays
+// requests.
 func (l *lifecycle) startBackground(step func() (bool, error), wakeup <-chan struct{}, pause func() time.Duration) {
 	l.goroutines.Go(func() {
 		vfs.Background()

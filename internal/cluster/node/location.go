@@ -24,7 +24,7 @@ type LocationOptions struct {
 // locationKeeper owns the LOCATION file. It is used by Open, and then only by the log cleaner.
 //
 // A new address replaces the old one only once the cluster has committed it. Until then, every
-// start looks for the original at both.
+// start looks for a running original at both addresses.
 type locationKeeper struct {
 	opts     *Options
 	recorded identity.Location // the content of the file; zero if there is none
@@ -42,7 +42,7 @@ func locationOf(opts *Options, id *identity.Record) identity.Location {
 }
 
 // check returns an *identity.CopyError if the directory of id is a copy. A copy whose original is
-// running is marked, so that it cannot take the original's place while that restarts.
+// running is marked, so that it cannot take the original's place while the original restarts.
 func (k *locationKeeper) check(id *identity.Record) error {
 	o := k.opts
 	if o.Location.ClusterName == "" {
@@ -84,7 +84,7 @@ func (k *locationKeeper) check(id *identity.Record) error {
 }
 
 // presumedLocation returns the location of a directory that has no record. Only an initial member
-// knows an earlier address.
+// knows its earlier address, from the member list in IDENTITY.
 func presumedLocation(id *identity.Record, now identity.Location) identity.Location {
 	was := now
 	was.Name, was.ClusterID = "", id.LogCluster()

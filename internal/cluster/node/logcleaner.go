@@ -165,7 +165,8 @@ func (c *logCleaner) currentRetention(now time.Time) retention {
 		c.disk.checkSpaceForFile(c.log.FileBytes()) != nil:
 		r.bytes = 0
 	case st.Role == raft.Leader:
-		// Only the leader knows the members' progress; a follower may become leader at any time.
+		// Only the leader knows which entries the members still need. A follower retains entries
+		// regardless of need, because it may become the leader at any time.
 		r.needed = raft.MaxIndex
 		for _, p := range st.Peers {
 			r.needed = min(r.needed, p.Match)

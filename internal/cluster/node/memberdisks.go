@@ -38,9 +38,10 @@ func parseDiskReport(b []byte) (diskReport, error) {
 //
 // The leader accepts writes while a quorum of voters is up and has space. A member with a low disk
 // falls behind once its log is full, which /cluster/members shows, and catches up when it has space
-// again. Without such a quorum, the leader rejects writes and names the affected members. Accepted
-// writes would use up their reserves and then hang. Unlike etcd's NOSPACE alarm, which rejects all
-// writes as soon as one member is low, this treats a full disk like one failed member.
+// again. Without such a quorum, the leader rejects writes and names the affected members. If it
+// accepted writes, they would use up those members' reserves and then hang. Unlike etcd's NOSPACE
+// alarm, which rejects all writes as soon as one member is low, this treats a full disk like one
+// failed member.
 type memberDisks struct {
 	opts   *Options
 	status *atomic.Pointer[raft.Status]

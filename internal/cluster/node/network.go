@@ -135,7 +135,7 @@ func (n *Node) Refused(_ uint64, reason string) {
 		return // the survivors of a failover switch to the new cluster one at a time
 	}
 	if st := n.status.Load(); st != nil && st.Leader == 0 && n.health.rejection.Load() == nil {
-		// The other peers will give the same reason.
+		// Record only the first rejection, because the other peers will give the same reason.
 		n.health.setRejected(reason)
 	}
 }

@@ -35,10 +35,10 @@ type Options struct {
 
 	// Initial, Join and Bootstrap determine how a new directory is initialized: as an initial
 	// member of the cluster that Initial lists, as a joining member of the cluster that Join names,
-	// or, with neither, as the only member of a new cluster. A directory that was bootstrapped with
-	// other members than a non-empty Initial is rejected. A directory that already has an identity
-	// ignores Join and Bootstrap. Multiple initial members must first have agreed on their cluster,
-	// and each must have the agreement in its directory.
+	// or, with neither, as the only member of a new cluster. If Initial is not empty, a directory
+	// that was bootstrapped with different members is rejected. A directory that already has an
+	// identity ignores Join and Bootstrap. Multiple initial members must first have agreed on their
+	// cluster, and each must have the agreement in its directory.
 	Initial   []Founder
 	Join      *JoinInfo
 	Bootstrap bool // explicitly requests a new cluster; excludes Initial and Join
@@ -46,8 +46,9 @@ type Options struct {
 	// Restore initializes a new directory from a published state instead of an empty ledger. The
 	// result is a new cluster with the members in Initial, which must all restore the same state.
 	// Restore excludes Join. It requires Tier, or Ledger.Cold for a node that does not write to the
-	// archive. With Tier, the new cluster takes over the archive once it has a leader; TakeArchive
-	// does so earlier. A directory that already has an identity ignores Restore.
+	// archive. With Tier, the new cluster takes over the archive once it has a leader. Call
+	// TakeArchive to take it over earlier. A directory that already has an identity ignores
+	// Restore.
 	Restore *archive.Published
 	// BootstrapClusterID is the cluster ID to use when a new directory bootstraps a cluster alone.
 	// The default is random.

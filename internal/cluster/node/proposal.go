@@ -80,8 +80,8 @@ func firstChain(pending []*proposal) (count, size int) {
 	return count, size
 }
 
-// chainSize is the total size of the commands of a chain. Their caller has bounded their values, but
-// not their index rows.
+// chainSize is the total size of the commands of a chain (see [Node.WriteAll]). The caller has
+// limited the size of their values, but not of their index rows.
 type chainSize struct{ bytes, rows, rowBytes int }
 
 // add counts an encoded write. It returns command.ErrTooManyRows once the chain has more rows than

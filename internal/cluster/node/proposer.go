@@ -75,7 +75,7 @@ func (pr *proposer) proposeAsLeader() error {
 }
 
 // rejectUnsupported rejects the pending commands that the cluster's feature level does not support.
-// Their sender saw a membership that was later overwritten.
+// Their sender took the level from a membership entry that was later overwritten.
 func (pr *proposer) rejectUnsupported() {
 	level := pr.raft.core.Status().Members.Level
 	isUnsupported := func(p *proposal) bool { return command.NeedsLevel(p.data) > level }

@@ -46,7 +46,8 @@ func awaitRecorded(ctx context.Context, l *ledger.Ledger) {
 }
 
 // idleTreeInterval is the minimum time between two trees that add no put or delete. Each tree's
-// record is itself an entry, so a caller that keeps asking for the whole ledger makes it grow.
+// record is itself an entry, so a caller that keeps requesting proofs of the whole ledger makes the
+// ledger grow.
 const idleTreeInterval = 250 * time.Millisecond
 
 // treeRecorder proposes the in-memory trees that proofs need. It has one command in flight at a

@@ -211,7 +211,8 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	if err := l.router.handleFrames(l.batch.frames); err != nil {
 		return false, err
 	}
-	// The failover gate goes by the published role, and must also hold a new leader's first requests.
+	// The failover gate uses the published role. Publish a new leader's role now, so that the gate
+	// also applies to its first requests.
 	if l.raft.core.SoftState().Role == raft.Leader && l.publisher.status.Load().Role != raft.Leader {
 		l.publisher.publish()
 	}

@@ -233,7 +233,8 @@ func (ri *readIndexer) expire(now instant) {
 			&nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the read could not be confirmed in time"})
 		return true
 	}
-	// A leader without a failover lease does not respond.
+	// A leader without a failover lease does not confirm reads, so fail a read that has waited
+	// longer than the lease.
 	unconfirmed := func(r *readRequest) bool {
 		if lease := ri.opts.Failover.FenceAfter; lease == 0 ||
 			time.Duration(ri.raft.ticks-r.queuedAt)*ri.opts.Heartbeat <= lease {

@@ -11,8 +11,8 @@ import (
 )
 
 // A requestKind is the first byte of a request. Requests travel between nodes alongside the Raft
-// messages (see Network.SendRequest), and all their numbers are big-endian. No request depends on a
-// response, because every waiter has a deadline.
+// messages (see Network.SendRequest), and all their numbers are big-endian. A lost response blocks
+// nothing, because every waiter has a deadline.
 type requestKind uint8
 
 const (

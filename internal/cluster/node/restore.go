@@ -30,9 +30,9 @@ import (
 // a longer log. The ledger keeps its ID, origin, idempotency window and last timestamp.
 //
 // The archive is either a read-only backup (tier.Options.Backup) or is taken over by the new
-// cluster, so that no other cluster publishes, compacts or deletes the data that it depends on (see
-// package tier). TakeArchive does this before step 1, and returns the state that was published at
-// the time of the takeover.
+// cluster, so that no other cluster publishes, compacts or deletes the data that the new cluster
+// depends on (see package tier). TakeArchive performs the takeover before step 1, and returns the
+// state that was published at the time of the takeover.
 
 // writeRestoredState writes the published state into a new directory.
 func (d *dirOpener) writeRestoredState(id *identity.Record) error {

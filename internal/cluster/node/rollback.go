@@ -22,7 +22,8 @@ import (
 //  3. The node reclaims its ID, and becomes a voter again once it has caught up.
 //
 // The process waits while the other voters are too few to form a quorum. If the leader changes in
-// the meantime, the next leader first replicates all entries to the member, which also repairs it.
+// the meantime, the next leader first replicates all entries to the member, which also repairs the
+// member's log.
 
 // A rollbackNotice is the leader's message to a member that has lost entries. Encoding:
 //
@@ -85,7 +86,7 @@ func (in *introducer) handleRollbackNotice(from uint64, payload []byte) error {
 	if err != nil || from != in.raft.core.SoftState().Leader || p.instance != in.identity.instance() {
 		return err
 	}
-	// The leader repeats the notice before then.
+	// The leader repeats the notice before this period ends.
 	in.rolledBackUntil = in.raft.ticks + uint64(3*in.opts.ElectionTicks)
 	in.health.setRejected(rollbackReason(in.opts.NodeID))
 	if !p.renew || !in.hasAppliedDemotion() {

@@ -92,7 +92,7 @@ func (si *snapshotInstaller) failIfStuckBefore(snap raft.Snapshot) {
 	}
 	var corrupt *vfs.CorruptError
 	if cold := (*ledger.ColdError)(nil); !errors.As(corruption, &corrupt) && errors.As(corruption, &cold) {
-		// The store rejects the read.
+		// The store rejects the read, so treat the object as corrupt.
 		corrupt = &vfs.CorruptError{File: cold.Object, Reason: cold.Err.Error()}
 	}
 	si.rebuilder.minIndex.Store(snap.Index) // another member's state may be just as far behind

@@ -101,7 +101,8 @@ func (n *Node) TierStep() (worked bool, err error) {
 	return n.tier != nil && !n.rebuilding.Load() && !n.failover.Halted() && n.tier.Step(), nil
 }
 
-// BackfillStep proposes the rows of the next documents that precede their index, on the leader.
+// BackfillStep proposes, on the leader, the index rows for the next documents that were written
+// before their index was added.
 func (n *Node) BackfillStep() (worked bool, err error) {
 	if err := n.Err(); err != nil {
 		return false, err

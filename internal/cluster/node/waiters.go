@@ -13,9 +13,9 @@ import (
 type waiters struct {
 	mu    sync.Mutex
 	queue []waiter // sorted by index
-	// displaced holds the proposals at whose index this node, as the leader of a later term, has
-	// appended another entry. They may still commit under a leader that has them (Raft paper,
-	// figure 8), so only the entry that is applied at that index decides their outcome.
+	// displaced holds the proposals whose log index this node has reused for another entry, as the
+	// leader of a later term. Such a proposal may still commit under a leader that has it (Raft
+	// paper, figure 8), so only the entry that is applied at that index decides its outcome.
 	displaced []waiter
 }
 

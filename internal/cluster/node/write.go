@@ -106,8 +106,9 @@ func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Rece
 	return receipt, err
 }
 
-// submitFresh submits the proposal that prepare returns, and repeats that while its lookups, its
-// index rows or its keys turn out to be stale. A stale command appends nothing.
+// submitFresh submits the proposal that prepare returns, and prepares and submits it again as long
+// as its lookups, its index rows or its encryption keys turn out to be stale. A stale command
+// appends nothing.
 func (s *submitter) submitFresh(ctx context.Context, prepare func() (*proposal, error)) (ledger.Receipt, error) {
 	for {
 		p, err := prepare()
@@ -162,7 +163,8 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 	return out
 }
 
-// submitUnresolved makes one attempt at writeAll. It proposes the commands that resolveRetry leaves.
+// submitUnresolved makes one attempt at writeAll. It proposes the commands that resolveRetry does
+// not resolve as retries.
 func (s *submitter) submitUnresolved(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	var retries map[*ledger.Command]*ledger.Result
 	for _, cmd := range cmds {

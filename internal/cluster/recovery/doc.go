@@ -25,8 +25,9 @@
 // # Tail files
 //
 // A tail is the end of a lost member's history, including its unreplicated writes
-// (docs/reference/format/tail.md). SeekTails finds a start that the ledger shares, NewestTail picks
-// among members, and TailReader reads the entries.
+// (docs/reference/format/tail.md). SeekTails finds a start at which the tail and the surviving
+// ledger have the same root, NewestTail picks the most up-to-date of several members' tails, and
+// TailReader reads the entries.
 //
 //   - The header holds the ledger's root before and after the entries. A reader succeeds only if
 //     the entries lead from one to the other, so none was changed, dropped or added. The file is

@@ -59,8 +59,8 @@ type RejoinOrder struct {
 	Failover *identity.Failover `json:"failover,omitempty"`
 }
 
-// continues reports whether the new cluster is the one that a failover created, descends from it,
-// or has prevailed over it.
+// continues reports whether the order's cluster is the cluster that f created, descends from that
+// cluster, or was created by a failover that overrules f.
 func (o *RejoinOrder) continues(f *identity.Failover) bool {
 	return f.Cluster == o.ClusterID || o.Failover != nil && o.Failover.Cluster == o.ClusterID &&
 		(slices.Contains(o.Via, f.Cluster) || o.Failover.Overrules(f))

@@ -20,8 +20,8 @@ type StoredLedger struct {
 
 // OpenStoredLedger opens a tail file or a stopped member's data directory, which stays locked until
 // Close. present is the surviving cluster, if known. A directory that belongs to that cluster
-// yields the tail that it saved when it rejoined. A directory of any other cluster has been lost
-// again since it rejoined, and yields its own history.
+// yields the tail that it saved when it rejoined. A directory of any other cluster yields its own
+// history. If that directory had rejoined earlier, it has been lost again since.
 func OpenStoredLedger(fsys vfs.FS, name, present string) (*StoredLedger, error) {
 	info, err := fsys.Stat(name)
 	if err != nil {

@@ -28,13 +28,15 @@ type FoundTail struct {
 	Source TailSource
 }
 
-// SeekTails finds the last start, at most from, at which both histories have the same root. That
-// may be before from, because an entry that a survivor had may have been overwritten in the lost
-// region. An earlier start would need objects that the surviving cluster may have deleted.
+// SeekTails finds the highest starting seq, no greater than from, at which both histories have the
+// same root. The result may be less than from, because an entry that a survivor had may have been
+// overwritten in the lost region. The start must be as high as possible, because a lower start
+// would need objects that the surviving cluster may have deleted.
 func SeekTails(ctx context.Context, source TailSource, l TailLedger, from uint64) (FoundTail, error) {
 	var best *TailHeader
 	from = min(from, l.Size)
-	// The starts below low are shared, and those from high are not.
+	// Binary search: the histories have the same root at every start below low, and differ from
+	// high on.
 	for low, high := uint64(0), from+1; low < high; from = low + (high-low)/2 {
 		h, err := peekHeader(ctx, source, from)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// Runs are merged while they span at most grain plus one part in precision of their age.
+	// Runs are merged while they span at most grain + age/precision.
 	grain     = time.Millisecond
 	precision = 32
 	// maxRuns is twice what that precision needs for a century.
@@ -65,8 +65,8 @@ func (h *history) mergeRuns(now time.Duration) {
 	h.runs = kept
 }
 
-// upTo limits index to the end of the history. Raft withholds committed entries while many are
-// waiting to be applied.
+// upTo limits index to the end of the history. The history can end before the commit index, because
+// Raft withholds committed entries while many are waiting to be applied.
 func (h *history) upTo(index uint64) uint64 {
 	if n := len(h.runs); n > 0 {
 		return min(index, h.runs[n-1].last)

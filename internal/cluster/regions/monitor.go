@@ -103,7 +103,7 @@ func (m *Monitor) Tick(now time.Duration, st *raft.Status, self Self) (w Work) {
 		m.updateSurvey(st)
 		w.Transfer = m.chooseTransferee(st)
 	}
-	// other changes are sent immediately
+	// A new checkpoint alone waits for the next report. Any other change is sent immediately.
 	if was.checkpoint = self.Checkpoint; now < m.reportAt && was == m.own {
 		return w
 	}

@@ -40,8 +40,9 @@ type compressor struct {
 	skip int // large chunks still to be sent uncompressed
 }
 
-// encodeChunk encodes 1 to chunkBytes bytes. Verbatim data stays out of the window, so no later
-// length depends on it. The result is valid until the next call.
+// encodeChunk encodes 1 to chunkBytes bytes. Verbatim data stays out of the compression window, so
+// the compressed length of later chunks does not depend on it. The result is valid until the next
+// call.
 func (c *compressor) encodeChunk(plain []byte, verbatim bool) (_ []byte, err error) {
 	var head [chunkHeader]byte
 	binary.BigEndian.PutUint16(head[:], uint16(len(plain)))

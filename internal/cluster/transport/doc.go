@@ -39,6 +39,6 @@
 // # Security
 //
 // The checksums detect accidents, not forgery. Without mutual TLS, anyone with network access can
-// impersonate a member. Options.TLS never falls back to plain TCP. Whether Secure and Dial do is up
-// to the caller.
+// impersonate a member. Options.TLS never falls back to plain TCP. Whether Options.Secure and
+// Options.Dial fall back is up to the caller.
 package transport

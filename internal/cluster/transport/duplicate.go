@@ -7,9 +7,9 @@ import "time"
 const copyPrefix = "a node with this data directory is already connected from "
 
 // checkDuplicate handles a sender whose ID and instance are already connected from another address.
-// Either the member has moved and its old connection is dead, or one of the two is a copy of the
-// other's directory. The address in the membership wins. Any other address is rejected while the
-// connected node is alive, so that this node never follows a copy.
+// Either the member has moved and its old connection is dead, or one of the two nodes runs on a
+// copy of the other's directory. The address in the membership wins. Any other address is rejected
+// while the connected node is alive, so that this node never follows a copy.
 func (in *inbound) checkDuplicate() error {
 	t := in.t
 	t.mu.Lock()
@@ -25,8 +25,9 @@ func (in *inbound) checkDuplicate() error {
 	return nil
 }
 
-// isAlive waits to see whether the sender still sends. It ignores the first Keepalive, during which
-// data from a process that has exited may arrive, and gives up after two more.
+// isAlive waits to see whether data still arrives on the connection. It ignores the first Keepalive
+// interval, during which data from a process that has exited may arrive. It returns false after two
+// more intervals without data.
 func (in *inbound) isAlive() bool {
 	const checks = 10 // per Keepalive
 	tick := time.NewTicker(in.t.o.Keepalive / checks)

@@ -27,7 +27,8 @@ const (
 	kindBulk    kind = 3 // a payload of SendBulk
 	kindPing    kind = 4 // empty; requests a pong
 	kindPong    kind = 5 // empty; sent in the reverse direction
-	// like kindPing, from a sender that only replies because the receiver is not its member
+	// Like kindPing, from a sender that does not list the receiver as a member and is connected
+	// only to send replies.
 	kindReplyOnlyPing kind = 6
 	kindSecret        kind = 7  // a payload of SendSecret; only over mutual TLS
 	kindProbe         kind = 8  // requests an echo of its payload

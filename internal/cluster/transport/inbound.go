@@ -127,8 +127,8 @@ func (in *inbound) unregister() {
 }
 
 // becomeCurrent makes this the current connection of its source, after closing any older one and
-// waiting for its reader. It returns errReplaced if this is the older connection and its hello was
-// read late.
+// waiting for its reader. It returns errReplaced if this connection is older than the current one,
+// which happens if its hello was read late.
 func (in *inbound) becomeCurrent() error {
 	t, from := in.t, in.from
 	t.mu.Lock()

@@ -11,8 +11,8 @@ const (
 	quietKeys = 256
 )
 
-// A logLimiter suppresses repeated log lines. In each quietFor it allows a key once, and at most
-// quietKeys distinct keys.
+// A logLimiter suppresses repeated log lines. In each quietFor interval, it allows each key once,
+// and allows at most quietKeys distinct keys.
 type logLimiter struct {
 	mu   sync.Mutex
 	seen map[string]time.Time

@@ -9,10 +9,11 @@ import (
 
 // A meter is the rate limit shared by all connections to one region.
 //
-// A connection that can wait reserves one slice at a time, worth 1/50 of Keepalive. Traffic that
-// cannot wait is also charged, but at most Keepalive ahead. A wait therefore lasts at most
-// Keepalive plus one slice per connection. That is 1.8 s at the maximum cluster size, which is
-// below IdleTimeout.
+// A connection that can wait reserves one slice at a time. A slice is the bytes that the limit
+// allows in 1/50 of Keepalive. Traffic that cannot wait is also charged, but it can use up the
+// allowance for at most one Keepalive into the future. A wait therefore lasts at most Keepalive
+// plus one slice per connection. That is 1.8 s at the maximum cluster size, which is below
+// IdleTimeout.
 type meter struct {
 	sliceBytes int
 	ahead      time.Duration

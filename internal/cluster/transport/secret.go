@@ -60,7 +60,7 @@ func (s *stream) dropUnsafeSecrets(batch []item, l *link) []item {
 // VerifyPeer.
 func (t *Transport) isMutualTLS(conn net.Conn) bool {
 	secure, ok := conn.(*tls.Conn)
-	// without Options.TLS, Dial and Secure ensure this
+	// Without Options.TLS, Dial and Secure ensure that this node presented a certificate.
 	shown := t.o.TLS == nil || t.o.TLS.ClientAuth == tls.RequireAndVerifyClientCert
 	return ok && shown && t.o.VerifyPeer != nil && len(secure.ConnectionState().PeerCertificates) > 0
 }
