@@ -70,7 +70,7 @@ func (p Plan) findAgreement(self uint64, s State, responses map[uint64]Response)
 			instances[i] = a.Instance
 		case a.Agreed[own] == s.Instance:
 			offered = a.Agreed
-		default: // its agreement excludes this directory: it starts without it, or must be wiped
+		default: // the peer's agreement excludes this directory; wait for it to start or be wiped
 			step.Waits = append(step.Waits, f.NodeID)
 		}
 	}
@@ -96,7 +96,7 @@ func (p Plan) checkStart(self uint64, s State, responses map[uint64]Response) (s
 		case !ok:
 			step.Waits = append(step.Waits, f.NodeID)
 		case a.Member && a.Cluster == cluster:
-			return Step{Begin: true} // it started only after all members knew the agreement
+			return Step{Begin: true} // the peer started only after all members knew the agreement
 		case a.Instance != s.Agreed[i]:
 			replaced = append(replaced, f.NodeID)
 		case !slices.Equal(a.Agreed, s.Agreed):

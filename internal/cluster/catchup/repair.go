@@ -75,7 +75,7 @@ func (s *Copier) repairableSegments(members bool) map[string]bool {
 	out := make(map[string]bool, len(damaged))
 	for _, id := range slices.Sorted(maps.Keys(damaged)) {
 		if err := s.opts.Ledger.ListObject(id); err == nil || members || errors.Is(err, ledger.ErrNoSegment) {
-			out[id] = true // a merged segment needs no source, and its repair simply ends
+			out[id] = true // a compacted segment needs no source, and its repair simply ends
 		}
 	}
 	return out

@@ -15,7 +15,7 @@ const listenFor = time.Second
 // bootstrapBlocker returns the reason not to bootstrap, or "".
 func (c *Core) bootstrapBlocker(now time.Duration, peers, candidates []*Card) string {
 	var veto string
-	if !c.isListening(now) { // a member that responds makes its advice to restore wrong
+	if !c.isListening(now) { // the veto advises a restore, which is wrong if a member responds
 		veto = c.storeBlocker(candidates)
 	}
 	if why := cmp.Or(c.ledgerEvidence(now, peers), veto, c.listing.Blind, c.configMismatch(now, peers, candidates)); why != "" {

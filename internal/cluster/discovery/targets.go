@@ -12,7 +12,7 @@ const MaxAddresses = 256
 
 const (
 	maxCalls     = 32 // concurrent calls
-	maxWeakCalls = 4  // of which to addresses with only an Unproven hint
+	maxWeakCalls = 4  // concurrent calls to addresses with only an Unproven hint
 
 	// Intervals between calls to an address.
 	urgentPause      = 10 * time.Millisecond // after a state change

@@ -28,7 +28,7 @@ func (a *Agent) Serve(payload []byte) []byte {
 		a.noteAddress(m.From)
 	case m.Cluster != id.ClusterID:
 		if reversal := reversalFor(id, a.host.Status(), m.Failover, m.Cluster); reversal != nil {
-			a.noteVoid(m.Failover.Cluster) // differs from the sender's after a second failover
+			a.noteVoid(m.Failover.Cluster) // differs from m.Cluster after a second failover
 			a.noteVoid(m.Cluster)
 			reply.Failover = reversal
 		}

@@ -63,7 +63,7 @@ func reversalFor(id *identity.Record, st *raft.Status, f *identity.Failover, clu
 	members, isCommitted := memberListOf(st.Members), !st.MembersPending
 	if fence := id.Fenced; fence != nil {
 		if f != nil && f.Former == fence.Cluster {
-			return nil // st describes this node's own cluster, not the members that the next one has removed
+			return nil // st does not show which members the fencing cluster has removed
 		}
 		id, members, isCommitted = &identity.Record{ClusterID: fence.Cluster, Failover: fence}, fence.Members, !fence.IsReversal()
 	}

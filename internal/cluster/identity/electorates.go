@@ -31,7 +31,7 @@ func (e Elector) Is(o Elector) bool {
 type Electorates struct {
 	Term   uint64      `json:"term"`
 	Number uint64      `json:"number"` // orders the declarations of one term
-	Index  uint64      `json:"index"`  // of the committed membership whose electorate is Sets[0]
+	Index  uint64      `json:"index"`  // log index of the committed membership of Sets[0]
 	Sets   [][]Elector `json:"sets"`
 }
 

@@ -6,7 +6,7 @@ import "github.com/scribe-ledger/scribe/raft"
 type Holding uint8
 
 const (
-	MayHold Holding = iota // it has never reported, or held the key before it fell silent
+	MayHold Holding = iota // the member has never reported, or held the key before it fell silent
 	Lacks                  // its last report says that it lacks the key
 	Holds                  // a recent report says that it has the key
 )

@@ -76,7 +76,7 @@ type authState struct {
 	// Published by the raft loop for any goroutine.
 	leaderSeen     atomic.Int64  // the last contact with a leader that had a quorum; 0 if none
 	newestRevision atomic.Uint64 // the newest revision that a leader has reported
-	laggingSince   atomic.Int64  // since when the local table is older than that; 0 if it is not
+	laggingSince   atomic.Int64  // when the local table fell behind newestRevision, or 0
 	// The node joined with an empty ledger and has no leader status yet.
 	justJoined atomic.Bool
 }

@@ -85,7 +85,7 @@ type introducer struct {
 
 	// The remaining fields are owned by the raft loop, and are reset on each role change.
 	nextAt          uint64       // the earliest tick for this node's next introduction
-	lastSent        introduction // a different one, such as after the level has risen, is sent immediately
+	lastSent        introduction // an introduction that differs from it is sent immediately
 	rolledBackUntil uint64       // the tick until which the leader's last rollback notice is in effect
 
 	// Used on the leader only.
