@@ -10,8 +10,9 @@ import (
 )
 
 // proveAccess serves /v1/proof/access: the entry that defines the caller's access key, and the
-// record of the ledger's first access key, which identifies the reserved prefix. With them a client
-// can tell a limit of its access key from a 403 that a proxy has made up.
+// record of the ledger's first access key, which identifies the reserved prefix. With these two
+// proofs, a client can distinguish a real restriction of its access key from a 403 that a proxy has
+// forged.
 func (h kvHandler) proveAccess(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {

@@ -97,8 +97,9 @@ func (az *authorization) authorizeRequest() error {
 	return err
 }
 
-// authorizeWithLastKeys authorizes a request on a node whose current access keys are unknown. It
-// returns unknown, the reason for that, unless the route accepts the last known keys.
+// authorizeWithLastKeys authorizes a request on a node whose current access keys are unknown. The
+// argument unknown is the reason why they are unknown. It is returned as the error unless the route
+// accepts the last known keys.
 func (az *authorization) authorizeWithLastKeys(unknown error) (err error) {
 	policy := az.req.route.lastKeys
 	if az.keys = az.lastKeys(policy); az.keys == nil {
@@ -214,7 +215,7 @@ func (az *authorization) reauthorize() error {
 }
 
 // checkSameRights returns an error unless keys give the caller the rights that it was admitted
-// with. It reads only what is constant after admission, so any goroutine can call it.
+// with. It reads only fields that are constant after admission, so any goroutine can call it.
 func (az *authorization) checkSameRights(keys *access.Table, now time.Time) error {
 	who, err := az.authorizeAt(keys, now)
 	if err != nil || who == az.principal {
@@ -266,14 +267,15 @@ func (az *authorization) checkWritable(key []byte) error {
 	return az.checkKey(key)
 }
 
-// isIndexKey reports whether key is that of a system entry. No prefix of an access key covers such a
-// key, because prefixes are UTF-8. The first subject also creates the table of indexes.
+// isIndexKey reports whether key is that of a system entry. No prefix of an access key covers such
+// a key, because prefixes are UTF-8. The check also covers the entries of subjects, because the
+// first subject creates the table of indexes too.
 func (az *authorization) isIndexKey(key []byte) bool {
 	return system.IsKey(key) && az.backend.Indexes() != nil
 }
 
-// clientEnd returns the end of a key range, lowered to exclude index entries. The caller must have
-// chosen its read point before.
+// clientEnd returns the end of a key range, lowered to exclude index entries. The caller must
+// choose its read point before it calls clientEnd.
 func (az *authorization) clientEnd(end []byte) []byte {
 	if (end == nil || system.IsKey(end)) && az.backend.Indexes() != nil {
 		return []byte(system.Root)

@@ -182,7 +182,7 @@ type Membership interface {
 // KeyManager reads and changes access keys, and replaces the signing key.
 type KeyManager interface {
 	// AwaitLeader gives a node that has just started a short time to learn the latest access keys.
-	// It does not report whether it did.
+	// It does not report whether the node has learned them.
 	AwaitLeader(ctx context.Context)
 	// Access returns this node's view of the access keys, or nil if the ledger is unprotected. It
 	// returns *nodeapi.Unavailable if that view cannot be trusted, because the node has not caught

@@ -72,7 +72,7 @@ func (h kvHandler) writeBatch(c *call) error {
 	}
 	rc, err := h.commitCommand(c, cmd)
 	if len(cmd.Ops) == 0 {
-		// The log has not authorized this batch, so treat it like a read.
+		// A batch with only checks bypasses the log, so authorize it again like a read.
 		err = cmp.Or(c.auth.reauthorize(), err)
 	}
 	if err != nil {

@@ -132,8 +132,9 @@ func (a *API) authorizeCall(c *call) error {
 	return a.checkOpenAccess(c)
 }
 
-// yieldConnection makes the connection evictable if anyone could have obtained the response, so
-// that callers without an access key cannot occupy the connection slots.
+// yieldConnection makes the connection evictable if the request was rejected, or its route is
+// public or unknown. Anyone can obtain such a response, and callers without an access key must not
+// be able to occupy the connection slots.
 func (c *call) yieldConnection() {
 	rt := c.req.route
 	if c.yielded || !c.rejected && !rt.public && rt.path != "" {
@@ -244,8 +245,8 @@ func (c *call) fail(err error) {
 	c.sendProblem(p)
 }
 
-// explain returns the reason why the call's lease was ended, which p is then a consequence of. It
-// returns p if the lease is intact, or if the request may have taken effect.
+// explain returns the reason why the call's lease was ended, in place of p, which is then only a
+// consequence. It returns p itself if the lease is intact, or if the request may have taken effect.
 func (c *call) explain(p *problem) *problem {
 	ended := c.lease.ended.Load()
 	if ended == nil || p.code == codeOutcomeUnknown || p.status == http.StatusInternalServerError {

@@ -90,8 +90,8 @@ func (rs *readState) awaitSigningState() *sign.State {
 	return rs.backend.Signing()
 }
 
-// awaitSignedIfEmpty waits for the first signature of an empty ledger, whose proofs have no entry for
-// which checkpointFor could request one.
+// awaitSignedIfEmpty waits for the first signature of an empty ledger. checkpointFor cannot request
+// that signature, because there is no entry to cover.
 func (rs *readState) awaitSignedIfEmpty() error {
 	if rs.backend.NextSeq() > 0 {
 		return nil

@@ -9,7 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// admitChecks rejects a batch whose checks the caller or the cluster must not evaluate.
+// admitChecks rejects a batch if the caller is not allowed to use its checks, or the cluster cannot
+// evaluate them.
 func (h kvHandler) admitChecks(c *call, b *request.Batch) error {
 	if len(b.Checks) == 0 {
 		return nil

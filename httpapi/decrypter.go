@@ -42,7 +42,7 @@ type protectedValue struct {
 func (v *protectedValue) isDecrypted() bool { return v.Subject != "" }
 
 // appendFields appends the JSON fields that describe v, each preceded by a comma. The name and the
-// salt accompany only the value, because they could confirm a guess of it.
+// salt accompany only the value, because they could be used to confirm a guess of the value.
 func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
 	dst = append(hex.AppendEncode(append(dst, `,"subject_id":"`...), v.Key.Subject[:]), '"')
 	switch {
@@ -73,8 +73,8 @@ func (d *decrypter) applies(e *ledger.Entry) bool {
 	return erasure.IsEnvelope(e.ContentType) && !d.asStored
 }
 
-// expire discards what d knows about keys. A long response calls it between its parts, so that a
-// member that is cut off stops decrypting with a key that the others have destroyed.
+// expire discards the subject keys that d has cached. A long response calls it between its parts,
+// so that a partitioned member stops decrypting with a key that the other members have destroyed.
 func (d *decrypter) expire() { d.reader, d.hasReader, d.isLate = subject.Reader{}, false, true }
 
 func (d *decrypter) openReader() error {
@@ -107,8 +107,9 @@ func (d *decrypter) describe(e *ledger.Entry) (*protectedValue, error) {
 	return v, err
 }
 
-// decrypt is like describe, but includes the plaintext unless it is erased. It reads the ciphertext
-// if e omits it. The caller must have reserved memory for both.
+// decrypt is like describe, but includes the plaintext unless the value is erased. It reads the
+// ciphertext if e omits it. The caller must have reserved memory for both the ciphertext and the
+// plaintext.
 func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 	if err := d.openReader(); err != nil || uint64(len(e.Value)) != e.ValueSize {
 		if v, err := d.describe(e); err != nil || v.isErased {
@@ -131,7 +132,8 @@ func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 	return v, err
 }
 
-// open decrypts e's value. Only a request to the key store is worth a timer.
+// open decrypts e's value. It starts a timer only if the key is not cached and must be read from
+// the key store.
 func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.Plaintext, error) {
 	if key := d.reader.Held(d.req.Request.Context(), envelope.Key); key != nil {
 		return key.Decrypt(e.Key, envelope, e.Value)
@@ -153,7 +155,8 @@ func (d *decrypter) prefetch(ids []erasure.KeyID) {
 }
 
 // readAhead prefetches the keys of the first entries of rest that match filter, which may be nil. A
-// list calls it after a miss, so that it does not wait for each key in turn. It closes rest.
+// list calls readAhead after a cache miss, so that the list does not wait for each key in turn.
+// readAhead closes rest.
 func (d *decrypter) readAhead(rest *feed.Walk, filter *listFilter) {
 	d.hasMissed, d.ahead = false, min(max(4*d.ahead, minReadAhead), maxReadAhead)
 	var ids []erasure.KeyID

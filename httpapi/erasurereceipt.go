@@ -23,8 +23,8 @@ type erasureReceipt struct {
 	VerifierKey string            `json:"verifier_key"`
 }
 
-// proveErasure serves /v1/proof/erasure/<id>. The receipt reveals no key of an entry, so it is not
-// limited by prefixes.
+// proveErasure serves /v1/proof/erasure/<id>. The receipt reveals no client key, so the caller's
+// prefixes do not restrict it.
 func (h subjectHandler) proveErasure(c *call) error {
 	id, err := erasure.ParseSubjectID(c.req.rawKey)
 	if err != nil {
@@ -62,8 +62,8 @@ func (h subjectHandler) buildReceipt(c *call, id erasure.SubjectID) (*erasureRec
 	return r, err
 }
 
-// findErasure returns the entry with a subject's newest status, or a 404 problem unless that records
-// an erasure.
+// findErasure returns the entry with a subject's newest status, or a 404 problem if the subject has
+// no status that records an erasure.
 func findErasure(r EntryReader, id erasure.SubjectID) (e *ledger.Entry, s erasure.Status, err error) {
 	e, err = r.Get(erasure.StatusKey(id), ledger.Selector{})
 	if errors.As(err, new(*ledger.NotFoundError)) {

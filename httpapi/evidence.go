@@ -116,8 +116,9 @@ func parseClaim(q *query) (c evidence.Claim, err error) {
 	return c, nil
 }
 
-// prove builds the proof. If no segment record follows the period yet, it has a tree recorded. If
-// the period has not ended by then, it moves the claim's end to the time of that tree.
+// prove builds the proof. If no segment record follows the period yet, prove asks the node to
+// record an in-memory tree. If the period has not ended by then, prove moves the claim's end to the
+// time of that tree.
 func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 	size := r.backend.NextSeq()
 	wait, cancel := r.c.req.waitContext()
@@ -139,7 +140,8 @@ func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 }
 
 // findEnd makes progress toward a provable end of the period. latest is the time of the newest
-// bound. The period may end there only if it then includes the first size entries.
+// bound, which is a segment record that can delimit a period. The period may end at that time only
+// if it then includes the first size entries.
 func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64) error {
 	if _, isArchive := r.backend.(Archive); isArchive {
 		if r.claim.To != evidence.OpenEnd || latest <= r.claim.From {
@@ -163,8 +165,8 @@ func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64
 	return nil
 }
 
-// recordBound has a tree recorded, whose record carries the current time. latest is the time of the
-// newest bound so far.
+// recordBound asks the node to record an in-memory tree, whose record carries the current time.
+// latest is the time of the newest bound so far.
 func (r *evidenceRequest) recordBound(ctx context.Context, latest int64) error {
 	size := r.backend.NextSeq()
 	if size == 0 {

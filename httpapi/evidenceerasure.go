@@ -24,7 +24,8 @@ func (s erasedSubjects) add(key erasure.KeyID) {
 var errErasureUncovered error = &problem{status: http.StatusServiceUnavailable, code: codeNoSigner,
 	detail: "cannot make evidence: no signed checkpoint covers the erasure of one of its values yet; retry"}
 
-// appendProtected completes a record whose value is encrypted. rest holds it and the later records.
+// appendProtected completes a record whose value is encrypted. rest holds that record and the later
+// ones.
 func (r *evidenceWriter) appendProtected(dst []byte, rest []ledger.Entry, values bool) ([]byte, error) {
 	e := &rest[0]
 	v, err := parseProtected(e)
@@ -43,7 +44,8 @@ func (r *evidenceWriter) appendProtected(dst []byte, rest []ledger.Entry, values
 	return append(dst, '}'), nil
 }
 
-// decryptFirst decrypts the first entry. After a miss, it reads the keys of the next ones ahead.
+// decryptFirst decrypts the first entry. After a cache miss, it prefetches the subject keys of the
+// following entries.
 func (r *evidenceWriter) decryptFirst(entries []ledger.Entry) (*protectedValue, error) {
 	if r.prefetched == 0 && r.c.subjects.hasMissed {
 		var ids []erasure.KeyID
@@ -84,7 +86,8 @@ func (r *evidenceWriter) appendErasures(dst []byte, signed sign.Signed) ([]byte,
 	return append(dst, ']'), nil
 }
 
-// findStatus returns the newest status among the first size entries, which must erase key.
+// findStatus returns the newest status among the first size entries. It returns errErasureUncovered
+// if that status does not yet erase key.
 func (r *evidenceWriter) findStatus(key erasure.KeyID, size uint64) (*ledger.Entry, error) {
 	newest, _, err := findErasure(r.backend, key.Subject)
 	if err != nil || newest.Seq < size {

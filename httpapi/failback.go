@@ -71,7 +71,8 @@ func (h adminHandler) sendTail(c *call, r Rejoiner) error {
 	}
 	out := &backupWriter{c: c, closing: h.closing}
 	if _, err := io.Copy(out, tail); err != nil && !out.disconnected {
-		// A caller that seeks the start needs the header even if the entries there are unreadable.
+		// A caller that is searching for the start of the tail needs the tail's header, even if the
+		// entries at the requested seq are unreadable.
 		_ = http.NewResponseController(c.resp.w).Flush() // the response is aborted anyway
 		return err
 	}

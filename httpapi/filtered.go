@@ -129,8 +129,9 @@ func walkFeed(c *call, r EntryReader, from, end uint64, f *listFilter, values bo
 	return &filteredWalk{Walk: walk, c: c, reader: r, filter: f, order: oldestFirst}
 }
 
-// selectKeys returns the entries that the filter must see, as far as their keys decide, or nil for
-// all entries. They include those with the alternative prefix, which sorts first.
+// selectKeys selects, by key alone, the entries that the filter must see. It returns nil to select
+// all entries. The selection includes the keys with the alternative prefix (see listFilter), which
+// sorts before the prefix as written.
 func (f *listFilter) selectKeys(c *call) *ledger.Selection {
 	if len(f.Prefix) == 0 && !c.auth.hasPrefixes() {
 		if f.Op == tlog.OpSegment {
@@ -246,7 +247,8 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 	if len(f.filter.Fields) == 0 {
 		return f.filter.matchValue(nil, spaced)
 	}
-	// A filter that makes more passes over a value than the most that where allows scans less.
+	// If a filter makes more than maxFields passes over a value, each byte counts several times, so
+	// that a page scans fewer bytes.
 	work := int(e.ValueSize) * (1 + (f.filter.Fields.Cost()-1)/maxFields)
 	if work > maxScannedBytes && work > int(e.ValueSize) { // an evaluation cannot be interrupted
 		f.err = badRequest(fmt.Sprintf("the filter is too costly for the %d bytes of entry %d; use fewer comparisons, or a prefix that excludes the entry", e.ValueSize, e.Seq))

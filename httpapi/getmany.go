@@ -140,7 +140,7 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 	return nil
 }
 
-// walkKeys walks the live versions of keys among the first size entries, of which there must be one.
+// walkKeys walks the live versions of keys among the first size entries. size must be at least 1.
 func walkKeys(r EntryReader, keys [][]byte, size uint64) *feed.Walk {
 	lookups := make([]feed.Lookup, len(keys))
 	for i, key := range keys {

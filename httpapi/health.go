@@ -110,8 +110,8 @@ func healthOf(s nodeapi.Status) (status int, body healthJSON) {
 	return http.StatusOK, body
 }
 
-// isNeededForQuorum reports whether the node is one of a bare majority of healthy voters, and
-// would not be if the other voters were healthy too.
+// isNeededForQuorum reports whether the healthy voters, including this node, are a bare majority.
+// It returns false if all voters are healthy, even if the cluster is too small to lose one.
 func isNeededForQuorum(s nodeapi.Status) bool {
 	voters, healthy, isAmong := 0, 0, false
 	for _, m := range s.Members {

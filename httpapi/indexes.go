@@ -27,7 +27,8 @@ type indexFieldJSON struct {
 	Type index.Type `json:"type"`
 }
 
-// indexCountsJSON counts versions of all keys, so a caller with prefixes does not get it.
+// indexCountsJSON counts the versions of all keys in an index, so it is not sent to a caller with
+// prefixes.
 type indexCountsJSON struct {
 	Documents uint64 `json:"documents"`
 	Rows      uint64 `json:"rows"`

@@ -12,8 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// Limits of the rows, and of their documents' keys, that each page of a filtered list reads and
-// sorts. If a filter selects more, the list is scanned.
+// Each page of a filtered list reads and sorts index rows and their documents' keys, up to these
+// limits. If a filter selects more, the list scans the entries instead.
 const (
 	maxCandidateRows  = 10_000
 	maxCandidateBytes = 1 << 20
@@ -22,16 +22,17 @@ const (
 // maxPlansTried limits the indexes that are read for one page.
 const maxPlansTried = 2
 
-// candidates are versions among which an index has found all that can match a filter.
+// candidates are the versions that an index selects for a filter. They include every version that
+// can match the filter.
 type candidates struct {
 	index    string // empty if no index fits
 	versions []feed.Lookup
 }
 
-// findCandidates returns the candidates for f among the keys in [start, end) and the seqs in
-// [from, to), which the caller must have read before.
+// findCandidates returns the candidates for f among the keys in [start, end) and the seqs in [from,
+// to), which the caller must have determined before the call.
 //
-// An index fits only if the caller can see all of its documents. Otherwise the choice between
+// An index is used only if the caller can see all of its documents. Otherwise the choice between
 // index and scan, which the response shows, would reveal how many hidden documents have a value.
 func findCandidates(c *call, r EntryReader, f *listFilter, start, end []byte, from, to uint64) (candidates, error) {
 	if len(f.Fields) == 0 || f.showsIndexEntries {

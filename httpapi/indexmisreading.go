@@ -11,8 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// checkIgnoredValues rejects a parameter that was meant as eq: the path of a field, or eq as some
-// libraries send a list. Ignoring it would return the documents of every value.
+// checkIgnoredValues rejects a parameter that was meant as eq: either the path of a field, or eq in
+// the form in which some libraries send a list, such as eq[]. Ignoring the parameter would return
+// the documents for all values of the field.
 func checkIgnoredValues(c *call, d *index.Definition) error {
 	all, _ := parseQuery(c.req.rawQuery()) // validated by the caller
 	for _, p := range all.params {
@@ -26,9 +27,10 @@ func checkIgnoredValues(c *call, d *index.Definition) error {
 	return nil
 }
 
-// checkQueryValues returns a problem if a raw + in eq, from or to stands for a space: the query is
-// empty only because of it, or from or to begins a value that exists only with a space. The second
-// case would skip or add documents without emptying the answer.
+// checkQueryValues returns a problem if a raw + in eq, from or to stands for a space. It detects
+// two cases. In the first, the answer is empty only because of the +. In the second, no value
+// begins with the from or to bound as written, but one does if the + is a space. The second case
+// would skip or add documents without emptying the answer.
 func checkQueryValues(r EntryReader, q *query, iq ledger.IndexQuery) error {
 	spaced, suspects := q.withSpaces("eq", "from", "to")
 	if suspects == nil {
@@ -52,7 +54,8 @@ func checkQueryValues(r EntryReader, q *query, iq ledger.IndexQuery) error {
 	return nil
 }
 
-// valuesWithPrefix selects the texts that begin with a bound, in the field after those of eq.
+// valuesWithPrefix returns the query for the text values that begin with bound, in the first field
+// that eq does not cover.
 func valuesWithPrefix(eq []string, bound string) index.Query {
 	prefix := trimBound(bound)
 	return index.Query{Eq: eq, From: prefix, To: string(access.After(prefix))}

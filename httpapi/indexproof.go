@@ -126,7 +126,8 @@ func (r *indexProofRequest) setSpan(q *query) error {
 }
 
 // awaitProvable waits until proofs cover the first size entries, the definition, and the requested
-// documents. Rows precede the one or the other.
+// documents. That also covers the rows, because each row precedes either its document or the
+// definition.
 func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
 	d := r.opts.Definition
 	start, end := []byte(d.Prefix), access.After(d.Prefix)

@@ -131,7 +131,8 @@ func (q *query) parseIndexValues() (values index.Query, err error) {
 	return values, err
 }
 
-// queryHash identifies the rows of a query, and so its index, and the kind of its results.
+// queryHash identifies a query by its range of rows, which implies the index, and by the kind of
+// its results.
 func queryHash(iq *ledger.IndexQuery) uint64 {
 	hash := boundsHash(iq.Span.Start, iq.Span.End)
 	if iq.History {

@@ -61,7 +61,7 @@ func wordAt[T string | []byte](s T, i int) uint64 {
 }
 
 // needsEscape reports whether a byte of w is a control character, a quote or a backslash. Each
-// subtraction borrows from the top bit of a byte that is below the subtrahend.
+// subtraction sets the top bit of any byte that is less than the value subtracted from it.
 func needsEscape(w uint64) bool {
 	below := (w - 0x20*eachByte) | (w ^ '"'*eachByte - eachByte) | (w ^ '\\'*eachByte - eachByte)
 	return below&^w&(0x80*eachByte) != 0

@@ -36,7 +36,8 @@ func (h subjectHandler) beginKeyStoreAction(c *call, action string) (*subject.Ke
 	return keys, h.recordRequest(wait, c, "keystore/"+action, action)
 }
 
-// untilShutdown returns the context of a request that takes as long as the key store is large.
+// untilShutdown returns the context of a request whose duration grows with the size of the key
+// store.
 func (h subjectHandler) untilShutdown(c *call) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(c.req.Context())
 	stop := context.AfterFunc(h.closing, cancel)
@@ -141,8 +142,9 @@ func (h subjectHandler) restoreKeyStore(c *call) error {
 	}{restored, len(objects) - restored})
 }
 
-// restoreObjects returns the number of objects that belong in the key store. It restores the first
-// one alone, because that may be the keyring.
+// restoreObjects restores objects to the key store, and returns how many of them were not skipped.
+// It restores the first object before it starts on the others, because that object may be the
+// keyring.
 func restoreObjects(ctx context.Context, keys *subject.Keys, objects []subject.Object) (int, error) {
 	var restored atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)

@@ -26,8 +26,8 @@ func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned
 	return size, h.sortForProof(c, q, start, end, size)
 }
 
-// awaitProofRead waits until reads meet the consistency that q requests. Its result and pinned are
-// as in awaitProvable.
+// awaitProofRead waits until reads meet the consistency that q requests. Its result and the pinned
+// argument have the same meaning as in awaitProvable.
 func (h proofHandler) awaitProofRead(c *call, q *query, pinned uint64) (size uint64, err error) {
 	if size, _, err = q.getUint("as_of"); err != nil {
 		return 0, err

@@ -14,7 +14,8 @@ import (
 // current value in one request. Strict verifiers reject unknown fields, so each is sent only on
 // request.
 
-// TreeRecorder is implemented by a Backend whose Provable may not need to write a segment.
+// TreeRecorder is implemented by a Backend whose Provable method can record an in-memory tree
+// instead of writing a segment.
 type TreeRecorder interface {
 	// CanRecordTree reports whether Provable can currently extend proofs without a new segment.
 	CanRecordTree() bool
@@ -22,11 +23,11 @@ type TreeRecorder interface {
 
 const (
 	// shortTail is the longest tail that is preferred to a new tree. Proofs with a tail therefore
-	// add at most one entry to the ledger for this many others.
+	// add at most one tree record to the ledger per shortTail entries.
 	shortTail = 64
 	// longTail is the longest tail that is sent at all.
 	longTail = 2048
-	// proofValueBytes is the size from which a value is not sent with a proof.
+	// proofValueBytes is the size of the smallest value that is too large to send with a proof.
 	proofValueBytes = 32 << 10
 )
 
@@ -47,9 +48,9 @@ func parseLatestExtras(q *query) (x latestExtras, err error) {
 	return x, err
 }
 
-// proveWithTail returns a proof that a tail extends to its checkpoint, or nil if there is none that
-// the caller can be sent. If the tail is too long, it first has the entries sorted, unless
-// opts.Lagging is set.
+// proveWithTail returns a proof with a tail, which holds the unsorted entries up to the proof's
+// checkpoint. It returns nil if no such proof can be sent to the caller. If the tail is too long,
+// it first asks the node to sort the entries, unless opts.Lagging is set.
 func (h proofHandler) proveWithTail(c *call, key []byte, opts ledger.LatestOptions) (*ledger.LatestProof, error) {
 	opts.MaxTail = longTail
 	if r, ok := h.backend.(TreeRecorder); opts.Lagging || ok && r.CanRecordTree() {

@@ -18,9 +18,9 @@ const (
 )
 
 // A lease is an admitted request's permission to keep running. The leaseMonitor ends it when the
-// caller loses access. That cancels the request's context, interrupts a read of its body and stops
-// its response. A lease belongs to a pooled call, and a short request changes only its atomic
-// fields.
+// caller loses access. Ending the lease cancels the request's context, interrupts a read of its
+// body and stops its response. A lease belongs to a pooled call, and a short request changes only
+// its atomic fields.
 type lease struct {
 	auth   *authorization
 	listed bool // the monitor knows the lease; owned by the request

@@ -58,8 +58,8 @@ func (m *leaseMonitor) scheduleScan() {
 	}
 }
 
-// scan checks the requests that were already running at the previous scan. The keys that it reads
-// are therefore at least as new as those that admitted them.
+// scan checks the requests that were already running at the previous scan. The access keys that it
+// reads are therefore at least as new as the keys with which those requests were admitted.
 func (m *leaseMonitor) scan() {
 	m.scanMu.Lock()
 	defer m.scanMu.Unlock()

@@ -101,8 +101,8 @@ func (f *filteredWalk) prepareValue() (err error) {
 	return err
 }
 
-// prepareEntry does all that can fail before the current entry is sent. Only a whole value can be
-// checked for JSON.
+// prepareEntry performs every step that can fail before the current entry is sent. With json=1 it
+// loads the value, because only a whole value can be validated as JSON.
 func (w *listWriter) prepareEntry() error {
 	switch {
 	case !w.values:

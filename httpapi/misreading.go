@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// recheckPages bounds, in pages of work, each search for an entry that matches as written.
+	// recheckPages limits each search for an entry that matches the filter as written. Its unit is
+	// the work allowed for one page.
 	recheckPages = 4
 	// watchProbeEntries and watchProbeBytes limit the entries and value bytes that a watch examines
 	// before it starts.
@@ -19,7 +20,8 @@ const (
 	watchProbeBytes   = 1 << 20
 )
 
-// A listFilter is the filter of a list or watch, which also detects that it was misread.
+// A listFilter is the filter of a list or watch. It also detects a misread query: one that the
+// server parses differently from how the caller meant it.
 //
 // Until an entry matches, a walk also tries what the caller may have meant: a space for a raw +, or
 // the filter that a where condition resembles. An entry that matches only that way raises a

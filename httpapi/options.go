@@ -78,8 +78,9 @@ type Options struct {
 	TrustedProxies []netip.Prefix
 	// Origins lists the web origins that are allowed to use the API. "*" allows all.
 	Origins []string
-	// Hosts restricts the Host of requests while the ledger is unprotected. Web pages of origins
-	// that are not listed then cannot embed responses either. By default, any Host is accepted.
+	// Hosts restricts the Host of requests while the ledger is unprotected. Setting it also
+	// prevents web pages from embedding responses, unless their origin is listed in Origins. By
+	// default, any Host is accepted.
 	Hosts *HostPolicy
 	// Audit is called for rejected requests and administrative operations. It must not block.
 	Audit func(AuditEvent)
@@ -168,7 +169,8 @@ func (a *API) Server() *http.Server {
 		IdleTimeout:    a.opt.IdleTimeout,
 		MaxHeaderBytes: a.opt.MaxHeaderBytes,
 		ErrorLog:       slog.NewLogLogger(a.logs.anonymous.Logger().Handler(), slog.LevelDebug),
-		// A stream's write deadline cannot end it while the client reads nothing from the connection.
+		// An HTTP/2 stream's write deadline cannot end the stream while the client reads nothing
+		// from the connection.
 		HTTP2: &http.HTTP2Config{WriteByteTimeout: a.opt.WriteTimeout},
 	}
 	s.RegisterOnShutdown(a.cancelClosing)

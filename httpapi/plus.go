@@ -24,7 +24,8 @@ func (p param) withSpaces() string {
 	return string(value)
 }
 
-// withSpaces returns q with spaces for the raw + in the named parameters, and those that had one.
+// withSpaces returns q with each raw + in the named parameters replaced by a space. It also returns
+// the parameters that had a raw +.
 func (q *query) withSpaces(names ...string) (spaced query, suspects []param) {
 	spaced.params = slices.Clone(q.params)
 	for i, p := range q.params {
@@ -66,13 +67,14 @@ func parseWhereParam(p param) (*jsonfilter.Condition, error) {
 
 // parseFilterParam parses a filter expression. The language has no + operator, so a raw + between
 // tokens shows that the sender encodes spaces that way. A raw + that occurs only in strings is
-// ambiguous. It is a plus sign if a misreading would match nothing, which is then detected, and an
-// error otherwise.
+// ambiguous. If the wrong reading would match nothing, the + is read as a plus sign, because the
+// empty result then reveals a mistake. Otherwise the filter is rejected.
 func parseFilterParam(p param) (*jsonfilter.Condition, error) {
 	cond, err := jsonfilter.Parse(p.value)
 	if p.hasRawPlus() {
 		spaced, spacedErr := jsonfilter.Parse(p.withSpaces())
-		// An encoder escapes these characters. A person may use + in both senses in one filter.
+		// An encoder escapes these characters, so they show that a person typed the filter. A
+		// person may use + as both a space and a plus sign in one filter.
 		isTyped := strings.ContainsAny(p.raw, `="<>`) && strings.ContainsAny(p.value, "\"'`")
 		switch {
 		case err != nil && !isTyped:
@@ -119,9 +121,10 @@ func (k keyProbe) isOnlySecond(start1, end1, start2, end2 []byte) (bool, error) 
 	return k.hasKeyIn(start2, end2)
 }
 
-// checkBounds returns a problem if a raw + in prefix, start or end stands for a space: the range is
-// empty only because of it, or start or end names a key that exists only with a space. The second
-// case would skip or add keys without emptying the range. It takes at most six seeks.
+// checkBounds returns a problem if a raw + in prefix, start or end stands for a space. It detects
+// two cases. In the first, the range is empty only because of the +. In the second, start or end
+// names a key that exists only if the + is a space. The second case would skip or add keys without
+// emptying the range. It takes at most six seeks.
 func (k keyProbe) checkBounds(q *query) error {
 	spaced, suspects := q.withSpaces("prefix", "start", "end")
 	if suspects == nil {

@@ -9,9 +9,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Index rows hold field values, and statuses show who was erased. Neither must be a neighbor in an
-// evidence file of a key range, or in a proof for a caller with prefixes. Fences ensure that; the
-// checks here fail closed.
+// Index rows hold field values, and subject statuses show who was erased. Neither may appear as a
+// neighboring record in an evidence file of a key range, or in a proof for a caller with prefixes.
+// Fences, which are empty entries that sort between the client keys and the rows, prevent that. The
+// checks here reject the proof if such a neighbor appears nevertheless.
 
 var errRevealsRow = errors.New("the proof would reveal an index row, because a segment lacks its fence; run scribe audit")
 
@@ -41,7 +42,8 @@ func (az *authorization) checkLeaves(p *ledger.LatestProof) error {
 	return nil
 }
 
-// parseProofRequest is parseVersionRequest for a proof, which exists for the keys of indexes too.
+// parseProofRequest is like parseVersionRequest, but also accepts the keys of index entries,
+// because those can be proven.
 func parseProofRequest(c *call) (key []byte, q query, sel ledger.Selector, err error) {
 	if key, q, sel, err = c.parseVersionRequest(); err == nil && c.auth.hasPrefixes() && c.auth.isIndexKey(key) {
 		err = forbidden("the key belongs to the indexes, which an access key with prefixes cannot read")

@@ -18,8 +18,8 @@ func (rs *readState) meansNewest(micros int64) (bool, error) {
 	if !now.MeansNewest(time.UnixMicro(micros)) {
 		return false, nil
 	}
-	// A time just before the clock does not mean the present if an entry has that time, or one
-	// between it and the clock.
+	// A time just before the clock does not mean the present if any entry's time lies between that
+	// time (inclusive) and the clock.
 	before, err := rs.backend.SeqAtTime(micros - 1)
 	if err != nil {
 		return false, err

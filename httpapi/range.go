@@ -78,14 +78,16 @@ func (h listHandler) listRange(c *call) error {
 	return h.sendList(c, it, p)
 }
 
-// earlyShare is the fraction of a ledger's entries within which to_time makes a scan read the past.
+// earlyShare defines an early to_time as one within the first 1/earlyShare of a ledger's entries. A
+// scan with an early to_time reads the ledger as of that time.
 const earlyShare = 8
 
 // narrowScan returns the seq bounds for a scan as of pinned, so that it skips most entries outside
 // the filter's time range.
 //
-// The keys that have not changed since to_time are among those that were live then. If that was
-// early in the ledger, the scan reads as of that time, and the filter drops the keys that changed.
+// The keys that have not changed since to_time are among those that were live then. If to_time is
+// early in the ledger, the scan therefore reads as of that time, and the filter drops the keys that
+// changed later.
 func (f *listFilter) narrowScan(r EntryReader, pinned uint64) (since, asOf uint64, err error) {
 	if since, err = seekFromTime(r, f, 0); f.To == nil || err != nil {
 		return since, pinned, err

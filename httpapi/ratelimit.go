@@ -29,7 +29,7 @@ const (
 	chargeChunkSize = 1 << 20
 )
 
-// rateLimits tracks the recent usage of each address and each access key.
+// callers tracks the recent usage of each address and each access key.
 type callers struct {
 	quota.Callers
 	address            *rateLimiter // per address, across all access keys; nil if unlimited

@@ -79,8 +79,9 @@ func (q *query) parseScanStart() (s scanStart, err error) {
 	return s, err
 }
 
-// resolve returns the request's cursor if it belongs to query, or else query pinned to the read
-// point. The scan reads keys in [start, end). isEmpty indicates that it sees no entry.
+// resolve returns the request's cursor, which must belong to query. If the request has no cursor,
+// resolve returns query, pinned to the read point. The scan reads keys in [start, end). isEmpty
+// indicates that it sees no entry.
 func (s *scanStart) resolve(c *call, r EntryReader, query cursor, start, end []byte) (_ cursor, isEmpty bool, err error) {
 	pin, next := &s.pin, r.NextSeq()
 	if pin.byTime {

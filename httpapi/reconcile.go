@@ -45,8 +45,9 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 	return c.resp.encodeJSON(http.StatusOK, out)
 }
 
-// appendNamedWrites appends the remembered writes with the given keys, unless writes has them. The
-// second half of their request hashes is zero, because the ledger retains only the first.
+// appendNamedWrites appends the remembered writes with the given idempotency keys, except those
+// that are already in writes. The second half of each request hash is zero, because the ledger
+// retains only the first half.
 func appendNamedWrites(writes []*manifest.KeyedWrite, l *ledger.Ledger, keys []param) ([]*manifest.KeyedWrite, error) {
 	for _, key := range keys {
 		o, err := l.FindOutcome(key.value)
@@ -62,9 +63,9 @@ func appendNamedWrites(writes []*manifest.KeyedWrite, l *ledger.Ledger, keys []p
 	return writes, nil
 }
 
-// writeReconciled serves POST /v1/admin/reconcile, a batch with claims. The batch limit applies to
-// its keys and values instead of its encoding, and not to a single operation, so that every write
-// that the ledger accepts can be repeated.
+// writeReconciled serves POST /v1/admin/reconcile, a batch with claims. The batch size limit
+// applies to the keys and values instead of the encoded body, and does not apply to a batch of one
+// operation. Every write that the ledger accepts can therefore be repeated here.
 func (h kvHandler) writeReconciled(c *call) error {
 	c.body.unread = true // until the body has been read
 	idem, err := idempotencyKey(c.req.Header)

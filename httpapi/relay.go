@@ -16,8 +16,8 @@ import (
 )
 
 // The relay lets a caller read another member's diagnostics through the node that it trusts with
-// its credentials. That node authorizes the request, and passes on only its target. A response
-// travels between members as:
+// its credentials. That node authorizes the request, and passes on only the request target, without
+// the credentials. A response travels between members as:
 //
 //	status u16 · body
 
@@ -32,7 +32,7 @@ type MemberQuerier interface {
 }
 
 // relayedTypes lists the paths that can be relayed, with the media type of their responses. The
-// member does not choose the type. None of these paths may need more than access.Operate.
+// responding member cannot choose the type. None of these paths may need more than access.Operate.
 var relayedTypes = map[string]string{
 	"/health":                    "application/json",
 	"/cluster/status":            "application/json",

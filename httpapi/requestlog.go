@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// Log lines per second and level that requests can cause, after a burst.
+	// The number of lines per second that requests can log at each level, after an initial burst.
 	anonymousLogRate     = 1
 	authenticatedLogRate = 10
 	// maxTraceparent is the length of the longest Traceparent header that is logged. The current
@@ -50,8 +50,8 @@ func (c *call) logger() *slog.Logger {
 	return c.withRequestAttrs(c.logs.authenticated.Logger())
 }
 
-// traceLogger returns the logger for the debug line of each request. It omits no request that was
-// allowed to use the ledger.
+// traceLogger returns the logger for the debug line of each request. The logger never suppresses
+// the line of a request that was allowed to use the ledger.
 func (c *call) traceLogger() *slog.Logger {
 	if c.auth.principal == nil && (c.rejected || c.req.route.public) {
 		return c.logger()

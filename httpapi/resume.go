@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// levelPositions is the feature level from which every member accepts positions. Below it none are
-// issued, because the next request may reach another member.
+// levelPositions is the feature level from which every member accepts positions. Below that level
+// no positions are issued, because the next request may reach another member.
 const levelPositions = 5
 
 // A resumePoint is where a list or watch continues: after the first Size entries.
@@ -23,7 +23,8 @@ type resumePoint struct {
 
 func plainPoint(size uint64) resumePoint { return resumePoint{Position: position.Position{Size: size}} }
 
-// parseResumePoint parses a position or a plain seq. The point is offset entries after a plain seq.
+// parseResumePoint parses a position or a plain seq. For a plain seq, the point's Size is the seq
+// plus offset.
 func parseResumePoint(name, text string, offset uint64) (resumePoint, error) {
 	if p, ok := position.Parse(text); ok {
 		return resumePoint{Position: p, tagged: true}, nil
@@ -64,8 +65,8 @@ func (rs *readState) checkResumePoint(at *resumePoint) error {
 }
 
 // ifPosition names the header that makes a read or write depend on the ledger's history. The seqs
-// in such a request come from an earlier read, and could mean other entries after a restore or a
-// failover.
+// in such a request come from an earlier read, and could refer to different entries after a restore
+// or a failover.
 const ifPosition = "X-Scribe-If-Position"
 
 // awaitRequiredPosition returns nil once this node has applied the position in the request's
@@ -118,8 +119,9 @@ func (rs *readState) issuesPositions() bool {
 	return archive || featureLevel(rs.backend) >= levelPositions
 }
 
-// pointAt returns the point after the first size entries. It is untagged if positions are not
-// issued or the last of those entries is unreadable, which must not fail a read of other entries.
+// pointAt returns the point after the first size entries. The point has no tag if positions are not
+// issued, or if the last of those entries is unreadable. One unreadable entry must not make a read
+// of other entries fail.
 func (rs *readState) pointAt(size uint64) resumePoint {
 	if size > rs.backend.NextSeq() || !rs.issuesPositions() {
 		return plainPoint(size)

@@ -65,8 +65,8 @@ func (rs *readState) addStalenessHeader() {
 }
 
 // withSignedTime returns a checkpoint whose signed time satisfies max_staleness. If the given
-// checkpoint does not, a new one is signed for this request. withSignedTime adds the signed time to
-// the response headers.
+// checkpoint's time does not, a new checkpoint is signed for this request. withSignedTime adds the
+// signed time to the response headers.
 func (rs *readState) withSignedTime(q *query, under sign.Signed) (sign.Signed, error) {
 	want, err := q.parseConsistency()
 	r, ok := rs.backend.(Replica)

@@ -137,7 +137,8 @@ func (s *writeStream) commitOps(ops []*request.StreamOp) error {
 	return s.proposeOrSplit(&g, ops[first:])
 }
 
-// proposeOrSplit proposes the group of ops, or each half of them if it has too many index rows.
+// proposeOrSplit proposes ops as one group. If that group has too many index rows, it proposes each
+// half of ops separately.
 func (s *writeStream) proposeOrSplit(g *commitGroup, ops []*request.StreamOp) error {
 	err := s.proposeGroup(g)
 	if !errors.Is(err, command.ErrTooManyRows) || len(ops) == 1 {
@@ -150,7 +151,8 @@ func (s *writeStream) proposeOrSplit(g *commitGroup, ops []*request.StreamOp) er
 }
 
 // proposeGroup writes a group and queues its results. If it returns an error, the stream ends after
-// those results, unless the error is errKeyInUse or command.ErrTooManyRows, which have none.
+// those results. The exceptions are errKeyInUse and command.ErrTooManyRows, for which no results
+// are queued.
 func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 	c := s.c
 	outcomes, err := s.writeAll(g.commands)

@@ -13,7 +13,8 @@ import (
 // of their keys. If a key is in use, that command appends nothing, and the run is proposed again
 // with one command per operation.
 
-// minKeyedRun is the length from which a run saves more than the commit that it waits for.
+// minKeyedRun is the shortest run that is worth one command. A shorter run saves less time than it
+// spends waiting for an extra commit.
 const minKeyedRun = 32
 
 // errKeyInUse indicates that a run appended nothing, and that no result was queued for it.

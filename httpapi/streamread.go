@@ -200,8 +200,8 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 	return nil
 }
 
-// admitOp completes op, and returns an error if it would fail the command that it shares with its
-// neighbors.
+// admitOp gives op the stream's default subject and validates it. It returns an error for an op
+// that would otherwise fail the command that it shares with its neighbors.
 func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits) error {
 	request.SetDefaultSubject(op, s.subject)
 	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key))

@@ -11,7 +11,8 @@ import (
 const (
 	// maxSubjectBody is large enough for the longest name, with every byte escaped.
 	maxSubjectBody = 4 << 10
-	// maxGeneration limits a replayed erasure, so that later writes still have generations.
+	// maxGeneration limits the key generation that a replayed erasure can name, so that unused
+	// generations remain for later writes.
 	maxGeneration = math.MaxInt32
 )
 

@@ -111,7 +111,8 @@ func (h subjectHandler) eraseSubject(c *call) error {
 	})
 }
 
-// explainIncomplete adds to the error of an erasure that its order stands, if it does.
+// explainIncomplete converts the error of an erasure to a problem. If the ledger has already
+// recorded the erasure as pending, the problem says that the leader will complete it.
 func (h subjectHandler) explainIncomplete(id erasure.SubjectID, err error) error {
 	p := classifyError(err, true)
 	if status, err := h.backend.SubjectStatus(id); err == nil && status.IsPending() {

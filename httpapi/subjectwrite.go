@@ -68,9 +68,9 @@ func setDefaultSubject(b *request.Batch, name string, limits request.Limits) err
 // Options.RequestTimeout.
 const maxKeysPerTimeout = 256
 
-// prepareKeys creates or reads the keys of a write with many subjects, and leaves them in the cache.
-// Each step has its own timeout, because a bulk load of new subjects would exceed that of the write.
-// Nothing was written if it fails.
+// prepareKeys creates or reads the keys of a write with many subjects, and leaves them in the
+// cache. Each step has its own timeout, because a bulk load of new subjects would exceed the
+// write's timeout. If prepareKeys fails, nothing was written.
 func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds ...*ledger.Command) error {
 	var names []string
 	for _, cmd := range cmds {

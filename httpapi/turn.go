@@ -53,7 +53,8 @@ func newScanQueue(opt *Options) *scanQueue {
 }
 
 // A scanTurn tracks how long a request has been scanning, and makes it wait for its next turn. See
-// package admission. A turn excludes no other scan, so a request may block during one.
+// package admission. A turn is not exclusive, so a request may block during its turn without
+// delaying other scans.
 type scanTurn struct {
 	queue *scanQueue
 	req   *requestInfo

@@ -235,8 +235,8 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 
 // sendHeartbeat keeps proxies from closing an idle watch. A heartbeat promises that nothing was
 // written, so it requires a read barrier unless the watch allows stale reads. A node that is
-// partitioned from the quorum therefore ends its other watches. One failed barrier is tolerated,
-// because an election finishes before the next heartbeat.
+// partitioned from the quorum therefore ends all watches that do not allow stale reads. One failed
+// barrier is tolerated, because an election finishes before the next heartbeat.
 func (w *watchStream) sendHeartbeat() error {
 	c := w.c
 	if w.h.opt.Backend() != w.h.backend {

@@ -60,7 +60,8 @@ func (w *watchStream) endBatchEvent(next uint64) {
 	f.end, w.unsent = 0, true
 }
 
-// sendWholeSpan is like sendSpan, but continues to the end of a batch that the span ends in.
+// sendWholeSpan is like sendSpan, but if the span ends inside a batch, it continues to the end of
+// that batch.
 func (w *watchStream) sendWholeSpan(s feed.Span) error {
 	if s.End <= w.next {
 		return nil // already sent with the rest of a batch

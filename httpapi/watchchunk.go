@@ -16,8 +16,8 @@ const (
 	watchScanLimit = 1024
 )
 
-// watchWalkSeqs limits the seqs of one walk. A walk skips entries without returning, and a watch
-// must send its entries and heartbeats in the meantime.
+// watchWalkSeqs limits the seqs of one walk. A walk does not return while it skips entries, so a
+// longer walk would delay the watch's buffered entries and heartbeats.
 const watchWalkSeqs = 1 << 21
 
 // encodeChunk encodes the next chunk of the walk, which ends before seq end.

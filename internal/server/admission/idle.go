@@ -6,8 +6,9 @@ import (
 )
 
 // An idleWaiter detects that a processor has run out of work. The scheduler polls the network only
-// then, so a goroutine that waits for a readable pipe resumes only then. runtime.Gosched cannot do
-// this: it leaves the goroutine runnable, which prevents the poll.
+// when that happens, so a goroutine that waits for a pipe to become readable resumes at that
+// moment. runtime.Gosched cannot do this: it leaves the goroutine runnable, which prevents the
+// poll.
 //
 // The pipe is opened on first use and closed by close or by the garbage collector.
 type idleWaiter struct {

@@ -13,7 +13,7 @@ const (
 	// Slice is how long a scan should work before it goes to the back of the queue.
 	Slice = 500 * time.Microsecond
 	// unqueuedWork is how long scans may work in total before one has to wait. The wait reveals
-	// whether more are runnable, and is rare enough to cost a lightly loaded node little.
+	// whether more scans are runnable, and is rare enough to cost a lightly loaded node little.
 	unqueuedWork = time.Millisecond
 	// A round is the time until a processor runs out of work. Scans get 1/busyShare of it.
 	busyShare = 4

@@ -38,8 +38,8 @@ type Config struct {
 	File string
 	// Settings lists every value and its origin. It is set only in PrintConfig mode.
 	Settings []Setting
-	// Invalid is the reason why a node could not start with this configuration. Only a probe can
-	// have it; in other modes, Load fails.
+	// Invalid is the reason why a node could not start with this configuration. It is set only in a
+	// probe mode (see Mode.IsProbe); in other modes, Load fails instead.
 	Invalid error
 }
 
@@ -144,8 +144,8 @@ type Access struct {
 // Signing configures checkpoint signing.
 type Signing struct {
 	KeyFile string // optional signing key, in addition to those the node manages
-	// checkpoint origin of a new ledger; defaults to that in KeyFile, then one derived from the
-	// ledger ID
+	// checkpoint origin of a new ledger; defaults to the origin in KeyFile, or else to one derived
+	// from the ledger ID
 	Origin         string
 	LastCheckpoint string   // file with the newest checkpoint of a restored or recovered ledger; empty for none
 	Holders        []uint64 // the members that may generate or receive signing keys; empty for no restriction

@@ -75,7 +75,7 @@ func textOf(value any) string {
 	return fmt.Sprint(value)
 }
 
-// lineOf returns the line of text with a number from 1, or "" if there is none.
+// lineOf returns the line of text with the given 1-based number, or "" if there is none.
 func lineOf(text string, number int) string {
 	if lines := strings.Split(text, "\n"); number >= 1 && number <= len(lines) {
 		return lines[number-1]
@@ -96,8 +96,8 @@ func joinArray(toml any) (text string, ok bool) {
 	return strings.Join(items, ","), ok
 }
 
-// flattenTable stores each value of table in into under its dotted key. It includes empty tables,
-// so that unknown sections are reported.
+// flattenTable copies each value of table to the map into, under the value's dotted key. It
+// includes empty tables, so that unknown sections are reported.
 func flattenTable(prefix string, table map[string]any, into map[string]any) {
 	for name, v := range table {
 		key := prefix + name
@@ -139,7 +139,8 @@ func syntaxError(name, text string, err error) error {
 		Problem: "invalid TOML: " + leadByte.ReplaceAllString(strings.TrimPrefix(decode.Error(), "toml: "), "non-ASCII character") + hint}
 }
 
-// leadByte matches the decoder's name for a multibyte character, which is that of its first byte.
+// leadByte matches the decoder's description of a multibyte character, which names only the
+// character's first byte.
 var leadByte = regexp.MustCompile(`(character )?U\+00[C-F][0-9A-F] '.'`)
 
 // keyLines returns the line number of every key in a valid TOML document. The decoder reports

@@ -35,7 +35,7 @@ func (l *loader) expandValue(f *field, text string, o origin) (string, error) {
 }
 
 // expandHome expands a leading ~ in path, unless the path exists as written. Earlier versions
-// created a directory named ~, and a node that ignored it would start an empty ledger.
+// created a directory named ~, and a node that ignored that directory would start an empty ledger.
 func (l *loader) expandHome(path string, o origin) (string, error) {
 	if path != "~" && !strings.HasPrefix(path, "~/") {
 		return path, nil

@@ -58,8 +58,8 @@ func isInvisible(c rune) bool {
 	return c >= utf8.RuneSelf && (unicode.IsSpace(c) || unicode.In(c, unicode.Cf, unicode.Cc))
 }
 
-// lookalikeHint names the first lookalike in a line, outside its comment, as the end of an error
-// message. It returns "" if there is none.
+// lookalikeHint returns a suffix for an error message, which names the first lookalike in a line.
+// It ignores the line's comment. It returns "" if there is none.
 func lookalikeHint(line string) string {
 	for _, at := range tokenOrSpace.FindAllStringIndex(line, -1) {
 		if line[at[0]] == '#' {

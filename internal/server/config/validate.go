@@ -204,9 +204,9 @@ func (l *loader) useBucketAsTier(url, key string) error {
 	return nil
 }
 
-// useRestoreBucket makes the bucket being restored from the tier, because the ledger's segments are
-// stored there. Explicit tier settings must not point elsewhere, or a restart without
-// archive.restore_from would switch stores.
+// useRestoreBucket sets the cold tier to the bucket that the node restores from, because the
+// ledger's segments are stored there. Explicit tier settings must not point elsewhere, or a restart
+// without archive.restore_from would switch stores.
 func (l *loader) useRestoreBucket(url string) error {
 	was := l.c.Tier
 	if err := l.useBucketAsTier(url, "archive.restore_from"); err != nil {

@@ -26,7 +26,8 @@ func Entries(l Source, from, end uint64, keysOnly bool) *Walk {
 	return Selected(l, nil, from, end, keysOnly)
 }
 
-// Selected is like Entries, but skips the entries that only does not select, unless only is nil.
+// Selected is like Entries, but yields just the entries in the selection only. A nil selection
+// yields all entries.
 func Selected(l Source, only *ledger.Selection, from, end uint64, keysOnly bool) *Walk {
 	return &Walk{ledger: l, order: &bySeq{from, end, only, keysOnly}}
 }

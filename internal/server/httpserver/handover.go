@@ -33,7 +33,7 @@ func (s *Server) newFallback(server *http.Server) fallbackServer {
 // preface is the start of the HTTP/2 client connection preface (RFC 9113 §3.4).
 const preface = "PRI * HTTP/2.0\r\n"
 
-// cleartextHTTP2 returns a server for HTTP/2 without TLS, with the limits copied from the server
+// cleartextHTTP2 returns a server for HTTP/2 without TLS, which copies its limits from the argument
 // like. A single server for both versions would accept a preface in the middle of a connection,
 // because it cannot see the requests that the fast path served earlier.
 func cleartextHTTP2(like *http.Server) *http.Server {

@@ -24,7 +24,8 @@ func ServePipes(server *http.Server) *PipeServer {
 	l := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	s := &PipeServer{server: server,
 		transport: &http.Transport{DialContext: l.dial, DisableCompression: true, MaxIdleConnsPerHost: maxIdlePipes}}
-	// If the server closed an idle connection, a write that raced with that would be in doubt.
+	// If the server closed an idle connection, a write that raced with the close would have an
+	// unknown outcome.
 	server.IdleTimeout = -1
 	server.ConnState = func(_ net.Conn, state http.ConnState) {
 		switch state {

@@ -95,9 +95,9 @@ func (s *slotTable) acquireSlot(c *conn) bool {
 // isFull reports whether all slots are in use. The caller must hold s.mu.
 func (s *slotTable) isFull() bool { return s.silent.len+s.idle.len+s.busy.len >= s.limit }
 
-// pickVictim returns the connection that has been idle the longest. If silent connections hold more
-// than a quarter of the slots, it picks a silent connection instead, so that a flood of such
-// connections does not evict the clients' pooled connections.
+// pickVictim returns the connection that has been idle the longest. If silent connections (see
+// slotTable.silent) hold more than a quarter of the slots, it picks a silent connection instead, so
+// that a flood of such connections does not evict the clients' pooled connections.
 func (s *slotTable) pickVictim() *conn {
 	silent, idle := s.silent.first, s.idle.first
 	if idle == nil || silent != nil && (s.silent.len > s.limit/4 || silent.since < idle.since) {

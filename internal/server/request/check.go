@@ -14,7 +14,8 @@ import (
 // opCheck represents "op":"check" while an operation is decoded. No entry has this op.
 const opCheck tlog.Op = math.MaxUint8
 
-// The fields that only a check has. Each bound has a text form and, in the next bit, a base64 form.
+// The fields that only a check has. Each bound has one bit for its text form, and the next bit for
+// its base64 form.
 const (
 	fieldStart = 1 << (16 + iota)
 	fieldStartB64
@@ -109,7 +110,8 @@ func finishCheck(s *Scanner, c *command.Check, op *command.Op, set int, seq uint
 		return s.Errorf(`the "start" of a check must not be after its "end"`)
 	}
 	if set&fieldUnchangedSince != 0 {
-		// Saturating keeps the largest seq beyond the end of every ledger.
+		// Saturate, so that the largest seq stays beyond the end of every ledger instead of
+		// wrapping to 0.
 		set, seq = fieldIfUnchanged|set&prefixes, min(seq, math.MaxUint64-1)+1
 	}
 	c.Condition = opConditions(set, seq)[0]

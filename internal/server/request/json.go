@@ -132,7 +132,8 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	return op, err
 }
 
-// decodeOpOrCheck is like decodeOp. If the result has opCheck, the operation is stored in check.
+// decodeOpOrCheck is like decodeOp. If the result's op is opCheck, the decoded check is stored in
+// the check argument.
 func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op, error) {
 	var op command.Op
 	var seq uint64

@@ -21,8 +21,8 @@ type KeyStore struct {
 	master atomic.Pointer[subject.MasterKeys]
 }
 
-// NewKeyStore reads the master key file, which c must name. It sends no request to objects. Any error
-// is a *config.Error.
+// NewKeyStore reads the master key file, which c must name. It does not contact the object store.
+// Any error is a *config.Error.
 func NewKeyStore(c config.Erasure, objects objstore.Store) (*KeyStore, error) {
 	k := &KeyStore{file: c.MasterKeyFile}
 	k.Store = subject.Store{Objects: objects, Master: k.master.Load, IsPrivate: c.IsPrivate()}

@@ -60,7 +60,7 @@ func NodeOptions(fsys vfs.FS, c config.Config) node.Options {
 	return opts
 }
 
-// scaleNodeLimits scales the limits that have no setting to a small machine.
+// scaleNodeLimits reduces, on a machine with little memory, the limits that are not configurable.
 func scaleNodeLimits(o *node.Options, m config.Memory) {
 	if !m.Small() {
 		return
