@@ -22,8 +22,8 @@ type Source interface {
 
 // acceptCheckpoint verifies the source's checkpoint against the trusted keys and the previous
 // checkpoint. It then saves the checkpoint, because the signature commits the log to that
-// checkpoint even if the entries later fail the audit. It returns nil if there is nothing to audit,
-// with the reason in r. If mayLag is set, a checkpoint older than the previous one is not a
+// checkpoint even if the entries later fail the audit. If there is nothing to audit, it returns nil
+// and records the reason in r. If mayLag is set, a checkpoint older than the previous one is not a
 // finding.
 func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r *Report) (*treeCursor, error) {
 	if len(a.state.Keys.Current) == 0 {

@@ -9,8 +9,8 @@ import (
 
 // Options configures an Auditor.
 type Options struct {
-	// Keys are the log's trusted public keys. They replace the keys in the state, but a key that
-	// the state knows to be retired stands for its successor.
+	// Keys are the log's trusted public keys. They replace the keys in the state, but if the state
+	// records one of them as retired, its successor is used instead.
 	Keys []string
 	// All re-reads the entries that the state marks as audited. The ledger must still be consistent
 	// with the state's checkpoint.

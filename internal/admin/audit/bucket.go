@@ -71,7 +71,8 @@ func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, e
 }
 
 // stillApplies reports whether f, a finding in an older publication, is still valid for publication
-// b. Tree findings are not, and neither are findings about a file that b no longer lists.
+// b. Findings about the tree are no longer valid, and neither are findings about a file that b no
+// longer lists.
 func (b *Bucket) stillApplies(f Finding) bool {
 	_, listed := b.objects[f.File]
 	return f.Kind != KindTree && (f.Kind != KindFile || listed)

@@ -16,10 +16,11 @@
 //   - Every new segment entry (op 3), including those of compactions, records the root of its
 //     entries in sorted order. Proofs that a key is absent or that a version is the latest depend
 //     on this but cannot establish it.
-//   - Every index that was declared ready has exactly the rows that its documents need, and had
-//     each in time. Proofs of queries depend on this.
-//   - Every status of a subject is well-formed. None undoes an erasure or ignores a legal hold, as
-//     far as one Auditor has read both versions. Encrypted values are audited as ciphertext.
+//   - Every index that was declared ready has exactly the rows that its documents need, and no row
+//     was written too late. Proofs of queries depend on this.
+//   - Every status of a subject is well-formed. No status undoes an erasure or ignores a legal
+//     hold. This is checked only where the same Auditor has read both the status and its previous
+//     version. Encrypted values are audited as ciphertext.
 //   - When auditing files, every byte is correct: checksums, indexes, filters and the stored hashes
 //     used for proofs.
 //
@@ -36,8 +37,8 @@
 // (treeCursor).
 //
 // A backfilled row can be far from its document, so the audit compares sums of hashes instead of
-// pairing the two (rowBalance). The sums need the definitions from entry 0 on, so the audit starts
-// again when it finds that an index was added or dropped.
+// pairing the two (rowBalance). The sums require all index definitions to be known from entry 0 on,
+// so the audit starts again when it finds that an index was added or dropped.
 //
 // # Resource usage
 //

@@ -14,7 +14,8 @@ import (
 // leafRun yields the leaf hashes of consecutive entries in seq order.
 type leafRun interface {
 	// nextBucket returns the next group of leaves, or none at the end. A zero hash marks a missing
-	// entry. The result stays valid until the second following call. rewind restarts the run.
+	// entry. The result stays valid during the next call, but not the call after that. rewind
+	// restarts the run.
 	nextBucket() ([]merkle.Hash, error)
 	rewind()
 }

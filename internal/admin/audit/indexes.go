@@ -42,8 +42,9 @@ func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Rep
 	}
 }
 
-// report adds a finding for each index whose rows do not match its documents, and for a reversed
-// status. An index that was never ready has made no claim.
+// report adds a finding for each index whose rows do not match its documents, and for a status that
+// undoes an erasure or ignores a hold. An index that was never ready is not reported, because it
+// never claimed to be complete.
 func (s *indexState) report(r *Report, file string) {
 	if s.Reversal != nil {
 		r.add(Finding{Kind: KindInvariant, File: file, Seq: s.Reversal,

@@ -12,13 +12,13 @@ import (
 )
 
 // indexState is what the audited entries have shown about the ledger's indexes and other system
-// entries. It is nil until there is one, and immutable once it is part of a State.
+// entries. It is nil until the audit finds such an entry, and immutable once it is part of a State.
 type indexState struct {
 	Secret  []byte         `json:"secret"`
 	Indexes []auditedIndex `json:"indexes"` // including dropped ones, in the order of their IDs
 	Next    uint64         `json:"next"`    // the changes below this seq have been applied
-	// FromStart indicates that no change can have been missed. An earlier version of the auditor may
-	// have passed over some.
+	// FromStart indicates that no change can have been missed. An earlier version of the auditor
+	// may have skipped some changes.
 	FromStart bool `json:"from_start"`
 	// Outdated indicates that an index was added or dropped, or the key store was recorded, after the
 	// balances were started.
@@ -92,8 +92,8 @@ func (s *indexState) restarted() *indexState {
 	return s
 }
 
-// with returns the state after the entries of t, which must have been verified. They end at
-// seq audited. It adds their statuses to known.
+// with returns the state after the entries of t, which must have been verified. Those entries end
+// at seq audited. Their subject statuses are added to known.
 func (s *indexState) with(t *rowTally, audited uint64, known statusHistory) *indexState {
 	switch {
 	case s != nil:

@@ -17,9 +17,9 @@ import (
 )
 
 // signersOf returns the keys to trust from now on, given the checkpoint in note. It follows key
-// changes as far as the resulting keys have signed the checkpoint, because a copy can hold changes
-// that are newer than its checkpoint. If no trusted key signed, problem explains why. An error
-// means that the source could not be read.
+// changes only up to the keys that have signed the checkpoint, because a copy can hold changes that
+// are newer than its checkpoint. If no trusted key signed, problem explains why. An error means
+// that the source could not be read.
 func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys) (keys trust.Keys, problem string, err error) {
 	_, err = sign.Open(note, trusted.Permanent()...)
 	signed := err == nil
@@ -52,8 +52,8 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys) (
 		c.Origin, describeClaim(changes, c.Origin, next)), nil
 }
 
-// describeClaim returns the unverified explanation that changes offer for a checkpoint of origin
-// that none of the trusted keys has signed.
+// describeClaim handles a checkpoint of origin that no trusted key has signed. It returns the
+// explanation that the key changes offer, which is not verified.
 func describeClaim(changes []string, origin string, trusted trust.Keys) string {
 	claim := "no chain of key changes leads from a trusted key to its signer"
 	if known := trusted.Current[0].Origin(); origin != known {

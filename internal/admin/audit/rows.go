@@ -19,10 +19,12 @@ type rowBalance struct {
 	// choose wrong rows that cancel out.
 	Hash [2]uint64 `json:"hash"`
 	Rows int64     `json:"rows"`
-	// Seqs and Squares sum the seqs of the rows' documents. They identify a single wrong document.
+	// Seqs and Squares sum the seqs of the rows' documents. If only one document has wrong rows,
+	// the two sums identify it.
 	Seqs    uint64 `json:"seqs"`
 	Squares uint64 `json:"squares"`
-	// Late is the seq of the last row that follows its document. Only a backfill may write one.
+	// Late is the seq of the last row that follows its document. Only a backfill may write such a
+	// row.
 	Late uint64 `json:"late"`
 }
 
@@ -58,8 +60,8 @@ type rowTally struct {
 	buffer   []byte
 }
 
-// startRowTally returns a tally of the entries from the audited ones up to end. Without values, it
-// ignores all entries.
+// startRowTally returns a tally of the entries from the first unaudited one up to end. If the audit
+// has no values, the tally ignores all entries.
 func (a *Auditor) startRowTally(end uint64) rowTally {
 	if a.opts.NoValues {
 		return rowTally{}
@@ -70,7 +72,7 @@ func (a *Auditor) startRowTally(end uint64) rowTally {
 // empty returns a tally of the same range to which nothing has been added.
 func (t *rowTally) empty() rowTally { return rowTally{known: t.known, from: t.from, to: t.to} }
 
-// addStored is like add for an entry of a segment, which lacks its value if that is large.
+// addStored is like add for an entry of a segment, which omits a large value.
 func (t *rowTally) addStored(segment *sstable.Table, e *sstable.Entry) error {
 	if uint64(len(e.Value)) < e.ValueSize && (system.IsRecord(&e.Record) || t.known.covers(e.Key)) {
 		whole, err := segment.GetBySeq(e.Seq, false)

@@ -17,7 +17,7 @@ type timeCheck struct {
 	found     []Finding
 }
 
-// startTimeCheck returns a check of the entries from the audited ones up to end.
+// startTimeCheck returns a check of the entries from the first unaudited one up to end.
 func (a *Auditor) startTimeCheck(end uint64) timeCheck {
 	c := timeCheck{next: a.state.Audited(), end: end}
 	if t := a.state.LastTime; t != nil && c.next > 0 {

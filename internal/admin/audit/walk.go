@@ -122,7 +122,8 @@ type leafHasher struct {
 }
 
 // hashRecord returns the leaf hash of r. For an invalid record it returns a random hash, which
-// matches no leaf. A dishonest log could put a fixed placeholder into its tree.
+// matches no leaf. A fixed placeholder would be unsafe, because a dishonest log could put it into
+// its tree.
 func (h *leafHasher) hashRecord(r *tlog.Record) merkle.Hash {
 	var err error
 	if h.record, err = tlog.AppendRecord(h.record[:0], r); err != nil || r.ValueSize > command.MaxValueBytesLimit {

@@ -115,5 +115,5 @@ func isFormula(cell string) bool {
 }
 
 // needsEscape reports whether an export prefixes cell with an apostrophe. That includes a formula
-// that already has apostrophes, so that removing one always restores the cell.
+// that already has apostrophes, so that removing one apostrophe always restores the cell.
 func needsEscape(cell string) bool { return isFormula(strings.TrimLeft(cell, "'")) }

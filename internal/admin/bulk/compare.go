@@ -93,7 +93,7 @@ func (m *importer) skipIfSettled(it *item, e *client.Entry) bool {
 }
 
 // cursor looks up the live versions of ascending keys. Each page starts at a requested key, and its
-// size depends on how much the previous page was used. A few keys are therefore cheap in a large
+// size depends on how much of the previous page was used. A few keys are therefore cheap in a large
 // ledger, and many keys need few requests.
 type cursor struct {
 	c      *client.Client

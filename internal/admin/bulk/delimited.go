@@ -8,15 +8,15 @@ import (
 )
 
 var (
-	// innerQuote matches a quoted word within a cell, as in JSON. Its quotes were doubled in the file,
-	// so the writer did not leave stray ones.
+	// innerQuote matches a quoted word within a cell, as in JSON. Such quotes were doubled in the
+	// file, which shows that its writer escapes quotes and leaves no stray ones.
 	innerQuote = regexp.MustCompile(`"\pL[^"\r\n]*"`)
 	// endsInInches matches a line that starts with a word and a separator, and ends like 12".
 	endsInInches = regexp.MustCompile(`^[^ ,;]+[,;](\S.*)?\d"$`)
 )
 
 // delimitedRows is the rowSource of a CSV or TSV file. It handles the ambiguities that only text
-// has: stray quotes, the seams of joined files, and escaped formulas.
+// has: stray quotes, the boundaries between concatenated files, and escaped formulas.
 type delimitedRows struct {
 	*reader
 	scanner *rowScanner
@@ -103,7 +103,8 @@ func (d *delimitedRows) unescapeFormulas(r row) error {
 	return nil
 }
 
-// checkQuotes fails if a cell of r may have begun with a stray quote and run on to another.
+// checkQuotes fails if a cell of r may have begun with a stray quote and continued to another stray
+// quote on a later line.
 func (d *delimitedRows) checkQuotes(r row) error {
 	if r.breaks == 0 || d.Multiline {
 		return nil
@@ -129,7 +130,8 @@ func (d *delimitedRows) enclosesRows(r row, column int) bool {
 	lines := strings.FieldsFunc(`"`+r.cells[column]+`"`, func(c rune) bool { return c == '\r' || c == '\n' })
 	first, middle, last := lines[0], lines[1:len(lines)-1], lines[len(lines)-1]
 	all, tight := d.countSeparators(first)
-	// Among numeric ids, a line that starts with a word is prose, unless the quotes are suspect too.
+	// If the first column holds numeric ids, a line that starts with a word is prose and not a row,
+	// unless the quotes also look stray.
 	isSuspect := tight > 0 && all == d.width-1-column || endsInInches.MatchString(last)
 	hasIDs := column > 0 && kindOf(r.cells[0]) == figureCell && (!isSuspect || d.startsWithID(last))
 	// fits reports whether a line has the given number of separators and could start a row.
@@ -151,8 +153,8 @@ func (d *delimitedRows) enclosesRows(r row, column int) bool {
 	return fits(last, closing) && (completesRow || hasIDs)
 }
 
-// startsWithID reports whether the first cell of a line could belong to a column of numeric ids. Tabs
-// and bars are so rare in prose that any text before one counts.
+// startsWithID reports whether the first cell of a line could belong to a column of numeric ids.
+// Tabs and bars are so rare in prose that any text before one counts as an id.
 func (d *delimitedRows) startsWithID(line string) bool {
 	id, _, _ := strings.Cut(line, string(rune(d.detected)))
 	if d.detected == '\t' || d.detected == '|' {
@@ -163,7 +165,7 @@ func (d *delimitedRows) startsWithID(line string) bool {
 }
 
 // countSeparators returns the number of separators in a line, and how many of them do not look like
-// punctuation, which a space or the end of the line follows.
+// punctuation. A separator looks like punctuation if a space or the end of the line follows it.
 func (d *delimitedRows) countSeparators(line string) (all, tight int) {
 	separator := string(rune(d.detected))
 	all = strings.Count(line, separator)

@@ -49,7 +49,7 @@ func readDirectory(dir string, o ReadOptions, each func(Record) error) error {
 			return err
 		}
 		defer f.Close()
-		// each rejects a value that is truncated here
+		// if the value is truncated here, the callback each rejects it
 		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1))
 		if err == nil {
 			var admitted bool

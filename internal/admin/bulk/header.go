@@ -13,7 +13,7 @@ import (
 // sampleRows is how many rows are searched for the header.
 const sampleRows = 100
 
-// numericName matches figures that are usual as column names, such as 2026 and 2fa.
+// numericName matches numeric text that is common in column names, such as 2026 and 2fa.
 var numericName = regexp.MustCompile(`^((19|20)\d\d|\d\pL+)$`)
 
 // header is the row that names a table's columns. If the file has none, it holds the names from
@@ -38,7 +38,8 @@ func (h *header) countFigures() (n int) {
 	return n
 }
 
-// checkNotPreamble fails if the header is a label and a figure, as the lines of a preamble are.
+// checkNotPreamble fails if the header consists of a label and a number, like a line of a preamble
+// above the table.
 func (r *reader) checkNotPreamble(h header) error {
 	if r.HeaderLine > 0 || h.line == 0 || len(h.names) != 2 || h.countFigures() != 1 {
 		return nil
@@ -50,7 +51,8 @@ func (r *reader) checkNotPreamble(h header) error {
 		"--skip-lines %[1]d with --columns reads the table without it", h.line, r.quoteRow(h.row))
 }
 
-// cleanName removes spaces around a column name, and the byte-order mark that paste leaves in it.
+// cleanName removes spaces around a column name, and the byte-order mark that the paste command
+// leaves in it.
 func cleanName(cell string) string { return strings.TrimSpace(strings.TrimPrefix(cell, byteOrderMark)) }
 
 // wantedColumns returns the names by which the header is recognized.
@@ -91,8 +93,8 @@ func (r *reader) findHeader(rows rowSource) (h header, err error) {
 	return h, err
 }
 
-// skipTitles returns the row at HeaderLine, or else the first row with the wanted columns, and the
-// first rows above it.
+// skipTitles returns the row at HeaderLine, or else the first row with the wanted columns. It also
+// returns the first few of the rows above that row.
 func (r *reader) skipTitles(rows rowSource, wanted []string) (found row, titles []row, err error) {
 	for size := 0; len(titles) < sampleRows && size < 2*headBytes || r.HeaderLine > 0; {
 		next, err := rows.next()
@@ -117,8 +119,8 @@ func (r *reader) skipTitles(rows rowSource, wanted []string) (found row, titles 
 		wanted, titles[0].line, r.quoteRow(titles[0]))
 }
 
-// checkTitles fails if the rows above the header look like more of the same table under a header
-// that lacks the key's columns.
+// checkTitles fails if the rows above the header look like another part of the same table, whose
+// own header lacks the key's columns.
 func (r *reader) checkTitles(h header) error {
 	hasDigits := func(cell string) bool { return kindOf(cell) >= figureCell }
 	for i, title := range h.titles[:len(h.titles)-1] {

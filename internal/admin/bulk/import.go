@@ -93,7 +93,8 @@ type importer struct {
 	result  Result
 
 	hasSubjects bool // some record has one
-	// The planned writes that replace an erased value, and that encrypt a value which was not.
+	// The number of planned writes that replace an erased value, and the number that encrypt a
+	// value which was stored unencrypted.
 	revived, encrypted int
 }
 

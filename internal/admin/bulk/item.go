@@ -25,8 +25,8 @@ type item struct {
 }
 
 // isSatisfiedBy reports whether the item needs no write. It takes the live version of the item's
-// key, which is nil if the key has no value. A record without a content type matches any type.
-// The leaf hash of an encrypted version does not reveal its value, so e must include that.
+// key, which is nil if the key has no value. A record without a content type matches any type. The
+// leaf hash of an encrypted version does not reveal its value, so e must include the value.
 func (it *item) isSatisfiedBy(e *client.Entry) bool {
 	if e == nil || it.Delete {
 		return e == nil && it.Delete

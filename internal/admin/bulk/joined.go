@@ -76,7 +76,8 @@ func (h *header) isGluedTo(r row) bool {
 	if at != 0 {
 		return false
 	}
-	// With one column the width is no evidence, and short names end ordinary words, as in "valid".
+	// With one column, the width of the row proves nothing, and an ordinary word can end with a
+	// short column name, as "valid" ends with "id".
 	rest, ok := strings.CutSuffix(r.cells[0], h.cells[0])
 	last, _ := utf8.DecodeLastRuneInString(rest)
 	return ok && (unicode.IsDigit(last) || last == '"' || unicode.IsLetter(last) && len(h.cells[0]) > len("name")) ||
@@ -99,8 +100,8 @@ func (t *table) repeatsFirstName(r row) bool {
 	return t.Key != nil && len(name) > len("ID") && sameName(r.cell(t.margin), name)
 }
 
-// namesKeyColumns reports whether r would qualify as the header by the columns of the key, and not
-// by chance, as with the country "ID".
+// namesKeyColumns reports whether r has the names of the key's columns, and so could be the header.
+// It rules out chance matches, such as the country code "ID" in the data.
 func (t *table) namesKeyColumns(r row) bool {
 	h := &t.header
 	if h.keyColumn < 0 || !h.hasAnchor(r) || !r.hasNames(h.wanted) {
@@ -118,7 +119,7 @@ func (t *table) namesKeyColumns(r row) bool {
 }
 
 // looksLikeNames reports whether a row without figures consists of column names. Names are distinct
-// words. They are often common ones, and contrast with figures above or below them.
+// words. They are often typical column names, and contrast with numbers above or below them.
 func (t *table) looksLikeNames(r row) bool {
 	p := &t.profile
 	const maxExamined = 32

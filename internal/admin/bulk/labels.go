@@ -40,10 +40,10 @@ var labels = func() map[string]labelStrength {
 	return m
 }()
 
-// labelStems occur within the labels of languages that join words.
+// labelStems occur within the labels of totals, in languages that form compound words.
 var labelStems = []string{"gesamt", "合計", "合计", "小計", "小计", "集計", "汇总", "합계"}
 
-// totaledWords follow "Total" in labels, but hardly in names.
+// totaledWords often follow "Total" in the label of a total, but rarely in a name.
 var totaledWords = strings.Fields(`sales revenue income expenses amount value price cost costs due paid payable
 	net gross incl including excl excluding for hours quantity qty units items orders ht ttc`)
 

@@ -93,7 +93,8 @@ func (d *lineDecoder) decodeLine(text []byte) ([]byte, error) {
 	return d.decoder.Bytes(text)
 }
 
-// isUTF8 reports whether text is valid UTF-8, and too much of it to be so by chance.
+// isUTF8 reports whether text is valid UTF-8, with too many multibyte characters to be valid by
+// chance.
 func (d *lineDecoder) isUTF8(text []byte) bool {
 	if !utf8.Valid(text) {
 		return false
@@ -112,8 +113,8 @@ func isUTF16Mark(text string) bool {
 	return strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
 }
 
-// checkSeam fails if the first cell of a row starts a joined file that differs from the first in
-// being UTF-16 or in its byte order.
+// checkSeam fails if the first cell of a row starts a concatenated file with a different encoding:
+// only one of the two files is UTF-16, or their byte orders differ.
 func (r *reader) checkSeam(cell string) error {
 	if isUTF16Mark(cell) || strings.HasPrefix(r.Encoding, "UTF-16") && (strings.HasPrefix(cell, "\ufffe") || isWidenedText(cell)) {
 		return errJoinedUTF16

@@ -44,7 +44,8 @@ func kindOf(cell string) cellKind {
 	return codeCell
 }
 
-// amountOf estimates the value of a figure in any locale. It returns 0 for a date or time.
+// amountOf estimates the value of a number that is formatted for any locale. It returns 0 for a
+// date or time.
 func amountOf(figure string) float64 {
 	value, sign := 0.0, 1.0
 	decimals, hasMark, hasDigit, isWhole := 0, false, false, true

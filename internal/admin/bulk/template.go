@@ -140,8 +140,8 @@ func findField(object gjson.Result, name string) (found gjson.Result, matches in
 	return found, matches
 }
 
-// sameName compares names, ignoring case and Unicode normalization. It also ignores spaces around
-// the name in typed.
+// sameName compares names, ignoring case and Unicode normalization. It also ignores leading and
+// trailing spaces in the argument typed.
 func sameName(typed, name string) bool {
 	return strings.EqualFold(norm.NFC.String(cleanName(typed)), norm.NFC.String(name))
 }

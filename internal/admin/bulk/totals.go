@@ -89,8 +89,9 @@ func (t *table) isUnlabeledTotal(r row, amounts, sums int) bool {
 	return lead.kind == wordCell && t.window.isAtEnd() && !t.hasOwnWords(r, t.margin) && (p.rows > 2 || isPlaceholder(text))
 }
 
-// isLabeledTotal reports whether a cell of r is the label of a total. The weaker the label, the more
-// the row must differ from the records above it. leads indicates that the cell is the first filled.
+// isLabeledTotal reports whether a cell of r is the label of a total. The weaker the label, the
+// more the row must differ from the records above it. leads indicates that the cell is the first
+// non-empty one in r.
 func (t *table) isLabeledTotal(r row, column int, leads bool) bool {
 	p, strength := &t.profile, strengthOf(r.cells[column])
 	if strength == noLabel {
@@ -115,8 +116,8 @@ func (t *table) isLabeledTotal(r row, column int, leads bool) bool {
 	return isBare && (r.apart || p.hasVacatedCell() || t.window.isAtEnd() && !slices.Contains(t.before.cells, r.cells[column]))
 }
 
-// hasOwnWords reports whether r has a word to the right of a column that the record above does not.
-// A total has only figures there, or a unit.
+// hasOwnWords reports whether r has, to the right of a column, a word that the record above lacks.
+// A total has only numbers or a unit there.
 func (t *table) hasOwnWords(r row, after int) bool {
 	for i := after + 1; i < len(t.profile.columns); i++ {
 		if t.profile.columns[i].kind == wordCell && r.cells[i] != t.before.cell(i) {

@@ -36,7 +36,8 @@ func (r *reader) readWorkbook(file *io.SectionReader) error {
 	if err != nil {
 		return err
 	}
-	// Shared strings and column names are stored once but repeated in records, so records count too.
+	// Shared strings and column names are stored once but repeated in records, so the size of the
+	// records also counts toward the expansion limit.
 	each, size := r.each, int64(0)
 	r.each = func(rec Record) error {
 		if size += int64(len(rec.Value)); size > limit {

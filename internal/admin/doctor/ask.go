@@ -26,8 +26,8 @@ type Options struct {
 	Client client.Options
 	// CanSendKey reports whether Client.Key may be sent to a URL. It is required if there is a key.
 	CanSendKey func(url string) bool
-	// Timeout limits the direct requests of Ask, then its relayed requests and, in Pack, each node's
-	// requests apart from the CPU profile. It is required.
+	// Timeout applies separately to the direct requests of Ask and to its relayed requests. In
+	// Pack, it limits each node's requests, apart from the CPU profile. It is required.
 	Timeout time.Duration
 	// TLSAdvice, if set, returns advice to append to a TLS error, or "" for other errors.
 	TLSAdvice func(error) string
@@ -55,8 +55,8 @@ func (o Options) newClient(n *Node) (c *client.Client, withheld bool, err error)
 }
 
 // Ask queries all endpoints concurrently. It also queries each member as soon as a response names
-// that member, so a hanging node does not delay the others. Members that must not get the
-// access key are then queried through the others.
+// that member, so a hanging node does not delay the others. Members that must not get the access
+// key are then queried through the other members.
 func Ask(outer context.Context, endpoints []string, o Options) []Node {
 	ctx, cancel := context.WithTimeout(outer, o.Timeout)
 	defer cancel()

@@ -46,8 +46,8 @@ func (d *diagnosis) checkClusters() {
 	}
 }
 
-// isSuccessor reports whether n is a member of the diagnosed cluster that has failed over and left
-// other members of it behind.
+// isSuccessor reports whether n is listed as a member of the diagnosed cluster, but has failed over
+// to a new cluster without some of the other members.
 func (d *diagnosis) isSuccessor(n *Node) bool {
 	isOurs := func(a client.AbsentMember) bool {
 		return slices.ContainsFunc(d.members, func(m client.Member) bool { return m.NodeID == a.NodeID && m.HTTPAddr == a.HTTPAddr })

@@ -67,9 +67,10 @@ func (d *diagnosis) checkMajority() {
 	}
 }
 
-// failoverEndpoint returns the --endpoint argument for a failover to a replica, or "" if no region
-// without missing voters has one. Beside a replica, even a silent one, a recovery could lose entries
-// and would fence no member.
+// failoverEndpoint returns the --endpoint argument for a failover to a replica, or "" if every
+// replica is in a region with missing voters, or there are no replicas. While a replica exists,
+// even one that does not respond, a failover is safer than a recovery, which could lose entries and
+// would fence no member.
 func (d *diagnosis) failoverEndpoint(missing map[uint64]bool) (endpoint string) {
 	for _, m := range d.members {
 		isMissingThere := func(v client.Member) bool { return missing[v.NodeID] && v.Region == m.Region }

@@ -131,8 +131,8 @@ type Local struct {
 	configWhere       string // ConfigError without the quoted value
 }
 
-// IsOwnEndpoint reports whether url is the local node's own address. The other endpoints are
-// whatever the member list says.
+// IsOwnEndpoint reports whether url is the local node's own address. The other endpoints come from
+// the member list and are not verified.
 func (l *Local) IsOwnEndpoint(url string) bool {
 	_, addr, _ := strings.Cut(url, "://")
 	return slices.Contains(l.own, addr)

@@ -6,7 +6,7 @@
 // [Survey.Do] runs them:
 //
 //  1. Each fenced member joins as a learner, saves its unreplicated writes (its tail) and resets
-//     its state (see package rejoin).
+//     its state (see package recovery).
 //  2. All returning members catch up.
 //  3. The former voters are promoted and leadership is transferred to one of them.
 //  4. The temporary voters are demoted, and the former standbys rejoin.

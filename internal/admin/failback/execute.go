@@ -56,7 +56,8 @@ func (s *Survey) Do(ctx context.Context, p *Plan, report func(line string)) erro
 			return err
 		}
 	}
-	// Until now the cluster may have had too few voters, and would have promoted a standby.
+	// Standbys return last. Before this point, the cluster may have had too few voters, and would
+	// have promoted a standby.
 	return r.returnMembers(ctx, true)
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
-// Lost is a member that a failover excluded. A member that two failovers excluded has two.
+// Lost is a member that a failover excluded. A member that two failovers excluded has two Lost
+// values.
 type Lost struct {
 	// Its role before the failover, and its present addresses if it responded.
 	identity.RegionMember
@@ -36,8 +37,9 @@ func (s *Survey) Locate(ctx context.Context, addr string) error {
 	return nil
 }
 
-// QueryLost queries the members that any failover excluded for their tails, skipping the IDs in
-// without. It includes the members and earlier failovers that only those members know of.
+// QueryLost requests the tail of each member that any failover excluded, skipping the IDs in
+// without. It also covers further members and earlier failovers that only the queried members know
+// of.
 func (s *Survey) QueryLost(ctx context.Context, without []uint64) (all []*Lost) {
 	for {
 		more := slices.DeleteFunc(s.listLost(all), func(l *Lost) bool {
@@ -48,7 +50,7 @@ func (s *Survey) QueryLost(ctx context.Context, without []uint64) (all []*Lost) 
 		if len(more) == 0 {
 			return all
 		}
-		// A node serves few tails at a time, so each round queries a node once.
+		// A node serves few tails at a time, so each round queries a node at most once.
 		var asked sync.WaitGroup
 		round := map[uint64]*Lost{}
 		for _, l := range more {
@@ -120,7 +122,8 @@ func (s *Survey) queryTail(ctx context.Context, l *Lost) error {
 	}
 	cluster, from := l.Failover.Former, l.Failover.Size
 	if c.Fenced != nil && !slices.Contains(c.Tails, cluster) {
-		// It may never have entered that cluster, or may belong to a competing forced failover.
+		// The node may never have entered that cluster, or may belong to a competing forced
+		// failover.
 		cluster, from = c.ClusterID, c.Fenced.Size
 	}
 	l.Tail, err = recovery.SeekTails(ctx, c.Source(cluster), s.Ledger, from)

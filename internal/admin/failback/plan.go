@@ -40,7 +40,8 @@ func (s *Survey) Plan(lost []*Lost) (*Plan, error) {
 			continue // it has been a member since
 		}
 		isBack, err := s.checkReturn(l)
-		// A member of an earlier failover may be long gone, so it blocks only once it has rejoined.
+		// A member of an earlier failover may be long gone, so it blocks the failback only if it
+		// has already rejoined.
 		isRequired := !l.Unlisted && (at == len(chain)-1 || l.Contact == nil && findMember(s.members, l.NodeID) != nil)
 		switch {
 		case err != nil && slices.Contains(s.returned, l.NodeID) && findMember(s.members, l.NodeID) == nil:

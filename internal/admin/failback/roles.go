@@ -8,9 +8,9 @@ import (
 )
 
 // FormerRole returns the role that a failback gives a node: the one that it had before the first of
-// the failovers, which are in order. A vote that one of those failovers gave it is temporary. former
-// is the membership before the first failover, or empty if no tail has it. ok is false for a node
-// that none of the failovers affected.
+// the failovers, which are in order. A vote that one of those failovers gave the node is temporary.
+// former is the membership before the first failover, or empty if no tail has it. ok is false for a
+// node that none of the failovers affected.
 func FormerRole(id uint64, failovers []*identity.Failover, former raft.Membership) (role raft.MemberRole, ok bool) {
 	was, known := former.Get(id)
 	for i, f := range failovers {

@@ -138,8 +138,8 @@ func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) 
 	return s, nil
 }
 
-// learnFailovers collects the failovers that led to the cluster, and the new addresses of their lost
-// members. All members are asked unless first has survived every failover.
+// learnFailovers collects the failovers that led to the cluster, and the new addresses of their
+// lost members. It queries all members, unless the node given as first has survived every failover.
 func (s *Survey) learnFailovers(ctx context.Context, first *Contact) {
 	s.addFailovers(first)
 	if chain := s.Failovers(); len(chain) > 0 && chain[0].Former == s.Ledger.ID &&

@@ -90,8 +90,9 @@ func (s *Survey) FindTails(ctx context.Context) []*FormerCluster {
 	return clusters
 }
 
-// GroupTails groups tails by cluster, oldest first. The result also has a cluster without tails for
-// every other failover, so that no failover is overlooked. It performs no I/O.
+// GroupTails groups tails by cluster, oldest first. The result includes the former cluster of every
+// failover, even if that cluster has no tails, so that no failover is overlooked. It performs no
+// I/O.
 func (s *Survey) GroupTails(tails []recovery.FoundTail) (clusters []*FormerCluster) {
 	for _, f := range s.Failovers() {
 		clusters = append(clusters, &FormerCluster{ID: f.Former, Failover: f})

@@ -27,8 +27,8 @@
 // [CheckBucket] checks an archive, even while a cluster is publishing to it. It verifies the size,
 // SHA-256 and contents of every object in the newest manifest, checks tiles, checkpoints and
 // pointers against the entries and each other, and reports any other objects. An object that the
-// store fails to return is unreadable, not corrupt; one that is returned correctly on a retry is
-// neither. CheckBucket reads chunks and tiles concurrently and waits for its goroutines before
-// returning. It additionally uses 40 MiB for chunks, and holds the names of all segments, manifests
-// and checkpoints.
+// store fails to return is unreadable, not corrupt; an object that is returned correctly on a retry
+// is not reported as either. CheckBucket reads chunks and tiles concurrently and waits for its
+// goroutines before returning. It additionally uses 40 MiB for chunks, and holds the names of all
+// segments, manifests and checkpoints.
 package fsck

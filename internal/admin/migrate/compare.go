@@ -90,7 +90,8 @@ func (c *comparison) skipEmpty(revision int64) error {
 }
 
 // skipCompacted consumes the records of the revisions that the source has dropped since the first
-// run, and compares the state that they led to instead. It returns the next revision to compare.
+// run, and compares only the state that results from those revisions. It returns the next revision
+// to compare.
 func (c *comparison) skipCompacted(ctx context.Context) (int64, error) {
 	compacted := c.extent.compacted
 	if c.current == nil || compacted == 0 || c.current.CompactedAt == compacted {

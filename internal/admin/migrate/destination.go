@@ -24,7 +24,8 @@ type record struct {
 	Source   string `json:"source"`
 	Revision int64  `json:"revision"`
 	origin
-	// CompactedAt is set if the source had only the changes that were still live at that revision.
+	// CompactedAt is the revision at which the source was compacted. It is set if the source had
+	// only those changes of the transaction that were still live at that revision.
 	CompactedAt int64            `json:"compacted_at,omitempty"`
 	Changes     []recordedChange `json:"changes"`
 	SHA256      string           `json:"sha256"` // see transaction.hash

@@ -3,13 +3,15 @@
 // # Layout
 //
 // A source transaction becomes its puts and deletes, followed by a record with its revision, its
-// time and a hash of the changes. All of these are in one batch, which small transactions share.
-// The state as of a record's seq is therefore the source's state at that revision.
+// time and a hash of the changes. All of these entries are written in one batch. Several small
+// transactions can share a batch. The state as of a record's seq is therefore the source's state at
+// that revision.
 //
 // # Stages
 //
-//  1. Check. The source and the ledger's part of the migration are read side by side. What the
-//     ledger has must equal the source, and the rest must fit into batches.
+//  1. Check. The source and the ledger's part of the migration are read side by side. The
+//     transactions that the ledger already has must equal the source's, and each remaining
+//     transaction must fit into a batch.
 //  2. Write. Each batch requires that no key of the destination and no record was written since
 //     the previous batch, or since stage 1. A late write of a killed run or a concurrent run thus
 //     causes a conflict, after which stage 1 runs again. Nothing is written twice.

@@ -139,7 +139,7 @@ func (e *etcd) checkHeader(h etcdHeader) error {
 
 // scan calls visit for each key that is live at a revision, in key order.
 func (e *etcd) scan(ctx context.Context, revision int64, visit func(*etcdKeyValue) error) error {
-	// As the end of a range, a zero byte means that there is none.
+	// As the end of a range, a zero byte means that the range has no upper bound.
 	request := etcdRangeRequest{Key: []byte(cmp.Or(e.prefix, "\x00")), End: []byte(cmp.Or(string(access.After(e.prefix)), "\x00")),
 		Revision: revision, Limit: 16}
 	for {

@@ -119,8 +119,9 @@ type etcdWatchMessage struct {
 // replayEvents adds the events of the revisions from first through last.
 //
 // It watches all keys, even with a prefix. Every revision then has an event, which shows that none
-// is missing and that the last has arrived. A watch of a prefix can learn its progress only through
-// a request on the open stream, which the gateway does not read once it has begun to respond.
+// is missing and that the last has arrived. A watch of a prefix can learn its progress only by
+// sending a request on the open stream, but the gateway reads no more requests once it has begun to
+// respond.
 func (e *etcd) replayEvents(ctx context.Context, first, last int64, g *grouper) error {
 	if first > last {
 		return nil

@@ -25,7 +25,8 @@ import (
 const maxLineBytes = 64 << 20
 
 var (
-	// dataExtensions selects the data files in a directory. Ion is selected only to be reported.
+	// dataExtensions selects the data files in a directory. Ion files are selected only so that
+	// they can be reported as unsupported.
 	dataExtensions = []string{".json", ".jsonl", ".ndjson", ".ion"}
 	// dataName matches the name of a data file: STRAND.FIRST-LAST.json.
 	dataName = regexp.MustCompile(`^([^.]+)\.\d+-(\d+)\.`)
@@ -42,8 +43,8 @@ type dataFile struct {
 }
 
 // findDataFiles returns the data files among the named files and in the named directories, in the
-// order of their first blocks, and the paths of the files with other extensions. It fails if a
-// manifest shows that an export is incomplete.
+// order of their first blocks. It also returns the paths of the files with other extensions. It
+// fails if a manifest shows that an export is incomplete.
 func findDataFiles(names []string) (files []dataFile, skipped []string, err error) {
 	var paths, manifests []string
 	for _, name := range names {
@@ -172,8 +173,8 @@ func readLines(path string, visit func(line []byte, number int) error) error {
 	return nil
 }
 
-// readBlocks yields the blocks of a data file. If the file has the name that QLDB gave it, it fails
-// unless they end as the name says.
+// readBlocks yields the blocks of a data file. If the file has the name that QLDB gave it,
+// readBlocks fails unless the last block is the one that the name states.
 func readBlocks(path string) iter.Seq2[*block, error] {
 	return sequence(func(emit func(*block) error) error {
 		strand, last := "", int64(-1)

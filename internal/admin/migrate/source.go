@@ -11,7 +11,7 @@ import (
 )
 
 // The limits of a transaction. A batch has at most 10,000 operations, which include a record and
-// three checks, and 64 MiB, in which keys and values may be encoded as base64.
+// three checks. It has at most 64 MiB, in which keys and values may be encoded as base64.
 const (
 	maxChanges          = 10_000 - 4
 	maxTransactionBytes = 40 << 20

@@ -45,7 +45,8 @@ func (m *migration) write(ctx context.Context, from int64, size uint64) (uint64,
 		if !client.IsCode(err, client.CodeBatchTooLarge) || w.first == w.last {
 			return w.size, err
 		}
-		// The ledger has lower limits, or its indexes need too many rows. Share smaller batches.
+		// The ledger has lower limits, or its indexes need too many rows. Put fewer transactions in
+		// each batch.
 		from, size, maxOps = w.first, w.size, len(w.ops)/2
 	}
 }

@@ -101,7 +101,8 @@ scan:
 	return set, err
 }
 
-// readCompanions returns those of the count companions from seq that belong to preceding versions.
+// readCompanions reads count companions, starting at seq, and returns those that belong to
+// preceding versions.
 func (t *Tail) readCompanions(ctx context.Context, seq, count uint64) (companionSet, error) {
 	if count == 0 {
 		return nil, nil

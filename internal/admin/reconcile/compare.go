@@ -132,7 +132,8 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 	}); err != nil {
 		return nil, err
 	}
-	// This follows the lookups, so that a retry is either found here or fails a condition.
+	// Refresh after the key lookups, so that a client's retry is either found here or makes a
+	// condition of the append fail.
 	for _, f := range append([]*retryFinder{p.retries}, p.linked...) {
 		if err := f.refresh(ctx); err != nil {
 			return nil, err

@@ -18,8 +18,8 @@
 //   - A write is appended together with its idempotency key, and only if the key is unused. It
 //     therefore takes effect once, whether its client retries before, during or after the run.
 //   - No version is appended on top of the retry of a later write of the same or a linked tail.
-//     Its whole write is skipped, and a version that such a retry could still overtake is
-//     conditional.
+//     Instead, the version's whole write is skipped. If such a retry could still arrive, the
+//     version is appended only on the condition that its key is unchanged.
 //   - With Unchanged, each version is written on the condition that its key has not changed since
 //     it was looked up.
 //   - The versions of a key are appended in order. The ledger's own entries are never appended.

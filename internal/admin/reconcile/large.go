@@ -140,8 +140,8 @@ func (t *Tail) resumeLarge(ctx context.Context) error {
 	return t.writeCompanions(ctx, companions, carried, seq)
 }
 
-// findVersions returns the first seq of consecutive entries, after the seq after, that have the
-// contents of the companions' origins.
+// findVersions searches for consecutive entries that have the contents of the companions' origins,
+// and returns the seq of the first. It ignores seqs below the argument after.
 func (t *Tail) findVersions(ctx context.Context, companions []companion, after uint64) (seq uint64, found bool, err error) {
 	if len(companions) == 0 {
 		return 0, false, nil

@@ -14,8 +14,9 @@ type keyState struct {
 	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
 }
 
-// maxGuardFailures is how often clients may change a key during a run with All before its versions
-// are appended unconditionally. Without this limit, a busy key would stop the run.
+// maxGuardFailures is how many times clients may change a key during a run with the choice All.
+// After that, the key's versions are appended unconditionally. Without this limit, a busy key would
+// stop the run.
 const maxGuardFailures = 2
 
 // A planner decides what happens to the writes of a tail, which it must be given in order. It
@@ -23,13 +24,13 @@ const maxGuardFailures = 2
 type planner struct {
 	retried   map[uint64]bool   // the writes that their clients have repeated, by first seq
 	lastRetry map[string]uint64 // for each key, the last of those writes that has it
-	// For each key, the highest first position of a repeated write in any linked tail. The following
+	// For each key, the highest firstPosition of a repeated write in any linked tail. The following
 	// maps hold positions too.
 	lastLinkedRetry map[string]uint64
-	// For each key, the first write that has it and is in conflict only through other keys. Later
-	// writes of the key must not overtake that write.
+	// For each key, the first write to that key that is in conflict only because of its other keys.
+	// Later writes of the key must not overtake that write.
 	held map[string]uint64
-	// For each key, the last write that has it and whose retry could still be recognized.
+	// For each key, the last write to that key whose retry could still be recognized.
 	lastKeyed map[string]uint64
 	changes   map[string]int // how often clients have changed each key between plan and append
 }
@@ -131,7 +132,8 @@ func (p *planner) planBatch(choice Choice, window []*write, keys map[string]*key
 
 // planStep returns the step for w, and updates live.
 func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, live map[*keyState]bool) step {
-	// A batch cannot delete a key that only the batch itself makes live, so it omits those puts too.
+	// A batch cannot delete a key that only the batch itself makes live, so the step omits the
+	// delete and also the puts that precede it.
 	lastDelete := map[string]int{}
 	for i, r := range w.rows {
 		if r.Op == client.OpDelete && !keys[r.Key()].live {

@@ -34,8 +34,8 @@ type retryFinder struct {
 	canClaim  bool                              // the cluster accepts claims
 }
 
-// newRetryFinder passes the tail's retried writes to p. If p decides about a linked tail, main is
-// that tail's finder. Otherwise it is nil.
+// newRetryFinder passes the tail's retried writes to p. If p is the planner of a linked tail, main
+// is that tail's finder. Otherwise main is nil.
 func (t *Tail) newRetryFinder(ctx context.Context, p *planner, main *retryFinder) (*retryFinder, error) {
 	r, err := t.newReader()
 	if err != nil {
@@ -107,8 +107,8 @@ func (f *retryFinder) fetchKeys(ctx context.Context, query string) (list keyList
 	return list, writes, err
 }
 
-// lookUpRetained adds the uses of a window's keys that are too old to be listed, but that the
-// ledger still retains. The ledger would reject a claim of such a key.
+// lookUpRetained looks up a window's idempotency keys, to find the uses that are too old to be
+// listed but that the ledger still retains. The ledger would reject a claim of such a key.
 func (f *retryFinder) lookUpRetained(ctx context.Context, window []*write) error {
 	if !f.canClaim || f.forgotten <= f.tail.Common {
 		return nil

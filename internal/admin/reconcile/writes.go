@@ -86,7 +86,7 @@ func (t *Tail) newWriteReader() (*writeReader, error) {
 	return r, err
 }
 
-// nextRow returns the next entry that somebody requested, or nil at the end. The surviving ledger
+// nextRow returns the next entry that a client requested, or nil at the end. The surviving ledger
 // writes its own segment records and index rows.
 func (r *writeReader) nextRow() (*Row, error) {
 	for r.followsIndexRows = false; ; {
@@ -109,7 +109,7 @@ func (r *writeReader) nextRow() (*Row, error) {
 	}
 }
 
-// changedIndex returns the name of the index that an index entry adds or drops, if it does.
+// changedIndex returns the name of the index that an index entry adds or drops, if any.
 func changedIndex(e *recovery.TailEntry) string {
 	name, isDefinition := bytes.CutPrefix(e.Key, index.DefinitionKey(""))
 	if !isDefinition {
@@ -121,7 +121,7 @@ func changedIndex(e *recovery.TailEntry) string {
 	return string(name)
 }
 
-// changedSubject returns the subject whose status a system entry is, or nil.
+// changedSubject returns the subject if a system entry is a subject's status, and otherwise nil.
 func changedSubject(e *recovery.TailEntry) *erasure.SubjectID {
 	if id, ok := erasure.ParseStatusKey(e.Key); ok {
 		return &id

@@ -68,7 +68,8 @@ func (x *Index) Remove(hash uint64, number uint32) {
 	for x.slots[hole] != (slot{tagOf(hash), number}) {
 		hole = (hole + 1) & x.mask()
 	}
-	// Move back each later slot of the run whose probe passes the hole.
+	// Move each later slot of the run back into the hole if its probe sequence passes through the
+	// hole.
 	for i := (hole + 1) & x.mask(); x.slots[i].tag != 0; i = (i + 1) & x.mask() {
 		if (i-x.slots[i].tag)&x.mask() >= (i-hole)&x.mask() {
 			x.slots[hole], hole = x.slots[i], i

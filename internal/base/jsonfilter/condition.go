@@ -23,7 +23,7 @@ type Condition struct {
 	arraySearches int // the number of Contains nodes
 }
 
-// A Correction names the alternative that matches a value that a condition does not match.
+// A Correction names an alternative that matches a value where the condition itself does not.
 type Correction struct{ Given, Meant *Condition }
 
 // String describes the correction to the author of the condition.
@@ -34,7 +34,8 @@ func (c Correction) String() string {
 // A Set is a list of conditions that must all hold.
 type Set []*Condition
 
-// arraySearchCost is the cost of decoding every element of an array, in passes that only skip it.
+// arraySearchCost is the cost of decoding every element of an array. Its unit is one pass that only
+// skips the array.
 const arraySearchCost = 30
 
 // Cost estimates the most work that Matches does, in passes over the value.
@@ -63,8 +64,9 @@ func (s Set) Matches(value []byte) bool {
 	return len(s) == 0 || json.Valid(value)
 }
 
-// Diagnose is like Matches, but tries the alternatives of a condition that fails. It returns
-// the substitutions that it made, so value meets the set itself only if there are none.
+// Diagnose is like Matches, but tries the alternatives of a condition that fails. It returns the
+// substitutions that it made, so value meets the set as written only if no substitution is
+// returned.
 func (s Set) Diagnose(value []byte) (corrections []Correction, ok bool) {
 	value = trimValue(value)
 	root := rootOf(value)

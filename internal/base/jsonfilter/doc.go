@@ -7,6 +7,6 @@
 // reflection stops the linker from dropping unused methods in every program that imports the client.
 //
 // A [Condition] holds a syntax tree of the [Node] types. Evaluation never fails, and its cost is
-// linear in the size of the value, with a factor that parsing bounds. The package does no I/O and
-// reads no clock. Conditions are safe for concurrent use once they are built.
+// linear in the size of the value, with a factor that the parser limits. The package does no I/O
+// and reads no clock. Conditions are safe for concurrent use once they are built.
 package jsonfilter

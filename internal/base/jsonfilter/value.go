@@ -61,7 +61,7 @@ func (v Value) convert(to Kind) Value {
 	return out
 }
 
-// compare orders two values, and reports false if they have no order in common. A string that is
+// compare orders two values, and reports false if they cannot be compared. A string that is
 // compared with a time is converted to a time.
 func compare(a, b Value) (order int, ok bool) {
 	if a.Kind == Time || b.Kind == Time {

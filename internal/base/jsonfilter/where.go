@@ -20,8 +20,9 @@ type TextEquals struct {
 }
 
 // ParseWhere parses path:text. The path consists of member names or array indexes separated by
-// dots, and ends at the first colon. The alternatives of the result are the filters that express
-// what amount:>10, tags:a on an array, tags[0]:a or $.user.id:42 evidently mean.
+// dots, and ends at the first colon. The alternatives of the result are filters that express the
+// evident meaning of a mistaken condition, such as amount:>10, tags:a on an array, tags[0]:a or
+// $.user.id:42.
 func ParseWhere(condition string) (*Condition, error) {
 	path, text, ok := strings.Cut(condition, ":")
 	names := strings.Split(path, ".")

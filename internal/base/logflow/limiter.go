@@ -12,7 +12,8 @@ import (
 const (
 	// burstLines is the number of lines of one level that a Limiter passes without delay.
 	burstLines = 100
-	// reportDelay is the time from the first suppressed line to the line with their number.
+	// reportDelay is the time from the first suppressed line to the line that reports how many were
+	// suppressed.
 	reportDelay = 5 * time.Second
 	// maxValueBytes limits the message and each attribute of a line.
 	maxValueBytes = 1 << 10

@@ -34,8 +34,8 @@ type Queue struct {
 	drained    chan struct{} // closed when the writer goroutine exits; nil if there is none
 }
 
-// NewQueue returns a Queue that writes to out, one line at a time. Where lines were dropped from
-// the backlog, it calls notice to write their number.
+// NewQueue returns a Queue that writes to out, one line at a time. At each point where lines were
+// dropped from the backlog, the Queue calls notice to report how many.
 func NewQueue(out io.Writer, notice func(out io.Writer, dropped uint64)) *Queue {
 	return &Queue{out: out, notice: notice}
 }

@@ -7,7 +7,8 @@ type Claim struct {
 	budget *Budget
 	unread bool
 
-	// The budget's mutex guards the remaining fields while the claim is not small or is waiting.
+	// The budget's mutex guards the remaining fields while the claim is waiting, and whenever it is
+	// not small (see isSmall).
 	bytes     int64 // bytes requested
 	held      charge
 	interrupt func() // set while the claim is an upload

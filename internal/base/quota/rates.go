@@ -96,7 +96,7 @@ func (s *debtSet) paidOffAt(c Caller) time.Duration {
 }
 
 // addDebt adds n units to c's debt. If c is not tracked yet, it replaces the caller with the
-// smallest debt. It stays untracked if that caller's debt is larger than its own.
+// smallest debt. If even that smallest debt is larger than c's, c stays untracked.
 func (r *Rates) addDebt(s *debtSet, at time.Duration, c Caller, n int64) {
 	cost := time.Duration(min(float64(n)/r.perSecond, maxDebt.Seconds()) * float64(time.Second))
 	paid := min(max(s.paidOffAt(c), at)+cost, at+maxDebt)

@@ -81,8 +81,8 @@ type Value[C comparable, T any] struct {
 	watcher Watcher[C] // guarded by mu
 }
 
-// NewValue parses the initial contents, and later those that read returns. report, if not nil,
-// receives the outcome of each change.
+// NewValue returns a Value that starts with the initial contents, and later parses the contents
+// that read returns. report, if not nil, receives the outcome of each change.
 func NewValue[C comparable, T any](initial C, read func() (C, error), parse func(C) (T, error), report func(error),
 ) (*Value[C, T], error) {
 	if report == nil {

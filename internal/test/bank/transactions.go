@@ -12,8 +12,8 @@ import (
 // errDeclined ends a transaction that would break a rule.
 var errDeclined = errors.New("declined")
 
-// books reads and writes the numbers of the bank in a transaction. Its methods ignore errors,
-// which must make the transaction fail nevertheless.
+// books reads and writes the numbers of the bank in a transaction. Its methods ignore errors on
+// purpose: the client must make the transaction fail anyway.
 type books struct{ tx *client.Tx }
 
 // get returns the number that a key has, or 0 if it is absent.

@@ -1,3 +1,3 @@
-// Package indexes tests the HTTP API of indexes on real nodes in the test's process, which the
-// layers forbid in package httpapi. It has only tests.
+// Package indexes tests the HTTP API of indexes on real nodes in the test's process. The import
+// rules forbid such tests in package httpapi. This package has only tests.
 package indexes

@@ -1,3 +1,3 @@
-// Package migration tests package migrate on real ledgers in the test's process, which the layers
-// forbid in that package. It has only tests.
+// Package migration tests package migrate on real ledgers in the test's process. The import rules
+// forbid such tests in package migrate itself. This package has only tests.
 package migration

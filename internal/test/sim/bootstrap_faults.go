@@ -83,8 +83,8 @@ func (w *World) checkSingleCluster(r *replica) {
 	}
 }
 
-// isExcluded reports whether r is a wiped initial member that the cluster has continued without.
-// Such a member waits forever.
+// isExcluded reports whether r is a wiped initial member that the cluster has left behind. Such a
+// member waits forever.
 func (r *replica) isExcluded() bool {
 	return r.w.plan.Bootstrap.Faults > 0 && r.bootstrapping != nil && !r.w.knowsCluster(r.disk.mem)
 }

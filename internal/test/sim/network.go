@@ -73,7 +73,7 @@ type link struct {
 // A port implements node.Network for one node. Like the real transport, it can send only to two
 // kinds of nodes: the peers that this node has set, and running nodes that list this node as a
 // peer. A connection lasts as long as both processes, even if the node ID is reassigned. A
-// connection to a removed node is closed only when its ID belongs to a member again.
+// connection to a removed node is closed only when that node's ID is given to a member again.
 type port struct {
 	r     *replica
 	peers []uint64

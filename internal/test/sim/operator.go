@@ -371,9 +371,9 @@ func (w *World) isFullyReplicated(r *replica) bool {
 	return err == nil
 }
 
-// canLoseDisk reports whether it is safe for the machine gone to lose its disk. Every member must
-// be running, be caught up and know that machine's instance. No membership change may be in
-// progress, because during a change one disk may be half of the old voters.
+// canLoseDisk reports whether it is safe for a machine, given as gone, to lose its disk. Every
+// member must be running, be caught up and know that machine's instance. No membership change may
+// be in progress, because during a change that one machine may be half of the old voters.
 func (w *World) canLoseDisk(gone *replica) bool {
 	members := w.members()
 	if members.Joint() {

@@ -227,9 +227,9 @@ func (b *bucket) explainsError(err error) bool {
 }
 
 // isUnrecoverable reports whether err is a corrupt object that forces the member to exit and fetch
-// a peer's state. There are two such cases. The object is needed only by a member that lags behind
-// a compaction, so no node repairs it. Or the member cannot apply its next entry without the
-// object.
+// a peer's state. There are two such cases. In the first, the object is needed only by a member
+// that lags behind a compaction, so no node repairs it. In the second, the member cannot apply its
+// next entry without the object.
 func (b *bucket) isUnrecoverable(r *replica, err error) bool {
 	var damaged *vfs.CorruptError
 	if b == nil || !errors.As(err, &damaged) {

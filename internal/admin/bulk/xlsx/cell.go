@@ -112,8 +112,8 @@ func (s *Sheet) renderNumber(v float64, c cell) (string, error) {
 	return text, err
 }
 
-// renderSection renders the number v, which the section shows as shown, and reports whether the text
-// has all of its digits.
+// renderSection renders the number v, given the number shown that selectSection returned for it,
+// and reports whether the text has all of its digits.
 func (s *Sheet) renderSection(f *format, section *section, v, shown float64) (text string, isExact bool, err error) {
 	switch {
 	case section.isDate && !section.needsLibrary:

@@ -59,8 +59,8 @@ var (
 	conditionPattern = regexp.MustCompile(`^(<=|>=|<>|<|>|=) *([-+.\deE]+)$`)
 	// longDatePattern matches the system's long date, whose code is only an example.
 	longDatePattern = regexp.MustCompile(`(?i)^\[\$-(f800|x-sysdate)\]`)
-	// dottedDatePattern matches a date in a language whose date separator, "/" in a code, is a dot:
-	// Czech, German, Finnish, Norwegian, Russian, Slovak, Turkish or Ukrainian.
+	// dottedDatePattern matches a date in a language that displays the "/" of a format code as a
+	// dot: Czech, German, Finnish, Norwegian, Russian, Slovak, Turkish or Ukrainian.
 	dottedDatePattern = regexp.MustCompile(`(?i)^\[\$-[[:xdigit:]]{1,2}(05|07|0b|14|19|1b|1f|22)\][dmy]`)
 	// englishPattern matches the IDs of English locales and of the system's locale.
 	englishPattern = regexp.MustCompile(`^(|0*[[:xdigit:]]{0,2}09|1010409|f400|x-systime|en(-.*)?)$`)

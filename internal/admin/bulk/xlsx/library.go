@@ -15,13 +15,15 @@ const sheetName = "Sheet1"
 
 var zeroAndFraction = regexp.MustCompile(`^-?0 .*/`)
 
-// libraryRenderer renders numbers with Excelize, which offers that only for the cells of a workbook.
+// libraryRenderer renders numbers with Excelize, which can format a number only as a cell of a
+// workbook.
 type libraryRenderer struct {
 	scratch *excelize.File // in memory, so it needs no closing
 	styles  map[string]int // by format code
 }
 
-// render renders v, for which f selects s. An error completes the sentence "the cell …".
+// render renders v with s, the section of format f that applies to v. An error completes the
+// sentence "the cell …".
 func (l *libraryRenderer) render(f *format, s *section, v float64, c calendar) (string, error) {
 	if s.isDate {
 		t, err := s.displayedTime(v, c)

@@ -11,7 +11,8 @@ import (
 // maxExactInteger is the first integer that a spreadsheet cannot distinguish from its successor.
 const maxExactInteger = 1 << 53
 
-// decimal is the number 0.digits × 10^point. Rounding it, unlike a float64, makes 1.005 into 1.01.
+// decimal is the number 0.digits × 10^point. As a decimal, 1.005 rounds to 1.01, whereas as a
+// float64 it rounds down.
 type decimal struct {
 	digits string // without trailing zeros; empty for 0
 	point  int

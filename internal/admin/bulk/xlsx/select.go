@@ -36,7 +36,7 @@ func (w *Workbook) findSheet() (int, error) {
 	return 0, fmt.Errorf("the workbook has no sheet %q; --sheet takes a name or number: %s", w.o.Sheet, w.describeSheets(all))
 }
 
-// findSheetWithData returns the first sheet if all are empty.
+// findSheetWithData returns the only sheet that has data, or the first sheet if all are empty.
 func (w *Workbook) findSheetWithData() (int, error) {
 	var filled []int
 	hasData := map[string]bool{"": false} // by part, so that none is expanded twice

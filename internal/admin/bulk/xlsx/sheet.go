@@ -79,7 +79,7 @@ func (s *Sheet) enterData() bool {
 	}
 }
 
-// advanceRow moves to the row with the given number, or to the next row if it is empty.
+// advanceRow moves to the row with the given number, or to the next row if no number is given.
 func (s *Sheet) advanceRow(number string) {
 	row := s.row + 1
 	if number != "" {
@@ -91,7 +91,7 @@ func (s *Sheet) advanceRow(number string) {
 	s.row, s.column = row, 0
 }
 
-// advanceColumn moves to the cell with a name such as B7, or to the next cell if it is empty.
+// advanceColumn moves to the cell with a name such as B7, or to the next cell if no name is given.
 func (s *Sheet) advanceColumn(name string) {
 	column, row := s.column+1, s.row
 	if name != "" {

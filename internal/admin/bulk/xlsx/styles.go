@@ -7,7 +7,8 @@ import (
 	"strconv"
 )
 
-// builtinFormats maps the IDs of the number formats that a workbook need not define to their codes.
+// builtinFormats maps the ID of each built-in number format to its code. A workbook need not define
+// these formats.
 var builtinFormats = map[string]string{
 	"0": "General", "1": "0", "2": "0.00", "3": "#,##0", "4": "#,##0.00",
 	"5": `$#,##0_);($#,##0)`, "6": `$#,##0_);($#,##0)`, "7": `$#,##0.00_);($#,##0.00)`, "8": `$#,##0.00_);($#,##0.00)`,
@@ -22,8 +23,8 @@ var builtinFormats = map[string]string{
 	"45": "mm:ss", "46": "[h]:mm:ss", "47": "mm:ss.0", "48": "##0.0E+0", "49": "@",
 }
 
-// regionalDates maps the IDs of the built-in formats that show a date in the reader's locale to what
-// follows the date.
+// regionalDates lists, by ID, the built-in formats that show a date in the reader's locale. Each
+// value is the part of the format code that follows the date.
 var regionalDates = map[string]string{
 	"14": "", "22": " h:mm",
 	"27": "", "28": "", "29": "", "30": "", "31": "", "36": "", "50": "", "51": "", "54": "", "57": "", "58": "", // East Asian

@@ -83,7 +83,8 @@ func Open(in io.ReaderAt, size int64, o Options) (*Workbook, error) {
 	return w, nil
 }
 
-// ExpandedSize returns the total size of the parts. Reading a part fails if it exceeds its share.
+// ExpandedSize returns the total size of the parts. Reading a part fails if the part expands beyond
+// its declared size.
 func (w *Workbook) ExpandedSize() int64 {
 	var size uint64
 	for _, f := range w.files {

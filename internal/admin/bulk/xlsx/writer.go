@@ -16,8 +16,8 @@ const MaxRows = excelize.TotalRows
 // textFormatID is the built-in format "@", with which a cell stays text when it is edited.
 const textFormatID = 49
 
-// Writer builds a workbook with one sheet, all of whose cells are text. The zero value has an
-// empty sheet. The caller must call Close, and nothing else after an error.
+// Writer builds a workbook with one sheet, all of whose cells are text. The zero value has an empty
+// sheet. The caller must call Close. After an error, it must call no other method.
 type Writer struct {
 	file   *excelize.File
 	stream *excelize.StreamWriter

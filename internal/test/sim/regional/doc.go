@@ -15,7 +15,8 @@
 // # Indexes
 //
 // TestIndexes writes documents and adds and drops indexes during the incidents of TestOperator, and
-// compares queries as of every version with a scan. It runs a tenth of -seeds:
+// compares the result of a query as of every version with that of a scan. It runs a tenth of
+// -seeds:
 //
 //	go test ./internal/test/sim/regional -run 'TestIndexes$' -seeds 2000
 //
@@ -28,12 +29,12 @@
 // write and retry through every machine, a watcher follows the ledger, and segments are uploaded,
 // evicted, compacted and swept. The invariants are:
 //
-//   - One history is writable, except between a failover without a lease and its fence. No copy
-//     and no second ledger acknowledges a write (writes_test.go).
+//   - One history is writable, except after a failover without a lease, until the old cluster is
+//     fenced. No copy and no second ledger acknowledges a write (writes_test.go).
 //   - An acknowledged write is readable once and whole, or was reported by scribe reconcile, or is
 //     newer than the source of a restore (writes_test.go).
-//   - Only members change the store, and no object is deleted that the archive references or that a
-//     member cannot do without (bucket_test.go).
+//   - Only members change the store, and they never delete an object that the archive references or
+//     that a member still needs (bucket_test.go).
 //   - The watcher receives a prefix of the history that it reads, or an error. A valid position is
 //     never rejected (watcher_test.go).
 //   - After each incident the expected cluster accepts writes and publishes, and its former voters
