@@ -118,7 +118,7 @@ var layers = []map[string]string{
 			manifest merkle objstore raft signer sstable tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
-		"internal/admin/migrate":   "access client humanize system tlog",
+		"internal/admin/migrate":   "access client humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index manifest merkle recovery system tlog",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore raft sign subject tier tlog vfs`,

@@ -1,15 +1,15 @@
 package migrate
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/spool"
 )
 
 // A grouper collects etcd's events, which arrive in revision order, into transactions.
@@ -56,31 +56,21 @@ func (g *grouper) flush() error {
 // replayState adds the keys that are live at a revision and were written at or after from, in the
 // order of their revisions. It sorts them through a temporary file, with 24 bytes of memory per key.
 func (e *etcd) replayState(ctx context.Context, revision, from int64, g *grouper) error {
-	f, err := os.CreateTemp("", "scribe-migrate-")
-	if err != nil {
-		return fmt.Errorf("sorting etcd's keys: %w; set TMPDIR to a writable directory", err)
-	}
-	if os.Remove(f.Name()) != nil { // Windows cannot remove an open file
-		defer os.Remove(f.Name())
-	}
-	defer f.Close()
+	var state spool.Buffer
+	defer state.Close()
 	type location struct{ revision, offset, size int64 }
 	var index []location
-	w, offset := bufio.NewWriter(f), int64(0)
 	if err := e.scan(ctx, revision, func(kv *etcdKeyValue) error {
 		if kv.ModRevision < from {
 			return nil
 		}
 		b, err := json.Marshal(kv)
 		if err == nil {
-			index, offset = append(index, location{kv.ModRevision, offset, int64(len(b))}), offset+int64(len(b))
-			_, err = w.Write(b)
+			index = append(index, location{kv.ModRevision, state.Size(), int64(len(b))})
+			_, err = state.Write(b)
 		}
 		return err
 	}); err != nil {
-		return err
-	}
-	if err := w.Flush(); err != nil {
 		return err
 	}
 	slices.SortFunc(index, func(a, b location) int {
@@ -88,7 +78,7 @@ func (e *etcd) replayState(ctx context.Context, revision, from int64, g *grouper
 	})
 	for _, at := range index {
 		b, kv := make([]byte, at.size), new(etcdKeyValue)
-		if _, err := f.ReadAt(b, at.offset); err != nil {
+		if _, err := state.ReadAt(b, at.offset); err != nil {
 			return err
 		}
 		if err := cmp.Or(ctx.Err(), json.Unmarshal(b, kv)); err != nil {
