@@ -51,7 +51,7 @@ func (f *fileFilter) admit(key string, content []byte) (bool, error) {
 		return false, nil
 	}
 	return false, errors.New("the file may hold credentials, which could never be removed from the ledger; " +
-		"--secrets skip skips such files, --secrets keep imports them")
+		"use --secrets skip to leave such files out, or --secrets keep to import them")
 }
 
 func isSecret(key string, content []byte) bool {

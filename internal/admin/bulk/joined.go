@@ -52,8 +52,8 @@ func (t *table) skipRepeatedHeader(r row, order []int) error {
 		return fmt.Errorf("line %d repeats the header in another order; --repeated-headers skip reads the rows below it "+
 			"in that order, --repeated-headers keep imports it as data", r.line)
 	case t.RepeatedHeaders == Undecided:
-		return fmt.Errorf("line %d repeats the header; --repeated-headers skip skips such lines, as in joined files, "+
-			"--repeated-headers keep imports them as data", r.line)
+		return fmt.Errorf("line %d repeats the header, as in joined files; use --repeated-headers skip to leave "+
+			"such lines out, or --repeated-headers keep to import them as data", r.line)
 	case !t.KeepLines.has(t.before.line) &&
 		(slices.ContainsFunc(t.header.titles, isTitle) || len(t.header.titles) > 0 && len(t.names) > 1 && t.before.isLone()):
 		return fmt.Errorf("line %d looks like a title above the header on line %d: %s; --skip-lines %s skips it, "+

@@ -159,8 +159,9 @@ func (t *table) skipSummary(r row, kind string) error {
 		return fmt.Errorf("line %d looks like %s: %s; --totals skip or --last-line %d skips it, --totals keep imports it",
 			r.line, kind, t.quoteRow(r), r.line-1)
 	}
-	return fmt.Errorf("line %d looks like %s: %s; --totals skip skips such rows, --totals keep imports them, and "+
-		"--skip-lines %s or --keep-lines %[1]d decides this one", r.line, kind, t.quoteRow(r), r.lines())
+	return fmt.Errorf("line %d looks like %s: %s; use --totals skip to leave such rows out, --totals keep "+
+		"to import them, or --skip-lines %s or --keep-lines %[1]d to decide only this row",
+		r.line, kind, t.quoteRow(r), r.lines())
 }
 
 // checkTopTotal fails if the first row is the total of the rows below it. The row has been emitted

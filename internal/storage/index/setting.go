@@ -76,7 +76,7 @@ func (t *Table) decodeIndex(line string) (err error) {
 		return err
 	}
 	if x.ID > t.lastID || x.Backfilled > x.Added || t.ByID(x.ID) != nil || t.Find(x.Name) != nil {
-		return fmt.Errorf("index %s is inconsistent", x.Name)
+		return fmt.Errorf("index %s has a duplicate name, an invalid ID or an invalid backfill position", x.Name)
 	}
 	t.indexes = append(t.indexes, x)
 	return nil
