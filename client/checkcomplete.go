@@ -159,7 +159,7 @@ func (p *Complete) startsAfter(r *tlog.Record) bool {
 // endsBefore reports whether a run that ends at r misses no newest version in the range. If r has
 // the range's last possible key, any later records of that key are older versions.
 func (p *Complete) endsBefore(r *tlog.Record) bool {
-	if isIndexRecord(r) {
+	if isSystemRecord(r) {
 		return true
 	}
 	if r.Op == tlog.OpSegment || p.End == "" {

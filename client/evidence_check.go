@@ -71,7 +71,7 @@ func (s *statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 	if ordinals[0] > 0 && !isBefore(&records[0], s.keys.start) {
 		return nil, invalidProof("leaf", "the range may have more records before leaf %d of segment %s", ordinals[0], d.ID())
 	}
-	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !isIndexRecord(&records[last]) &&
+	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !isSystemRecord(&records[last]) &&
 		(s.keys.end == "" || isBefore(&records[last], s.keys.end)) {
 		return nil, invalidProof("leaf", "%w after leaf %d of segment %s", errOpenEnded, ordinals[last], d.ID())
 	}
@@ -124,7 +124,7 @@ func (s *statement) checkPeriod(w *wireEvidence) (err error) {
 // reveal notes that the document shows r.
 func (s *statement) reveal(r *tlog.Record) {
 	switch key := string(r.Key); {
-	case r.Op == tlog.OpSegment || isIndexRecord(r):
+	case r.Op == tlog.OpSegment || isSystemRecord(r):
 	case s.keys.contains(key):
 		s.inside[r.Seq] = true
 	default:

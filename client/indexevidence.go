@@ -128,7 +128,7 @@ func (s *indexStatement) reveal(r *tlog.Record, answer *IndexEvidence, keys map[
 	if at := time.UnixMicro(r.Time).UTC(); r.Seq <= answer.Size && (answer.CompleteBefore.IsZero() || at.After(answer.CompleteBefore)) {
 		answer.CompleteBefore = at
 	}
-	if !isIndexRecord(r) {
+	if !isSystemRecord(r) {
 		if r.Op != tlog.OpSegment {
 			keys[string(r.Key)] = true
 		}

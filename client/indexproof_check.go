@@ -59,10 +59,13 @@ func (g *shownLeaves) search(key []byte, maxSeq uint64) (int, *tlog.Record) {
 	return i, &g.records[i]
 }
 
-// isIndexRecord reports whether r is a definition, a fence, a row or the status of a subject. Only
+// isSystemRecord reports whether r is a definition, a fence, a row or the status of a subject. Only
 // other such records can follow it in a segment.
-func isIndexRecord(r *tlog.Record) bool {
-	return system.IsRecord(r) && r.Op != tlog.OpSegment && system.IsKey(r.Key)
+func isSystemRecord(r *tlog.Record) bool { return system.IsRecord(r) && r.Op != tlog.OpSegment }
+
+// isIndexPut reports whether r is a put that the ledger wrote for an index.
+func isIndexPut(r *tlog.Record) bool {
+	return r.Op == tlog.OpPut && r.Principal == system.IndexPrincipal && system.IsKey(r.Key)
 }
 
 // checkIndexStatement verifies a document with the key that it names.
@@ -146,7 +149,7 @@ func (s *indexStatement) checkDefinition(value []byte) error {
 	switch {
 	case err != nil:
 		return err
-	case r == nil || !isIndexRecord(r) || r.Op != tlog.OpPut:
+	case r == nil || !isIndexPut(r):
 		return invalidProof("definition", "the ledger has no index %.80q", name)
 	case r.ValueSize != uint64(len(value)) || r.ValueHash != sha256.Sum256(value):
 		return invalidProof("definition", "the definition differs from entry %d", r.Seq)

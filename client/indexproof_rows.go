@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -45,6 +46,8 @@ func (s *indexStatement) collectRows() error {
 		case version.Seq != row.Seq:
 		case version.Op != tlog.OpPut:
 			return invalidProof("row", "a row names entry %d, which is not a put", row.Seq)
+		case erasure.IsEnvelope(version.ContentType):
+			return invalidProof("row", "a row names entry %d, whose value is encrypted", row.Seq)
 		default:
 			row.result, s.matches = version, append(s.matches, row)
 		}
@@ -60,7 +63,7 @@ func (s *indexStatement) appendRows(g *shownLeaves) error {
 		if i < len(g.records) && g.records[i].Op != tlog.OpSegment && s.span.Contains(g.records[i].Key) {
 			r := &g.records[i]
 			parsed, ok := s.definition.ParseRow(r.Key)
-			if !ok || !isIndexRecord(r) || r.Op != tlog.OpPut {
+			if !ok || !isIndexPut(r) {
 				return invalidProof("row", "entry %d is not a row of index %s", r.Seq, s.definition.Name)
 			}
 			row = &shownRow{Row: parsed, key: r.Key}

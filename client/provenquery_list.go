@@ -121,7 +121,7 @@ func (s *indexStatement) extend(later []tlog.Record, size uint64) []*shownRow {
 	for i := range later {
 		switch r := &later[i]; {
 		case r.Seq < s.claim.Size || r.Seq >= size || r.Op == tlog.OpSegment:
-		case !isIndexRecord(r):
+		case !isSystemRecord(r):
 			bySeq[r.Seq], newest[string(r.Key)] = r, r.Seq
 		case s.span.Contains(r.Key):
 			if row, ok := s.definition.ParseRow(r.Key); ok {

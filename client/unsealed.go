@@ -106,7 +106,7 @@ func isVersionIn(r *tlog.Record, start, end string) bool {
 
 // isClientVersionIn is like isVersionIn, but excludes index entries, which no range contains.
 func isClientVersionIn(r *tlog.Record, start, end string) bool {
-	return isVersionIn(r, start, end) && !isIndexRecord(r)
+	return isVersionIn(r, start, end) && !isSystemRecord(r)
 }
 
 // addAsOf requests a proof that covers at least size entries. In a localRead, a size of 0 keeps the

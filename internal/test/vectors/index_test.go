@@ -120,6 +120,7 @@ func forgeDefinitions(s *suite) {
 		return l.seal().query(byColor).changed(func(a *answer) { a.definition = string(l.entries[0].value) })
 	}
 	s.rejectAnswer("definition written by a client", stored(func(e *entry) { e.Principal = "eve" }), none)
+	s.rejectAnswer("definition with the principal of erasures", stored(func(e *entry) { e.Principal = system.ErasurePrincipal }), none)
 	s.rejectAnswer("definition with another name", stored(func(e *entry) { e.setValue(define(1, "other", "c", "text").Encode(true)) }), "defines index other")
 	s.rejectAnswer("definition of an unknown type", stored(func(e *entry) { e.setValue([]byte(replaceOnce(string(e.value), "text", "blob"))) }), "unknown type")
 	s.rejectAnswer("definition with an unknown field", stored(func(e *entry) { e.setValue([]byte(replaceOnce(string(e.value), "true", `true,"x":1`))) }), "canonical")
@@ -142,6 +143,7 @@ func forgeRows(s *suite) {
 		return l.seal().query(byColor)
 	}
 	s.rejectAnswer("row written by a client", forged(func(e *entry) { e.Principal = "" }), "not a row")
+	s.rejectAnswer("row with the principal of erasures", forged(func(e *entry) { e.Principal = system.ErasurePrincipal }), "not a row")
 	s.rejectAnswer("row that is a delete", forged(func(e *entry) { e.Op = tlog.OpDelete }), "not a row")
 	s.rejectAnswer("row with an unknown flag", forged(func(e *entry) { e.Key[len(e.Key)-1] = 2 }), "not a row")
 	s.rejectAnswer("truncated row", forged(func(e *entry) { e.Key = e.Key[:len(e.Key)-2] }), "not a row")
@@ -196,6 +198,10 @@ func forgeDocuments(s *suite) {
 	file = single().query(byColor).file()
 	s.rejectFile("value altered", file.with("records.0.value", strings.ToUpper(green)), "value was altered")
 	s.rejectFile("value removed", file.without("records.0.value"), "missing or unexpected")
+	l := new(ledger).define(byColor, true)
+	encrypted := l.encrypt("d/a", "alice", 1, green, "application/json")
+	l.addRows(byColor, "d/a", green, func(int) uint64 { return encrypted.Seq }).seal()
+	s.rejectAnswer("row of an encrypted value", l.query(byColor), "is encrypted")
 }
 
 func forgePages(s *suite) {
