@@ -97,7 +97,7 @@ func checkNamedKey(key string) error {
 	return nil
 }
 
-// open verifies the checkpoint of a document with the key that it names.
+// open verifies a document's checkpoint with the key in the document's verifier_key field.
 func (w *wireStatement) open(document string) (a attestation, err error) {
 	a.file.document, a.file.VerifierKey = document, *w.VerifierKey
 	a.chain, err = openSegments(w.Checkpoint, w.AsOf, []string{*w.VerifierKey})

@@ -61,8 +61,8 @@ func (h *history) reset(pin sign.Signed) {
 	h.startEra()
 }
 
-// startEra discards all accepted checkpoints except the pin. An era lasts until the pin is replaced
-// or the trusted keys change. The caller must hold mu.
+// startEra discards all accepted checkpoints except the pin. An era lasts until the pin is reset,
+// or the trusted keys or the policy change. The caller must hold mu.
 func (h *history) startEra() {
 	h.accepted, h.signed = nil, tlog.Checkpoint{}
 	h.era++

@@ -29,8 +29,8 @@ type candidates struct {
 	versions []feed.Lookup
 }
 
-// findCandidates returns the candidates for f among the keys in [start, end) and the seqs in [from,
-// to), which the caller must have determined before the call.
+// findCandidates returns the candidates for f among the keys in [start, end) and the seqs in
+// [from, to). The caller must have determined those seqs before the call.
 //
 // An index is used only if the caller can see all of its documents. Otherwise the choice between
 // index and scan, which the response shows, would reveal how many hidden documents have a value.

@@ -51,7 +51,8 @@ func spaceMeant(params ...param) *problem {
 	return badRequest("no key matches as written, but one would match with a space; " + strings.Join(advice, "; "))
 }
 
-// parseWhereParam parses a where condition. Reading + as a space is one of its alternatives.
+// parseWhereParam parses a where condition. It reads a raw + as a plus sign, and adds the reading
+// as a space to the condition's Alternatives, with which listFilter detects a misread query.
 func parseWhereParam(p param) (*jsonfilter.Condition, error) {
 	cond, err := jsonfilter.ParseWhere(p.value)
 	if err != nil {

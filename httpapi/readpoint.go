@@ -42,8 +42,9 @@ func (p *pin) resolveSize(r EntryReader) (size, wanted uint64, err error) {
 }
 
 // checkQuery returns an error if the cursor was issued for a different query. If the query includes
-// a read point, the read point must match the one pinned in the cursor. A scan that requested a
-// point past the end of the ledger was pinned to the end.
+// a read point, the read point must match the one pinned in the cursor. If the first page requested
+// a seq past the end of the ledger, the cursor is pinned to that end (clamped), so any seq beyond
+// the pinned one matches.
 func (k *cursor) checkQuery(query *cursor, p *pin, wanted uint64) error {
 	ok := k.reverse == query.reverse && k.bounds == query.bounds
 	switch {

@@ -54,7 +54,7 @@ func newScanQueue(opt *Options) *scanQueue {
 
 // A scanTurn tracks how long a request has been scanning, and makes it wait for its next turn. See
 // package admission. A turn is not exclusive, so a request may block during its turn without
-// delaying other scans.
+// blocking other scans.
 type scanTurn struct {
 	queue *scanQueue
 	req   *requestInfo

@@ -48,7 +48,8 @@ const (
 	// neither. Index is the preceding entry and Context is the relay's epoch.
 	MsgRelay MessageKind = 13
 	// MsgRelayAsk requests the committed entries after Index. Reject indicates that the sender
-	// received a MsgRelay that did not connect to its log. Context is the epoch of that MsgRelay.
+	// received a MsgRelay whose Index is beyond the sender's commit index. Context is the epoch of
+	// that MsgRelay.
 	MsgRelayAsk MessageKind = 14
 	// MsgMembers announces the leader's configuration to a member whose log does not have it yet.
 	// Snapshot holds its index and members.

@@ -42,8 +42,8 @@ func (c *Core) ReadIndex(context uint64) error {
 }
 
 // addRead queues a read on the leader. All reads that arrive before a heartbeat round starts share
-// that round. An earlier round is insufficient, because another leader may have been elected and
-// committed entries since (thesis §6.4).
+// that round. An earlier round is insufficient, because a new leader may have committed entries
+// between that round and the read's arrival (thesis §6.4).
 func (c *Core) addRead(from, context uint64) {
 	r := readRequest{context: context, from: from, round: c.round + 1}
 	if c.log.commit >= c.termStartIndex {

@@ -50,8 +50,8 @@ type SeqIter struct {
 // lookup of a few entries neither loads a bucket of a copy nor counts toward building a copy.
 const lookupEntries = 4
 
-// BySeq iterates in ledger order. Its cost is proportional to the entries that it yields. If
-// opts.Only selects many entries, it also searches the seq index, which costs a few bytes per seq.
+// BySeq iterates in ledger order. Its cost depends on the entries that it yields. If opts.Only
+// selects many entries, it also searches the seq index, which costs a few bytes per seq.
 func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 	it := &SeqIter{opts: opts, next: max(opts.From, t.props.FirstSeq), end: t.props.LastSeq + 1}
 	if opts.End > 0 {

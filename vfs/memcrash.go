@@ -169,7 +169,8 @@ func (c *crash) chooseSize(n *memNode) int64 {
 	return max(lo, between)
 }
 
-// allocatedBytes returns the allocation that corresponds to a surviving size.
+// allocatedBytes returns the disk space that n occupies after the crash, given the file size that
+// chooseSize picked for it.
 func (c *crash) allocatedBytes(n *memNode, size int64) int64 {
 	switch {
 	case c.keep == KeepAll, size == n.size && size != n.durSize:

@@ -49,7 +49,8 @@ func (m *importer) compareWithLedger(ctx context.Context) error {
 	return err
 }
 
-// planWrite queues the selected record of a key if it needs to be written. The item may be nil.
+// planWrite takes the input record that compareWithLedger chose among those with the same key, and
+// queues that record if it needs to be written. The record may be nil.
 func (m *importer) planWrite(ctx context.Context, live *cursor, it *item) error {
 	if it == nil {
 		return nil

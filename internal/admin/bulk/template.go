@@ -141,7 +141,7 @@ func findField(object gjson.Result, name string) (found gjson.Result, matches in
 }
 
 // sameName compares names, ignoring case and Unicode normalization. It also ignores leading and
-// trailing spaces in the argument typed.
+// trailing spaces in its first argument.
 func sameName(typed, name string) bool {
 	return strings.EqualFold(norm.NFC.String(cleanName(typed)), norm.NFC.String(name))
 }

@@ -99,7 +99,7 @@ func (b *bucket) findSegment(name string) *manifest.Segment {
 	return nil
 }
 
-// showArchive prints the publication.
+// showArchive prints the archive's identity, owner and checkpoint, and its published manifest.
 func (in *inspection) showArchive(b *bucket) error {
 	doc := ArchiveJSON{Kind: "archive", Store: b.store.Name(), LedgerID: b.Identity.LedgerID, Origin: b.Identity.Origin,
 		Version: b.Version, Cluster: b.Owner.Cluster, ClusterSince: b.Owner.Since, Manifest: b.Name, ManifestSHA256: b.SHA256.String(), CheckpointSize: b.Checkpoint.Size,

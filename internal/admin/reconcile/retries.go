@@ -34,8 +34,8 @@ type retryFinder struct {
 	canClaim  bool                              // the cluster accepts claims
 }
 
-// newRetryFinder passes the tail's retried writes to p. If p is the planner of a linked tail, main
-// is that tail's finder. Otherwise main is nil.
+// newRetryFinder passes the tail's retried writes to p. If t is only linked to the tail that is
+// being reconciled, p and main are that other tail's planner and finder. Otherwise main is nil.
 func (t *Tail) newRetryFinder(ctx context.Context, p *planner, main *retryFinder) (*retryFinder, error) {
 	r, err := t.newReader()
 	if err != nil {

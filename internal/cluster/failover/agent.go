@@ -127,8 +127,8 @@ func (a *Agent) unlock() {
 	}
 }
 
-// Halted reports whether the member has stopped participating in its cluster, because it promised
-// to a failover or is fenced.
+// Halted reports whether the member has stopped participating in its cluster. It stops when it is
+// fenced, or when it agrees to take part in a failover (see identity.Promise).
 func (a *Agent) Halted() bool {
 	id := a.id.Load()
 	return id.Promise.Halted || id.Fenced != nil

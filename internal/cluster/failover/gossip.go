@@ -19,8 +19,9 @@ const (
 	idlePause   = time.Minute // a fenced directory may be restored from an old copy
 )
 
-// contactKey identifies a node and the failover cluster announced to it. about is empty for a
-// query.
+// contactKey identifies a node and the topic of the calls to it. To announce a failover, about is
+// the ID of the cluster that the failover created. For pollMembers, about is empty. Other calls use
+// their own labels.
 type contactKey struct {
 	node  identity.Member
 	about string

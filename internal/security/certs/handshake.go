@@ -64,8 +64,8 @@ func (m *Members) Secure(ctx context.Context, raw net.Conn) (net.Conn, error) {
 			return nil, nil
 		}
 		// The certificate is verified later, because an auth frame can explain a rejection better
-		// than a TLS alert. No CAs are listed, because a node whose certificate is from an unlisted
-		// CA would then send no certificate.
+		// than a TLS alert. No CAs are listed. With a list, a node whose certificate is from
+		// another CA would send no certificate.
 		return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{memberProtocol}, Certificates: config.Certificates,
 			ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true}, nil
 	}

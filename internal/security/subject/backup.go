@@ -67,9 +67,9 @@ func (k *Keys) isWanted(object string) (bool, error) {
 	return !status.IsErased(id), err
 }
 
-// Restore adds an object of a backup to the key store, and reports whether it did. It skips erased
-// keys and old keyrings. The caller must restore the keyring first, and call Sweep at the end,
-// since an erasure may run concurrently.
+// Restore adds an object of a backup to the key store, unless it is an erased key or a keyring that
+// is not newer than the store's. It reports false if it skips the object. The caller must restore
+// the keyring first, and call Sweep at the end, since an erasure may run concurrently.
 func (k *Keys) Restore(ctx context.Context, o Object) (isRestored bool, err error) {
 	if isKeyringObject(o.Name) {
 		return k.restoreKeyring(ctx, o)

@@ -30,7 +30,8 @@ func (d *Discovery) hasSource() bool {
 	return len(d.Seeds) > 0 || len(d.DNS) > 0 || d.Broadcast || d.Multicast != ""
 }
 
-// Seeks reports whether discovery determines which cluster a new data directory belongs to.
+// Seeks reports whether a node with a new data directory uses discovery to find or form its
+// cluster.
 func (c *Config) Seeks() bool {
 	return c.Discovers() && len(c.Cluster.Initial) == 0 && !c.Cluster.Bootstrap
 }

@@ -1,6 +1,6 @@
 package mutations
 
-// accessKeyMutations covers access keys (bugs 69, 81 to 83).
+// accessKeyMutations covers access keys (bugs 69 and 81 to 83 of the list in bugs.go).
 func accessKeyMutations() []Mutation {
 	return []Mutation{
 		{Bug: 81, Name: "revision-ignored",
