@@ -22,8 +22,9 @@ type content struct {
 	erased    bool
 }
 
-// check verifies the claims in c against r. A claim that the value is erased needs a receipt, so
-// for that claim, check verifies only that the value is encrypted and can be erased.
+// check verifies the claims in c against r. If c claims that the value is erased, check verifies
+// only that r is encrypted for the claimed subject. The erasure itself is proven by a receipt,
+// which Client.checkContent fetches and verifies.
 func (c *content) check(r *tlog.Record) error {
 	envelope, isEncrypted, err := envelopeOf(r)
 	switch {

@@ -23,7 +23,7 @@ func (s *txSnapshot) attachTo(ctx context.Context) context.Context {
 	return withRequiredPosition(ctx, s.state.position)
 }
 
-// open selects the state, unless a read has done so.
+// open fixes the ledger state that the attempt reads, unless an earlier read has fixed it.
 func (s *txSnapshot) open(ctx context.Context) (err error) {
 	if s.state == nil {
 		_, err = s.openWith(ctx, nil)

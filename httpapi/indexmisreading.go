@@ -54,8 +54,8 @@ func checkQueryValues(r EntryReader, q *query, iq ledger.IndexQuery) error {
 	return nil
 }
 
-// valuesWithPrefix returns the query for the text values that begin with bound, in the first field
-// that eq does not cover.
+// valuesWithPrefix returns a prefix query. The index's leading fields must equal the values in eq,
+// and the next field, a text field, must start with trimBound(bound).
 func valuesWithPrefix(eq []string, bound string) index.Query {
 	prefix := trimBound(bound)
 	return index.Query{Eq: eq, From: prefix, To: string(access.After(prefix))}

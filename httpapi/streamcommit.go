@@ -150,9 +150,9 @@ func (s *writeStream) proposeOrSplit(g *commitGroup, ops []*request.StreamOp) er
 	return s.commitOps(ops[len(ops)/2:])
 }
 
-// proposeGroup writes a group and queues its results. If it returns an error, the stream ends after
-// those results. The exceptions are errKeyInUse and command.ErrTooManyRows, for which no results
-// are queued.
+// proposeGroup writes a group and queues its results. If it returns errKeyInUse or
+// command.ErrTooManyRows, it has queued no results, and the caller may regroup the operations and
+// retry. Any other error ends the stream after the queued results.
 func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 	c := s.c
 	outcomes, err := s.writeAll(g.commands)

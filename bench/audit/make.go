@@ -65,8 +65,8 @@ func makeLedger(dir string, entries uint64) (plan, error) {
 	return m.plan, m.finish()
 }
 
-// addMemtable generates the entries of one memtable. The entry that records its segment is added to
-// the next memtable.
+// addMemtable generates the entries of one memtable. It also computes the descriptor of the
+// resulting segment, which becomes the first entry of the next memtable.
 func (m *maker) addMemtable() {
 	from := len(m.rows)
 	for _, d := range m.records {

@@ -32,7 +32,8 @@ func newLoad(url, key string) *load {
 	return &load{url: url, key: key, client: &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: workers}}}
 }
 
-// runPeriod measures the valid requests for some seconds.
+// runPeriod sends requests with the valid access key for -seconds seconds, and returns their
+// latency and failure count. If flooded is set, it concurrently sends requests with wrong keys.
 func (l *load) runPeriod(flooded bool, t *tally) figures {
 	var group sync.WaitGroup
 	if flooded {

@@ -43,7 +43,8 @@ func readLimited(name string, limit int) ([]byte, error) {
 	return b, nil
 }
 
-// publicText implements readText for content that has been read.
+// publicText decodes b, the content of the named file, as text. It returns an error if the text is
+// a private signing key.
 func publicText(name string, b []byte, limit int) (string, error) {
 	text := plainText(b, limit)
 	if strings.HasPrefix(strings.TrimSpace(text), privateKeyMark) {

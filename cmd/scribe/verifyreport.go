@@ -10,8 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// printEvidence prints the verification steps. For a failed proof it prints the steps that passed,
-// and the caller prints the error. A verification that could not be completed has no verdict.
+// printEvidence prints the verification steps that passed, and then a verdict: "verified", or
+// "FAIL" if the proof was rejected. If the verification could not be completed, it prints only the
+// steps. The caller prints the error.
 func (vc *verifyCmd) printEvidence(key string, e *client.Evidence, failure error) error {
 	if e == nil {
 		return nil

@@ -183,8 +183,9 @@ func (s *feedAudit) verifyLeaves(ctx context.Context, p *treeCursor, first uint6
 	return nil
 }
 
-// checkRecords compares the recorded roots of a group of segments with those of their sorted
-// entries. It re-reads entries that are no longer in the runs.
+// checkRecords recomputes the root of each segment in group from the segment's sorted entries, and
+// compares it with the root that the ledger recorded. It reads entries from the feed again if the
+// auditor's runStore no longer has them.
 func (s *feedAudit) checkRecords(ctx context.Context, group []segmentRecord) error {
 	if !s.r.Clean() || s.p.proofMissing {
 		return nil // a root is meaningless unless its entries have been verified

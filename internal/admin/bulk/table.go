@@ -52,7 +52,8 @@ func (r *reader) readTable(rows rowSource) (err error) {
 	}
 }
 
-// readRow emits a row, skips it as the options direct, or fails if it may not be data.
+// readRow emits a data row. If the row looks like a header or a summary, such as a total, the
+// options determine whether readRow emits it, skips it or fails.
 func (t *table) readRow(next row) error {
 	kept := t.KeepLines.has(next.line)
 	if order, ok := t.header.matchRepeat(next); ok && !kept {

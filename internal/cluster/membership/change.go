@@ -26,7 +26,8 @@ const (
 // IsLeave reports whether op removes a member.
 func (op Op) IsLeave() bool { return op == Leave || op == ForceLeave }
 
-// Level is the lowest feature level that assigns node IDs, confirms upgrades and reads reports.
+// Level is the lowest feature level at which a leader can assign node IDs and confirm upgrades, and
+// at which members send each other a Report.
 const Level = 4
 
 // caughtUpEntries is the largest lag at which a learner can be promoted.

@@ -17,7 +17,7 @@ type signedTime struct {
 	read time.Time // when it was first read
 }
 
-// hasRegions reports whether the ledger had regions at a publication's seal point.
+// hasRegions reports whether the cluster membership in the archived state p has regions.
 func hasRegions(p *archive.Published) bool {
 	m, err := raft.ParseMembership(p.State.Members)
 	return err == nil && m.HasRegions()

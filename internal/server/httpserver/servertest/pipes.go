@@ -45,8 +45,8 @@ func (p *Pipes) Dial() net.Conn {
 	}
 }
 
-// Exchange writes sent in chunks of the given size and returns everything received until the server
-// closes the connection, with dates and request IDs masked.
+// Exchange opens a connection and writes the given bytes to it, piece bytes at a time. It returns
+// everything received until the server closes the connection, with dates and request IDs masked.
 func (p *Pipes) Exchange(sent []byte, piece int) string {
 	c := p.Dial()
 	defer c.Close()
