@@ -271,6 +271,7 @@ func TestRotationNeedsTheNewKeyOnEveryMember(t *testing.T) {
 	if _, err := h.node(1).Subjects().RotateMaster(t.Context()); err == nil || !strings.Contains(err.Error(), "node 3 could not open it") {
 		t.Errorf("got %v", err)
 	}
+	testkit.NoError(t, h.node(2).Barrier(t.Context()))
 	wantValue(t, h.node(2), "k", nil)
 }
 
