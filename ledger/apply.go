@@ -59,6 +59,8 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		return a.publish()
 	case command.KindErasure:
 		return a.applyErasure(&c.Erasure, now, res)
+	default:
+		return fmt.Errorf("command kind %d can be decoded but not applied", c.Kind)
 	}
 	return nil
 }
