@@ -190,7 +190,7 @@ func (a *API) finishCall(c *call) {
 	if fault != nil && c.resp.status != 0 && c.lease.err() != nil {
 		abortResponse(c.resp.w) // do not wait for the client to read what is buffered
 	}
-	if fault != nil && fault != http.ErrAbortHandler { //nolint:errorlint // the very value is the signal
+	if fault != nil && fault != http.ErrAbortHandler {
 		c.logger().Error("panic in handler", "panic", fault, logflow.StackKey, string(debug.Stack()))
 		if c.resp.status == 0 {
 			c.sendProblem(&problem{status: http.StatusInternalServerError, code: codeInternal,

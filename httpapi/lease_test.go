@@ -272,7 +272,7 @@ func TestSteadyReaderIsCutOff(t *testing.T) {
 		time.AfterFunc(time.Second/2, func() { ring.revoke(t, b.model, "app") })
 		began := time.Now()
 		defer func() {
-			if fault := recover(); fault != http.ErrAbortHandler || time.Since(began) > time.Second { //nolint:errorlint // the very value is the signal
+			if fault := recover(); fault != http.ErrAbortHandler || time.Since(began) > time.Second {
 				t.Errorf("ended with %v after %v", fault, time.Since(began))
 			}
 		}()

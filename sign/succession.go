@@ -45,9 +45,9 @@ func (p Public) Origin() string {
 	return origin
 }
 
-// WithUnlisted returns notes followed by the key changes that are not stored as ledger entries.
-// Those changes are the successions, in order, and then the latest restore. notes holds the changes
-// that are stored as entries.
+// WithUnlisted adds the key changes that are not stored as ledger entries to notes, which holds
+// those that are. It merges the successions into notes in the order of InOrder, and appends the
+// latest restore unless it is one of the successions.
 func (s *State) WithUnlisted(notes []string) []string {
 	if s == nil {
 		return notes

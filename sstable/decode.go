@@ -193,7 +193,7 @@ func (b *dataBlock) checkEnds() error {
 		for i := 0; c.is && i < b.count; i++ {
 			next := b.columnAt(c.ends, i)
 			if next < end { // the last end is in bounds, so ascending ends all are
-				return fmt.Errorf("entry %d of the block ends before it begins", i)
+				return fmt.Errorf("entry %d of the block has an end offset below its start offset", i)
 			}
 			end = next
 		}

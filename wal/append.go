@@ -148,7 +148,7 @@ type restartPoint struct {
 // an invalid header is therefore corrupt, never incomplete.
 //
 // The caller must hold appendMu. Any error poisons the log, except running out of space or file
-// descriptors before the rename.
+// descriptors before the header is synced.
 func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 	size := max(l.opts.FileBytes, roundBlock(headerSize+need))
 	sp, recycled := l.spares.take(size)

@@ -105,7 +105,7 @@ func checkJoined(of config.Config, cluster string, own ...string) (refusal error
 	refreshContacts(context.Background(), contacts)
 	for _, c := range contacts {
 		if c.err != nil || c.status.ClusterID == "" || c.status.ClusterID == cluster {
-			return nil //nolint:nilerr // a member that is down is no reason not to start
+			return nil // an unreachable member must not prevent startup
 		}
 		refusal = &config.Error{Source: "configuration", Key: "cluster.join", Problem: fmt.Sprintf("%s belongs to cluster %s, but the data directory %s belongs to a node of cluster %s; "+
 			"use a new directory to join, or unset cluster.join",

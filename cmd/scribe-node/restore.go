@@ -97,7 +97,7 @@ func checkRestored(fsys vfs.FS, dir string, from objstore.Store) error {
 	defer cancel()
 	id, err := archive.ReadIdentity(ctx, from)
 	if err != nil || id.LedgerID == has.LedgerID() {
-		return nil //nolint:nilerr // a store that is away is no reason not to start
+		return nil // an unreachable store must not prevent startup
 	}
 	return &identity.RefusedError{Dir: dir, Reason: fmt.Sprintf("it holds ledger %s, but %s is the archive of ledger %s; restore into an empty "+
 		"directory, or unset archive.restore_from (--restore-from)", has.LedgerID(), from.Name(), id.LedgerID)}

@@ -97,7 +97,7 @@ func (vc *verifyCmd) checkExpectations(f *client.EvidenceFile, policy *witness.P
 	}
 	isArg := func(e client.EvidenceRecord) bool { return string(e.Key) == args[0] }
 	if len(args) > 0 && f.Index != nil && !slices.ContainsFunc(f.Records, isArg) {
-		return &client.ProofError{Step: "record", Err: fmt.Errorf("the answer in the file does not include %s", humanize.Key(args[0]))}
+		return &client.ProofError{Step: "record", Err: fmt.Errorf("the result recorded in the file does not include %s", humanize.Key(args[0]))}
 	}
 	if len(args) > 0 && !hasKeyInRange(&f.Claim, args[0]) {
 		return &client.ProofError{Step: "record",

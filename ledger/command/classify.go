@@ -60,8 +60,8 @@ func Keys(data []byte) ([][]byte, error) {
 	return keys, nil
 }
 
-// CheckForwarded returns an error if a command forwarded by another member must not be proposed,
-// because it is malformed or of a kind that no client request produces.
+// CheckForwarded validates a command that another member forwarded to the leader. It rejects a
+// malformed command, and KindRecord, KindCheck and KindTiered, which only the leader may propose.
 func CheckForwarded(data []byte) error {
 	c, err := Decode(data)
 	if err != nil {

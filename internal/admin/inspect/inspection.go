@@ -247,7 +247,7 @@ func (in *inspection) isLocked(dir string) (bool, error) {
 func RejectArchive(fsys vfs.FS, command, dir string) error {
 	names, err := fsys.List(dir)
 	if err != nil || !slices.Contains(names, objstore.LedgerName) || slices.Contains(names, "IDENTITY") {
-		return nil //nolint:nilerr // what else is wrong with it shows later
+		return nil // opening the directory reports any other problem
 	}
 	return fmt.Errorf("%s is a ledger's archive, not a data directory; use scribe %s --bucket %[1]s", humanize.Key(dir), command)
 }

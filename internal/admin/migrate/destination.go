@@ -156,7 +156,7 @@ func (d destination) checkEntries(r *record, next func() (*client.Entry, error, 
 
 func (d destination) foreignWriteError(e *client.Entry) error {
 	return fmt.Errorf("the key %q was written at seq %d, but not by this migration, which must be the only writer of "+
-		"its keys; use a --prefix that no key has ever had", e.Key, e.Seq)
+		"its keys; use a --prefix under which nothing has been written", e.Key, e.Seq)
 }
 
 // state returns the digest of the imported keys that are live as of seq.

@@ -134,7 +134,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	// The certificate is verified here, because the expected name depends on its content. An older
 	// binary learns the result from an alert.
 	c.conn = tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS13, ServerName: name, NextProtos: []string{memberProtocol},
-		InsecureSkipVerify: true, //nolint:gosec // judge verifies
+		InsecureSkipVerify: true, // see verifyCertificate
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if state.NegotiatedProtocol == "" {
 				return refusalFor(c.verifyCertificate(&state))

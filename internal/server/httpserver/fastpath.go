@@ -115,7 +115,7 @@ func (l *fastPath) serveRequest() (keepAlive bool) {
 	defer func() {
 		if fault := recover(); fault != nil {
 			w.abort()
-			if fault != http.ErrAbortHandler { //nolint:errorlint // the very value is the signal
+			if fault != http.ErrAbortHandler {
 				s.opt.Failed(fmt.Sprintf("panic serving %s: %v\n%s", r.RemoteAddr, fault, debug.Stack()))
 			}
 		}
