@@ -222,7 +222,8 @@ func isSignedBy(text, verifier string) bool {
 }
 
 // WithChange returns the state after applying a committed key change. It returns the same errors as
-// ParseChange, or ErrChanged.
+// ParseChange, or ErrChanged. It also returns an error if the change sets a new origin although the
+// state is not inherited (see [State.Inherited]).
 func (s *State) WithChange(text string) (*State, error) {
 	c, _, err := ParseChange(text)
 	if err != nil {

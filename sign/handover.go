@@ -6,10 +6,10 @@ import (
 )
 
 // HandOver returns the keys to trust after a change, and reports whether the change is a valid
-// handover. A handover must keep the origin, and must be signed by a trusted key that the change
-// retires. Accepting other changes would be unsafe. For example, an old change may have added a key
-// alongside another key that has since leaked. Following that change would trust the leaked key
-// again.
+// handover. A handover must keep the origin, and must be signed by a trusted key that has no expiry
+// yet and that the change retires. Accepting other changes would be unsafe. For example, an old
+// change may have added a key alongside another key that has since leaked. Following that change
+// would trust the leaked key again.
 //
 // A handover only narrows the trust in older keys. A key with an expiry is dropped if the change
 // omits it. Its expiry never moves later. If such a key was not trusted before, it is not added.

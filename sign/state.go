@@ -65,9 +65,10 @@ func (s *State) Generation(cluster string) uint64 {
 }
 
 // WithCheckpoint returns the state after applying a committed signed checkpoint to a ledger of size
-// entries. shown indicates that the checkpoint is published. A checkpoint that the ledger did not
-// sign, or that is older than the current ones, has no effect. Any other checkpoint is passed to
-// compare, which checks it against this member's root. Only errors from compare are returned.
+// entries. shown indicates that the checkpoint is published. A checkpoint has no effect if the
+// ledger did not sign it, if it has more than size entries, or if it would replace neither Newest
+// nor Shown. Any other checkpoint is passed to compare, which checks it against this member's root.
+// Only errors from compare are returned.
 func (s *State) WithCheckpoint(text string, shown bool, size uint64, compare func(*tlog.Checkpoint) error) (*State, error) {
 	if s == nil {
 		return s, nil
