@@ -10,8 +10,9 @@ import (
 )
 
 // ErrUnprovable indicates that the ledger cannot prove a read, or does not allow this caller to
-// fetch the proof. Only a client with Options.Verifiers returns it. It does not imply that the
-// server has lied. A client without Verifiers can perform the same read unverified.
+// fetch the proof. It does not imply that the server has lied. Reads such as Get and Range return
+// it only with Options.Verifiers; a client without Verifiers can perform the same read unverified.
+// Calls that always fetch a proof, such as MakeEvidence and VerifyRange, can return it either way.
 var ErrUnprovable = errors.New("client: this read cannot be proven")
 
 // errLimitedAbsence replaces a "not found" response to a caller that is limited to inclusion

@@ -170,9 +170,10 @@
 // The ledger records each change of its signing keys in an entry, and in a note signed by the old
 // and the new signing key. When a client receives a checkpoint signed by an unknown key, it fetches
 // these notes. It trusts a new key if two conditions hold: a trusted key has signed the change, and
-// the change sets an expiry for that trusted key. This adds no risk, because a holder of the old
-// key could already deceive the client. After the old key expires, the client no longer trusts it.
-// The client never follows a change backwards, to a key that a trusted key replaced.
+// the change retires that trusted key, by omitting it or setting its expiry. This adds no risk,
+// because a holder of the old key could already deceive the client. After the old key expires, the
+// client no longer trusts it. The client never follows a change backwards, to a key that a trusted
+// key replaced.
 //
 // A lost signing key cannot sign its replacement. A restored ledger may lack entries that it had
 // signed, so it continues under a new origin. The client follows neither change automatically: the

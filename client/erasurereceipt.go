@@ -22,7 +22,7 @@ type ErasureReceipt struct {
 	// ErasedThrough is the last generation of the subject's keys that is erased. A write after the
 	// erasure uses a later generation.
 	ErasedThrough uint32
-	Complete      bool // the keys were destroyed; otherwise only the order is recorded
+	Complete      bool // the keys were destroyed; otherwise their destruction is still pending
 	Hold          bool // a legal hold prevents further erasure
 	// Record is the entry that states all of the above. It may be later than the erasure.
 	Record      tlog.Record

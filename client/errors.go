@@ -122,7 +122,7 @@ func IsCode(err error, codes ...Code) bool {
 // retry the write with the same IdempotencyKey, because the write is applied at most once while the
 // ledger remembers the key. For a key that the client generated, see [GeneratedKeyRetention].
 type OutcomeUnknownError struct {
-	IdempotencyKey string // empty for key management and for a Writer, which can be retried unchanged
+	IdempotencyKey string // empty for admin changes and for a Writer, which can be retried unchanged
 	Err            error  // the error of the last attempt
 }
 

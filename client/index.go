@@ -117,7 +117,8 @@ func (c *Client) AddIndex(ctx context.Context, d IndexDefinition) (Index, error)
 const indexPollInterval = 500 * time.Millisecond
 
 // AwaitIndex returns the named index once it is ready. It fails with CodeIndexNotFound if there is
-// no such index. While it waits, it calls progress about twice a second, unless progress is nil.
+// no such index. While it waits, it calls progress after each poll, unless progress is nil. The
+// pause between polls grows to half a second.
 func (c *Client) AwaitIndex(ctx context.Context, name string, progress func(Index)) (Index, error) {
 	for pause := 2 * time.Millisecond; ; pause = min(2*pause, indexPollInterval) {
 		all, err := c.Indexes(ctx)

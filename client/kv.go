@@ -94,8 +94,9 @@ type Receipt struct {
 	Repeated bool
 }
 
-// Put appends a version of a key and returns once it is durable. Errors are of type *Error or
-// *OutcomeUnknownError.
+// Put appends a version of a key and returns once it is durable. It returns an *Error if the ledger
+// rejects the write, and an *OutcomeUnknownError if the write may have been applied. Any other
+// error, such as a failure to connect, means that nothing was appended.
 //
 // With Options.Verifiers, the receipt must match the request and be newer than every entry that the
 // client knew of, and a failed condition is proven. Only o.Prove proves that the write was applied.

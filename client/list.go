@@ -66,8 +66,9 @@ const defaultPageSize = 1000
 // loses or repeats an entry while merging, the client checks that keys and seqs are in order. It
 // also checks that Entries has no gaps, unless the server reports that it filtered the list.
 
-// Range iterates over the live keys of a range in order. Errors are of type *Error or
-// *ProtocolError.
+// Range iterates over the live keys of a range in order. It yields an *Error if the server rejects
+// a request, and a *ProtocolError for an invalid response. Network and context errors are passed
+// on.
 //
 // With Options.Verifiers, each entry and the completeness of the range are proven.
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {

@@ -9,9 +9,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/position"
 )
 
-// Position returns the point after e, for WatchOptions.After and EntriesOptions.After. A follower
-// should store it in place of the seq: if a restore or a failover loses e, its seq is reused for
-// another entry.
+// Position returns the point after e, for WatchOptions.After and EntriesOptions.After. A caller
+// that resumes later should store it in place of the seq: if a restore or a failover loses e, its
+// seq is reused for another entry.
 func (e *Entry) Position() string { return position.After(e.Seq, e.LeafHash).String() }
 
 // seqAfter returns the seq of the entry that follows a position.

@@ -45,8 +45,9 @@ var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a 
 // CodeLegalHold, in which case it has changed nothing. After an *OutcomeUnknownError, call it
 // again.
 //
-// The receipt is verified as by [Client.ErasureReceipt]. It must be for this subject, complete, and
-// newer than every entry that the client knew of.
+// The receipt is verified as by [Client.ErasureReceipt]. It must be for this subject, and newer
+// than every entry that the client knew of. It must also be complete, unless a later erasure of the
+// subject is pending.
 func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) {
 	var w struct {
 		SubjectStatus

@@ -51,8 +51,8 @@ func (tx *Tx) Get(key string) (*Value, error) {
 	return values[0], nil
 }
 
-// GetMany reads several keys in one request. The element of a key without a live version is nil.
-// Check Value.Erased before you use Data.
+// GetMany reads several keys, in as few requests as [Client.GetMany] takes. The element of a key
+// without a live version is nil. Check Value.Erased before you use Data.
 func (tx *Tx) GetMany(keys ...string) ([]*Value, error) {
 	unwritten := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return tx.writes[key].Op != "" })
 	if err := tx.readKeys(unwritten); err != nil {

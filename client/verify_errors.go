@@ -36,7 +36,7 @@ func invalidProof(step, format string, args ...any) *ProofError {
 type UnsignedError struct {
 	Checkpoint tlog.Checkpoint
 	By         []string // the keys that did sign, as name+hash; empty if unsigned
-	Err        error    // why the client could not follow a key change to them; nil if it did not try
+	Err        error    // why following a key change, or fetching a signed checkpoint, failed; or nil
 }
 
 func (e *UnsignedError) Error() string {
@@ -97,15 +97,16 @@ func (e *RollbackError) Error() string {
 
 func (e *RollbackError) Unwrap() error { return e.Err }
 
-// A StaleError indicates that a response may be too old. There are two causes: the newest entry
-// known to be in the checkpoint is older than Options.MaxAge, or the signed time is older than
-// MaxStaleness.
+// A StaleError indicates that a response may be too old. Usually, the newest entry known to be in
+// the checkpoint is older than Options.MaxAge, or the signed time is older than MaxStaleness. It is
+// also returned if that time is too far in the future, or if the server ends the period of an
+// evidence file too early.
 type StaleError struct {
 	Checkpoint tlog.Checkpoint
 	Newest     time.Time // time of that entry by the ledger's clock; zero if no entry is visible
 	Signed     time.Time // the signed time; zero if the limit is Options.MaxAge
 	MaxAge     time.Duration
-	Err        error // why the client could not look for a newer entry, if it failed to
+	Err        error // the underlying cause, such as a failed request or a wrong clock; may be nil
 }
 
 func (e *StaleError) Error() string {
