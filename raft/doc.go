@@ -75,7 +75,8 @@
 //     arrived. Reads do not depend on clocks.
 //   - A node that is in contact with its leader grants no votes, and a node starts an election only
 //     after winning a pre-vote. A partitioned or removed node therefore cannot disrupt the cluster
-//     (thesis §4.2.3, §9.6). A leader that loses contact with a quorum steps down.
+//     (thesis §4.2.3, §9.6). A leadership transfer is exempt from both rules, and a sole voter and
+//     Campaign skip the pre-vote. A leader that loses contact with a quorum steps down.
 //   - A configuration takes effect when it is appended to the log and is rolled back if its entry
 //     is truncated (Raft §6). Only one change is in progress at a time. Voter changes go through a
 //     joint configuration, in which decisions need a majority of both voter sets.

@@ -88,7 +88,7 @@ func (c *Core) requestVotes(kind MessageKind, transfer bool) error {
 }
 
 // hasLeader reports whether this node is the leader or has had contact with a leader within the
-// election timeout. Such a node grants no votes.
+// election timeout. Such a node grants no votes, except in a leadership transfer.
 func (c *Core) hasLeader() bool {
 	return c.role == Leader || (c.leader != 0 && c.elapsed < c.cfg.ElectionTicks)
 }

@@ -9,8 +9,8 @@ var (
 	// ErrNotLeader indicates that the operation requires the leader. It is returned as a
 	// *NotLeaderError.
 	ErrNotLeader = errors.New("raft: not the leader")
-	// ErrOverloaded indicates that a Config limit was reached. The call had no effect and may be
-	// retried.
+	// ErrOverloaded indicates that a limit was reached or that a leadership transfer is in
+	// progress. The call had no effect and may be retried.
 	ErrOverloaded = errors.New("raft: overloaded")
 	// ErrNotVoter indicates that this node cannot campaign because it is not a voter.
 	ErrNotVoter = errors.New("raft: not a voter")

@@ -30,9 +30,11 @@ const (
 	// For a receiver in another region, Hint is the relay to use, or the receiver's own ID for
 	// none.
 	MsgHeartbeat MessageKind = 7
-	// MsgHeartbeatReply responds to MsgHeartbeat and echoes Context. A sender in another region
-	// sets three more fields. Index is its last committed and durable entry. Hint is its relay's
-	// ID, if that relay is unreachable. Transfer is set if the sender is receiving a large message.
+	// MsgHeartbeatReply responds to MsgHeartbeat and echoes Context. Reject is set if the sender
+	// lacks the entry that the heartbeat named, or if the heartbeat's term is stale. A sender in
+	// another region sets three more fields. Index is its last committed and durable entry. Hint is
+	// its relay's ID, if that relay is unreachable. Transfer is set if the sender is receiving a
+	// large message.
 	MsgHeartbeatReply MessageKind = 8
 	// MsgSnapshot offers a snapshot to a follower. Snapshot holds only the metadata; the content is
 	// fetched separately.

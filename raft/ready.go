@@ -50,8 +50,8 @@ type ReadState struct {
 	// Index is the index that the state machine must apply before serving the read. It is invalid
 	// if Lost is set.
 	Index uint64
-	// Lost indicates that leadership ended before the read was confirmed. The read may be retried
-	// on any node.
+	// Lost indicates that the read was not confirmed: leadership changed, or the leader rejected
+	// the forwarded read or did not respond in time. The read may be retried on any node.
 	Lost bool
 }
 
