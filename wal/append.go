@@ -17,10 +17,10 @@ const maxRetainedBuffer = 4 << 20 // larger batch buffers are not reused
 // to avoid a copy. If Append returns nil, the whole batch is durable. An entry at or below
 // LastIndex replaces the entries from its index onward.
 //
-// ErrOrder rejects the batch and leaves the log unchanged. A failure to create a new file also
-// leaves the log unchanged. It is reported by an error that satisfies vfs.IsShortage and does not
-// wrap ErrPoisoned. Any other error poisons the log, and the next Open recovers the batch either
-// completely or not at all.
+// ErrOrder, ErrClosed and the error for exceeding MaxEntryBytes or MaxBatchBytes leave the log
+// unchanged. So does running out of space or file descriptors while creating a new file, which is
+// reported by an error that satisfies vfs.IsShortage and does not wrap ErrPoisoned. Any other error
+// poisons the log, and the next Open recovers the batch either completely or not at all.
 func (l *Log) Append(hs *raft.HardState, entries []raft.Entry) error {
 	l.appendMu.Lock()
 	defer l.appendMu.Unlock()

@@ -15,7 +15,7 @@
 //     are corruption, which is reported as a *vfs.CorruptError and never truncated.
 //   - Durable bytes are never overwritten while their file is part of the log. A conflicting entry
 //     is a new record that supersedes the old ones. If anything but zeros follows the last batch,
-//     the log continues in a new file.
+//     the log continues in a new file; on a full disk, Open zeroes those bytes instead.
 //   - A log file receives its name only after its header is durable. File IDs are consecutive and
 //     never reused.
 //   - A log belongs to one member, which is recorded in every file. Opening another member's log

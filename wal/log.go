@@ -46,7 +46,7 @@ type Log struct {
 }
 
 // activeFile returns the file being appended to, or nil if there is none yet. The caller must hold
-// mu or appendMu.
+// mu or be opening the log.
 func (l *Log) activeFile() *logFile {
 	if n := len(l.index.files); n > 0 {
 		return l.index.files[n-1]
