@@ -75,7 +75,8 @@ func (r *Reader) Salt() uint64 { return r.foot.salt }
 // MetaOffset returns the offset at which the data blocks end and the meta tail begins.
 func (r *Reader) MetaOffset() uint64 { return r.foot.metaOffset }
 
-// BlocksEnd returns the end offset of the last block, including blocks in the meta tail.
+// BlocksEnd returns the end offset of the last block before the sections, including blocks in the
+// meta tail.
 func (r *Reader) BlocksEnd() uint64 { return r.blocksEnd }
 
 // SectionAt returns the location of a section and reports whether the file has one of that kind.

@@ -18,7 +18,8 @@ func ResealBlock(file []byte, offset uint64) {
 	h.encode(file[offset:])
 }
 
-// Reseal recomputes all checksums of a file.
+// Reseal recomputes all checksums of a file, except those of the blocks inside a section (see
+// Writer.AddBlockSection). Call ResealBlock for such a block first.
 func Reseal(file []byte) {
 	le, foot := binary.LittleEndian, file[len(file)-footerLen:]
 	tableAt, salt := le.Uint64(foot), le.Uint64(foot[32:])
