@@ -14,8 +14,9 @@ import (
 // A Result is the outcome of an applied command: a receipt, or the reason it appended nothing.
 type Result struct {
 	Receipt Receipt
-	// Err is a *NotFoundError, a *PreconditionError, ErrIdempotencyMismatch or ErrStaleLookups. It
-	// is deterministic and the same on every replica.
+	// Err is a *NotFoundError, a *PreconditionError, ErrIdempotencyMismatch, ErrStaleLookups,
+	// ErrAnonymous, ErrReserved, ErrKeysChanged, or the reason that a change of signing keys was
+	// rejected, such as sign.ErrChanged. It is deterministic and the same on every replica.
 	Err error
 }
 
@@ -31,7 +32,8 @@ type Committed struct {
 //
 // An error means that this replica cannot determine the command's effect. The cause is a corrupt
 // command, a corrupt segment, or a diverged replica. The node must then stop without applying later
-// entries.
+// entries. Apply also fails with ErrClosed, or with a *ColdError if it does not wait for the object
+// store (see Options.Manual and Options.Superseded).
 func (l *Ledger) Apply(index, term uint64, data []byte) (Result, error) {
 	var result [1]Result
 	_, err := l.ApplyBatch([]Committed{{index, term, data}}, result[:0])
@@ -40,7 +42,8 @@ func (l *Ledger) Apply(index, term uint64, data []byte) (Result, error) {
 
 // ApplyBatch applies commands in order, as Apply does, and appends their results to results. All of
 // the batch's entries are visible to readers when it returns, and some may be visible earlier. On
-// error it returns the results of the commands that were applied before the failure.
+// error it returns the results of the commands that were applied before the failure, or nil if
+// their entries could not be published.
 func (l *Ledger) ApplyBatch(commands []Committed, results []Result) ([]Result, error) {
 	return l.applier.applyBatch(commands, results)
 }

@@ -128,8 +128,8 @@ func (l *Ledger) Overfull() bool {
 	return l.flusher.err == nil && (oldest.built == nil || oldest.recorded != nil)
 }
 
-// OverdueSeal reports whether the active memtable has outgrown its share of MemtableBytes, which
-// happens when the leader seals at a larger size than this member would.
+// OverdueSeal reports whether MemtableBytes is set and the active memtable has reached twice
+// SealBytes, which happens when the leader seals at a larger size than this member would.
 func (l *Ledger) OverdueSeal() bool {
 	return l.opts.MemtableBytes > 0 && l.peekView().active.Bytes() >= 2*l.opts.SealBytes
 }

@@ -122,8 +122,9 @@ func (l *Ledger) open() error {
 }
 
 // Close stops the flusher and the compactor, and closes each segment after its last reader
-// finishes. Unflushed entries remain in the log. Open iterators keep working, but other reads,
-// Apply and FlushStep return ErrClosed.
+// finishes. Unflushed entries remain in the log. Open iterators keep working, but other reads and
+// FlushStep return ErrClosed. Apply returns ErrClosed only for a command that needs to read the
+// ledger.
 func (l *Ledger) Close() error {
 	l.closeOnce.Do(func() {
 		close(l.stop)

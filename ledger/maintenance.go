@@ -129,7 +129,7 @@ func (l *Ledger) BuiltRoots() []tlog.Descriptor {
 }
 
 // MergedRoots returns the descriptors of compactions that are built locally but not recorded, in
-// seq order.
+// the order in which they were built.
 func (l *Ledger) MergedRoots() []tlog.Descriptor {
 	p := l.partition.Load()
 	var out []tlog.Descriptor

@@ -18,10 +18,11 @@ import (
 type Cold interface {
 	// Open returns a source for an object without sending a request. meta supplies the object's
 	// bytes [MetaOffset, Bytes), starting at its own offset 0, and stays open while the source is
-	// in use. The source's Name identifies the store and the object, and is not a path in
-	// Options.Dir. An error from ReadAt means that the store is currently unreadable, and does not
-	// wrap io.EOF. A corrupt object results in a *vfs.CorruptError. If the store denies this member
-	// access, the error has a method Refused() bool that returns true.
+	// in use. meta is nil with Options.RemoteMeta, and those bytes then come from the store too.
+	// The source's Name identifies the store and the object, and is not a path in Options.Dir. An
+	// error from ReadAt means that the store is currently unreadable, and does not wrap io.EOF. A
+	// corrupt object results in a *vfs.CorruptError. If the store denies this member access, the
+	// error has a method Refused() bool that returns true.
 	Open(o manifest.Object, meta io.ReaderAt) (segfile.Source, error)
 	// Fetch returns exactly the bytes [off, off+n) of an object. A read error means that the
 	// download was interrupted. The caller must close the reader.

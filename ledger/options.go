@@ -55,7 +55,8 @@ type Options struct {
 
 	// Cold is the object store. If it is nil, every segment must have a local file.
 	Cold Cold
-	// ColdTimeout limits the time to download a segment's metadata tail. The default is 2 minutes.
+	// ColdTimeout limits the time to download a segment's metadata tail, or one chunk for
+	// Staging.FetchObject or ReadEvicted. The default is 2 minutes.
 	ColdTimeout time.Duration
 	// RemoteMeta opens an archive for reading with only a manifest. Metadata tails are also read
 	// from Cold, and nothing is written to Dir.

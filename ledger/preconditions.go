@@ -93,8 +93,9 @@ func (a *applier) retryColdReads(read func() error) error {
 	}
 }
 
-// ApplyMayWait reports whether ApplyBatch is evaluating preconditions, which blocks for as long as
-// the object store is unavailable.
+// ApplyMayWait reports whether ApplyBatch is evaluating preconditions or looking up a retained
+// idempotency key or its receipt. These reads may block for as long as the object store is
+// unavailable.
 func (l *Ledger) ApplyMayWait() bool { return l.mayWait.Load() }
 
 // endWait clears mayWait. It loads first, to spare unconditional writes an atomic store.

@@ -47,7 +47,8 @@ type ProofCoverage struct {
 	Sorted uint64 // entries in the installed segments and in the trees that follow them
 	Sealed uint64 // entries before the active memtable; no tree is recorded until they are installed
 	// Written is the number of entries up to the last put or delete that is not in a segment, or 0
-	// if there is none. Only op 3 entries follow that put or delete.
+	// if there is none. Only records of segments and trees (tlog.OpSegment) follow that put or
+	// delete.
 	Written uint64
 }
 

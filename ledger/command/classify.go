@@ -29,8 +29,9 @@ func (k Kind) IsWrite() bool { return k == KindWrite || k == KindReconciled || k
 // IsReserved reports whether an encoded command is a write under the reserved prefix.
 func IsReserved(data []byte) bool { return kindOf(data) == KindReserved }
 
-// NeedsLevel returns the feature level that all members must support before the command may be
-// proposed (see docs/reference/format/levels.md).
+// NeedsLevel returns the feature level that all members must support before a command of this kind
+// may be proposed (see docs/reference/format/levels.md). It examines only the kind, so the caller
+// must check for other features, such as IfUnchanged.
 func NeedsLevel(data []byte) uint16 {
 	if len(data) == 0 {
 		return 0

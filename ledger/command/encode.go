@@ -33,8 +33,9 @@ import (
 //	body of a reserved write:  prefix length u16 · prefix · key table revision u64
 //	                   · body of a write without lookups
 //	body of a reconciled write:  claims length u32 · claims · body of a write
-//	body of an extended write:   flags u8 · retention uvarint · claims length u32 · claims · check
-//	                   count uvarint · checks · body of a write; the flags select the fields
+//	body of an extended write:   flags u8 · retention uvarint · Lookups.KeysUnusedBelow uvarint
+//	                   (only with a retention) · claims length u32 · claims · check count uvarint
+//	                   · checks · body of a write; the flags select the fields
 //	check:             is range u8 · key length uvarint · key · end length uvarint · end (only for
 //	                   a range) · condition
 //	body of an indexed write:  kind u8 · index revision uvarint · rows length uvarint · rows (see

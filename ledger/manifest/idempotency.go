@@ -15,8 +15,8 @@ import (
 // part of the replicated state, because all replicas must expire a key at the same entry.
 const IdempotencyWindowSize = 100_000
 
-// A KeyedWrite is a successful write with an idempotency key. It is immutable, so a snapshot of the
-// window only copies pointers.
+// A KeyedWrite is a successful write with an idempotency key. It is immutable once its entries are
+// published and Leaf is set, so a snapshot of the window only copies pointers.
 type KeyedWrite struct {
 	Key      string
 	Request  merkle.Hash
