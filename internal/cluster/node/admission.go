@@ -139,7 +139,7 @@ func (a *admission) writesFault() condition.Report {
 }
 
 // warning describes an operation that keeps failing but does not cause rejections yet. It returns
-// "" if there is no such operation.
+// the zero Report if there is no such operation.
 func (a *admission) warning() condition.Report {
 	if a.descriptors.exhausted.Load() {
 		return condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()}

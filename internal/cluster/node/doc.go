@@ -43,10 +43,11 @@
 // # Steps and goroutines
 //
 // The node does all its work in steps, such as Tick, Turn and PersistStep (steps.go lists them
-// all). Steps block only on the disk, except that TierStep and ScrubStep also block on the object
-// store in manual mode. Steps depend only on the node's inputs, Options.Now and Options.Seed. With
-// Options.Manual, the caller runs all steps from one goroutine, so a test can run a whole cluster
-// deterministically. Otherwise Open starts the following goroutines, and Close waits for them:
+// all). Steps block only on the disk and, if they access it (see Invariants), on the object store.
+// TierStep blocks on the store only in manual mode. Steps depend only on the node's inputs,
+// Options.Now and Options.Seed. With Options.Manual, the caller runs all steps from one goroutine,
+// so a test can run a whole cluster deterministically. Otherwise Open starts the following
+// goroutines, and Close waits for them:
 //
 //   - The raft loop (Tick, Turn) is the only goroutine that uses the core.
 //   - The log writer (PersistStep) is the only goroutine that appends to the log.
@@ -90,10 +91,10 @@
 //     true.
 //   - A full disk is not fatal. New writes are rejected before they enter the log, entries already
 //     in the log wait for space, and a leader transfers leadership to a member that has space.
-//   - Only the tier daemon, the scrubber, the fetcher and readers access the object store. The raft
-//     loop and the log writer never do, and no lock that they use is held during an access. Other
-//     members rely on an object only once the log records it, and a local file is evicted only
-//     after that (see package ledger).
+//   - Only the tier daemon, the scrubber, the fetcher, the signer and readers of the ledger,
+//     including the apply loop, access the object store. The raft loop and the log writer never do,
+//     and no lock that they use is held during an access. Other members rely on an object only once
+//     the log records it, and a local file is evicted only after that (see package ledger).
 //
 // # Requirements for callers
 //

@@ -114,7 +114,8 @@ const (
 	codeReserved     outcomeCode = 8
 	codeKeysChanged  outcomeCode = 9
 	codeSignersNewer outcomeCode = 10
-	// Only a command with checks has these outcomes, so they need feature level 5.
+	// These outcomes need feature level 5. Only a command with checks, or one that depends on the
+	// indexes or on erasures, has them.
 	codeCheckFailed  outcomeCode = 11
 	codeStaleLookups outcomeCode = 12
 )

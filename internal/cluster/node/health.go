@@ -37,7 +37,7 @@ type health struct {
 	localReads   atomic.Bool // reads of the applied state are linearizable without ReadIndex
 }
 
-// fault returns the reason why this node cannot serve requests, or "" if it can.
+// fault returns the reason why this node cannot serve requests, or the zero Report if it can.
 func (h *health) fault() condition.Report {
 	if err := h.lifecycle.err(); err != nil {
 		return condition.Report{Code: condition.Of(err, condition.Other), Message: err.Error()}

@@ -35,7 +35,8 @@ func (n *Node) BeginKeys(principal string, deadline time.Time, change func(*acce
 }
 
 // Record writes an audit trail entry, such as members/3, under the reserved prefix. It does nothing
-// if the ledger is unprotected. Any error is a *nodeapi.Unavailable.
+// if the ledger is unprotected. It returns an error if name is that of an access key entry, and a
+// *nodeapi.Unavailable if the cluster cannot accept or confirm the write.
 func (n *Node) Record(ctx context.Context, principal, name string, value []byte) error {
 	return n.keyChanger.writeAuditEntry(ctx, principal, name, value)
 }

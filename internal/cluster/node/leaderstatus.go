@@ -62,7 +62,8 @@ func parseLeaderStatus(b []byte) (*leaderStatus, error) {
 
 // leaderStatusExchange shares the leader's view of the members with the followers, about once per
 // election timeout, so that any node can report it. The only decision that depends on it is whether
-// a node has the newest access keys (see authState).
+// a node has the newest access keys (see authState). The status of a leader that is too old to send
+// liveness reports also serves as its report to the failure detector.
 //
 // broadcast and handleStatus run on the raft loop. Any goroutine may call the other methods.
 type leaderStatusExchange struct {

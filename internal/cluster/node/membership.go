@@ -40,7 +40,8 @@ func (n *Node) Leave(ctx context.Context, id uint64) error {
 	return n.changeSubmitter.submit(ctx, newChange(membership.Leave, id))
 }
 
-// ForceLeave is like Leave, but also removes the last holder of the signing key.
+// ForceLeave is like Leave, but also removes the last holder of the signing key, and proceeds if
+// the failover agent has not approved the change in time.
 func (n *Node) ForceLeave(ctx context.Context, id uint64) error {
 	return n.changeSubmitter.submit(ctx, newChange(membership.ForceLeave, id))
 }
@@ -56,8 +57,9 @@ func (n *Node) Demote(ctx context.Context, id uint64) error {
 	return n.changeSubmitter.submit(ctx, newChange(membership.Demote, id))
 }
 
-// Transfer transfers leadership to the voter id, or to the most up-to-date voter if id is 0. It
-// returns once that voter is the leader. See Join for the errors.
+// Transfer transfers leadership to the voter id. If id is 0, it chooses an eligible voter in a
+// preferred region, or otherwise the most up-to-date voter. It returns once that voter is the
+// leader. See Join for the errors.
 func (n *Node) Transfer(ctx context.Context, id uint64) error {
 	return n.changeSubmitter.submit(ctx, newChange(membership.Transfer, id))
 }

@@ -158,8 +158,8 @@ const retirePoll = 2 * time.Millisecond
 
 // Retire prepares a graceful shutdown. It transfers leadership to another voter, if there is one,
 // and then waits for the requests in flight to complete. Each of the two phases ends when ctx is
-// done or after two election timeouts, whichever is first. The node keeps serving until Close is
-// called. Retire must not be used in manual mode.
+// done or after four minimum election timeouts, whichever is first. The node keeps serving until
+// Close is called. Retire must not be used in manual mode.
 func (n *Node) Retire(ctx context.Context) {
 	n.Drain()
 	timeout := time.Duration(noLeaderTimeouts*2*n.opts.ElectionTicks) * n.opts.Heartbeat

@@ -172,7 +172,7 @@ func (o Options) withDefaults() Options {
 	setTime(&o.Heartbeat, 100*time.Millisecond)
 	setInt(&o.ElectionTicks, 5)
 	setInt(&o.ElectionMaxTicks, 2*o.ElectionTicks)
-	// The ledger's own default; the disk reserve depends on it.
+	// The ledger's own default.
 	setBytes(&o.Ledger.SealBytes, 64<<20)
 	setInt(&o.MaxQueue, 8192)
 	setBytes(&o.MaxQueueBytes, 256<<20)

@@ -60,7 +60,7 @@ func (p *leaderPlacement) tickRegions(now instant) {
 	}
 }
 
-// diskTransferTimeouts is the number of election timeouts between two attempts to transfer
+// diskTransferTimeouts is the number of maximum election timeouts between two attempts to transfer
 // leadership because of low disk space.
 const diskTransferTimeouts = 10
 

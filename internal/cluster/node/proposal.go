@@ -34,7 +34,7 @@ type proposal struct {
 // An outcome is the result of a proposal.
 type outcome struct {
 	result ledger.Result
-	err    error // a *nodeapi.Unavailable
+	err    error // a *nodeapi.Unavailable, or errNotLeader for a forwarded proposal
 }
 
 func newProposal(data []byte) *proposal { return &proposal{data: data, done: make(chan outcome, 1)} }

@@ -25,9 +25,10 @@ import (
 // Options.Restore, and is rejected if it has none. After step 3, the node recovers by itself, as it
 // does after a snapshot.
 //
-// The cluster ID covers both the initial members and the restored state, so the members agree on
-// both. It differs from the ID of the old cluster, some of whose members may still be running with
-// a longer log. The ledger keeps its ID, origin, idempotency window and last timestamp.
+// With several initial members, the cluster ID covers both those members and the restored state, so
+// the members agree on both. In any case, the ID differs from the ID of the old cluster, some of
+// whose members may still be running with a longer log. The ledger keeps its ID, origin,
+// idempotency window and last timestamp.
 //
 // The archive is either a read-only backup (tier.Options.Backup) or is taken over by the new
 // cluster, so that no other cluster publishes, compacts or deletes the data that the new cluster

@@ -17,8 +17,8 @@ import (
 )
 
 // Covering returns the newest visible signed checkpoint, once it covers the ledger's first size
-// entries. If necessary, it requests a signature and waits up to one second for it. It does not
-// wait while no member can sign.
+// entries. If necessary, it requests a signature and waits up to Options.Signing.Timeout for it. It
+// does not wait while no member can sign.
 //
 // It returns sign.ErrNoSigner, merkle.ErrRange if this node has fewer than size entries, or a
 // *nodeapi.Unavailable.

@@ -10,9 +10,10 @@ import "errors"
 // failed (see Node.Err).
 
 // ErrBlocked indicates that a step cannot proceed yet and should be retried later. The step has
-// left no partial work behind. PersistStep returns it when the disk has no space for the log.
-// ApplyStep returns it when there is no space to install a snapshot, or when the outcome of a
-// committed write depends on a segment that cannot be read from the object store.
+// left no partial work behind. PersistStep returns it when there is no disk space or no file
+// descriptor for the log. ApplyStep returns it when the memtables are full, when there is no space
+// to install a snapshot, or when the outcome of a committed write depends on a segment that cannot
+// be read from the object store.
 var ErrBlocked = errors.New("node: cannot proceed until disk space is freed or the object store is reachable")
 
 // Tick advances the node's logical clock by one heartbeat interval. The next Turn carries out the
