@@ -13,8 +13,8 @@ import (
 )
 
 // Host is the interface from a Daemon and a Scrubber to their node. Its functions may be called
-// from any goroutine. They do not block, with two exceptions: Repairing may write the manifest, and
-// Checkpoint may wait for a signature.
+// from any goroutine. They do not block, with three exceptions: Repairing may write the manifest,
+// Checkpoint may wait for a signature, and SignedTime may read segments.
 type Host struct {
 	NodeID              uint64
 	ClusterID, LedgerID string

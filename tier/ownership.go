@@ -103,7 +103,7 @@ func (t *Daemon) checkExtends(manifest string, size uint64, root merkle.Hash) (k
 // takeOver takes ownership of another cluster's archive. Only the leader of a restored or recovered
 // cluster is allowed to do so. `latest` must still be the publication that the cluster started from
 // (Host.MayTakeOver). A takeover changes `latest`, so it can happen only once. Usually the restore
-// has already taken ownership (TakeArchive).
+// has already taken ownership (node.TakeArchive).
 func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Latest, error) {
 	own := t.host.ClusterID
 	if t.host.MayTakeOver(&now) {

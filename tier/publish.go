@@ -153,8 +153,8 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 	return newPublished(state, objstore.ManifestName(state.TreeSize, sum)), candidate, nil
 }
 
-// withKeyChanges adds the ledger's key changes to state. If the segments that record the changes
-// are corrupt, the state is published without them.
+// withKeyChanges adds the ledger's key changes to state. If the changes cannot be read, as when
+// their segments are corrupt, the state is published without them.
 func (t *Daemon) withKeyChanges(state *manifest.State) (*manifest.State, error) {
 	out, err := WithKeyChanges(t.host.Ledger(), state)
 	if err != nil {

@@ -122,8 +122,8 @@ func (s *Scrubber) awaitRepair(ctx context.Context, what string, f *nodeapi.Scru
 	}
 }
 
-// UnderRepair reports whether the repair of a segment's file or object is in progress or will be
-// retried. It is safe for concurrent use.
+// UnderRepair reports whether the repair of a segment's file or object is in progress or is due for
+// a retry. It is safe for concurrent use.
 func (s *Scrubber) UnderRepair(what, id string) bool {
 	if what == whatObject {
 		s.mu.Lock()

@@ -63,7 +63,8 @@ func (t *Daemon) recordResult(job job, err error) {
 	t.metrics.errors[job].Inc()
 }
 
-// currentProblem returns why the daemon is not making progress, or "". The caller must hold mu.
+// currentProblem returns why the daemon is not making progress, or the zero Report. The caller must
+// hold mu.
 func (t *Daemon) currentProblem() condition.Report {
 	switch {
 	case t.access.readOnly && t.opts.Backup:
@@ -84,8 +85,8 @@ func (t *Daemon) currentProblem() condition.Report {
 	return condition.Report{}
 }
 
-// problemOf returns why a job is failing, or "". For per-segment failures it returns the first
-// segment's problem and the number of others. The caller must hold mu.
+// problemOf returns why a job is failing, or the zero Report. For per-segment failures it returns
+// the first segment's problem and the number of others. The caller must hold mu.
 func (t *Daemon) problemOf(job job) condition.Report {
 	if t.problems[job].Code != "" {
 		return t.problems[job]

@@ -28,7 +28,7 @@ import (
 // fields are immutable, and object is immutable once it is verified.
 type upload struct {
 	segment  manifest.Segment
-	name     string // object name, unless a different file of the segment occupies it
+	name     string // the segment's first object name; object may have an alternate name
 	object   manifest.Object
 	cancel   context.CancelFunc // non-nil while in progress
 	verified bool               // the object was read back and is waiting to be recorded

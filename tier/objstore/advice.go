@@ -7,8 +7,8 @@ import (
 )
 
 // Advice returns a remedy for a store error, formatted to be appended to the error text, such as ";
-// check the credentials". It returns "" if the error is transient or no remedy is known. Settings
-// are referred to by their configuration names.
+// check the credentials". It returns "" if it has no advice for the error. Settings are referred to
+// by their configuration names.
 func Advice(err error) string {
 	var dial *net.OpError
 	var name *net.DNSError

@@ -6,9 +6,9 @@
 // objstore/storetest.
 //
 // Every store guarantees the following:
-//   - Objects are created atomically. [Store.Put] never overwrites. Concurrent puts of one key,
-//     from any process, create one object, and exactly one of them succeeds. Only the archive's
-//     mutable pointers and its signed time use [Store.Replace].
+//   - Objects are created atomically. [Store.Put] never overwrites, unless [PutOptions.Instead] is
+//     set. Concurrent puts of one key, from any process, create one object, and exactly one of them
+//     succeeds. Only the archive's mutable pointers and its signed time use [Store.Replace].
 //   - An object is never created with contents that do not match the SHA-256 given with them.
 //     Readers detect later corruption: a read of one block verifies the block's checksum, and
 //     [ReadAll] verifies a whole object.

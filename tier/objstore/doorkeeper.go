@@ -12,7 +12,7 @@ type doorkeeper struct {
 
 const (
 	doorkeeperKeys  = 32 << 10
-	doorkeeperWords = 8 << 10 // 16 bits per key, 64 KiB in total
+	doorkeeperWords = 8 << 10 // 16 bits per key, 64 KiB per filter
 	doorkeeperBits  = 3       // bits set per key
 )
 

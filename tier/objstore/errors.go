@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Permanent errors returned by a Store. Match them with errors.Is.
+// Causes of the errors that a Store returns. Match them with errors.Is. They are permanent unless
+// the [Error] is marked Temporary, as ErrMismatch is for corruption in transit.
 var (
 	// ErrNotFound means that the object does not exist.
 	ErrNotFound = errors.New("no such object")
