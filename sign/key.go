@@ -29,7 +29,7 @@ const (
 // only the public part.
 type Key struct {
 	signer   note.Signer
-	secret   string
+	secret   *string // a pointer, so that package fmt prints only its address
 	verifier string
 }
 
@@ -67,7 +67,7 @@ func ParseKey(secret string) (*Key, error) {
 	if err != nil {
 		return nil, ErrKey
 	}
-	return &Key{signer, secret, verifier}, nil
+	return &Key{signer, &secret, verifier}, nil
 }
 
 // Origin returns the origin, which is the first line of the checkpoints that the key signs.
@@ -78,7 +78,7 @@ func (k *Key) Origin() string { return k.signer.Name() }
 func (k *Key) Verifier() string { return k.verifier }
 
 // Secret returns the private key as text. Store it only in a file with mode 0600.
-func (k *Key) Secret() string { return k.secret }
+func (k *Key) Secret() string { return *k.secret }
 
 // String returns the public key.
 func (k *Key) String() string { return k.verifier }

@@ -71,7 +71,14 @@ func TestKeyKeepsItsSecret(t *testing.T) {
 	var log strings.Builder
 	slog.New(slog.NewTextHandler(&log, nil)).Info("key", "key", k)
 	_, err := sign.ParseKey(k.Secret() + "A")
-	for _, text := range []string{fmt.Sprint(k), fmt.Sprintf("%v %+v %#v %s %q", k, k, k, k, k), log.String(), fmt.Sprint(err)} {
+	texts := []string{log.String(), fmt.Sprint(err)}
+	// Package fmt does not call the methods of a copy of the key, or of an unexported field.
+	for _, value := range []any{k, *k, struct{ key *sign.Key }{k}} {
+		for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%d"} {
+			texts = append(texts, fmt.Sprintf(verb, value))
+		}
+	}
+	for _, text := range texts {
 		if strings.Contains(text, secret) {
 			t.Errorf("%q has the secret", text)
 		}
