@@ -109,8 +109,17 @@ func (cc *confChanger) handleResponse(_ uint64, payload []byte) error {
 	if err != nil {
 		return err
 	}
+	if response.incarnation != cc.raft.incarnation {
+		return nil
+	}
+	if response.number == cc.introducer.reclaimNumber {
+		// The leader would repeat this outcome for the same number, so a retry needs a new one.
+		cc.lastNumber++
+		cc.introducer.reclaimNumber = cc.lastNumber
+		return nil
+	}
 	i := slices.IndexFunc(cc.waiting, func(c *confChange) bool { return c.from == 0 && c.Number == response.number })
-	if response.incarnation != cc.raft.incarnation || i < 0 {
+	if i < 0 {
 		return nil
 	}
 	c := cc.waiting[i]

@@ -83,6 +83,9 @@ type introducer struct {
 	health   *health
 	fail     func(error)
 
+	// reclaimNumber is the change number that reclaimID sends. It is owned by the raft loop.
+	reclaimNumber uint64
+
 	// The remaining fields are owned by the raft loop, and are reset on each role change.
 	nextAt          uint64       // the earliest tick for this node's next introduction
 	lastSent        introduction // an introduction that differs from it is sent immediately

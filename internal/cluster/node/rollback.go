@@ -140,6 +140,7 @@ func (in *introducer) demoteRolledBack(st *raft.Status) raft.Membership {
 func (in *introducer) reclaimID(leader uint64, m raft.Member) {
 	c := newJoin(nodeapi.JoinRequest{NodeID: m.ID, Instance: in.identity.instance(),
 		RaftAddr: in.opts.RaftAddr, HTTPAddr: in.opts.HTTPAddr})
-	c.Incarnation, c.Keyed = in.raft.incarnation, true // not a client request, so it needs no access key
+	c.Incarnation, c.Number = in.raft.incarnation, in.reclaimNumber
+	c.Keyed = true // not a client request, so it needs no access key
 	in.net.SendRequest(leader, c.Encode(in.net.effectiveLevel(leader, in.status.Load().Members)))
 }

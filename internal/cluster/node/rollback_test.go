@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -178,6 +179,32 @@ func TestRollbackDuringLeaderChange(t *testing.T) {
 	c.until("the node is a voter again", func() bool {
 		x, ok := c.leader().status.Load().Members.Get(m.id)
 		return !c.reopen(m) && ok && x.Role == raft.Voter && x.Instance == m.node.Instance() && m.node.Status().Ready
+	})
+	c.awaitEqualLedgers()
+}
+
+// TestRollbackRetriesRejectedReclaim makes the leader reject the member's first request for its ID.
+// The leader remembers that outcome, but must not return it for the later requests.
+func TestRollbackRetriesRejectedReclaim(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	lead, m := c.rollBack()
+	c.until("the node is reopened", func() bool { return c.reopen(m) })
+
+	var first *confChange
+	c.lost = func(p packet) bool {
+		change, err := membership.ParseChange(p.request)
+		if err == nil {
+			first = &confChange{Change: change, from: p.from}
+		}
+		return err == nil
+	}
+	c.until("the node requests its ID", func() bool { return first != nil })
+	c.lost = nil
+	lead.loop.confChanger.finishChange(first, &nodeapi.Unavailable{Reason: nodeapi.Overloaded})
+
+	c.until("the node is a voter again", func() bool {
+		x, ok := lead.status.Load().Members.Get(m.id)
+		return ok && x.Role == raft.Voter && x.Instance == m.node.Instance()
 	})
 	c.awaitEqualLedgers()
 }
