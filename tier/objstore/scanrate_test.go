@@ -114,33 +114,25 @@ func TestManyColdScans(t *testing.T) {
 		{8 << 20, 4, 30 * time.Millisecond, 600, 3 * time.Second},
 		{0, 2, 300 * time.Millisecond, 200, time.Second},
 	} {
-		// Which chunks are evicted depends on goroutine scheduling, so the number of requests varies
-		// by about 8% between runs. Its limit therefore applies to the mean.
-		const runs = 4
-		c.takeRequests()
-		for range runs {
-			synctest.Test(t, func(t *testing.T) {
-				ranges := objstore.NewRanges(farStore{c.store}, objstore.RangesOptions{AheadBytes: x.ahead})
-				defer ranges.Close()
-				begun := time.Now()
-				var wg sync.WaitGroup
-				for i := range x.walks {
-					wg.Go(func() {
-						time.Sleep(time.Duration(i) * x.apart)
-						c.timeScan(t, ranges, 0)
-					})
-				}
-				wg.Wait()
-				if took := time.Since(begun); took > x.most {
-					t.Errorf("%d scans with %d MiB took %v, want at most %v", x.walks, x.ahead>>20, took, x.most)
-				}
-			})
-		}
-		requests := len(c.takeRequests()) / runs
-		t.Logf("%d scans of %d blocks with %d MiB: %d requests", x.walks, len(c.entries), x.ahead>>20, requests)
-		if requests > x.requests {
-			t.Errorf("want at most %d requests", x.requests)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			ranges := objstore.NewRanges(farStore{c.store}, objstore.RangesOptions{AheadBytes: x.ahead})
+			defer ranges.Close()
+			c.takeRequests()
+			begun := time.Now()
+			var wg sync.WaitGroup
+			for i := range x.walks {
+				wg.Go(func() {
+					time.Sleep(time.Duration(i) * x.apart)
+					c.timeScan(t, ranges, 0)
+				})
+			}
+			wg.Wait()
+			took, requests := time.Since(begun), len(c.takeRequests())
+			t.Logf("%d walks over %d blocks with %d MiB: %v, %d requests", x.walks, len(c.entries), x.ahead>>20, took, requests)
+			if took > x.most || requests > x.requests {
+				t.Errorf("at most %v and %d requests were expected", x.most, x.requests)
+			}
+		})
 	}
 }
 
