@@ -488,6 +488,24 @@ func TestReadAhead(t *testing.T) {
 	})
 }
 
+// TestReadAheadFetchesBytesOnce announces a range that contains chunks announced earlier in
+// descending order. A second copy of a chunk would never be read, and would occupy memory.
+func TestReadAheadFetchesBytesOnce(t *testing.T) {
+	s := newTestStore(t)
+	synctest.Test(t, func(t *testing.T) {
+		r, cold := s.open(t, objstore.RangesOptions{AheadBytes: 4000})
+		defer r.Close()
+		cold.Prefetch(3000, 1000)
+		cold.Prefetch(1000, 1000)
+		if !cold.Prefetch(0, 4000) {
+			t.Fatal("the range did not fit in a buffer of its own size")
+		}
+		if err := s.read(t, cold, 0, 4000); err != nil || s.count() != 4 {
+			t.Fatalf("%d requests, want 4: %v", s.count(), err)
+		}
+	})
+}
+
 // TestReadAheadReusesBuffers checks that a consumed chunk's buffer is reused only after its loans
 // are returned.
 func TestReadAheadReusesBuffers(t *testing.T) {

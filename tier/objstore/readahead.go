@@ -1,6 +1,7 @@
 package objstore
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -15,8 +16,8 @@ type readAhead struct {
 	slots chan struct{} // limits prefetch requests so that ordinary reads are not starved
 	limit int64
 
-	mu         sync.Mutex
-	chunks     map[string][]*prefetchChunk // by object name, unordered. mu guards this and the fields below.
+	mu         sync.Mutex                  // guards the fields below
+	chunks     map[string][]*prefetchChunk // by object name, disjoint and sorted by offset
 	bytes      int64
 	count      int
 	spare      [][]byte // buffers of removed chunks; reuse is cheaper than allocation
@@ -123,7 +124,10 @@ func (a *readAhead) startChunk(o *SealedObject, off, end int64) bool {
 	if !a.r.startGoroutine(func() { a.fetchChunk(o, p) }) {
 		return false
 	}
-	a.chunks[o.Name] = append(a.chunks[o.Name], p)
+	at, _ := slices.BinarySearchFunc(a.chunks[o.Name], off, func(q *prefetchChunk, off int64) int {
+		return cmp.Compare(q.off, off)
+	})
+	a.chunks[o.Name] = slices.Insert(a.chunks[o.Name], at, p)
 	a.bytes += p.charged
 	a.count++
 	return true
