@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -426,83 +425,4 @@ func (cc *confChanger) confirmOutcome(c *confChange, st *raft.Status, outcome er
 		return true, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the cluster change could not be confirmed"}
 	}
 	return true, outcome
-}
-
-// proposeAutomatic proposes the changes that the leader makes without a request. It records
-// introductions, raises the feature level, demotes rolled-back members, promotes members that have
-// caught up, and replaces dead ones.
-func (cc *confChanger) proposeAutomatic() error {
-	st := cc.raft.core.Status()
-	if st.MembersPending || st.Role != raft.Leader {
-		return nil
-	}
-	target := failover.AddressesFirst(st.Members, cc.introducer.withIntroductions(st.Members))
-	if cc.failover.ApproveChange(&st, target) != nil {
-		target = st.Members // the changes below need not wait for it
-	}
-	target.Level = cc.nextLevel(&st)
-	if target.Equal(st.Members) {
-		target = cc.introducer.demoteRolledBack(&st)
-	}
-	if target.Equal(st.Members) {
-		target = cc.failover.NextMembers(&st)
-	}
-	var replaced uint64
-	if target.Equal(st.Members) && cc.promoteAt <= cc.raft.ticks {
-		cc.promoteAt = cc.raft.ticks + 1
-		if target = cc.opts.MembershipPolicy.Promoted(&st); target.Equal(st.Members) {
-			target, replaced = cc.opts.MembershipPolicy.Replaced(&st, cc.peers.evidence())
-		}
-	}
-	if target.Equal(st.Members) || membership.CheckQuorum(&st, target, membership.AnyContact) != nil ||
-		cc.failover.ApproveChange(&st, target) != nil {
-		return nil
-	}
-	_, err := cc.raft.core.ProposeMembers(target)
-	switch {
-	case err == nil:
-		cc.logReplacement(replaced)
-		cc.publisher.publish()
-		return nil
-	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded),
-		errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrUnsupported):
-		return nil
-	}
-	return err
-}
-
-// logReplacement logs and counts a removal that this node has proposed under its replacement
-// policy. It does nothing if id is 0.
-func (cc *confChanger) logReplacement(id uint64) {
-	if id != 0 {
-		cc.metrics.replaced.Inc()
-		cc.opts.Logger.Warn("removing a member that has been unreachable for cluster.replace_after", "node", id)
-	}
-}
-
-// updateIsNewLedger clears isNewLedger once a member with an older version takes part.
-func (cc *confChanger) updateIsNewLedger() {
-	cc.isNewLedger = cc.isNewLedger && cc.net.levels().StaysNew(cc.status.Load().Members)
-}
-
-// nextLevel returns the feature level to which this leader raises the cluster automatically.
-func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
-	granted := uint16(cc.identity.level.Load())
-	if cc.isNewLedger && cc.net.levels().StaysNew(st.Members) {
-		granted = identity.Level
-	}
-	return cc.prepareLevel(st.Members, cc.opts.MembershipPolicy.NextLevel(st, cc.net.levels(), granted))
-}
-
-// prepareLevel returns level if the leader may propose it now. Otherwise it returns the cluster's
-// current level. The log cleaner must first mark the leader's own directory. If the log writer had
-// to mark the directory on a full disk, it would block all writes.
-func (cc *confChanger) prepareLevel(members raft.Membership, level uint16) uint16 {
-	if uint32(level) <= cc.identity.level.Load() {
-		return level
-	}
-	if cc.identity.requestedLevel.Swap(uint32(level)) != uint32(level) {
-		cc.cleaner.wake()
-	}
-	return members.Level
 }

@@ -33,15 +33,14 @@ type Options struct {
 	Region   string // this node's region; may be empty
 	Version  string // the version of this binary, which is reported to the other members
 
-	// Initial, Join and Bootstrap determine how a new directory is initialized: as an initial
-	// member of the cluster that Initial lists, as a joining member of the cluster that Join names,
-	// or, with neither, as the only member of a new cluster. If Initial is not empty, a directory
-	// that was bootstrapped with different members is rejected. A directory that already has an
-	// identity ignores Join and Bootstrap. Multiple initial members must first have agreed on their
-	// cluster, and each must have the agreement in its directory.
-	Initial   []Founder
-	Join      *JoinInfo
-	Bootstrap bool // explicitly requests a new cluster; excludes Initial and Join
+	// Initial and Join determine how a new directory is initialized: as an initial member of the
+	// cluster that Initial lists, as a joining member of the cluster that Join names, or, with
+	// neither, as the only member of a new cluster. If Initial is not empty, a directory that was
+	// bootstrapped with different members is rejected. A directory that already has an identity
+	// ignores Join. Multiple initial members must first have agreed on their cluster, and each must
+	// have the agreement in its directory.
+	Initial []Founder
+	Join    *JoinInfo
 
 	// Restore initializes a new directory from a published state instead of an empty ledger. The
 	// result is a new cluster with the members in Initial, which must all restore the same state.

@@ -21,7 +21,6 @@ import (
 func NodeOptions(fsys vfs.FS, c config.Config) node.Options {
 	opts := node.Options{
 		FS: fsys, Dir: c.Node.DataDir, NodeID: c.Node.ID, Region: c.Node.Region,
-		Bootstrap:        c.Cluster.Bootstrap,
 		MembershipPolicy: membership.Policy{Voters: c.Cluster.Voters, ReplaceAfter: c.Cluster.ReplaceAfter, AutoConfirm: c.Cluster.AutoConfirm},
 		Regions:          regions.Options{Preferred: c.Regions.Preferred, ReturnAfter: c.Regions.ReturnAfter},
 		Version:          diag.ReadBuildInfo().Version,
