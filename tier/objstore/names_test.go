@@ -121,6 +121,17 @@ func TestSegmentMetadata(t *testing.T) {
 	})
 }
 
+// TestLongBinaryKeyIsBoundedTightly checks that only trailing 0xff bytes are dropped from the prefix
+// of a long key, and no other bytes that are invalid UTF-8.
+func TestLongBinaryKeyIsBoundedTightly(t *testing.T) {
+	prefix := bytes.Repeat([]byte{0x90}, 200)
+	m := objstore.SegmentMetadata{MaxKey: append(prefix, bytes.Repeat([]byte{0xff}, 100)...)}
+	got, err := objstore.ParseSegmentMetadata(m.Metadata())
+	if want := append(bytes.Clone(prefix[:199]), 0x91); err != nil || !bytes.Equal(got.MaxKey, want) {
+		t.Fatalf("the bound is %x, want %x: %v", got.MaxKey, want, err)
+	}
+}
+
 // FuzzSegmentMetadata feeds the parser lines of "name=value".
 func FuzzSegmentMetadata(f *testing.F) {
 	m := objstore.SegmentMetadata{FirstSeq: 1, LastSeq: 9, Entries: 9, MetaOffset: 4711,

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -57,13 +58,12 @@ func shortBound(key []byte) []byte {
 	if len(key) <= maxBoundBytes {
 		return key
 	}
-	b := bytes.TrimRight(key[:maxBoundBytes], "\xff")
-	if len(b) == 0 {
-		return nil
+	for i, b := range slices.Backward(key[:maxBoundBytes]) {
+		if b != 0xff {
+			return append(bytes.Clone(key[:i]), b+1)
+		}
 	}
-	b = bytes.Clone(b)
-	b[len(b)-1]++
-	return b
+	return nil
 }
 
 // ParseSegmentMetadata is the inverse of SegmentMetadata.Metadata. It ignores unknown names and
