@@ -49,8 +49,9 @@ func (p *payment) retry(after string, nodes ...*process) {
 	}
 }
 
+// TestIdempotencyKeyOutlastsClusterEvents does not run in parallel. A member verifies a large
+// snapshot on a low-priority thread, which the clusters of other tests would starve.
 func TestIdempotencyKeyOutlastsClusterEvents(t *testing.T) {
-	t.Parallel()
 	c := formCluster(t, clusterOptions{env: []string{"SCRIBE_STORAGE_SEAL_BYTES=8MiB", "SCRIBE_STORAGE_WAL_FILE_BYTES=1MiB",
 		"SCRIBE_STORAGE_KEEP_LOG_BYTES=1MiB", "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=" + t.TempDir()}})
 	first := c.leader()
