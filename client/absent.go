@@ -26,12 +26,15 @@ var errLimitedStaleness = fmt.Errorf("%w: the access key has prefixes and may no
 
 func isNotFound(err error) bool { return IsCode(err, CodeKeyNotFound, CodeVersionNotFound) }
 
-// proofRequestError converts the error of a request for a proof. A "not found" response to such a
-// request contradicts an earlier response. The "not found" error must not reach the caller, who
-// would mistake it for a proven absence.
+// isAboutKey reports whether err is a statement about a key: "not found" or a failed condition.
+func isAboutKey(err error) bool { return isNotFound(err) || IsCode(err, CodePreconditionFailed) }
+
+// proofRequestError converts the error of a request for a proof. A statement about a key is never a
+// valid response to such a request. It must not reach the caller, who would mistake it for a proven
+// one.
 func proofRequestError(what string, err error) error {
 	switch {
-	case isNotFound(err):
+	case isAboutKey(err):
 		return invalidProof("document", "%s: %v", what, err)
 	case IsCode(err, CodeForbidden) && !Refused(err) && !errors.Is(err, ErrUnprovable):
 		return fmt.Errorf("%w: %s: %w", ErrUnprovable, what, err)

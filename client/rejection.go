@@ -64,7 +64,7 @@ func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []r
 // statement. Otherwise, the key's state at any ledger size >= since can justify it.
 func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []requestedOp, since uint64) error {
 	rejection, ok := errors.AsType[*Error](err)
-	if !ok || !isNotFound(err) && rejection.Code != CodePreconditionFailed || wc.c.opts.InclusionOnly {
+	if !ok || !isAboutKey(err) || wc.c.opts.InclusionOnly {
 		return err
 	}
 	i := 0
@@ -77,7 +77,7 @@ func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []req
 	} else if failure = wc.proveRejection(ctx, rejection, &ops[i], since); failure == nil {
 		return err
 	}
-	failure = fmt.Errorf("verifying the response %q: %w", rejection.Code, failure)
+	failure = fmt.Errorf("verifying the response %q: %w", rejection.Code, proofRequestError("fetching the proof", failure))
 	if unknown, ok := errors.AsType[*OutcomeUnknownError](err); ok {
 		return &OutcomeUnknownError{IdempotencyKey: unknown.IdempotencyKey, Err: failure}
 	}
@@ -106,7 +106,7 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 		}
 		if len(older) == 0 {
 			if older, err = w.next(ctx); err != nil {
-				return proofRequestError("proving the key's versions", err)
+				return err
 			}
 		}
 		if s.proven.AsOf, state = state.Seq, nil; len(older) > 0 {

@@ -121,7 +121,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 		}})
 	if err == nil {
 		err = w.checkOutcomes(ctx, outcomes)
-	} else if w.c.verifiesReads() && isNotFound(err) { // Only an operation can be "not found".
+	} else if w.c.verifiesReads() && isAboutKey(err) { // Only an operation has a key.
 		w.unknown = true
 		err = proofRequestError("sending the operations", err)
 	}

@@ -211,8 +211,16 @@ func TestRejectionsAreProven(t *testing.T) {
 		c, m := meddledClient(t, s, client.Options{})
 		m.reject(status, code, "PUT", "DELETE", "POST")
 		for i, err := range writes(c, "live", "none") {
-			if !isUnknownAndRefused(err) && (i != 2 || status != 412) { // A stream's own 412 is about no key.
+			if !isUnknownAndRefused(err) {
 				t.Errorf("false %d for write %d: %v", status, i, err)
+			}
+		}
+		// A rejected request for the proof must not be mistaken for a rejection of the write.
+		c, m = meddledClient(t, s, client.Options{})
+		m.reject(status, code, "GET /v1/proof/")
+		for i, err := range writes(c, "none", "live") {
+			if !isUnknownAndRefused(err) || client.IsCode(err, code) {
+				t.Errorf("%d for the proof of rejection %d: %v", status, i, err)
 			}
 		}
 	}

@@ -204,15 +204,20 @@ func (s *session) checkReceipts(g *gateway) {
 		s.wantError(r, rejected)
 	}
 
-	m := &meddler{}
-	m.reject(412, client.CodePreconditionFailed, "PUT", "POST /v1/batch")
-	g.use(m)
-	s.wantError(s.put("absent", "v").with("if_absent", true), rejected)
-	s.wantError(batchRequest(s.put("absent", "v").with("if_absent", true)), rejected)
-	m = &meddler{}
-	m.reject(404, client.CodeKeyNotFound, "DELETE")
-	g.use(m)
-	s.wantError(s.on("delete", "k"), rejected)
+	// The proxy rejects only the write, and then also the request for the rejection's proof.
+	for _, routes := range [][]string{{"PUT", "POST", "DELETE"}, {"PUT", "POST", "DELETE", "GET /v1/proof/"}} {
+		m := &meddler{}
+		m.reject(412, client.CodePreconditionFailed, routes...)
+		g.use(m)
+		s.wantError(s.put("absent", "v").with("if_absent", true), rejected)
+		s.wantError(batchRequest(s.put("absent", "v").with("if_absent", true)), rejected)
+		s.wantError(bulk, rejected)
+		m = &meddler{}
+		m.reject(404, client.CodeKeyNotFound, routes...)
+		g.use(m)
+		s.wantError(s.on("delete", "k"), rejected)
+		s.wantError(bulk, rejected)
+	}
 
 	g.use(&meddler{func(r *http.Request) *http.Response {
 		r.Header.Del("If-None-Match")

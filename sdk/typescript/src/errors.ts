@@ -147,6 +147,11 @@ export function isNotFound(error: unknown): error is ServerError {
   return hasCode(error, "key_not_found", "version_not_found");
 }
 
+/** Reports whether an error is a statement about a key, which must be proven like a read. */
+export function isRejection(error: unknown): error is ServerError {
+  return isNotFound(error) || hasCode(error, "precondition_failed");
+}
+
 /** Enforces one rule of verification. */
 export function check(holds: unknown, violation: string): asserts holds {
   if (!holds) throw new VerificationError(`verification failed: ${violation}`);

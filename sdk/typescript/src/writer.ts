@@ -2,7 +2,7 @@ import { type CallOptions, Mutex, sleep } from "./base/async.js";
 import { type ByteString, type Data, toBytes, toText } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import { toKey } from "./base/keyrange.js";
-import { OutcomeUnknownError, ServerError, checkArgument } from "./errors.js";
+import { OutcomeUnknownError, ServerError, checkArgument, isRejection } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
 import { errorOfProblem } from "./http/problem.js";
 import type { Request, Transport } from "./http/transport.js";
@@ -18,13 +18,7 @@ import { type Condition, type SubjectOption, checkOptions } from "./options.js";
 import { type Appended, type Digest, proveAppended } from "./proven/appended.js";
 import { isJustified } from "./proven/conditions.js";
 import { type Prover, proofFailure } from "./proven/prover.js";
-import {
-  digestOf,
-  forgiveFailover,
-  isRejection,
-  unjustified,
-  verifyReceipt,
-} from "./proven/writes.js";
+import { digestOf, forgiveFailover, unjustified, verifyReceipt } from "./proven/writes.js";
 import { type Claim, parsePlainReceipt, parseReceipt, randomKey } from "./writes.js";
 
 const MAX_CHUNK_OPS = 4096;

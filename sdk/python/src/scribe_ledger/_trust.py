@@ -7,6 +7,7 @@ from contextlib import suppress
 from datetime import datetime, timezone
 
 from ._errors import (
+    ConditionFailedError,
     ForbiddenError,
     ForkError,
     NotFoundError,
@@ -62,12 +63,12 @@ class Trust:
         params: Params | None = None,
         limit: int = _MAX_PROOF_BYTES,
     ) -> bytes:
-        """Fetch a proof. "Not found" is never a valid response, because absence has a proof too."""
+        """Fetch a proof. "Not found" and "condition failed" are invalid, because they need one."""
         target, headers = build_target(path, key, params), {"X-Scribe-Signature": "required"}
         try:
             request = Request("GET", target, headers, limit=limit)
             return (await self._transport.send(request)).body
-        except NotFoundError as error:
+        except (ConditionFailedError, NotFoundError) as error:
             raise VerificationError(f"invalid proof: the server withholds it: {error}") from None
         except ForbiddenError as error:
             raise ProofDeniedError(

@@ -9,10 +9,13 @@ from typing import Any
 from ._appended import Appended
 from ._encoding import Key, Value, decode_key
 from ._errors import (
+    ConditionFailedError,
+    NotFoundError,
     OutcomeUnknownError,
     ScribeError,
     ServerError,
     UnavailableError,
+    VerificationError,
     outcome_unknown,
 )
 from ._operations import NO_JSON, Delete, Operation, Put, encode_fields, has_condition
@@ -148,9 +151,17 @@ class AsyncWriter:
 
         headers = transport.retention_header() | {"Content-Type": "application/x-ndjson"}
         body = bytes(self._body)
-        await transport.send(
-            Request("POST", "/v1/stream", headers, body, is_write=True, is_stream=True, check=parse)
+        request = Request(
+            "POST", "/v1/stream", headers, body, is_write=True, is_stream=True, check=parse
         )
+        try:
+            await transport.send(request)
+        except (ConditionFailedError, NotFoundError) as rejection:
+            if not checks:
+                raise
+            self._may_be_applied = True
+            message = f"the rejection names no operation of the request: {rejection}"
+            raise VerificationError(message) from None
         return outcomes
 
     async def _check(self, outcomes: list[Claim | ServerError]) -> None:

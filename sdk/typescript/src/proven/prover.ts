@@ -6,7 +6,7 @@ import {
   VerificationError,
   check,
   hasCode,
-  isNotFound,
+  isRejection,
 } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { isDotSegment, keyPath, timeParameter, withQuery } from "../http/url.js";
@@ -221,11 +221,11 @@ export class Prover {
 }
 
 /**
- * Converts the error of a request for a proof. "Not found" or "erased" contradicts an earlier
- * response, and must not reach the caller, who would mistake it for a proven one.
+ * Converts the error of a request for a proof. "Not found", "erased" and a failed condition are
+ * invalid responses, and must not reach the caller, who would mistake them for proven ones.
  */
 export function proofFailure(cause: unknown): unknown {
-  if (isNotFound(cause) || hasCode(cause, "erased")) {
+  if (isRejection(cause) || hasCode(cause, "erased")) {
     return new VerificationError(
       `verification failed: the server withholds a proof: ${cause.message}`,
       { cause },

@@ -1,13 +1,6 @@
 import { toByteString, toBytes, toText } from "../base/bytes.js";
 import { hashValue, sha256 } from "../base/sha256.js";
-import {
-  OutcomeUnknownError,
-  type ServerError,
-  VerificationError,
-  check,
-  hasCode,
-  isNotFound,
-} from "../errors.js";
+import { OutcomeUnknownError, VerificationError, check, isRejection } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { ValueUpload } from "../http/upload.js";
 import type { Operation } from "../operation.js";
@@ -25,11 +18,6 @@ export interface CheckedWrite {
   prove: boolean;
   upload?: ValueUpload;
   send: () => Promise<Claim>;
-}
-
-/** Reports whether an error is a statement about a key, which must be proven like a read. */
-export function isRejection(error: unknown): error is ServerError {
-  return isNotFound(error) || hasCode(error, "precondition_failed");
 }
 
 export function digestOf({ value }: Operation): Digest {
