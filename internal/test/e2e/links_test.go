@@ -43,6 +43,8 @@ type condition struct {
 	jitter  time.Duration // maximum additional delay
 	loss    float64       // fraction of packets delayed by a round trip, with head-of-line blocking as in TCP
 	rate    int           // bytes per second, shared by all connections of the link; 0 is unlimited
+
+	appendsStalled bool // like stalled, but only for log appends, so heartbeats still arrive
 }
 
 // sampleDelay returns a random transit time for one packet.
@@ -64,6 +66,7 @@ func (l *links) sharedLink(d direction) direction {
 type proxiedConn struct {
 	direction
 	near, far net.Conn
+	appends   bool          // the connection carries log appends
 	ended     chan struct{} // closed when either side has ended
 	once      sync.Once
 }
@@ -133,6 +136,7 @@ func (l *links) forward(d direction, target string, near net.Conn, hello []byte)
 		return
 	}
 	w := &proxiedConn{direction: d, near: near, far: far, ended: make(chan struct{})}
+	w.appends = hello != nil && hello[helloClass] == classEntries
 	if !l.admit(w) {
 		w.end()
 		return
@@ -253,14 +257,13 @@ func (l *links) conditionOf(d direction) condition {
 	return l.state[d]
 }
 
-// awaitOpen waits until the direction is not stalled. It returns false if the connection closes
-// first.
+// awaitOpen waits until the connection is not stalled. It returns false if it closes first.
 func (l *links) awaitOpen(w *proxiedConn) bool {
 	for {
 		l.mu.Lock()
-		stalled, changed := l.state[w.direction].stalled, l.changed
+		c, changed := l.state[w.direction], l.changed
 		l.mu.Unlock()
-		if !stalled {
+		if stalled := c.stalled || c.appendsStalled && w.appends; !stalled {
 			return true
 		}
 		select {
@@ -311,7 +314,11 @@ func (l *links) apply() {
 	l.changed = make(chan struct{})
 }
 
-const helloHeader = 64 // fixed part of a hello; the address and checksum follow
+const (
+	helloHeader  = 64 // fixed part of a hello; the address and checksum follow
+	helloClass   = 10 // offset of the connection's class in a hello
+	classEntries = 3  // the class that carries log appends
+)
 
 // readDialer reads the hello that opens a peer connection and returns the dialer's ID and the bytes
 // read.

@@ -58,7 +58,7 @@ var stateRoutes = []struct {
 	{public, "", "GET /health, GET /readyz, GET /livez, GET /checkpoint/key"},
 }
 
-// A nodeState puts a real node into one state.
+// A nodeState puts a real node into one state, which must last however slowly the test runs.
 type nodeState struct {
 	name string
 	// why is part of the message with which the node rejects requests, because it cannot know the
@@ -77,7 +77,7 @@ var nodeStates = []nodeState{
 		return s, addRoleKeys(protect(t, s))
 	}},
 	{name: "draining", newState: func(t *testing.T) (*process, map[string]string) {
-		s := start(t, options{env: []string{"SCRIBE_HTTP_DRAIN_TIME=1m"}})
+		s := start(t, options{env: []string{"SCRIBE_HTTP_DRAIN_TIME=10m"}})
 		secrets := addRoleKeys(protect(t, s))
 		s.signal(syscall.SIGTERM)
 		s.awaitRejection(secrets["admin"], "/readyz", "shutting down")
@@ -124,11 +124,12 @@ var nodeStates = []nodeState{
 	}},
 	{"catching up", "is lagging", []routeKind{monitoring}, "", func(t *testing.T) (*process, map[string]string) {
 		c, follower, secrets := formProtectedCluster(t, clusterOptions{linked: true, env: []string{"SCRIBE_RAFT_ELECTION_MAX=2s"}})
+		// A lagging node answers /checkpoint/key only when its read barrier times out.
+		follower.stop()
+		follower.start("SCRIBE_HTTP_REQUEST_TIMEOUT=500ms")
+		follower.awaitStatus(secrets["admin"], 404)
 		leader := c.leader()
-		c.links.setBetween([]*peer{follower}, c.except(follower), condition{rate: 256 << 10})
-		for i := range 120 { // 15 seconds on that link
-			leader.put(fmt.Sprint("bulk", i), strings.Repeat("v", 32<<10))
-		}
+		c.links.setBetween([]*peer{follower}, c.except(follower), condition{appendsStalled: true})
 		leader.do("POST", "/v1/admin/keys", []byte(`{"name":"late","role":"reader"}`), "Content-Type", "application/json").wantStatus(201)
 		return follower.process, secrets
 	}},
