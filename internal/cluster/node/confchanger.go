@@ -45,7 +45,7 @@ type confChanger struct {
 	finished    []finishedChange
 	joinGuard   joinGuard
 	promoteAt   uint64 // the tick at which the leader next looks for members that have caught up
-	isNewLedger bool   // this process created the ledger, and no older version takes part
+	isNewLedger bool   // the log was unused at startup, and no older version takes part
 }
 
 // A finishedChange is the outcome of a change that another node requested.

@@ -43,3 +43,18 @@ func (il *initialLevel) await(ctx context.Context) {
 		}
 	}
 }
+
+// isUnusedLog reports whether a log may be that of a new ledger. Such a log ends at the seal point,
+// which is not 0 after a restore. If the first start after a bootstrap was interrupted, the log
+// has entries, but no commands. A log that cannot be read counts as used.
+func isUnusedLog(log raft.LogReader, sealIndex uint64) bool {
+	if sealIndex > 0 {
+		return log.LastIndex() == sealIndex
+	}
+	for index := uint64(1); index <= log.LastIndex(); index++ {
+		if entries, err := log.Entries(index, index+1, 0); err != nil || entries[0].Kind == raft.EntryNormal {
+			return false
+		}
+	}
+	return true
+}

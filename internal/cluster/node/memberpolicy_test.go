@@ -109,6 +109,7 @@ func TestUpgradeFromLevel0(t *testing.T) {
 	for _, auto := range []bool{false, true} {
 		c := newCluster(t, 3, func(o *Options) { o.MembershipPolicy.AutoConfirm = auto })
 		c.expectLevel(0, nodeapi.UpgradeRolling)
+		c.mustWrite(c.leader(), "written", "at level 0")
 		for _, m := range c.nodes {
 			c.kill(m.id)
 			c.restart(m.id)

@@ -198,8 +198,7 @@ func (n *Node) openCore() error {
 	n.applied.index.Store(index)
 	n.clock.inheritAges()
 	n.auth.justJoined.Store(len(n.identity.record.Founding) == 0 && n.log.LastIndex() == 0)
-	// The log of a restored ledger starts at its seal point.
-	n.loop.confChanger.isNewLedger = n.log.LastIndex() == index && n.identity.isInitialMembership(members)
+	n.loop.confChanger.isNewLedger = isUnusedLog(n.log, index) && n.identity.isInitialMembership(members)
 	n.undecided.through.Store(n.log.LastIndex())
 	n.loop.publisher.publish()
 	if n.status.Load().Members.SoleVoter(n.opts.NodeID) && !n.failover.Passive() {
