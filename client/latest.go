@@ -197,7 +197,7 @@ type LatestOptions struct {
 // Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
 	l, err := c.versions.proveLatest(ctx, key, o, false)
-	if isNotFound(err) { // Absence is a result with a proof, not an error.
+	if isAboutKey(err) { // Absence is a result with a proof, not an error.
 		err = proofRequestError("proving the newest version", err)
 	}
 	return l, err

@@ -223,7 +223,11 @@ func TestNotFoundIsProven(t *testing.T) {
 			}
 		}
 	}
-	_, err := denying(403, client.CodeForbidden, "/v1/proof/latest/").Get(t.Context(), "none", client.GetOptions{})
+	_, err := denying(412, client.CodePreconditionFailed, "/").VerifyLatest(t.Context(), "a", client.LatestOptions{})
+	if !client.Refused(err) || client.IsCode(err, client.CodePreconditionFailed) {
+		t.Errorf("a failed condition instead of a proof: %v", err)
+	}
+	_, err = denying(403, client.CodeForbidden, "/v1/proof/latest/").Get(t.Context(), "none", client.GetOptions{})
 	if !errors.Is(err, client.ErrUnprovable) || client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
 		t.Errorf("read without a proof: %v", err)
 	}
