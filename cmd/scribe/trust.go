@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -75,10 +76,11 @@ func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Cli
 }
 
 // presentedKeys returns the verifier keys that the server claims to have, or none if it responds
-// without any.
+// without any. A 503 response is an error, unless the client already has keys.
 func presentedKeys(ctx context.Context, c *client.Client) ([]string, error) {
 	keys, err := c.FetchVerifiers(ctx)
-	if errors.As(err, new(*client.Error)) {
+	response, ok := errors.AsType[*client.Error](err)
+	if ok && (response.Status != http.StatusServiceUnavailable || len(c.Verifiers()) > 0) {
 		return nil, nil
 	}
 	return keys, err

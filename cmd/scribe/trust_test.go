@@ -211,3 +211,13 @@ func TestVerifyWhileNoMemberCanSign(t *testing.T) {
 	l.salt = "rewritten"
 	c.expect(exitFailure, "not the one seen before", "verify", "a")
 }
+
+// TestVerifyWhileTheKeyIsUnavailable checks that a temporary error is not mistaken for a ledger
+// without a signing key, or for a server that hides its key.
+func TestVerifyWhileTheKeyIsUnavailable(t *testing.T) {
+	l, c, _ := newSignedCLI(t)
+	c.intercept(l, "/checkpoint/key", http.StatusServiceUnavailable, "no_signer")
+	c.expect(exitFailure, "no_signer", "verify", "a")
+	c.expect(exitOK, "", "verify", "a", "--key", l.key.Verifier())
+	c.expect(exitFailure, "no_signer", "verify", "a")
+}
