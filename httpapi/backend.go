@@ -132,8 +132,8 @@ type Synchronizer interface {
 	// writes that this node served before it restarted. A nil end means no upper bound.
 	Undecided(start, end []byte) error
 	// Covering returns the published signed checkpoint once it covers size entries, and requests a
-	// signature if necessary. It returns sign.ErrNoSigner while no member can sign, or
-	// *nodeapi.Unavailable.
+	// signature if necessary. With size 0, a member also waits for a signing key that belongs to
+	// its cluster. It returns sign.ErrNoSigner while no member can sign, or *nodeapi.Unavailable.
 	Covering(ctx context.Context, size uint64) (sign.Signed, error)
 	// Provable prepares for proofs of absence, which cover only sorted entries. It returns once
 	// such proofs cover at least the first size entries and the newest versions of the keys in

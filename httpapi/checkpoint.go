@@ -61,6 +61,9 @@ func (h proofHandler) getVerifierKeys(c *call) error {
 			return err
 		}
 	}
+	if err := h.awaitOwnSigningKey(c); err != nil {
+		return err
+	}
 	state := h.backend.Signing()
 	if state == nil {
 		state = c.read.awaitSigningState()
@@ -75,6 +78,22 @@ func (h proofHandler) getVerifierKeys(c *call) error {
 	}
 	c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
 	c.resp.sendText(string(c.resp.out))
+	return nil
+}
+
+// awaitOwnSigningKey waits while the ledger still has the signing key of the cluster from which it
+// was restored or recovered. A client that saved that key could not verify later checkpoints.
+func (h proofHandler) awaitOwnSigningKey(c *call) error {
+	cluster := h.backend.Status().ClusterID
+	if !h.backend.Signing().Inherited(cluster) {
+		return nil
+	}
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	// The new key is enough. Witnesses cannot cosign a checkpoint until they have been given it.
+	if _, err := h.backend.Covering(wait, 0); err != nil && h.backend.Signing().Inherited(cluster) {
+		return err
+	}
 	return nil
 }
 

@@ -47,7 +47,7 @@ type laggingMember struct {
 }
 
 func (b *laggingMember) Signing() *sign.State {
-	return &sign.State{Keys: []sign.Public{{Verifier: b.key}}}
+	return &sign.State{Cluster: b.Status().ClusterID, Keys: []sign.Public{{Verifier: b.key}}}
 }
 
 func (b *laggingMember) Barrier(context.Context) error {
@@ -58,5 +58,42 @@ func (b *laggingMember) Barrier(context.Context) error {
 func TestLaggingMemberShowsTheNewKey(t *testing.T) {
 	if got := doRequest(New(Options{Backend: Always(&laggingMember{newModel(), "old"})}), "GET /checkpoint/key", ""); got.body != "new\n" {
 		t.Errorf("status %d: %s", got.status, got.body)
+	}
+}
+
+// restoredMember has the signing key of the former cluster until Covering installs next.
+type restoredMember struct {
+	*model
+	state, next *sign.State
+	err         error // returned by Covering
+}
+
+func (b *restoredMember) Signing() *sign.State { return b.state }
+
+func (b *restoredMember) Covering(context.Context, uint64) (sign.Signed, error) {
+	b.state = b.next
+	return sign.Signed{}, b.err
+}
+
+func TestRestoredMemberWaitsForItsOwnKey(t *testing.T) {
+	m := newModel()
+	inherited := &sign.State{Cluster: "former", Keys: []sign.Public{{Verifier: "old"}}}
+	own := &sign.State{Cluster: m.Status().ClusterID, Keys: []sign.Public{{Verifier: "new"}}}
+	for name, tc := range map[string]struct {
+		next   *sign.State
+		err    error
+		status int
+		body   string
+	}{
+		"the key arrives":              {own, nil, 200, "new\n"},
+		"witnesses still need the key": {own, sign.ErrNoSigner, 200, "new\n"},
+		"no member can generate a key": {inherited, sign.ErrNoSigner, 503, `"no_signer"`},
+		"an archive reader":            {inherited, nil, 200, "old\n"},
+	} {
+		backend := &restoredMember{m, inherited, tc.next, tc.err}
+		got := doRequest(New(Options{Backend: Always(backend)}), "GET /checkpoint/key", "")
+		if got.status != tc.status || !strings.Contains(got.body, tc.body) {
+			t.Errorf("%s: got %d %q, want %d %q", name, got.status, got.body, tc.status, tc.body)
+		}
 	}
 }

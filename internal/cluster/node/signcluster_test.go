@@ -234,6 +234,26 @@ func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
 	}
 }
 
+// TestRecoveredLedgerWithoutAKey checks that the former cluster's checkpoint still proves its
+// entries, but does not satisfy a caller that waits for this cluster's signing key.
+func TestRecoveredLedgerWithoutAKey(t *testing.T) {
+	c := newSigningCluster(t, 3, nil)
+	c.awaitSigning()
+	last := c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
+	c.tick(20)
+	for _, m := range c.nodes {
+		c.kill(m.id)
+	}
+	c.recoverMember(1)
+	c.member(1).opts.Signing.Holders = []uint64{2}
+	c.restart(1)
+	c.mustWrite(c.leader(), "key", "later")
+	c.mustCover(c.leader(), last.Size)
+	if s, err := c.covering(c.leader(), 0); !errors.Is(err, sign.ErrNoSigner) {
+		t.Errorf("got checkpoint %q and error %v, want ErrNoSigner", s.Note, err)
+	}
+}
+
 // TestCallersWaitForNewLeader checks that callers wait again under a new leader, even if earlier
 // callers gave up because no member could sign.
 func TestCallersWaitForNewLeader(t *testing.T) {

@@ -131,7 +131,7 @@ func (p *Pending) Outcome() (signed sign.Signed, err error, done bool) {
 // the zero value. It prefers a cosigned one.
 func (d *Daemon) servableCheckpoint(s *sign.State, size uint64) sign.Signed {
 	switch {
-	case s == nil:
+	case s == nil, size == 0 && s.Inherited(d.host.ClusterID):
 	case s.Shown.Note != "" && s.Shown.Size >= size:
 		return s.Shown
 	case !d.opts.CosignRequired && s.Newest.Size >= size:
@@ -142,7 +142,8 @@ func (d *Daemon) servableCheckpoint(s *sign.State, size uint64) sign.Signed {
 
 // Covering returns a servable signed checkpoint that covers the first size entries. If no such
 // checkpoint exists yet, it requests one and waits up to the signing timeout in Options. It fails
-// immediately while signing is known to be stalled.
+// immediately while signing is known to be stalled. With size 0, it also waits until a restored or
+// recovered ledger has a signing key that belongs to this cluster.
 //
 // It returns sign.ErrNoSigner, *nodeapi.Unavailable, or merkle.ErrRange if this node has fewer than
 // size entries.

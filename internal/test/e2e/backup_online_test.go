@@ -104,6 +104,9 @@ func TestBackupUnderLoad(t *testing.T) {
 			place.restore(t, first.dir, last)
 			first.start()
 			again.awaitReady(first)
+			if strings.Contains(string(first.get("/checkpoint/key").body), key) {
+				t.Error("the restored node serves the former cluster's verifier key")
+			}
 			second := again.addJoiner(first)
 			second.start()
 			again.awaitReady(second)
