@@ -139,9 +139,10 @@ func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 	}
 }
 
-// findEnd makes progress toward a provable end of the period. latest is the time of the newest
-// bound, which is a segment record that can delimit a period. The period may end at that time only
-// if it then includes the first size entries.
+// findEnd prepares another attempt to prove the period. It either moves the period's end to latest,
+// or asks the node to record a new bound. A bound is a segment record that can delimit a period,
+// and latest is the time of the newest one. Except in an archive, the end moves only if the
+// ledger's first size entries are all older than latest.
 func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64) error {
 	if _, isArchive := r.backend.(Archive); isArchive {
 		if r.claim.To != evidence.OpenEnd || latest <= r.claim.From {

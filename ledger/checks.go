@@ -89,8 +89,9 @@ func (a *applier) evaluateChecks(checks []Check, size uint64, older []Lookup) er
 	return nil
 }
 
-// withoutIndexEntries returns checks whose ranges end before the index entries. The rows of a
-// document outside a range must not cause a conflict.
+// withoutIndexEntries returns checks whose ranges end before the index entries. Otherwise, writing
+// a document outside a checked range could cause a conflict, because its index rows could fall
+// inside that range.
 func withoutIndexEntries(checks []Check) []Check {
 	checks = slices.Clone(checks)
 	for i, c := range checks {

@@ -35,7 +35,7 @@ func (l *Ledger) SubjectStatus(id erasure.SubjectID) (erasure.Status, error) {
 
 // ErrRootInUse indicates that a ledger cannot have subjects, because a client has written a key with
 // the prefix system.Root.
-var ErrRootInUse = errors.New("subjects need the keys that start with 12 bytes 0xFF")
+var ErrRootInUse = errors.New("cannot use subjects: erasure reserves the keys that start with twelve 0xFF bytes")
 
 // CheckErasureChange returns the state after c, or the reason why c cannot be applied now:
 // ErrRootInUse or an error of erasure.State.Apply.

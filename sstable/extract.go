@@ -7,8 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// extractShare limits extracts: a block's visible puts are extracted only if they are at most
-// 1/extractShare of its entries.
+// extractShare limits the size of an extract. A data block gets an extract only if its live puts
+// make up at most 1/extractShare of its entries.
 const extractShare = 8
 
 // An extract is a head block in memory, with the puts of one data block that are live at a seq.

@@ -148,7 +148,7 @@ func (t *Table) locateSeq(seq uint64, fill bool) (*dataBlock, int, error) {
 	}
 	i := int(ordinal - at.firstOrdinal())
 	if got := b.seq(i); got != seq {
-		return nil, 0, t.corruptError(at.handle().Offset, fmt.Errorf("seq index maps entry %d to the position of entry %d", seq, got))
+		return nil, 0, t.corruptError(at.handle().Offset, fmt.Errorf("invalid seq index: a lookup of seq %d found seq %d", seq, got))
 	}
 	return b, i, nil
 }

@@ -146,7 +146,7 @@ func (it *SeqIter) readEntry(seq, ordinal uint64) (err error) {
 	i := int(ordinal - it.inBlock.first)
 	if got := it.b.seq(i); got != seq {
 		offset := t.seqs.tileHandle((seq - t.props.FirstSeq) / seqTileWidth).Offset
-		return t.corruptError(offset, fmt.Errorf("seq index maps entry %d to the position of entry %d", seq, got))
+		return t.corruptError(offset, fmt.Errorf("invalid seq index: a lookup of seq %d found seq %d", seq, got))
 	}
 	it.stored, it.isLarge = it.b.storedValue(i), it.b.isLarge(i)
 	if err := t.fillEntry(e, it.b, i, it.isLarge, &it.keys); err != nil {

@@ -52,10 +52,10 @@ type classifiedSegment struct {
 	evictable bool // its file can be evicted now
 }
 
-// planByRule plans one round. Files with the verdict released are always evicted. Other files are
-// evicted only when space is short, least read first. limit caps the total file size unless it is
-// 0, and free is the available disk space. Kept segments are fetched newest first, space
-// permitting.
+// planByRule plans one round. It evicts every evictable file that the rule does not select. It
+// evicts other files only when space is short, ordered by fewest failures, then by verdict, then by
+// fewest reads. limit caps the total file size unless it is 0, and free is the available disk
+// space. Kept segments are fetched newest first, space permitting.
 func planByRule(segments []classifiedSegment, limit, free uint64) (evictions, fetches []placement) {
 	var local uint64
 	for _, g := range segments {

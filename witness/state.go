@@ -110,8 +110,8 @@ func backoffFor(failures int) time.Duration {
 	return min(d, maxBackoff)
 }
 
-// markAhead records that the witness has cosigned more entries than the ledger has signed. It is
-// queried again later, because the missing entries may still arrive.
+// markAhead records that the witness has cosigned more entries than the ledger has signed. The
+// witness is queried again later, because the entries that the ledger lacks may still arrive.
 func (s *witnessState) markAhead(size, newest uint64, now time.Time) {
 	if s.ahead.IsZero() {
 		s.ahead = now

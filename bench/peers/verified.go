@@ -59,7 +59,7 @@ func verifiedCall(c *client.Client, k kind) call {
 			return 0, err
 		}
 		if v.Proven.Guarantee != client.Current {
-			return 0, fmt.Errorf("the read has the guarantee %v", v.Proven.Guarantee)
+			return 0, fmt.Errorf("the read is not proven current: its guarantee is %v", v.Proven.Guarantee)
 		}
 		return len(v.Data), nil
 	}

@@ -64,7 +64,7 @@ func (m *comparison) readIncluded(ctx context.Context, key string) error {
 func (m *comparison) readNewest(ctx context.Context, key string) error {
 	v, err := m.client.Get(ctx, key, client.GetOptions{})
 	if err == nil && v.Proven.Guarantee != client.Current {
-		err = fmt.Errorf("the read has the guarantee %q", v.Proven.Guarantee)
+		err = fmt.Errorf("the read is not proven current: its guarantee is %q", v.Proven.Guarantee)
 	}
 	return err
 }

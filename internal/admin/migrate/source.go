@@ -89,7 +89,8 @@ func (t *transaction) add(c change) error {
 
 type digest = [sha256.Size]byte
 
-// hashChange returns the hash of a put or delete. The key is the source's.
+// hashChange returns the hash of a put or delete. key is the key in the source database, without
+// the destination's prefix.
 func hashChange(key string, value []byte, isDelete bool) digest {
 	h, kind := sha256.New(), byte('p')
 	if isDelete {

@@ -19,8 +19,8 @@ type keyState struct {
 // stop the run.
 const maxGuardFailures = 2
 
-// A planner decides what happens to the writes of a tail, which it must be given in order. It
-// performs no I/O.
+// A planner decides whether to append, skip or report each unreplicated write of a lost region. The
+// caller must pass the writes in order. A planner performs no I/O.
 type planner struct {
 	retried   map[uint64]bool   // the writes that their clients have repeated, by first seq
 	lastRetry map[string]uint64 // for each key, the last of those writes that has it

@@ -81,7 +81,7 @@ func (x *Tree) hashLeaves(level uint, index uint64) merkle.Hash {
 	return merkle.NodeHash(x.hashLeaves(level-1, 2*index), x.hashLeaves(level-1, 2*index+1))
 }
 
-// computeNodes computes the stored nodes and the root from the order.
+// computeNodes computes x.levels and x.root from the sorted entries in x.order.
 func (x *Tree) computeNodes() {
 	nodes := make([]merkle.Hash, len(x.order)>>lowestLevel)
 	for i := range nodes {
