@@ -177,8 +177,8 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 		g.streams[id] = s
 		g.unacked += len(payload)
 	case http2.FrameHeaders:
-		if !flags.Has(http2.FlagHeadersEndHeaders) || flags.Has(http2.FlagHeadersPadded|http2.FlagHeadersPriority) {
-			return out, fmt.Errorf("a HEADERS frame with flags %#x", flags)
+		if !flags.Has(http2.FlagHeadersEndHeaders) || flags&(http2.FlagHeadersPadded|http2.FlagHeadersPriority) != 0 {
+			return out, fmt.Errorf("HEADERS frame has unsupported flags %#x", flags)
 		}
 		g.status, g.message = "", ""
 		if _, err := g.decoder.Write(payload); err != nil {
