@@ -82,7 +82,7 @@ func (s *indexStatement) appendRows(g *shownLeaves) error {
 	return nil
 }
 
-// mayHideRows reports whether a gap before g.records[i] can contain keys of the span.
+// mayHideRows reports whether leaves omitted just before g.records[i] could have keys in s.span.
 func (s *indexStatement) mayHideRows(g *shownLeaves, i int) bool {
 	isAfterSpan := i > 0 && g.records[i-1].Op != tlog.OpSegment && bytes.Compare(g.records[i-1].Key, s.span.End) >= 0
 	isBeforeSpan := i < len(g.records) && (g.records[i].Op == tlog.OpSegment || bytes.Compare(g.records[i].Key, s.span.Start) <= 0)

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// Replica is implemented by a Backend that may know the age of its state.
+// Replica is an optional interface of a Backend that reports how stale its state is, if known.
 type Replica interface {
 	Staleness() clock.Staleness
 	// SignedTime returns the latest signed time that a checkpoint of the given size covers.

@@ -91,8 +91,8 @@ func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
 	}
 }
 
-// addKey retries a change of the access keys until it succeeds, change returns errKeyNotNeeded, or
-// ctx is done. It reports whether the change was made. what names the key in the log.
+// addKey applies change to the key table and reports whether it succeeded. It retries until ctx is
+// done or the error is errKeyNotNeeded. The parameter what describes the key in log messages.
 func (p *process) addKey(ctx context.Context, what, principal string, change func(*access.Table) (access.Change, error)) bool {
 	var logged time.Time
 	for {

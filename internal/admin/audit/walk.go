@@ -192,8 +192,8 @@ func (w *chunkWalker) commitLeaves(leaves *seqSorter, last *orderCheck, segment 
 	return nil
 }
 
-// orderCheck verifies segment order: segment entries by seq, then all other entries by key, newest
-// first within a key.
+// orderCheck verifies the order of a segment's entries: segment records (OpSegment) by seq, then
+// all other entries by key, newest first within a key.
 type orderCheck struct {
 	any         bool
 	first, last sortKey

@@ -123,7 +123,7 @@ func (s *slotTable) evictOne() {
 	s.evictIfIdle(s.pickVictim(), minIdleTime)
 }
 
-// evictAll closes every connection on which a shutdown no longer expects a request.
+// evictAll closes the silent and idle connections whose grace period has ended, during shutdown.
 func (s *slotTable) evictAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
