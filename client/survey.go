@@ -103,8 +103,9 @@ func (d *dispatcher) shouldLeave(ctx context.Context, endpoint string, want requ
 // timeout error, because a timeout would make each call survey again.
 var errLeave = errors.New("leave the endpoint")
 
-// runSurvey probes all endpoints concurrently until the survey ends. If the deadline is near, it
-// leaves most of the time for the call.
+// runSurvey probes all endpoints concurrently until the survey ends. If ctx has a deadline, the
+// survey takes at most a quarter of the remaining time, which leaves the rest for the call that is
+// waiting for it.
 func (d *dispatcher) runSurvey(ctx context.Context, s *latencySurvey) {
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -60,7 +60,7 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, er
 }
 
 // A watch is one iteration over Client.Watch. o.From and o.After advance with each entry.
-// A server that predates positions ignores o.After.
+// An older server that does not support [Entry.Position] ignores o.After.
 type watch struct {
 	c          *Client
 	o          WatchOptions

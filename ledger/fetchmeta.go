@@ -18,7 +18,7 @@ import (
 // the tail and the object.
 func (s *segments) fetchMeta(ctx context.Context, name string, g manifest.Segment) (*table, error) {
 	if s.opts.Cold == nil {
-		return nil, fmt.Errorf("segment %s is in the object store, as %s: %w", infoOf(g).ID, g.Object.Name, ErrNoCold)
+		return nil, fmt.Errorf("cannot read segment %s from %s in the object store: %w", infoOf(g).ID, g.Object.Name, ErrNoCold)
 	}
 	temporary := name + temporarySuffix
 	t, err := s.writeMeta(ctx, temporary, g)

@@ -46,7 +46,7 @@ type ColdError struct {
 }
 
 func (e *ColdError) Error() string {
-	return fmt.Sprintf("segment %s is in the object store, as %s: %v", e.Segment, e.Object, e.Err)
+	return fmt.Sprintf("cannot read segment %s from %s in the object store: %v", e.Segment, e.Object, e.Err)
 }
 
 // Unwrap returns the cause.
@@ -68,7 +68,7 @@ func (t *table) wrapError(err error) error {
 // fs.ErrNotExist if the file is missing.
 func (s *segments) openCold(name string, g manifest.Segment) (*table, error) {
 	if s.opts.Cold == nil {
-		return nil, fmt.Errorf("segment %s is in the object store, as %s: %w", infoOf(g).ID, g.Object.Name, ErrNoCold)
+		return nil, fmt.Errorf("cannot read segment %s from %s in the object store: %w", infoOf(g).ID, g.Object.Name, ErrNoCold)
 	}
 	t := &table{first: g.FirstSeq, last: g.LastSeq, owner: s, object: g.Object}
 	f, err := s.openHeld(t, name)

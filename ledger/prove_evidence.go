@@ -143,8 +143,9 @@ func (s *selection) appendRange(r *run) error {
 	return s.report(s.size)
 }
 
-// appendKey appends the versions of key that are in the period, or only the newest of them. Of the
-// key's newer and older versions, it appends just enough to prove that they are outside the result.
+// appendKey appends the versions of key that are in the period, or only the newest of them. It also
+// appends just enough of the key's newer and older versions to prove that those versions are
+// outside the result.
 func (s *selection) appendKey(r *run, key []byte) error {
 	if err := r.skipVersions(key, s.period.end, false); err != nil {
 		return r.t.wrapError(err)

@@ -82,8 +82,8 @@ type Run struct {
 	ends   []uint64 // end of each piece, relative to offset
 }
 
-// OpenRun reads the directory of the run at h, which holds size bytes of data, and validates it
-// against h.
+// OpenRun reads the directory of the run at h and validates the directory against h. size is the
+// length of the run's data in bytes.
 func (r *Reader) OpenRun(h Handle, size uint64) (*Run, error) {
 	if err := r.checkHandle(h); err != nil {
 		return nil, err

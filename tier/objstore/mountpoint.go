@@ -10,7 +10,7 @@ import (
 )
 
 // ErrUnmounted means that a folder store has no claim file, so its volume may not be mounted.
-var ErrUnmounted = errors.New("mount the folder, or put it back")
+var ErrUnmounted = errors.New("mount the folder, or restore it if it was moved or deleted")
 
 // CheckMounted returns an error that wraps ErrNoBucket and ErrUnmounted if s is a directory without
 // a claim file.

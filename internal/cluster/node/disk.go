@@ -136,8 +136,8 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	}
 }
 
-// measureSpace returns the free space, the space that must be free, and the additional space that a
-// low disk needs in order to recover.
+// measureSpace returns the free space and the space that must be free. If the disk is marked as low
+// on space, hysteresis is the additional free space needed to clear that mark.
 func (d *diskMonitor) measureSpace() (free, need, hysteresis int64, err error) {
 	usage, err := d.opts.FS.Space(d.opts.Dir)
 	if err != nil {

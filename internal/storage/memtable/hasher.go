@@ -15,8 +15,8 @@ const (
 	hashAhead = 1024
 )
 
-// A hasher computes entry hashes while the writer continues to add. Its helper goroutine runs from
-// the first full run of a batch until finish.
+// A hasher computes entry hashes while the writer continues to add. Its helper goroutine starts
+// once a batch has HashRun entries, and exits before finish returns.
 type hasher struct {
 	dispatched uint32 // entries below this number are hashed or dispatched
 	skip       bool   // SkipHashes
