@@ -99,7 +99,7 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 	if state == nil {
 		return
 	}
-	if state.Changes != w.changes {
+	if state.Changes != w.changes && !state.Inherited(d.host.ClusterID) {
 		w.changes = state.Changes
 		d.host.Logger.Info("signing keys are active; clients verify checkpoints with these keys", "origin", state.Origin,
 			"keys", d.activeVerifiers(state))
