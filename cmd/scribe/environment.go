@@ -83,7 +83,7 @@ func readAll(r io.Reader, name string) ([]byte, error) {
 
 // openBucket opens the existing object store at url. Other settings are loaded as for a node.
 func (env *environment) openBucket(url string) (objstore.Store, error) {
-	c, err := config.Load([]string{"--read-only", "--bucket", url}, env.environ, os.ReadFile)
+	c, err := config.LoadStore(url, env.environ, os.ReadFile)
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}
@@ -93,7 +93,7 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 // openKeyStore opens the key store for reading the archive at url, or returns nil if the node
 // settings in the environment have none.
 func (env *environment) openKeyStore(url string) (*wiring.KeyStore, error) {
-	c, err := config.Load([]string{"--read-only", "--bucket", url}, env.environ, os.ReadFile)
+	c, err := config.LoadStore(url, env.environ, os.ReadFile)
 	if err != nil || c.Erasure.MasterKeyFile == "" {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (env *environment) openKeyStore(url string) (*wiring.KeyStore, error) {
 
 // openOrCreateBucket is like openBucket, but the store does not have to exist yet.
 func (env *environment) openOrCreateBucket(url string) (objstore.Store, error) {
-	c, err := config.Load([]string{"--read-only", "--bucket", url}, env.environ, os.ReadFile)
+	c, err := config.LoadStore(url, env.environ, os.ReadFile)
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}

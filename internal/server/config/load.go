@@ -16,6 +16,16 @@ import (
 // For --help and --version, Load returns immediately after parsing the flags. For a probe, files
 // may have become invalid since the node started, so their errors are returned in Config.Invalid.
 func Load(args, environ []string, readFile func(name string) ([]byte, error)) (Config, error) {
+	return load(args, environ, readFile, (*loader).validate)
+}
+
+// LoadStore loads the settings that a tool needs to open the archive at url and its key store. It
+// accepts any member's configuration, including the settings that a read-only node rejects.
+func LoadStore(url string, environ []string, readFile func(name string) ([]byte, error)) (Config, error) {
+	return load([]string{"--read-only", "--bucket", url}, environ, readFile, (*loader).validateStore)
+}
+
+func load(args, environ []string, readFile func(string) ([]byte, error), validate func(*loader) error) (Config, error) {
 	c := Default()
 	l := newLoader(&c)
 	l.readFile = readFile
@@ -53,9 +63,9 @@ func Load(args, environ []string, readFile func(name string) ([]byte, error)) (C
 	}
 	l.fitMemory()
 	given := l.fieldTexts()
-	for _, check := range []func() error{l.readCredentials, l.validate} {
+	for _, check := range []func(*loader) error{(*loader).readCredentials, validate} {
 		if c.Invalid == nil {
-			c.Invalid = check()
+			c.Invalid = check(l)
 		}
 	}
 	if c.Invalid != nil && !c.Mode.IsProbe() {

@@ -9,8 +9,19 @@ import (
 
 // validate rejects invalid combinations of settings.
 func (l *loader) validate() error {
-	for _, check := range []func() error{l.checkCluster, l.checkAddrs, l.checkTLS, l.checkAccess, l.checkLimits, l.checkRaft, l.checkArchive,
-		l.checkDiscovery, l.checkTier, l.checkRegionTraffic, l.checkBucket, l.checkWitness, l.checkErasure} {
+	return runChecks(l.checkCluster, l.checkAddrs, l.checkTLS, l.checkAccess, l.checkLimits, l.checkRaft, l.checkArchive,
+		l.checkDiscovery, l.checkTier, l.checkRegionTraffic, l.checkBucket, l.checkWitness, l.checkErasure)
+}
+
+// validateStore is like validate, but checks only the settings of the archive and the key store.
+func (l *loader) validateStore() error {
+	l.c.Cluster, l.c.Archive.RestoreFrom, l.c.Archive.RestoreFetch = Default().Cluster, "", false
+	return runChecks(l.checkArchive, l.checkTier, l.checkBucket, l.checkErasure)
+}
+
+// runChecks returns the error of the first check that fails.
+func runChecks(checks ...func() error) error {
+	for _, check := range checks {
 		if err := check(); err != nil {
 			return err
 		}
@@ -117,7 +128,8 @@ func (l *loader) checkAccess() error {
 	case l.c.Access.AdminKeyFile != "" && l.c.Archive.ReadOnly:
 		return l.conflictError("a read-only node cannot protect a ledger; remove this setting", "access.admin_key_file")
 	case !reflect.ValueOf(l.c.Signing).IsZero() && l.c.Archive.ReadOnly:
-		return l.conflictError("a read-only node does not sign checkpoints; remove this setting", "signing.key_file", "signing.origin", "signing.last_checkpoint")
+		return l.conflictError("a read-only node does not sign checkpoints; remove this setting",
+			"signing.key_file", "signing.origin", "signing.last_checkpoint", "signing.holders")
 	}
 	return nil
 }
