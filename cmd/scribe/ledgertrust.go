@@ -55,8 +55,13 @@ func (t *ledgerTrust) establish(ctx context.Context, c *client.Client) error {
 	}
 	var presented []string
 	var err error
+	if t.flags.state == "" {
+		if t.addresses, t.archive, err = t.sourceAddresses(); err != nil {
+			return err
+		}
+	}
 	if t.flags.state == "" || len(c.Verifiers()) == 0 {
-		if presented, err = presentedKeys(ctx, c); err != nil {
+		if presented, err = t.presentedKeys(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -72,12 +77,39 @@ func (t *ledgerTrust) establish(ctx context.Context, c *client.Client) error {
 	return c.SetVerifiers(presented...)
 }
 
+// presentedKeys returns the verifier keys that the server claims to have, or none if it responds
+// without any. After a 503 response, a client without keys gets those that are remembered for the
+// server's address, or the error if there are none.
+func (t *ledgerTrust) presentedKeys(ctx context.Context, c *client.Client) ([]string, error) {
+	keys, err := c.FetchVerifiers(ctx)
+	response, ok := errors.AsType[*client.Error](err)
+	switch {
+	case !ok:
+		return keys, err
+	case response.Status != http.StatusServiceUnavailable || len(c.Verifiers()) > 0:
+		return nil, nil
+	}
+	if keys = t.rememberedKeys(); len(keys) > 0 {
+		return keys, nil
+	}
+	return nil, err
+}
+
+// rememberedKeys returns the verifier keys of the ledger that was last seen at the command's
+// address, or nil if they cannot be read.
+func (t *ledgerTrust) rememberedKeys() []string {
+	addresses, _ := t.env.known.readAddresses()
+	if i := slices.IndexFunc(addresses, t.isAt); i >= 0 {
+		if s, err := trust.Load(t.env.known.path(addresses[i].File)); err == nil {
+			return sign.VerifiersOf(s.Keys.Current)
+		}
+	}
+	return nil
+}
+
 // loadKnownLedger finds the ledger among the known ones and loads its state.
 func (t *ledgerTrust) loadKnownLedger(ctx context.Context, c *client.Client, presented []string) (err error) {
 	t.exit.usesKnownLedgers = true
-	if t.addresses, t.archive, err = t.sourceAddresses(); err != nil {
-		return err
-	}
 	keys := c.Verifiers()
 	if claimed := slices.Concat(presented, keys); len(claimed) > 0 {
 		t.origin = sign.Public{Verifier: claimed[0]}.Origin()

@@ -1,10 +1,6 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"net/http"
-
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -73,15 +69,4 @@ func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Cli
 		return nil
 	}
 	return c.SetStateFile(t.state)
-}
-
-// presentedKeys returns the verifier keys that the server claims to have, or none if it responds
-// without any. A 503 response is an error, unless the client already has keys.
-func presentedKeys(ctx context.Context, c *client.Client) ([]string, error) {
-	keys, err := c.FetchVerifiers(ctx)
-	response, ok := errors.AsType[*client.Error](err)
-	if ok && (response.Status != http.StatusServiceUnavailable || len(c.Verifiers()) > 0) {
-		return nil, nil
-	}
-	return keys, err
 }

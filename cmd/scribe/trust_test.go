@@ -219,5 +219,7 @@ func TestVerifyWhileTheKeyIsUnavailable(t *testing.T) {
 	c.intercept(l, "/checkpoint/key", http.StatusServiceUnavailable, "no_signer")
 	c.expect(exitFailure, "no_signer", "verify", "a")
 	c.expect(exitOK, "", "verify", "a", "--key", l.key.Verifier())
-	c.expect(exitFailure, "no_signer", "verify", "a")
+	c.expect(exitOK, "", "verify", "a") // with the remembered key
+	l.salt = "rewritten"
+	c.expect(exitFailure, "not the one seen before", "verify", "a")
 }
