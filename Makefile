@@ -163,7 +163,7 @@ $(BIN)/minio: internal/tools/minio/go.mod
 
 .PHONY: race
 race: $(BIN)/versitygw ## run all tests under the race detector
-	$(GO) test -race -timeout 60m -parallel 4 $(E2E) ./...
+	$(GO) test -race -timeout 90m -parallel 4 $(E2E) ./...
 
 .PHONY: e2e
 e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up
