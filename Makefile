@@ -92,10 +92,12 @@ test: $(BIN)/versitygw ## run the quick tests (needs only Go; under 5 minutes)
 
 # The end-to-end tests mostly wait, so four run at a time.
 LONG ?= $(E2E) $(SIM)
+# Tests that `make test-long` omits, as in Install|Bank.
+SKIP_TESTS ?=
 
 .PHONY: test-long
 test-long: $(BIN)/versitygw ## run the remaining end-to-end and simulator tests (needs bash, curl and git)
-	$(GO) test -timeout 30m -parallel 4 -skip $(SMOKE) $(LONG)
+	$(GO) test -timeout 30m -parallel 4 -skip $(SMOKE)'|^Test($(SKIP_TESTS))$$' $(LONG)
 
 .PHONY: test-full
 test-full: test test-long ## run both tiers of tests
@@ -275,8 +277,8 @@ test-dist: ## vet and test the packaging module
 
 .PHONY: portable
 portable: ## check that the command-line client and package embedded build for Windows and macOS
-	GOOS=windows $(GO) build -gcflags 'all=-N -l -dwarf=false' ./cmd/scribe ./embedded
-	GOOS=darwin $(GO) build -gcflags 'all=-N -l -dwarf=false' ./cmd/scribe ./embedded
+	GOOS=windows $(GO) build -gcflags 'all=-l -dwarf=false' ./cmd/scribe ./embedded
+	GOOS=darwin $(GO) build -gcflags 'all=-l -dwarf=false' ./cmd/scribe ./embedded
 
 .PHONY: staticcheck
 staticcheck: $(BIN)/staticcheck
