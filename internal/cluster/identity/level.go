@@ -10,7 +10,11 @@ package identity
 //	3  signed checkpoints, signing keys and the signing protocol
 //	4  member regions
 //	5  signing keys on every voter, and additions to proofs
-const Level = 5
+//	6  store ownership, and whole backups
+const Level = 6
+
+// LevelStores is the feature level that adds the ownership of stores.
+const LevelStores = 6
 
 // LevelProofs is the feature level that adds signing key distribution without TLS, and additions to
 // proofs.

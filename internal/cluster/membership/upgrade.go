@@ -142,6 +142,8 @@ func featureOf(level uint16) string {
 		return "regions of members"
 	case identity.LevelProofs:
 		return "checks in batches, visible batches, lasting idempotency keys, indexes, erasure, faster proofs, neighbor proofs for access keys with prefixes, and the role maintainer"
+	case identity.LevelStores:
+		return "ownership of stores, and the record of lost subject keys"
 	}
 	return unknownFeature
 }
