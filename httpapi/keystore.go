@@ -8,18 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 )
 
 // Limits of one request that restores objects of the key store.
 const (
-	maxRestoreObjects     = 1000
-	maxRestoreBody        = 4 << 20
-	maxConcurrentRestores = 32
+	maxRestoreObjects = 1000
+	maxRestoreBody    = 4 << 20
 )
 
 // beginKeyStoreAction returns the subject keys, after recording the request in the audit trail.
@@ -132,7 +128,7 @@ func (h subjectHandler) restoreKeyStore(c *call) error {
 	}
 	ctx, cancel := h.untilShutdown(c)
 	defer cancel()
-	restored, err := restoreObjects(ctx, keys, objects)
+	restored, err := keys.Restore(ctx, objects...)
 	if err != nil {
 		return err
 	}
@@ -140,30 +136,6 @@ func (h subjectHandler) restoreKeyStore(c *call) error {
 		Restored int `json:"restored"`
 		Skipped  int `json:"skipped"`
 	}{restored, len(objects) - restored})
-}
-
-// restoreObjects restores objects to the key store, and returns how many of them were not skipped.
-// It restores the first object before it starts on the others, because that object may be the
-// keyring.
-func restoreObjects(ctx context.Context, keys *subject.Keys, objects []subject.Object) (int, error) {
-	var restored atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
-	restore := func(o subject.Object) error {
-		isRestored, err := keys.Restore(ctx, o)
-		if isRestored {
-			restored.Add(1)
-		}
-		return err
-	}
-	if err := restore(objects[0]); err != nil {
-		return 0, err
-	}
-	group.SetLimit(maxConcurrentRestores)
-	for _, o := range objects[1:] {
-		group.Go(func() error { return restore(o) })
-	}
-	err := group.Wait()
-	return int(restored.Load()), err
 }
 
 func readKeyStoreObjects(c *call) (objects []subject.Object, err error) {

@@ -47,6 +47,9 @@ func (k *Keys) knownInventory(ctx context.Context, id erasure.SubjectID, s erasu
 // Each call erases one more generation, even if that generation has no key. The store may have lost
 // the key, and a restore must not bring it back.
 func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
+	if err := k.store.permitWrite(ctx); err != nil {
+		return erasure.Status{}, err
+	}
 	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		v, err := k.knownInventory(ctx, id, s)
 		if err == nil {
@@ -72,12 +75,25 @@ func (k *Keys) Replay(ctx context.Context, id erasure.SubjectID, other erasure.S
 		}
 	}
 	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
+		if other.Erased > s.Erased {
+			if err := k.permitErasure(ctx, id, other.Erased); err != nil {
+				return s, err
+			}
+		}
 		s.Erased, s.Hold = max(s.Erased, other.Erased), s.Hold || other.Hold
 		return s, nil
 	}); err != nil {
 		return erasure.Status{}, err
 	}
 	return k.complete(ctx, id)
+}
+
+// permitErasure returns an error if an erasure must change the store, and this cluster may not.
+func (k *Keys) permitErasure(ctx context.Context, id erasure.SubjectID, through uint32) error {
+	if v, err := k.store.inventory(ctx, id); err != nil || v.destroyed >= through {
+		return err
+	}
+	return k.store.permitWrite(ctx)
 }
 
 // SetHold places or releases a legal hold. It can return ErrUnknown.
@@ -116,7 +132,7 @@ func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Stat
 			return ordered, k.store.wrapError(err)
 		}
 	}
-	if err := k.store.destroy(ctx, id, ordered.Erased); err != nil {
+	if err := k.store.newDestroyer(ctx).destroy(ctx, id, ordered.Erased); err != nil {
 		return ordered, err
 	}
 	if err := k.checkStore(ctx); err != nil { // other members may have copies of the store

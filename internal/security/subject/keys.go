@@ -49,7 +49,14 @@ type Options struct {
 	CheckStore func(ctx context.Context) error
 	// CheckRotation returns an error if a member lacks the first master key. It may be nil.
 	CheckRotation func(ctx context.Context) error
-	Retry         objstore.Retry
+	// CheckWrite returns an error unless this cluster may add objects to the store or adopt it. It is
+	// called for each new object, except probes. It may be nil.
+	CheckWrite func(ctx context.Context) error
+	// CheckDestroy returns an error unless this cluster may delete objects from the store, write
+	// tombstones or rotate the master key. It is called once for each erasure, rotation or restored
+	// batch that needs it. It may be nil.
+	CheckDestroy func(ctx context.Context) error
+	Retry        objstore.Retry
 }
 
 // Keys manages the keys of one ledger's subjects.
@@ -79,14 +86,14 @@ type loadedKeyring struct {
 
 // New returns Keys, which the caller must close. It sends no request.
 func New(o Options) *Keys {
-	k := &Keys{ledger: o.Ledger, store: store{o.Objects, o.Retry}, master: o.Master, isArchive: o.IsArchive,
-		checkStore: o.CheckStore, checkRotation: o.CheckRotation, cache: newCache()}
-	for _, check := range []*func(context.Context) error{&k.checkStore, &k.checkRotation} {
+	for _, check := range []*func(context.Context) error{&o.CheckStore, &o.CheckRotation, &o.CheckWrite, &o.CheckDestroy} {
 		if *check == nil {
 			*check = func(context.Context) error { return nil }
 		}
 	}
-	return k
+	return &Keys{ledger: o.Ledger, master: o.Master, isArchive: o.IsArchive, cache: newCache(),
+		store:      store{objects: o.Objects, retry: o.Retry, checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
+		checkStore: o.CheckStore, checkRotation: o.CheckRotation}
 }
 
 var (
@@ -165,6 +172,9 @@ func (k *Keys) adoptStore(ctx context.Context) error {
 		return nil
 	}
 	if err := k.ledger.Barrier(ctx); err != nil || k.ledger.Erasure().Revision > 0 {
+		return err
+	}
+	if err := k.store.permitWrite(ctx); err != nil {
 		return err
 	}
 	if err := k.checkStore(ctx); err != nil {

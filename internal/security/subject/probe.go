@@ -44,7 +44,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 		s := newSecret()
 		p.secrets, content = append(p.secrets, s), master.wrapper().Seal(content, nil, s[:], []byte(object))
 	}
-	if err := k.store.put(ctx, object, content); err != nil {
+	if err := k.store.putUnchecked(ctx, object, content); err != nil {
 		return err
 	}
 	if err = k.store.checkUnversioned(ctx, object); err == nil {
@@ -52,7 +52,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	}
 	cleanup, cancel := objstore.Cleanup(ctx)
 	defer cancel()
-	if failure := k.store.delete(cleanup, object); err == nil {
+	if failure := k.store.deleteUnchecked(cleanup, object); err == nil {
 		return failure
 	}
 	return err

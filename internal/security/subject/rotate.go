@@ -17,6 +17,10 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 	if _, err := k.currentKeyring(ctx); err != nil {
 		return 0, err
 	}
+	d := k.store.newDestroyer(ctx)
+	if err := d.permit(); err != nil {
+		return 0, err
+	}
 	master := k.master()
 	object, content, err := k.store.newestKeyring(ctx)
 	if err != nil {
@@ -36,7 +40,7 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 		}
 		k.ring.Store(&loadedKeyring{r, master, time.Now().Add(cacheTTL)})
 	}
-	switch deleted, err := k.store.deleteKeyringsBefore(ctx, r.object()); {
+	switch deleted, err := d.deleteKeyringsBefore(ctx, r.object()); {
 	case err != nil:
 		return 0, fmt.Errorf("delete the old keyring: %w", err)
 	case deleted == 0 && r.object() == object:
@@ -45,10 +49,10 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 	return len(r.wrapping), nil
 }
 
-func (s *store) deleteKeyringsBefore(ctx context.Context, newest string) (deleted int, _ error) {
-	for object, err := range s.list(ctx, keyringPrefix) {
+func (d destroyer) deleteKeyringsBefore(ctx context.Context, newest string) (deleted int, _ error) {
+	for object, err := range d.store.list(ctx, keyringPrefix) {
 		if err == nil && isKeyringObject(object) && object < newest {
-			err = s.delete(ctx, object)
+			err = d.delete(ctx, object)
 			deleted++
 		}
 		if err != nil {

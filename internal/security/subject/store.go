@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -19,6 +18,8 @@ const maxObjectBytes = 1 << 20
 type store struct {
 	objects objstore.Store
 	retry   objstore.Retry
+
+	checkWrite, checkDestroy func(context.Context) error
 }
 
 func (s *store) wrapError(err error) error {
@@ -55,9 +56,20 @@ func (s *store) get(ctx context.Context, object string) (content []byte, err err
 	return content, err
 }
 
+// permitWrite enforces Options.CheckWrite.
+func (s *store) permitWrite(ctx context.Context) error { return s.wrapError(s.checkWrite(ctx)) }
+
 // put durably creates an object. It fails with objstore.ErrChanged if the object exists with other
 // content.
 func (s *store) put(ctx context.Context, object string, content []byte) error {
+	if err := s.permitWrite(ctx); err != nil {
+		return err
+	}
+	return s.putUnchecked(ctx, object, content)
+}
+
+// putUnchecked is put without Options.CheckWrite, for probes.
+func (s *store) putUnchecked(ctx context.Context, object string, content []byte) error {
 	return s.do(ctx, func(ctx context.Context) error {
 		_, _, err := objstore.PutSame(ctx, s.objects, object, objstore.BytesBody(content), objstore.PutOptions{})
 		return err
@@ -69,7 +81,8 @@ func (s *store) sync(ctx context.Context, object string) error {
 	return s.do(ctx, func(ctx context.Context) error { return objstore.Sync(ctx, s.objects, object) })
 }
 
-func (s *store) delete(ctx context.Context, object string) error {
+// deleteUnchecked deletes an object without Options.CheckDestroy, for probes and for a destroyer.
+func (s *store) deleteUnchecked(ctx context.Context, object string) error {
 	return s.do(ctx, func(ctx context.Context) error { return s.objects.Delete(ctx, object) })
 }
 
@@ -145,37 +158,4 @@ func (s *store) readKey(ctx context.Context, r *keyring, id erasure.KeyID) (*Key
 		return nil, err
 	}
 	return nil, &MissingKeyError{Key: id, IsDestroyed: id.Generation <= v.destroyed}
-}
-
-// destroy deletes a subject's keys up to and including a generation. It writes the tombstone last,
-// because in a folder store that write also makes the removals durable.
-func (s *store) destroy(ctx context.Context, id erasure.SubjectID, through uint32) error {
-	if err := s.do(ctx, func(ctx context.Context) error { return s.abortPuts(ctx, id, through) }); err != nil {
-		return err
-	}
-	v, err := s.inventory(ctx, id)
-	if err != nil {
-		return err
-	}
-	for _, key := range slices.DeleteFunc(v.keys, func(k erasure.KeyID) bool { return k.Generation > through }) {
-		// A key keeps its version after the bucket's versioning is suspended.
-		if err := s.checkUnversioned(ctx, keyObject(key)); err != nil && !errors.Is(err, objstore.ErrNotFound) {
-			return err
-		}
-		if err := s.delete(ctx, keyObject(key)); err != nil {
-			return err
-		}
-	}
-	return s.put(ctx, tombstoneObject(id, through), nil)
-}
-
-// abortPuts removes the copies of keys that a crash has left in a folder's temporary files.
-func (s *store) abortPuts(ctx context.Context, id erasure.SubjectID, through uint32) error {
-	page, err := s.objects.Uploads(ctx, subjectPrefix(id), objstore.Upload{}, 0)
-	for _, u := range page.Uploads {
-		if key, isTombstone, ok := parseObject(u.Key); ok && !isTombstone && key.Generation <= through {
-			err = errors.Join(err, s.objects.AbortUpload(ctx, u))
-		}
-	}
-	return err
 }

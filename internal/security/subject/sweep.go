@@ -24,15 +24,18 @@ func (k *Keys) Sweep(ctx context.Context) (result SweepResult, err error) {
 	} else if err != nil {
 		return result, err
 	}
+	var denied error // does not keep the ledger from recording the erasures of other subjects
 	for v, err := range k.store.inventories(ctx, keysPrefix) {
 		if err == nil {
 			err = k.sweepSubject(ctx, v, &result)
 		}
-		if err != nil {
+		if errors.As(err, new(deniedError)) {
+			denied = err
+		} else if err != nil {
 			return result, err
 		}
 	}
-	return result, nil
+	return result, denied
 }
 
 func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResult) error {
@@ -51,8 +54,9 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 		}
 		result.Recorded++
 	case len(v.keys) > 0 && s.IsErased(v.keys[0]):
-		_, err = k.complete(ctx, v.subject)
-		result.Destroyed++
+		if _, err = k.complete(ctx, v.subject); err == nil {
+			result.Destroyed++
+		}
 	}
 	return err
 }

@@ -131,7 +131,11 @@ func (k *Keys) choose(ctx context.Context, r *keyring, name string) (*Key, error
 	if isLive, err := k.remember(key, true); isLive || err != nil {
 		return key, err
 	}
-	return nil, k.store.delete(ctx, keyObject(key.ID)) // the erasure may not have seen it
+	// The erasure may not have seen the key. Without permission, a later sweep deletes it.
+	if err := k.store.newDestroyer(ctx).delete(ctx, keyObject(key.ID)); !errors.As(err, new(deniedError)) {
+		return nil, err
+	}
+	return nil, nil
 }
 
 // readOrCreate returns a durable key of the subject's live generation.

@@ -1,0 +1,101 @@
+package subject
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// A destroyer makes the irreversible changes of one erasure, rotation or restored batch. It enforces
+// Options.CheckDestroy once, before its first change. It is safe for concurrent use.
+type destroyer struct {
+	store  *store
+	permit func() error
+}
+
+// A deniedError is the error of Options.CheckWrite or Options.CheckDestroy for a destroyer.
+type deniedError struct{ error }
+
+func (e deniedError) Unwrap() error { return e.error }
+
+func (s *store) newDestroyer(ctx context.Context) destroyer {
+	return destroyer{s, sync.OnceValue(func() error {
+		err := s.permitWrite(ctx) // a deletion must not succeed if its tombstone cannot follow
+		if err == nil {
+			err = s.wrapError(s.checkDestroy(ctx))
+		}
+		if err != nil {
+			return deniedError{err}
+		}
+		return nil
+	})}
+}
+
+func (d destroyer) delete(ctx context.Context, object string) error {
+	if err := d.permit(); err != nil {
+		return err
+	}
+	return d.store.deleteUnchecked(ctx, object)
+}
+
+// putTombstone counts as destruction, because the sweep of any cluster acts on a tombstone.
+func (d destroyer) putTombstone(ctx context.Context, id erasure.SubjectID, through uint32) error {
+	if err := d.permit(); err != nil {
+		return err
+	}
+	return d.store.put(ctx, tombstoneObject(id, through), nil)
+}
+
+// destroy deletes a subject's keys up to and including a generation. It writes the tombstone last,
+// because in a folder store that write also makes the removals durable. It needs no permission if
+// the keys are gone and have a tombstone.
+func (d destroyer) destroy(ctx context.Context, id erasure.SubjectID, through uint32) error {
+	uploads, err := d.store.abandonedPuts(ctx, id, through)
+	if err != nil {
+		return err
+	}
+	for _, u := range uploads {
+		if err := d.permit(); err != nil {
+			return err
+		}
+		if err := d.store.do(ctx, func(ctx context.Context) error { return d.store.objects.AbortUpload(ctx, u) }); err != nil {
+			return err
+		}
+	}
+	v, err := d.store.inventory(ctx, id)
+	if err != nil {
+		return err
+	}
+	keys := slices.DeleteFunc(v.keys, func(k erasure.KeyID) bool { return k.Generation > through })
+	if len(uploads)+len(keys) == 0 && v.destroyed >= through {
+		return d.store.sync(ctx, tombstoneObject(id, v.destroyed)) // its writer may have crashed
+	}
+	for _, key := range keys {
+		// A key keeps its version after the bucket's versioning is suspended.
+		if err := d.store.checkUnversioned(ctx, keyObject(key)); err != nil && !errors.Is(err, objstore.ErrNotFound) {
+			return err
+		}
+		if err := d.delete(ctx, keyObject(key)); err != nil {
+			return err
+		}
+	}
+	return d.putTombstone(ctx, id, through)
+}
+
+// abandonedPuts returns the copies of keys that a crash has left in a folder's temporary files.
+func (s *store) abandonedPuts(ctx context.Context, id erasure.SubjectID, through uint32) ([]objstore.Upload, error) {
+	var uploads []objstore.Upload
+	err := s.do(ctx, func(ctx context.Context) error {
+		page, err := s.objects.Uploads(ctx, subjectPrefix(id), objstore.Upload{}, 0)
+		uploads = page.Uploads
+		return err
+	})
+	return slices.DeleteFunc(uploads, func(u objstore.Upload) bool {
+		key, isTombstone, ok := parseObject(u.Key)
+		return !ok || isTombstone || key.Generation > through
+	}), err
+}
