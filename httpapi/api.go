@@ -121,7 +121,7 @@ func (a *API) registerRoutes() {
 	lists := bind(listHandler{}.withBackend)
 	proofs := bind(proofHandler{opt: opt, evidence: a.evidence}.withBackend)
 	streams := bind(newStreamHandler(a.closing, opt, a.budget).withBackend)
-	cluster := bind(clusterHandler{}.withBackend)
+	cluster := bind(clusterHandler{opt: opt}.withBackend)
 	admin := bind(adminHandler{opt: opt, closing: a.closing,
 		backups: newConcurrencyLimit("backups", maxBackups, opt.Registerer)}.withBackend)
 	keys := bind(keysHandler{}.withBackend)

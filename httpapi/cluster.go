@@ -54,8 +54,9 @@ func membersJSON(members []nodeapi.View) []memberJSON {
 // getStatus serves /cluster/status. Like all reads under /cluster, it returns this node's view
 // without contacting other members.
 func (h clusterHandler) getStatus(c *call) error {
-	s := h.backend.Status()
-	_, health := healthOf(s)
+	n := readConditions(h.backend, h.opt)
+	s := n.node
+	_, health := n.health()
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		NodeID       uint64            `json:"node_id"`
 		ClusterID    string            `json:"cluster_id"`

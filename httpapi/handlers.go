@@ -108,6 +108,7 @@ type clusterHandler struct {
 		StatusReporter
 		Barrier(ctx context.Context) error
 	}
+	opt *Options
 }
 
 func (h clusterHandler) withBackend(b Backend) clusterHandler {

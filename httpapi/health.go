@@ -80,36 +80,6 @@ type corruptCopyJSON struct {
 	Runbook string         `json:"runbook,omitempty"`
 }
 
-// healthOf converts a node's status to an HTTP status and a response body.
-func healthOf(s nodeapi.Status) (status int, body healthJSON) {
-	body = healthJSON{publicHealthJSON: publicHealthJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role,
-		Leader: s.Leader, NeededForQuorum: isNeededForQuorum(s)}, Term: s.Term, TreeSize: s.TreeSize}
-	if s.ClusterID == "" && len(s.Members) == 1 {
-		body.RaftAddr = s.Members[0].RaftAddr
-	}
-	switch {
-	case s.Fault != "":
-		body.set("failed", s.FaultCode, s.Fault)
-		return http.StatusServiceUnavailable, body
-	case !s.Ready:
-		switch {
-		case s.Warning != "":
-			body.set("not_ready", s.WarningCode, s.Warning)
-		case s.Leader == 0:
-			body.set("not_ready", condition.NoLeader, "this node knows of no leader")
-		default:
-			body.set("not_ready", condition.CatchingUp, "this node has not caught up with its leader yet")
-		}
-		return http.StatusServiceUnavailable, body
-	case s.WritesFault != "":
-		body.set("degraded", s.WritesFaultCode, "writes are refused: "+s.WritesFault)
-		body.WritesRejected = true
-	case s.Warning != "":
-		body.set("degraded", s.WarningCode, s.Warning)
-	}
-	return http.StatusOK, body
-}
-
 // isNeededForQuorum reports whether the healthy voters, including this node, are a bare majority.
 // It returns false if all voters are healthy, even if the cluster is too small to lose one.
 func isNeededForQuorum(s nodeapi.Status) bool {
@@ -135,11 +105,12 @@ func certificateOf(c Certificate) *certificateJSON {
 		runbook.Certificate.LinkFor(c.Problem)}
 }
 
-// getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that is
-// read-only, or about to become read-only, is reported as degraded with status 200.
+// getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that
+// serves despite a fault is reported as degraded with status 200.
 func (h healthHandler) getHealth(c *call) error {
-	s := h.backend.Status()
-	status, body := healthOf(s)
+	n := readConditions(h.backend, h.opt)
+	s, access, now := &n.node, n.access, n.clock
+	status, body := n.health()
 	body.Region = h.opt.Region
 	for _, m := range s.Members {
 		if m.NodeID == s.Leader {
@@ -148,18 +119,6 @@ func (h healthHandler) getHealth(c *call) error {
 	}
 	if age := c.read.currentStaleness(); age.Known {
 		body.Staleness = new(age.Seconds())
-	}
-	access, signing := h.opt.Access(), h.backend.SigningStatus()
-	now := h.backend.Clock()
-	for _, problem := range []condition.Report{
-		{Code: condition.AuditGap, Message: access.Audit},
-		{Code: condition.NotSigned, Message: signing.Warning},
-		{Code: condition.ClockSkew, Message: now.Warning()},
-		{Code: condition.FewKeyHolders, Message: signing.Holders.Problem},
-	} {
-		if problem.Message != "" && body.Status == "ok" {
-			body.set("degraded", problem.Code, problem.Message)
-		}
 	}
 	if status != http.StatusOK {
 		c.resp.head.add("Retry-After", "1")
@@ -172,7 +131,7 @@ func (h healthHandler) getHealth(c *call) error {
 		body.Damaged = append(body.Damaged,
 			corruptCopyJSON{d.Segment, d.What, d.Problem, d.Code, runbook.ForCopy(d.What, d.Code).Link()})
 	}
-	body.Tier, body.Signing = tierHealthOf(h.backend.TierStatus()), signingOf(signing)
+	body.Tier, body.Signing = tierHealthOf(n.tier), signingOf(n.signing)
 	if problem := now.Warning(); problem != "" {
 		body.Clock = &clockJSON{problem, now.Offset().Seconds(), now.LedgerAhead().Seconds(), runbook.WrongClock.Link()}
 	}
@@ -183,7 +142,7 @@ func (h healthHandler) getHealth(c *call) error {
 
 // getReadiness serves /readyz, which is intended for load balancers.
 func (h healthHandler) getReadiness(c *call) error {
-	status, body := healthOf(h.backend.Status())
+	status, body := readConditions(h.backend, h.opt).health()
 	all := c.auth.isOperator()
 	switch {
 	case h.draining.Load():

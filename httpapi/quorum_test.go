@@ -17,7 +17,7 @@ func TestNeededForQuorum(t *testing.T) {
 		for i, kind := range members {
 			s.Members = append(s.Members, nodeapi.View{NodeID: uint64(i + 1), Voter: kind != 'L', Healthy: kind != 'v'})
 		}
-		if _, health := healthOf(s); health.NeededForQuorum != want {
+		if _, health := (&nodeConditions{node: s}).health(); health.NeededForQuorum != want {
 			t.Errorf("%s: got %v", members, !want)
 		}
 	}

@@ -91,7 +91,7 @@ func TestTierStatus(t *testing.T) {
 	}
 	p := r.get("/health").wantStatus(t, 200)
 	if !strings.Contains(p.body, `"tier":{"store":"s3://b/p","usable":false,"problem":"no such bucket","runbook":"docs/runbook.md#the-store-is-away"}`) ||
-		!strings.Contains(p.body, `"status":"ok"`) {
+		!strings.Contains(p.body, `"status":"degraded"`) {
 		t.Error(p.body)
 	}
 	if p := r.get("/metrics").wantStatus(t, 200); !strings.Contains(p.body, `"tier":`+want) {

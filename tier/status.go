@@ -77,6 +77,9 @@ func (t *Daemon) currentProblem() condition.Report {
 		return condition.Report{}
 	}
 	for _, job := range [...]job{jobUpload, jobEvict, jobPublish, jobFetch, jobCheckOwner, jobSweep} {
+		if job == jobPublish && !t.IsLeader() {
+			continue // the failure of a former term is never retried here
+		}
 		if p := t.problemOf(job); p.Code != "" {
 			p.Message = job.String() + ": " + p.Message
 			return p

@@ -55,18 +55,28 @@ func (c *Cosigner) recordPublished(published sign.Signed) {
 	}
 }
 
-// Problem describes a condition that needs an operator because no witness can resolve it. It
-// returns "" if there is none.
+// Problem describes a condition that needs an operator: a witness disagrees with the ledger, or the
+// policy cannot be satisfied. It returns "" if there is none.
 func (c *Cosigner) Problem() string {
-	for _, s := range c.Status() {
-		if s.Trouble.isConflict() {
+	var working Set
+	failing := ""
+	for i, s := range c.Status() {
+		switch {
+		case s.Trouble.isConflict():
 			return "witness " + s.Name + " does not agree with this ledger: " + s.Problem
+		case s.Trouble == "":
+			working = working.With(i)
+		case failing == "":
+			failing = s.Name + ": " + s.Problem
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.policyMismatch != nil {
 		return "the witness policy does not match this ledger: " + c.policyMismatch.Error()
+	}
+	if failing != "" && !c.o.Policy.Satisfied(working) {
+		return "too few witnesses are cosigning to satisfy the witness policy; " + failing
 	}
 	return ""
 }

@@ -13,6 +13,8 @@ type SigningStatus struct {
 	Shown    uint64    // entries covered by the published checkpoint, which may await witnesses
 	Problem  string    // why signing is stalled, if it is
 	Holders  KeyHolders
+	// AwaitsUpgrade is set while the cluster's feature level predates signatures.
+	AwaitsUpgrade bool
 
 	Witnesses []WitnessStatus // in policy order
 	Warning   string          // a witness problem that needs operator action, if any

@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
@@ -24,7 +25,7 @@ func (d *diagnosis) checkDetails() {
 		switch {
 		case h.Status == "ok", heading == runbook.MajorityLost, h.Detail == "" && d.waitsForLeader(n):
 			continue
-		case heading == runbook.WrongClock && h.Clock.Problem != "":
+		case heading == runbook.WrongClock && h.Clock.Problem != "", h.repeatsSection():
 			continue
 		case d.reportFailover(n):
 			d.explained[h.NodeID] = true
@@ -69,8 +70,10 @@ func (d *diagnosis) checkSections() {
 		if h.condition() != condition.FewKeyHolders { // another condition hides it
 			tell(Warning, runbook.FewKeyHolders, "", h.Signing.Holders.Problem)
 		}
-		if writable && (h.Status == "ok" || h.condition() == condition.FewKeyHolders) {
+		if writable && (h.Status == "ok" || h.repeatsSection() || h.condition() == condition.FewKeyHolders) {
 			tell(Warning, runbook.NotSigned, "", h.Signing.Problem)
+		}
+		if writable && (h.Status == "ok" || h.Status == "degraded") {
 			for _, w := range h.Signing.Witnesses {
 				tell(Notice, runbook.NotSigned, "witness "+w.Name+": ", w.Problem)
 			}
@@ -82,6 +85,19 @@ func (d *diagnosis) checkSections() {
 		}
 		tell(Notice, runbook.OpenPort, "", h.Open)
 	}
+}
+
+// repeatsSection reports whether the node is degraded by the problem of one of its sections, which
+// checkSections reports.
+func (h *Health) repeatsSection() bool {
+	if h.Status != "degraded" || h.Detail == "" || h.hasSameCause(Section{Code: h.Code}) {
+		return false
+	}
+	problems := []string{h.Tier.Problem, h.Signing.Problem, h.Certificate.Problem, h.ClusterCertificate.Problem}
+	for _, bad := range h.Damaged {
+		problems = append(problems, bad.What+" of segment "+bad.Segment+": "+bad.Problem)
+	}
+	return slices.Contains(problems, h.Detail)
 }
 
 // hasSameCause reports whether a section's problem is the same shortage that the node already
@@ -150,6 +166,8 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		return "two ledgers have the same cluster.name", []Step{{"List this ledger's members before you stop or rename the other ledger", "scribe status" + at}}
 	case runbook.Upgrade:
 		return "a member runs an older version", []Step{{"Install the newer version on that node, and restart it", "systemctl restart scribe"}}
+	case runbook.IndexStalled:
+		return "an index cannot be built", []Step{{"Remove the cause, and watch the progress", "scribe index list" + at}}
 	case runbook.OpenFiles:
 		return "a node has no file descriptors left", []Step{{"Raise its limit now, and LimitNOFILE for later starts", "prlimit --pid PID --nofile=1048576"}}
 	case runbook.NotSigned:

@@ -148,6 +148,10 @@ func TestDiagnose(t *testing.T) {
 			f.setStatus(2, "degraded", "no space for the next log file").Tier.Problem = "fetch: no space left on device"
 			f.Nodes[2].Health.Signing.Problem, f.Nodes[2].Health.Open = "nobody signs", "open"
 		}, "critical A full disk;warning A wrong clock;notice A port is open;"},
+		{"a section that degrades a node is reported once", func(f *Facts) {
+			h := f.setStatus(1, "degraded", "upload: no space in the bucket")
+			h.Code, h.Tier.Code, h.Tier.Problem, h.Signing.Problem = "disk_error", "disk_error", h.Detail, "nobody signs"
+		}, "warning The store is away;warning Checkpoints are not signed;"},
 		{"corruption with a leader", func(f *Facts) { f.down(3); f.addCorruptDisk("c") }, "warning A damaged disk;leave"},
 		{"corruption without a leader", func(f *Facts) { f.silent(1, 2, 3); f.addCorruptDisk("c") }, "critical A damaged disk;"},
 		{"corruption in another cluster", func(f *Facts) { f.down(3); f.addCorruptDisk("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},

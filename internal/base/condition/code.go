@@ -61,8 +61,23 @@ const (
 	AuditGap            Code = "audit_gap"
 )
 
+// IndexStalled indicates that the leader cannot index the documents that predate an index.
+const IndexStalled Code = "index_stalled"
+
 // Other is a problem that has no code of its own.
 const Other Code = "other"
+
+// IsInformational reports whether a node with this condition is still "ok": its data is readable,
+// and its configured features work. Every other condition makes a serving node "degraded".
+func (c Code) IsInformational() bool {
+	switch c {
+	case StoreIsPrivate, StoreIsBackup: // no store is configured for the node to write to
+		return true
+	case SweepHeld, CertificateExpiring:
+		return true
+	}
+	return false
+}
 
 // A Report is a problem's code together with its message. The zero value means no problem.
 type Report struct {

@@ -32,6 +32,7 @@ const (
 	RegionBehind     Heading = "A region is behind"
 	RegionLayout     Heading = "Votes and regions"
 	Failover         Heading = "A fail-over"
+	IndexStalled     Heading = "An index is not built"
 	OpenFiles        Heading = "Too many open files"
 	NotSigned        Heading = "Checkpoints are not signed"
 	FewKeyHolders    Heading = "Too few members hold the signing key"
@@ -88,6 +89,8 @@ func For(code condition.Code) Heading {
 		return KeyStore
 	case condition.StoreIsBackup:
 		return Restore
+	case condition.IndexStalled:
+		return IndexStalled
 	case condition.NotSigned:
 		return NotSigned
 	case condition.FewKeyHolders:

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
@@ -37,6 +39,8 @@ type backfiller struct {
 
 	wakeup chan struct{} // capacity 1
 
+	stalled atomic.Pointer[condition.Report] // set while the failures persist
+
 	// Owned by the caller of step.
 	pending *Pending
 	retryAt time.Time
@@ -64,6 +68,7 @@ func (b *backfiller) step() (worked bool) {
 	x := b.ledger.Indexes().Building()
 	if x == nil || b.status.Load().Role != raft.Leader {
 		b.pending, b.warnAt = nil, time.Time{}
+		b.stalled.Store(nil)
 		return false
 	}
 	if b.pending != nil {
@@ -93,6 +98,7 @@ func (b *backfiller) step() (worked bool) {
 func (b *backfiller) noteOutcome(x *index.Index, err error) {
 	if err == nil || errors.Is(err, ledger.ErrStaleLookups) {
 		b.warnAt = time.Time{}
+		b.stalled.Store(nil)
 		return
 	}
 	now := b.opts.Now()
@@ -102,7 +108,17 @@ func (b *backfiller) noteOutcome(x *index.Index, err error) {
 		b.warnAt = now.Add(backfillWarnAfter)
 	} else if now.After(b.warnAt) {
 		b.warnAt = now.Add(backfillWarnEvery)
+		b.stalled.Store(&condition.Report{Code: condition.IndexStalled,
+			Message: fmt.Sprintf("index %s answers no queries, because the existing documents cannot be indexed: %v", x.Name, err)})
 		b.opts.Logger.Warn("cannot index the existing documents; the index answers no queries until the cause is removed",
 			"index", x.Name, "next_seq", x.Backfilled, "error", err, "retry_in", backfillRetry)
 	}
+}
+
+// warning returns why the backfill is stalled, or the zero Report. It is safe for concurrent use.
+func (b *backfiller) warning() condition.Report {
+	if r := b.stalled.Load(); r != nil && b.ledger.Indexes().Building() != nil {
+		return *r
+	}
+	return condition.Report{}
 }

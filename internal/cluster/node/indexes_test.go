@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -213,9 +214,15 @@ func TestBackfillWaitsForTheStore(t *testing.T) {
 	if x := n.ledger.Indexes().Find("all"); x.Ready || counterValue(t, n, "scribe_index_backfill_failures_total") == 0 {
 		t.Fatalf("without the store: %+v", x)
 	}
+	if s := n.Status(); s.WarningCode != condition.IndexStalled {
+		t.Errorf("without the store, the warning is %s: %s", s.WarningCode, s.Warning)
+	}
 	c.writeSome(1)
 	c.faults = nil
 	c.until("the index", func() bool { return n.ledger.Indexes().Building() == nil })
+	if s := n.Status(); s.Warning != "" {
+		t.Errorf("the warning remains: %s", s.Warning)
+	}
 	if x := n.ledger.Indexes().Find("all"); x.Outcomes[index.NotJSON] != uint64(len(c.wrote)) {
 		t.Errorf("the outcomes of %d documents are %v", len(c.wrote), x.Outcomes)
 	}

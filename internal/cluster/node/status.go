@@ -53,6 +53,7 @@ type statusReporter struct {
 	peers        *peerTracker
 	leaderStatus *leaderStatusExchange
 	eraser       *eraser
+	backfiller   *backfiller
 }
 
 // nodeStatus implements [Node.Status].
@@ -78,7 +79,8 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	}
 	out.Failover, out.Fenced = r.failover.Failover(), r.fencingFailover(st)
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
-	fault, writesFault, warning := r.health.fault(), r.admission.writesFault(), cmp.Or(r.admission.warning(), r.eraser.warning())
+	fault, writesFault := r.health.fault(), r.admission.writesFault()
+	warning := cmp.Or(r.admission.warning(), r.eraser.warning(), r.backfiller.warning())
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
 	out.WarningCode, out.Warning = warning.Code, warning.Message

@@ -116,11 +116,16 @@ func (n *Node) createComponents() {
 		opts: &n.opts, ledger: n.ledger, status: &n.status, space: &n.space, detector: &n.detector,
 		net: n.net, raft: n.raft, memberDisks: n.memberDisks, auth: n.auth,
 	}
+	n.backfiller = &backfiller{
+		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
+		wakeup: make(chan struct{}, 1),
+	}
 	n.reporter = &statusReporter{
 		opts: &n.opts, log: n.log, ledger: n.ledger, status: &n.status, applied: &n.applied,
 		detector: &n.detector, copier: n.copier, tier: n.tier, failover: n.failover,
 		regions: n.regions, net: n.net, clock: n.clock, identity: n.identity, health: n.health,
 		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, eraser: n.eraser,
+		backfiller: n.backfiller,
 	}
 
 	// The goroutines.
@@ -142,10 +147,6 @@ func (n *Node) createComponents() {
 		applied: &n.applied, space: &n.space, steps: &n.steps, copier: n.copier,
 		lifecycle: n.lifecycle, net: n.net, identity: n.identity, disk: n.disk,
 		commitHint: n.commitHint, cleaner: n.cleaner, inbox: n.inbox, fail: n.fail,
-		wakeup: make(chan struct{}, 1),
-	}
-	n.backfiller = &backfiller{
-		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
 		wakeup: make(chan struct{}, 1),
 	}
 	n.applier = &applier{

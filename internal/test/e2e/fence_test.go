@@ -70,7 +70,7 @@ func testRestoreFencesOldCluster(t *testing.T, shelf testBucket) {
 	restored.checkValues(news)
 
 	status, h := old.tierHealth()
-	if status != "ok" || h.Usable || !strings.Contains(h.Problem, belongs) {
+	if status != "degraded" || h.Usable || !strings.Contains(h.Problem, belongs) {
 		t.Errorf("the old one's health is %s, %+v", status, h)
 	}
 	if status, h := restored.tierHealth(); status != "ok" || !h.Usable || h.Problem != "" {

@@ -274,7 +274,7 @@ func TestUnusableStore(t *testing.T) {
 			problem := ""
 			eventually(t, func() string {
 				status, h := s.tierHealth()
-				if problem = h.Problem; status != "ok" || h.Usable || h.Store == "" || h.Problem == "" {
+				if problem = h.Problem; status != "degraded" || h.Usable || h.Store == "" || h.Problem == "" {
 					return fmt.Sprintf("health %s, %+v", status, h)
 				}
 				return ""
@@ -374,7 +374,7 @@ func TestStoreGone(t *testing.T) {
 			}
 		}
 		s.seal()
-		if status, h := s.tierHealth(); status != "ok" || h.Problem == "" {
+		if status, h := s.tierHealth(); status != "degraded" || h.Problem == "" {
 			t.Errorf("%s: health is %s, %+v", what, status, h)
 		}
 	}

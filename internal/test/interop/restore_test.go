@@ -76,7 +76,7 @@ func TestWitnessAheadOfRestoredLedger(t *testing.T) {
 		if !strings.HasPrefix(public, origin+"/") {
 			t.Fatalf("the restored ledger's key is %s", public)
 		}
-		c.awaitFault(t, w, "refuses").awaitHealth(t, healthy, `"cosigned":0`)
+		c.awaitFault(t, w, "refuses").awaitHealth(t, degraded, `"cosigned":0`)
 		w.addLedger(t, public)
 		c.awaitCheckpoint(t, seq, parsePolicy(t, policyText(public, w)))
 	})

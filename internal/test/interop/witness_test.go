@@ -29,7 +29,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 
 	t.Log("a witness learns of the ledger late, and cosigns though nothing more is written")
 	seq := c.node(0).put(t, "greeting", "hello").Seq
-	c.awaitFault(t, south, "refuses").awaitHealth(t, healthy, "does not know this ledger")
+	c.awaitFault(t, south, "refuses").awaitHealth(t, degraded, "does not know this ledger")
 	south.addLedger(t, key.public)
 	c.awaitCheckpoint(t, seq, both)
 
@@ -57,7 +57,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 	}
 	run(t, 5, "scribe", "verify", "greeting", "--policy", file, "--endpoint", c.node(2).url)
 	old := c.awaitFault(t, south, "silent")
-	old.awaitHealth(t, healthy, "is unreachable")
+	old.awaitHealth(t, degraded, "is unreachable")
 
 	t.Log("the witness catches up under another leader, and the old one learns of that")
 	old.call(t, nil, "POST", "/cluster/transfer", fmt.Sprintf(`{"node_id":%d}`, c.node(old.id).id), "Content-Type", "application/json")
@@ -137,7 +137,7 @@ func TestWitnessesThatMisbehave(t *testing.T) {
 	c := startCluster(t, 1, key, policySetting+writeFile(t, policyText("", honest, impostor, stalled, misled)), "SCRIBE_WITNESS_TIMEOUT=2s")
 	n := c.node(0)
 	c.awaitCheckpoint(t, n.put(t, "greeting", "hello").Seq, parsePolicy(t, policyText(key.public, honest)))
-	n.awaitHealth(t, healthy, "no signature by the witness's key", "timed out", "knows no key that signed")
+	n.awaitHealth(t, degraded, "no signature by the witness's key", "timed out", "knows no key that signed")
 	if got := string(n.get(t, nil, "/checkpoint")); strings.Count(got, "—") != 2 {
 		t.Errorf("want the signatures of the ledger and one witness:\n%s", got)
 	}
