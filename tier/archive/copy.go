@@ -231,7 +231,8 @@ func (c *copier) publishPointers(ctx context.Context, latest, now Latest, etag s
 }
 
 func isPointer(name string) bool {
-	return name == objstore.LedgerName || name == objstore.LatestName || name == objstore.CheckpointName || name == objstore.TimeName
+	return name == objstore.LedgerName || name == objstore.LatestName || name == objstore.CheckpointName || name == objstore.TimeName ||
+		name == objstore.OwnerName
 }
 
 // isImmutable reports whether name is an immutable archive object.

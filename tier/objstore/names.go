@@ -22,12 +22,14 @@ import (
 //	checkpoint                              newest checkpoint; mutable
 //	latest                                  name of the newest manifest; mutable
 //	time                                    signed time, if the ledger has regions; mutable
+//	owner                                   the cluster that may change the store; mutable
 //	scratch/…                               preflight test objects; removed by Sweep
 const (
 	LedgerName     = "ledger.json"
 	CheckpointName = "checkpoint"
 	LatestName     = "latest"
 	TimeName       = "time"
+	OwnerName      = "owner"
 
 	SegmentPrefix    = "segments/"
 	TilePrefix       = "tiles/"

@@ -23,9 +23,9 @@ type Store interface {
 	// Replace atomically creates or overwrites an object of at most [MaxReplaceBytes]. It returns
 	// ErrChanged if ifMatch is not empty and differs from the current ETag.
 	//
-	// Only the archive's mutable objects may be replaced: the pointers to the latest manifest and
-	// the latest checkpoint, and the signed time. Segments, tiles and manifests are written once
-	// with Put.
+	// Only mutable objects may be replaced: the pointers to the latest manifest and the latest
+	// checkpoint, the signed time and the store's owner. Segments, tiles and manifests are written
+	// once with Put.
 	Replace(ctx context.Context, key string, body Body, ifMatch string, opts PutOptions) (Object, error)
 
 	// Get opens the range [off, off+n) of an object, or everything from off if n is [Rest]. It
@@ -79,6 +79,12 @@ func Sync(ctx context.Context, s Store, key string) error {
 type Versioning interface {
 	// IsVersioned reports whether an existing object was stored with a version.
 	IsVersioned(ctx context.Context, key string) (bool, error)
+}
+
+// A VersionTrimmer can delete the earlier versions that a store keeps of an object.
+type VersionTrimmer interface {
+	// DeleteOldVersions deletes every version of an existing object except the newest.
+	DeleteOldVersions(ctx context.Context, key string) error
 }
 
 // Limits common to all stores.

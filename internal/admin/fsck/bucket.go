@@ -142,7 +142,8 @@ func (b *bucketChecker) listObjects() error {
 func (b *bucketChecker) classifyObject(o *objstore.Object) {
 	s := &b.seen
 	switch {
-	case o.Key == objstore.LedgerName || o.Key == objstore.LatestName || o.Key == objstore.CheckpointName || o.Key == objstore.TimeName:
+	case o.Key == objstore.LedgerName || o.Key == objstore.LatestName || o.Key == objstore.CheckpointName || o.Key == objstore.TimeName,
+		o.Key == objstore.OwnerName:
 		s.names[o.Key] = o.Size
 	case strings.HasPrefix(o.Key, objstore.SegmentPrefix):
 		if _, err := objstore.ParseSegmentName(o.Key); err != nil {

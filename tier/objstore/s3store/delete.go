@@ -24,7 +24,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 	head, err := s.headObject(ctx, key, "")
 	switch {
 	case statusOf(err) == http.StatusNotFound && isDeleteMarker(err):
-		return s.deleteVersions(ctx, key) // hidden by a delete marker but still stored
+		return s.deleteVersions(ctx, key, 0) // hidden by a delete marker but still stored
 	case statusOf(err) == http.StatusNotFound:
 		_, err := s.confirmNotFound(ctx, key)
 		if errors.Is(err, objstore.ErrNotFound) {
@@ -34,7 +34,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 	case err != nil:
 		return s.classifyError(ctx, "delete", key, err)
 	case aws.ToString(head.VersionId) != "":
-		return s.deleteVersions(ctx, key)
+		return s.deleteVersions(ctx, key, 0)
 	}
 	return s.deleteOne(ctx, key, "")
 }
@@ -45,9 +45,17 @@ func isDeleteMarker(err error) bool {
 	return status != 0 && resp.Response.Header.Get("X-Amz-Delete-Marker") == "true"
 }
 
-// deleteVersions deletes all versions and delete markers of a key.
-func (s *Store) deleteVersions(ctx context.Context, key string) error {
-	versions, err := s.listVersions(ctx, key)
+// DeleteOldVersions implements [objstore.VersionTrimmer].
+func (s *Store) DeleteOldVersions(ctx context.Context, key string) error {
+	if isVersioned, err := s.IsVersioned(ctx, key); !isVersioned {
+		return err
+	}
+	return s.deleteVersions(ctx, key, 1)
+}
+
+// deleteVersions deletes the versions and delete markers of a key, except its keep newest versions.
+func (s *Store) deleteVersions(ctx context.Context, key string, keep int) error {
+	versions, err := s.listVersions(ctx, key, keep)
 	if err != nil {
 		return s.classifyError(ctx, "delete", key, err)
 	}
@@ -62,8 +70,8 @@ func (s *Store) deleteVersions(ctx context.Context, key string) error {
 // maxVersions limits the versions that one Delete processes.
 const maxVersions = 10_000
 
-// listVersions returns the version IDs of a key, newest first.
-func (s *Store) listVersions(ctx context.Context, key string) ([]string, error) {
+// listVersions returns the version IDs of a key, newest first. It omits the skip newest versions.
+func (s *Store) listVersions(ctx context.Context, key string, skip int) ([]string, error) {
 	var ids []string
 	in := &s3.ListObjectVersionsInput{Bucket: s.bucket(), Prefix: s.fullKey(key)}
 	for {
@@ -82,7 +90,11 @@ func (s *Store) listVersions(ctx context.Context, key string) ([]string, error) 
 			}
 		}
 		for _, v := range out.Versions {
-			if aws.ToString(v.Key) == *s.fullKey(key) {
+			switch {
+			case aws.ToString(v.Key) != *s.fullKey(key):
+			case skip > 0:
+				skip--
+			default:
 				page = append(page, aws.ToString(v.VersionId))
 			}
 		}

@@ -1,0 +1,144 @@
+package ownership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// decide applies the rules of docs/reference/format/owner.md to the result of Read. It returns the
+// record that the store then holds, and an error unless this member may change the store.
+func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, error) {
+	role := k.host.Role()
+	switch {
+	case errors.Is(readErr, ErrNoRecord):
+		return k.create(ctx, r, role)
+	case readErr != nil && role == Leading && k.held.Cluster != "":
+		return k.write(ctx, r, k.held)
+	case readErr != nil:
+		return r, readErr
+	case !k.isUsable(r.Kind):
+		return r, k.otherUseError(&r)
+	case r.Ledger != k.host.LedgerID:
+		return r, k.rejectedError(&r, "which has another ledger")
+	case k.isOwn(&r) && role == Leading && k.host.Now().Sub(k.wroteAt) >= k.opts.Period/2:
+		return k.write(ctx, r, r)
+	case k.isOwn(&r):
+		return r, nil
+	case role == Isolated:
+		return r, k.waitingError()
+	case k.isOwnPredecessor(&r):
+		next := r
+		next.Session = k.host.Session
+		return k.write(ctx, r, next)
+	}
+	return k.contest(ctx, r, role)
+}
+
+// isUsable reports whether a store with the given use can serve this Keeper. A restored ledger can
+// continue in its backup.
+func (k *Keeper) isUsable(kind Kind) bool {
+	return kind == k.opts.Kind || kind == Backup && k.opts.Kind == Archive
+}
+
+func (k *Keeper) otherUseError(r *Record) error {
+	return &Error{Message: fmt.Sprintf("%s is the %s of cluster %.64s; configure another location for the %s",
+		k.StoreName(), r.Kind.Noun(), r.Cluster, k.opts.Kind.Noun())}
+}
+
+// isOwn reports whether a running member of this cluster holds the record.
+func (k *Keeper) isOwn(r *Record) bool {
+	return r.Kind == k.opts.Kind && r.Cluster == k.host.ClusterID && k.host.Sessions.Has(r.Session)
+}
+
+// isOwnPredecessor reports whether an earlier process on this data directory wrote the record, and
+// has ended.
+func (k *Keeper) isOwnPredecessor(r *Record) bool {
+	m := k.host.Machine
+	return r.Cluster == k.host.ClusterID && r.Node == k.host.NodeID &&
+		(m.Boot != "" && r.Boot == m.Boot || r.Stopped && m.Place != "" && r.Place == m.Place && k.checkPosition(r) == nil)
+}
+
+// checkPosition returns an error unless this ledger contains everything that the record's writer
+// had. A copy lacks what its original wrote after the copy was made.
+func (k *Keeper) checkPosition(r *Record) error {
+	if r.Size == 0 {
+		return nil
+	}
+	isLeading := k.host.Role() == Leading // read first, since a follower may catch up meanwhile
+	root, err := k.host.RootAt(r.Size)
+	switch isShort := errors.Is(err, merkle.ErrRange); {
+	case err == nil && root.String() == r.Root:
+		return nil
+	case isShort && !isLeading:
+		return k.waitingError()
+	case err != nil && !isShort:
+		return err
+	}
+	return k.rejectedError(r, "which has entries that this one lacks")
+}
+
+// create gives a store without a record its owner. Until the leader has done so, the other members
+// may use the store on the same terms.
+func (k *Keeper) create(ctx context.Context, none Record, role Role) (Record, error) {
+	hasFormer, err := k.opts.Admit(ctx)
+	switch {
+	case errors.Is(err, ErrUnprepared):
+		return none, nil
+	case err != nil:
+		return none, err
+	case role != Leading && hasFormer:
+		return none, k.waitingError()
+	case role != Leading:
+		return none, nil
+	case k.held.Cluster != "": // the record was deleted
+		return k.write(ctx, none, k.held)
+	}
+	return k.write(ctx, none, k.takenFrom(&none, hasFormer))
+}
+
+// contest handles a record of this ledger that another cluster, or a copy of this one, has written.
+func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, error) {
+	isCopy := r.Cluster == k.host.ClusterID && r.Kind != Backup
+	isVoid, hasReplaced := k.host.IsVoid(r.Cluster), k.host.HasReplaced(r.Cluster)
+	// A member that ran beside the owner is no copy, so its failover is real.
+	isSuccessor := hasReplaced && k.host.Sessions.Has(r.Session)
+	isExpired, err := k.rival.observe(&r)
+	switch {
+	case isVoid:
+	case !isCopy && r.Previous == k.host.ClusterID:
+		return r, k.rejectedError(&r, "which took it over from this cluster")
+	case isSuccessor:
+	case k.rival.wasAlive && !(hasReplaced && isExpired):
+		return r, errors.Join(k.rejectedError(&r, "which has been running beside this one"), err)
+	case isCopy:
+		if err := k.checkPosition(&r); err != nil {
+			return r, err
+		}
+	}
+	if _, err := k.opts.Admit(ctx); err != nil && !errors.Is(err, ErrUnprepared) {
+		return r, err
+	}
+	if role != Leading || !isExpired && !isSuccessor && !isVoid {
+		return r, k.waitingError()
+	}
+	next := k.takenFrom(&r, !isSuccessor && !isVoid)
+	now, err := k.write(ctx, r, next)
+	if err == nil {
+		k.host.Logger.Warn("took over a store", "kind", k.opts.Kind, "store", k.StoreName(), "previous", r.Cluster,
+			"keeps_former_objects", now.KeepsFormer)
+	}
+	return now, err
+}
+
+// takenFrom returns the record with which this cluster succeeds the owner in r. If keepsFormer is
+// not set, only the objects that r already keeps are kept.
+func (k *Keeper) takenFrom(r *Record, keepsFormer bool) Record {
+	next := Record{Session: k.host.Session, Previous: r.Cluster, KeepsFormer: keepsFormer || r.KeepsFormer}
+	if !keepsFormer {
+		next.Since = r.Since
+	}
+	return next
+}

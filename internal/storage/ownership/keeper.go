@@ -1,0 +1,297 @@
+package ownership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// Role is what a member may do with the record.
+type Role uint8
+
+const (
+	// Isolated is a member without a leader. It cannot tell its cluster's session from a copy's.
+	Isolated Role = iota
+	// Following is a member that has a leader.
+	Following
+	// Leading is the member that acquires and renews the record.
+	Leading
+)
+
+// Host is the interface from a Keeper to its member. Its functions must not block for long.
+type Host struct {
+	LedgerID, ClusterID string
+	NodeID              uint64
+	Machine             Machine
+	Session             Session // this member's own; it must be in Sessions
+	Sessions            *Sessions
+	FS                  vfs.FS
+	Dir                 string // the data directory
+	Now                 func() time.Time
+	Logger              *slog.Logger
+
+	Role func() Role
+	// IsAlone reports whether the cluster has no other member.
+	IsAlone func() bool
+	// Root returns the ledger's size and root. RootAt returns merkle.ErrRange beyond that size.
+	Root   func() (uint64, merkle.Hash)
+	RootAt func(size uint64) (merkle.Hash, error)
+	// HasReplaced reports whether a failover made this cluster the successor of another. IsVoid
+	// reports whether members that this cluster had removed created another cluster.
+	HasReplaced, IsVoid func(cluster string) bool
+}
+
+// Options configures a Keeper.
+type Options struct {
+	Store objstore.Store
+	Kind  Kind
+	// Period is the time between renewals. It is limited to the range from MinPeriod to MaxPeriod.
+	Period time.Duration
+	// Admit returns an error unless the store's contents let this cluster become its owner without
+	// an operator. hasFormer reports whether those contents may be another cluster's, which matters
+	// only for a store without a record.
+	Admit func(ctx context.Context) (hasFormer bool, err error)
+	// OnAcquired, if set, is called when this member may change the store again. It must not block.
+	OnAcquired func()
+}
+
+// The limits of Options.Period.
+const (
+	MinPeriod = time.Second
+	MaxPeriod = 3 * time.Second
+)
+
+const (
+	// requestTimeout limits one attempt to read and write the record.
+	requestTimeout = 5 * time.Second
+	// retryPause is how long a check that has failed stays current.
+	retryPause = 250 * time.Millisecond
+	// maxAttempts limits how often a check starts again after another writer came first.
+	maxAttempts = 4
+	// trimEvery is the number of writes after which the record's old versions are deleted.
+	trimEvery = 16
+)
+
+// A Keeper acquires, renews and checks one member's ownership of one store.
+type Keeper struct {
+	host  *Host
+	opts  Options
+	state atomic.Pointer[State] // never nil
+
+	turn chan struct{} // holds a token during a check, which guards the fields below
+	// held is the newest record that gave the store to this cluster. wroteAt is when this member last
+	// wrote it.
+	held    Record
+	wroteAt time.Time
+	rival   rivalWatch
+}
+
+// State is the result of a check.
+type State struct {
+	Record Record // zero if the store has none, or could not be read
+	Err    error  // nil if this member may change the store
+	at     time.Time
+}
+
+// NewKeeper returns a Keeper without accessing the store.
+func NewKeeper(host *Host, opts Options) *Keeper {
+	opts.Period = min(max(opts.Period, MinPeriod), MaxPeriod)
+	k := &Keeper{host: host, opts: opts, turn: make(chan struct{}, 1), rival: newRivalWatch(host, opts)}
+	k.state.Store(&State{Err: k.waitingError()})
+	return k
+}
+
+// Kind returns the use of the store.
+func (k *Keeper) Kind() Kind { return k.opts.Kind }
+
+// StoreName returns the name of the store.
+func (k *Keeper) StoreName() string { return k.opts.Store.Name() }
+
+// State returns the result of the last check. It never blocks.
+func (k *Keeper) State() *State { return k.state.Load() }
+
+// lease is how long another cluster must see the record unchanged. It allows two lost renewals.
+func (k *Keeper) lease() time.Duration { return 3*k.opts.Period + time.Second }
+
+// Wait returns the time until Step has work.
+func (k *Keeper) Wait() time.Duration {
+	s, pause := k.State(), k.opts.Period
+	switch {
+	case s.at.IsZero():
+		return 0
+	case IsWaiting(s.Err), s.Err == nil && s.Record.Cluster == "":
+		pause = min(retryPause, pause)
+	}
+	return max(0, pause-k.host.Now().Sub(s.at))
+}
+
+// Step checks the store if a check is due, and reports whether it was.
+func (k *Keeper) Step(ctx context.Context) (worked bool) {
+	if k.Wait() > 0 {
+		return false
+	}
+	_ = k.Check(ctx) // State has the result
+	return true
+}
+
+// Check reads the record, and acquires or renews it if that is due. It returns nil if this member
+// may change the store. Otherwise it returns an *Error, an error of Options.Admit or of Read.
+func (k *Keeper) Check(ctx context.Context) error {
+	return k.update(ctx, k.decide)
+}
+
+// CheckRecent is like Check, but uses the result of an earlier check while that is current.
+func (k *Keeper) CheckRecent(ctx context.Context) error {
+	s := k.State()
+	if age := k.host.Now().Sub(s.at); age < retryPause || s.Err == nil && age < 2*k.opts.Period {
+		return s.Err
+	}
+	return k.Check(ctx)
+}
+
+// CheckDelete returns an error unless this member may delete objects that a former owner may need.
+func (k *Keeper) CheckDelete(ctx context.Context) error {
+	if err := k.Check(ctx); err != nil {
+		return err
+	}
+	if k.State().Record.KeepsFormer {
+		return &Error{Message: fmt.Sprintf("the %s %s was taken over from a cluster that may still need its contents; %s",
+			k.opts.Kind.Noun(), k.StoreName(), DiscardAdvice)}
+	}
+	return nil
+}
+
+// DiscardAdvice is the remedy for a store that keeps a former owner's objects.
+const DiscardAdvice = "if that cluster is permanently stopped, run scribe store take --discard-former"
+
+// Await repeats a check while the owner is undecided, for at most two leases. It uses the system
+// clock.
+func (k *Keeper) Await(ctx context.Context, check func(context.Context) error) error {
+	for waited := time.Duration(0); ; waited += retryPause {
+		err := check(ctx)
+		if !IsWaiting(err) || waited > 2*k.lease() {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryPause):
+		}
+	}
+}
+
+// Take makes this cluster the owner, on an operator's command. With discardFormer, the objects of
+// former owners are no longer kept. It does not take a store that has another use.
+func (k *Keeper) Take(ctx context.Context, discardFormer bool) error {
+	return k.update(ctx, func(ctx context.Context, r Record, readErr error) (Record, error) {
+		if readErr == nil && !k.isUsable(r.Kind) {
+			return r, k.otherUseError(&r)
+		}
+		next := r
+		if !k.isOwn(&r) {
+			next = k.takenFrom(&r, true)
+		}
+		if discardFormer {
+			next.KeepsFormer, next.Since = false, time.Time{}
+		}
+		return k.write(ctx, r, next)
+	})
+}
+
+// Release records that this member has stopped, if it was the last to write the record. The member
+// can then resume after a reboot. No other method may be called afterwards.
+func (k *Keeper) Release(ctx context.Context) error {
+	r := k.State().Record
+	if k.wroteAt.IsZero() || !k.isOwn(&r) || r.Node != k.host.NodeID {
+		return nil
+	}
+	next := k.stamped(r)
+	if next.Stopped = true; k.host.IsAlone() {
+		next.LeaseMillis = 0
+	}
+	if _, err := Write(ctx, k.opts.Store, r, next); !errors.Is(err, objstore.ErrChanged) {
+		return err
+	}
+	return nil // another member has succeeded this one
+}
+
+// update reads the record, passes it to act, and publishes the result. readErr is nil, ErrNoRecord
+// or a *vfs.CorruptError. act returns the record that the store then holds.
+func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Record, readErr error) (Record, error)) error {
+	select {
+	case k.turn <- struct{}{}:
+		defer func() { <-k.turn }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	limited, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var s State
+	for range maxAttempts {
+		k.rival.readAt = k.host.Now()
+		s.Record, s.Err = Read(limited, k.opts.Store)
+		if s.Err == nil || errors.Is(s.Err, ErrNoRecord) || vfs.IsCorrupt(s.Err) {
+			s.Record, s.Err = act(limited, s.Record, s.Err)
+		}
+		if !errors.Is(s.Err, objstore.ErrChanged) {
+			break
+		}
+	}
+	if ctx.Err() == nil || s.Err == nil {
+		s.at = k.host.Now()
+		k.publish(&s)
+	}
+	return s.Err
+}
+
+// publish makes s the current state, and reports a change of ownership.
+func (k *Keeper) publish(s *State) {
+	if s.Err == nil && s.Record.Cluster != "" {
+		k.held = s.Record
+		k.rival.forget()
+	} else if _, isRejected := errors.AsType[*Error](s.Err); isRejected {
+		k.held = Record{}
+	}
+	was := k.state.Swap(s)
+	switch rejected, isRejected := errors.AsType[*Error](s.Err); {
+	case s.Err == nil && was.Err != nil && k.opts.OnAcquired != nil:
+		k.opts.OnAcquired()
+	case isRejected && !rejected.IsWaiting && k.opts.Kind == Keys && (was.Err == nil || was.Err.Error() != rejected.Message):
+		k.host.Logger.Error("key store is not owned by this cluster; writes with a subject and erasures are rejected", "problem", rejected.Message)
+	}
+}
+
+// stamped returns r as this member would write it now.
+func (k *Keeper) stamped(r Record) Record {
+	size, root := k.host.Root()
+	r.Kind, r.Ledger, r.Cluster = k.opts.Kind, k.host.LedgerID, k.host.ClusterID
+	r.Node, r.Machine, r.Stopped = k.host.NodeID, k.host.Machine, false
+	r.LeaseMillis, r.Size, r.Root = k.lease().Milliseconds(), size, root.String()
+	if r.KeepsFormer && r.Since.IsZero() {
+		r.Since = r.modified.UTC()
+	}
+	return r
+}
+
+// write replaces was with next, in this member's name.
+func (k *Keeper) write(ctx context.Context, was, next Record) (Record, error) {
+	began := k.host.Now()
+	now, err := Write(ctx, k.opts.Store, was, k.stamped(next))
+	if err != nil {
+		return was, err
+	}
+	k.wroteAt = began
+	if versions, ok := k.opts.Store.(objstore.VersionTrimmer); ok && now.Version%trimEvery == 0 {
+		if err := versions.DeleteOldVersions(ctx, objstore.OwnerName); err != nil {
+			k.host.Logger.Debug("cannot delete old versions of the owner record", "error", err)
+		}
+	}
+	return now, nil
+}

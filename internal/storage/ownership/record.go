@@ -1,0 +1,144 @@
+package ownership
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// Kind is the use of a store.
+type Kind string
+
+// The kinds of stores.
+const (
+	Archive Kind = "archive"
+	Keys    Kind = "keys"
+	Backup  Kind = "backup"
+)
+
+// Noun returns the kind's name in messages.
+func (k Kind) Noun() string {
+	switch k {
+	case Archive:
+		return "archive"
+	case Keys:
+		return "key store"
+	case Backup:
+		return "backup location"
+	}
+	return "store"
+}
+
+const (
+	format         = 1
+	maxRecordBytes = 16 << 10
+	// maxLease limits how long a record can make another cluster wait.
+	maxLease = time.Minute
+)
+
+// Record is the content of the object objstore.OwnerName. Unknown fields are ignored.
+type Record struct {
+	Format  int    `json:"format"`
+	Kind    Kind   `json:"kind"`
+	Ledger  string `json:"ledger_id"`
+	Cluster string `json:"cluster"`
+	Version uint64 `json:"version"` // incremented by every write
+
+	// Previous is the cluster from which the store was last taken.
+	Previous string `json:"previous,omitempty"`
+	// KeepsFormer indicates that the store holds objects that a former owner may still need. Since
+	// is the time of the takeover by the store's clock. It is zero until the first renewal.
+	KeepsFormer bool      `json:"keeps_former,omitempty"`
+	Since       time.Time `json:"since,omitzero"`
+
+	// The remaining fields describe a running owner, so a backup location has none of them.
+
+	Session Session `json:"session,omitempty,string"`
+	// LeaseMillis is how long the record must stay unchanged before the owner counts as absent.
+	LeaseMillis int64 `json:"lease_ms,omitempty"`
+	// Node and Machine identify the member that wrote the record. Stopped indicates that it did so
+	// as its last action.
+	Node uint64 `json:"node_id,omitempty"`
+	Machine
+	Stopped bool `json:"stopped,omitempty"`
+	// Size and Root are that member's position in the ledger.
+	Size uint64 `json:"tree_size,omitempty"`
+	Root string `json:"root,omitempty"`
+
+	etag     string    // of the object that was read; empty if there was none
+	modified time.Time // of that object, by the store's clock
+}
+
+// Machine identifies where a member runs. An empty field matches nothing.
+type Machine struct {
+	// Place identifies the host and the data directory. It survives a reboot, so an image of the
+	// whole machine may have it too.
+	Place string `json:"place,omitempty"`
+	// Boot identifies the data directory within one run of the kernel. Only one process at a time
+	// can lock that directory, so an equal Boot proves that the record's writer has ended.
+	Boot string `json:"boot,omitempty"`
+}
+
+// ErrNoRecord indicates that a store has no owner.
+var ErrNoRecord = errors.New("the store has no owner")
+
+// Read returns a store's record. It returns ErrNoRecord, a *vfs.CorruptError or the store's error.
+// With the first two, the result is an empty record that Write can fill in.
+func Read(ctx context.Context, s objstore.Store) (Record, error) {
+	b, o, err := objstore.ReadAll(ctx, s, objstore.OwnerName, maxRecordBytes)
+	var r Record
+	switch {
+	case errors.Is(err, objstore.ErrNotFound):
+		return r, ErrNoRecord
+	case err == nil:
+		err = json.Unmarshal(b, &r)
+	case !errors.Is(err, objstore.ErrMismatch) && !errors.Is(err, objstore.ErrTooLarge):
+		return r, fmt.Errorf("read the owner of %s: %w", s.Name(), err)
+	}
+	if err == nil && r.Format > format {
+		return Record{}, fmt.Errorf("%s/%s has format %d, but this binary supports %d; upgrade it", s.Name(), objstore.OwnerName, r.Format, format)
+	}
+	if err != nil || r.Format != format || r.Kind == "" || r.Ledger == "" || r.Cluster == "" {
+		return Record{etag: o.ETag}, &vfs.CorruptError{File: s.Name() + "/" + objstore.OwnerName,
+			Reason: "it names no valid owner; run scribe store take on the cluster that should own the store"}
+	}
+	r.etag, r.modified = o.ETag, o.Modified
+	return r, nil
+}
+
+// Write replaces was, which Read or Write returned, with next. It returns the stored record, or
+// objstore.ErrChanged if another writer came first.
+func Write(ctx context.Context, s objstore.Store, was, next Record) (Record, error) {
+	next.Format, next.Version = format, was.Version+1
+	b, err := json.MarshalIndent(next, "", "  ")
+	if err != nil {
+		return Record{}, err
+	}
+	body := objstore.BytesBody(append(b, '\n'))
+	var o objstore.Object
+	if was.etag != "" {
+		o, err = s.Replace(ctx, objstore.OwnerName, body, was.etag, objstore.PutOptions{})
+	} else if o, err = s.Put(ctx, objstore.OwnerName, body, objstore.PutOptions{}); errors.Is(err, objstore.ErrExists) {
+		err = objstore.ErrChanged
+	}
+	if err != nil {
+		return Record{}, fmt.Errorf("write the owner of %s: %w", s.Name(), err)
+	}
+	next.etag, next.modified = o.ETag, time.Time{}
+	return next, nil
+}
+
+func (r *Record) lease() time.Duration {
+	return time.Duration(min(r.LeaseMillis, maxLease.Milliseconds())) * time.Millisecond
+}
+
+// Keeps reports whether an object that was written at the given time, by the store's clock, may
+// belong to a former owner. That owner may have finished an upload just after the takeover.
+func (r *Record) Keeps(written time.Time) bool {
+	return r.KeepsFormer && (r.Since.IsZero() || !written.After(r.Since.Add(r.lease())))
+}
