@@ -109,6 +109,8 @@ var layers = []map[string]string{
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
 			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign subject system tlog vfs`,
+		"internal/cluster/lifecycle": `archive config discovery failover identity node objstore recovery
+			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable system tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
@@ -144,7 +146,7 @@ var layers = []map[string]string{
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive bootstrap certs client clock
 			condition config console diag discovery doctor erasure failover httpapi httpserver humanize identity index ledger
-			logflow merkle node nodeapi objopen objstore quota raft readonly recovery
+			lifecycle logflow merkle node nodeapi objopen objstore quota raft readonly recovery
 			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
 	},
 }

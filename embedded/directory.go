@@ -11,7 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
@@ -133,8 +132,8 @@ func (d directory) checkOriginal(id *identity.Record) error {
 
 // checkStore returns an error if the ledger's object store is not inside the directory.
 func (d directory) checkStore(sealed *manifest.State) error {
-	if d.has(wiring.StoreName) {
-		return d.reject("the ledger keeps segments in the object store that the file %s names"+useNode, wiring.StoreName)
+	if d.has(identity.StoreName) {
+		return d.reject("the ledger keeps segments in the object store that the file %s names"+useNode, identity.StoreName)
 	}
 	cold := config.ColdDir(d.path)
 	for _, g := range sealed.Segments {

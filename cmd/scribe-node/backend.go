@@ -56,3 +56,6 @@ func (s *backendSlot) setPlaceholder(a *placeholder) {
 	}
 	s.setBackend(a)
 }
+
+// Rejoiner returns the node's failback service for httpapi.
+func (o nodeBackend) Rejoiner() httpapi.Rejoiner { return o.rejoin }

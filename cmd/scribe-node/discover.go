@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -49,43 +50,34 @@ func (p *process) resolveNodeID() error {
 
 func (p *process) setID(id uint64) { p.config.Node.ID, p.slot.id = id, id }
 
-// findCluster returns when the node can be opened. A new directory must first join a cluster or be
-// cleared to bootstrap one.
-func (p *process) findCluster(opts *node.Options, join *joiner) error {
-	had, err := identity.Read(opts.FS, opts.Dir)
-	switch {
-	case err != nil:
-		return err
-	case had != nil: // answer discovery while opening the data, which may be slow
-		if p.config.Seeks() {
-			p.endRestoreProtection(nil)
-		}
-		// Opening the node reports an unreadable location.
-		if at, _ := identity.ReadLocation(opts.FS, opts.Dir); at != nil && at.IsUnstartedIn(had.ClusterID) {
-			return p.clearRestored(*opts)
-		}
-		return p.startFinder(discovery.State{Instance: max(uint64(had.Instance), 1)}, had.ClusterID, false)
-	case p.config.Seeks():
+// Enter implements lifecycle.Host.
+func (p *process) Enter(how lifecycle.Entry, opts *node.Options) error {
+	if how == lifecycle.Discover {
 		return p.discoverCluster(opts)
 	}
-	if state, err := discovery.ReadState(opts.FS, opts.Dir); err != nil {
-		return explainOpenError(p.config, err)
-	} else if state.Promise != nil {
-		return &identity.RefusedError{Dir: opts.Dir, Reason: "this node has committed to bootstrapping a cluster by " +
-			"discovery; start it with cluster.expect as before, or empty the data directories of all initial members"}
+	p.endRestoreProtection(opts.Restore)
+	switch how {
+	case lifecycle.StartRestored:
+		return p.clearRestored(*opts)
+	case lifecycle.Resume: // answer discovery while opening the data, which may be slow
+		had, err := identity.Read(opts.FS, opts.Dir)
+		if err != nil || had == nil {
+			return err
+		}
+		return p.startFinder(discovery.State{Instance: max(uint64(had.Instance), 1)}, had.ClusterID, false)
 	}
 	// This node does not take part in any bootstrap proposal, so nodes that discover it wait for
 	// its cluster.
 	if err := p.startFinder(discovery.State{Instance: randomInstance()}, "", len(p.config.Cluster.InitialMembers()) <= 1); err != nil {
 		return err
 	}
-	if join == nil {
+	if how == lifecycle.Bootstrap {
 		return p.bootstrapCluster(opts)
 	}
-	p.slot.setPlaceholder(startingPlaceholder("this node is joining the cluster at " + join.contactList()))
+	p.slot.setPlaceholder(startingPlaceholder("this node is joining the cluster at " + p.joiner.contactList()))
 	return p.runInterruptible(func(ctx context.Context) (err error) {
-		opts.Join, err = join.joinCluster(ctx)
-		opts.NodeID = join.member.NodeID
+		opts.Join, err = p.joiner.joinCluster(ctx)
+		opts.NodeID = p.joiner.member.NodeID
 		return err
 	})
 }
@@ -133,10 +125,10 @@ func (p *process) discoveryHandler() transport.Guest {
 }
 
 // announceMembership advertises the open node as a cluster member through discovery.
-func (p *process) announceMembership(opts *node.Options) {
+func (p *process) announceMembership() {
 	if p.finder != nil {
-		p.finder.Joined(p.node.ClusterID(), opts.NodeID, p.node.Instance())
-		_ = opts.FS.Remove(path.Join(opts.Dir, discovery.StateName)) // never read once IDENTITY exists
+		p.finder.Joined(p.node.ClusterID(), p.config.Node.ID, p.node.Instance())
+		_ = vfs.NewOS().Remove(path.Join(p.config.Node.DataDir, discovery.StateName)) // never read once IDENTITY exists
 	}
 }
 

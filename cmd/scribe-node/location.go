@@ -64,10 +64,3 @@ func isConnectedTo(conn net.Conn, l net.Listener) bool {
 	from, to, own := conn.LocalAddr().(*net.TCPAddr), conn.RemoteAddr().(*net.TCPAddr), l.Addr().(*net.TCPAddr)
 	return to.Port == own.Port && (to.IP.Equal(own.IP) || own.IP.IsUnspecified() && (to.IP.IsLoopback() || to.IP.Equal(from.IP)))
 }
-
-// A duplicateError stops a node after a peer has reported that its identity is in use.
-type duplicateError struct{ addr string }
-
-func (e *duplicateError) Error() string {
-	return "a node with this data directory is running at " + e.addr
-}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
@@ -25,6 +27,45 @@ type openNode struct {
 	transport *transport.Transport
 	rejoin    *recovery.RejoinService
 	duplicate <-chan string // receives the address of another running node with this identity
+}
+
+// OpenNode implements lifecycle.Host.
+func (p *process) OpenNode(opts *node.Options, first bool) (_ *node.Node, err error) {
+	if first {
+		p.setID(opts.NodeID)
+		opts.Location = p.locationOptions(opts)
+	} else {
+		opts.Signing.Keys = p.rereadKeys(opts.Signing.Keys)
+	}
+	if p.node, err = p.openNode(*opts, first); err != nil {
+		return nil, err
+	}
+	p.witnesses.setLedger(p.node.Ledger())
+	return p.node.Node, nil
+}
+
+// CloseNode implements lifecycle.Host. A placeholder reports the cause until the node is reopened.
+func (p *process) CloseNode(stop lifecycle.Stop) {
+	instead := &placeholder{reason: stop.Cause.Error(), code: condition.FailoverSwitch}
+	switch stop.Reason {
+	case lifecycle.Duplicate:
+		instead.code, instead.failed = condition.Rejected, true
+	case lifecycle.Rebuild:
+		p.logs.Error("closing node to rebuild it from the other members", "reason", stop.Cause)
+		instead.code, instead.failed = condition.Corrupt, true
+	}
+	p.slot.setPlaceholder(instead)
+	m := p.node
+	p.node = nil
+	if err := m.close(); err != nil {
+		p.logs.Warn("cannot close node cleanly", "error", err)
+	}
+	if stop.DropsStore {
+		if err := p.tier.close(); err != nil {
+			p.logs.Warn("cannot close cold tier", "error", err)
+		}
+		p.tier = nil
+	}
 }
 
 // openNode opens the process's node. When reopening, it binds the raft port again and retries while
@@ -81,7 +122,7 @@ func openConnected(o node.Options, regions transport.Regions, listener net.Liste
 	if err := t.Start(n); err != nil {
 		return nil, errors.Join(err, t.Close(), n.Close())
 	}
-	return &openNode{n, t, newRejoin(n, o), duplicate}, nil
+	return &openNode{n, t, lifecycle.NewRejoinService(n, o), duplicate}, nil
 }
 
 func newTransport(n *node.Node, o node.Options, regions transport.Regions, listener net.Listener, members *certs.Members,

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"strings"
 
@@ -11,7 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/doctor"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/console"
@@ -47,19 +45,5 @@ func (p *process) diagnose(ctx context.Context, relay httpapi.Relay, self uint64
 // explainOpenError adds a one-line explanation and remedy to an error from opening the data
 // directory.
 func explainOpenError(c config.Config, err error) error {
-	var refused *identity.RefusedError
-	var corrupt *vfs.CorruptError
-	switch {
-	case errors.Is(err, vfs.ErrLocked):
-		return fmt.Errorf("data directory %s is in use: %w; stop that process, or use another --data-dir", c.Node.DataDir, err)
-	case errors.As(err, &refused):
-		return err
-	case errors.As(err, &corrupt):
-		return fmt.Errorf("refusing to start on corrupt data: %w", err)
-	case vfs.IsNoDescriptor(err):
-		return fmt.Errorf("cannot open data directory %s: %w; raise the limit (ulimit -n, LimitNOFILE, fs.file-max)", c.Node.DataDir, err)
-	case vfs.IsNoSpace(err):
-		return fmt.Errorf("the disk of data directory %s is full: %w; free space and start again", c.Node.DataDir, err)
-	}
-	return fmt.Errorf("cannot open data directory %s: %w", c.Node.DataDir, err)
+	return lifecycle.ExplainOpenError(c.Node.DataDir, err)
 }

@@ -8,66 +8,17 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-const (
-	// restoreRetry is the time between attempts to read from an unavailable store.
-	restoreRetry = time.Second
-	// restoredTimeout limits reading the archive's identity when the node already has a ledger.
-	restoredTimeout = time.Second
-)
+// restoreRetry is the time between attempts to read from an unavailable store.
+const restoreRetry = time.Second
 
-// prepareRestore configures a new directory to start from the archive's latest publication. It
-// changes nothing in the store. If the directory is already initialized, prepareRestore only checks
-// that it holds the same ledger. With discovery, the archive is read while the node looks for members.
-func (p *process) prepareRestore(opts *node.Options) error {
-	if p.config.Archive.RestoreFrom == "" {
-		return nil
-	}
-	cluster, err := identity.ClusterOf(vfs.NewOS(), p.config.Node.DataDir)
-	if err != nil {
-		return err
-	}
-	if cluster != "" && p.tier == nil {
-		return nil
-	}
-	if cluster != "" { // the archive is still the cold tier
-		return checkRestored(vfs.NewOS(), p.config.Node.DataDir, p.tier.store)
-	}
-	if p.config.Seeks() {
-		return nil
-	}
-	return p.accessArchive(func(ctx context.Context) (err error) {
-		opts.Restore, err = node.ReadArchive(ctx, *opts)
-		return err
-	})
-}
-
-// commitRestore runs once a node has been cleared to bootstrap. If the node restores alone, it takes
-// over the archive, so that no other cluster can publish there.
-func (p *process) commitRestore(opts *node.Options) error {
-	if opts.Restore == nil {
-		return nil
-	}
-	if len(opts.Initial) <= 1 {
-		err := p.accessArchive(func(ctx context.Context) (err error) {
-			*opts, err = node.TakeArchive(ctx, *opts)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return p.rememberStore() // a restart must not mistake the backup for its own store
-}
-
-// accessArchive runs a step of a restore until it succeeds or fails permanently.
-func (p *process) accessArchive(step func(context.Context) error) error {
+// AccessArchive implements lifecycle.Host.
+func (p *process) AccessArchive(step func(context.Context) error) error {
 	from := p.tier.store.Name()
 	p.slot.setPlaceholder(startingPlaceholder("this node is starting: reading the archive in " + from))
 	var refused *identity.RefusedError
@@ -83,24 +34,6 @@ func (p *process) accessArchive(step func(context.Context) error) error {
 		return fmt.Errorf("cannot restore from %s: nothing is published there; specify the bucket and prefix of a ledger", from)
 	}
 	return fmt.Errorf("cannot restore from %s: %s", from, objstore.Describe(err))
-}
-
-// checkRestored rejects a data directory whose ledger differs from that of the archive to restore.
-// Startup must not depend on the store, so the check passes if the archive's identity cannot be
-// read.
-func checkRestored(fsys vfs.FS, dir string, from objstore.Store) error {
-	has, err := identity.Read(fsys, dir)
-	if err != nil || has == nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), restoredTimeout)
-	defer cancel()
-	id, err := archive.ReadIdentity(ctx, from)
-	if err != nil || id.LedgerID == has.LedgerID() {
-		return nil // an unreachable store must not prevent startup
-	}
-	return &identity.RefusedError{Dir: dir, Reason: fmt.Sprintf("it holds ledger %s, but %s is the archive of ledger %s; restore into an empty "+
-		"directory, or unset archive.restore_from (--restore-from)", has.LedgerID(), from.Name(), id.LedgerID)}
 }
 
 // retryTemporary repeats step while it returns a temporary store error. It calls retry whenever the

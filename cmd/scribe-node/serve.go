@@ -19,11 +19,10 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
-	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -43,6 +42,7 @@ type process struct {
 	served   chan error        // receives the result of Serve
 	node     *openNode         // nil while no node is open
 	reader   *readonly.Archive // set instead of node when serving an archive
+	joiner   *joiner           // nil unless a new directory joins through cluster.join
 	finder   *discovery.Finder // nil without discovery
 	tier     *coldTier         // nil without a cold tier
 	keyStore *wiring.KeyStore  // nil without erasure.master_key_file
@@ -101,21 +101,23 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 		logs.Warn("raft port is in use, so another was chosen; set network.raft_addr if other nodes will join",
 			"taken", c.Network.RaftAddr, "used", host)
 	}
-	if err = p.finishFailback(); err != nil {
+	life, err := lifecycle.Begin(lifecycle.Options{Host: p, FS: vfs.NewOS(), Config: &p.config,
+		WAL: nodeOptions(c, p.addrs, nil, nil).WAL, Logger: logs.Logger})
+	if err != nil {
 		return err
 	}
 	if err = p.resolveNodeID(); err != nil {
 		return err
 	}
-	join, err := p.prepareJoin()
-	if err != nil {
+	if p.joiner, err = p.prepareJoin(); err != nil {
 		return err
 	}
-	if err = p.openStore(); err != nil {
+	if p.tier, err = openTier(p.config, logs.Logger, p.registry); err != nil {
 		return err
 	}
+	p.followStoreCredentials(p.config.Tier)
 	p.serveHTTP(p.addrs.http)
-	if err = p.run(join); errors.Is(err, errStop) {
+	if err = p.run(life); errors.Is(err, errStop) {
 		err = nil
 	}
 	if err != nil {
@@ -150,7 +152,7 @@ func (p *process) prepareJoin() (*joiner, error) {
 
 // run joins the cluster, then opens and supervises the node. It reopens the node after a failover,
 // a failback or a failure that needs a rebuild. It returns errStop on a signal.
-func (p *process) run(join *joiner) error {
+func (p *process) run(life *lifecycle.Process) error {
 	opts := nodeOptions(p.config, p.addrs, p.logs.Logger, p.registry)
 	if want, used := p.config.Storage.BlockBytes, int64(opts.Ledger.BlockBytes); want > used {
 		p.logs.Warn("storage.block_bytes exceeds the maximum block size; using the maximum", "configured", config.FormatSize(want),
@@ -163,74 +165,33 @@ func (p *process) run(join *joiner) error {
 	if err := p.openCosigning(&opts); err != nil {
 		return err
 	}
-	if err := p.prepareRestore(&opts); err != nil {
+	if err := life.Start(opts); err != nil {
 		return err
 	}
-	if opts.Restore != nil || !p.config.Seeks() {
-		p.endRestoreProtection(opts.Restore)
+	if life.IsRestoring() && p.config.Archive.RestoreFetch {
+		if err := p.runInterruptible(p.fetchAll); err != nil {
+			return err
+		}
 	}
-	if err := p.findCluster(&opts, join); err != nil {
-		return err
-	}
-	if err := p.commitRestore(&opts); err != nil {
-		return err
-	}
-	p.setID(opts.NodeID)
-	opts.Location = p.locationOptions(&opts)
-	wait := rebuildMinWait / 2
+	p.announceMembership()
+	p.warnOfWeakSync()
+	p.slot.setBackend(p.newBackend())
+	p.logs.recordSettings(p.config) // include the settings resolved during startup
+	p.logs.Info("serving", "url", p.apiURL(p.addrs.http.Addr().String()), "node_id", p.config.Node.ID,
+		"data_dir", p.config.Node.DataDir, "raft_addr", p.addrs.advertiseRaft, "version", version())
 	for first, failedOver := true, false; ; first = false {
-		var err error
-		if !first {
-			opts.Signing.Keys = p.rereadKeys(opts.Signing.Keys)
+		stop, err := life.Close(p.superviseNode(first, failedOver))
+		if err == nil && stop.Wait > 0 {
+			err = p.runInterruptible(func(ctx context.Context) error { return sleepContext(ctx, stop.Wait) })
 		}
-		if first && opts.Join != nil && p.tier != nil {
-			p.tier.setClaim(tier.ClaimJoined)
+		if err == nil {
+			err = life.Reopen()
 		}
-		if p.node, err = p.openNode(opts, first); err != nil {
+		if err != nil {
 			return err
 		}
-		p.witnesses.setLedger(p.node.Ledger())
-		if first && opts.Restore != nil && p.config.Archive.RestoreFetch {
-			if err := p.runInterruptible(p.fetchAll); err != nil {
-				return err
-			}
-		}
-		p.announceMembership(&opts)
-		if first {
-			p.warnOfWeakSync()
-			if err := p.rememberStore(); err != nil {
-				p.logs.Warn("cannot record the object store's location; later starts must configure it", "error", err)
-			}
-			p.slot.setBackend(p.newBackend())
-			p.logs.recordSettings(p.config) // include the settings resolved during startup
-			p.logs.Info("serving", "url", p.apiURL(p.addrs.http.Addr().String()), "node_id", p.config.Node.ID,
-				"data_dir", p.config.Node.DataDir, "raft_addr", p.addrs.advertiseRaft, "version", version())
-		}
-		opened := time.Now()
-		err = p.superviseNode(first, failedOver)
-		if failedOver = errors.Is(err, failover.ErrReopen); failedOver {
-			p.closeNode(&placeholder{reason: err.Error(), code: condition.FailoverSwitch})
-			continue
-		}
-		if failedOver = errors.Is(err, errFailback); failedOver {
-			if err := p.failBack(&opts); err != nil {
-				return err
-			}
-			continue
-		}
-		if duplicate, ok := errors.AsType[*duplicateError](err); ok {
-			p.closeNode(&placeholder{reason: err.Error(), code: condition.Rejected, failed: true})
-			return node.RejectCopy(opts, duplicate.addr)
-		}
-		if !p.node.NeedsRebuild() {
-			return err
-		}
-		if wait = min(2*wait, rebuildMaxWait); time.Since(opened) > rebuildMaxWait {
-			wait = rebuildMinWait
-		}
-		if err := p.closeForRebuild(err, wait); err != nil {
-			return err
-		}
+		p.announceMembership()
+		failedOver = stop.Reason != lifecycle.Rebuild
 	}
 }
 
@@ -238,12 +199,6 @@ func (p *process) run(join *joiner) error {
 func (p *process) newBackend() nodeBackend {
 	return nodeBackend{wiring.NewBackend(p.node.Node), p.required, p.witnesses, p.finder, p.node.rejoin}
 }
-
-// Backoff before a failed node is reopened.
-const (
-	rebuildMinWait = 250 * time.Millisecond
-	rebuildMaxWait = 30 * time.Second
-)
 
 // failoverWait is how long a survivor waits for a leader after a failover. After that it serves
 // requests without a leader, so that an operator can reach it.
@@ -290,31 +245,14 @@ func (p *process) superviseNode(first, failedOver bool) error {
 				return err
 			}
 		case <-p.node.rejoin.Begun():
-			return errFailback
+			return lifecycle.ErrFailback
 		case addr := <-p.node.duplicate:
-			return &duplicateError{addr}
+			return &lifecycle.DuplicateError{Addr: addr}
 		case <-p.node.Failed():
 			return p.node.Err()
 		case err := <-p.served:
 			return fmt.Errorf("the HTTP server stopped: %w", err)
 		}
-	}
-}
-
-// closeForRebuild closes a failed node and waits before it is reopened.
-func (p *process) closeForRebuild(why error, wait time.Duration) error {
-	p.logs.Error("closing node to rebuild it from the other members", "reason", why)
-	p.closeNode(&placeholder{reason: why.Error(), code: condition.Corrupt, failed: true})
-	return p.runInterruptible(func(ctx context.Context) error { return sleepContext(ctx, wait) })
-}
-
-// closeNode replaces the backend with a placeholder and closes the node.
-func (p *process) closeNode(instead *placeholder) {
-	p.slot.setPlaceholder(instead)
-	m := p.node
-	p.node = nil
-	if err := m.close(); err != nil {
-		p.logs.Warn("cannot close node cleanly", "error", err)
 	}
 }
 

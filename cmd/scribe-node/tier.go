@@ -5,7 +5,6 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
-	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -24,24 +23,6 @@ type coldTier struct {
 	ranges *objstore.Ranges
 	cache  *objstore.RangeCache // may be nil
 	lock   io.Closer            // locks the cache directory; nil without a cache
-
-	backup, moved bool   // see tier.Options
-	claimed       func() // nil if no data directory records the store
-
-	mu    sync.Mutex // guards claim and the wiring.StoreName file
-	claim tier.Claim
-}
-
-func (t *coldTier) setClaim(c tier.Claim) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.claim = c
-}
-
-func (t *coldTier) currentClaim() tier.Claim {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.claim
 }
 
 // openTier opens the configured store without contacting it, or returns nil if there is none. Store
@@ -61,7 +42,7 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 	if store == nil {
 		return nil, nil
 	}
-	t := &coldTier{store: store, claim: tier.ClaimNew}
+	t := &coldTier{store: store}
 	if c.Tier.CacheBytes > 0 {
 		if err := t.openCache(c, logger, registry); err != nil {
 			logger.Warn("cannot open range cache; object store reads are not cached on disk", "error", err)
@@ -109,12 +90,7 @@ func (t *coldTier) options(c config.Config) *tier.Options {
 	if t == nil {
 		return nil
 	}
-	o := wiring.TierOptions(c, t.store, t.ranges)
-	o.Backup, o.Moved = t.backup, t.moved
-	if t.claimed != nil {
-		o.Claim, o.Claimed = t.currentClaim, t.claimed
-	}
-	return o
+	return wiring.TierOptions(c, t.store, t.ranges)
 }
 
 // close cancels outstanding reads and closes the cache and the store. The node must be closed

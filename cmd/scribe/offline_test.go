@@ -39,15 +39,11 @@ func newOfflineCLI(t *testing.T) (*vfs.Mem, *testCLI) {
 		t.Fatal(err)
 	}
 	defer n.Close()
+	steps := node.AllSteps().Without("compact", "fetch", "serve", "tier", "sign", "backfill", "scrub")
 	settle := func() {
 		for worked := true; worked; {
-			worked = false
-			for _, step := range []func() (bool, error){n.Turn, n.PersistStep, n.ApplyStep, n.CleanLogStep, n.FlushStep} {
-				w, err := step()
-				if err != nil {
-					t.Fatal(err)
-				}
-				worked = worked || w
+			if worked, err = steps.Run(n); err != nil {
+				t.Fatal(err)
 			}
 		}
 	}

@@ -34,6 +34,11 @@ const (
 	FormerDir    = "former"
 )
 
+// StoreName is the file in the data directory that records the location of the ledger's object
+// store. Segments may exist only there, so a node started without store settings uses the recorded
+// store. The file holds no credentials, and is not written for a private store.
+const StoreName = "STORE"
+
 // HasKeys reports whether the directory is marked as belonging to a protected ledger.
 func HasKeys(fsys vfs.FS, dir string) bool {
 	_, err := fsys.Stat(path.Join(dir, KeysName))

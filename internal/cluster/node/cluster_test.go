@@ -201,8 +201,9 @@ func (c *cluster) kill(id uint64) {
 // pause stops a node from running any step. After resume, it processes everything that arrived in
 // the meantime.
 func (c *cluster) pause(id uint64) {
-	for _, step := range []string{"tick", "turn", "persist", "apply", "flush", "compact", "keep", "fetch", "serve", "tier", "sign", "backfill"} {
-		c.member(id).suspended[step] = true
+	c.member(id).suspended["tick"] = true
+	for _, step := range clusterSteps {
+		c.member(id).suspended[step.Name] = true
 	}
 }
 
@@ -253,28 +254,25 @@ func (c *cluster) deliverPacket(p packet) {
 	}
 }
 
+var clusterSteps = AllSteps().Without("scrub").StartingWith("turn", "persist", "apply", "flush", "compact")
+
 // step runs each of a node's steps once, except those in m.suspended.
 func (c *cluster) step(m *machine) (worked bool) {
 	n := m.node
-	for _, s := range []struct {
-		name string
-		do   func() (bool, error)
-	}{{"turn", n.Turn}, {"persist", n.PersistStep}, {"apply", n.ApplyStep}, {"flush", n.FlushStep},
-		{"compact", n.CompactStep}, {"keep", n.CleanLogStep}, {"fetch", n.FetchStep}, {"serve", n.ServeStep},
-		{"tier", n.TierStep}, {"sign", n.SignStep}, {"backfill", n.BackfillStep}} {
-		if m.suspended[s.name] || m.node != n {
+	for _, s := range clusterSteps {
+		if m.suspended[s.Name] || m.node != n {
 			continue
 		}
 		if c.before != nil {
-			c.before(m, s.name)
+			c.before(m, s.Name)
 		}
-		did, err := s.do()
+		did, err := s.Run(n)
 		if m.down {
 			c.kill(m.id)
 			return true
 		}
 		if err != nil && !errors.Is(err, ErrBlocked) && m.node.Err() == nil {
-			c.t.Fatalf("node %d: %s: %v", m.id, s.name, err)
+			c.t.Fatalf("node %d: %s: %v", m.id, s.Name, err)
 		}
 		worked = worked || did
 	}

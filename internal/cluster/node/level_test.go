@@ -92,9 +92,8 @@ func TestDirectoryIsMarkedFirst(t *testing.T) {
 		if i == 1000 {
 			t.Fatal("the node never tried to raise the level")
 		}
-		for _, step := range []func() (bool, error){func() (bool, error) { return false, n.Tick() }, n.Turn, n.PersistStep, n.ApplyStep, n.CleanLogStep} {
-			_, _ = step() // errors are checked through Err
-		}
+		_ = n.Tick() // errors are checked through Err
+		_, _ = AllSteps().Without("flush", "compact", "fetch", "serve", "tier", "sign", "backfill", "scrub").Run(n)
 	}
 	if err := n.Close(); err != nil {
 		t.Log(err)

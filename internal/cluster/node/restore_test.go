@@ -312,10 +312,8 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 		}
 		p := n.Begin(put("more", "value"), time.Time{})
 		for range 1000 {
-			for _, step := range []func() (bool, error){n.Turn, n.PersistStep, n.ApplyStep, n.FlushStep, n.CleanLogStep} {
-				if _, err := step(); err != nil {
-					t.Fatalf("%s: %v", when, err)
-				}
+			if _, err := AllSteps().Without("compact", "fetch", "serve", "tier", "sign", "backfill", "scrub").Run(n); err != nil {
+				t.Fatalf("%s: %v", when, err)
 			}
 			if _, err, done := p.Outcome(); done {
 				if err != nil {

@@ -1,13 +1,82 @@
 package node
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
-// The steps of a node are Tick, Turn, PersistStep, ApplyStep, CleanLogStep, FlushStep, CompactStep,
-// FetchStep, ServeStep, SignStep, TierStep, BackfillStep and ScrubStep. In production, goroutines
-// run them. With Options.Manual, the caller runs them in any order and at any time, and nothing else
-// happens. Each step reports whether it did any work. Its effect depends only on the node's earlier
-// inputs, Options.Now and Options.Seed. Any error other than ErrBlocked means that the node has
-// failed (see Node.Err).
+// A node does its work in Tick and the steps of AllSteps. In production, goroutines run them. With
+// Options.Manual, the caller runs them in any order and at any time, and nothing else happens. Each
+// step reports whether it did any work. Its effect depends only on the node's earlier inputs,
+// Options.Now and Options.Seed. Any error other than ErrBlocked means that the node has failed (see
+// Node.Err).
+
+// A Step is a named kind of work that a node does.
+type Step struct {
+	Name string
+	Run  func(*Node) (worked bool, err error)
+}
+
+// A StepList is a sequence of steps.
+type StepList []Step
+
+// AllSteps returns every step. A harness names the steps that it omits, so that it runs a new step
+// by default.
+func AllSteps() StepList {
+	return StepList{
+		{"turn", (*Node).Turn},
+		{"persist", (*Node).PersistStep},
+		{"apply", (*Node).ApplyStep},
+		{"clean", (*Node).CleanLogStep},
+		{"flush", (*Node).FlushStep},
+		{"compact", (*Node).CompactStep},
+		{"fetch", (*Node).FetchStep},
+		{"serve", (*Node).ServeStep},
+		{"tier", (*Node).TierStep},
+		{"sign", (*Node).SignStep},
+		{"backfill", (*Node).BackfillStep},
+		{"scrub", (*Node).ScrubStep},
+	}
+}
+
+// Without returns the list without the named steps. It panics if the list lacks one of them.
+func (l StepList) Without(names ...string) StepList {
+	_, rest := l.Split(names...)
+	return rest
+}
+
+// StartingWith returns the list with the named steps moved to the front, in the given order. It
+// panics if the list lacks one of them.
+func (l StepList) StartingWith(names ...string) StepList {
+	named, rest := l.Split(names...)
+	return slices.Concat(named, rest)
+}
+
+// Split returns the named steps in the given order, and the other steps. It panics if the list
+// lacks one of the named steps.
+func (l StepList) Split(names ...string) (named, rest StepList) {
+	rest = slices.Clone(l)
+	for _, name := range names {
+		i := slices.IndexFunc(rest, func(s Step) bool { return s.Name == name })
+		if i < 0 {
+			panic("node: no step " + name)
+		}
+		named = append(named, rest[i])
+		rest = slices.Delete(rest, i, i+1)
+	}
+	return named, rest
+}
+
+// Run runs each step once, and reports whether any did work. It stops at the first error.
+func (l StepList) Run(n *Node) (worked bool, err error) {
+	for _, s := range l {
+		did, err := s.Run(n)
+		if worked = worked || did; err != nil {
+			return worked, err
+		}
+	}
+	return worked, nil
+}
 
 // ErrBlocked indicates that a step cannot proceed yet and should be retried later. The step has
 // left no partial work behind. PersistStep returns it when there is no disk space or no file

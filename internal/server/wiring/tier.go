@@ -13,11 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// StoreName is the file in the data directory that records the location of the ledger's object
-// store. Segments may exist only there, so a node started without store settings uses the recorded
-// store. The file holds no credentials, and is not written for a private store.
-const StoreName = "STORE"
-
 // CanUsePrivateStore reports whether the node may keep its cold tier inside its data directory. The
 // node must have bootstrapped the ledger alone. Package node handles members that join later. A
 // node that already has a private store keeps it, because the store may hold the only copy of some

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -23,8 +22,8 @@ const bootstrapRetry = 100 * time.Millisecond
 // can be opened.
 func (r *replica) stepBootstrap() (bool, error) {
 	fsys := r.disk.fs()
-	if cluster, err := identity.ClusterOf(fsys, dataDir); !r.isInitial || cluster != "" || err != nil {
-		return err == nil, err
+	if !r.isInitial {
+		return true, nil
 	}
 	plan := bootstrap.NewPlan(r.w.initialMembers(), [32]byte{})
 	if r.bootstrapping == nil {

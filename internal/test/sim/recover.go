@@ -87,20 +87,18 @@ type soloNode struct {
 	now time.Time
 }
 
+var soloSteps = node.AllSteps().Without("compact", "fetch", "serve", "tier", "backfill", "scrub")
+
 func (l *soloNode) clock() time.Time { return l.now }
 
 // runUntil steps the node and advances its clock until the condition holds.
 func (l *soloNode) runUntil(what string, holds func() bool) {
 	for range 1000 {
 		for worked := true; worked; {
-			worked = false
-			for _, step := range []func() (bool, error){l.n.Turn, l.n.PersistStep, l.n.ApplyStep, l.n.CleanLogStep, l.n.FlushStep, l.n.SignStep} {
-				did, err := step()
-				if err != nil {
-					l.w.failf("the solo node fails: %w", err)
-					return
-				}
-				worked = worked || did
+			var err error
+			if worked, err = soloSteps.Run(l.n); err != nil {
+				l.w.failf("the solo node fails: %w", err)
+				return
 			}
 		}
 		if holds() {

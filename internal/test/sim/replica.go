@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -23,10 +24,12 @@ type replica struct {
 	id            uint64 // node ID
 	disk          disk
 	port          port
-	node          *node.Node      // nil while it is down
-	bootstrapping *bootstrapState // set for an initial member until the cluster starts
-	incarnation   uint32          // incremented at each process exit
-	endedAt       time.Duration   // time of the last exit
+	node          *node.Node         // nil while it is down
+	life          *lifecycle.Process // set while its node runs or is about to be reopened
+	lifeDisk      *vfs.Mem           // the process ends if a power cut or the operator replaces this disk
+	bootstrapping *bootstrapState    // set for an initial member until the cluster starts
+	incarnation   uint32             // incremented at each process exit
+	endedAt       time.Duration      // time of the last exit
 
 	wiped        bool           // its disk was replaced, so the cluster rejects it
 	old          bool           // its ID was reassigned while it still runs
@@ -90,7 +93,7 @@ func (r *replica) options() node.Options {
 	p := &r.w.plan
 	o := node.Options{
 		FS: r.disk.fs(), Dir: dataDir, NodeID: r.id, RaftAddr: address(r.id, "raft"), HTTPAddr: address(r.id, "http"),
-		Network: &r.port, Manual: true, ElectionTicks: p.Election, Seed: r.w.rand.Uint64() | 1, Now: r.clock, Wall: r.wallTime, Join: r.join,
+		Network: &r.port, Manual: true, ElectionTicks: p.Election, Now: r.clock, Wall: r.wallTime,
 		WAL: wal.Options{FileBytes: p.LogBytes, SpareFiles: 1},
 		Ledger: ledger.Options{SealBytes: p.SealBytes, SealAge: 20 * time.Second, BlockBytes: 4 << 10,
 			BlockCacheBytes: 256 << 10, Compression: segfile.S2, CompactFanIn: p.FanIn},
@@ -98,7 +101,6 @@ func (r *replica) options() node.Options {
 	}
 	o.Region = p.regionOf(r.id)
 	o.AwaitDescriptor = r.disk.awaitDescriptor
-	o.Signing = signerOptions(r.disk.fs())
 	if r.w.isTracing() {
 		o.Logger = r.logger()
 	}
@@ -137,18 +139,15 @@ func (r *replica) start() {
 		return
 	}
 	w := r.w
-	founded, err := r.stepBootstrap()
-	if err == nil && founded {
-		r.node, err = node.Open(r.options())
-	}
+	err := r.openNode()
 	if r.handlePowerCut() {
+		return
+	}
+	if errors.Is(err, errBootstrapping) {
 		return
 	}
 	if err != nil {
 		r.handleStartError(err)
-		return
-	}
-	if r.node == nil {
 		return
 	}
 	r.observed = observed{}
@@ -210,6 +209,11 @@ func (r *replica) scheduleStep(kind eventKind) {
 	w.schedule(after, kind, r, 0)
 }
 
+// maintenanceSteps run at evMaintain, and the first of storeSteps that has work runs at evTier. The
+// other steps have their own events, except for backfill: this world has no indexes.
+var maintenanceSteps, storeSteps = node.AllSteps().Without("turn", "persist", "apply", "fetch", "serve", "sign", "backfill").
+	Split("clean", "flush", "compact")
+
 // step runs one step of the node.
 func (r *replica) step(kind eventKind) {
 	r.scheduled[kind] = false
@@ -253,16 +257,7 @@ func (r *replica) step(kind eventKind) {
 			r.scheduled[evApply] = true
 		}
 	case evMaintain:
-		if worked, err = r.node.CleanLogStep(); err == nil {
-			var flushed bool
-			flushed, err = r.node.FlushStep()
-			worked = worked || flushed
-		}
-		if err == nil {
-			var compacted bool
-			compacted, err = r.node.CompactStep()
-			worked = worked || compacted
-		}
+		worked, err = maintenanceSteps.Run(r.node)
 	case evFetch:
 		worked, err = r.node.FetchStep()
 	case evServe:
@@ -270,8 +265,8 @@ func (r *replica) step(kind eventKind) {
 	case evSign:
 		worked, err = r.node.SignStep()
 	case evTier:
-		if worked, err = r.node.TierStep(); err == nil && !worked {
-			worked, err = r.node.ScrubStep()
+		for i := 0; i < len(storeSteps) && err == nil && !worked; i++ {
+			worked, err = storeSteps[i].Run(r.node)
 		}
 		if !worked && err == nil && r.node != nil && r.disk.afterCrash == nil {
 			r.scheduled[evTier] = true
@@ -318,7 +313,7 @@ func (r *replica) afterStep() {
 	r.deliverResponses()
 }
 
-// handleFatalError handles an error that stops the node: the process exits and restarts.
+// handleFatalError checks that an injected fault explains the error that has stopped the node.
 func (r *replica) handleFatalError(err error) {
 	w := r.w
 	if w.isTracing() {
@@ -326,8 +321,7 @@ func (r *replica) handleFatalError(err error) {
 	}
 	if errors.Is(err, node.ErrRolledBack) && r.rolledBack {
 		r.rolledBack = false
-		r.stop()
-		w.schedule(w.upTo(time.Second), evStart, r, 0)
+		r.reopenOrExit(err)
 		return
 	}
 	if vfs.IsNoDescriptor(err) {
@@ -341,8 +335,7 @@ func (r *replica) handleFatalError(err error) {
 		return
 	}
 	w.stats.Failures++
-	r.crash(vfs.KeepRandom) // after a failed sync, any subset of unsynced data may survive
-	w.schedule(w.upTo(3*time.Second), evStart, r, 0)
+	r.reopenOrExit(err)
 }
 
 // crashBeforeLogReset may cut the power between a snapshot installation and the log reset. A full
@@ -392,7 +385,7 @@ func (r *replica) stop() {
 		panic("sim: incarnation counter overflow")
 	}
 	n := r.node
-	r.bootstrapping, r.endedAt = nil, r.w.now
+	r.life, r.bootstrapping, r.endedAt = nil, nil, r.w.now
 	for i := range r.w.links[r.index] {
 		r.w.links[r.index][i].busy = [lanes]time.Duration{}
 	}

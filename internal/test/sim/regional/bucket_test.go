@@ -3,6 +3,7 @@ package regional
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"math"
 	"path"
 	"slices"
@@ -22,13 +23,15 @@ import (
 // A bucket is an object store that every machine reaches, even during a partition.
 type bucket struct {
 	w        *world
+	name     string
 	mem      *objstore.Mem
 	readOnly bool              // it is a backup that a restored node reads
 	lastSeq  map[uint64]uint64 // of the newest uploaded segment, by its first seq
 }
 
 func newBucket(w *world) *bucket {
-	return &bucket{w: w, mem: objstore.NewMem(objstore.MemOptions{Now: w.clock, Sleep: skipSleep}), lastSeq: map[uint64]uint64{}}
+	w.buckets++
+	return &bucket{w: w, name: fmt.Sprint("bucket-", w.buckets), mem: objstore.NewMem(objstore.MemOptions{Now: w.clock, Sleep: skipSleep}), lastSeq: map[uint64]uint64{}}
 }
 
 // copyArchive returns a new bucket with a copy of the archive, as scribe tier copy makes it.

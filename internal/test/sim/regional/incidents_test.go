@@ -150,7 +150,7 @@ func (o *operator) restartMember() {
 	crash(p)
 	for _, copied := range o.all {
 		if copied.isCopy && !copied.retired && copied.Node == nil {
-			_ = o.supervisor.start(copied) // the invariants apply if it starts
+			_ = copied.tryStart() // the invariants apply if it starts
 		}
 	}
 	o.runFor(o.upTo(2 * time.Second))
@@ -169,7 +169,7 @@ func (o *operator) cloneDisks() {
 			copied.clusterName, copied.side = "staging", o.rand.IntN(2)
 		}
 		o.count(cloned)
-		o.logf("%v is copied to machine %d: %v", p, copied.machine, o.supervisor.start(copied))
+		o.logf("%v is copied to machine %d: %v", p, copied.machine, copied.tryStart())
 	}
 }
 
@@ -207,7 +207,7 @@ func (o *operator) wipe(p *process) {
 
 // startWiped starts a machine with an empty disk, which must wait instead of creating a ledger.
 func (o *operator) startWiped(p *process) {
-	err := o.supervisor.start(p)
+	err := p.tryStart()
 	if o.logf("%v starts with an empty disk: %v", p, err); !errors.Is(err, errWaits) {
 		o.must(fmt.Errorf("%v does not wait with its empty disk, although the ledger exists: %v", p, err))
 	}

@@ -2,7 +2,6 @@ package regional
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,14 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/security/signer"
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
-	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
-	"github.com/scribe-ledger/scribe/wal"
 )
 
 const (
@@ -37,9 +31,9 @@ type world struct {
 	lease     time.Duration
 
 	step, heartbeat time.Duration
-	// supervisor, if set, does for each node what scribe-node does. Otherwise nodes have no store
-	// and never fail.
+	// supervisor, if set, gives each node a store and an HTTP API.
 	supervisor *supervisor
+	buckets    int   // how many have been created
 	violation  error // the first one; the run fails at the end of the step
 
 	all, eu, us, ap, survivors []*process
@@ -208,29 +202,6 @@ func (p *process) String() string {
 	return fmt.Sprintf("node %d on machine %d (%s)", p.id, p.machine, p.region)
 }
 
-// options returns the options for the node's next incarnation.
-func (p *process) options() node.Options {
-	keys, err := signer.ReadOwnKeyFile(p.disk, dataDir)
-	p.w.must(err)
-	p.port = newPort(p)
-	return node.Options{FS: p.disk, Dir: dataDir, NodeID: p.id, RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr,
-		Region: p.region, Network: p.port, Manual: true, Seed: p.w.rand.Uint64() | 1, Now: p.w.clock, Join: p.join, Heartbeat: p.w.heartbeat,
-		Failover: failover.Options{FenceAfter: p.w.lease}, WAL: wal.Options{FileBytes: 256 << 10, SpareFiles: 1},
-		Ledger:  ledger.Options{SealBytes: 32 << 10, BlockBytes: 4 << 10, BlockCacheBytes: 256 << 10},
-		Signing: signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(p.disk, dataDir, key) }}}
-}
-
-func (p *process) start() {
-	if p.w.supervisor != nil {
-		p.w.must(p.w.supervisor.start(p))
-		return
-	}
-	var err error
-	p.Node, err = node.Open(p.options())
-	p.w.must(err)
-	p.woken = true
-}
-
 // crash cuts the power.
 func crash(nodes ...*process) {
 	for _, p := range nodes {
@@ -242,7 +213,10 @@ func crash(nodes ...*process) {
 	}
 }
 
-// runSteps runs the node's steps, and reopens the node after a failover as scribe-node does.
+// storelessSteps are the steps of a node without a supervisor.
+var storelessSteps = node.AllSteps().Without("compact", "tier", "backfill", "scrub")
+
+// runSteps runs the node's steps, and reopens the node if it has stopped.
 func (p *process) runSteps() {
 	if p.Node == nil || p.paused {
 		return
@@ -252,19 +226,16 @@ func (p *process) runSteps() {
 	}
 	if p.w.supervisor != nil {
 		p.w.supervisor.runSteps(p)
+		p.reopenIfStopped()
 		return
 	}
 	for p.woken && p.Err() == nil {
 		p.woken = false
-		for _, step := range []func() (bool, error){p.Turn, p.PersistStep, p.ApplyStep, p.CleanLogStep, p.FlushStep, p.FetchStep, p.ServeStep, p.SignStep} {
-			worked, _ := step() // checked through Err below
+		for _, step := range storelessSteps {
+			worked, _ := step.Run(p.Node) // checked through Err below
 			p.woken = p.woken || worked
 		}
 	}
-	if errors.Is(p.Err(), failover.ErrReopen) {
-		p.w.must(p.Close())
-		p.start()
-	}
-	p.w.must(p.Err())
+	p.reopenIfStopped()
 	p.w.recordCheckpoint(p)
 }

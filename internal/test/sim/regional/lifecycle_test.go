@@ -1,0 +1,116 @@
+package regional
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/wal"
+)
+
+// errWaits indicates that a machine may not create a cluster.
+var errWaits = errors.New("the node waits")
+
+func (p *process) start() { p.w.must(p.tryStart()) }
+
+// tryStart starts the machine's process. It returns the error with which scribe-node would exit or
+// wait.
+func (p *process) tryStart() (err error) {
+	o := node.Options{FS: p.disk, Dir: dataDir, NodeID: p.id, RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr,
+		Region: p.region, Manual: true, Seed: p.w.rand.Uint64() | 1, Now: p.w.clock, Heartbeat: p.w.heartbeat,
+		Failover: failover.Options{FenceAfter: p.w.lease}, WAL: wal.Options{FileBytes: 256 << 10, SpareFiles: 1},
+		Ledger: ledger.Options{SealBytes: 32 << 10, BlockBytes: 4 << 10, BlockCacheBytes: 256 << 10}}
+	if p.w.supervisor != nil {
+		p.w.supervisor.configure(p, &o)
+	}
+	if p.life, err = lifecycle.Begin(lifecycle.Options{Host: p, FS: p.disk, Config: p.config(), WAL: o.WAL, Now: p.w.clock}); err != nil {
+		return err
+	}
+	return p.life.Start(o)
+}
+
+// config returns the settings on which the lifecycle depends.
+func (p *process) config() *config.Config {
+	c := &config.Config{Node: config.Node{DataDir: dataDir}, Tier: config.Tier{Backend: "none"}}
+	if p.bucket != nil {
+		c.Tier = config.Tier{Backend: "s3", S3: config.S3{Bucket: p.bucket.name}}
+	}
+	if p.restore {
+		c.Archive = config.Archive{RestoreFrom: c.Tier.Place(), ContinueInArchive: !p.bucket.readOnly}
+	}
+	if p.join != nil {
+		c.Cluster.Join = "a member"
+	}
+	return c
+}
+
+// reopenIfStopped reopens the node after a failover or a failback. Any other stop is a violation.
+func (p *process) reopenIfStopped() {
+	cause := p.Err()
+	if isClosed(p.rejoin.Begun()) {
+		cause = lifecycle.ErrFailback
+	}
+	if cause == nil {
+		return
+	}
+	if stop, err := p.life.Close(cause); err != nil || stop.Reason == lifecycle.Rebuild {
+		p.w.must(fmt.Errorf("%v fails: %w", p, errors.Join(cause, err)))
+	}
+	p.w.must(p.life.Reopen())
+}
+
+// AccessArchive implements lifecycle.Host.
+func (p *process) AccessArchive(step func(context.Context) error) error {
+	return step(context.Background())
+}
+
+// Enter implements lifecycle.Host. Every other machine is one of this machine's seeds.
+func (p *process) Enter(how lifecycle.Entry, o *node.Options) error {
+	var evidence bootstrap.Evidence
+	switch how {
+	case lifecycle.Resume:
+		return nil
+	case lifecycle.Join:
+		o.Join = p.join
+		return nil
+	case lifecycle.Bootstrap:
+		evidence.Store, evidence.Restores = node.InspectStore(context.Background(), o.Tier), p.restore
+	}
+	for _, seed := range p.w.running(func(seed *process) bool { return !p.w.isCut(p, seed) }) {
+		evidence.Member = bootstrap.Member{NodeID: seed.id, RaftAddr: seed.raftAddr, Cluster: seed.ClusterID()}
+	}
+	if v := bootstrap.Evaluate(evidence); v.Action != bootstrap.Proceed {
+		return fmt.Errorf("%w: %s", errWaits, v.Reason)
+	}
+	return nil
+}
+
+// OpenNode implements lifecycle.Host.
+func (p *process) OpenNode(o *node.Options, first bool) (*node.Node, error) {
+	keys, err := signer.ReadOwnKeyFile(p.disk, dataDir)
+	p.w.must(err)
+	p.port = newPort(p)
+	if o.Network = p.port; !first {
+		o.Seed = p.w.rand.Uint64() | 1
+	}
+	o.Signing = signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(p.disk, dataDir, key) }}
+	if p.Node, err = node.Open(*o); err != nil {
+		return nil, err
+	}
+	p.woken, p.wasReady, p.instance, p.rejoin = true, false, p.Instance(), lifecycle.NewRejoinService(p.Node, *o)
+	return p.Node, nil
+}
+
+// CloseNode implements lifecycle.Host.
+func (p *process) CloseNode(lifecycle.Stop) {
+	p.w.must(p.Close())
+	p.Node = nil
+}
