@@ -7,7 +7,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
-	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -37,7 +36,7 @@ func (h subjectHandler) listSubjects(c *call) error {
 		return err
 	}
 	limit = min(cmp.Or(limit, defaultLimit), maxLimit)
-	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: access.After(system.StatusPrefix)}
+	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: erasure.StatusKey(erasure.FirstMarker())}
 	if cursor, _, err := q.get("cursor"); err != nil {
 		return err
 	} else if cursor != "" {

@@ -57,7 +57,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	case command.KindBackfill:
 		res.Err = a.applyBackfill(c, now)
 		return a.publish()
-	case command.KindErasure:
+	case command.KindErasure, command.KindLoss:
 		return a.applyErasure(&c.Erasure, now, res)
 	default:
 		return fmt.Errorf("command kind %d can be decoded but not applied", c.Kind)

@@ -33,6 +33,16 @@ func (l *Ledger) SubjectStatus(id erasure.SubjectID) (erasure.Status, error) {
 	return status, nil
 }
 
+// HasLossMarker reports whether the ledger has the entry of a marker. See erasure.Loss.
+func (l *Ledger) HasLossMarker(marker erasure.SubjectID) (bool, error) {
+	if l.Erasure().Losses == 0 {
+		return false, nil
+	}
+	e, err := l.findVersion(erasure.StatusKey(marker), Selector{}, false)
+	l.corruption.report(err)
+	return e != nil, err
+}
+
 // ErrRootInUse indicates that a ledger cannot have subjects, because a client has written a key with
 // the prefix system.Root.
 var ErrRootInUse = errors.New("cannot use subjects: erasure reserves the keys that start with twelve 0xFF bytes")
@@ -59,7 +69,7 @@ func (l *Ledger) checkRoot() *index.RootInUseError {
 	return nil
 }
 
-// applyErasure appends the status entry of an erasure change. If the change can no longer be
+// applyErasure appends the status entries of an erasure change. If the change can no longer be
 // applied, the result is ErrStaleLookups, and the proposer finds the reason in its own state.
 func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error {
 	next, err := a.l.CheckErasureChange(c)
@@ -72,15 +82,18 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 	}
 	a.erasures.add(c)
 	a.appendFences(now)
-	res.Receipt = Receipt{FirstSeq: a.next, Count: 1, Time: now}
-	key, value := c.Entry()
-	a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: key,
-		ContentType: erasure.ContentType, Principal: system.ErasurePrincipal, ValueSize: uint64(len(value))}}, false)
+	first := a.next
+	for key, value := range c.Entries {
+		a.appendFences(now)
+		a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: key,
+			ContentType: erasure.ContentType, Principal: system.ErasurePrincipal, ValueSize: uint64(len(value))}}, false)
+	}
+	res.Receipt = Receipt{FirstSeq: first, Count: a.next - first, Time: now}
 	if err := a.publish(); err != nil {
 		return err
 	}
 	a.l.erasure.Store(next) // after the entry, so that no write pairs this revision with the old status
-	if a.l.opts.OnSubjectChange != nil {
+	if a.l.opts.OnSubjectChange != nil && c.Loss == nil {
 		a.l.opts.OnSubjectChange(c.Subject)
 	}
 	return nil
@@ -90,12 +103,16 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 // their encryption and their application, without reading a segment. Each seal resets it, so it
 // depends only on the log since the seal point.
 type recentErasures struct {
-	since    uint64                       // the revision at the seal point
+	since    uint64                       // the revision at the seal point, or after the last loss
 	erased   map[erasure.SubjectID]uint32 // last erased generation, for subjects changed since the seal
 	wasStale bool                         // admit rejected the last write
 }
 
 func (r *recentErasures) add(c *erasure.Change) {
+	if c.Loss != nil { // any write in flight may use a lost key
+		r.since = c.Revision + 1
+		return
+	}
 	if r.erased == nil {
 		r.erased = make(map[erasure.SubjectID]uint32)
 	}

@@ -43,6 +43,8 @@ func NeedsLevel(data []byte) uint16 {
 		return 3
 	case KindTree, KindReconciled, KindExtended, KindIndexed, KindAddIndex, KindDropIndex, KindBackfill, KindEncrypted, KindErasure:
 		return 5
+	case KindLoss:
+		return LevelLoss
 	}
 	return 0
 }

@@ -45,6 +45,8 @@ const (
 	KindEncrypted Kind = 17
 	// KindErasure records the key store or the status of a subject.
 	KindErasure Kind = 18
+	// KindLoss records the loss of subject keys. It requires feature level 6.
+	KindLoss Kind = 19
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -70,7 +72,7 @@ type Command struct {
 	Backfill      Backfill    // KindBackfill
 	IndexChange   IndexChange // KindAddIndex, KindDropIndex
 
-	Erasure erasure.Change // KindErasure
+	Erasure erasure.Change // KindErasure, KindLoss
 
 	document Document // buffer for Documents
 }

@@ -79,6 +79,8 @@ func (c *Command) Decode(data []byte) error {
 		c.decodeBackfill(&d)
 	case KindErasure:
 		c.Erasure = decodeErasure(&d)
+	case KindLoss:
+		c.Erasure = decodeLoss(&d)
 	default:
 		return fmt.Errorf("%w: kind %d", ErrMalformed, c.Kind)
 	}

@@ -78,7 +78,7 @@ func Describe(data []byte) (Info, error) {
 		f := c.Backfill
 		out.Kind = "backfill"
 		out.Summary = fmt.Sprintf("%d rows of index %d, for the documents from seq %d and before seq %d", c.Rows.Count, f.Index, f.From, f.To)
-	case KindErasure:
+	case KindErasure, KindLoss:
 		out.Kind, out.Summary = "erasure", describeErasure(&c.Erasure)
 	}
 	if c.Write.ErasureRevision != 0 {

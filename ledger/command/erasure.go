@@ -11,6 +11,9 @@ import (
 // LevelErasure is the feature level that subjects require.
 const LevelErasure = 5
 
+// LevelLoss is the feature level that recording a loss of subject keys requires.
+const LevelLoss = 6
+
 // encryptedBytes is the size of the fields that precede the write in a KindEncrypted.
 const encryptedBytes = 8 + 1 + 1
 
@@ -39,6 +42,9 @@ func (c *Command) unwrap(d *wire.Decoder) {
 
 // EncodeErasure returns the command that applies c.
 func EncodeErasure(c *erasure.Change) []byte {
+	if c.Loss != nil {
+		return encodeLoss(c.Revision, c.Loss)
+	}
 	b := binary.BigEndian.AppendUint64(newCommand(KindErasure, 8+len(c.Subject)+2*4+1), c.Revision)
 	if c.Revision == 0 {
 		return append(b, c.Store[:]...)
@@ -58,9 +64,39 @@ func decodeErasure(d *wire.Decoder) (c erasure.Change) {
 	return c
 }
 
+func encodeLoss(revision uint64, l *erasure.Loss) []byte {
+	b := binary.BigEndian.AppendUint64(newCommand(KindLoss, 8+4+max(len(l.Keys), 1)*erasure.KeyIDBytes), revision)
+	b = binary.BigEndian.AppendUint32(b, uint32(len(l.Keys)))
+	if len(l.Keys) == 0 {
+		return binary.BigEndian.AppendUint32(append(b, l.Store[:]...), l.Through)
+	}
+	for _, key := range l.Keys {
+		b = key.Append(b)
+	}
+	return b
+}
+
+func decodeLoss(d *wire.Decoder) erasure.Change {
+	c := erasure.Change{Revision: d.BE64(), Loss: new(erasure.Loss)}
+	for range d.Count(uint64(d.BE32()), erasure.KeyIDBytes) {
+		c.Loss.Keys = append(c.Loss.Keys, erasure.DecodeKeyID(d))
+	}
+	if len(c.Loss.Keys) == 0 {
+		d.Copy(c.Loss.Store[:])
+		c.Loss.Through = d.BE32()
+	}
+	d.FailIf(c.Revision == 0 || len(c.Loss.Keys) > erasure.MaxLostKeys)
+	return c
+}
+
 func describeErasure(c *erasure.Change) string {
-	if c.Revision == 0 {
+	switch {
+	case c.Revision == 0:
 		return fmt.Sprintf("the key store is %x", c.Store)
+	case c.Loss != nil && len(c.Loss.Keys) > 0:
+		return fmt.Sprintf("%d subject keys are lost, as of revision %d", len(c.Loss.Keys), c.Revision)
+	case c.Loss != nil:
+		return fmt.Sprintf("the key store is lost through generation %d and replaced by %x, as of revision %d", c.Loss.Through, c.Loss.Store, c.Revision)
 	}
 	return fmt.Sprintf("subject %s has the status %s, as of revision %d", c.Subject, c.Status.Encode(), c.Revision)
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -53,6 +54,24 @@ func TestErasureChange(t *testing.T) {
 		}
 		wrapped := append(newWriteHeader(KindErasure, 0, &Write{ErasureRevision: 1}), data[HeaderBytes:]...)
 		for _, bad := range [][]byte{data[:len(data)-1], append(bytes.Clone(data), 0), wrapped} {
+			if _, err := Decode(bad); err == nil {
+				t.Errorf("%x is accepted", bad)
+			}
+		}
+	}
+}
+
+func TestLoss(t *testing.T) {
+	for _, loss := range []erasure.Loss{
+		{Store: erasure.StoreID{1}, Through: 2},
+		{Keys: []erasure.KeyID{{Subject: erasure.SubjectID{2}, Generation: 1}, {Generation: 3, Random: [6]byte{4}}}},
+	} {
+		change := erasure.Change{Revision: 3, Loss: &loss}
+		data := EncodeErasure(&change)
+		if c, err := Decode(data); err != nil || !reflect.DeepEqual(c.Erasure, change) || NeedsLevel(data) != LevelLoss {
+			t.Errorf("decoded %+v, %v; want %+v", c.Erasure.Loss, err, loss)
+		}
+		for _, bad := range [][]byte{data[:len(data)-1], append(bytes.Clone(data), 0), EncodeErasure(&erasure.Change{Loss: &loss})} {
 			if _, err := Decode(bad); err == nil {
 				t.Errorf("%x is accepted", bad)
 			}

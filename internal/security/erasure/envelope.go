@@ -1,6 +1,8 @@
 package erasure
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -42,9 +44,7 @@ func ParseEnvelope(contentType string) (e Envelope, ok bool) {
 	copy(text[:], contentType[len(EnvelopePrefix):])
 	n, err := base64.RawURLEncoding.Decode(fields[:], text[:])
 	d := wire.NewDecoder(fields[:n])
-	d.Copy(e.Key.Subject[:])
-	e.Key.Generation = d.BE32()
-	d.Copy(e.Key.Random[:])
+	e.Key = DecodeKeyID(&d)
 	d.Copy(e.Nonce[:])
 	d.Copy(e.Tag[:])
 	d.Copy(e.Commitment[:])
@@ -58,6 +58,25 @@ func (e *Envelope) Encode() string {
 	fields = append(append(append(fields, e.Nonce[:]...), e.Tag[:]...), e.Commitment[:]...)
 	text := append(make([]byte, 0, math.MaxUint8), EnvelopePrefix...)
 	return string(append(append(base64.RawURLEncoding.AppendEncode(text, fields), ';'), e.ContentType...))
+}
+
+// KeyIDBytes is the size of the binary form of a KeyID.
+const KeyIDBytes = 26
+
+// DecodeKeyID reverses KeyID.Append.
+func DecodeKeyID(d *wire.Decoder) (id KeyID) {
+	d.Copy(id.Subject[:])
+	id.Generation = d.BE32()
+	d.Copy(id.Random[:])
+	return id
+}
+
+// Compare orders keys as their binary forms, and as a key store lists them.
+func (id KeyID) Compare(other KeyID) int {
+	if c := bytes.Compare(id.Subject[:], other.Subject[:]); c != 0 {
+		return c
+	}
+	return cmp.Or(cmp.Compare(id.Generation, other.Generation), bytes.Compare(id.Random[:], other.Random[:]))
 }
 
 // Append appends the binary form of id.

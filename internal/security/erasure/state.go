@@ -32,26 +32,38 @@ type State struct {
 	Store    StoreID
 	Revision uint64      // the number of changes
 	Pending  []SubjectID // the subjects whose Status is pending
+
+	Losses      uint32 // the number of changes that were a Loss
+	LostThrough uint32 // the last generation of the key stores that Store has replaced
 }
 
 // HasStatuses reports whether any subject has a Status.
 func (s *State) HasStatuses() bool { return s.Revision > 1 }
 
-// A Change appends one system entry. The first change of a ledger records its key store, and every
-// other one replaces the Status of a subject.
+// A Change appends system entries. The first change of a ledger records its key store. Every other
+// one records a Loss, or else replaces the Status of a subject.
 type Change struct {
 	Revision uint64 // of the State in which the proposer read the previous Status
 	Store    StoreID
 	Subject  SubjectID
 	Status   Status
+	Loss     *Loss
 }
 
-// Entry returns the key and the value that c appends.
-func (c *Change) Entry() (key, value []byte) {
-	if c.Revision == 0 {
-		return []byte(StoreKey), fmt.Appendf(nil, `{"key_store":"%x"}`, c.Store)
+// Entries yields the keys and the values that c appends.
+func (c *Change) Entries(yield func(key, value []byte) bool) {
+	switch {
+	case c.Revision == 0:
+		yield([]byte(StoreKey), fmt.Appendf(nil, `{"key_store":"%x"}`, c.Store))
+	case c.Loss == nil:
+		yield(StatusKey(c.Subject), c.Status.Encode())
+	default:
+		for _, marker := range c.Loss.Markers() {
+			if !yield(StatusKey(marker), Status{}.Encode()) {
+				return
+			}
+		}
 	}
-	return StatusKey(c.Subject), c.Status.Encode()
 }
 
 // Apply returns the state after c, or ErrStale or ErrTooManyPending.
@@ -62,17 +74,29 @@ func (s *State) Apply(c *Change) (*State, error) {
 	case c.Revision == 0:
 		return &State{Store: c.Store, Revision: 1}, nil
 	}
-	pending := slices.DeleteFunc(slices.Clone(s.Pending), func(id SubjectID) bool { return id == c.Subject })
-	if c.Status.IsPending() {
-		pending = append(pending, c.Subject)
+	next := *s
+	next.Revision++
+	if c.Loss != nil {
+		if next.Losses++; len(c.Loss.Keys) == 0 {
+			next.Store, next.LostThrough = c.Loss.Store, max(s.LostThrough, c.Loss.Through)
+		}
+		return &next, nil
 	}
-	if len(pending) > MaxPending {
+	next.Pending = slices.DeleteFunc(slices.Clone(s.Pending), func(id SubjectID) bool { return id == c.Subject })
+	if c.Status.IsPending() {
+		next.Pending = append(next.Pending, c.Subject)
+	}
+	if len(next.Pending) > MaxPending {
 		return nil, ErrTooManyPending
 	}
-	return &State{Store: s.Store, Revision: s.Revision + 1, Pending: pending}, nil
+	return &next, nil
 }
 
-const stateVersion = 1
+// The versions of the Setting. Only a ledger that has recorded a Loss uses the second.
+const (
+	stateVersion     = 1
+	lossStateVersion = 2
+)
 
 // Encode returns the value of the Setting, which is empty for the zero State.
 func (s *State) Encode() string {
@@ -80,6 +104,10 @@ func (s *State) Encode() string {
 		return ""
 	}
 	b := binary.BigEndian.AppendUint64(append([]byte{stateVersion}, s.Store[:]...), s.Revision)
+	if s.Losses > 0 {
+		b[0] = lossStateVersion
+		b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, s.Losses), s.LostThrough)
+	}
 	for _, id := range s.Pending {
 		b = append(b, id[:]...)
 	}
@@ -94,9 +122,13 @@ func DecodeState(setting string) (*State, error) {
 	}
 	b, err := base64.StdEncoding.Strict().DecodeString(setting)
 	d := wire.NewDecoder(b)
-	d.FailIf(err != nil || d.U8() != stateVersion)
+	version := d.U8()
+	d.FailIf(err != nil || version != stateVersion && version != lossStateVersion)
 	d.Copy(s.Store[:])
-	s.Revision = d.BE64()
+	if s.Revision = d.BE64(); version == lossStateVersion {
+		s.Losses, s.LostThrough = d.BE32(), d.BE32()
+		d.FailIf(s.Losses == 0)
+	}
 	for !d.Failed() && d.Left() > 0 {
 		var id SubjectID
 		d.Copy(id[:])

@@ -1,0 +1,58 @@
+package erasure
+
+import (
+	"crypto/sha256"
+	"slices"
+)
+
+// MaxLostKeys limits the keys of one Loss.
+const MaxLostKeys = 1024
+
+// A Loss records that an operator has given up keys that were not erased. Their values are lost,
+// but not erased, because a copy of a key may still exist. Either Keys or Store is set.
+type Loss struct {
+	Keys []KeyID // single keys that the key store lacks
+	// Store replaces a key store that was lost as a whole, or whose master key was. The old store had
+	// no key of a generation after Through, and the new one has no other keys.
+	Store   StoreID
+	Through uint32
+}
+
+// markerPrefix starts the ID of every loss marker. A marker is the zero Status of an ID that belongs
+// to no subject. Verifiers that predate losses accept such an entry, and would report an entry of
+// any new kind as tampering.
+const markerPrefix = "\xff\xff\xff\xff\xff\xff\xff"
+
+// FirstMarker returns the lowest ID of a loss marker.
+func FirstMarker() (id SubjectID) {
+	copy(id[:], markerPrefix)
+	return id
+}
+
+func newMarker(lost []byte) SubjectID {
+	id, sum := FirstMarker(), sha256.Sum256(slices.Concat([]byte("scribe-loss-v1\n"), lost))
+	copy(id[len(markerPrefix):], sum[:])
+	return id
+}
+
+// LossMarker returns the ID that has a status entry once the loss of the key is recorded.
+func (id KeyID) LossMarker() SubjectID { return newMarker(id.Append(nil)) }
+
+// LossMarker returns the ID that has a status entry once the loss of any single key of the subject is
+// recorded.
+func (id SubjectID) LossMarker() SubjectID { return KeyID{Subject: id}.LossMarker() }
+
+// Markers returns the IDs whose status entries record l.
+func (l *Loss) Markers() []SubjectID {
+	if len(l.Keys) == 0 {
+		return []SubjectID{newMarker(l.Store[:])}
+	}
+	markers := make([]SubjectID, 0, 2*len(l.Keys))
+	for _, key := range l.Keys {
+		markers = append(markers, key.LossMarker(), key.Subject.LossMarker())
+	}
+	return markers
+}
+
+// IsOfLostStore reports whether a key belonged to a key store that a Loss has replaced.
+func (s *State) IsOfLostStore(key KeyID) bool { return key.Generation <= s.LostThrough }

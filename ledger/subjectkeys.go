@@ -1,0 +1,118 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/sstable"
+)
+
+const (
+	// maxRecentKeys limits the keys that NeededKeys remembers to avoid repeating them.
+	maxRecentKeys = 1 << 16
+	// ScanSubjectKeys reads a segment in seq order if it needs less than this fraction of it.
+	seqScanFraction = 16
+)
+
+var errStopped = errors.New("ledger: the caller has stopped")
+
+// NeededKeys yields the subject keys without which a value from seq from on cannot be read. It omits
+// keys that are erased or recorded as lost. The keys are in no order, and some may repeat. It uses
+// bounded memory, and costs as much as ScanSubjectKeys.
+func (l *Ledger) NeededKeys(ctx context.Context, from uint64) iter.Seq2[erasure.KeyID, error] {
+	return func(yield func(erasure.KeyID, error) bool) {
+		recent := make(map[erasure.KeyID]bool)
+		visit := func(key erasure.KeyID) error {
+			if recent[key] {
+				return nil
+			}
+			if len(recent) == maxRecentKeys {
+				clear(recent)
+			}
+			recent[key] = true
+			isNeeded, err := l.IsKeyNeeded(key)
+			if isNeeded && !yield(key, nil) {
+				return errStopped
+			}
+			return err
+		}
+		var err error
+		for next, end := from, l.NextSeq(); next < end && err == nil; {
+			next, err = l.ScanSubjectKeys(ctx, next, visit)
+		}
+		if err != nil && err != errStopped {
+			yield(erasure.KeyID{}, err)
+		}
+	}
+}
+
+// IsKeyNeeded reports whether a subject key is neither erased nor recorded as lost.
+func (l *Ledger) IsKeyNeeded(key erasure.KeyID) (bool, error) {
+	if l.Erasure().IsOfLostStore(key) {
+		return false, nil
+	}
+	if status, err := l.SubjectStatus(key.Subject); err != nil || status.IsErased(key) {
+		return false, err
+	}
+	isLost, err := l.HasLossMarker(key.LossMarker())
+	return !isLost && err == nil, err
+}
+
+// ScanSubjectKeys calls visit with the key of each encrypted value from seq from to the end of its
+// segment, or of the ledger if it is in none. It returns the seq at which to continue. It reads a
+// segment sequentially, without large values and without filling the block cache, and reads nothing
+// that precedes the ledger's first subject.
+func (l *Ledger) ScanSubjectKeys(ctx context.Context, from uint64, visit func(erasure.KeyID) error) (next uint64, err error) {
+	if next = l.NextSeq(); from >= next || l.Erasure().Revision == 0 { // the revision precedes the first value
+		return max(from, next), nil
+	}
+	adoption, err := l.findVersion([]byte(erasure.StoreKey), Selector{}, false)
+	if err != nil {
+		return from, err
+	}
+	if adoption != nil && from <= adoption.Seq {
+		return adoption.Seq + 1, nil
+	}
+	v, err := l.acquire()
+	if err != nil {
+		return from, err
+	}
+	defer v.release()
+	t := v.tableOf(from)
+	if t != nil {
+		next = t.last + 1
+	}
+	if t != nil && (next-from)*seqScanFraction >= t.Info().Entries {
+		it := t.ByOrdinal(sstable.ScanOptions{KeysOnly: true, Reuse: true})
+		err = visitSubjectKeys(ctx, it, from, visit)
+		l.corruption.report(it.Err())
+		return next, err
+	}
+	it, err := l.Entries(EntriesOptions{From: from, End: next, KeysOnly: true})
+	if err != nil {
+		return from, err
+	}
+	defer it.Close()
+	return next, visitSubjectKeys(ctx, it, from, visit)
+}
+
+type entrySource interface {
+	Next() bool
+	Entry() *Entry
+	Err() error
+}
+
+func visitSubjectKeys(ctx context.Context, entries entrySource, from uint64, visit func(erasure.KeyID) error) error {
+	for entries.Next() {
+		err, e := ctx.Err(), entries.Entry()
+		if envelope, ok := erasure.ParseEnvelope(e.ContentType); err == nil && ok && e.Seq >= from {
+			err = visit(envelope.Key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return entries.Err()
+}
