@@ -386,8 +386,8 @@ func TestApplyWaits(t *testing.T) {
 	}
 }
 
-// TestRenewMeta checks that a corrupt leaf tile in a metadata tail is reported as object corruption
-// until the tail is fetched again.
+// TestRenewMeta checks that a corrupt leaf tile in a metadata tail is read from the object, and
+// reported as object corruption until the tail is fetched again.
 func TestRenewMeta(t *testing.T) {
 	_, _, r := newTiered(t, 1)
 	evictAll(t, r.l)
@@ -397,10 +397,12 @@ func TestRenewMeta(t *testing.T) {
 	r.l.opts.BlockCacheBytes = -1
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	flipByte(t, r.mem, r.l.dir.metaFile(id), 30)
-	var corrupt *vfs.CorruptError
-	if _, err := r.l.Prove([]byte("k/1"), Selector{}, nil); !errors.As(err, &corrupt) {
-		t.Fatalf("proof from a corrupt metadata tail: %v", err)
+	var reported error
+	r.l.corruption.object = func(err error) { reported = err }
+	if _, err := r.l.Prove([]byte("k/1"), Selector{}, nil); err != nil || !vfs.IsCorrupt(reported) {
+		t.Fatalf("proof from a corrupt metadata tail: %v; reported: %v", err, reported)
 	}
+	r.l.corruption.object = func(err error) { corruptErr = err }
 	if err := r.l.RenewMeta(context.Background(), id); err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,9 @@
 package ledger
 
 import (
+	"context"
 	"errors"
+	"io"
 
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -29,8 +31,27 @@ func (s coldSource) ReadAt(p []byte, off int64) (int, error) {
 
 // ReadFresh implements segfile.Refresher.
 func (s coldSource) ReadFresh(p []byte, off int64) (n int, err error) {
+	if t := s.t; uint64(off) >= t.object.MetaOffset && t.file != nil && t.owner.views.isCurrent(t) {
+		return t.fetchFromTail(p, off)
+	}
 	n, err = s.forwardingSource.ReadFresh(p, off)
 	return n, s.translateError(off, err)
+}
+
+// fetchFromTail reads from the object what is corrupt in the local metadata tail, and reports the
+// corruption so that the tail is renewed.
+func (t *table) fetchFromTail(p []byte, off int64) (int, error) {
+	s := t.owner
+	s.corruption.report(t.wrapError(&vfs.CorruptError{File: s.fileOf(t), Offset: off - int64(t.object.MetaOffset),
+		Reason: "metadata tail: checksum mismatch"}))
+	ctx, cancel := s.coldContext(context.Background())
+	defer cancel()
+	r, err := s.opts.Cold.Fetch(ctx, t.object, uint64(off), uint64(len(p)))
+	if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	return io.ReadFull(r, p)
 }
 
 // translateError converts a store error to the error returned to readers. Even for a segment that

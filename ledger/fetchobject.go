@@ -63,6 +63,9 @@ func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.
 		t, err = s.openTable(name, expect)
 	} else {
 		t, err = s.openVerified(name, g)
+		if s.rebuildAfter(err, name, infoOf(g)) { // the object may be the only copy
+			t, err = s.openVerified(name, g)
+		}
 	}
 	if vfs.IsNoDescriptor(err) {
 		return nil, "", err

@@ -97,7 +97,7 @@ func newLedger(opts Options) *Ledger {
 	l.files = newFileRefs(l.compactor.wake)
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
-		partition: &l.partition, copies: copiesFor(opts, l.dir)}
+		partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree}}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }

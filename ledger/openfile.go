@@ -69,10 +69,17 @@ func (t *table) open(name string, info sstable.Info, expect *sstable.Info) error
 		return &vfs.CorruptError{File: name, Offset: size, Reason: fmt.Sprintf(
 			"the file has %d bytes, but the manifest lists %d; restore it from a peer or a backup", size, info.Bytes)}
 	}
-	t.Table, err = sstable.Open(src, sstable.Options{Cache: t.owner.cache,
+	rebuilding := &rebuildingSource{FileSource: src, owner: t.owner}
+	if expect != nil && name == src.Name() { // a corrupt download is rejected instead
+		rebuilding.info = info
+	}
+	t.Table, err = sstable.Open(rebuilding, sstable.Options{Cache: t.owner.cache,
 		ResidentBytes: t.owner.opts.ResidentBytes, Expect: expect})
 	if err == nil && t.Info().ID != info.ID {
 		err = &vfs.CorruptError{File: name, Reason: fmt.Sprintf("the file contains segment %s, not %s", t.Info().ID, info.ID)}
+	}
+	if err == nil {
+		rebuilding.info = t.Info()
 	}
 	return err
 }

@@ -24,6 +24,8 @@ type segments struct {
 	copies     *seqCopies
 	closing    context.Context // canceled by Interrupt or Close
 	partition  *atomic.Pointer[partition]
+	views      *views
+	rebuilder  derivedRebuilder
 }
 
 // openListed opens the segments of the manifest on disk.

@@ -60,12 +60,30 @@ func (h *Held) State() *manifest.State { return h.state }
 func (h *Held) ReadSegment(ctx context.Context, i int) (r io.ReadCloser, size uint64, err error) {
 	t := h.refs[i]
 	if t.isCold() {
-		r, err = h.l.opts.Cold.Fetch(ctx, t.object, 0, t.object.Bytes)
+		r, err = h.l.readObject(ctx, t)
 		return r, t.object.Bytes, t.wrapError(err)
 	}
+	_ = t.VerifyMeta(ctx) // rebuilds corrupt derived data; the receiver detects any other corruption
 	n, err := t.file.Size()
 	return io.NopCloser(io.NewSectionReader(t.file, 0, n)), uint64(n), err
 }
 
 // Release releases the files. It must be called exactly once.
 func (h *Held) Release() { releaseAll(h.refs) }
+
+// readObject streams the object of an evicted segment. It takes the metadata tail from the local
+// copy if that is intact, so that corruption in either copy alone does no harm.
+func (l *Ledger) readObject(ctx context.Context, t *table) (io.ReadCloser, error) {
+	o, local := t.object, &verifySource{ctx: ctx, table: t, file: t.file, name: l.segments.fileOf(t)}
+	if t.file == nil || local.open(l) != nil || local.verify() != nil {
+		return l.opts.Cold.Fetch(ctx, o, 0, o.Bytes)
+	}
+	data, err := l.opts.Cold.Fetch(ctx, o, 0, o.MetaOffset)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(data, io.NewSectionReader(t.file, 0, int64(o.Bytes-o.MetaOffset))), data}, nil
+}

@@ -89,6 +89,9 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	var level8 []merkle.Hash
 	for _, t := range tables {
 		nodes, err := t.ledgerNodes()
+		if vfs.IsCorrupt(err) && !t.isCold() { // NewTree verifies the result
+			nodes, err = v.computeLedgerNodes(t)
+		}
 		if err != nil {
 			return fail(err)
 		}

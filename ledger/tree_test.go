@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -99,9 +100,9 @@ func TestTilesInSequenceReadLeavesOnce(t *testing.T) {
 	}
 }
 
-// TestCorruptLeafIsReported checks that a leaf that was read without its checksum is neither served
-// nor reported vaguely.
-func TestCorruptLeafIsReported(t *testing.T) {
+// TestCorruptLeafIsRebuilt checks that a corrupt leaf that was read without its checksum is not
+// served.
+func TestCorruptLeafIsRebuilt(t *testing.T) {
 	const seq = 1_000
 	s := newScatteredLedger(t, -1, math.MaxUint64)
 	v, err := s.l.acquire()
@@ -117,18 +118,19 @@ func TestCorruptLeafIsReported(t *testing.T) {
 	f, err := s.mem.OpenRW(name)
 	testkit.NoError(t, err)
 	defer f.Close()
-	_, err = f.WriteAt(make([]byte, merkle.HashSize), tile+segfile.BlockOverhead+int64(ordinal%merkle.TileWidth*merkle.HashSize))
-	testkit.NoError(t, err)
 
-	for i, op := range []func() error{
-		func() error { _, err := s.l.Inclusion(seq+1, s.l.NextSeq()); return err },
-		func() error { _, err := s.l.Inclusion(seq+1, seq+2); return err },
-		func() error { _, err := s.l.RootAt(seq + 1); return err },
-		func() error { _, err := s.l.TileHashes(merkle.Tile{Index: seq / 256, Width: 256}); return err },
+	for i, op := range []func(*Ledger) (any, error){
+		func(l *Ledger) (any, error) { return l.Inclusion(seq+1, l.NextSeq()) },
+		func(l *Ledger) (any, error) { return l.Inclusion(seq+1, seq+2) },
+		func(l *Ledger) (any, error) { return l.RootAt(seq + 1) },
+		func(l *Ledger) (any, error) { return l.TileHashes(merkle.Tile{Index: seq / 256, Width: 256}) },
 	} {
-		err := op()
-		if corrupt, ok := errors.AsType[*vfs.CorruptError](err); !ok || corrupt.File != name || corrupt.Offset != tile {
-			t.Errorf("operation %d: %v; want corruption in %s at %d", i, err, name, tile)
+		want, err := op(s.l)
+		testkit.NoError(t, err)
+		_, err = f.WriteAt(make([]byte, merkle.HashSize), tile+segfile.BlockOverhead+int64(ordinal%merkle.TileWidth*merkle.HashSize))
+		testkit.NoError(t, err)
+		if got, err := op(s.l); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("operation %d gives another result: %v", i, err)
 		}
 	}
 }

@@ -48,9 +48,10 @@ func (s *segments) copyOfTable(t *table) Copy {
 // bytes read, and may block. An error from pace or the context stops verification and is returned.
 //
 // ErrNoSegment means that the copy is no longer in use, because its segment was compacted, evicted,
-// fetched or replaced. Corruption results in a *vfs.CorruptError that names the file. A corrupt
-// segment is reported to Options.OnCorruptFile, and a corrupt metadata tail can be repaired with
-// RenewMeta. VerifyCopy is safe for concurrent use and blocks no other operation.
+// fetched or replaced. Corruption results in a *vfs.CorruptError that names the file. If the
+// error also matches ErrRebuilt, the file is now intact. Otherwise a corrupt segment is reported to
+// Options.OnCorruptFile, and a corrupt metadata tail can be repaired with RenewMeta. VerifyCopy is
+// safe for concurrent use and blocks no other operation.
 func (l *Ledger) VerifyCopy(ctx context.Context, c Copy, pace func(context.Context, int) error) error {
 	t, err := l.acquireCopy(c)
 	if err != nil {
@@ -64,6 +65,11 @@ func (l *Ledger) verifyTable(c Copy, t *table, src *verifySource) error {
 	err := src.open(l)
 	if err == nil {
 		err = src.verify()
+		if found := err; !c.Meta && src.stopped == nil && l.segments.rebuildAfter(found, c.File, t.Info()) {
+			if err = src.verify(); err == nil {
+				return fmt.Errorf("%w (%w)", found, ErrRebuilt)
+			}
+		}
 	}
 	if src.stopped != nil {
 		return src.stopped
@@ -99,6 +105,9 @@ func (l *Ledger) acquireCopy(c Copy) (*table, error) {
 
 // isCurrent reports whether t is in the current view.
 func (s *views) isCurrent(t *table) bool {
+	if s.peekView() == nil {
+		return false // the ledger is being opened
+	}
 	v, err := s.acquire()
 	if err != nil {
 		return false

@@ -11,14 +11,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestFetchAllDetectsCorruption flips bits throughout an object. The object must be rejected, and
-// fetched again once it is valid.
+// TestFetchAllDetectsCorruption flips bits throughout an object's data. The object must be rejected,
+// and fetched again once it is valid.
 func TestFetchAllDetectsCorruption(t *testing.T) {
 	_, store, r := newTiered(t, 2)
 	evictAll(t, r.l)
 	g := r.l.Placements()[1]
 	good := store.held[g.Object.Name]
-	for at := 0; at < len(good); at += 1 + len(good)/97 {
+	for at := 0; at < int(g.Object.MetaOffset); at += 1 + len(good)/97 {
 		bad := bytes.Clone(good)
 		bad[at] ^= 1 << (at % 8)
 		store.held[g.Object.Name] = bad

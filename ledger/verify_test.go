@@ -21,7 +21,7 @@ func fileSize(t testing.TB, fsys vfs.FS, name string) int64 {
 }
 
 // TestVerifyCopyFindsEveryByte checks that any changed, missing or extra byte in a file or metadata
-// tail is detected. Corrupt segment files are reported to the owner.
+// tail is detected. Corrupt segment files are rebuilt or reported to the owner.
 func TestVerifyCopyFindsEveryByte(t *testing.T) {
 	_, _, r := newTiered(t, 2)
 	notified := 0
@@ -37,21 +37,24 @@ func TestVerifyCopyFindsEveryByte(t *testing.T) {
 		if err := r.l.VerifyCopy(ctx, c, nil); err != nil {
 			t.Fatal(err)
 		}
-		check := func(what string, at int64) {
+		check := func(what string, at int64) (isRebuilt bool) {
 			t.Helper()
 			notified, r.l.corruption.files = 0, nil
 			var corrupt *vfs.CorruptError
-			if err := r.l.VerifyCopy(ctx, c, nil); !errors.As(err, &corrupt) || corrupt.File != c.File {
+			err := r.l.VerifyCopy(ctx, c, nil)
+			if !errors.As(err, &corrupt) || corrupt.File != c.File {
 				t.Fatalf("%s at %d of %d of %s: %v", what, at, c.Bytes, c.File, err)
 			}
-			if c.Meta != (notified == 0) {
+			if isRebuilt = errors.Is(err, ErrRebuilt); (c.Meta || isRebuilt) != (notified == 0) {
 				t.Fatalf("%s of %s: reported %d times", what, c.File, notified)
 			}
+			return isRebuilt
 		}
 		for at := range int64(c.Bytes) {
 			flipByte(t, r.mem, c.File, at)
-			check("a flip", at)
-			flipByte(t, r.mem, c.File, at)
+			if !check("a flip", at) {
+				flipByte(t, r.mem, c.File, at)
+			}
 		}
 		f, err := r.mem.OpenRW(c.File)
 		if err != nil {

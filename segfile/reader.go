@@ -109,7 +109,14 @@ func (r *Reader) readSection(s *section) (_ []byte, err error) {
 	if r.slicer != nil {
 		b = bytes.Clone(b) // verify the copy that is returned
 	}
-	if got := seededSum(r.foot.salt^uint64(s.kind), b); got != s.checksum {
+	got := seededSum(r.foot.salt^uint64(s.kind), b)
+	if src, ok := r.src.(Refresher); ok && got != s.checksum {
+		if n, err := src.ReadFresh(b, int64(s.offset)); n != len(b) {
+			return nil, r.readError(s.offset, err)
+		}
+		got = seededSum(r.foot.salt^uint64(s.kind), b)
+	}
+	if got != s.checksum {
 		return nil, corruptError(r.Name(), int64(s.offset), "section %d (%d bytes): checksum is %016x, computed %016x",
 			s.kind, s.length, s.checksum, got)
 	}

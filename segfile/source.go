@@ -43,8 +43,9 @@ type Prefetcher interface {
 	IsPrefetched(off int64) bool
 }
 
-// A Refresher is a Source that may serve cached copies. ReadFresh is like ReadAt but bypasses all
-// caches. A Reader uses it to retry a corrupt read before reporting the file as corrupt.
+// A Refresher is a Source that may serve cached copies, or can repair its bytes. ReadFresh is like
+// ReadAt but bypasses all caches. A Reader uses it to retry a corrupt read before reporting the file
+// as corrupt.
 type Refresher interface {
 	ReadFresh(p []byte, off int64) (int, error)
 }

@@ -16,6 +16,9 @@ type WriterOptions struct {
 	Salt uint64
 	// BufferBytes is the size of the output buffer. The default is 256 KiB.
 	BufferBytes int
+	// Start is the file offset of the first byte written, for a writer that produces only the end of
+	// a file.
+	Start uint64
 }
 
 // A Writer writes blocks, then sections, then the footer, without seeking. After an error, all
@@ -45,7 +48,7 @@ func NewWriter(out io.Writer, opts WriterOptions) (*Writer, error) {
 	if opts.BufferBytes <= 0 {
 		opts.BufferBytes = 256 << 10
 	}
-	return &Writer{out: out, limit: opts.BufferBytes, enc: enc, salt: opts.Salt}, nil
+	return &Writer{out: out, limit: opts.BufferBytes, enc: enc, salt: opts.Salt, offset: opts.Start}, nil
 }
 
 // Offset returns the offset of the next block.

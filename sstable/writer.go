@@ -92,6 +92,11 @@ type Writer struct {
 // NewWriter starts a segment that covers exactly the seqs [first, last]. It writes to out
 // sequentially. After Finish, the caller syncs the file and its directory.
 func NewWriter(out io.Writer, first, last uint64, opts WriterOptions) (*Writer, error) {
+	return newWriterAt(out, 0, first, last, opts)
+}
+
+// newWriterAt is like NewWriter, but out receives the file from offset start on.
+func newWriterAt(out io.Writer, start, first, last uint64, opts WriterOptions) (*Writer, error) {
 	if first > last || last-first >= MaxEntries {
 		return nil, fmt.Errorf("sstable: invalid seq range %d to %d: a segment holds 1 to %d entries", first, last, uint64(MaxEntries))
 	}
@@ -113,7 +118,7 @@ func NewWriter(out io.Writer, first, last uint64, opts WriterOptions) (*Writer, 
 	w.summaries = newSummaryBuilder(&w.props, w.spill, opts.BlockBytes)
 	var err error
 	w.out, err = segfile.NewWriter(out, segfile.WriterOptions{Compression: opts.Compression, Salt: saltOf(w.props.ID),
-		BufferBytes: opts.BufferBytes})
+		BufferBytes: opts.BufferBytes, Start: start})
 	return w, err
 }
 
@@ -163,7 +168,6 @@ func (w *Writer) add(e *Entry, run *segfile.Run) error {
 	if err := w.checkEntry(e, size); err != nil {
 		return err
 	}
-	newKey := e.Op != tlog.OpSegment && (w.lastOp == tlog.OpSegment || !bytes.Equal(e.Key, w.lastKey))
 	lastOfSegments := w.lastOp == tlog.OpSegment && e.Op != tlog.OpSegment
 	stored := int(size)
 	if run != nil || stored > w.opts.LargeValueBytes {
@@ -182,7 +186,7 @@ func (w *Writer) add(e *Entry, run *segfile.Run) error {
 		return err
 	}
 	w.block.add(e, large)
-	return w.recordMetadata(e, newKey)
+	return w.recordMetadata(e)
 }
 
 // beginBlock records the start of a block whose first entry is e, and of a new partition if needed.
@@ -246,7 +250,8 @@ func (w *Writer) checkEntry(e *Entry, size uint64) error {
 }
 
 // recordMetadata updates the meta tail state for e.
-func (w *Writer) recordMetadata(e *Entry, newKey bool) error {
+func (w *Writer) recordMetadata(e *Entry) error {
+	newKey := e.Op != tlog.OpSegment && (w.lastOp == tlog.OpSegment || !bytes.Equal(e.Key, w.lastKey))
 	if err := w.spill.add(e.Leaf, e.Seq-w.props.FirstSeq); err != nil {
 		return err
 	}
@@ -279,16 +284,21 @@ func (w *Writer) recordMetadata(e *Entry, newKey bool) error {
 	return nil
 }
 
-// closeBlock writes the current block. It also closes the partition if the partition is full or the
-// argument last is set.
+// closeBlock writes the current block and records it.
 func (w *Writer) closeBlock(last bool) error {
 	w.scratch = w.block.finish(w.scratch[:0])
 	h, err := w.out.AppendBlock(w.scratch)
 	if err != nil {
 		return err
 	}
+	return w.recordBlock(w.scratch, h, last)
+}
+
+// recordBlock updates the meta tail state for the data block raw, which is stored at h. It also
+// closes the partition if the partition is full or the argument last is set.
+func (w *Writer) recordBlock(raw []byte, h segfile.Handle, last bool) error {
 	if w.lastOp != tlog.OpSegment {
-		if err := w.summaries.addBlock(w.scratch, h, w.blockSep); err != nil {
+		if err := w.summaries.addBlock(raw, h, w.blockSep); err != nil {
 			return err
 		}
 	}
@@ -299,12 +309,12 @@ func (w *Writer) closeBlock(last bool) error {
 	w.props.blocks++
 	if last || w.index.count() == w.opts.partitionBlocks() || w.filter.count()+maxBlockEntries > maxPartitionKeys ||
 		w.index.size() > maxPartitionBytes {
-		return w.closePartition()
+		return w.closePartition(h.Offset + h.Length)
 	}
 	return nil
 }
 
-func (w *Writer) closePartition() error {
+func (w *Writer) closePartition(dataEnd uint64) error {
 	blocks := w.index.count()
 	stored := [2]uint64{}
 	for i, b := range [2][]byte{w.index.finish(), w.filter.finish()} {
@@ -316,7 +326,7 @@ func (w *Writer) closePartition() error {
 		}
 		stored[i] = uint64(len(b)) + segfile.BlockOverhead
 	}
-	w.top.add(w.out.Offset(), w.partFirst, blocks, stored[0], stored[1], w.partSep)
+	w.top.add(dataEnd, w.partFirst, blocks, stored[0], stored[1], w.partSep)
 	return w.summaries.closePartition()
 }
 
@@ -344,6 +354,11 @@ func (w *Writer) finish() error {
 	if err := w.closeBlock(true); err != nil {
 		return err
 	}
+	return w.writeTail()
+}
+
+// writeTail writes everything after the data blocks.
+func (w *Writer) writeTail() error {
 	if w.props.keys > 0 {
 		w.props.MaxKey = bytes.Clone(w.lastKey)
 	}

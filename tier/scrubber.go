@@ -14,6 +14,7 @@ import (
 // corrupt ones from another copy:
 //
 //	copy           checked against      repaired from
+//	derived data   checksums and root   the entries in the same file (package ledger)
 //	segment file   checksums and root   a member or the object store (package catchup)
 //	meta tail      checksums and root   the object
 //	object         recorded SHA-256     the segment's file, here or on another member
@@ -42,6 +43,8 @@ type Scrubber struct {
 	wake     chan struct{} // capacity 1; wakes the goroutine that calls Step
 	passSlot chan struct{} // capacity 1; allows one Pass at a time
 	repairMu sync.Mutex    // held during object repair and file eviction; acquired before Daemon.mu and mu
+
+	listAt time.Time // when the store is next listed; owned by the caller of Step
 
 	mu      sync.Mutex      // guards the fields below; never held during store or disk I/O
 	limit   quota.Bandwidth // rate limit for Step

@@ -66,6 +66,9 @@ func (s *Scrubber) checkFile(ctx context.Context, c ledger.Copy, pace pacer) (*n
 	s.metrics.copies.WithLabelValues(what).Inc()
 	s.describeCorruption(f, err)
 	s.reportCorruption(what, f, err)
+	if errors.Is(err, ledger.ErrRebuilt) {
+		s.recordRepair(what, f, nodeapi.FromLocal)
+	}
 	if c.Meta && vfs.IsCorrupt(err) {
 		s.renewMeta(ctx, f)
 	}

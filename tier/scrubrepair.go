@@ -119,6 +119,10 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 		return err
 	}
 	file, g, cold, err := s.host.Ledger().OpenOriginal(r)
+	// If only its derived data is corrupt, the object itself yields an intact file.
+	if cold && known != nil && known.Reason != objstore.ReasonMissing && s.host.Ledger().Fetch(ctx, objectID(r)) == nil {
+		file, g, cold, err = s.host.Ledger().OpenOriginal(r)
+	}
 	if cold {
 		return errFileRequested
 	}

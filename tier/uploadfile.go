@@ -18,8 +18,8 @@ import (
 // uploadFile verifies and uploads a segment's local file. made is false if the object already
 // existed.
 func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstore.SealedObject, made bool, err error) {
-	file, err := t.host.Ledger().OpenSegment(ledger.SegmentPart{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root,
-		Bytes: g.Bytes})
+	part := ledger.SegmentPart{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root, Bytes: g.Bytes}
+	file, err := t.host.Ledger().OpenSegment(part)
 	if err != nil {
 		return o, false, err
 	}
@@ -29,6 +29,9 @@ func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstor
 		return o, false, err
 	}
 	sum, metaOffset, err := hashSegment(ctx, src, g)
+	if t.host.Ledger().RebuildDerived(part, err) {
+		sum, metaOffset, err = hashSegment(ctx, src, g)
+	}
 	if err != nil {
 		t.host.SegmentDamaged(err) // repairs the file if the error is corruption
 		return o, false, fmt.Errorf("verify the file: %w", err)

@@ -175,23 +175,30 @@ func TestScrubOfHealthyNodes(t *testing.T) {
 }
 
 // TestScrubRepairsFiles checks that the scrubber finds a flipped bit anywhere in a segment file,
-// and that the file is fetched from a member.
+// and that the file is rebuilt if the bit is in derived data, or else fetched from a member.
 func TestScrubRepairsFiles(t *testing.T) {
 	c := newScrubCluster(t, 3, 3, nil, nil)
 	n := c.follower()
 	size := int64(n.ledger.Copies()[1].Bytes)
-	rounds := 0
+	rounds, rebuilt := 0, 0
 	for at := int64(3); at < size; at += size/7 + 1 {
 		flipBit(t, c.fsys(n), c.fileOf(n, 1), at)
 		f := c.scrubOneFinding(n)
-		if f.File != c.fileOf(n, 1) || f.Segment != n.ledger.Copies()[1].ID || f.Repaired || f.Reason == "" {
+		if f.File != c.fileOf(n, 1) || f.Segment != n.ledger.Copies()[1].ID || f.Reason == "" {
 			t.Fatalf("finding for a flip at %d: %+v", at, f)
+		}
+		if f.Repaired {
+			rebuilt++
+			continue
 		}
 		c.until("the repair", func() bool { return !n.copier.AwaitsRepair(f.Segment) })
 		rounds++
 		if got := repairCount(n, whatFile, "member"); got != rounds {
 			t.Fatalf("the metrics count %d repairs, want %d", got, rounds)
 		}
+	}
+	if rounds == 0 || rebuilt == 0 || repairCount(n, whatFile, "local_file") != rebuilt {
+		t.Fatalf("%d files were fetched and %d rebuilt", rounds, rebuilt)
 	}
 	c.expectCleanScrub()
 	c.checkAll()
@@ -721,12 +728,11 @@ func TestReadCorruptionTriggersRepair(t *testing.T) {
 		t.Fatalf("after the repair: %v", err)
 	}
 	meta := n.ledger.Copies()[1]
-	size := int64(meta.Bytes)
-	for at := int64(0); at < size && read() == nil; at += 16 {
+	for at := int64(0); at < int64(meta.Bytes); at += 16 {
 		flipBit(t, c.fsys(n), meta.File, at)
 	}
-	if err := read(); !vfs.IsCorrupt(err) {
-		t.Fatalf("got %v, want a corruption error", err)
+	if err := read(); err != nil {
+		t.Fatalf("with a corrupt meta tail: %v", err)
 	}
 	step()
 	if err := read(); err != nil || repairCount(n, whatMeta, "object_store") != 1 {
@@ -809,4 +815,53 @@ func TestScrubStepFindsCorruption(t *testing.T) {
 		}
 		last = log.String()
 	}
+}
+
+// TestMissingObjectIsNoticedWithoutRead checks that every node that has evicted a segment reports
+// the loss of its object, and stops doing so once the object is back.
+func TestMissingObjectIsNoticedWithoutRead(t *testing.T) {
+	c := newScrubCluster(t, 3, 2, nil, nil)
+	for _, m := range c.nodes {
+		c.evictAll(m.node)
+	}
+	r := c.leader().ledger.Objects()[0]
+	awaitReports := func(want int) {
+		t.Helper()
+		c.until(fmt.Sprint(want, " nodes report the object"), func() bool {
+			reports := 0
+			for _, m := range c.nodes {
+				if _, err := m.node.ScrubStep(); err != nil {
+					t.Fatal(err)
+				}
+				if slices.ContainsFunc(m.node.Status().Damaged, func(d nodeapi.Damage) bool { return d.What == whatObject }) {
+					reports++
+				}
+			}
+			return reports == want
+		})
+	}
+	var saved []byte
+	c.store.Tamper(r.Object.Name, func(b []byte) []byte { saved = slices.Clone(b); return b })
+	if err := c.store.Delete(t.Context(), r.Object.Name); err != nil {
+		t.Fatal(err)
+	}
+	awaitReports(3)
+	if _, err := c.store.Put(t.Context(), r.Object.Name, objstore.BytesBody(saved), objstore.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	awaitReports(0)
+}
+
+// TestScrubRebuildsDerivedDataOfObject checks that an object is repaired from its own entries if no
+// member has its file.
+func TestScrubRebuildsDerivedDataOfObject(t *testing.T) {
+	c := newScrubCluster(t, 1, 2, nil, nil)
+	n := c.leader()
+	c.evictAll(n)
+	o := n.ledger.Objects()[0].Object
+	c.store.Tamper(o.Name, func(b []byte) []byte { b[o.MetaOffset+20] ^= 4; return b })
+	if f := c.scrubOneFinding(n); !f.Repaired {
+		t.Fatalf("%+v", f)
+	}
+	c.expectCleanScrub()
 }

@@ -203,14 +203,20 @@ func TestFlippedBitInSegment(t *testing.T) {
 			if !strings.Contains(got.startErr, filepath.Base(name)) || !strings.Contains(got.startErr, "offset") {
 				t.Errorf("offset %d: the startup error has no location: %s", offset, got.startErr)
 			}
-		} else if got.corrupt == 0 {
-			t.Errorf("offset %d of %d: corruption not detected", offset, size)
+		} else if got.corrupt == 0 && !hasSameBytes(name, segments[0]) {
+			t.Errorf("offset %d of %d: corruption neither detected nor repaired", offset, size)
 		}
 		if t.Failed() {
 			t.FailNow()
 		}
 	}
 	t.Logf("%d flips in %d bytes: %d failures to start", len(offsets), size, rejections)
+}
+
+func hasSameBytes(a, b string) bool {
+	x, errA := os.ReadFile(a)
+	y, errB := os.ReadFile(b)
+	return errA == nil && errB == nil && bytes.Equal(x, y)
 }
 
 // lastUsed returns the end of the data in a preallocated log file, rounded up to the record
