@@ -22,6 +22,7 @@ type corruptObject struct {
 	trialAt       time.Time // last successful trial upload; see scrubtrial.go
 	retryAt       time.Time // next repair attempt; if zero, when the object is next read
 	recheckAt     time.Time // next read by a follower
+	listed        string    // ETag in the last listing; see scrubpresence.go
 }
 
 // updateCorrupt marks an object as corrupt and edits its repair state.
@@ -133,10 +134,25 @@ func (s *Scrubber) ObjectLost(id string) {
 	s.wakeWaiters()
 }
 
-func (s *Scrubber) appendCorruptObjects(out []nodeapi.Damage) []nodeapi.Damage {
+// appendCorruptObjects appends the corrupt objects to out. A follower omits those whose segments it
+// has on disk, because it learns late of their repair.
+func (s *Scrubber) appendCorruptObjects(out []nodeapi.Damage, isLeader bool) []nodeapi.Damage {
+	s.mu.Lock()
+	isEmpty := len(s.corruptObjects) == 0
+	s.mu.Unlock()
+	if isEmpty {
+		return out
+	}
+	evicted := make(map[string]bool)
+	for _, r := range s.evictedObjects() {
+		evicted[objectID(r)] = true
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, b := range s.corruptObjects {
+		if !isLeader && !evicted[id] {
+			continue
+		}
 		problem := "the object was deleted for re-upload"
 		if b.corruption != nil {
 			problem = nodeapi.Line(b.corruption.Error())

@@ -69,7 +69,7 @@ func (s *Scrubber) Step() (worked bool) {
 		return false
 	}
 	return s.repairStep(now) || s.suspectStep(now) || s.recheckStep(now) ||
-		s.runsPasses() && (s.unreadableStep(now) || s.fileStep(now) || s.objectStep(now))
+		s.runsPasses() && (s.presenceStep(now) || s.unreadableStep(now) || s.fileStep(now) || s.objectStep(now))
 }
 
 // Woken returns a channel that is signaled when there may be work.
@@ -89,6 +89,9 @@ func (s *Scrubber) Wait() time.Duration {
 	}
 	if s.runsPasses() {
 		earlier(s.files.wakeAt(now))
+		if s.daemon != nil {
+			earlier(s.listAt)
+		}
 		if s.store != nil && s.objects.interval >= 0 && s.ReadsObjects() {
 			earlier(s.objects.wakeAt(now))
 		}

@@ -116,13 +116,15 @@ func (t *Daemon) problemOf(job job) condition.Report {
 	return report
 }
 
-// Damaged appends to out the corrupt objects and failed uploads known to this node. A follower
-// appends nothing. t may be nil.
+// Damaged appends to out the corrupt objects and failed uploads known to this node. t may be nil.
 func (t *Daemon) Damaged(out []nodeapi.Damage) []nodeapi.Damage {
-	if t == nil || !t.IsLeader() {
+	if t == nil || t.scrubber == nil {
 		return out
 	}
-	return t.appendFailedUploads(t.scrubber.appendCorruptObjects(out))
+	if out = t.scrubber.appendCorruptObjects(out, t.IsLeader()); !t.IsLeader() {
+		return out
+	}
+	return t.appendFailedUploads(out)
 }
 
 func (t *Daemon) appendFailedUploads(out []nodeapi.Damage) []nodeapi.Damage {

@@ -153,8 +153,7 @@ func (r *statusReporter) fencingFailover(st *raft.Status) *nodeapi.Failover {
 	return r.failover.Fenced()
 }
 
-// listCorruptions returns the corrupt copies of segments, sorted by segment. Only the leader knows
-// about corrupt objects.
+// listCorruptions returns the corrupt copies of segments, sorted by segment.
 func (r *statusReporter) listCorruptions() []nodeapi.Damage {
 	var out []nodeapi.Damage
 	if c := r.copier; c != nil {
