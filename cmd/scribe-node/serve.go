@@ -20,6 +20,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
@@ -304,8 +305,12 @@ func (p *process) handleSignal(s os.Signal) error {
 // requests.
 const minStopGrace = time.Second
 
-// shutdown drains the HTTP server if it is serving, transfers leadership, finishes requests and
-// closes the node. A further signal cuts the waits short.
+// closeGrace is how long closing the node and its stores may last beyond http.shutdown_timeout.
+const closeGrace = 2 * time.Second
+
+// shutdown drains the HTTP server if it is serving, transfers leadership, finishes requests,
+// publishes the archive if no cluster remains, and closes the node. A further signal cuts the waits
+// short.
 func (p *process) shutdown(serves bool) error {
 	p.notifier.Stop()
 	began := time.Now()
@@ -323,13 +328,32 @@ func (p *process) shutdown(serves bool) error {
 			cancel()
 		}
 	}()
+	var left node.Remainder
 	if p.node != nil {
-		p.node.Retire(ctx)
+		left = p.node.Retire(ctx)
 	}
 	if err := p.server.Shutdown(ctx); err != nil {
 		p.logs.Warn("aborted in-flight requests", "error", err)
 		p.server.Close()
 	}
+	if serves && p.node != nil {
+		p.node.PublishBeforeStop(ctx, left)
+	}
+	closed := make(chan error, 1)
+	go func() { closed <- p.closeAll() }()
+	deadline, _ := ctx.Deadline()
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(max(time.Until(deadline), 0) + closeGrace):
+		// A call to a hung mount cannot be canceled. Every acknowledged write is durable already.
+		p.logs.Warn("stopped without closing all files; a disk or a store does not respond")
+		return nil
+	}
+}
+
+// closeAll closes the node, and then everything that it uses.
+func (p *process) closeAll() error {
 	if p.node != nil {
 		if err := p.node.close(); err != nil {
 			return fmt.Errorf("close the data directory: %w", err)

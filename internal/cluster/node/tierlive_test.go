@@ -18,7 +18,7 @@ import (
 )
 
 // openTiered opens a member that runs with its goroutines and shares store with the other members.
-func (h *hub) openTiered(t *testing.T, id uint64, initial []Founder, store objstore.Store) *Node {
+func (h *hub) openTiered(t *testing.T, id uint64, initial []Founder, store objstore.Store, edits ...func(*Options)) *Node {
 	t.Helper()
 	ranges := objstore.NewRanges(store, objstore.RangesOptions{Deadline: 2 * time.Second})
 	opts := testOptions(vfs.NewMem())
@@ -27,6 +27,9 @@ func (h *hub) openTiered(t *testing.T, id uint64, initial []Founder, store objst
 	writeAgreement(t, opts.FS, opts)
 	opts.Ledger.SealBytes = 16 << 10
 	opts.Tier = &tier.Options{Store: store, Ranges: ranges, Interval: 20 * time.Millisecond, MinAge: 24 * time.Hour}
+	for _, edit := range edits {
+		edit(&opts)
+	}
 	n, err := Open(opts)
 	if err != nil {
 		t.Fatal(err)

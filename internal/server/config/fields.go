@@ -381,6 +381,6 @@ func httpFields(c *HTTP) []field {
 			help: "delay between SIGTERM and closing the listener, during which /readyz returns 503 and " +
 				"responses close their connections"},
 		{key: "http.shutdown_timeout", to: durationValue{&c.ShutdownTimeout, 0, 10 * time.Second},
-			help: "how long to wait for requests in flight at shutdown"},
+			help: "how long a stop waits for requests in flight and the last publication"},
 	}
 }
