@@ -78,7 +78,7 @@ func TestAudit(t *testing.T) {
 	cli(0, "values were not checked", "audit", "--key-from", keys.file("eve"), "--no-values", "--state", state, "--all")
 	cli(1, "requires an access key that covers the whole ledger", "audit", "--key-from", keys.file("part"))
 	cli(1, "the source is lagging", "audit", "--state", state, "--bucket", bucket)
-	n.stop()
+	n.kill() // a clean stop would publish
 
 	n = start(t, options{env: o.env, args: []string{"--restore-from", "dir:" + bucket}})
 	n.key.Store(new(keys.secret("alice")))
