@@ -94,14 +94,14 @@ var layers = []map[string]string{
 			plaintext raft sign tlog vfs wire`,
 		"internal/server/feed": "access index ledger",
 		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
-			objstore quota raft segfile sstable tlog vfs wire`,
+			objstore ownership quota raft segfile sstable tlog vfs wire`,
 	},
 	{
 		"internal/cluster/regions": "membership nodeapi raft transport wire",
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup clock command condition
-			erasure failover identity index ledger membership merkle metricset nodeapi objstore raft regions sign
+			erasure failover identity index ledger membership merkle metricset nodeapi objstore ownership raft regions sign
 			signer subject tier tlog vfs wal wire`,
 		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
 			raft segfile tlog vfs wal`,
@@ -109,7 +109,7 @@ var layers = []map[string]string{
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
 			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign subject system tlog vfs`,
-		"internal/cluster/lifecycle": `archive config discovery failover identity node objstore recovery
+		"internal/cluster/lifecycle": `archive config discovery failover identity node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable system tlog trust vfs`,
@@ -118,7 +118,7 @@ var layers = []map[string]string{
 		"internal/admin/bulk":     "access client erasure humanize spool system tlog xlsx",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure identity index ledger
-			manifest merkle objstore raft signer sstable tlog vfs wal`,
+			manifest merkle objstore ownership raft signer sstable tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
 		"internal/admin/migrate":   "access client humanize spool system tlog",

@@ -21,9 +21,9 @@ func TestUserFilesAreDecoded(t *testing.T) {
 		"internal/security/trust/file.go", "internal/storage/objopen/credentials.go", "internal/server/wiring/keystore.go",
 		// These read values, which are stored byte for byte, and imports, which have encodings.
 		"cmd/scribe/environment.go", "internal/admin/bulk", "internal/admin/migrate",
-		// These read files that the programs wrote.
+		// These read files that the programs or the kernel wrote.
 		"cmd/scribe-cluster/process.go", "cmd/scribe-demo", "cmd/scribe-node/recoverykey.go",
-		"cmd/scribe-node/store.go", "cmd/scribe/tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
+		"cmd/scribe-node/boot_other.go", "cmd/scribe/tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
 		"internal/admin/doctor/pack.go", "internal/admin/fsck", "internal/admin/inspect",
 		"internal/security/signer/sources.go",
 	}

@@ -33,6 +33,8 @@ type Status struct {
 	Regions *Regions `json:"regions,omitempty"` // nil if no member has a region
 	// the members that were excluded by a failover in the last 90 days and have not returned
 	Absent []AbsentMember `json:"absent,omitempty"`
+	// the node's archive and key store, if other clusters can reach them
+	Stores []StoreOwner `json:"stores,omitempty"`
 }
 
 // An AbsentMember was excluded by a failover. It may hold writes that the cluster lacks.

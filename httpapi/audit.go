@@ -58,6 +58,7 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/admin/seal":            AuditAdmin,
 		"POST /v1/admin/compact":         AuditAdmin,
 		"POST /v1/admin/tier":            AuditAdmin,
+		"POST /v1/admin/stores/take":     AuditAdmin,
 		"POST /v1/admin/scrub":           AuditAdmin,
 		"POST /v1/admin/backup":          AuditAdmin,
 		"POST /v1/admin/signing/rotate":  AuditAdmin,

@@ -788,6 +788,24 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Tiered'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/stores/take:
+    post:
+      operationId: takeStores
+      summary: Make this cluster the owner of its archive and key store
+      parameters:
+        - {name: discard_former, in: query, schema: {$ref: '#/components/schemas/Flag'},
+           description: Also give up the data that only the former owner needs.}
+      responses:
+        '200':
+          description: This cluster owns the stores.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [stores]
+                properties:
+                  stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/scrub:
     post:
       operationId: scrub
@@ -2263,6 +2281,16 @@ components:
         segments: {type: array, items: {$ref: '#/components/schemas/SegmentID'}}
         merged: {type: integer, format: int64, minimum: 0}
         left: {type: integer, format: int64, minimum: 0}
+    StoreOwner:
+      type: object
+      required: [kind, store, owned]
+      properties:
+        kind: {type: string, enum: [archive, keys]}
+        store: {type: string}
+        cluster: {type: string, description: The id of the cluster that owns the store.}
+        owned: {type: boolean, description: This node may change the store.}
+        problem: {type: string, description: Why it may not.}
+        keeps_former: {type: boolean, description: Objects that a former owner may need are not deleted.}
     Tiered:
       type: object
       required: [uploaded, uploaded_bytes, evicted, evicted_bytes, published, waiting]
@@ -2502,6 +2530,7 @@ components:
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         upgrade: {$ref: '#/components/schemas/Upgrade'}
         regions: {$ref: '#/components/schemas/Regions'}
+        stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
         absent:
           type: array
           description: The members that recent failovers excluded and that have not returned.

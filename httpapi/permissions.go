@@ -39,6 +39,7 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/admin/keystore/backup":    {access.Administer},
 		"POST /v1/admin/keystore/restore":  {access.Administer},
 		"POST /v1/admin/keystore/rotate":   {access.Administer},
+		"POST /v1/admin/stores/take":       {access.Administer},
 		"POST /v1/admin/keystore/sweep":    {access.Administer},
 
 		"GET /v1/idempotency/*key": {access.Write}, // reports only the caller's own writes

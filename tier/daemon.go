@@ -26,13 +26,15 @@ type Daemon struct {
 	host     *Host
 	scrubber *Scrubber // the same node's scrubber
 	opts     Options
-	cold     *Cold
-	uploader *objstore.Uploader
-	retry    objstore.Retry // for store requests
-	metrics  *metrics
-	wake     chan struct{}   // capacity 1
-	ctx      context.Context // parent of all tasks; canceled when the node stops
-	cancel   context.CancelFunc
+	// unguarded is the store without the guard of opts.Store, which hides its optional methods.
+	unguarded objstore.Store
+	cold      *Cold
+	uploader  *objstore.Uploader
+	retry     objstore.Retry // for store requests
+	metrics   *metrics
+	wake      chan struct{}   // capacity 1
+	ctx       context.Context // parent of all tasks; canceled when the node stops
+	cancel    context.CancelFunc
 
 	// verified holds the uploads waiting to be recorded in the log. announced is the state that
 	// this node published as leader. The values that these two fields and checkedLatest point to
@@ -94,6 +96,7 @@ func New(host *Host, opts Options, seed1, seed2 uint64) *Daemon {
 	t := &Daemon{host: host, opts: opts.withDefaults(), cold: NewCold(opts.Store, opts.Ranges), wake: make(chan struct{}, 1),
 		rand: rand.New(rand.NewPCG(seed1, seed2)), uploads: make(map[string]*upload),
 		evictionFailures: make(map[string]*failure)}
+	t.unguarded, t.opts.Store = opts.Store, guardedStore{opts.Store, host}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.retry = objstore.Retry{Tries: 6, Budget: objstore.NewBudget(retryBudget, retryRefund), Random: t.randomFloat}
 	if host.Manual { // the clock does not advance during a step
@@ -105,7 +108,7 @@ func New(host *Host, opts Options, seed1, seed2 uint64) *Daemon {
 		up.Sent = rate.NewLimiter(rate.Limit(opts.UploadBytesPerSecond), burst)
 		up.Received = rate.NewLimiter(rate.Limit(opts.UploadBytesPerSecond), burst)
 	}
-	t.uploader = objstore.NewUploader(opts.Store, up)
+	t.uploader = objstore.NewUploader(t.opts.Store, up)
 	t.heat = newHeat()
 	t.fenced.Store(opts.Backup)
 	t.metrics = newMetrics(t)

@@ -34,11 +34,12 @@
 // # Invariants
 //
 //   - Nothing is uploaded, published, swept or evicted before the store is known to be usable
-//     (storeaccess.go), or while another cluster owns the archive (ownership.go, fence.go).
+//     (storeaccess.go), or while another cluster owns the archive (ownership.go, guard.go).
 //   - A file is evicted only after its object has been uploaded, read back, recorded in the log and
 //     listed in the on-disk manifest (ledger.Evict).
 //   - A segment's object is deleted only when every member's log records its replacement, and every
-//     member that a failover left behind has returned (retention.go).
+//     member that a failover left behind has returned. An object that predates a takeover is
+//     deleted only after an operator has discarded the former owner (retention.go, handover.go).
 //   - A failing segment or object does not delay the others (backoff.go, scrubunreadable.go).
 //
 // # What the caller must not do

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -45,19 +46,15 @@ func (t *Daemon) recordOwnerCheck(ctx context.Context, err error) bool {
 // It discards verified uploads that are not yet recorded, since the owner will delete their
 // objects. The caller must hold mu.
 func (t *Daemon) fence(job job, err error) {
-	t.metrics.errors[job].Inc()
-	owner := "another history" // not the error text, which varies with the newest publication
-	if owned := (*archive.OwnerError)(nil); errors.As(err, &owned) {
-		owner = owned.Owner.Cluster
-	}
 	o := storeAccess{report: t.access.report, problem: nodeapi.Line(objstore.Describe(err)), backoff: t.access.backoff}
-	o.recordFailure(t.host.Now(), err, t.rand.Float64())
-	t.access = o
-	if t.fencedOwner != owner {
-		t.host.Logger.Error("archive is not owned by this cluster; writes continue and all segments stay local", "store",
-			t.opts.Store.Name(), "problem", o.problem)
+	if undecided, ok := errors.AsType[*ownership.Error](err); ok && !undecided.IsProblem() {
+		o.problem, o.backoff = "", backoff{until: t.host.Now().Add(ownership.RetryPause)}
+	} else {
+		t.metrics.errors[job].Inc()
+		o.recordFailure(t.host.Now(), err, t.rand.Float64())
+		t.logFence(o.problem, err)
 	}
-	t.fencedOwner = owner
+	t.access = o
 	t.fenced.Store(true)
 	t.cancelUploads()
 	for name, u := range t.uploads {
@@ -73,6 +70,19 @@ func (t *Daemon) fence(job job, err error) {
 			r.problem = o.problem
 		}
 	}
+}
+
+// logFence logs why this node is fenced, once for each owner. The caller must hold mu.
+func (t *Daemon) logFence(problem string, err error) {
+	owner := "another history" // not the error text, which varies with the newest publication
+	if owned, ok := errors.AsType[*archive.OwnerError](err); ok {
+		owner = owned.Owner.Cluster
+	}
+	if t.fencedOwner != owner {
+		t.host.Logger.Error("archive is not owned by this cluster; writes continue and all segments stay local", "store",
+			t.opts.Store.Name(), "problem", problem)
+	}
+	t.fencedOwner = owner
 }
 
 // unfence lifts the fence. The caller must hold mu.

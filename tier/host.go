@@ -46,6 +46,9 @@ type Host struct {
 	// (objstore.SegmentNameN).
 	NumberedNames func() bool
 
+	// Ownership decides whether this cluster may change the store. It is nil for a store that no
+	// other cluster can reach.
+	Ownership Ownership
 	// RestoredFrom reports whether this ledger was restored from the given publication. MayTakeOver
 	// reports whether this cluster may take over an archive, given that archive's newest
 	// publication.
@@ -85,6 +88,16 @@ type Host struct {
 	// Failed returns the error that stopped the node, or nil. Fail stops the node.
 	Failed func() error
 	Fail   func(error)
+}
+
+// Ownership is a member's view of the owner record in its store.
+type Ownership interface {
+	// Check reads the record, and returns an error unless this cluster may change the store.
+	Check(ctx context.Context) error
+	// CheckRecent is like Check, but may use the result of a recent one.
+	CheckRecent(ctx context.Context) error
+	// Keeps reports whether an object that was written at the given time may be a former owner's.
+	Keeps(written time.Time) bool
 }
 
 func notify(c chan struct{}) {

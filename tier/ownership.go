@@ -7,20 +7,21 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// An archive is owned by the cluster named in `latest`. Several clusters can share a ledger: if a
-// cluster is restored from the archive while the original keeps running, the restored cluster takes
-// the archive over.
+// Several clusters can share a ledger: a cluster that is restored from the archive, or a copy of
+// the members' disks, may run beside the original. The store's owner record (Host.Ownership)
+// decides which of them may change the store. The owner then names itself in `latest`, whose
+// conditional writes keep any other cluster from publishing, including one with an older version.
 //
-// Every node therefore reads `latest` before each round, publication, sweep page and requested
-// eviction. A node is fenced if another cluster owns the archive or the published entries are not a
-// prefix of its ledger. A fenced node does not upload, publish, sweep or evict, because the owner
-// may compact and delete any object. It still serves reads and writes, and keeps checking in case
-// ownership is returned.
+// Every node reads both before each round, publication, sweep page and requested eviction. A node
+// is fenced if another cluster owns the archive or the published entries are not a prefix of its
+// ledger. A fenced node does not upload, publish, sweep or evict. It still serves reads and writes,
+// and keeps checking in case ownership is returned.
 
 // errNotTakenOver is returned on a restored cluster's members until their leader has taken over the
 // archive.
@@ -30,7 +31,7 @@ var errNotTakenOver = errors.New("this cluster was restored or recovered, and it
 // a different history.
 func isForeign(err error) bool {
 	return errors.As(err, new(*archive.ForeignError)) || errors.As(err, new(*archive.OwnerError)) ||
-		errors.As(err, new(*archive.ConflictError))
+		errors.As(err, new(*archive.ConflictError)) || errors.As(err, new(*ownership.Error))
 }
 
 // archiveIdentity returns the identity that the archive must have.
@@ -54,17 +55,31 @@ func (t *Daemon) claimStore(ctx context.Context) error {
 	return err
 }
 
-// checkOwner reads `latest` and checks two things: no other cluster owns the archive, and the
-// published entries are a prefix of this ledger. If a check fails, it returns an
-// *archive.ForeignError, *archive.OwnerError, *archive.ConflictError or errNotTakenOver. The zero
-// Latest means that nothing is published.
-func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
+// readLatest reads `latest`, which must be this ledger's. The zero Latest means that nothing is
+// published.
+func (t *Daemon) readLatest(ctx context.Context) (archive.Latest, error) {
 	now, err := archive.ReadLatest(ctx, t.opts.Store)
 	if errors.Is(err, archive.ErrNothingPublished) {
 		return archive.Latest{}, nil
 	}
 	if own := t.archiveIdentity(); err == nil && now.LedgerID != own.LedgerID {
 		return now, &archive.ForeignError{Store: t.opts.Store.Name(), Has: archive.Identity{LedgerID: now.LedgerID}, Want: own}
+	}
+	return now, err
+}
+
+// checkOwner returns the result of readLatest after checking two things: no other cluster owns the
+// archive, and the published entries are a prefix of this ledger. If a check fails, it returns an
+// error for which isForeign reports true, or errNotTakenOver.
+func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
+	if owner := t.host.Ownership; owner != nil {
+		if err := owner.Check(ctx); err != nil {
+			return archive.Latest{}, err
+		}
+	}
+	now, err := t.readLatest(ctx)
+	if err == nil && now.Version == 0 {
+		return now, nil
 	}
 	if err == nil && !now.Owner.Allows(t.host.ClusterID) {
 		now, err = t.takeOver(ctx, now)
@@ -100,10 +115,9 @@ func (t *Daemon) checkExtends(manifest string, size uint64, root merkle.Hash) (k
 	return true, &archive.ConflictError{Store: t.opts.Store.Name(), Object: manifest, Size: size, Published: root, Own: own}
 }
 
-// takeOver takes ownership of another cluster's archive. Only the leader of a restored or recovered
-// cluster is allowed to do so. `latest` must still be the publication that the cluster started from
-// (Host.MayTakeOver). A takeover changes `latest`, so it can happen only once. Usually the restore
-// has already taken ownership (node.TakeArchive).
+// takeOver names this cluster in `latest`, once it owns the store. Only the leader of a restored or
+// recovered cluster is allowed to do so. `latest` must still be the publication that the cluster
+// started from (Host.MayTakeOver). A takeover changes `latest`, so it can happen only once.
 func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Latest, error) {
 	own := t.host.ClusterID
 	if t.host.MayTakeOver(&now) {

@@ -90,7 +90,7 @@ func NewScrubber(host *Host, d *Daemon, o ScrubOptions) *Scrubber {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.metrics = newScrubMetrics(s)
 	if d != nil {
-		d.scrubber = s
+		d.scrubber, s.store = s, guardedStore{o.Store, host}
 	}
 	return s
 }

@@ -80,7 +80,7 @@ func (t *Daemon) runPreflight(ctx context.Context, token string) (objstore.Repor
 	if err := t.checkClaimable(ctx); err != nil {
 		return objstore.Report{}, err
 	}
-	return objstore.Preflight(ctx, t.opts.Store, token, t.opts.LockWanted, t.retry.Sleep)
+	return objstore.Preflight(ctx, t.unguarded, token, t.opts.LockWanted, t.retry.Sleep)
 }
 
 // checkStoreTimeout limits how long CheckStore delays startup. An unreachable store must not keep a

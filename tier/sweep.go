@@ -54,7 +54,7 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 	t.mu.Unlock()
 	found, err := objstore.Sweep(ctx, store, objstore.SweepOptions{Keep: t.isNeeded, Instead: t.compactedObject,
 		Known: t.recordedFor, Uploading: t.Uploading, Published: size, Age: t.opts.DeleteAfter, Pages: 1, Now: t.host.Now,
-		Held: t.isHeld, Nonce: func() uint64 { return nonce }}, &cursor)
+		Held: t.isHeld, HeldManifest: t.isFormerOwners, Nonce: func() uint64 { return nonce }}, &cursor)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.sweep.cursor = cursor
@@ -111,9 +111,9 @@ func (t *Daemon) noteRecorded(name string) *objectRecord {
 	return s.records[name]
 }
 
-// isHeld reports whether a member may still need an object that is due for deletion (see holdFor).
-// Once a member has caught up, the object is kept for another Options.DeleteAfter, so that the
-// member can switch to the replacement.
+// isHeld reports whether a member (see holdFor) or a former owner may still need an object that is
+// due for deletion. Once a member has caught up, the object is kept for another
+// Options.DeleteAfter, so that the member can switch to the replacement.
 func (t *Daemon) isHeld(o objstore.Object) bool {
 	replacement, lost := t.compactedObject(o.Key), t.host.AwaitedMembers()
 	t.mu.Lock()
@@ -126,6 +126,7 @@ func (t *Daemon) isHeld(o objstore.Object) bool {
 		record = t.noteRecorded(replacement)
 	}
 	h := holdFor(st, record.index, lost)
+	h.former = t.isFormerOwners(o)
 	if len(h.lagging) > 0 {
 		record.heldAt = now
 	}
@@ -133,6 +134,11 @@ func (t *Daemon) isHeld(o objstore.Object) bool {
 		*sum = heldObjects{sum.merged(h), sum.objects + 1, sum.bytes + o.Size}
 	}
 	return !h.isEmpty() || now.Sub(record.heldAt) < t.opts.DeleteAfter
+}
+
+// isFormerOwners reports whether an object predates a takeover whose former owner may still need it.
+func (t *Daemon) isFormerOwners(o objstore.Object) bool {
+	return t.host.Ownership != nil && t.host.Ownership.Keeps(o.Modified)
 }
 
 // forgetUnrecorded drops the records of objects that are no longer recorded. The caller must hold mu.

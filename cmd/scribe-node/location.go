@@ -20,16 +20,20 @@ const originalTimeout = 2 * time.Second
 // locationOptions describes where the data directory runs. A copy differs from its original in the
 // host name, the path or the inode, even if it advertises the same address.
 func (p *process) locationOptions(opts *node.Options) node.LocationOptions {
-	host, _ := os.Hostname()       // if it is unknown, the inode remains
+	host, _ := os.Hostname() // if it is unknown, the inode remains
+	boot := ""
 	_ = opts.FS.MkdirAll(opts.Dir) // opening the node reports a failure
 	if info, err := os.Stat(opts.Dir); err == nil {
 		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
 			dir, _ := filepath.Abs(opts.Dir)
 			host = fmt.Sprintf("%s:%s:%d", host, dir, stat.Ino)
+			if id := bootID(); id != "" {
+				boot = fmt.Sprintf("%s:%d:%d", id, stat.Dev, stat.Ino)
+			}
 		}
 	}
 	return node.LocationOptions{ClusterName: p.config.Cluster.Name, FormerName: p.config.Cluster.FormerName, Host: host,
-		Seeds: slices.Concat(p.config.Discovery.Seeds, p.config.Discovery.DNS), InstanceAt: p.instanceAt}
+		Boot: boot, Seeds: slices.Concat(p.config.Discovery.Seeds, p.config.Discovery.DNS), InstanceAt: p.instanceAt}
 }
 
 // instanceAt returns the instance of the member at a raft address, or 0 if none responds. This

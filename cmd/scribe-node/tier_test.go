@@ -239,13 +239,13 @@ func (f *flakyStore) Get(ctx context.Context, key string, off, n int64) (*objsto
 }
 
 // Temporary store errors are retried and reported once. Permanent errors are returned.
-func TestTakeOverArchive(t *testing.T) {
+func TestReadArchiveRetries(t *testing.T) {
 	away := &objstore.Error{Op: "get", Key: "latest", Temporary: true, Err: errors.New("slow down")}
 	notified := 0
 	store := &flakyStore{Store: objstore.NewMem(objstore.MemOptions{}), errs: []error{away, away}}
 	take := func(ctx context.Context, retry func(error)) error {
 		return retryTemporary(ctx, func(ctx context.Context) error {
-			_, err := node.TakeArchive(ctx, node.Options{Tier: &tier.Options{Store: store}})
+			_, err := node.ReadArchive(ctx, node.Options{Tier: &tier.Options{Store: store}})
 			return err
 		}, retry)
 	}

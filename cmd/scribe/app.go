@@ -165,6 +165,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newSealCommand(run, out),
 		newCompactCommand(run, out),
 		newTierCommand(run, env, out, exit),
+		newStoreCommand(run, prompt, out),
 		newScrubCommand(run, out))
 	addGroup("Recovery",
 		newBackupCommand(run, env, out),

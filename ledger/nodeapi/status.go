@@ -1,6 +1,7 @@
 package nodeapi
 
 import (
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -46,7 +47,12 @@ type Status struct {
 	// the free space of the data directory, and how much of that space writes must leave free; 0 if
 	// unknown
 	FreeBytes, ReserveBytes uint64
+	// the archive and the key store, if other clusters can reach them
+	Stores []StoreOwner
 }
+
+// StoreOwner describes who owns one of a node's stores.
+type StoreOwner = client.StoreOwner
 
 // A Condition is the stable code of a problem that a node reports.
 type Condition = condition.Code

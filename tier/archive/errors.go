@@ -55,7 +55,7 @@ func (e *ConflictError) Error() string {
 	}
 	return fmt.Sprintf("%s/%s: the published first %d entries%s differ from this ledger's%s: the two have "+
 		"diverged, which happens if members of the old cluster keep running after a restore or a failover; "+
-		"stop the unwanted cluster, or give it a copy of the archive; after a failover, see docs/runbook.md#a-fail-over",
+		"stop the unwanted cluster, and run scribe store take --discard-former on the other; after a failover, see docs/runbook.md#a-fail-over",
 		e.Store, e.Object, e.Size, root(e.Published), root(e.Own))
 }
 
@@ -69,8 +69,8 @@ type OwnerError struct {
 
 func (e *OwnerError) Error() string {
 	return fmt.Sprintf("the archive %s belongs to cluster %.64s (since version %d), not to this cluster (%.64s), so "+
-		"tiering has stopped; stop the unwanted cluster, or give this cluster a copy of the archive "+
-		"(docs/operations/tiering.md)", e.Store, e.Owner.Cluster, e.Owner.Since, cmp.Or(e.Own, "without a name"))
+		"tiering has stopped; give this cluster a store of its own, or, if it should own this one, run scribe store take "+
+		"(docs/operations/ownership.md)", e.Store, e.Owner.Cluster, e.Owner.Since, cmp.Or(e.Own, "without a name"))
 }
 
 // corruptError returns the error for a corrupt or missing object. The reason should include a

@@ -28,6 +28,8 @@ type SweepOptions struct {
 	// Held reports whether a segment object that is otherwise due for deletion must be kept for
 	// now. It is the last check before the deletion. It is optional.
 	Held func(o Object) bool
+	// HeldManifest is like Held, for a manifest.
+	HeldManifest func(o Object) bool
 	// Published is the size of the published tree. The caller must have read that size from the
 	// archive, and must own the archive. Manifests of smaller trees may be deleted. If Published is
 	// 0, no manifest is deleted.

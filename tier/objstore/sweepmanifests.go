@@ -27,7 +27,8 @@ func (s *sweep) sweepManifestPage(ctx context.Context) error {
 	for _, o := range page.Objects {
 		s.result.Listed++
 		s.at.after = o.Key
-		if p, err := ParseManifestName(o.Key); err == nil && p.TreeSize < next && o.Modified.Before(s.cutoff) {
+		if p, err := ParseManifestName(o.Key); err == nil && p.TreeSize < next && o.Modified.Before(s.cutoff) &&
+			(s.opts.HeldManifest == nil || !s.opts.HeldManifest(o)) {
 			if err = s.deletePartialTiles(ctx, p.TreeSize, next); err == nil {
 				err = s.deleteObject(ctx, o)
 			}

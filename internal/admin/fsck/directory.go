@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
@@ -33,6 +34,7 @@ func (c *checker) checkDirectory() error {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
 			incomingDir, coldDir, cacheDir, keyStoreDir, discovery.StateName, signer.KeyFileName, signer.SourcesFileName:
 		case identity.TailDir, identity.FormerDir, identity.AdminKeyName, identity.LocationName:
+		case ownership.MarkPrefix + string(ownership.Archive), ownership.MarkPrefix + string(ownership.Keys):
 		case identity.FailbackName:
 			c.addNotice(KindIdentity, c.path(name), "start the node to finish it", "a failback was interrupted, so files may be missing")
 		case bootstrap.RecordName:

@@ -146,7 +146,7 @@ func (a *Agent) Fenced() *identity.Failover { return a.id.Load().Fenced }
 // AwaitedMembers returns the members that a failover left behind and that have not returned. The
 // object store may hold the only copy of their writes, in objects that this cluster does not need.
 func (a *Agent) AwaitedMembers() []uint64 {
-	return awaitedMembers(a.id.Load(), memberListOf(a.host.Status().Members), a.host.TimeOfDay())
+	return awaitedMembers(a.id.Load(), memberListOf(a.host.Status().Members))
 }
 
 // Fault returns the reason that the member has halted, or the zero Report.

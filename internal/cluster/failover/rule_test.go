@@ -110,16 +110,14 @@ func TestAwaitedMembers(t *testing.T) {
 	kept[0].Region, kept[0].Voter = "", false
 	for name, c := range map[string]struct {
 		members memberList
-		after   time.Duration
 		want    bool
 	}{
-		"one is away":               {all[1:], time.Hour, true},
-		"a replica is away":         {all[:2], time.Hour, true},
-		"one is only a placeholder": {kept, time.Hour, true},
-		"all are back":              {all, time.Hour, false},
-		"it was long ago":           {all[1:], tailRetention, false},
+		"one is away":               {all[1:], true},
+		"a replica is away":         {all[:2], true},
+		"one is only a placeholder": {kept, true},
+		"all are back":              {all, false},
 	} {
-		if got := len(awaitedMembers(id, c.members, then.Add(c.after))) > 0; got != c.want {
+		if got := len(awaitedMembers(id, c.members)) > 0; got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
@@ -129,11 +127,11 @@ func TestReturnedMemberIsAwaitedOnlyIfLostAgain(t *testing.T) {
 	all, then := surveyOf("EEu", nil).members, time.Unix(1, 0)
 	first := &identity.Failover{Cluster: "b", Time: then, Lost: all[:2]}
 	id := &identity.Record{Failover: first, Returned: []identity.Return{{Cluster: "b", NodeID: 1}}}
-	if got := awaitedMembers(id, all[2:], then); !slices.Equal(got, []uint64{2}) {
+	if got := awaitedMembers(id, all[2:]); !slices.Equal(got, []uint64{2}) {
 		t.Errorf("node 1 returned and was removed: %v are awaited", got)
 	}
 	id.Failover, id.EarlierFailovers = &identity.Failover{Cluster: "c", Time: then, Lost: all[:1]}, []*identity.Failover{first}
-	if got := awaitedMembers(id, all[2:], then); !slices.Equal(got, []uint64{1, 2}) {
+	if got := awaitedMembers(id, all[2:]); !slices.Equal(got, []uint64{1, 2}) {
 		t.Errorf("node 1 was lost again: %v are awaited", got)
 	}
 }

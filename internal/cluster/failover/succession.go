@@ -2,7 +2,6 @@ package failover
 
 import (
 	"slices"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -103,18 +102,15 @@ func failoverFor(id *identity.Record, cluster string) *identity.Failover {
 	return id.Failover
 }
 
-// tailRetention is how long the object store keeps objects that only lost members may need.
-const tailRetention = 90 * 24 * time.Hour
-
 // isReal reports whether m is more than a placeholder, which is a learner without a region.
 func isReal(m identity.RegionMember) bool { return m.Voter || m.Region != "" }
 
-// awaitedMembers returns the IDs of the members that were lost in a recent failover and have not
+// awaitedMembers returns the IDs of the members that were lost in a failover and have not
 // rejoined. Such a member saves its unreplicated writes before it rejoins.
-func awaitedMembers(id *identity.Record, members memberList, now time.Time) (ids []uint64) {
+func awaitedMembers(id *identity.Record, members memberList) (ids []uint64) {
 	for _, f := range knownFailovers(id) {
 		for _, m := range memberList(f.Lost).filter(isReal).without(members.filter(isReal)) {
-			if now.Sub(f.Time) < tailRetention && !id.HasReturned(f, m.NodeID) && !slices.Contains(ids, m.NodeID) {
+			if !id.HasReturned(f, m.NodeID) && !slices.Contains(ids, m.NodeID) {
 				ids = append(ids, m.NodeID)
 			}
 		}

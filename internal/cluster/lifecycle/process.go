@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -72,10 +73,11 @@ func Begin(opts Options) (*Process, error) {
 }
 
 // Start restores, joins or bootstraps as the directory and the configuration require, and opens the
-// node. It changes nothing in the store before the host has cleared the node to bootstrap.
+// node. Only that node changes the store.
 func (p *Process) Start(opts node.Options) error {
 	p.nodeOpts = opts
 	o := &p.nodeOpts
+	o.Sessions = new(ownership.Sessions)
 	o.Tier = p.store.attach(o.Tier)
 	if err := p.prepareRestore(o); err != nil {
 		return err

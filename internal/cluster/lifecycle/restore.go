@@ -41,15 +41,15 @@ func (p *Process) prepareRestore(opts *node.Options) error {
 	})
 }
 
-// commitRestore runs once a node has been cleared to bootstrap. If the node restores alone, it takes
-// over the archive, so that no other cluster can publish there.
+// commitRestore runs once a node has been cleared to bootstrap. If the node restores alone, it reads
+// the archive again, because the wait may have been long.
 func (p *Process) commitRestore(opts *node.Options) error {
 	if opts.Restore == nil {
 		return nil
 	}
 	if len(opts.Initial) <= 1 {
 		err := p.opts.Host.AccessArchive(func(ctx context.Context) (err error) {
-			*opts, err = node.TakeArchive(ctx, *opts)
+			opts.Restore, err = node.ReadArchive(ctx, *opts)
 			return err
 		})
 		if err != nil {

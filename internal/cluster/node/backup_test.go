@@ -27,10 +27,7 @@ func TestBackupIsNotWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	names, latest := old.objects(), old.latest()
-	c := old.restoreCluster(p, func(o *tier.Options) { o.Backup = true }, func(o *Options) {
-		edit(o)
-		mustTakeArchive(t, o)
-	})
+	c := old.restoreCluster(p, func(o *tier.Options) { o.Backup = true }, edit)
 	c.writeMore()
 	for _, m := range c.nodes {
 		if _, err := c.runRound(m.node, true); !errors.Is(err, objstore.ErrUnavailable) || !strings.Contains(err.Error(), "tier.dir") {
@@ -68,7 +65,7 @@ func TestRestoreFromLiveBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := old.restoreCluster(p, func(o *tier.Options) { o.Backup = true }, func(o *Options) { mustTakeArchive(t, o) })
+	c := old.restoreCluster(p, func(o *tier.Options) { o.Backup = true }, func(*Options) {})
 	c.tick(200)
 	if c.totalColdCount() == 0 {
 		t.Fatal("segments were downloaded although the backup did not change")

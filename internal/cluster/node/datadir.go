@@ -150,14 +150,7 @@ func (d *dirOpener) newIdentity() (*identity.Record, error) {
 	case len(opts.Initial) > 1:
 		return id, d.loadAgreement(id)
 	default:
-		cluster := identity.NewClusterID(d.rand)
-		if opts.BootstrapClusterID != "" {
-			var err error
-			if cluster, err = raft.ParseClusterID(opts.BootstrapClusterID); err != nil {
-				return nil, err
-			}
-		}
-		id.ClusterID = cluster.String()
+		id.ClusterID = identity.NewClusterID(d.rand).String()
 		id.Founding = append(id.Founding,
 			identity.Member{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr, HTTPAddr: opts.HTTPAddr})
 	}

@@ -71,6 +71,9 @@ func (n *Node) registerMetrics() {
 		}
 		return raft.Membership{}
 	}, &n.detector, n.net.levels()))
+	for _, c := range n.owners.collectors() {
+		m.set.Add(c)
+	}
 	gauge("scribe_signing_key_holders", "Running voters that hold the newest signing key; 0 while that is unknown.", func() float64 {
 		return float64(n.keyHolders.status().Voters)
 	})

@@ -65,6 +65,7 @@ type Node struct {
 	tierHost *tier.Host      // the callbacks of tier and scrubber
 	tier     *tier.Daemon    // nil without Options.Tier
 	scrubber *tier.Scrubber
+	owners   *storeOwners
 	signer   *signer.Daemon
 	failover *failover.Agent
 	regions  *regions.Monitor
@@ -147,6 +148,7 @@ func (n *Node) fail(err error) {
 func (n *Node) cancelWaits() {
 	n.lifecycle.endOnce.Do(func() {
 		close(n.lifecycle.ended)
+		n.owners.cancel()
 		n.tier.Cancel()
 		n.scrubber.Cancel()
 		n.signer.Cancel()
@@ -200,6 +202,9 @@ func (n *Node) Close() error {
 		}
 		n.lifecycle.goroutines.Wait()
 		n.health.localReads.Store(false)
+		if n.Err() == nil {
+			n.owners.release()
+		}
 		n.commitHint.writtenAt = time.Time{} // bypass the rate limit
 		n.writer.updateCommitHint()
 		n.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,

@@ -62,6 +62,7 @@ func (n *Node) open() error {
 		descriptors: n.descriptors, identity: n.identity,
 	}
 	n.openTier()
+	n.openOwners()
 
 	lo := opts.Ledger
 	lo.AwaitDescriptor = n.descriptors.wait
@@ -199,6 +200,7 @@ func (n *Node) openCore() error {
 	n.clock.inheritAges()
 	n.auth.justJoined.Store(len(n.identity.record.Founding) == 0 && n.log.LastIndex() == 0)
 	n.loop.confChanger.isNewLedger = isUnusedLog(n.log, index) && n.identity.isInitialMembership(members)
+	n.owners.isFirstStart.Store(n.loop.confChanger.isNewLedger)
 	n.undecided.through.Store(n.log.LastIndex())
 	n.loop.publisher.publish()
 	if n.status.Load().Members.SoleVoter(n.opts.NodeID) && !n.failover.Passive() {
@@ -232,6 +234,7 @@ func (n *Node) startLoops() {
 	})
 	l.goroutines.Go(func() { l.runSteps(n.ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
 	l.goroutines.Go(func() { l.runSteps(n.BackfillStep, n.backfiller.wakeup, n.backfiller.pause) })
+	n.startKeepers()
 	n.eraser.start()
 	l.goroutines.Go(n.loop.run)
 	l.goroutines.Go(n.writer.run)

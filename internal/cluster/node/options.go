@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -45,19 +46,18 @@ type Options struct {
 	// Restore initializes a new directory from a published state instead of an empty ledger. The
 	// result is a new cluster with the members in Initial, which must all restore the same state.
 	// Restore excludes Join. It requires Tier, or Ledger.Cold for a node that does not write to the
-	// archive. With Tier, the new cluster takes over the archive once it has a leader. Call
-	// TakeArchive to take it over earlier. A directory that already has an identity ignores
-	// Restore.
+	// archive. With Tier, the new cluster takes over the archive once it has a leader and the
+	// archive's owner has stopped. A directory that already has an identity ignores Restore.
 	Restore *archive.Published
-	// BootstrapClusterID is the cluster ID to use when a new directory bootstraps a cluster alone.
-	// The default is random.
-	BootstrapClusterID string
 	// Eager makes this initial member campaign immediately in the first election. Set it on one of
 	// several members that start at the same time.
 	Eager bool
 
 	// Location lets Open reject a copy of another node's directory.
 	Location LocationOptions
+	// Sessions is shared by all nodes that one process opens on Dir, so that the process still knows
+	// its former cluster's session after a failover. The default is a new set.
+	Sessions *ownership.Sessions
 
 	// MembershipPolicy is the policy for the membership changes that this node makes automatically
 	// while it is the leader.
@@ -186,6 +186,9 @@ func (o Options) withDefaults() Options {
 	setTime(&o.ScrubObjectsInterval, 7*o.ScrubInterval)
 	if o.Network == nil {
 		o.Network = noNetwork{}
+	}
+	if o.Sessions == nil {
+		o.Sessions = new(ownership.Sessions)
 	}
 	if o.Now == nil {
 		o.Now = time.Now

@@ -80,6 +80,7 @@ type raftLoop struct {
 	introducer    *introducer
 	confChanger   *confChanger
 	tierMessenger *tierMessenger
+	sessions      *sessionExchange
 	placement     *leaderPlacement
 	router        *frameRouter
 	dispatcher    *readyDispatcher
@@ -140,6 +141,7 @@ func (l *raftLoop) tick() error {
 	l.leaderStatus.broadcast()
 	l.introducer.sendRollbackNotices()
 	l.tierMessenger.broadcastPublished()
+	l.sessions.broadcast()
 	l.memberDisks.sendReport()
 	l.memberDisks.updateQuorum()
 	if l.installer.isStuck() {

@@ -35,6 +35,7 @@ const (
 	requestReport                       = requestKind(membership.KindReport)
 	requestQuery            requestKind = 32 // see queryExchange
 	requestQueryResult      requestKind = 33
+	requestSessions         requestKind = 40 // see sessionExchange
 )
 
 var errMalformedRequest = errors.New("node: malformed request")

@@ -30,10 +30,9 @@ import (
 // whose members may still be running with a longer log. The ledger keeps its ID, origin,
 // idempotency window and last timestamp.
 //
-// The archive is either a read-only backup (tier.Options.Backup) or is taken over by the new
-// cluster, so that no other cluster publishes, compacts or deletes the data that the new cluster
-// depends on (see package tier). TakeArchive performs the takeover before step 1, and returns the
-// state that was published at the time of the takeover.
+// The restore itself only reads the archive. The archive is either a read-only backup
+// (tier.Options.Backup), or the new cluster's leader takes it over if its owner no longer runs (see
+// package ownership).
 
 // writeRestoredState writes the published state into a new directory.
 func (d *dirOpener) writeRestoredState(id *identity.Record) error {
@@ -103,40 +102,4 @@ func ReadArchive(ctx context.Context, opts Options) (*archive.Published, error) 
 		return nil, err
 	}
 	return p, nil
-}
-
-// TakeArchive reads the state that is published in the store of opts.Tier. It takes over the
-// archive for the new cluster, so that no other cluster can publish there. Call it only once the
-// node is cleared to bootstrap (bootstrap.Evaluate), immediately before Open. It returns opts with
-// Restore set. If this node bootstraps the cluster alone, BootstrapClusterID is set too. It does
-// not modify a backup (tier.Options.Backup). If there are several initial members, the cluster ID
-// is not known yet, so the leader takes over the archive later.
-//
-// TakeArchive can be called again after an interrupted start or any error, preferably with the
-// options that it returned. It returns a *RefusedError, or an error from archive.Read or
-// archive.TakeOver.
-func TakeArchive(ctx context.Context, opts Options) (Options, error) {
-	p, err := ReadArchive(ctx, opts)
-	if err != nil {
-		return opts, err
-	}
-	if opts.Restore = p; !opts.bootstrapsAlone() {
-		return opts, nil
-	}
-	if opts.BootstrapClusterID == "" {
-		opts.BootstrapClusterID = identity.NewClusterID(newRand(&opts)).String()
-	}
-	if opts.Tier.Backup {
-		return opts, nil
-	}
-	latest, err := archive.TakeOver(ctx, opts.Tier.Store,
-		func(archive.Latest) string { return opts.BootstrapClusterID })
-	if err == nil && latest.Version != p.Version {
-		p, err = archive.ReadVersion(ctx, opts.Tier.Store, latest)
-	}
-	if err != nil {
-		return opts, err
-	}
-	opts.Restore = p
-	return opts, nil
 }

@@ -17,7 +17,7 @@ import (
 // TestRepeatedRestores runs a series of clusters on one bucket. Each is restored from its
 // predecessor, which loses all disks at an arbitrary point among seals, compactions, uploads and
 // evictions. Each must have the published entries, record and publish them again, and sweep its
-// predecessor's unpublished uploads.
+// predecessors' objects once an operator has discarded them.
 func TestRepeatedRestores(t *testing.T) {
 	tune := func(o *tier.Options) { o.MaxLocalBytes, o.DeleteAfter = 30<<10, 5*time.Second }
 	edit := func(o *Options) { o.Ledger.CompactFanIn = 2 }
@@ -65,6 +65,7 @@ func TestRepeatedRestores(t *testing.T) {
 		return c.allUploaded() && len(lead.ledger.RestoreCommands()) == 0 && lead.ledger.MergesDone() &&
 			lead.TierStatus().Published == lead.ledger.Candidate().TreeSize
 	})
+	c.takeStores(true)
 	first.now = first.now.Add(time.Hour) // the store's clock, which has not advanced since the first restore
 	c.until("leftover objects are swept", func() bool { return len(c.objects()) == len(c.leader().ledger.Recorded()) })
 	c.checkOneEach()
@@ -97,10 +98,10 @@ func (c *tierCluster) restoreCluster(p *archive.Published, tune func(*tier.Optio
 	return next
 }
 
-// TestRestoreWhileOldClusterRuns checks that the new cluster owns the archive and publishes,
+// TestOldClusterReturnsAfterRestore checks that the new cluster owns the archive and publishes,
 // compacts and sweeps. The old cluster must still accept writes and keep its data, but under any
 // leader none of its nodes may upload, publish, sweep or evict, and all must report why.
-func TestRestoreWhileOldClusterRuns(t *testing.T) {
+func TestOldClusterReturnsAfterRestore(t *testing.T) {
 	tune, edit := func(o *tier.Options) { o.DeleteAfter = 5 * time.Second }, func(o *Options) { o.Ledger.CompactFanIn = 2 }
 	old := newTierCluster(t, 3, tune, edit)
 	old.writeMore()
@@ -157,6 +158,7 @@ func TestRestoreWhileOldClusterRuns(t *testing.T) {
 	if r, err := c.runRound(c.follower(), true); err != nil || len(r.Evicted) == 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
+	c.takeStores(true)
 	old.now = old.now.Add(time.Hour) // the store's clock
 	c.until("leftover objects are swept", func() bool { return len(c.objects()) == len(c.leader().ledger.Recorded()) })
 	old.tick(30)

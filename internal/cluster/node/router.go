@@ -36,6 +36,7 @@ type frameRouter struct {
 	introducer      *introducer
 	leaderStatus    *leaderStatusExchange
 	tierMessenger   *tierMessenger
+	sessions        *sessionExchange
 }
 
 // handleFrames processes the messages and requests from peers.
@@ -95,6 +96,8 @@ func (r *frameRouter) handleRequest(from uint64, payload []byte) error {
 		return r.tier.ReceiveAnswer(payload)
 	case requestPublished:
 		return r.tierMessenger.handlePublished(from, payload)
+	case requestSessions:
+		return r.sessions.handleRequest(from, payload)
 	case requestClock:
 		return r.clockSurveyor.handleMessage(from, payload)
 	case requestReport:

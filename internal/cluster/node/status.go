@@ -53,6 +53,7 @@ type statusReporter struct {
 	peers        *peerTracker
 	leaderStatus *leaderStatusExchange
 	eraser       *eraser
+	owners       *storeOwners
 	backfiller   *backfiller
 }
 
@@ -80,10 +81,11 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	out.Failover, out.Fenced = r.failover.Failover(), r.fencingFailover(st)
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
-	warning := cmp.Or(r.admission.warning(), r.eraser.warning(), r.backfiller.warning())
+	warning := cmp.Or(r.admission.warning(), r.owners.warning(), r.eraser.warning(), r.backfiller.warning())
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
 	out.WarningCode, out.Warning = warning.Code, warning.Message
+	out.Stores = r.owners.status()
 	out.Damaged = r.listCorruptions()
 	if len(st.Members.Members) > 0 {
 		out.Upgrade = r.net.levels().Upgrade(st.Members)

@@ -32,6 +32,7 @@ func AllSteps() StepList {
 		{"compact", (*Node).CompactStep},
 		{"fetch", (*Node).FetchStep},
 		{"serve", (*Node).ServeStep},
+		{"own", (*Node).OwnStep},
 		{"tier", (*Node).TierStep},
 		{"sign", (*Node).SignStep},
 		{"backfill", (*Node).BackfillStep},

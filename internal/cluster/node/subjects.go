@@ -22,7 +22,8 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 	}
 	checker := &keyStoreChecker{opts: &n.opts, status: &n.status, queries: n.queries}
 	n.subjects = subject.New(subject.Options{Ledger: subjectLedger{n}, Store: *n.opts.KeyStore,
-		CheckStore: checker.checkStore, CheckRotation: checker.checkRotation})
+		CheckStore: checker.checkStore, CheckRotation: checker.checkRotation,
+		CheckWrite: n.owners.checkKeyWrite, CheckDestroy: n.owners.checkKeyDestroy})
 	checker.keys, lo.OnSubjectChange = n.subjects, n.subjects.Forget
 }
 

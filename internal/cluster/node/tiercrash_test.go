@@ -192,7 +192,7 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 		}
 	}
 	c.until("everything is in the store and nowhere else", func() bool {
-		return c.allUploaded() && c.onAllNodes(func(n *Node) bool { return c.coldCount(n) == len(n.ledger.Recorded()) })
+		return c.allUploaded() && c.onAllNodes(func(n *Node) bool { return c.coldCount(n) == max(1, len(n.ledger.Recorded())) })
 	})
 	c.checkOneEach()
 	c.checkAll()

@@ -272,17 +272,17 @@ func TestPublishFailureIsReported(t *testing.T) {
 	}
 }
 
-// mustTakeArchive prepares o as a restoring start would.
-func mustTakeArchive(t *testing.T, o *Options) {
+// mustReadArchive prepares o as a restoring start would.
+func mustReadArchive(t *testing.T, o *Options) {
 	var err error
-	if *o, err = TakeArchive(t.Context(), *o); err != nil {
+	if o.Restore, err = ReadArchive(t.Context(), *o); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// TestTakeArchive checks that multiple initial members leave the takeover to their future leader,
-// and that a rejected restore does not take over the archive.
-func TestTakeArchive(t *testing.T) {
+// TestRestoredLeaderTakesArchive checks that the leader of a restored cluster takes over the archive
+// of a cluster that has stopped, and that a rejected restore does not.
+func TestRestoredLeaderTakesArchive(t *testing.T) {
 	old := newTierCluster(t, 1, nil, nil)
 	old.fill(2)
 	if _, err := old.runRound(old.leader(), false); err != nil {
@@ -291,7 +291,7 @@ func TestTakeArchive(t *testing.T) {
 	before := old.latest()
 	wrong := Options{Dir: "data", NodeID: 1, Tier: &tier.Options{Store: old.store}}
 	wrong.Ledger.Origin = "another"
-	if _, err := TakeArchive(t.Context(), wrong); !errors.As(err, new(*RefusedError)) || old.latest() != before {
+	if _, err := ReadArchive(t.Context(), wrong); !errors.As(err, new(*RefusedError)) || old.latest() != before {
 		t.Fatal(err)
 	}
 	p, err := archive.Read(t.Context(), old.store)
@@ -299,7 +299,7 @@ func TestTakeArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := old.restoreCluster(p, func(*tier.Options) {}, func(o *Options) {
-		if mustTakeArchive(t, o); old.latest() != before {
+		if old.latest() != before {
 			t.Fatalf("node %d changed the archive to %+v from %+v", o.NodeID, old.latest(), before)
 		}
 	})
@@ -317,7 +317,7 @@ func TestTakeArchive(t *testing.T) {
 	// The same members lose everything and are restored again.
 	again := c.restoreCluster(p, func(*tier.Options) {}, func(o *Options) {
 		o.Seed = 2
-		mustTakeArchive(t, o)
+		mustReadArchive(t, o)
 	})
 	again.until("the new cluster owns the archive", func() bool { return again.owner().Cluster == again.leader().ClusterID() })
 	if again.owner().Cluster == then.Owner.Cluster {
@@ -355,16 +355,15 @@ func TestTakeArchiveSingleNode(t *testing.T) {
 			}
 			return hook(op)
 		}
-		mustTakeArchive(t, &m.opts)
+		mustReadArchive(t, &m.opts)
 		if err := c.tryOpen(m); !errors.Is(err, errPowerCut) {
 			t.Fatalf("after %d changes: %v", cuts, err)
 		}
-		m.hook, m.fsys, m.opts.BootstrapClusterID = hook, m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), ""
+		m.hook, m.fsys = hook, m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 		if between {
-			other := Options{NodeID: 1, Seed: 7, Tier: m.opts.Tier}
-			mustTakeArchive(t, &other)
+			c.takeOver("another")
 		}
-		mustTakeArchive(t, &m.opts)
+		mustReadArchive(t, &m.opts)
 		c.open(m)
 		c.until("the new cluster owns the archive", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
 		since := c.owner().Since

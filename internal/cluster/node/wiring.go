@@ -124,7 +124,7 @@ func (n *Node) createComponents() {
 		opts: &n.opts, log: n.log, ledger: n.ledger, status: &n.status, applied: &n.applied,
 		detector: &n.detector, copier: n.copier, tier: n.tier, failover: n.failover,
 		regions: n.regions, net: n.net, clock: n.clock, identity: n.identity, health: n.health,
-		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, eraser: n.eraser,
+		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, eraser: n.eraser, owners: n.owners,
 		backfiller: n.backfiller,
 	}
 
@@ -213,6 +213,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		opts: &n.opts, status: &n.status, tier: n.tier, tierHost: n.tierHost, net: n.net,
 		raft: n.raft,
 	}
+	l.sessions = &sessionExchange{opts: &n.opts, status: &n.status, owners: n.owners, net: n.net, raft: n.raft}
 	l.placement = &leaderPlacement{
 		opts: &n.opts, metrics: n.metrics, status: &n.status, space: &n.space,
 		detector: &n.detector, signer: n.signer, regions: n.regions, lifecycle: n.lifecycle,
@@ -225,6 +226,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		clockSurveyor: l.clockSurveyor, memberDisks: n.memberDisks, forwarder: l.forwarder,
 		forwardReceiver: forwardReceiver, roots: roots, confChanger: l.confChanger, peers: n.peers,
 		introducer: l.introducer, leaderStatus: n.leaderStatus, tierMessenger: l.tierMessenger,
+		sessions: l.sessions,
 	}
 	l.dispatcher = &readyDispatcher{
 		opts: &n.opts, status: &n.status, applyQueue: &n.applyQueue, copier: n.copier,

@@ -235,3 +235,12 @@ func (k *Keys) readKey(ctx context.Context, id erasure.KeyID) (*Key, error) {
 	}
 	return key, err
 }
+
+// IsStoreEmpty reports whether the store has no keyring, and therefore no usable key.
+func (k *Keys) IsStoreEmpty(ctx context.Context) (bool, error) {
+	_, _, err := k.store.newestKeyring(ctx)
+	if errors.Is(err, errNoKeyring) {
+		return true, nil
+	}
+	return false, err
+}

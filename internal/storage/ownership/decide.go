@@ -18,10 +18,13 @@ func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, e
 	case readErr != nil && role == Leading && k.held.Cluster != "":
 		return k.write(ctx, r, k.held)
 	case readErr != nil:
-		return r, readErr
+		return r, &Error{Message: readErr.Error()}
 	case !k.isUsable(r.Kind):
 		return r, k.otherUseError(&r)
 	case r.Ledger != k.host.LedgerID:
+		if _, err := k.opts.Admit(ctx); k.opts.Kind == Archive && err != nil && !errors.Is(err, ErrUnprepared) {
+			return r, err // it offers a restore, since another ledger's archive cannot be taken
+		}
 		return r, k.rejectedError(&r, "which has another ledger")
 	case k.isOwn(&r) && role == Leading && k.host.Now().Sub(k.wroteAt) >= k.opts.Period/2:
 		return k.write(ctx, r, r)
@@ -105,14 +108,14 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	isVoid, hasReplaced := k.host.IsVoid(r.Cluster), k.host.HasReplaced(r.Cluster)
 	// A member that ran beside the owner is no copy, so its failover is real.
 	isSuccessor := hasReplaced && k.host.Sessions.Has(r.Session)
-	isExpired, err := k.rival.observe(&r)
+	isExpired := k.rival.observe(&r)
 	switch {
 	case isVoid:
 	case !isCopy && r.Previous == k.host.ClusterID:
 		return r, k.rejectedError(&r, "which took it over from this cluster")
 	case isSuccessor:
 	case k.rival.wasAlive && !(hasReplaced && isExpired):
-		return r, errors.Join(k.rejectedError(&r, "which has been running beside this one"), err)
+		return r, k.rejectedError(&r, "which has been running beside this one")
 	case isCopy:
 		if err := k.checkPosition(&r); err != nil {
 			return r, err

@@ -1,8 +1,10 @@
 package ownership
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // An Error explains why this cluster may not change a store.
@@ -10,7 +12,12 @@ type Error struct {
 	Message string
 	// IsWaiting indicates that the owner is not decided yet, and will be without an operator.
 	IsWaiting bool
+	isOverdue bool // the wait has lasted longer than it should
 }
+
+// IsProblem reports whether an operator should learn of the error. A short wait is a normal part of
+// a start or a restore.
+func (e *Error) IsProblem() bool { return !e.IsWaiting || e.isOverdue }
 
 func (e *Error) Error() string { return e.Message }
 
@@ -24,8 +31,27 @@ func IsWaiting(err error) bool {
 // store has no owner, so the Keeper permits the writes that prepare it.
 var ErrUnprepared = errors.New("the store is not prepared")
 
-const takeAdvice = "give this cluster a store of its own, or, if it should own this one, run scribe store take " +
+// TakeAdvice is the remedy for a store that another cluster owns.
+const TakeAdvice = "give this cluster a store of its own, or, if it should own this one, run scribe store take " +
 	"(docs/operations/ownership.md)"
+
+// DiscardAdvice is the remedy for a store that keeps a former owner's objects.
+const DiscardAdvice = "if that cluster is permanently stopped, run scribe store take --discard-former"
+
+// Await repeats a check while it reports a normal wait. It uses the system clock.
+func Await(ctx context.Context, check func(context.Context) error) error {
+	for {
+		err := check(ctx)
+		if e, ok := errors.AsType[*Error](err); !ok || e.IsProblem() {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(RetryPause):
+		}
+	}
+}
 
 // describeOwner starts a message about a store that r does not give to this member.
 func (k *Keeper) describeOwner(r *Record) string {
@@ -37,7 +63,7 @@ func (k *Keeper) describeOwner(r *Record) string {
 }
 
 func (k *Keeper) rejectedError(r *Record, why string) error {
-	return &Error{Message: fmt.Sprintf("%s, %s, so this cluster only reads it; %s", k.describeOwner(r), why, takeAdvice)}
+	return &Error{Message: fmt.Sprintf("%s, %s, so this cluster only reads it; %s", k.describeOwner(r), why, TakeAdvice)}
 }
 
 func (k *Keeper) waitingError() error {

@@ -68,11 +68,12 @@ const (
 	MaxPeriod = 3 * time.Second
 )
 
+// RetryPause is how long a check that has failed stays current.
+const RetryPause = 250 * time.Millisecond
+
 const (
 	// requestTimeout limits one attempt to read and write the record.
 	requestTimeout = 5 * time.Second
-	// retryPause is how long a check that has failed stays current.
-	retryPause = 250 * time.Millisecond
 	// maxAttempts limits how often a check starts again after another writer came first.
 	maxAttempts = 4
 	// trimEvery is the number of writes after which the record's old versions are deleted.
@@ -81,16 +82,18 @@ const (
 
 // A Keeper acquires, renews and checks one member's ownership of one store.
 type Keeper struct {
-	host  *Host
-	opts  Options
-	state atomic.Pointer[State] // never nil
+	host        *Host
+	opts        Options
+	state       atomic.Pointer[State] // never nil
+	heldSession atomic.Uint64         // of held
 
 	turn chan struct{} // holds a token during a check, which guards the fields below
 	// held is the newest record that gave the store to this cluster. wroteAt is when this member last
 	// wrote it.
-	held    Record
-	wroteAt time.Time
-	rival   rivalWatch
+	held         Record
+	wroteAt      time.Time
+	rival        rivalWatch
+	waitingSince time.Time // zero unless the last check ended in a wait
 }
 
 // State is the result of a check.
@@ -127,7 +130,7 @@ func (k *Keeper) Wait() time.Duration {
 	case s.at.IsZero():
 		return 0
 	case IsWaiting(s.Err), s.Err == nil && s.Record.Cluster == "":
-		pause = min(retryPause, pause)
+		pause = RetryPause
 	}
 	return max(0, pause-k.host.Now().Sub(s.at))
 }
@@ -150,7 +153,7 @@ func (k *Keeper) Check(ctx context.Context) error {
 // CheckRecent is like Check, but uses the result of an earlier check while that is current.
 func (k *Keeper) CheckRecent(ctx context.Context) error {
 	s := k.State()
-	if age := k.host.Now().Sub(s.at); age < retryPause || s.Err == nil && age < 2*k.opts.Period {
+	if age := k.host.Now().Sub(s.at); age < RetryPause || s.Err == nil && age < 2*k.opts.Period {
 		return s.Err
 	}
 	return k.Check(ctx)
@@ -168,24 +171,15 @@ func (k *Keeper) CheckDelete(ctx context.Context) error {
 	return nil
 }
 
-// DiscardAdvice is the remedy for a store that keeps a former owner's objects.
-const DiscardAdvice = "if that cluster is permanently stopped, run scribe store take --discard-former"
-
-// Await repeats a check while the owner is undecided, for at most two leases. It uses the system
-// clock.
-func (k *Keeper) Await(ctx context.Context, check func(context.Context) error) error {
-	for waited := time.Duration(0); ; waited += retryPause {
-		err := check(ctx)
-		if !IsWaiting(err) || waited > 2*k.lease() {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryPause):
-		}
-	}
+// Keeps reports whether an object that was written at the given time, by the store's clock, may
+// belong to a former owner. It also reports true while this member may not change the store.
+func (k *Keeper) Keeps(written time.Time) bool {
+	s := k.State()
+	return s.Err != nil || s.Record.keeps(written)
 }
+
+// HeldSession returns the session with which this cluster last held the store, or 0.
+func (k *Keeper) HeldSession() Session { return Session(k.heldSession.Load()) }
 
 // Take makes this cluster the owner, on an operator's command. With discardFormer, the objects of
 // former owners are no longer kept. It does not take a store that has another use.
@@ -253,14 +247,22 @@ func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Rec
 
 // publish makes s the current state, and reports a change of ownership.
 func (k *Keeper) publish(s *State) {
+	rejected, isRejected := errors.AsType[*Error](s.Err)
 	if s.Err == nil && s.Record.Cluster != "" {
 		k.held = s.Record
 		k.rival.forget()
-	} else if _, isRejected := errors.AsType[*Error](s.Err); isRejected {
+	} else if isRejected {
 		k.held = Record{}
 	}
-	was := k.state.Swap(s)
-	switch rejected, isRejected := errors.AsType[*Error](s.Err); {
+	k.heldSession.Store(uint64(k.held.Session))
+	if !IsWaiting(s.Err) {
+		k.waitingSince = time.Time{}
+	} else if k.waitingSince.IsZero() {
+		k.waitingSince = s.at
+	} else {
+		rejected.isOverdue = s.at.Sub(k.waitingSince) > 2*k.lease()
+	}
+	switch was := k.state.Swap(s); {
 	case s.Err == nil && was.Err != nil && k.opts.OnAcquired != nil:
 		k.opts.OnAcquired()
 	case isRejected && !rejected.IsWaiting && k.opts.Kind == Keys && (was.Err == nil || was.Err.Error() != rejected.Message):

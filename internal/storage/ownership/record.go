@@ -134,11 +134,11 @@ func Write(ctx context.Context, s objstore.Store, was, next Record) (Record, err
 }
 
 func (r *Record) lease() time.Duration {
-	return time.Duration(min(r.LeaseMillis, maxLease.Milliseconds())) * time.Millisecond
+	return time.Duration(min(max(r.LeaseMillis, 0), maxLease.Milliseconds())) * time.Millisecond
 }
 
-// Keeps reports whether an object that was written at the given time, by the store's clock, may
+// keeps reports whether an object that was written at the given time, by the store's clock, may
 // belong to a former owner. That owner may have finished an upload just after the takeover.
-func (r *Record) Keeps(written time.Time) bool {
+func (r *Record) keeps(written time.Time) bool {
 	return r.KeepsFormer && (r.Since.IsZero() || !written.After(r.Since.Add(r.lease())))
 }

@@ -2,7 +2,6 @@ package ownership
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"path"
 	"time"
@@ -40,19 +39,19 @@ func newRivalWatch(host *Host, opts Options) rivalWatch {
 }
 
 // observe notes a record that has just been read, and reports whether it has been unchanged for its
-// lease. An error means that wasAlive could not be saved. The next call tries again.
-func (w *rivalWatch) observe(r *Record) (isExpired bool, err error) {
+// lease.
+func (w *rivalWatch) observe(r *Record) (isExpired bool) {
 	if isSame := r.Session == w.last.Session && r.Cluster == w.last.Cluster; !isSame || r.Version != w.last.Version {
 		w.wasAlive = w.wasAlive || isSame && r.Kind != Backup && !r.Stopped
 		w.last, w.lastAt = *r, w.host.Now()
 	}
 	if w.wasAlive && !w.isSaved {
-		if err = vfs.WriteFileAtomic(w.host.FS, w.host.Dir, w.file, []byte(w.store+"\n")); err != nil {
-			err = fmt.Errorf("record that the store has another owner: %w", err)
+		err := vfs.WriteFileAtomic(w.host.FS, w.host.Dir, w.file, []byte(w.store+"\n"))
+		if w.isSaved = err == nil; !w.isSaved {
+			w.host.Logger.Debug("cannot record that the store has another owner; will retry", "error", err)
 		}
-		w.isSaved = err == nil
 	}
-	return r.lease() == 0 || w.readAt.Sub(w.lastAt) >= r.lease(), err
+	return r.lease() == 0 || w.readAt.Sub(w.lastAt) >= r.lease()
 }
 
 // forget discards the observations, once this cluster owns the store.

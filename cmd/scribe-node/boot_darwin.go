@@ -1,0 +1,9 @@
+package main
+
+import "golang.org/x/sys/unix"
+
+// bootID identifies this run of the kernel. It is empty if the system does not reveal it.
+func bootID() string {
+	id, _ := unix.Sysctl("kern.bootsessionuuid")
+	return id
+}

@@ -1,0 +1,14 @@
+//go:build !darwin
+
+package main
+
+import (
+	"os"
+	"strings"
+)
+
+// bootID identifies this run of the kernel. It is empty if the system does not reveal it.
+func bootID() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return strings.TrimSpace(string(id))
+}

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+)
+
+// storeCmd implements scribe store.
+type storeCmd struct {
+	prompt *prompter
+	out    *printer
+
+	discardFormer, yes bool
+}
+
+func newStoreCommand(run *runner, prompt *prompter, out *printer) *cobra.Command {
+	sc := &storeCmd{prompt: prompt, out: out}
+	cmd := &cobra.Command{
+		Use:   "store",
+		Short: "Show or change who owns the archive and the key store",
+		Long: `Store shows whether the queried node's cluster owns its archive and its key
+store. Only the owner writes to a store. A restored or copied cluster only reads
+it while the owner runs.`,
+		Example: `  scribe store
+  scribe store --json`,
+		Args: cobra.NoArgs,
+	}
+	take := &cobra.Command{
+		Use:   "take",
+		Short: "Make this cluster the owner of its archive and key store",
+		Long: `Take hands the stores that the queried node is configured with over to its
+cluster. The former owner can then only read them, and its data stays intact.
+
+With --discard-former, what only the former owner needs is given up: its
+segments are deleted in time, erasures destroy its subject keys, and its
+publications that contradict this ledger are dropped. Use it only once the
+former owner is permanently stopped. It needs the admin role.`,
+		Example: `  scribe store take --help
+  scribe store take --discard-former --help`,
+		Args: cobra.NoArgs,
+	}
+	take.Flags().BoolVar(&sc.discardFormer, "discard-former", false, "give up the data that only the former owner needs")
+	take.Flags().BoolVarP(&sc.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.AddCommand(run.withClientOptions(take, longRunningOptions(), sc.take))
+	return run.withClientOptions(cmd, quickOptions(), sc.show)
+}
+
+func (sc *storeCmd) show(ctx context.Context, c *client.Client, _ []string) error {
+	s, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return sc.print(s.Stores)
+}
+
+func (sc *storeCmd) take(ctx context.Context, c *client.Client, _ []string) error {
+	action := "takes the archive and the key store from their owner, which can then no longer write to them"
+	if sc.discardFormer {
+		action += ", and permanently gives up the data that only that owner needs"
+	}
+	if err := sc.prompt.confirmChange(sc.yes, action); err != nil {
+		return err
+	}
+	stores, err := c.TakeStores(ctx, sc.discardFormer)
+	if err != nil {
+		return err
+	}
+	return sc.print(stores)
+}
+
+func (sc *storeCmd) print(stores []client.StoreOwner) error {
+	if sc.out.json {
+		return json.NewEncoder(sc.out.stdout).Encode(map[string]any{"stores": append([]client.StoreOwner{}, stores...)})
+	}
+	p := &humanize.Printer{W: sc.out.stdout}
+	if len(stores) == 0 {
+		p.Printf("this node writes to no store outside its data directory, or its version does not report owners\n")
+	}
+	for _, s := range stores {
+		p.Printf("%-9s %s\n", humanize.Key(s.Kind), oneLine(s.Store))
+		switch {
+		case !s.Owned:
+			p.Printf("  owner   %s\n  problem %s\n", humanize.Key(cmp.Or(s.Cluster, "unknown")), oneLine(s.Problem))
+		case s.KeepsFormer:
+			p.Printf("  owner   this cluster, which keeps the former owner's data until scribe store take --discard-former\n")
+		default:
+			p.Printf("  owner   this cluster\n")
+		}
+	}
+	return p.Err
+}

@@ -1,0 +1,197 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// releaseTimeout limits how long a stop waits for a store.
+const releaseTimeout = time.Second
+
+// storeOwners holds this member's keepers for the stores that other clusters can reach. It is safe
+// for concurrent use.
+type storeOwners struct {
+	host          *ownership.Host
+	archive, keys *ownership.Keeper // nil without such a store
+	all           []*ownership.Keeper
+
+	ctx    context.Context // canceled when the node stops
+	cancel context.CancelFunc
+	// isFirstStart is set if the ledger was created or restored by this process.
+	isFirstStart atomic.Bool
+}
+
+// openOwners creates the keepers. It runs after the tier daemon is created.
+func (n *Node) openOwners() {
+	o, s := &n.opts, &storeOwners{}
+	n.owners = s
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.host = &ownership.Host{
+		LedgerID: n.LedgerID(), ClusterID: n.ClusterID(), NodeID: o.NodeID, Sessions: o.Sessions,
+		Machine: ownership.Machine{Place: o.Location.Host, Boot: o.Location.Boot},
+		FS:      o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, Role: n.ownerRole,
+		IsAlone: func() bool { return len(n.status.Load().Members.Members) == 1 },
+		Root:    func() (uint64, merkle.Hash) { return n.ledger.Root() },
+		RootAt:  func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
+		HasReplaced: func(cluster string) bool {
+			f := n.identity.record.Failover
+			return f != nil && f.Cluster == n.ClusterID() && slices.Contains(n.identity.record.Former(), cluster)
+		},
+		IsVoid: func(cluster string) bool { return n.failover.IsVoidCluster(cluster) },
+	}
+	period := ownership.MaxPeriod
+	if t := o.Tier; t != nil && t.Interval > 0 {
+		period = t.Interval
+	}
+	if t := o.Tier; t != nil && !t.Private && !t.Backup {
+		s.archive = ownership.NewKeeper(s.host, ownership.Options{Store: t.Store, Kind: ownership.Archive, Period: period,
+			Admit: n.tier.Admit, OnAcquired: n.tier.Reopen})
+		s.all, n.tierHost.Ownership = append(s.all, s.archive), s.archive
+	}
+	if k := o.KeyStore; k != nil && !k.IsPrivate {
+		s.keys = ownership.NewKeeper(s.host, ownership.Options{Store: k.Objects, Kind: ownership.Keys, Period: period,
+			Admit: n.admitKeyStore})
+		s.all = append(s.all, s.keys)
+	}
+	if len(s.all) > 0 {
+		s.host.Session = ownership.Session(n.rand.Uint64() | 1)
+		o.Sessions.Add(s.host.Session)
+	}
+}
+
+// ownerRole implements ownership.Host.Role. A leader with an older version renews nothing, so its
+// followers do.
+func (n *Node) ownerRole() ownership.Role {
+	st := n.status.Load()
+	switch level, isKnown := n.net.peerLevel(st.Leader); {
+	case st.Leader == 0, st.Removed, n.rebuilding.Load(), n.failover.Halted(), n.applied.term.Load() != st.Term:
+		return ownership.Isolated
+	case st.Role == raft.Leader, isKnown && level < identity.LevelStores:
+		return ownership.Leading
+	}
+	return ownership.Following
+}
+
+// admitKeyStore implements ownership.Options.Admit for the key store. Keys that a restored ledger
+// finds there may be those of a cluster with an older version, which writes no record.
+func (n *Node) admitKeyStore(ctx context.Context) (hasFormer bool, err error) {
+	isRestored := n.LedgerID() != n.ClusterID()
+	switch isEmpty, err := n.subjects.IsStoreEmpty(ctx); {
+	case err != nil || isEmpty:
+		return false, err
+	case n.ledger.Erasure().Revision == 0 && !isRestored:
+		return false, &ownership.Error{IsWaiting: n.ownerRole() == ownership.Isolated, Message: fmt.Sprintf(
+			"the key store %s holds the keys of another ledger; %s", n.owners.keys.StoreName(), ownership.TakeAdvice)}
+	}
+	return isRestored && n.owners.isFirstStart.Load(), n.subjects.CheckMaster(ctx)
+}
+
+// checkKeyWrite implements subject.Options.CheckWrite.
+func (s *storeOwners) checkKeyWrite(ctx context.Context) error {
+	if s.keys == nil {
+		return nil
+	}
+	return ownership.Await(ctx, s.keys.CheckRecent)
+}
+
+// checkKeyDestroy implements subject.Options.CheckDestroy.
+func (s *storeOwners) checkKeyDestroy(ctx context.Context) error {
+	if s.keys == nil {
+		return nil
+	}
+	return ownership.Await(ctx, s.keys.CheckDelete)
+}
+
+// OwnStep checks the owner record of each store for which a check is due. On the leader, that also
+// acquires or renews the record.
+func (n *Node) OwnStep() (worked bool, err error) {
+	for _, k := range n.owners.all {
+		did, err := n.stepKeeper(k)
+		if worked = worked || did; err != nil {
+			return worked, err
+		}
+	}
+	return worked, nil
+}
+
+func (n *Node) stepKeeper(k *ownership.Keeper) (worked bool, err error) {
+	if err := n.Err(); err != nil {
+		return false, err
+	}
+	return !n.rebuilding.Load() && k.Step(n.owners.ctx), nil
+}
+
+// startKeepers starts a goroutine for each store, so that one that hangs does not cost this cluster
+// the other.
+func (n *Node) startKeepers() {
+	for _, k := range n.owners.all {
+		n.lifecycle.goroutines.Go(func() {
+			n.lifecycle.runSteps(func() (bool, error) { return n.stepKeeper(k) }, nil,
+				func() time.Duration { return max(k.Wait(), time.Millisecond) })
+		})
+	}
+}
+
+// release records a clean stop in the stores.
+func (s *storeOwners) release() {
+	for _, k := range s.all {
+		ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+		if err := k.Release(ctx); err != nil {
+			s.host.Logger.Warn("cannot record the stop in the store", "store", k.StoreName(), "error", err)
+		}
+		cancel()
+	}
+}
+
+// status returns the owner of each store.
+func (s *storeOwners) status() (out []nodeapi.StoreOwner) {
+	for _, k := range s.all {
+		state := k.State()
+		o := nodeapi.StoreOwner{Kind: string(k.Kind()), Store: k.StoreName(), Cluster: state.Record.Cluster,
+			Owned: state.Err == nil, KeepsFormer: state.Record.KeepsFormer}
+		if state.Err != nil {
+			o.Problem = nodeapi.Line(state.Err.Error())
+		}
+		out = append(out, o)
+	}
+	return out
+}
+
+// warning reports a key store that this cluster cannot change. The tier daemon reports the archive.
+func (s *storeOwners) warning() condition.Report {
+	if s.keys == nil {
+		return condition.Report{}
+	}
+	if rejected, ok := errors.AsType[*ownership.Error](s.keys.State().Err); ok && rejected.IsProblem() {
+		return condition.Report{Code: condition.KeyStoreUnavailable, Message: rejected.Message}
+	}
+	return condition.Report{}
+}
+
+// collectors returns the metrics of the stores.
+func (s *storeOwners) collectors() (out []prometheus.Collector) {
+	for _, k := range s.all {
+		out = append(out, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_store_owned",
+			Help: "1 while this node's cluster owns the store.", ConstLabels: prometheus.Labels{"store": string(k.Kind())}},
+			func() float64 {
+				if k.State().Err == nil {
+					return 1
+				}
+				return 0
+			}))
+	}
+	return out
+}

@@ -1,0 +1,205 @@
+package node
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+func evictAndSweep(o *tier.Options) { o.MaxLocalBytes, o.DeleteAfter = 1, 2*time.Second }
+func compactPairs(o *Options)       { o.Ledger.CompactFanIn = 2 }
+
+// newProduction returns a cluster that has published and evicted all its segments.
+func newProduction(t *testing.T) *tierCluster {
+	c := newTierCluster(t, 3, evictAndSweep, compactPairs)
+	c.writeMore()
+	c.publishAll()
+	return c
+}
+
+func (c *tierCluster) publishAll() {
+	c.t.Helper()
+	c.until("everything is compacted, published and evicted", func() bool {
+		lead := c.leader()
+		return c.allUploaded() && len(lead.ledger.RestoreCommands()) == 0 && lead.ledger.MergesDone() &&
+			lead.TierStatus().Published == lead.ledger.Candidate().TreeSize &&
+			c.onAllNodes(func(n *Node) bool { return n.TierStatus().LocalSegments == 0 })
+	})
+}
+
+func (c *tierCluster) record() ownership.Record {
+	c.t.Helper()
+	r, err := ownership.Read(c.t.Context(), c.store)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return r
+}
+
+func (c *tierCluster) takeStores(discardFormer bool) {
+	c.t.Helper()
+	if _, err := c.leader().TakeStores(c.t.Context(), discardFormer); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// restoreBeside returns a cluster that is restored with c's settings.
+func (c *tierCluster) restoreBeside() *tierCluster {
+	p, err := archive.Read(c.t.Context(), c.store)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	next := c.restoreCluster(p, evictAndSweep, compactPairs)
+	next.serial += 50_000
+	return next
+}
+
+// copyBeside returns a cluster that runs on copies of c's disks and cannot reach c. Its machines are
+// images, which keep their host names.
+func (c *tierCluster) copyBeside() *tierCluster {
+	next := newTierCluster(c.t, len(c.nodes), evictAndSweep, compactPairs)
+	next.store, next.serial, next.now, next.seed = c.store, c.serial+50_000, c.now, 1000
+	for i, m := range next.nodes {
+		m.fsys = c.nodes[i].fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
+		m.opts.Tier.Store = &nodeStore{c.store, next, m}
+		m.opts.Tier.Ranges = objstore.NewRanges(c.store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1})
+		next.open(m)
+	}
+	return next
+}
+
+func (c *tierCluster) restartAll() {
+	for _, m := range c.nodes {
+		c.kill(m.id)
+	}
+	for _, m := range c.nodes {
+		c.restart(m.id)
+	}
+}
+
+func forEachSecondCluster(t *testing.T, test func(t *testing.T, production, second *tierCluster)) {
+	for name, start := range map[string]func(*tierCluster) *tierCluster{
+		"restore": (*tierCluster).restoreBeside, "copy": (*tierCluster).copyBeside,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			production := newProduction(t)
+			test(t, production, start(production))
+		})
+	}
+}
+
+// A cluster that has run beside the owner changes nothing, even once the owner stops, until an
+// operator hands the store over.
+func TestSecondClusterOnlyReads(t *testing.T) {
+	forEachSecondCluster(t, func(t *testing.T, production, second *tierCluster) {
+		for range 80 {
+			production.tick(1)
+			second.tick(1)
+		}
+		objects, latest, record := production.objects(), production.latest(), production.record()
+		second.writeMore()
+		second.restartAll()
+		second.tick(200)
+		for _, m := range second.nodes {
+			if _, err := second.runRound(m.node, true); err == nil || !strings.Contains(err.Error(), "scribe store take") {
+				t.Errorf("a round on node %d: %v", m.id, err)
+			}
+		}
+		if !slices.Equal(production.objects(), objects) || production.latest() != latest || production.record() != record {
+			t.Fatalf("the store was changed: it is owned by %+v", production.record())
+		}
+		second.checkAll()
+
+		second.takeStores(false)
+		second.publishAll()
+		production.until("production reports the takeover", func() bool {
+			return production.onAllNodes(func(n *Node) bool { return !n.Status().Stores[0].Owned && !n.TierStatus().Usable })
+		})
+		production.checkAll()
+	})
+}
+
+// An owner that was cut off while another cluster took over loses no object, and one command
+// returns the archive to it.
+func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
+	forEachSecondCluster(t, func(t *testing.T, production, second *tierCluster) {
+		objects := production.objects()
+		second.writeMore()
+		second.writeMore()
+		second.publishAll()
+		production.now = production.now.Add(time.Minute) // also the store's clock
+		second.writeMore()
+		second.writeMore()
+		second.publishAll()
+		production.now = production.now.Add(time.Minute)
+		second.until("the hold is reported", func() bool { return second.leader().TierStatus().Code == condition.SweepHeld })
+		for _, name := range objects {
+			if !slices.Contains(production.objects(), name) {
+				t.Fatalf("%s was deleted", name)
+			}
+		}
+
+		production.writeMore()
+		production.checkAll()
+		var conflict *nodeapi.ChangeError
+		if _, err := production.leader().TakeStores(t.Context(), false); !errors.As(err, &conflict) ||
+			!strings.Contains(conflict.Reason, "--discard-former") {
+			t.Fatalf("a handover that drops publications needs no flag: %v", err)
+		}
+		production.takeStores(true)
+		if p, err := archive.Read(t.Context(), production.store); err != nil || p.Checkpoint.Size > production.leader().ledger.NextSeq() {
+			t.Fatalf("the archive after the handover: %+v, %v", p, err)
+		}
+		second.tick(200)
+		for range 4 { // beyond everything that the other cluster published
+			production.writeMore()
+		}
+		production.publishAll()
+		production.now = production.now.Add(time.Minute)
+		production.until("the other cluster's objects are swept", func() bool {
+			return len(production.objects()) == len(production.leader().ledger.Recorded())
+		})
+		production.checkAll()
+	})
+}
+
+// Elections, crashes and reboots are no takeovers.
+func TestOwnershipSurvivesRestarts(t *testing.T) {
+	c := newProduction(t)
+	for name, event := range map[string]func(){
+		"the leader is lost": func() {
+			id := c.leader().opts.NodeID
+			c.kill(id)
+			c.tick(30)
+			c.member(id).opts.Location.Boot += "again"
+			c.restart(id)
+		},
+		"all processes are killed": c.restartAll,
+		"all machines reboot": func() {
+			for _, m := range c.nodes {
+				if err := m.node.Close(); err != nil {
+					t.Fatal(err)
+				}
+				m.opts.Location.Boot += "again"
+			}
+			c.restartAll()
+		},
+	} {
+		event()
+		c.tick(30)
+		if r := c.record(); r.KeepsFormer || r.Stopped || !c.onAllNodes(func(n *Node) bool { return n.TierStatus().Usable }) {
+			t.Fatalf("%s: the record is %+v\n%s", name, r, c)
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"encoding/binary"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// maxAnnouncedSessions limits the sessions in one request.
+const maxAnnouncedSessions = 8
+
+// sessionExchange sends the other members this member's session, and the sessions that hold its
+// stores. Whichever member leads next then knows that those stores are its cluster's. It runs on
+// the raft loop and has no state of its own.
+type sessionExchange struct {
+	opts   *Options
+	status *atomic.Pointer[raft.Status]
+	owners *storeOwners
+	net    *peerNetwork
+	raft   *raftState
+}
+
+// broadcast sends the sessions about once per election timeout.
+func (e *sessionExchange) broadcast() {
+	if len(e.owners.all) == 0 || e.raft.ticks%uint64(e.opts.ElectionTicks) != 1%uint64(e.opts.ElectionTicks) {
+		return
+	}
+	for _, id := range otherMembers(e.status.Load(), e.opts.NodeID) {
+		if level, isKnown := e.net.peerLevel(id); !isKnown || level >= identity.LevelStores {
+			e.net.SendRequest(id, e.encode())
+		}
+	}
+}
+
+func (e *sessionExchange) encode() []byte {
+	b := binary.BigEndian.AppendUint64([]byte{byte(requestSessions)}, uint64(e.owners.host.Session))
+	for _, k := range e.owners.all {
+		if s := k.HeldSession(); s != 0 {
+			b = binary.BigEndian.AppendUint64(b, uint64(s))
+		}
+	}
+	return b
+}
+
+// handleRequest remembers the sessions that a member has sent.
+func (e *sessionExchange) handleRequest(from uint64, payload []byte) error {
+	sessions := payload[1:]
+	if len(sessions)%8 != 0 || len(sessions) > 8*maxAnnouncedSessions {
+		return errMalformedRequest
+	}
+	if _, isMember := e.status.Load().Members.Get(from); !isMember {
+		return nil
+	}
+	for ; len(sessions) > 0; sessions = sessions[8:] {
+		e.opts.Sessions.Add(ownership.Session(binary.BigEndian.Uint64(sessions)))
+	}
+	return nil
+}

@@ -1,0 +1,224 @@
+package ownership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// A world is a store and the clock of all machines that use it.
+type world struct {
+	t        *testing.T
+	now      time.Time
+	store    *objstore.Mem
+	sessions Session
+}
+
+func newWorld(t *testing.T) *world {
+	w := &world{t: t, now: time.Unix(1_800_000_000, 0)}
+	w.store = objstore.NewMem(objstore.MemOptions{Now: w.clock})
+	return w
+}
+
+func (w *world) clock() time.Time { return w.now }
+
+// A member is the leader of a cluster. Its ledger is a string with one byte for each entry.
+type member struct {
+	cluster, ledgerID, entries string
+	machine                    Machine
+	kind                       Kind
+	disk                       *vfs.Mem
+	sessions                   *Sessions
+	replaced                   string // the cluster that it has replaced in a failover
+	*Keeper
+}
+
+// start starts a process with m's settings and disk.
+func (w *world) start(m member) *member {
+	m.sessions = cmp.Or(m.sessions, new(Sessions))
+	if m.disk = cmp.Or(m.disk, vfs.NewMem()); m.disk.MkdirAll("data") != nil {
+		w.t.Fatal("cannot create the data directory")
+	}
+	w.sessions++
+	m.sessions.Add(w.sessions)
+	rootAt := func(size uint64) (root merkle.Hash, err error) {
+		if size > uint64(len(m.entries)) {
+			return root, merkle.ErrRange
+		}
+		copy(root[:], m.entries[:size])
+		return root, nil
+	}
+	m.Keeper = NewKeeper(&Host{LedgerID: cmp.Or(m.ledgerID, "ledger"), ClusterID: m.cluster, NodeID: 1, Machine: m.machine,
+		Session: w.sessions, Sessions: m.sessions, FS: m.disk, Dir: "data", Now: w.clock, Logger: slog.New(slog.DiscardHandler),
+		Role: func() Role { return Leading }, IsAlone: func() bool { return true }, RootAt: rootAt,
+		Root: func() (uint64, merkle.Hash) {
+			root, _ := rootAt(uint64(len(m.entries)))
+			return uint64(len(m.entries)), root
+		},
+		HasReplaced: func(c string) bool { return c == m.replaced }, IsVoid: func(string) bool { return false },
+	}, Options{Store: w.store, Kind: cmp.Or(m.kind, Keys), Admit: func(context.Context) (bool, error) { return false, nil }})
+	return &m
+}
+
+// run lets the members work for three leases.
+func (w *world) run(members ...*member) {
+	for range 48 {
+		for _, m := range members {
+			m.Step(w.t.Context())
+		}
+		w.now = w.now.Add(RetryPause)
+	}
+}
+
+// verdict returns what m may do.
+func (w *world) verdict(m *member) string {
+	switch err := m.Check(w.t.Context()); {
+	case IsWaiting(err):
+		return "waits"
+	case err != nil:
+		return "reads"
+	case m.CheckDelete(w.t.Context()) != nil:
+		return "writes"
+	}
+	return "deletes"
+}
+
+var production = member{cluster: "a", entries: "xyz", machine: Machine{Place: "host", Boot: "first"}}
+
+func TestWhoMayChangeTheStore(t *testing.T) {
+	rebooted, elsewhere := Machine{Place: "host", Boot: "second"}, Machine{Place: "other", Boot: "other"}
+	for name, c := range map[string]struct {
+		member
+		// What the member may do after production has been running, has crashed, or has stopped.
+		running, crashed, stopped string
+	}{
+		"restore":        {member{cluster: "b", entries: "x"}, "reads", "writes", "writes"},
+		"copy":           {member{cluster: "a", entries: "xyz", machine: elsewhere}, "reads", "writes", "writes"},
+		"older copy":     {member{cluster: "a", entries: "xy", machine: elsewhere}, "reads", "reads", "reads"},
+		"diverged image": {member{cluster: "a", entries: "xyq", machine: rebooted}, "reads", "reads", "reads"},
+		"image":          {member{cluster: "a", entries: "xyz", machine: rebooted}, "reads", "writes", "deletes"},
+		"failed over":    {member{cluster: "b", replaced: "a"}, "reads", "writes", "writes"},
+		"another ledger": {member{cluster: "b", ledgerID: "other"}, "reads", "reads", "reads"},
+		"another use":    {member{cluster: "a", entries: "xyz", machine: production.machine, kind: Archive}, "reads", "reads", "reads"},
+	} {
+		for state, want := range map[string]string{"running": c.running, "crashed": c.crashed, "stopped": c.stopped} {
+			w := newWorld(t)
+			first := w.start(production)
+			w.run(first)
+			second := w.start(c.member)
+			switch state {
+			case "running":
+				w.run(first, second)
+			case "stopped":
+				if err := first.Release(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				fallthrough
+			default:
+				w.run(second)
+			}
+			if got := w.verdict(second); got != want {
+				t.Errorf("%s, production %s: it %s, want that it %s", name, state, got, want)
+			}
+			if got := w.verdict(first); state != "stopped" && (got == "deletes") != (want == "reads") {
+				t.Errorf("%s, production %s: production %s while the other %s", name, state, got, want)
+			}
+		}
+	}
+}
+
+func TestTakeoverWaitsForTheLease(t *testing.T) {
+	w := newWorld(t)
+	first := w.start(production)
+	w.run(first)
+	second := w.start(member{cluster: "b"})
+	for _, step := range []struct {
+		after time.Duration
+		want  string
+	}{{0, "waits"}, {first.lease() - 1, "waits"}, {1, "writes"}} {
+		if w.now = w.now.Add(step.after); w.verdict(second) != step.want {
+			t.Fatalf("it %s, want that it %s", w.verdict(second), step.want)
+		}
+	}
+	takenAt := w.now
+	w.run(second)
+	if !second.Keeps(takenAt) || second.Keeps(w.now) {
+		t.Errorf("keeps an earlier object: %t; a later one: %t", second.Keeps(takenAt), second.Keeps(w.now))
+	}
+	if w.run(first); w.verdict(first) != "reads" {
+		t.Error("the former owner took the store back without a command")
+	}
+}
+
+func TestRehearsalNeedsACommand(t *testing.T) {
+	w := newWorld(t)
+	first, rehearsal := w.start(production), w.start(member{cluster: "b"})
+	w.run(first, rehearsal)
+	if err := first.Release(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	rehearsal = w.start(member{cluster: "b", disk: rehearsal.disk})
+	if w.run(rehearsal); w.verdict(rehearsal) != "reads" {
+		t.Fatal("a restarted rehearsal took the store of a stopped owner")
+	}
+	for discardFormer, want := range []string{"writes", "deletes"} {
+		if err := rehearsal.Take(t.Context(), discardFormer == 1); err != nil || w.verdict(rehearsal) != want {
+			t.Errorf("it %s, want that it %s: %v", w.verdict(rehearsal), want, err)
+		}
+	}
+	if names, err := rehearsal.disk.List("data"); err != nil || len(names) > 0 {
+		t.Errorf("the owner's directory has %q: %v", names, err)
+	}
+}
+
+func TestSuccessorsNeedNoLease(t *testing.T) {
+	w := newWorld(t)
+	first := w.start(production)
+	w.run(first)
+	restarted := w.start(production)
+	if got := w.verdict(restarted); got != "deletes" {
+		t.Errorf("after a crash of the process, it %s", got)
+	}
+	survivor := w.start(member{cluster: "b", replaced: "a", sessions: restarted.sessions})
+	if got := w.verdict(survivor); got != "deletes" || w.verdict(restarted) != "reads" {
+		t.Errorf("after a failover, it %s and the former cluster %s", got, w.verdict(restarted))
+	}
+}
+
+func TestOnlyTheOwnerRepairsTheRecord(t *testing.T) {
+	w := newWorld(t)
+	first, second := w.start(production), w.start(member{cluster: "b"})
+	w.run(first)
+	if _, err := w.store.Replace(t.Context(), objstore.OwnerName, objstore.BytesBody([]byte("{")), "", objstore.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	w.run(second)
+	if err := second.Check(t.Context()); !errors.As(err, new(*Error)) || !strings.Contains(err.Error(), "scribe store take") {
+		t.Errorf("another cluster got %v", err)
+	}
+	if got := w.verdict(first); got != "deletes" {
+		t.Errorf("the owner %s", got)
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	f.Add([]byte(`{"format":1,"kind":"keys","ledger_id":"l","cluster":"c","session":"7","lease_ms":9223372036854775807}`))
+	f.Add([]byte(`{"format":1,"kind":"backup","ledger_id":"l","cluster":"c","lease_ms":-9223372036854775807}`))
+	f.Fuzz(func(t *testing.T, content []byte) {
+		s := objstore.NewMem(objstore.MemOptions{})
+		if _, err := s.Put(t.Context(), objstore.OwnerName, objstore.BytesBody(content), objstore.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		if r, err := Read(t.Context(), s); err == nil && (r.Cluster == "" || r.lease() < 0 || r.lease() > maxLease) {
+			t.Errorf("accepted %+v", r)
+		}
+	})
+}
