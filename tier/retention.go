@@ -9,7 +9,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
 // A hold names the members for which the sweep keeps objects that the leader no longer references.
@@ -38,16 +37,6 @@ func holdFor(st *raft.Status, recordedAt uint64, lost []uint64) hold {
 		}
 	}
 	return h
-}
-
-// awaitsPublication reports whether a segment must stay on disk because it is not published. latest
-// is the newest publication of this ledger, or nil.
-//
-// A failover may turn out to be void. The former cluster then takes the archive back and sweeps the
-// objects that it does not know. It refrains only if a publication shows that the two histories
-// have diverged.
-func awaitsPublication(lastSeq uint64, failedOver bool, latest *archive.Latest) bool {
-	return failedOver && (latest == nil || lastSeq >= latest.TreeSize)
 }
 
 func (h hold) isEmpty() bool { return len(h.lagging)+len(h.lost) == 0 && !h.former }

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
 func TestHoldFor(t *testing.T) {
@@ -23,19 +22,5 @@ func TestHoldFor(t *testing.T) {
 	}
 	if h := holdFor(st, 0, []uint64{7}); h.isEmpty() {
 		t.Error("an object that a lost member may have recorded is not kept")
-	}
-}
-
-func TestFailedOverClusterEvictsOnlyPublishedSegments(t *testing.T) {
-	ten := &archive.Latest{TreeSize: 10}
-	for _, c := range []struct {
-		lastSeq    uint64
-		failedOver bool
-		latest     *archive.Latest
-		want       bool
-	}{{9, true, ten, false}, {10, true, ten, true}, {0, true, nil, true}, {10, false, ten, false}, {0, false, nil, false}} {
-		if got := awaitsPublication(c.lastSeq, c.failedOver, c.latest); got != c.want {
-			t.Errorf("%+v: got %t", c, got)
-		}
 	}
 }

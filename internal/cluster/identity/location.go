@@ -28,8 +28,6 @@ type Location struct {
 	Host string `json:"host,omitempty"`
 	// Seeds lists the configured seeds and DNS names, separated by spaces.
 	Seeds string `json:"seeds,omitempty"`
-	// Store names the shared object store that the node writes to, if any.
-	Store string `json:"store,omitempty"`
 	// Original is the address at which another directory with this identity was found running.
 	Original string `json:"copy_of,omitempty"`
 }
@@ -92,27 +90,21 @@ func NewCopyError(dir, original string) *CopyError {
 
 // CheckCopy returns a *CopyError if the directory must not start because it is a copy. A directory
 // that has only moved is accepted. A copy is also accepted if a recovery has put it in a cluster of
-// its own, unless it would take over its original's archive.
+// its own. Which of two clusters may change a store is decided in that store (package ownership).
 func CheckCopy(dir string, s Start) error {
-	recovered := s.Was.ClusterID != s.Now.ClusterID
 	renamed := s.Was.Name != "" && s.Was.Name != s.Now.Name && s.Was.Name != s.FormerName
 	switch {
 	case s.Was.IsCopyIn(s.Now.ClusterID):
 		return NewCopyError(dir, s.Was.Original)
-	case s.Was.IsSamePlace(s.Now):
+	case s.Was.IsSamePlace(s.Now), s.Was.ClusterID != s.Now.ClusterID:
 		return nil
-	case recovered && (s.Now.Store == "" || s.Now.Store != s.Was.Store):
-		return nil
-	case recovered && s.OriginalRuns:
-		return &CopyError{RefusedError: RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory is a recovered copy of the node "+
-			"that is running at %s, and would take over its archive in %s. %s", s.Was.RaftAddr, s.Now.Store, cloneAdvice)}}
 	case s.OriginalRuns:
 		return NewCopyError(dir, s.Was.RaftAddr)
 	case renamed:
 		return &CopyError{RefusedError: RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory seems to be a copy: it last ran in "+
 			"the cluster named %s at %s, and is now started in another place with cluster.name %s. %s. If this is the "+
 			"original and you are renaming its cluster, set cluster.former_name to %[1]s", s.Was.Name, s.Was.RaftAddr, s.Now.Name, cloneAdvice)}}
-	case !recovered && s.hasForeignSeeds():
+	case s.hasForeignSeeds():
 		return &CopyError{RefusedError: RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory seems to be a copy: it last ran at %s, "+
 			"and is now started in another place with seeds that name none of its members. %s. If this member has moved, add another "+
 			"member (%s) to discovery.seeds; if all have moved, see docs/runbook.md#all-addresses-changed", s.Was.RaftAddr, cloneAdvice, s.Peers[0])}}

@@ -6,7 +6,7 @@ import (
 )
 
 func TestCheckCopy(t *testing.T) {
-	was := Location{ClusterID: "a", Name: "production", RaftAddr: "10.0.0.1:9001", Host: "one", Store: "s3://b", Seeds: "a:1 b:1"}
+	was := Location{ClusterID: "a", Name: "production", RaftAddr: "10.0.0.1:9001", Host: "one", Seeds: "a:1 b:1"}
 	moved := func(s *Start) { s.Now.RaftAddr, s.Now.Host = "10.0.0.2:9001", "two" }
 	otherHost := func(s *Start) { s.Now.Host = "two" }
 	otherPort := func(s *Start) { s.Now.RaftAddr = "10.0.0.1:9002" }
@@ -15,7 +15,6 @@ func TestCheckCopy(t *testing.T) {
 	running := func(s *Start) { s.OriginalRuns = true }
 	marked := func(s *Start) { s.Was.Original = was.RaftAddr }
 	recovered := func(s *Start) { s.Now.ClusterID = "b" }
-	ownStore := func(s *Start) { s.Now.Store = "s3://c" }
 	unrecorded := func(s *Start) { s.Was.Name = "" }
 	seeds := func(list string) func(*Start) {
 		return func(s *Start) { s.Now.Seeds, s.Peers = list, []string{"c:1"} }
@@ -37,13 +36,12 @@ func TestCheckCopy(t *testing.T) {
 		"no record":                    {edits{moved, renamed, unrecorded}, false},
 		"other name":                   {edits{moved, renamed}, true},
 		"other name, same address":     {edits{otherHost, renamed}, true},
-		"original runs":                {edits{moved, running, ownStore}, true},
+		"original runs":                {edits{moved, running}, true},
 		"original runs, announced":     {edits{moved, renamed, announced, running}, true},
 		"original was seen earlier":    {edits{marked}, true},
 		"recovered":                    {edits{moved, marked, recovered}, false},
-		"recovered with its own store": {edits{moved, renamed, running, recovered, ownStore}, false},
-		"recovered beside original":    {edits{moved, running, recovered}, true},
-		"recovered under another name": {edits{moved, renamed, recovered}, true},
+		"recovered beside original":    {edits{moved, running, recovered}, false},
+		"recovered under another name": {edits{moved, renamed, recovered}, false},
 	} {
 		s := Start{Was: was, Now: was}
 		for _, edit := range c.edits {

@@ -34,12 +34,8 @@ type locationKeeper struct {
 
 // locationOf returns where the directory of id is being started.
 func locationOf(opts *Options, id *identity.Record) identity.Location {
-	l := identity.Location{ClusterID: id.ClusterID, Name: opts.Location.ClusterName, RaftAddr: opts.RaftAddr, Host: opts.Location.Host,
+	return identity.Location{ClusterID: id.ClusterID, Name: opts.Location.ClusterName, RaftAddr: opts.RaftAddr, Host: opts.Location.Host,
 		Seeds: strings.Join(opts.Location.Seeds, " ")}
-	if t := opts.Tier; t != nil && !t.Private && !t.Backup {
-		l.Store = t.Store.Name()
-	}
-	return l
 }
 
 // check returns an *identity.CopyError if the directory of id is a copy. A copy whose original is

@@ -127,7 +127,7 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	if role != Leading || !isExpired && !isSuccessor && !isVoid {
 		return r, k.waitingError()
 	}
-	next := k.takenFrom(&r, !isSuccessor && !isVoid)
+	next := k.takenFrom(&r, !isSuccessor)
 	now, err := k.write(ctx, r, next)
 	if err == nil {
 		k.host.Logger.Warn("took over a store", "kind", k.opts.Kind, "store", k.StoreName(), "previous", r.Cluster,
