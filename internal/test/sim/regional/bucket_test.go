@@ -3,11 +3,13 @@ package regional
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -20,7 +22,7 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// A bucket is an object store that every machine reaches, even during a partition.
+// A bucket is an object store or a key store. A partition does not affect it.
 type bucket struct {
 	w        *world
 	name     string
@@ -43,6 +45,11 @@ func (b *bucket) copyArchive() *bucket {
 	return to
 }
 
+func (b *bucket) isPublished() bool {
+	latest, _ := archive.ReadLatest(context.Background(), b.mem) // zero if nothing is published
+	return latest.TreeSize > 0
+}
+
 type scratch struct{ bytes.Buffer }
 
 func (s *scratch) ReadAt(p []byte, off int64) (int, error) {
@@ -50,46 +57,106 @@ func (s *scratch) ReadAt(p []byte, off int64) (int, error) {
 }
 func (s *scratch) Close() error { return nil }
 
-// An uplink is one machine's access to a bucket. It checks every change.
+// An uplink is one process's access to a bucket. It checks every change.
 type uplink struct {
 	objstore.Store
-	b *bucket
-	p *process
+	b           *bucket
+	p           *process
+	isPowerless *atomic.Bool
+}
+
+func newUplink(b *bucket, p *process) *uplink { return &uplink{b.mem, b, p, p.isPowerless} }
+
+func (u *uplink) Name() string { return u.b.name }
+
+// reach returns an error if the process cannot reach the bucket.
+func (u *uplink) reach(op, key string) error {
+	if u.isPowerless.Load() || !u.p.isStaging && u.b.w.isStoreCut.Load() {
+		return &objstore.Error{Op: op, Key: key, Temporary: true, Err: errors.New("no route to the store")}
+	}
+	return nil
+}
+
+func (u *uplink) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+	if err := u.reach("get", key); err != nil {
+		return nil, err
+	}
+	return u.Store.Get(ctx, key, off, n)
+}
+
+func (u *uplink) Head(ctx context.Context, key string) (objstore.Object, error) {
+	if err := u.reach("head", key); err != nil {
+		return objstore.Object{}, err
+	}
+	return u.Store.Head(ctx, key)
+}
+
+func (u *uplink) List(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
+	if err := u.reach("list", prefix); err != nil {
+		return objstore.Page{}, err
+	}
+	return u.Store.List(ctx, prefix, after, limit)
 }
 
 func (u *uplink) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
+	if err := u.reach("put", key); err != nil {
+		return objstore.Object{}, err
+	}
 	u.checkWriter(key)
 	if name, err := objstore.ParseSegmentName(key); err == nil {
-		u.b.w.supervisor.counts.add(uploaded)
-		if last, known := u.b.lastSeq[name.FirstSeq]; known && last < name.LastSeq {
-			u.b.w.supervisor.counts.add(compacted)
-		}
-		u.b.lastSeq[name.FirstSeq] = name.LastSeq
+		u.countUpload(name.FirstSeq, name.LastSeq)
 	}
 	return u.Store.Put(ctx, key, body, o)
 }
 
+func (u *uplink) countUpload(firstSeq, lastSeq uint64) {
+	counts := u.b.w.supervisor.counts
+	if u.p.isStaging {
+		counts.add(stagingUploaded)
+		return
+	}
+	counts.add(uploaded)
+	if last, known := u.b.lastSeq[firstSeq]; known && last < lastSeq {
+		counts.add(compacted)
+	}
+	u.b.lastSeq[firstSeq] = lastSeq
+}
+
 func (u *uplink) Replace(ctx context.Context, key string, body objstore.Body, ifMatch string, o objstore.PutOptions) (objstore.Object, error) {
+	if err := u.reach("replace", key); err != nil {
+		return objstore.Object{}, err
+	}
 	u.checkWriter(key)
 	return u.Store.Replace(ctx, key, body, ifMatch, o)
 }
 
 func (u *uplink) Delete(ctx context.Context, key string) error {
-	if u.checkWriter(key); strings.HasPrefix(key, objstore.SegmentPrefix) {
-		u.b.w.supervisor.counts.add(swept)
+	if err := u.reach("delete", key); err != nil {
+		return err
+	}
+	u.checkWriter(key)
+	switch w := u.b.w; {
+	case u.b == w.supervisor.keys && u.p.isStaging && !isScratch(key):
+		w.failf("%v deletes %s from production's key store", u.p, key)
+	case strings.HasPrefix(key, objstore.SegmentPrefix) && u.p.isStaging:
+		w.supervisor.counts.add(stagingSwept)
+		u.checkUnreferenced(key)
+	case strings.HasPrefix(key, objstore.SegmentPrefix):
+		w.supervisor.counts.add(swept)
 		u.checkUnreferenced(key)
 	}
 	return u.Store.Delete(ctx, key)
 }
 
-// checkWriter checks that a machine changes the store only as a member, or to restore a ledger of
-// which no member runs.
+// isScratch reports whether an object only tests the store.
+func isScratch(key string) bool {
+	return strings.HasPrefix(key, objstore.ScratchPrefix) || strings.HasPrefix(key, "probes/")
+}
+
+// checkWriter checks that only production changes its stores, unless it has been absent.
 func (u *uplink) checkWriter(key string) {
-	if strings.HasPrefix(key, objstore.ScratchPrefix) { // written concurrently, and never read by others
-		return
-	}
-	if u.b.readOnly || u.p.isCopy || u.p.Node == nil && len(u.b.w.running(nil)) > 0 {
-		u.b.w.failf("%v changes %s in a store that is not its own to change", u.p, key)
+	if !isScratch(key) && (u.b.readOnly || u.p.isCopy || u.p.isStaging && !u.b.w.staging.wasAbsent.Load()) {
+		u.b.w.failf("%v changes %s in %s, which is not its own to change", u.p, key, u.b.name)
 	}
 }
 

@@ -281,6 +281,7 @@ func (o *operator) loseAllDisks() {
 		p.retired, p.restore = true, false
 	}
 	o.count(wipedAll)
+	o.staging.wasAbsent.Store(true)
 	o.startWiped(first)
 	o.runFor(o.upTo(time.Second))
 	if o.bucket = source; how == restoredBackup && o.isLastIncident {

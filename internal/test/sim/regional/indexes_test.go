@@ -57,7 +57,7 @@ func runIndexes(t *testing.T, seed int, total counts) {
 			t.Logf("reproduce with: go test ./internal/test/sim/regional -run 'TestIndexes$' -v -seed %d", seed)
 		}
 	})
-	o := newOperator(t, seed)
+	o := newOperator(t, seed, false)
 	load := &indexLoad{operator: o}
 	load.repeat(400*time.Millisecond, load.writeDocuments)
 	load.repeat(2*time.Second, func(p *process) { p.BeginTree(load.deadline()) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -28,6 +29,7 @@ func (p *process) tryStart() (err error) {
 		Region: p.region, Manual: true, Seed: p.w.rand.Uint64() | 1, Now: p.w.clock, Heartbeat: p.w.heartbeat,
 		Failover: failover.Options{FenceAfter: p.w.lease}, WAL: wal.Options{FileBytes: 256 << 10, SpareFiles: 1},
 		Ledger: ledger.Options{SealBytes: 32 << 10, BlockBytes: 4 << 10, BlockCacheBytes: 256 << 10}}
+	p.isPowerless = new(atomic.Bool)
 	if p.w.supervisor != nil {
 		p.w.supervisor.configure(p, &o)
 	}
@@ -61,7 +63,12 @@ func (p *process) reopenIfStopped() {
 	if cause == nil {
 		return
 	}
-	if stop, err := p.life.Close(cause); err != nil || stop.Reason == lifecycle.Rebuild {
+	if p.isStaging { // production may have swept the objects that it reads
+		p.w.logf("%v fails: %v", p, cause)
+		crash(p)
+		return
+	}
+	if next, err := p.life.Close(cause); err != nil || next.Reason == lifecycle.Rebuild {
 		p.w.must(fmt.Errorf("%v fails: %w", p, errors.Join(cause, err)))
 	}
 	p.w.must(p.life.Reopen())
@@ -72,7 +79,7 @@ func (p *process) AccessArchive(step func(context.Context) error) error {
 	return step(context.Background())
 }
 
-// Enter implements lifecycle.Host. Every other machine is one of this machine's seeds.
+// Enter implements lifecycle.Host. Every production machine is one of this machine's seeds.
 func (p *process) Enter(how lifecycle.Entry, o *node.Options) error {
 	var evidence bootstrap.Evidence
 	switch how {
@@ -110,7 +117,4 @@ func (p *process) OpenNode(o *node.Options, first bool) (*node.Node, error) {
 }
 
 // CloseNode implements lifecycle.Host.
-func (p *process) CloseNode(lifecycle.Stop) {
-	p.w.must(p.Close())
-	p.Node = nil
-}
+func (p *process) CloseNode(lifecycle.Stop) { p.closeNode() }

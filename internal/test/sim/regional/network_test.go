@@ -2,8 +2,10 @@ package regional
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -39,6 +41,14 @@ func (w *world) machineAt(addr string) *process {
 		}
 	}
 	return nil
+}
+
+// resolve returns the machine that an address names in p's network, or nil.
+func (p *process) resolve(addr string) *process {
+	if i := slices.IndexFunc(p.w.staging.machines, func(to *process) bool { return to.raftAddr == addr }); p.isStaging && i >= 0 {
+		return p.w.staging.machines[i]
+	}
+	return p.w.machineAt(addr)
 }
 
 // drawDelay returns a one-way latency. The round trip is 80 ms between us and eu, and 150 ms
@@ -106,7 +116,7 @@ func (n *port) dial(id uint64) *process {
 	}
 	var listed *process
 	if i := slices.IndexFunc(n.listed, func(m raft.Member) bool { return m.ID == id }); i >= 0 {
-		listed = w.machineAt(n.listed[i].RaftAddr)
+		listed = n.p.resolve(n.listed[i].RaftAddr)
 	}
 	for _, to := range []*process{listed, n.advertised[id]} {
 		if to == nil || to.Node == nil || w.isCut(n.p, to) {
@@ -153,8 +163,15 @@ func (n *port) Send(m raft.Message) {
 	})
 }
 
-func (n *port) SendRequest(to uint64, b []byte) bool { return n.send(to, b, (*process).ReceiveRequest) }
-func (n *port) SendSecret(to uint64, b []byte) bool  { return n.send(to, b, (*process).ReceiveSecret) }
+func (n *port) SendRequest(to uint64, b []byte) bool {
+	if b[0] == queryKind || b[0] == queryResultKind {
+		n.p.w.queries.add(query{n, to, bytes.Clone(b)})
+		return true
+	}
+	return n.send(to, b, (*process).ReceiveRequest)
+}
+
+func (n *port) SendSecret(to uint64, b []byte) bool { return n.send(to, b, (*process).ReceiveSecret) }
 
 func (n *port) SendBulk(to uint64, b []byte) bool {
 	n.p.bulk++
@@ -163,7 +180,7 @@ func (n *port) SendBulk(to uint64, b []byte) bool {
 
 // Call spends a round trip on connecting. A node that is down does not respond.
 func (n *port) Call(id uint64, addr string, payload []byte, done func([]byte)) {
-	w, from, to, running := n.p.w, n.p, n.p.w.machineAt(addr), n.p.Node
+	w, from, to, running := n.p.w, n.p, n.p.resolve(addr), n.p.Node
 	end := func(reply []byte) {
 		if running != nil && from.Node == running {
 			running = nil
@@ -178,4 +195,38 @@ func (n *port) Call(id uint64, addr string, payload []byte, done func([]byte)) {
 		reply := to.ReceiveCall(payload)
 		w.deliverAfter(to, from, w.drawDelay(to, from), func() { end(reply) })
 	})
+}
+
+// The kinds of the requests with which members probe the key store. Unlike all others, they are sent
+// by goroutines.
+const queryKind, queryResultKind = 32, 33
+
+type query struct {
+	from    *port
+	to      uint64
+	payload []byte
+}
+
+// A queryOutbox holds queries until the world's goroutine sends them.
+type queryOutbox struct {
+	mu      sync.Mutex
+	queries []query
+}
+
+func (o *queryOutbox) add(q query) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.queries = append(o.queries, q)
+}
+
+func (o *queryOutbox) flush() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	slices.SortStableFunc(o.queries, func(a, b query) int { return cmp.Or(a.from.p.machine-b.from.p.machine, cmp.Compare(a.to, b.to)) })
+	for _, q := range o.queries {
+		if q.from == q.from.p.port {
+			q.from.send(q.to, q.payload, (*process).ReceiveRequest)
+		}
+	}
+	o.queries = nil
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/cryptotest"
 	"testing/synctest"
 	"time"
 
@@ -56,12 +57,30 @@ const (
 	reported            event = "unreplicated write reported but not appended"
 	retried             event = "unreplicated write that its client had repeated"
 	watchEnded          event = "watch ended by a change of history"
+	stoppedAll          event = "all machines stopped"
+	crashedAll          event = "all machines lost power"
+	cutFromStores       event = "all machines cut off from the stores"
+	stagedSettings      event = "second environment from the settings"
+	stagedRestore       event = "second environment from the archive"
+	stagedBackup        event = "second environment from a backup"
+	stagedDisks         event = "second environment from the disks"
+	stagedRecovery      event = "second environment from a recovered disk"
+	stagingUploaded     event = "segment uploaded by the second environment"
+	stagingSwept        event = "object swept by the second environment"
+	stagingErasure      event = "erasure by the second environment rejected"
+	keptStores          event = "stores kept beside the second environment"
+	handedOver          event = "stores handed over"
+	discardedFormer     event = "former owner's objects discarded"
+	erased              event = "subject erased"
+	decrypted           event = "value decrypted"
 )
 
 func allEvents() []event {
 	return []event{uploaded, evicted, compacted, swept, restarted, cloned, reusedID, reusedIDInPartition, wipedOne, wipedAll, restored,
 		restoredBackup, restoredReadOnly, moved, interrupted, joinedInPartition,
-		removedInPartition, keptQuorum, failedOver, failedOverTwice, failedOverRemoved, failedBack, reconciled, reported, retried, watchEnded}
+		removedInPartition, keptQuorum, failedOver, failedOverTwice, failedOverRemoved, failedBack, reconciled, reported, retried, watchEnded,
+		stoppedAll, crashedAll, cutFromStores, stagedSettings, stagedRestore, stagedBackup, stagedDisks, stagedRecovery, stagingUploaded,
+		stagingSwept, stagingErasure, keptStores, handedOver, discardedFormer, erased, decrypted}
 }
 
 type counts map[event]int
@@ -97,7 +116,8 @@ func TestOperator(t *testing.T) {
 
 // TestOperatorIsReproducible checks that the goroutines of the HTTP clients do not affect a run.
 func TestOperatorIsReproducible(t *testing.T) {
-	for seed := 1; seed <= 3; seed++ {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	for _, seed := range []int{1, 2, 4} { // without subjects
 		a, b := runOperator(t, seed), runOperator(t, seed)
 		if a.root != b.root || a.took != b.took || !maps.Equal(a.counts, b.counts) {
 			t.Errorf("seed %d has two outcomes: %v and %v", seed, a, b)
@@ -119,12 +139,18 @@ func runOperator(t *testing.T, seed int) (out outcome) {
 				t.Logf("reproduce with: go test ./internal/test/sim/regional -run 'TestOperator$' -v -seed %d", seed)
 			}
 		})
-		o := newOperator(t, seed)
+		o := newOperator(t, seed, seed%3 == 0)
 		for left := 1 + seed%2; left > 0; left-- {
 			o.isLastIncident = left == 1
-			pick(o.rand, []func(){o.makeMistakes, o.loseRegion, o.loseRegion, o.loseAllDisks})()
+			incidents := []func(){o.makeMistakes, o.loseRegion, o.loseRegion, o.loseAllDisks}
+			if o.subjects != nil || o.rand.IntN(2) == 0 {
+				o.planStaging()
+				incidents = append(incidents, o.loseProduction, o.loseProduction, o.loseProduction)
+			}
+			pick(o.rand, incidents)()
 			o.settle()
 		}
+		o.subjects.check()
 		o.checkMembers()
 		out.counts, out.took = o.supervisor.counts, o.now
 		_, out.root = o.awaitLeader().Ledger().Root()
@@ -135,9 +161,10 @@ func runOperator(t *testing.T, seed int) (out outcome) {
 // An operator runs one ledger through a series of incidents.
 type operator struct {
 	*world
-	load    *workload
-	watcher *watcher
-	shell   *caller // for the operator's commands
+	load     *workload
+	subjects *subjectLoad // may be nil
+	watcher  *watcher
+	shell    *caller // for the operator's commands
 
 	bucket         *bucket
 	home           string         // the voters' region
@@ -155,7 +182,7 @@ type operator struct {
 
 func regions() []string { return []string{"eu", "us", "ap"} }
 
-func newOperator(t *testing.T, seed int) *operator {
+func newOperator(t *testing.T, seed int, hasSubjects bool) *operator {
 	w := newEmptyWorld(t, seed, 25*time.Millisecond, 250*time.Millisecond)
 	time.Sleep(time.Until(w.clock())) // the bubble's clock and the world's now agree
 	w.lease = pick(w.rand, []time.Duration{0, 2 * time.Second})
@@ -165,16 +192,25 @@ func newOperator(t *testing.T, seed int) *operator {
 		size: map[string]int{"eu": pick(w.rand, []int{1, 3}), "us": pick(w.rand, []int{1, 1, 2}), "ap": pick(w.rand, []int{0, 1, 1})}}
 	t.Cleanup(func() {
 		synctest.Wait() // for the requests that the end of the test has canceled
+		o.removeStaging()
 		crash(o.all...) // releases the requests that wait for a node
 		w.supervisor.handover.Add(1)
 		o.clients.Wait()
+		time.Sleep(time.Minute) // the choice of a subject's key outlives its caller
 	})
+	if hasSubjects {
+		cryptotest.SetGlobalRandom(t, uint64(seed))
+		w.supervisor.keys = newBucket(w)
+	}
 	o.logf("members %v, fence_after %v", o.size, o.lease)
 	first := o.newMachine(o.newID(), o.home)
 	first.start()
 	o.cluster = first.ClusterID()
 	o.repairMembers()
 	o.load = startWorkload(w, o.cluster)
+	if hasSubjects {
+		o.subjects = startSubjects(o)
+	}
 	o.watcher = newWatcher(w, 1)
 	o.clients.Go(func() { o.watcher.run(o.ctx) })
 	o.runFor(2*time.Second + o.upTo(2*time.Second))

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -13,7 +14,6 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/archive"
-	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // settle ends an incident as the runbook says, and checks the ledger.
@@ -29,38 +29,61 @@ func (o *operator) settle() {
 		o.recoverLostRegions()
 	}
 	o.repairMembers()
-	if o.bucket != nil {
-		o.resumeTiering()
-	}
+	o.awaitStaging()
+	o.resumeOwnership()
+	o.removeStaging()
 	since := o.now
 	o.runUntil("a write", func() bool { return o.load.lastAck[o.cluster] > since })
 	o.load.checkLedger(o.mostAdvanced())
 }
 
-// resumeTiering waits until the surviving cluster publishes. If a lost region has published entries
-// that the cluster lacks, the operator must first delete that publication, as the runbook says.
-func (o *operator) resumeTiering() {
-	ctx, store := context.Background(), o.bucket.mem
-	was, _ := archive.ReadLatest(ctx, store) // zero if nothing is published
-	if root, err := o.awaitLeader().Ledger().RootAt(was.TreeSize); len(o.failovers) > 0 && was.TreeSize > 0 && (err != nil || root != was.Root) {
-		o.logf("the archive has diverged")
-		for _, prefix := range []string{objstore.TilePrefix, objstore.CheckpointName, objstore.ManifestPrefix, objstore.LatestName} {
-			page, err := store.List(ctx, prefix, "", 0)
-			o.must(err)
-			for _, object := range page.Objects {
-				o.must(store.Delete(ctx, object.Key))
-			}
+// resumeOwnership waits until the surviving cluster owns its stores and publishes. That needs a
+// command only if a second environment has run while production was absent, or if a lost region has
+// published entries that the cluster lacks.
+func (o *operator) resumeOwnership() {
+	readLatest := func() (latest archive.Latest) {
+		if o.bucket != nil {
+			latest, _ = archive.ReadLatest(context.Background(), o.bucket.mem) // zero if nothing is published
 		}
-		was = archive.Latest{}
+		return latest
+	}
+	was := readLatest()
+	root, err := o.awaitLeader().Ledger().RootAt(was.TreeSize)
+	hasDiverged := len(o.failovers) > 0 && was.TreeSize > 0 && (err != nil || root != was.Root)
+	switch hasStaging := len(o.staging.machines) > 0; {
+	case len(o.awaitLeader().Status().Stores) == 0:
+	case hasDiverged, hasStaging && o.staging.wasAbsent.Load():
+		o.takeStores()
+		was = readLatest()
+	case hasStaging:
+		o.count(keptStores)
 	}
 	o.failovers = nil
-	o.runUntil("a publication by the surviving cluster", func() bool {
-		if o.now%o.heartbeat != 0 {
+	o.runUntil("the surviving cluster to own its stores and publish", func() bool {
+		if o.now%o.heartbeat != 0 || o.leader() == nil {
 			return false
 		}
-		now, _ := archive.ReadLatest(ctx, store)
-		return now.Manifest != was.Manifest && now.Owner.Allows(o.cluster)
+		now := readLatest()
+		return !slices.ContainsFunc(o.members(), (*process).lacksStore) &&
+			(o.bucket == nil || now.Manifest != was.Manifest && now.Owner.Allows(o.cluster))
 	})
+}
+
+func (p *process) lacksStore() bool {
+	return slices.ContainsFunc(p.Status().Stores, func(s nodeapi.StoreOwner) bool { return !s.Owned })
+}
+
+// takeStores runs scribe store take, and adds --discard-former if the command asks for it.
+func (o *operator) takeStores() {
+	leader := o.awaitLeader()
+	_, err := leader.TakeStores(context.Background(), false)
+	if o.logf("%v takes the stores: %v", leader, err); isRejection(err) && strings.Contains(err.Error(), "--discard-former") {
+		o.count(discardedFormer)
+		_, err = leader.TakeStores(context.Background(), true)
+	}
+	o.must(err)
+	o.count(handedOver)
+	leader.woken = true
 }
 
 // expectedSurvivor returns the cluster that must continue the ledger once the network has healed:

@@ -24,13 +24,16 @@ type settings struct {
 	removedFrom []string // the clusters that may have removed it
 	restore     bool     // archive.restore_from names its store
 	isCopy      bool     // its disk is a copy of another machine's
+	isStaging   bool     // it belongs to the second environment
+	origin      event    // how that environment was made
 	retired     bool     // the operator has switched it off permanently
 
-	life     *lifecycle.Process
-	rejoin   *recovery.RejoinService
-	server   *server
-	instance uint64 // of its last incarnation
-	wasReady bool
+	isPowerless *atomic.Bool // set when the current process loses power
+	life        *lifecycle.Process
+	rejoin      *recovery.RejoinService
+	server      *server
+	instance    uint64 // of its last incarnation
+	wasReady    bool
 }
 
 // A supervisor configures and steps nodes with an object store, and with sizes
@@ -39,6 +42,7 @@ type supervisor struct {
 	w             *world
 	maxLocalBytes int64
 	deleteAfter   time.Duration
+	keys          *bucket // the key store; nil without subjects
 	counts        counts
 	// handover orders the world's memory accesses before a caller's, which the passage of a bubble's
 	// time does not do. synctest.Wait orders them in the other direction.
@@ -53,16 +57,19 @@ const (
 // configure adds the machine's store and the small sizes to o.
 func (s *supervisor) configure(p *process, o *node.Options) {
 	if p.bucket != nil {
-		store := &uplink{Store: p.bucket.mem, b: p.bucket, p: p}
+		store := newUplink(p.bucket, p)
 		ranges := objstore.NewRanges(store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1, Now: s.w.clock,
 			Sleep: skipSleep, Random: rand.New(rand.NewPCG(o.Seed, 0)).Float64})
 		o.Tier = &tier.Options{Store: store, Ranges: ranges, MaxLocalBytes: s.maxLocalBytes, Interval: tierInterval,
 			DeleteAfter: s.deleteAfter, FetchReads: -1}
 	}
+	if o.KeyStore = s.keyStoreOf(p); p.isStaging {
+		o.Failover.FenceAfter = 0 // it may lack the other regions
+	}
 	o.Ledger = ledger.Options{SealBytes: 2 << 10, SealAge: 2 * time.Second, BlockBytes: 4 << 10, BlockCacheBytes: -1, CompactFanIn: 3}
 	o.WAL.FileBytes, o.ElectionTicks, o.ScrubBytesPerSecond, o.BackfillEntries = logFileBytes, 4, -1, 4
-	o.Location = node.LocationOptions{ClusterName: p.clusterName, Host: fmt.Sprint(p.machine), InstanceAt: func(addr string) uint64 {
-		if other := s.w.machineAt(addr); other != nil && other.Node != nil && !s.w.isCut(p, other) {
+	o.Location = node.LocationOptions{ClusterName: p.clusterName, Host: p.host, Boot: fmt.Sprint(p.machine, "/", p.boots), InstanceAt: func(addr string) uint64 {
+		if other := p.resolve(addr); other != nil && other.Node != nil && !s.w.isCut(p, other) {
 			return other.Instance()
 		}
 		return 0

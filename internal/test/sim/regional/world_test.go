@@ -33,22 +33,29 @@ type world struct {
 	step, heartbeat time.Duration
 	// supervisor, if set, gives each node a store and an HTTP API.
 	supervisor *supervisor
+	machines   int   // how many have been created
 	buckets    int   // how many have been created
 	violation  error // the first one; the run fails at the end of the step
 
 	all, eu, us, ap, survivors []*process
 	links                      [maxMachines][maxMachines]link
 	history
+
+	staging    staging
+	isStoreCut atomic.Bool // production reaches neither the object store nor the key store
+	queries    queryOutbox
 }
 
 // process is a member's machine.
 type process struct {
 	*node.Node         // nil while it is down
 	w                  *world
-	machine            int // its position in world.all, from 1
+	machine            int // its number, from 1
 	raftAddr, httpAddr string
 	side               int // machines on different sides of a partition cannot communicate
 	port               *port
+	host               string
+	boots              int // how often it has lost power
 	settings
 	id     uint64
 	region string
@@ -62,15 +69,21 @@ type process struct {
 
 func newEmptyWorld(t *testing.T, seed int, step, heartbeat time.Duration) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 24)), events: map[time.Duration][]func(){}, step: step, heartbeat: heartbeat}
-	t.Cleanup(func() { crash(w.all...) })
+	t.Cleanup(func() { crash(slices.Concat(w.all, w.staging.machines)...) })
 	return w
 }
 
-// addMachine returns a stopped machine with an empty disk.
+// makeMachine returns a stopped machine with an empty disk.
+func (w *world) makeMachine(id uint64, region string) *process {
+	w.machines++
+	n := w.machines
+	return &process{w: w, machine: n, host: fmt.Sprint("host-", n), raftAddr: fmt.Sprintf("raft-%d:1", n), httpAddr: fmt.Sprintf("http-%d:1", n),
+		id: id, region: region, disk: vfs.NewMem(), phase: w.upTo(w.heartbeat)}
+}
+
+// addMachine adds a new machine to production.
 func (w *world) addMachine(id uint64, region string) *process {
-	n := len(w.all) + 1
-	p := &process{w: w, machine: n, raftAddr: fmt.Sprintf("raft-%d:1", n), httpAddr: fmt.Sprintf("http-%d:1", n), id: id, region: region,
-		disk: vfs.NewMem(), phase: w.upTo(w.heartbeat)}
+	p := w.makeMachine(id, region)
 	w.all = append(w.all, p)
 	return p
 }
@@ -107,7 +120,7 @@ func newWorld(t *testing.T, seed int, lease time.Duration) *world {
 func (w *world) must(err error) {
 	if err != nil {
 		w.t.Helper()
-		for _, p := range w.all {
+		for _, p := range slices.Concat(w.all, w.staging.machines) {
 			if p.Node != nil {
 				s := p.Status()
 				w.t.Logf("%v of %.8s: %s, leader %d, term %d, applied %d of %d: %s", p, s.ClusterID, s.Role, s.Leader, s.Term,
@@ -140,6 +153,8 @@ func (w *world) runFor(d time.Duration) {
 	for end := w.now + d; w.now < end; {
 		if w.supervisor != nil {
 			w.supervisor.runClients()
+			w.queries.flush()
+			w.observeProduction()
 		}
 		w.now += w.step
 		w.published.Store(int64(w.now))
@@ -148,6 +163,9 @@ func (w *world) runFor(d time.Duration) {
 		}
 		delete(w.events, w.now)
 		for _, p := range w.all {
+			p.runSteps()
+		}
+		for _, p := range w.staging.machines {
 			p.runSteps()
 		}
 		w.must(w.violation)
@@ -199,6 +217,9 @@ func (w *world) awaitVoters(region string, nodes ...*process) {
 }
 
 func (p *process) String() string {
+	if p.isStaging {
+		return fmt.Sprintf("node %d on staging machine %d", p.id, p.machine)
+	}
 	return fmt.Sprintf("node %d on machine %d (%s)", p.id, p.machine, p.region)
 }
 
@@ -207,10 +228,24 @@ func crash(nodes ...*process) {
 	for _, p := range nodes {
 		if p.Node != nil {
 			p.disk = p.disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-			p.w.must(p.Close())
-			p.Node = nil
+			p.boots++
+			p.isPowerless.Store(true)
+			stop(p)
 		}
 	}
+}
+
+// stop ends the process cleanly.
+func stop(nodes ...*process) {
+	for _, p := range nodes {
+		p.w.observeStop(p)
+		p.closeNode()
+	}
+}
+
+func (p *process) closeNode() {
+	p.w.must(p.Close())
+	p.Node = nil
 }
 
 // storelessSteps are the steps of a node without a supervisor.
