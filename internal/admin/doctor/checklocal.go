@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -11,6 +12,9 @@ import (
 // the finding that the node is down.
 func (d *diagnosis) checkLocal() {
 	l := d.local
+	if d.checkRemoved() {
+		return // the directory's other problems no longer matter
+	}
 	cause := func(h runbook.Heading, problem, evidence string, steps ...Step) {
 		urgency := Warning
 		if evidence == "" {
@@ -61,6 +65,29 @@ func (d *diagnosis) checkLocal() {
 			fmt.Sprintf("%s belongs to cluster %s, but %s belongs to %s", l.Dir, l.ClusterID, d.best.URL, d.best.cluster()),
 			Step{"See what it holds", "scribe inspect " + shellQuote(l.Dir)})
 	}
+}
+
+// checkRemoved reports a data directory that is no longer a member's, and whether it is one. A node
+// that responds reports its removal itself.
+func (d *diagnosis) checkRemoved() bool {
+	l := d.local
+	if d.leader == 0 || !d.isLocalInCluster() {
+		return false
+	}
+	isListed := slices.ContainsFunc(d.members, func(m client.Member) bool { return m.NodeID == l.NodeID })
+	var evidence string
+	switch n := d.nodeByID(l.NodeID); {
+	case !isListed && n == nil:
+		evidence = fmt.Sprintf("%s holds node %d, which %s does not list as a member", l.Dir, l.NodeID, d.best.URL)
+	case isListed && n != nil && l.Stopped && l.Copy == "":
+		evidence = fmt.Sprintf("no process uses %s, and node %d runs at %s with another directory", l.Dir, l.NodeID, n.URL)
+	default:
+		return false
+	}
+	d.addFinding(Warning, runbook.Refused, "the node in "+l.Dir+" was removed from the cluster, and cannot rejoin with this directory", evidence,
+		Step{"Only if this machine is to join again: stop its node, and move the directory aside", "mv " + shellQuote(l.Dir) + " " + shellQuote(l.Dir+".removed")},
+		Step{"Then start the node with an empty directory, and with --join unless it uses discovery", startCommand})
+	return true
 }
 
 // isLocalInCluster reports whether the local directory belongs to the cluster that responded.
