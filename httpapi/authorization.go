@@ -102,6 +102,11 @@ func (az *authorization) authorizeRequest() error {
 // accepts the last known keys.
 func (az *authorization) authorizeWithLastKeys(unknown error) (err error) {
 	policy := az.req.route.lastKeys
+	if node, ok := az.backend.(interface{ CheckAdmins() error }); ok && (policy == lastKeysWithoutLeader || policy == lastKeysIfFenced) {
+		if err := node.CheckAdmins(); err != nil {
+			return err
+		}
+	}
 	if az.keys = az.lastKeys(policy); az.keys == nil {
 		return unknown
 	}

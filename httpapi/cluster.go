@@ -25,6 +25,8 @@ type memberJSON struct {
 	Version string  `json:"version,omitempty"`
 	Standby bool    `json:"standby,omitempty"`
 	Joint   string  `json:"joint,omitempty"`
+	// Draining is set while the member still serves but is about to stop.
+	Draining bool `json:"draining,omitempty"`
 
 	Liveness      string    `json:"liveness,omitempty"`
 	LastHeard     time.Time `json:"last_heard,omitzero"`
@@ -38,7 +40,7 @@ func membersJSON(members []nodeapi.View) []memberJSON {
 		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region,
 			Role: m.Role, Voter: m.Voter,
 			Healthy: m.Healthy, MatchIndex: m.MatchIndex, Lag: m.Lag, Detail: m.Detail, Code: m.Code,
-			Version: m.Version, Standby: m.Standby, Joint: m.Joint}
+			Version: m.Version, Standby: m.Standby, Joint: m.Joint, Draining: m.Draining}
 		if l := m.Liveness; l.State != "" {
 			j.Liveness, j.LastHeard, j.HeardBy = l.State, l.LastHeard.UTC().Truncate(time.Millisecond), l.HeardBy
 			j.SilentSeconds = new(float64(l.Silence.Milliseconds()) / 1000)

@@ -68,6 +68,7 @@ func FuzzDecodeChange(f *testing.F) {
 			Learner  bool   `json:"learner"`
 			Instance string `json:"instance"`
 			Force    bool   `json:"force"`
+			Split    bool   `json:"accept_split_brain"`
 		}
 		d := json.NewDecoder(bytes.NewReader(body))
 		d.DisallowUnknownFields()
@@ -76,7 +77,7 @@ func FuzzDecodeChange(f *testing.F) {
 		if want.Instance != "" {
 			asked.Instance, _ = strconv.ParseUint(want.Instance, 16, 64)
 		}
-		if err != nil || got != (changeRequest{asked, want.Force}) ||
+		if err != nil || got != (changeRequest{asked, want.Force, want.Split}) ||
 			!join && got.JoinRequest != (nodeapi.JoinRequest{NodeID: got.NodeID}) {
 			t.Fatalf("%q: %+v, encoding/json: %+v, %v", body, got, want, err)
 		}

@@ -22,7 +22,7 @@ type publicHealthJSON struct {
 	// Staleness is an upper bound on the age of the node's state, if known.
 	Staleness *float64 `json:"staleness_seconds,omitempty"`
 	// NeededForQuorum is set while stopping this node would stop the ledger because another voter is
-	// down.
+	// down or draining.
 	NeededForQuorum bool `json:"needed_for_quorum,omitempty"`
 	// RaftAddr is set only during discovery, when no ledger exists that could authenticate a peer.
 	RaftAddr string `json:"raft_addr,omitempty"`
@@ -88,7 +88,7 @@ func isNeededForQuorum(s nodeapi.Status) bool {
 		if m.Voter {
 			voters++
 		}
-		if m.Voter && m.Healthy {
+		if m.Voter && m.Healthy && !m.Draining {
 			healthy++
 			isAmong = isAmong || m.NodeID == s.NodeID
 		}

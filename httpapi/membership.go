@@ -75,10 +75,20 @@ func (h clusterHandler) changeByID(c *call, what string, do func(context.Context
 		return err
 	case m.NodeID == 0 && what != changeTransfer:
 		return missingNodeID()
+	case m.acceptsSplitBrain:
+		do = h.backend.ForceLeave
+		if b, ok := h.backend.(splitLeaver); ok {
+			do = b.SplitLeave
+		}
 	case m.force:
 		do = h.backend.ForceLeave
 	}
 	return h.applyChange(c, what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
+}
+
+// A splitLeaver is a Backend whose ForceLeave does not remove a member that may have failed over.
+type splitLeaver interface {
+	SplitLeave(ctx context.Context, id uint64) error
 }
 
 // The names of the changes that need special handling.
@@ -92,6 +102,7 @@ const (
 type changeRequest struct {
 	nodeapi.JoinRequest      // only a join uses more than NodeID
 	force               bool // leave only: also remove the last holder of the signing key
+	acceptsSplitBrain   bool // leave only: like force, and also remove a member that may have failed over
 }
 
 func missingNodeID() *problem {
@@ -123,6 +134,8 @@ func decodeChange(body []byte, what string) (m changeRequest, err error) {
 			m.NodeID, err = s.Number("a node id")
 		case what == changeLeave && name == "force":
 			m.force, err = s.Boolean()
+		case what == changeLeave && name == "accept_split_brain":
+			m.acceptsSplitBrain, err = s.Boolean()
 		case join && name == "raft_addr":
 			m.RaftAddr, err = s.Text()
 		case join && name == "http_addr":

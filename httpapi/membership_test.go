@@ -23,6 +23,7 @@ func TestMembershipChanges(t *testing.T) {
 		{"leave", `{"node_id":4}`, "leave 4"},
 		{"leave", `{"node_id":4,"force":false}`, "leave 4"},
 		{"leave", `{"node_id":4,"force":true}`, "force leave 4"},
+		{"leave", `{"node_id":4,"accept_split_brain":true}`, "split leave 4"},
 		{"promote", `{"node_id":4}`, "promote 4"},
 		{"transfer", `{"node_id":4}`, "transfer 4"},
 		{"transfer", `{"node_id":0}`, "transfer 0"},

@@ -242,6 +242,10 @@ func (m *model) Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinRe
 	return nodeapi.JoinResult{}, m.recordChange(ctx, "join ", r.NodeID, " ", r.RaftAddr, " ", r.HTTPAddr, " ", r.Learner)
 }
 
+func (m *model) SplitLeave(ctx context.Context, id uint64) error {
+	return m.recordChange(ctx, "split leave ", id)
+}
+
 func (m *model) ForceLeave(ctx context.Context, id uint64) error {
 	return m.recordChange(ctx, "force leave ", id)
 }

@@ -2482,6 +2482,7 @@ components:
         level: {type: integer, format: int64, minimum: 0}
         version: {type: string}
         standby: {type: boolean}
+        draining: {type: boolean, description: The member still serves but is about to stop.}
         joint: {type: string, enum: [incoming, outgoing]}
         liveness: {type: string, enum: [alive, silent, unknown]}
         last_heard: {type: string, format: date-time}
@@ -2614,7 +2615,8 @@ components:
       required: [node_id]
       properties:
         node_id: {type: integer, format: int64, minimum: 1}
-        force: {type: boolean, description: Remove the member even if it may be the last holder of the signing key or may have failed over.}
+        force: {type: boolean, description: Remove the member even if it may be the last holder of the signing key.}
+        accept_split_brain: {type: boolean, description: "Like force, and also remove a member that may have failed over. Two clusters may then accept writes."}
     Node:
       type: object
       required: [node_id]

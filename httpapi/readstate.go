@@ -47,6 +47,11 @@ func (rs *readState) awaitConsistency(q *query) error {
 		rs.isCurrent = err == nil
 		return err
 	}
+	if node, ok := rs.backend.(interface{ CheckStaleReads() error }); ok {
+		if err := node.CheckStaleReads(); err != nil {
+			return err
+		}
+	}
 	rs.age, rs.localOnly = rs.currentStaleness(), !want.bounded
 	if want.bounded {
 		if err := rs.enforceStaleness(want.maxStaleness); err != nil {

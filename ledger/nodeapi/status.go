@@ -76,6 +76,7 @@ type View struct {
 	Level      uint16    // the feature level it supports, if LevelKnown (docs/reference/format/levels.md)
 	LevelKnown bool
 	Version    string // version of its binary; empty if not reported
+	Draining   bool   // it has announced that it is about to stop
 	Standby    bool   // becomes a voter once it has caught up and a voter slot is free
 	// During a change of voters: "incoming" or "outgoing" if it is in only one of the two sets.
 	Joint    string

@@ -163,6 +163,10 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 			[]Step{{"Check that the node has its own directory and that the disk is mounted; otherwise see " +
 				"the runbook on rejoining", "df -h " + d.dirArg(id)}}
 	case runbook.TwoClusters:
+		if n := d.nodeByID(id); n != nil && n.Health.condition() == condition.OtherLedger {
+			return "another ledger lists these nodes as members, so they may have lost their data",
+				[]Step{{"Send no client to these nodes, and examine the member that the message names", "scribe doctor --endpoint URL"}}
+		}
 		return "two ledgers have the same cluster.name", []Step{{"List this ledger's members before you stop or rename the other ledger", "scribe status" + at}}
 	case runbook.Upgrade:
 		return "a member runs an older version", []Step{{"Install the newer version on that node, and restart it", "systemctl restart scribe"}}

@@ -152,6 +152,10 @@ func TestDiagnose(t *testing.T) {
 			h := f.setStatus(1, "degraded", "upload: no space in the bucket")
 			h.Code, h.Tier.Code, h.Tier.Problem, h.Signing.Problem = "disk_error", "disk_error", h.Detail, "nobody signs"
 		}, "warning The store is away;warning Checkpoints are not signed;"},
+		{"this machine's node was removed", func(f *Facts) { f.Local = &Local{Dir: "/d", NodeID: 4, ClusterID: "c", Stopped: true} },
+			"warning The cluster refuses a node;mv"},
+		{"this machine's node ID was reused", func(f *Facts) { f.addCorruptDisk("c") }, "warning The cluster refuses a node;mv"},
+		{"another ledger lists a node", func(f *Facts) { f.setStatus(3, "failed", "longer").Code = "other_ledger" }, "critical Two clusters answer;"},
 		{"corruption with a leader", func(f *Facts) { f.down(3); f.addCorruptDisk("c") }, "warning A damaged disk;leave"},
 		{"corruption without a leader", func(f *Facts) { f.silent(1, 2, 3); f.addCorruptDisk("c") }, "critical A damaged disk;"},
 		{"corruption in another cluster", func(f *Facts) { f.down(3); f.addCorruptDisk("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},

@@ -66,8 +66,8 @@ func QueryNode(ctx context.Context, dial Dial, addr string) (c *Contact, err err
 			return c, err
 		}
 	}
-	return nil, fmt.Errorf("%w; a fenced member does not know access keys created after the failover; "+
-		"pass an older access key with --former-key-from", err)
+	return nil, fmt.Errorf("%w; a fenced member accepts the survivors' admin keys, except those changed on its own side; "+
+		"if either side runs an older version, pass an access key from before the failover with --former-key-from", err)
 }
 
 func queryState(ctx context.Context, to *client.Client) (*Contact, error) {

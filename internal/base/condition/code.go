@@ -17,6 +17,7 @@ const (
 	Rejected      Code = "rejected"       // removed, or not accepted with this data directory
 	RestoreNeeded Code = "restore_needed" // new, but its object store holds a ledger
 	Outdated      Code = "outdated"       // too old for the cluster's feature level
+	OtherLedger   Code = "other_ledger"   // another ledger lists this node as a member
 	NameConflict  Code = "name_conflict"  // another cluster has the same cluster.name
 )
 

@@ -69,7 +69,7 @@ func For(code condition.Code) Heading {
 		return DisksEmpty
 	case condition.Outdated:
 		return Upgrade
-	case condition.NameConflict:
+	case condition.NameConflict, condition.OtherLedger:
 		return TwoClusters
 	case condition.DiskFull:
 		return FullDisk

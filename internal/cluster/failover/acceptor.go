@@ -14,6 +14,9 @@ func (a *Agent) Serve(payload []byte) []byte {
 	m, err := parseMessage(payload)
 	a.mu.Lock()
 	defer a.unlock()
+	if err == nil && m.Ledger != a.host.Identity.LedgerID() && m.Step == stepNews {
+		a.noteOtherLedger(m)
+	}
 	if err != nil || m.Ledger != a.host.Identity.LedgerID() || a.isBelowLevel() {
 		a.metrics.calls.WithLabelValues("refused").Inc()
 		return nil
@@ -26,6 +29,8 @@ func (a *Agent) Serve(payload []byte) []byte {
 	switch {
 	case m.Step == stepAddress:
 		a.noteAddress(m.From)
+	case m.Step == stepAdmins:
+		reply.Admins = a.buildAdminKeys()
 	case m.Cluster != id.ClusterID:
 		if reversal := reversalFor(id, a.host.Status(), m.Failover, m.Cluster); reversal != nil {
 			a.noteVoid(m.Failover.Cluster) // differs from m.Cluster after a second failover

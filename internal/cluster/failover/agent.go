@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -39,6 +40,8 @@ type Host struct {
 	Status  func() *raft.Status
 	Signing func() nodeapi.SigningStatus
 	Ready   func() bool
+	// Access returns the access keys, or an error if they may be outdated.
+	Access func() (*access.Table, error)
 	// AppliedTerm returns the term of the last applied entry.
 	AppliedTerm func() uint64
 	// LogTerm returns the term of an entry, or an error if the entry is not on disk yet. Only Tick
@@ -72,6 +75,9 @@ type Agent struct {
 	regional atomic.Bool                       // the members span several regions
 	moved    atomic.Pointer[map[uint64]string] // replaced under mu
 	gate     gate
+
+	other      atomic.Pointer[otherLedger] // replaced under mu
+	fencedKeys atomic.Pointer[fencedKeys]  // replaced under mu
 
 	// Owned by the raft loop.
 	heardCommit uint64

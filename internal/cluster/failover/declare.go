@@ -112,7 +112,7 @@ func (a *Agent) ApproveChange(st *raft.Status, target raft.Membership) error {
 	}
 	return fmt.Errorf("half of the members that decide a failover must confirm this change (regions.fence_after), because they "+
 		"may have failed over, but there is no confirmation from %s; repair the link, or, only if those members are "+
-		"permanently stopped and no replica has failed over, remove them with scribe leave --force",
+		"permanently stopped and no replica has failed over, remove them with scribe leave --accept-split-brain",
 		describeElectors(dissenters(current, agrees)))
 }
 

@@ -26,6 +26,9 @@
 //     electorate (electorate.go), so a lease also blocks members whose membership is out of date.
 //   - If every member that took part in a failover has been removed, the failover is void. The
 //     cluster that it created is fenced, and no other cluster is (removed.go).
+//   - A fenced member accepts only admin access keys that a survivor has recently confirmed
+//     (admins.go).
+//   - A node that a longer ledger lists as a member stops serving (otherledger.go).
 //
 // rule.go, electorate.go and succession.go perform no I/O. An Agent starts no goroutines and
 // accesses files, time and the network through its Host. Its methods are safe for concurrent use,

@@ -37,6 +37,7 @@ type contact struct {
 func (a *Agent) queueCall(to identity.Member, m message, done func(*message)) {
 	id := &a.host.Identity
 	m.Ledger, m.Cluster = id.LedgerID(), id.ClusterID
+	m.From, m.Entries = &identity.Member{NodeID: id.NodeID, HTTPAddr: a.host.HTTPAddr}, a.host.Ledger.NextSeq()
 	payload := m.encode()
 	take := func(b []byte) {
 		reply, err := parseMessage(b)
@@ -77,6 +78,7 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 			a.announceFailover(m.Member, f, paceIf(false))
 		}
 		a.announceAddress(f)
+		a.pollAdmins(f)
 		return
 	}
 	for _, f := range knownFailovers(id) {

@@ -20,6 +20,7 @@ const (
 	stepAccept  step = "accept"
 	stepLead    step = "lead"
 	stepAddress step = "address" // a fenced member announces its new address
+	stepAdmins  step = "admins"  // a fenced member asks for the admin access keys
 )
 
 // message is a call or a reply.
@@ -37,16 +38,18 @@ type message struct {
 	Ballot   identity.Ballot    `json:"ballot,omitzero"`
 	Decision *identity.Decision `json:"decision,omitempty"`
 	Lease    time.Duration      `json:"lease_ns,omitempty"`
-	From     *identity.Member   `json:"from,omitempty"` // the caller, in stepAddress
+	From     *identity.Member   `json:"from,omitempty"`    // the caller
+	Entries  uint64             `json:"entries,omitempty"` // the size of the caller's ledger
 	// Electorates accompanies a request for a lease.
 	Electorates *identity.Electorates `json:"electorates,omitempty"`
 
 	// Set in replies.
-	Granted  bool    `json:"granted,omitempty"`
-	Recorded bool    `json:"recorded,omitempty"` // the call's Electorates are durable
-	Fenced   bool    `json:"fenced,omitempty"`
-	Problem  string  `json:"problem,omitempty"`
-	Report   *report `json:"report,omitempty"`
+	Granted  bool       `json:"granted,omitempty"`
+	Recorded bool       `json:"recorded,omitempty"` // the call's Electorates are durable
+	Fenced   bool       `json:"fenced,omitempty"`
+	Problem  string     `json:"problem,omitempty"`
+	Report   *report    `json:"report,omitempty"`
+	Admins   *adminKeys `json:"admins,omitempty"`
 }
 
 // report is the state that a member reports to an attempt.

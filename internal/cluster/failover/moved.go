@@ -19,7 +19,7 @@ func (a *Agent) announceAddress(f *identity.Failover) {
 	}
 	for _, m := range f.Members {
 		if a.contactIfDue(contactKey{m.Member, string(stepAddress)}, usualPause) != nil {
-			a.queueCall(m.Member, message{Step: stepAddress, From: &self}, func(*message) {})
+			a.queueCall(m.Member, message{Step: stepAddress}, func(*message) {})
 		}
 	}
 }

@@ -21,10 +21,15 @@ const (
 	Demote   Op = 6
 	// ForceLeave is Leave, even if the member may be the last holder of the signing key.
 	ForceLeave Op = 7
+	// SplitLeave is ForceLeave, even if the member may have failed over and accept writes.
+	SplitLeave Op = 8
 )
 
 // IsLeave reports whether op removes a member.
-func (op Op) IsLeave() bool { return op == Leave || op == ForceLeave }
+func (op Op) IsLeave() bool { return op == Leave || op.IsForced() }
+
+// IsForced reports whether op may remove the last holder of a key.
+func (op Op) IsForced() bool { return op == ForceLeave || op == SplitLeave }
 
 // Level is the lowest feature level at which a leader can assign node IDs and confirm upgrades, and
 // at which members send each other a Report.

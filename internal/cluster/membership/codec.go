@@ -24,6 +24,9 @@ var errChange = errors.New("membership: malformed change")
 //	· for a join with an instance: instance u64 · from level 2: keyed u8
 //	· from level 4, for a join with a region: region text; instance is then present, and may be 0
 func (c Change) Encode(level uint16) []byte {
+	if c.Op == SplitLeave && level < identity.LevelStores {
+		c.Op = ForceLeave // which skips the confirmation on that leader
+	}
 	if c.Op == ForceLeave && level < identity.LevelProofs {
 		c.Op = Leave // that leader does not protect the signing key
 	}
@@ -65,7 +68,7 @@ func ParseChange(b []byte) (Change, error) {
 			d.Fail()
 		}
 	}
-	if !d.Done() || kind != KindChange || c.Op < Join || c.Op > ForceLeave || c.Validate() != nil {
+	if !d.Done() || kind != KindChange || c.Op < Join || c.Op > SplitLeave || c.Validate() != nil {
 		return Change{}, errChange
 	}
 	return c, nil

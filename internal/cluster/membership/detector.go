@@ -20,13 +20,14 @@ const (
 // A Detector tracks the last contact that any member had with each of the others. Its current time
 // is that of the last Tick. The zero value knows no members. It is safe for concurrent use.
 type Detector struct {
-	mu       sync.Mutex
-	self     uint64
-	term     uint64
-	now      time.Duration // the owner's monotonic time, like all times here
-	limit    time.Duration // silence after which a member is not considered alive
-	reportAt time.Duration
-	members  []memberState // sorted by ID, including this member
+	mu         sync.Mutex
+	self       uint64
+	term       uint64
+	now        time.Duration // the owner's monotonic time, like all times here
+	limit      time.Duration // silence after which a member is not considered alive
+	reportAt   time.Duration
+	isDraining bool          // this member is about to stop
+	members    []memberState // sorted by ID, including this member
 }
 
 // memberState is the Detector's state for one member.
@@ -40,9 +41,10 @@ type memberState struct {
 	alone  time.Duration // the unbroken part of missed during which its region was reachable
 
 	hasReported bool
-	reported    time.Duration // when its last report arrived, which set the next two fields
+	reported    time.Duration // when its last report arrived, which set the next fields
 	version     string
 	hasKeys     bool
+	isDraining  bool
 }
 
 // lastContact returns the latest contact by any member. If there has been no contact, it returns
@@ -144,11 +146,32 @@ func (d *Detector) HandleReport(from uint64, r Report) {
 		return
 	}
 	sender.hasReported, sender.reported, sender.version, sender.hasKeys = true, d.now, r.Version, r.HasKeys
+	sender.isDraining = r.IsDraining
 	for _, c := range r.Heard {
 		if w := d.findMember(c.ID); w != nil && w.instance == c.Instance {
 			w.heard[from], w.missed = d.now-c.Ago, min(w.missed, c.Ago)
 		}
 	}
+}
+
+// Drain records that this member is about to stop.
+func (d *Detector) Drain() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isDraining = true
+}
+
+// Draining returns the members, including this one, that have announced that they are about to stop
+// and are not silent yet.
+func (d *Detector) Draining() (ids []uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, w := range d.members {
+		if w.id == d.self && d.isDraining || w.isDraining && d.now-w.reported < d.limit {
+			ids = append(ids, w.id)
+		}
+	}
+	return ids
 }
 
 // Contacts returns this member's own contacts, for its report.

@@ -90,7 +90,8 @@ func TestPartitionedRegionIsNotReplaced(t *testing.T) {
 
 func TestReportRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r := Report{Version: rapid.StringN(0, -1, maxVersionBytes).Draw(t, "version"), HasKeys: rapid.Bool().Draw(t, "keys")}
+		r := Report{Version: rapid.StringN(0, -1, maxVersionBytes).Draw(t, "version"), HasKeys: rapid.Bool().Draw(t, "keys"),
+			IsDraining: rapid.Bool().Draw(t, "draining")}
 		for _, v := range rapid.SliceOfN(rapid.Uint64(), 0, raft.MaxMembers).Draw(t, "contacts") {
 			r.Heard = append(r.Heard, Contact{ID: v, Instance: ^v, Ago: time.Duration(v >> 8)})
 		}

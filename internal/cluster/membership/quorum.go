@@ -17,8 +17,9 @@ const AnyContact = math.MaxInt
 // available voters must be a majority both before and after the change.
 //
 // st is the leader's status. A voter is available if it has responded within the last ticks ticks
-// and can acknowledge new entries.
-func CheckQuorum(st *raft.Status, target raft.Membership, ticks int) error {
+// and can acknowledge new entries. A draining voter can still help to commit the change, such as its
+// own removal, but is not available afterward.
+func CheckQuorum(st *raft.Status, target raft.Membership, ticks int, draining ...uint64) error {
 	// Other changes must pass without a quorum: recording a new address may be what restores it.
 	if slices.Equal(voterIDs(st.Members), voterIDs(target)) {
 		return nil
@@ -27,6 +28,9 @@ func CheckQuorum(st *raft.Status, target raft.Membership, ticks int) error {
 	if st.Members.Tally(available) != raft.VoteWon {
 		return conflictError("too few voters respond to commit the change: %s; start the missing voters first",
 			describeShortfall(st.Members, available))
+	}
+	for _, id := range draining {
+		available[id] = false
 	}
 	if target.Tally(available) != raft.VoteWon {
 		return conflictError("the change would cost the quorum, because the responding voters are not a majority after it: %s; "+
@@ -55,6 +59,6 @@ func voterIDs(members raft.Membership) (ids []uint64) {
 func describeShortfall(members raft.Membership, available map[uint64]bool) string {
 	voters := voterIDs(members)
 	missing := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return available[id] })
-	return fmt.Sprintf("%d of %d voters are needed, but %d would be available (down or catching up: %s)",
+	return fmt.Sprintf("%d of %d voters are needed, but %d would be available (down, stopping or catching up: %s)",
 		len(voters)/2+1, len(voters), len(voters)-len(missing), humanize.Nodes(missing))
 }

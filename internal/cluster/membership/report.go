@@ -23,9 +23,11 @@ var errReport = errors.New("membership: malformed report")
 
 // A Report is sent by each member to all others about once a second, with or without a leader.
 type Report struct {
-	Version string    // version of its binary
-	HasKeys bool      // it holds the newest signing key; below level 5, every active key
-	Heard   []Contact // direct contacts only, so that gossip cannot keep a dead member alive
+	Version string // version of its binary
+	HasKeys bool   // it holds the newest signing key; below level 5, every active key
+	// IsDraining indicates that the member is about to stop. Only identity.LevelStores reads it.
+	IsDraining bool
+	Heard      []Contact // direct contacts only, so that gossip cannot keep a dead member alive
 }
 
 // A Contact gives the time since the last contact with a member. It is an age, so clocks need not
@@ -38,7 +40,7 @@ type Contact struct {
 // Encode encodes the report for members at Level or above. All numbers are big-endian:
 //
 //	kind u8 = 21 · version text · has keys u8 · count u8
-//	· contacts (id u64 · instance u64 · nanoseconds ago u64)
+//	· contacts (id u64 · instance u64 · nanoseconds ago u64) · only if it is draining: u8 = 1
 func (r Report) Encode() []byte {
 	b := wire.AppendBool(wire.AppendText([]byte{KindReport}, r.Version, maxVersionBytes), r.HasKeys)
 	b = append(b, byte(len(r.Heard)))
@@ -46,6 +48,9 @@ func (r Report) Encode() []byte {
 		for _, v := range [...]uint64{c.ID, c.Instance, uint64(c.Ago)} {
 			b = binary.BigEndian.AppendUint64(b, v)
 		}
+	}
+	if r.IsDraining {
+		b = wire.AppendBool(b, true)
 	}
 	return b
 }
@@ -61,6 +66,9 @@ func ParseReport(b []byte) (Report, error) {
 			d.Fail()
 		}
 		r.Heard = append(r.Heard, c)
+	}
+	if r.IsDraining = d.Left() > 0; r.IsDraining && !d.Bool() {
+		d.Fail()
 	}
 	if !d.Done() || kind != KindReport || len(r.Heard) > raft.MaxMembers {
 		return Report{}, errReport

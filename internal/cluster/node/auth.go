@@ -16,15 +16,30 @@ import (
 // Access returns this node's copy of the access key table, or nil if the ledger is unprotected. It
 // returns a *nodeapi.Unavailable if the copy may be too old to authorize requests.
 func (n *Node) Access() (*access.Table, error) {
-	keys := n.ledger.Access()
+	keys := n.LastAccess()
 	if reason := n.auth.checkFresh(keys); reason != nil {
 		return nil, reason
 	}
 	return keys, nil
 }
 
-// LastAccess returns this node's copy of the access key table, however old it is.
-func (n *Node) LastAccess() *access.Table { return n.ledger.Access() }
+// LastAccess returns this node's copy of the access key table, however old it is. On a fenced node,
+// the admins are those that the survivors last reported.
+func (n *Node) LastAccess() *access.Table {
+	keys, _ := n.failover.FencedKeys()
+	return keys
+}
+
+// CheckAdmins returns a *nodeapi.Unavailable if this node is fenced and may have missed the
+// revocation of an admin access key.
+func (n *Node) CheckAdmins() error {
+	_, confirmedAt := n.failover.FencedKeys()
+	if n.failover.Fenced() == nil || !confirmedAt.IsZero() && n.opts.Now().Sub(confirmedAt) <= n.opts.OfflineGrace {
+		return nil
+	}
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is fenced and reaches no survivor that can confirm " +
+		"the admin access keys; repair the link, or stop the node and read its directory with scribe reconcile --from"}
+}
 
 // AwaitLeader gives a newly started node a short time to find its leader and obtain the newest
 // access keys, and a new cluster a short time to raise its feature level.

@@ -373,13 +373,13 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		c.checkedAt, c.checkTerm = cc.raft.ticks, st.Term
 	}
 	waited := int(cc.raft.ticks - c.checkedAt)
-	if rejection := membership.CheckQuorum(st, target, waited); rejection != nil {
+	if rejection := membership.CheckQuorum(st, target, waited, cc.peers.detector.Draining()...); rejection != nil {
 		if waited <= cc.opts.ElectionTicks {
 			return false, nil
 		}
 		return true, rejection
 	}
-	if rejection := cc.keyHolders.checkRemoval(st, target); rejection != nil && c.Op != membership.ForceLeave {
+	if rejection := cc.keyHolders.checkRemoval(st, target); rejection != nil && !c.Op.IsForced() {
 		if time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat < keyReportWait {
 			return false, nil
 		}

@@ -35,7 +35,7 @@ func (cc *confChanger) proposeAutomatic() error {
 			target, replaced = cc.opts.MembershipPolicy.Replaced(&st, cc.peers.evidence())
 		}
 	}
-	if target.Equal(st.Members) || membership.CheckQuorum(&st, target, membership.AnyContact) != nil ||
+	if target.Equal(st.Members) || membership.CheckQuorum(&st, target, membership.AnyContact, cc.peers.detector.Draining()...) != nil ||
 		cc.failover.ApproveChange(&st, target) != nil {
 		return nil
 	}

@@ -152,6 +152,34 @@ func TestChangeThatCostsTheQuorum(t *testing.T) {
 	}
 }
 
+// TestChangeWhileAVoterDrains checks that the quorum does not come to depend on a follower or a
+// leader that is about to stop, and that such a voter can itself be removed.
+func TestChangeWhileAVoterDrains(t *testing.T) {
+	for _, isLeader := range []bool{false, true} {
+		c := newCluster(t, 3, nil)
+		c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
+		c.awaitIntroductions()
+		c.tick(20) // the level is raised
+		leader, draining := c.leader(), c.follower()
+		other := 6 - leader.opts.NodeID - draining.opts.NodeID
+		if isLeader {
+			draining = leader
+		}
+		draining.Drain()
+		c.tick(1)
+		err := c.awaitChange(leader.BeginForceLeave(other, c.now.Add(time.Minute)))
+		if e, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || !strings.Contains(e.Reason, fmt.Sprintf("node %d)", draining.opts.NodeID)) {
+			t.Fatalf("removing a voter while node %d drains: %v", draining.opts.NodeID, err)
+		}
+		if !c.node(other).Status().Members[draining.opts.NodeID-1].Draining {
+			t.Error("the status does not show the draining voter")
+		}
+		if err := c.awaitChange(leader.BeginForceLeave(draining.opts.NodeID, c.now.Add(time.Minute))); err != nil {
+			t.Errorf("removing the draining voter: %v", err)
+		}
+	}
+}
+
 // TestPromotionOfALearnerThatJustStopped checks that the quorum does not come to depend on a
 // learner that still appears active.
 func TestPromotionOfALearnerThatJustStopped(t *testing.T) {

@@ -18,7 +18,7 @@ func (n *Node) BeginFailover(r failover.Request) *failover.Attempt { return n.fa
 // keeps retrying, because the link may recover.
 func unapprovedChange(op membership.Op, objection error) error {
 	switch op {
-	case membership.ForceLeave:
+	case membership.SplitLeave:
 		return nil
 	case membership.Join:
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: objection.Error()}
@@ -45,6 +45,18 @@ func (n *Node) Generation() uint64 {
 	return generation
 }
 
-// Drain announces that the node is about to stop, so that leadership is not transferred to it for
-// being in a preferred region. Retire calls Drain.
-func (n *Node) Drain() { n.regions.Drain() }
+// Drain announces that the node is about to stop, so that no membership change relies on it, and
+// leadership is not transferred to it for being in a preferred region. Retire calls Drain.
+func (n *Node) Drain() {
+	n.detector.Drain()
+	n.regions.Drain()
+}
+
+// CheckStaleReads returns a *nodeapi.Unavailable if this node's state is not an earlier state of its
+// ledger, because it has replaced a longer ledger with an empty one.
+func (n *Node) CheckStaleReads() error {
+	if other, mustStop := n.failover.OtherLedger(); mustStop {
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot serve reads: " + other.Message}
+	}
+	return nil
+}

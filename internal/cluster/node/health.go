@@ -45,6 +45,9 @@ func (h *health) fault() condition.Report {
 	if fault := h.failover.Fault(); fault.Code != "" {
 		return fault
 	}
+	if other, mustStop := h.failover.OtherLedger(); mustStop {
+		return other
+	}
 	if h.removed.Load() {
 		return condition.Report{Code: condition.Rejected, Message: "this node was removed from the cluster"}
 	}
@@ -134,7 +137,8 @@ func (h *health) updateLocalReads() {
 	h.localReadsMu.Lock()
 	defer h.localReadsMu.Unlock()
 	st := h.status.Load()
-	safe := st.Role == raft.Leader && len(st.Members.Members) == 1 && st.Members.SoleVoter(st.ID) &&
+	_, mustStop := h.failover.OtherLedger()
+	safe := !mustStop && st.Role == raft.Leader && len(st.Members.Members) == 1 && st.Members.SoleVoter(st.ID) &&
 		h.applied.index.Load() >= st.MembersIndex && h.applied.term.Load() == st.Term && h.lifecycle.err() == nil
 	h.localReads.Store(safe)
 	if safe {

@@ -93,6 +93,11 @@ func (n *Node) BeginJoin(r nodeapi.JoinRequest, deadline time.Time) *PendingChan
 	return n.changeSubmitter.begin(newJoin(r), deadline)
 }
 
+// BeginSplitLeave is the non-blocking form of SplitLeave.
+func (n *Node) BeginSplitLeave(id uint64, deadline time.Time) *PendingChange {
+	return n.changeSubmitter.begin(newChange(membership.SplitLeave, id), deadline)
+}
+
 // BeginForceLeave is the non-blocking form of ForceLeave.
 func (n *Node) BeginForceLeave(id uint64, deadline time.Time) *PendingChange {
 	return n.changeSubmitter.begin(newChange(membership.ForceLeave, id), deadline)

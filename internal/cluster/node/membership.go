@@ -40,10 +40,15 @@ func (n *Node) Leave(ctx context.Context, id uint64) error {
 	return n.changeSubmitter.submit(ctx, newChange(membership.Leave, id))
 }
 
-// ForceLeave is like Leave, but also removes the last holder of the signing key, and proceeds if
-// the failover agent has not approved the change in time.
+// ForceLeave is like Leave, but also removes the last holder of the signing key.
 func (n *Node) ForceLeave(ctx context.Context, id uint64) error {
 	return n.changeSubmitter.submit(ctx, newChange(membership.ForceLeave, id))
+}
+
+// SplitLeave is like ForceLeave, but also proceeds if the failover agent has not approved the change
+// in time.
+func (n *Node) SplitLeave(ctx context.Context, id uint64) error {
+	return n.changeSubmitter.submit(ctx, newChange(membership.SplitLeave, id))
 }
 
 // Promote makes a learner a voter, if it has caught up. Promoting a voter is not an error. See Join

@@ -130,7 +130,8 @@ func (n *Node) Admit(from, instance uint64) error {
 // precedence, so the rejection is recorded only while no leader is known. A node has no other way
 // to learn that its data was replaced, or that it was removed while it was down. The transport may
 // call Refused from any goroutine.
-func (n *Node) Refused(_ uint64, reason string) {
+func (n *Node) Refused(peer uint64, reason string) {
+	n.failover.NoteRejection(peer)
 	if f := n.identity.record.Failover; n.failover.Passive() || f != nil && n.status.Load().Term <= f.Term {
 		return // the survivors of a failover switch to the new cluster one at a time
 	}
@@ -201,7 +202,11 @@ func (n *Node) ReceiveSecret(from uint64, payload []byte) {
 // there is none.
 func (n *Node) ReceiveCall(payload []byte) []byte {
 	defer n.inbox.wake()
-	return n.failover.Serve(payload)
+	reply := n.failover.Serve(payload)
+	if _, mustStop := n.failover.OtherLedger(); mustStop {
+		n.health.updateLocalReads()
+	}
+	return reply
 }
 
 // deliverFrame queues f for the raft loop, or drops it.

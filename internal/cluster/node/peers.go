@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -27,8 +28,9 @@ type peerTracker struct {
 	keyHolders *keyHolders
 
 	// Owned by the raft loop.
-	current     []raft.Member // the list last passed to the network
-	reportedKey bool          // the last report said that this node holds the signing key
+	current          []raft.Member // the list last passed to the network
+	reportedKey      bool          // the last report said that this node holds the signing key
+	reportedDraining bool          // the last report said that this node is about to stop
 }
 
 // updatePeers passes the other members to the network. While this node knows no members, it passes
@@ -60,18 +62,21 @@ func (t *peerTracker) updatePeers(st *raft.Status) {
 func (t *peerTracker) resendPeers() { t.net.SetPeers(slices.Clone(t.current)) }
 
 // tick advances the failure detector and sends this node's liveness report to the other members
-// when one is due, or when this node has gained or lost the newest signing key.
+// when one is due, when this node has gained or lost the newest signing key, or when it starts to
+// drain.
 func (t *peerTracker) tick(now instant) {
 	st := t.status.Load()
 	isDue, hasKey := t.detector.Tick(time.Duration(now), t.opts.Heartbeat, st), t.signer.HasNewestKey()
 	t.keyHolders.tick(st)
-	if !isDue && hasKey == t.reportedKey || st.Removed {
+	isDraining := slices.Contains(t.detector.Draining(), st.ID)
+	if !isDue && hasKey == t.reportedKey && isDraining == t.reportedDraining || st.Removed {
 		return
 	}
-	t.reportedKey = hasKey
+	t.reportedKey, t.reportedDraining = hasKey, isDraining
 	report := membership.Report{Version: t.opts.Version, HasKeys: hasKey, Heard: t.detector.Contacts()}
 	for _, m := range t.current {
 		if level, _ := t.net.peerLevel(m.ID); level >= membership.Level {
+			report.IsDraining = isDraining && level >= identity.LevelStores
 			t.net.SendRequest(m.ID, report.Encode())
 		}
 	}

@@ -81,7 +81,8 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	out.Failover, out.Fenced = r.failover.Failover(), r.fencingFailover(st)
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
-	warning := cmp.Or(r.admission.warning(), r.owners.warning(), r.eraser.warning(), r.backfiller.warning())
+	otherLedger, _ := r.failover.OtherLedger()
+	warning := cmp.Or(otherLedger, r.admission.warning(), r.owners.warning(), r.eraser.warning(), r.backfiller.warning())
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
 	out.WarningCode, out.Warning = warning.Code, warning.Message
@@ -136,6 +137,7 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 		out.Healthy, out.Code = false, condition.DiskFull
 		out.Detail = "its disk is full: free space is below the reserve"
 	}
+	out.Draining = slices.Contains(r.detector.Draining(), m.ID)
 	out.Lag = last - min(out.MatchIndex, last)
 	return out
 }

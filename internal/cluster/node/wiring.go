@@ -300,7 +300,7 @@ func (n *Node) openFailover() {
 		Identity: *n.identity.record, HTTPAddr: o.HTTPAddr, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
 		NewCluster: func() raft.ClusterID { return identity.NewClusterID(rng) },
 		Ledger:     n.ledger, Status: n.status.Load, Signing: n.SigningStatus, AppliedTerm: n.applied.term.Load,
-		Ready:   func() bool { return n.health.isReady() },
+		Ready: func() bool { return n.health.isReady() }, Access: n.Access,
 		LogTerm: n.raft.durableTerm, Amend: n.identity.update, Fail: n.fail,
 		Call: func(to uint64, addr string, payload []byte, done func([]byte)) {
 			n.net.call(to, addr, payload, done, n.inbox.wake)

@@ -34,19 +34,34 @@ func TestFailbackOfAProtectedLedger(t *testing.T) {
 	untilOK(t, atUS[:2], "put", "order", "1")
 	wantOutput(t, atUS[:2], 0, "key add alice --role admin --to "+in("alice"))
 	wantOutput(t, atUS, 0, "key add bob --role writer --to "+in("bob"))
+	for _, name := range []string{"dave", "erin"} {
+		wantOutput(t, atUS, 0, "key add "+name+" --role admin --to "+in(name))
+	}
 	us.kill()
 	wantOutput(t, at(eu, "bob"), 0, "put order 2")
+	wantOutput(t, atEU, 0, "key revoke erin")
 	wantOutput(t, atEU, 0, "key revoke bob")
 	eu.kill()
 	us.start()
 	untilOK(t, atUS, "region", "failover", "--yes")
 	untilOK(t, atUS, "put", "order", "3")
 	wantOutput(t, atUS, 0, "key add carol --role admin --to "+in("carol"))
+	wantOutput(t, atUS, 0, "key revoke dave")
 	eu.start()
+	exportTail := "region tail https://" + eu.addr + " " + in("tail") + " --from-seq 0"
+	untilOK(t, atUS, "reconcile")
+	for _, revoked := range []string{"dave", "erin"} { // by the survivors, and in the lost region
+		wantOutput(t, at(eu, revoked), 1, exportTail, "401")
+	}
+	us.kill()
+	eu.kill()
+	eu.start()
+	wantOutput(t, atEU, 1, exportTail, "reaches no survivor")
+	us.start()
 	untilOK(t, atUS, "reconcile")
 
 	asCarol, former := at(us, "carol"), " --former-key-from "+in("alice")
-	wantOutput(t, asCarol, 1, "reconcile", "--former-key-from")
+	wantOutput(t, asCarol, 0, "reconcile", `put "2" by bob`)
 	wantOutput(t, at(us, "bob"), 1, "region tail https://"+eu.addr+" tail", "401")
 	wantOutput(t, asCarol, 0, "reconcile"+former, `put "2" by bob`, `put "3" by alice`, "is NOT in effect here: delete scribe/audit/keys/bob")
 	wantOutput(t, atEU, 0, "reconcile --append all --yes", "1 appended", "KEY CHANGES")

@@ -108,7 +108,10 @@ func TestForcedRemovalResumesWrites(t *testing.T) {
 	w := newSingleReplicaWorld(t, 2*time.Second)
 	crash(w.us[0])
 	w.runFor(w.lease)
-	w.must(w.requestChange(w.eu[0], w.eu[0].BeginForceLeave, w.us[0].id))
+	if err := w.requestChange(w.eu[0], w.eu[0].BeginForceLeave, w.us[0].id); err == nil {
+		t.Fatal("a replica that may have failed over was removed without accepting a split brain")
+	}
+	w.must(w.requestChange(w.eu[0], w.eu[0].BeginSplitLeave, w.us[0].id))
 	w.awaitWrite(w.eu[0].ClusterID())
 }
 

@@ -189,7 +189,7 @@ func (o *operator) remove(contact, p *process) error {
 // forceRemove stops a member and removes it by force, which is safe only for a stopped member.
 func (o *operator) forceRemove(contact, p *process) {
 	crash(p)
-	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.BeginForceLeave(p.id, deadline) })
+	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.BeginSplitLeave(p.id, deadline) })
 	o.logf("%v removes %v by force: %v", contact, p, err)
 }
 
