@@ -237,7 +237,7 @@ func (c *contract) walkKeyStore(erasedID string) {
 }
 
 func (c *contract) walkOperations(self uint64) {
-	for _, task := range []string{"compact?full=1", "tier?evict=1", "scrub", `backup {"entries":1,"segments":[]}`} {
+	for _, task := range []string{"compact?full=1", "stores/take?discard_former=1", "tier?evict=1", "scrub", `backup {"entries":1,"segments":[]}`} {
 		c.send(200, "POST /v1/admin/"+task)
 	}
 	c.send(400, `POST /v1/admin/backup {"entries":-1}`)

@@ -13,8 +13,9 @@ import (
 )
 
 // TestRestoreFencesOldCluster restores a ledger from its archive while the old cluster keeps
-// running. Both write, seal, compact and are instructed to evict. The restored cluster owns the
-// archive and loses nothing. The old one reports that, stops evicting and keeps all its data.
+// running, and hands the archive over. Both write, seal, compact and are instructed to evict. The
+// restored cluster loses nothing. The old one reports the new owner, stops evicting and keeps all
+// its data.
 func TestRestoreFencesOldCluster(t *testing.T) {
 	for name, shelf := range testBuckets(t) {
 		t.Run(name, func(t *testing.T) { testRestoreFencesOldCluster(t, shelf) })
@@ -30,6 +31,11 @@ func testRestoreFencesOldCluster(t *testing.T, shelf testBucket) {
 	old.do("POST", "/v1/admin/tier", nil).wantStatus(200)
 	restoring := options{dir: filepath.Join(t.TempDir(), "restored"), env: env, args: []string{"--restore-from", shelf.url}}
 	restored := start(t, restoring)
+	if out := restored.cli(1, "tier"); !strings.Contains(out, "belongs to cluster "+old.clusterID()) {
+		t.Fatalf("before the handover: %s", out)
+	}
+	old.do("POST", "/v1/admin/tier", nil).wantStatus(200)
+	restored.cli(0, "store", "take", "--discard-former", "--yes")
 	news := make(map[string]string)
 	for key, value := range olds {
 		news[key] = value
@@ -131,6 +137,53 @@ func testRestoreFencesOldCluster(t *testing.T, shelf testBucket) {
 		t.Error(err)
 	}
 	old.stop()
+}
+
+// TestErasureNeedsTheKeyStore restores a ledger with its key store's settings, first beside it and then
+// while it is down. Neither erasure may reach the original's keys until an operator discards it.
+func TestErasureNeedsTheKeyStore(t *testing.T) {
+	t.Parallel()
+	cold := t.TempDir()
+	env := []string{newMasterKeyFile(t).env(), "SCRIBE_ERASURE_DIR=" + t.TempDir(), "SCRIBE_TIER_DIR=" + cold, "SCRIBE_TIER_POLICY_INTERVAL=1s"}
+	restore := func() *process {
+		return start(t, options{dir: filepath.Join(t.TempDir(), "restored"), env: env, args: []string{"--restore-from", cold}})
+	}
+	wantOutput := func(s *process, status int, text string, args ...string) {
+		t.Helper()
+		if out := s.cli(status, args...); !strings.Contains(out, text) {
+			t.Fatalf("scribe %s lacks %q: %s", args, text, out)
+		}
+	}
+	settings := options{dir: filepath.Join(t.TempDir(), "production"), env: env}
+	production := start(t, settings)
+	production.cli(0, "put", "users/7", "Ann", "--subject", "ann")
+	production.cli(0, "seal")
+	production.publish()
+
+	rehearsal := restore()
+	wantOutput(rehearsal, 0, "Ann", "get", "users/7")
+	wantOutput(rehearsal, 1, "scribe store take", "erase", "ann", "--yes")
+	wantOutput(rehearsal, 1, "scribe store take", "put", "users/8", "Bo", "--subject", "bo")
+	wantOutput(rehearsal, 0, production.clusterID(), "store")
+	rehearsal.stop()
+	production.stop()
+
+	restored := restore()
+	restored.cli(0, "put", "users/8", "Bo", "--subject", "bo")
+	wantOutput(restored, 1, "--discard-former", "erase", "ann", "--yes")
+	production = start(t, settings)
+	wantOutput(production, 0, "Ann", "get", "users/7")
+	production.stop()
+
+	restored.cli(0, "store", "take", "--discard-former", "--yes")
+	restored.cli(0, "erase", "ann", "--yes")
+	production = start(t, settings)
+	eventually(t, func() string { // it learns of the erasure from the tombstone
+		if out := production.cli(1, "get", "users/7"); !strings.Contains(out, "410 erased") {
+			return out
+		}
+		return ""
+	})
 }
 
 // clusterID returns the ID of the node's cluster.

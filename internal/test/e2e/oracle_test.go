@@ -254,6 +254,7 @@ type clusterStatus struct {
 	Members      []member `json:"members"`
 	Upgrade      any      `json:"upgrade"`
 	Regions      any      `json:"regions"`
+	Stores       []any    `json:"stores"`
 }
 
 type member struct {

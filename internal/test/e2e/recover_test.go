@@ -98,6 +98,8 @@ func TestRecoverAlone(t *testing.T) {
 		return ""
 	})
 
+	c.nodes[0].do("POST", "/v1/admin/tier", nil).wantStatus(200) // waits for the takeover of the archive
+
 	// The lost nodes return at their old addresses.
 	for i, p := range lost {
 		p.stop()
