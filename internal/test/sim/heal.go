@@ -50,6 +50,7 @@ func (w *World) heal() {
 		return
 	}
 	if w.checkAllServe() && w.await(deadline+healTime, "converge", w.hasConverged) && w.await(w.now+healTime, "sign", w.signatures.allSigned) {
+		w.awaitOwnership()
 		w.runWithBadMedia()
 		w.settleStore()
 		w.await(w.now+compactionTime, "seal by age", w.sealedByAge)
@@ -185,6 +186,11 @@ func (w *World) describe() string {
 		p := r.node.Probe()
 		out = fmt.Appendf(out, "node %d: %s of term %d, leader %d, commit %d, applied %d, last %d, fault %q; ", r.id, p.Role,
 			p.Term, p.Leader, p.Commit, p.Applied, p.Last, r.node.Status().Fault)
+		for _, s := range r.node.Status().Stores {
+			if !s.Owned {
+				out = fmt.Appendf(out[:len(out)-2], ", %s; ", s.Problem)
+			}
+		}
 		if l := r.node.Ledger(); l != nil && !l.MergesDone() {
 			out = fmt.Appendf(out[:len(out)-2], ", compactions pending: %v; ", l.CompactError())
 		}

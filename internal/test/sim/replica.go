@@ -29,6 +29,7 @@ type replica struct {
 	lifeDisk      *vfs.Mem           // the process ends if a power cut or the operator replaces this disk
 	bootstrapping *bootstrapState    // set for an initial member until the cluster starts
 	incarnation   uint32             // incremented at each process exit
+	boot          uint32             // the first incarnation since the last power cut
 	endedAt       time.Duration      // time of the last exit
 
 	wiped        bool           // its disk was replaced, so the cluster rejects it
@@ -68,7 +69,9 @@ func (w *World) addReplica(id uint64) *replica {
 	}
 	life := r.incarnation + 1
 	rate := 1 + w.plan.Skew*(2*w.rand.Float64()-1)
-	*r = replica{w: w, index: r.index, id: id, incarnation: life, rate: rate, offset: w.upTo(time.Second), oldBinary: w.plan.Older > 0 && w.rand.IntN(w.plan.Older) == 0}
+	*r = replica{w: w, index: r.index, id: id, incarnation: life, boot: life, rate: rate, offset: w.upTo(time.Second), oldBinary: w.plan.Older > 0 && w.rand.IntN(w.plan.Older) == 0}
+	// A node that only claims to be old would watch the owner record, but be sent no sessions.
+	r.oldBinary = r.oldBinary && w.bucket == nil
 	r.port.r = r
 	r.disk = newDisk(w, r)
 	return r
@@ -99,6 +102,7 @@ func (r *replica) options() node.Options {
 			BlockCacheBytes: 256 << 10, Compression: segfile.S2, CompactFanIn: p.FanIn},
 		KeepLogBytes: p.KeepLog, KeepLogAge: 20 * time.Second, DiskReserveBytes: p.Reserve,
 	}
+	o.Location = node.LocationOptions{Host: fmt.Sprint("host-", r.index), Boot: fmt.Sprint(r.index, "/", r.boot)}
 	o.Region = p.regionOf(r.id)
 	o.AwaitDescriptor = r.disk.awaitDescriptor
 	if r.w.isTracing() {
@@ -376,6 +380,7 @@ func (r *replica) handlePowerCut() bool {
 func (r *replica) crash(keep vfs.Keep) {
 	r.disk.crash(keep)
 	r.stop()
+	r.boot = r.incarnation
 }
 
 // stop stops the process. Writes made during shutdown are discarded if the disk has crashed.

@@ -3,9 +3,11 @@ package sim
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -15,6 +17,34 @@ const (
 	storeTries = 60               // maximum jumps; a large compaction and upload backlog takes long
 	storeRest  = 2 * time.Second  // simulated time for the nodes to work after a jump
 )
+
+// awaitOwnership waits until every member owns the store, which must need no command. A cluster
+// whose machines have lost power together cannot be told from a copy of itself, so it keeps its
+// former objects until the operator discards them.
+func (w *World) awaitOwnership() {
+	if w.bucket == nil || !w.await(w.now+healTime, "own its store", w.ownsStore) {
+		return
+	}
+	w.await(w.now+healTime, "discard its former objects", func() bool {
+		for _, r := range w.nodes {
+			if r.node == nil || r.isExcluded() || r.node.Probe().Role != raft.Leader || !w.ownsStore() {
+				continue
+			}
+			if !r.node.Status().Stores[0].KeepsFormer {
+				return true
+			}
+			_, err := r.node.TakeStores(context.Background(), true)
+			w.traceFault("the operator discards the former objects on node %d: %v", r.id, err)
+		}
+		return false
+	})
+}
+
+func (w *World) ownsStore() bool {
+	return !slices.ContainsFunc(w.nodes, func(r *replica) bool {
+		return r.node != nil && !r.isExcluded() && !r.node.Status().Stores[0].Owned
+	})
+}
 
 // settleStore advances the healed cluster by hours. Every recorded segment must be uploaded and
 // published, every corrupt object repaired, and nothing else left in the store.
