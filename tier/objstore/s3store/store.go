@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	awscredentials "github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -21,13 +22,14 @@ import (
 
 // Store is an object store backed by S3. It is safe for concurrent use.
 type Store struct {
-	opts    Options
-	client  *s3.Client
-	signing atomic.Pointer[aws.CredentialsCache] // replaced by SetCredentials
-	refresh atomic.Pointer[func()]               // set by SetRefresh
-	prefix  string                               // key prefix; empty or ending with a slash
-	slots   *semaphore.Weighted                  // one per body or part in flight
-	idle    interface{ CloseIdleConnections() }  // nil if the caller provided the transport
+	opts         Options
+	client       *s3.Client
+	signing      atomic.Pointer[aws.CredentialsCache] // replaced by SetCredentials
+	refresh      atomic.Pointer[func()]               // set by SetRefresh
+	isRefreshing atomic.Bool                          // refresh is running
+	prefix       string                               // key prefix; empty or ending with a slash
+	slots        *semaphore.Weighted                  // one per body or part in flight
+	idle         interface{ CloseIdleConnections() }  // nil if the caller provided the transport
 }
 
 var (
@@ -74,17 +76,28 @@ func New(opts Options) (*Store, error) {
 // SetCredentials sets the credentials for later requests. If they are empty, the SDK's default
 // chain is reloaded.
 func (s *Store) SetCredentials(id, secret, token string) {
-	o := Options{Region: s.opts.Region, AccessKeyID: id, SecretAccessKey: secret, SessionToken: token}
+	o := Options{Region: s.opts.Region, AccessKeyID: id, SecretAccessKey: secret, SessionToken: token, Timeout: s.opts.Timeout}
 	s.signing.Store(aws.NewCredentialsCache(credentials{o.credentialsProvider()}))
 }
 
-// SetRefresh sets a function that is called before each request is signed, possibly concurrently.
-// It may call SetCredentials.
+// SetRefresh sets a function that is called before a request is signed, unless it is still running.
+// It may call SetCredentials. The request waits for it only briefly, because it may read files on a
+// hung mount.
 func (s *Store) SetRefresh(refresh func()) { s.refresh.Store(&refresh) }
 
 func (s *Store) retrieveCredentials(ctx context.Context) (aws.Credentials, error) {
-	if refresh := s.refresh.Load(); refresh != nil {
-		(*refresh)()
+	if refresh := s.refresh.Load(); refresh != nil && s.isRefreshing.CompareAndSwap(false, true) {
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			defer s.isRefreshing.Store(false)
+			(*refresh)()
+		}()
+		select {
+		case <-done:
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
 	}
 	return s.signing.Load().Retrieve(ctx)
 }
@@ -98,24 +111,35 @@ func (o Options) credentialsProvider() aws.CredentialsProvider {
 	if o.AccessKeyID != "" {
 		return awscredentials.NewStaticCredentialsProvider(o.AccessKeyID, o.SecretAccessKey, o.SessionToken)
 	}
-	return &defaultChain{region: o.Region}
+	return &defaultChain{region: o.Region, timeout: o.Timeout}
 }
 
 // defaultChain loads the SDK's default credential chain on first use, retrying until it succeeds. A
 // bad configuration file therefore fails a request, which can be retried.
 type defaultChain struct {
-	region string
+	region  string
+	timeout time.Duration
 
 	mu    sync.Mutex
 	found aws.CredentialsProvider // guarded by mu; nil until loaded
 }
 
 func (c *defaultChain) Retrieve(ctx context.Context) (aws.Credentials, error) {
+	// The SDK's caches remove the caller's deadline, and make all later callers wait for the same
+	// attempt. A chain whose attempt times out is therefore replaced.
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
 	found, err := c.loadProvider(ctx)
 	if err != nil {
 		return aws.Credentials{}, err
 	}
-	return found.Retrieve(ctx)
+	v, err := found.Retrieve(ctx)
+	if ctx.Err() != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.found = nil
+	}
+	return v, err
 }
 
 func (c *defaultChain) loadProvider(ctx context.Context) (aws.CredentialsProvider, error) {
@@ -123,6 +147,7 @@ func (c *defaultChain) loadProvider(ctx context.Context) (aws.CredentialsProvide
 	defer c.mu.Unlock()
 	if c.found == nil {
 		conf, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(c.region),
+			awsconfig.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(c.timeout)),
 			awsconfig.WithLogger(logging.Nop{})) // the default logs to stderr; the error has what matters
 		if err != nil {
 			return nil, err
