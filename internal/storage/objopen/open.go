@@ -1,6 +1,7 @@
 package objopen
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"time"
@@ -71,14 +72,11 @@ func newFolder(root string, opts Options) (objstore.Store, error) {
 	if root == "" {
 		root = config.ColdDir(opts.DataDir)
 	}
-	o := objstore.DirOptions{Existing: opts.Existing, Now: opts.Now}
+	f := &folder{fs: opts.FS, root: root, opts: objstore.DirOptions{Existing: opts.Existing || opts.AwaitDir, Now: opts.Now}}
 	if opts.Existing {
-		d, err := objstore.NewDir(opts.FS, root, o)
-		if err != nil {
+		if err := f.run(context.Background(), operation{name: "open"}, func(context.Context, *objstore.Dir) error { return nil }); err != nil {
 			return nil, fmt.Errorf("folder %s: %w", root, err)
 		}
-		return d, nil
 	}
-	o.Existing = opts.AwaitDir
-	return &folder{fs: opts.FS, root: root, opts: o}, nil
+	return f, nil
 }
