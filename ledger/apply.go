@@ -34,7 +34,10 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	case command.KindRecord:
 		return a.applyRecord(c.Record, now)
 	case command.KindTree:
-		return a.applyTree(c.Size, now)
+		if err := a.applyTree(c.Size, now); err != nil {
+			return err
+		}
+		a.completeCaptures(committed.Index, committed.Term)
 	case command.KindMerge:
 		if a.applyCompaction(c.Merge) {
 			res.Receipt.Count = 1
@@ -159,7 +162,23 @@ func (a *applier) applySeal(first, index, term uint64) {
 	if a.next == a.active.First() || (first != command.SealAny && first != a.active.First()) {
 		return
 	}
-	s := &sealed{
+	s := a.sealPoint(index, term)
+	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
+	a.sealedThrough, a.indexes.fences = a.next, fencePlan{start: a.next}
+	a.erasures = recentErasures{since: s.erasure.Revision}
+	a.l.updateView(func(v *view) {
+		v.active, v.retained = a.active, &retainedSet{expected: len(s.retained.keys)}
+		v.sealed = append([]*sealed{s}, v.sealed...)
+		for _, t := range v.tables {
+			t.ReleaseExpiredKeys(a.lastTime)
+		}
+	})
+	a.l.flusher.wake()
+}
+
+// sealPoint returns the active memtable with the state after the log entry at index.
+func (a *applier) sealPoint(index, term uint64) *sealed {
+	return &sealed{
 		mem:       a.active,
 		last:      a.next - 1,
 		index:     index,
@@ -175,17 +194,6 @@ func (a *applier) applySeal(first, index, term uint64) {
 		indexes:   a.indexes.table,
 		erasure:   a.l.Erasure(),
 	}
-	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
-	a.sealedThrough, a.indexes.fences = a.next, fencePlan{start: a.next}
-	a.erasures = recentErasures{since: s.erasure.Revision}
-	a.l.updateView(func(v *view) {
-		v.active, v.retained = a.active, &retainedSet{expected: len(s.retained.keys)}
-		v.sealed = append([]*sealed{s}, v.sealed...)
-		for _, t := range v.tables {
-			t.ReleaseExpiredKeys(a.lastTime)
-		}
-	})
-	a.l.flusher.wake()
 }
 
 // applyRecord appends a segment's record to the ledger. Each segment is recorded once: flushed

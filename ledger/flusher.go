@@ -167,26 +167,7 @@ func (f *flusher) installSegment(v *view, s *sealed) error {
 	f.l.progress.mu.Lock()
 	t, info := s.built, s.info
 	f.l.progress.mu.Unlock()
-	state, err := v.state.WithSegment(segmentOf(info), manifest.SealPoint{
-		AppliedIndex: s.index,
-		AppliedTerm:  s.term,
-		LastTime:     s.time,
-		Frontier:     s.frontier.Marshal(),
-		Recorded:     s.partition.recorded,
-		Merges:       s.partition.compactions,
-		Members:      s.members,
-		Idempotency:  manifest.EncodeKeyedWrites(s.window),
-		Access:       s.access.Encode(),
-	})
-	if encoded := s.signing.Encode(); err == nil && encoded != state.Setting(signingSetting) {
-		state, err = state.WithSetting(signingSetting, encoded)
-	}
-	if encoded := s.indexes.Encode(); err == nil && encoded != state.Setting(index.Setting) {
-		state, err = state.WithSetting(index.Setting, encoded)
-	}
-	if encoded := s.erasure.Encode(); err == nil && encoded != state.Setting(erasure.Setting) {
-		state, err = state.WithSetting(erasure.Setting, encoded)
-	}
+	state, err := s.stateAfter(v.state, segmentOf(info))
 	if err != nil {
 		return fmt.Errorf("install segment %s: %w", info.ID, err)
 	}
@@ -206,6 +187,31 @@ func (f *flusher) installSegment(v *view, s *sealed) error {
 		state.AppliedIndex)
 	f.l.notify()
 	return nil
+}
+
+// stateAfter returns the state at the seal point of s. Its segments are those of before, and g.
+func (s *sealed) stateAfter(before *manifest.State, g manifest.Segment) (*manifest.State, error) {
+	state, err := before.WithSegment(g, manifest.SealPoint{
+		AppliedIndex: s.index,
+		AppliedTerm:  s.term,
+		LastTime:     s.time,
+		Frontier:     s.frontier.Marshal(),
+		Recorded:     s.partition.recorded,
+		Merges:       s.partition.compactions,
+		Members:      s.members,
+		Idempotency:  manifest.EncodeKeyedWrites(s.window),
+		Access:       s.access.Encode(),
+	})
+	if encoded := s.signing.Encode(); err == nil && encoded != state.Setting(signingSetting) {
+		state, err = state.WithSetting(signingSetting, encoded)
+	}
+	if encoded := s.indexes.Encode(); err == nil && encoded != state.Setting(index.Setting) {
+		state, err = state.WithSetting(index.Setting, encoded)
+	}
+	if encoded := s.erasure.Encode(); err == nil && encoded != state.Setting(erasure.Setting) {
+		state, err = state.WithSetting(erasure.Setting, encoded)
+	}
+	return state, err
 }
 
 // setRecorded marks a locally sealed segment as recorded in the log.

@@ -45,6 +45,7 @@ type Ledger struct {
 	planner   compactionPlanner
 	missing   missingCache
 	prover    prover
+	captures  captures
 
 	dir        *directory
 	files      *fileRefs

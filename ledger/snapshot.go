@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -25,6 +26,8 @@ type Held struct {
 	l     *Ledger
 	state *manifest.State
 	refs  []*table
+	// captured holds the files of the segments after those in refs; see Capture.
+	captured [][]byte
 }
 
 // Hold retains the state in the manifest on disk. It returns ErrRebuilding if there is no state.
@@ -58,6 +61,10 @@ func (h *Held) State() *manifest.State { return h.state }
 
 // ReadSegment returns an unverified reader for segment i: its file, or its object if it is evicted.
 func (h *Held) ReadSegment(ctx context.Context, i int) (r io.ReadCloser, size uint64, err error) {
+	if i >= len(h.refs) {
+		file := h.captured[i-len(h.refs)]
+		return io.NopCloser(bytes.NewReader(file)), uint64(len(file)), nil
+	}
 	t := h.refs[i]
 	if t.isCold() {
 		r, err = h.l.readObject(ctx, t)
