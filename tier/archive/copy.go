@@ -78,10 +78,7 @@ const maxCopyErrors = 100
 // the target has a newer archive or another ledger's.
 func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copied, error) {
 	c := &copier{CopyOptions: opts, from: from, to: to}
-	id, err := ReadIdentity(ctx, c.from)
-	if errors.Is(err, objstore.ErrNotFound) {
-		return nil, fmt.Errorf("%s holds no ledger's archive: %w", c.from.Name(), err)
-	}
+	id, err := c.readIdentity(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -109,6 +106,21 @@ func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copi
 	}
 	c.result.Published = latest
 	return &c.result, c.publishPointers(ctx, latest, now, etag)
+}
+
+// readIdentity returns the source's identity, from its published state if ledger.json is missing.
+func (c *copier) readIdentity(ctx context.Context) (Identity, error) {
+	id, missing := ReadIdentity(ctx, c.from)
+	if !errors.Is(missing, objstore.ErrNotFound) {
+		return id, missing
+	}
+	p, err := Read(ctx, c.from)
+	if errors.Is(err, ErrNothingPublished) {
+		return id, fmt.Errorf("%s holds no ledger's archive: %w", c.from.Name(), missing)
+	} else if err != nil {
+		return id, err
+	}
+	return p.Identity, nil
 }
 
 // readNeeded reads the source's "latest" object and fills in c.need.
@@ -241,5 +253,5 @@ func isImmutable(name string) bool {
 	_, err2 := objstore.ParseTileName(name)
 	_, err3 := objstore.ParseManifestName(name)
 	_, err4 := objstore.ParseCheckpointName(name)
-	return err1 == nil || err2 == nil || err3 == nil || err4 == nil
+	return err1 == nil || err2 == nil || err3 == nil || err4 == nil || IsWindowName(name)
 }

@@ -68,7 +68,7 @@ func ReadIdentity(ctx context.Context, s objstore.Store) (Identity, error) {
 	return id, nil
 }
 
-const restoreLedgerAdvice = "restore the original object, whose ledger id and origin match the checkpoints"
+const restoreLedgerAdvice = "restore the original object, or delete it: a published archive can be read without it"
 
 // checkIdentity returns a *ForeignError if the archive belongs to another ledger.
 func checkIdentity(ctx context.Context, s objstore.Store, want Identity) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -23,13 +24,14 @@ type Published struct {
 	SHA256     merkle.Hash     // manifest hash
 	Version    uint64          // see Latest.Version
 	Owner      Owner           // the publishing cluster; readers can ignore it
+	Window     Window          // the idempotency window as stored
 
 	keyChanges []string
 }
 
 // Read returns the newest published state. It returns ErrNothingPublished, ErrFormat, a
 // *vfs.CorruptError that names the missing or corrupt object and a remedy, or a store error, which
-// implies nothing about the archive.
+// implies nothing about the archive. If ledger.json is missing, the identity is derived from the state.
 func Read(ctx context.Context, s objstore.Store) (*Published, error) {
 	latest, _, err := readLatest(ctx, s)
 	if err != nil {
@@ -40,14 +42,26 @@ func Read(ctx context.Context, s objstore.Store) (*Published, error) {
 
 // ReadVersion is like Read but reads the state that latest references.
 func ReadVersion(ctx context.Context, s objstore.Store, latest Latest) (*Published, error) {
-	id, err := ReadIdentity(ctx, s)
-	if errors.Is(err, objstore.ErrNotFound) {
-		return nil, corruptError(s, objstore.LedgerName, "the object is missing although other archive objects exist; %s", restoreLedgerAdvice)
+	p, err := ReadWithoutWindow(ctx, s, latest)
+	if err == nil {
+		p.State.Idempotency, err = p.Window.Read(ctx, s)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if latest.LedgerID != id.LedgerID {
+	return p, nil
+}
+
+// ReadWithoutWindow is like ReadVersion, but leaves the state's idempotency window empty, which can
+// save hundreds of requests. The result must not be restored.
+func ReadWithoutWindow(ctx context.Context, s objstore.Store, latest Latest) (*Published, error) {
+	id, err := ReadIdentity(ctx, s)
+	switch {
+	case errors.Is(err, objstore.ErrNotFound):
+		id = Identity{Format: format, LedgerID: latest.LedgerID} // readCheckpoint completes it
+	case err != nil:
+		return nil, err
+	case latest.LedgerID != id.LedgerID:
 		return nil, corruptError(s, objstore.LatestName, "the object belongs to ledger %.64s, but %s has %.64s; "+
 			"restore the correct object",
 			latest.LedgerID, objstore.LedgerName, id.LedgerID)
@@ -57,10 +71,23 @@ func ReadVersion(ctx context.Context, s objstore.Store, latest Latest) (*Publish
 	if p.State, err = readState(ctx, s, &latest); err != nil {
 		return nil, err
 	}
+	if p.Window, err = ParseWindow(p.State.Idempotency); err != nil {
+		return nil, corruptError(s, p.Name, "%v; %s", err, restoreObjectAdvice)
+	}
+	p.State.Idempotency = nil
 	if err := p.readCheckpoint(ctx, s, &latest); err != nil {
 		return nil, err
 	}
 	return p, p.cutKeyChanges()
+}
+
+// firstOrigin returns the origin that a lost ledger.json had. Only a ledger with a signing state can
+// have changed its origin.
+func firstOrigin(state *manifest.State, c tlog.Checkpoint) string {
+	if signing, err := sign.Decode(state.Setting("signing")); err == nil && signing != nil {
+		return signing.First
+	}
+	return c.Origin
 }
 
 // restoreObjectAdvice is the remedy for an immutable object, of which the store has no other copy.
@@ -139,6 +166,9 @@ func (p *Published) readCheckpoint(ctx context.Context, s objstore.Store, latest
 	c, _, err := tlog.ParseCheckpoint(string(b))
 	if err != nil {
 		return corruptError(s, name, "%v; %s", err, restoreObjectAdvice)
+	}
+	if p.Identity.Origin == "" {
+		p.Identity.Origin = firstOrigin(p.State, c)
 	}
 	if !p.Identity.HasOrigin(c.Origin) || c.Size != latest.TreeSize || c.Root != latest.Root {
 		return corruptError(s, name, "the checkpoint has origin %.200q and root %s at %d entries, but the manifest "+

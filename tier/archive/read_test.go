@@ -75,10 +75,14 @@ func TestReadReportsCorruptObject(t *testing.T) {
 		}
 		s := fill()
 		testkit.NoError(t, s.Delete(t.Context(), name))
-		_, err := archive.Read(t.Context(), s)
+		p, err := archive.Read(t.Context(), s)
 		if corrupt := (*vfs.CorruptError)(nil); name == objstore.LatestName {
 			if !errors.Is(err, archive.ErrNothingPublished) {
 				t.Errorf("without %s: %v", name, err)
+			}
+		} else if name == objstore.LedgerName {
+			if want, _ := archive.ReadIdentity(t.Context(), fill()); err != nil || p.Identity != want {
+				t.Errorf("without %s: %+v, %v", name, p, err)
 			}
 		} else if !errors.As(err, &corrupt) || corrupt.File != "mem/"+name {
 			t.Errorf("without %s: %v", name, err)

@@ -10,7 +10,7 @@ import (
 // compactedSince returns the objects that the checked manifest lists but a newer publication does
 // not. The cluster may have deleted them.
 func (b *bucketChecker) compactedSince(now archive.Latest) map[string]bool {
-	p, err := archive.ReadVersion(b.ctx, b.store, now)
+	p, err := archive.ReadWithoutWindow(b.ctx, b.store, now)
 	if err != nil || b.state == nil {
 		return nil
 	}

@@ -58,13 +58,10 @@ const (
 // openPublication reads and opens a publication. It reuses the open segments of the previous
 // publication, before, which may be nil.
 func (a *Archive) openPublication(ctx context.Context, latest archive.Latest, before *publication) (*publication, error) {
-	p, err := archive.ReadVersion(ctx, a.store, latest)
+	p, err := archive.ReadWithoutWindow(ctx, a.store, latest) // only writes need the window
 	if err != nil {
 		return nil, err
 	}
-	state := *p.State
-	state.Idempotency = nil // needed only for writes, and may be large
-	p.State = &state
 	e := &publication{Published: p, regions: hasRegions(p)}
 	if e.ledger, err = a.openLedger(p, before); err != nil {
 		return nil, fmt.Errorf("open %s: %w", p.Name, err)
