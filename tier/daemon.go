@@ -46,9 +46,8 @@ type Daemon struct {
 	fenced atomic.Bool
 	// checkedLatest is the newest publication verified to be a prefix of this ledger.
 	checkedLatest atomic.Pointer[archive.Latest]
-	// backupChanged is set once a newer publication in the backup has been logged. Only checkBackup
-	// uses it.
-	backupChanged bool
+	// fetchProblem is the last problem that checkBackup has logged. Only checkBackup uses it.
+	fetchProblem string
 
 	mu          sync.Mutex // guards the fields below; never held during store or disk I/O
 	rand        *rand.Rand

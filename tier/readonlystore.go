@@ -1,11 +1,20 @@
 package tier
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
@@ -54,10 +63,9 @@ func (t *Daemon) updateReadOnly() {
 	}
 }
 
-// A backup may still be the archive of a running cluster. That cluster is unaware of this node. It
-// deletes an object once the object has been absent from its published state for
-// Options.DeleteAfter. A node restored from a backup therefore polls the backup, and fetches all
-// its cold segments once a new publication appears.
+// The owner of a backup is unaware of a node that was restored from it, and deletes an object some time
+// after it has compacted the object's entries. The node therefore fetches its cold segments in the
+// background. If an object is gone by then, the newest publication has the same entries in a larger one.
 
 // nextBackup returns a backup check if one is due. The caller must hold mu.
 func (t *Daemon) nextBackup(now time.Time) *task {
@@ -68,31 +76,98 @@ func (t *Daemon) nextBackup(now time.Time) *task {
 	return &task{jobCheckOwner, t.checkBackup}
 }
 
-// checkBackup fetches all segments if the backup has changed since this ledger was restored from
-// it.
+// checkBackup fetches the segments that exist only in a store that this cluster does not own, as far as
+// they fit.
 func (t *Daemon) checkBackup(ctx context.Context) {
-	cold := 0
-	for _, p := range t.host.Ledger().Placements() {
-		if p.Cold {
-			cold++
+	cold := t.coldPlacements()
+	t.reportUnfetched(len(cold), "which are being fetched")
+	if len(cold) == 0 {
+		return
+	}
+	newest, err := t.readNewer(ctx)
+	isDropped := func(p ledger.Placed) bool {
+		if newest == nil {
+			return false
+		}
+		g, ok := newest.Segment(p.FirstSeq)
+		return ok && g.Object.Name != p.Object.Name
+	}
+	for _, dropped := range [...]bool{true, false} { // the objects that may be deleted come first
+		for _, p := range cold {
+			if ctx.Err() == nil && isDropped(p) == dropped {
+				err = cmp.Or(t.fetchFromBackup(ctx, p, newest, dropped), err)
+			}
 		}
 	}
-	if cold == 0 {
+	left := len(t.coldPlacements())
+	if err == nil || left == 0 || ctx.Err() != nil {
+		t.reportUnfetched(left, "which are being fetched")
 		return
 	}
+	problem := objstore.Describe(err)
+	t.reportUnfetched(left, "which cannot be fetched: "+problem)
+	if problem != t.fetchProblem {
+		t.fetchProblem = problem
+		t.host.Logger.Warn("some segments exist only in the backup; will retry", "store", t.opts.Store.Name(), "problem", problem)
+	}
+}
+
+func (t *Daemon) coldPlacements() []ledger.Placed {
+	return slices.DeleteFunc(t.host.Ledger().Placements(), func(p ledger.Placed) bool { return !p.Cold })
+}
+
+// readNewer returns the store's published state, or nil if this ledger was restored from that state.
+func (t *Daemon) readNewer(ctx context.Context) (*manifest.State, error) {
 	now, err := archive.ReadLatest(ctx, t.opts.Store)
-	if err == nil && t.host.RestoredFrom(&now) {
+	if err != nil || t.host.RestoredFrom(&now) {
+		return nil, err
+	}
+	p, err := archive.ReadWithoutWindow(ctx, t.opts.Store, now)
+	if err != nil {
+		return nil, err
+	}
+	return p.State, nil
+}
+
+var errNoSpaceToFetch = errors.New("they exceed the free disk space or tier.policy.max_local_bytes")
+
+// fetchFromBackup fetches one segment. isDropped indicates that newest has its entries in another
+// object. Such a segment is fetched even beyond Options.MaxLocalBytes.
+func (t *Daemon) fetchFromBackup(ctx context.Context, p ledger.Placed, newest *manifest.State, isDropped bool) error {
+	l, local := t.host.Ledger(), p.Bytes
+	if p.Bytes > t.host.FreeBytes() {
+		return errNoSpaceToFetch
+	}
+	if limit := t.opts.MaxLocalBytes; limit > 0 && !isDropped {
+		for _, other := range l.Placements() {
+			if !other.Cold {
+				local += other.Bytes
+			}
+		}
+		if local > uint64(limit) {
+			return errNoSpaceToFetch
+		}
+	}
+	id := tlog.SegmentID(p.FirstSeq, p.LastSeq)
+	err := l.Fetch(ctx, id)
+	if err != nil && isDropped && ctx.Err() == nil {
+		from, _ := newest.Segment(p.FirstSeq)
+		err = l.Extract(ctx, id, from)
+	}
+	if errors.Is(err, ledger.ErrNoSegment) { // compacted meanwhile
+		return nil
+	}
+	return err
+}
+
+// reportUnfetched adds the number of segments that depend on a backup to the status.
+func (t *Daemon) reportUnfetched(segments int, why string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.opts.Backup {
 		return
 	}
-	if err == nil && !t.backupChanged {
-		t.backupChanged = true
-		t.host.Logger.Warn("backup is in use as another cluster's archive, which may delete objects; fetching all segments", "store", t.opts.Store.Name(), "segments", cold)
-	}
-	if err == nil {
-		err = t.host.Ledger().FetchAll(ctx, 0, nil)
-	}
-	if err != nil && ctx.Err() == nil {
-		t.host.Logger.Warn("some segments exist only in the backup; will retry", "store", t.opts.Store.Name(), "problem",
-			objstore.Describe(err))
+	if t.access.problem = backupProblem; segments > 0 {
+		t.access.problem = nodeapi.Line(fmt.Sprintf("only this store has %s, %s; %s", humanize.Count(segments, "segment", "segments"), why, backupProblem))
 	}
 }

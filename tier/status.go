@@ -121,7 +121,8 @@ func (t *Daemon) Damaged(out []nodeapi.Damage) []nodeapi.Damage {
 	if t == nil || t.scrubber == nil {
 		return out
 	}
-	if out = t.scrubber.appendCorruptObjects(out, t.IsLeader()); !t.IsLeader() {
+	// The owner of a backup may delete the objects of the segments that this node has fetched.
+	if out = t.scrubber.appendCorruptObjects(out, t.IsLeader() && !t.opts.Backup); !t.IsLeader() {
 		return out
 	}
 	return t.appendFailedUploads(out)

@@ -54,7 +54,7 @@ func TestBackupIsNotWritten(t *testing.T) {
 }
 
 // TestRestoreFromLiveBackup checks that a cluster restored from the archive of a running cluster
-// downloads all segments before that cluster deletes any.
+// downloads all segments, without waiting for that cluster to publish again.
 func TestRestoreFromLiveBackup(t *testing.T) {
 	old := newTierCluster(t, 1, func(o *tier.Options) { o.DeleteAfter = time.Hour }, func(o *Options) { o.Ledger.CompactFanIn = 2 })
 	old.fill(3)
@@ -66,14 +66,6 @@ func TestRestoreFromLiveBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := old.restoreCluster(p, func(o *tier.Options) { o.Backup = true }, func(*Options) {})
-	c.tick(200)
-	if c.totalColdCount() == 0 {
-		t.Fatal("segments were downloaded although the backup did not change")
-	}
-	old.writeMore()
-	if _, err := old.runRound(old.leader(), false); err != nil {
-		t.Fatal(err)
-	}
 	c.until("all segments are downloaded", func() bool { return c.totalColdCount() == 0 })
 	c.checkAll()
 }
