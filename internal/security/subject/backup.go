@@ -3,9 +3,17 @@ package subject
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
+	"slices"
+	"strconv"
+	"strings"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // An Object is a keyring, a wrapped key or a tombstone. Only a master key makes it readable.
@@ -14,20 +22,97 @@ type Object struct {
 	Content []byte `json:"content"`
 }
 
+// Tombstone returns the object that marks a subject's keys as destroyed, up to and including a
+// generation.
+func Tombstone(id erasure.SubjectID, generation uint32) Object {
+	return Object{Name: tombstoneObject(id, generation), Content: []byte{}}
+}
+
 // ErrInvalidBackup indicates that an object does not belong in the ledger's key store.
 var ErrInvalidBackup = errors.New("this is not a backup of the ledger's key store")
+
+// readBatch is the number of objects that a backup reads before it yields them.
+const readBatch = 8 * maxRequests
 
 // Backup yields the objects of the key store, without erased keys. It includes every key that a
 // write had used before the call. A keyring precedes the keys that need it.
 func (k *Keys) Backup(ctx context.Context) iter.Seq2[Object, error] {
+	return k.backupOf(ctx, func(yield func(Object) bool) error {
+		return k.yieldObjects(ctx, k.namesToBackUp(ctx, Digests{}), yield)
+	})
+}
+
+// BackupExcept is like Backup, but neither reads nor yields the keys and tombstones in has. It ends
+// with a *MissingKeyError if one of the needed keys is in neither has nor the store, and isNeeded
+// confirms that it has not been erased meanwhile.
+func (k *Keys) BackupExcept(ctx context.Context, has Digests, needed iter.Seq2[erasure.KeyID, error],
+	isNeeded func(erasure.KeyID) (bool, error)) iter.Seq2[Object, error] {
+	return k.backupOf(ctx, func(yield func(Object) bool) error {
+		var sent Digests
+		for o, err := range k.store.readAll(ctx, k.namesToBackUp(ctx, has)) {
+			if IsLost(err) && o.Name != "" { // an error below if a value needs it
+				continue
+			}
+			if err != nil || !yield(o) {
+				return err
+			}
+			sent.sorted = append(sent.sorted, digestOf(o.Name))
+		}
+		slices.Sort(sent.sorted)
+		for id, err := range needed {
+			if err == nil && (has.Contains(keyObject(id)) || sent.Contains(keyObject(id))) {
+				continue
+			}
+			var o Object
+			if err == nil {
+				o, err = k.findNeeded(ctx, id, isNeeded)
+			}
+			if err != nil || o.Name != "" && !yield(o) {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// findNeeded returns the object of a key that a listing did not have, or the tombstone that covers it.
+// It returns no object if the key is no longer needed.
+func (k *Keys) findNeeded(ctx context.Context, id erasure.KeyID, isNeeded func(erasure.KeyID) (bool, error)) (Object, error) {
+	v, err := k.store.inventory(ctx, id.Subject)
+	if err != nil {
+		return Object{}, err
+	}
+	if id.Generation <= v.destroyed {
+		return Tombstone(id.Subject, v.destroyed), nil
+	}
+	content, err := k.store.getWhole(ctx, keyObject(id))
+	if !IsLost(err) {
+		return Object{keyObject(id), content}, err
+	}
+	if err := k.ledger.Barrier(ctx); err != nil {
+		return Object{}, err
+	}
+	if needs, err := isNeeded(id); err != nil || !needs {
+		return Object{}, err
+	}
+	return Object{}, &MissingKeyError{Key: id}
+}
+
+// backupOf yields the keyring, and then the objects that body passes on.
+func (k *Keys) backupOf(ctx context.Context, body func(yield func(Object) bool) error) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
-		if err := k.backUp(ctx, func(o Object) bool { return yield(o, nil) }); err != nil {
+		more := true
+		err := k.backUp(ctx, body, func(o Object) bool {
+			more = yield(o, nil)
+			return more
+		})
+		if err != nil && more {
 			yield(Object{}, err)
 		}
 	}
 }
 
-func (k *Keys) backUp(ctx context.Context, yield func(Object) bool) error {
+func (k *Keys) backUp(ctx context.Context, body func(func(Object) bool) error, yield func(Object) bool) error {
 	if _, err := k.currentKeyring(ctx); err != nil {
 		return err
 	}
@@ -35,19 +120,8 @@ func (k *Keys) backUp(ctx context.Context, yield func(Object) bool) error {
 	if err != nil || !yield(Object{ring, content}) {
 		return err
 	}
-	for name, err := range k.store.list(ctx, keysPrefix) {
-		if err != nil {
-			return err
-		}
-		isWanted, err := k.isWanted(name)
-		if err == nil && isWanted {
-			if content, err = k.store.get(ctx, name); err == nil && !yield(Object{name, content}) {
-				return nil
-			}
-		}
-		if err != nil && !errors.Is(err, objstore.ErrNotFound) {
-			return err
-		}
+	if err := body(yield); err != nil {
+		return err
 	}
 	if newest, _, err := k.store.newestKeyring(ctx); err != nil || newest == ring {
 		return err
@@ -55,12 +129,116 @@ func (k *Keys) backUp(ctx context.Context, yield func(Object) bool) error {
 	return errors.New("the master key was rotated during the backup; repeat it")
 }
 
-// isWanted reports whether an object is a tombstone or a key that is not erased.
-func (k *Keys) isWanted(object string) (bool, error) {
-	id, isTombstone, ok := parseObject(object)
-	if !ok || isTombstone {
-		return ok, nil
+// yieldObjects passes the named objects to yield.
+func (k *Keys) yieldObjects(ctx context.Context, names iter.Seq2[string, error], yield func(Object) bool) error {
+	for o, err := range k.store.readAll(ctx, names) {
+		if errors.Is(err, objstore.ErrNotFound) { // erased since it was listed
+			continue
+		}
+		if err != nil || !yield(o) {
+			return err
+		}
 	}
-	status, err := k.status(id.Subject)
-	return !status.IsErased(id), err
+	return nil
+}
+
+// namesToBackUp yields the names of the keys that are not erased, and of each subject's newest
+// tombstone.
+func (k *Keys) namesToBackUp(ctx context.Context, has Digests) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for v, err := range k.store.inventories(ctx, keysPrefix) {
+			var names []string
+			if err == nil {
+				names, err = k.namesOfSubject(v, has)
+			}
+			if err != nil {
+				yield("", err)
+				return
+			}
+			for _, name := range names {
+				if !yield(name, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (k *Keys) namesOfSubject(v *inventory, has Digests) (names []string, _ error) {
+	if name := tombstoneObject(v.subject, v.destroyed); v.destroyed > 0 && !has.Contains(name) {
+		names = append(names, name)
+	}
+	for _, id := range v.keys {
+		if name := keyObject(id); id.Generation > v.destroyed && !has.Contains(name) {
+			status, err := k.status(id.Subject)
+			if err != nil {
+				return nil, err
+			}
+			if !status.IsErased(id) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names, nil
+}
+
+// readAll reads the named objects concurrently, and yields them in order. An object that cannot be
+// read is yielded with its name and the error.
+func (s *store) readAll(ctx context.Context, names iter.Seq2[string, error]) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		var batch []Object
+		flush := func() bool {
+			errs := make([]error, len(batch))
+			var group errgroup.Group
+			group.SetLimit(maxRequests)
+			for i := range batch {
+				group.Go(func() error {
+					batch[i].Content, errs[i] = s.getWhole(ctx, batch[i].Name)
+					return nil
+				})
+			}
+			_ = group.Wait() // errs has the errors
+			for i, o := range batch {
+				if !yield(o, errs[i]) {
+					return false
+				}
+			}
+			batch = batch[:0]
+			return true
+		}
+		for name, err := range names {
+			if err != nil {
+				yield(Object{}, err)
+				return
+			}
+			if batch = append(batch, Object{Name: name}); len(batch) == readBatch && !flush() {
+				return
+			}
+		}
+		flush()
+	}
+}
+
+// The lengths of objects. sealBytes is the nonce and the tag of AES-GCM.
+const (
+	sealBytes        = 12 + 16
+	keyBytes         = 1 + 4 + sealBytes + len(secret{}) + 1 + erasure.MaxNameBytes
+	keyringBaseBytes = 1 + sealBytes + len(erasure.StoreID{}) + len(secret{})
+)
+
+// getWhole is like get, but also checks the length of a key or a keyring. A truncated file has lost the
+// checksum that a folder store keeps at its end.
+func (s *store) getWhole(ctx context.Context, name string) ([]byte, error) {
+	content, err := s.get(ctx, name)
+	want := keyBytes
+	if version, ok := strings.CutPrefix(name, keyringPrefix); ok {
+		n, _ := strconv.ParseUint(version, 16, 31) // an invalid name fails the comparison
+		want = keyringBaseBytes + int(n)*len(secret{})
+	} else if _, isTombstone, _ := parseObject(name); isTombstone {
+		return []byte{}, err
+	}
+	if err == nil && len(content) != want {
+		return nil, s.wrapError(&vfs.CorruptError{File: name, Reason: fmt.Sprintf("it has %d bytes instead of %d", len(content), want)})
+	}
+	return content, err
 }

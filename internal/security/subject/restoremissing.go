@@ -1,0 +1,55 @@
+package subject
+
+import (
+	"context"
+	"iter"
+	"slices"
+)
+
+// RestoreMissing is like Restore for a whole backup, but skips the keys that the key store has or has
+// destroyed, and runs Sweep if necessary. It changes nothing in a store that lacks nothing, so that
+// store may be another cluster's. It returns the number of objects restored.
+func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, error]) (restored int, _ error) {
+	has, err := OpenCopy(ctx, k.store.objects)
+	if err != nil {
+		return 0, err
+	}
+	var batch []Object
+	flush := func() error {
+		n, err := k.Restore(ctx, batch...)
+		restored, batch = restored+n, batch[:0]
+		return err
+	}
+	for o, err := range backup {
+		if err == nil && len(batch) == readBatch {
+			err = flush()
+		}
+		if err != nil {
+			return restored, err
+		}
+		if id, isTombstone, ok := parseObject(o.Name); ok && !isTombstone && k.ledger.Erasure().IsOfLostStore(id) {
+			continue // its keyring is gone
+		}
+		if !has.supersedes(o.Name) {
+			batch = append(batch, o)
+		}
+	}
+	if err := flush(); err != nil {
+		return restored, err
+	}
+	if _, err := k.keyring(ctx); err != nil || restored == 0 { // the store may be another ledger's
+		return restored, err
+	}
+	_, err = k.Sweep(ctx)
+	return restored, err
+}
+
+// supersedes reports whether a restore has no need for the named object, because c has it or a later
+// one in its place.
+func (c *Copy) supersedes(name string) bool {
+	if isKeyringObject(name) {
+		return c.HasKeyring() && slices.Max(c.keyrings) >= name
+	}
+	id, isTombstone, ok := parseObject(name)
+	return ok && (c.IsErased(id) || !isTombstone && c.Has(id))
+}
