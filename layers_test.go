@@ -73,13 +73,14 @@ var layers = []map[string]string{
 		"internal/security/subject": "erasure objstore plaintext vfs wire",
 		"internal/server/config":    "bootstrap objstore plaintext sign",
 		"ledger/command":            "access erasure index manifest merkle sign tlog wire",
-		"tier/archive":              "manifest merkle objstore sign tlog vfs",
+		"tier/archive":              "manifest merkle objstore sign tlog vfs wire",
 		"tier/objstore/s3store":     "objstore",
 		"witness":                   "merkle metricset sign",
 	},
 	{
-		"internal/server/request":  "access command erasure jsonfilter tlog",
-		"internal/storage/objopen": "config objstore reload s3store vfs",
+		"internal/server/request":    "access command erasure jsonfilter tlog",
+		"internal/storage/keybackup": "archive erasure manifest objstore subject vfs",
+		"internal/storage/objopen":   "config objstore reload s3store vfs",
 		"ledger": `access command condition erasure hashindex index manifest memtable merkle
 			metricset quota segfile sign sstable system tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
@@ -88,7 +89,7 @@ var layers = []map[string]string{
 		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
 			wire`,
 		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
-		"internal/cluster/failover":   "condition humanize identity ledger merkle metricset nodeapi raft",
+		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi raft",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
 			plaintext raft sign tlog vfs wire`,
@@ -101,7 +102,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup clock command condition
-			erasure failover identity index ledger membership merkle metricset nodeapi objstore ownership raft regions sign
+			erasure failover identity index keybackup ledger membership merkle metricset nodeapi objstore ownership raft regions sign
 			signer subject tier tlog vfs wal wire`,
 		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
 			raft segfile tlog vfs wal`,
@@ -109,16 +110,16 @@ var layers = []map[string]string{
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
 			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign subject system tlog vfs`,
-		"internal/cluster/lifecycle": `archive config discovery failover identity node objstore ownership recovery
+		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable system tlog trust vfs`,
-		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
-			segfile tier tlog vfs`,
+		"internal/admin/backup": `archive client erasure humanize identity keybackup ledger manifest merkle node objstore
+			ownership raft segfile sign subject system tier tlog vfs`,
 		"internal/admin/bulk":     "access client erasure humanize spool system tlog xlsx",
 		"internal/admin/failback": "client identity merkle raft recovery",
-		"internal/admin/fsck": `access archive bootstrap command discovery erasure identity index ledger
-			manifest merkle objstore ownership raft signer sstable tlog vfs wal`,
+		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
+			manifest merkle objstore ownership raft signer sstable subject tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
 		"internal/admin/migrate":   "access client humanize spool system tlog",
@@ -133,13 +134,13 @@ var layers = []map[string]string{
 			objstore regions segfile sign signer subject tier tlog trust vfs wal`,
 	},
 	{
-		"embedded": `client config httpapi httpserver identity manifest node nodeapi objstore raft recovery
+		"embedded": `backup client config httpapi httpserver identity keybackup manifest node nodeapi objstore raft recovery
 			sign signer tlog trust vfs wiring`,
 	},
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
-			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect merkle migrate objopen
+			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect keybackup merkle migrate nodeapi objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",

@@ -14,10 +14,27 @@ import (
 // Snapshot requires an admin access key. The caller must close the result. The next call starts at
 // the next endpoint, so a retry after a failure reads from another node.
 func (c *Client) Snapshot(ctx context.Context, entries uint64, have []string) (io.ReadCloser, error) {
-	body, err := json.Marshal(struct {
-		Entries  uint64   `json:"entries"`
-		Segments []string `json:"segments,omitempty"`
-	}{entries, have})
+	return c.SnapshotFor(ctx, BackupRequest{Entries: entries, Objects: have})
+}
+
+// A BackupRequest describes an existing backup, and what it accepts. A node ignores the fields that
+// it does not know.
+type BackupRequest struct {
+	Entries uint64   `json:"entries"`
+	Objects []string `json:"segments,omitempty"` // the names of its segments and window parts
+	// SplitWindow allows the node to send the idempotency window in parts.
+	SplitWindow bool `json:"split_window,omitempty"`
+	// SubjectKeys requests the keys of subjects, except for the objects in KeyDigests: the first 8
+	// bytes of the SHA-256 of each name. The node checks that it has the keys of the entries from
+	// KeysFrom on.
+	SubjectKeys bool   `json:"subject_keys,omitempty"`
+	KeyDigests  []byte `json:"key_digests,omitempty"`
+	KeysFrom    uint64 `json:"keys_from,omitempty"`
+}
+
+// SnapshotFor is like [Client.Snapshot], with all options of the request.
+func (c *Client) SnapshotFor(ctx context.Context, r BackupRequest) (io.ReadCloser, error) {
+	body, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
 	}

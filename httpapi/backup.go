@@ -15,8 +15,9 @@ import (
 
 const (
 	maxBackups = 4
-	// maxBackupRequest is large enough for the names of 250,000 segments.
-	maxBackupRequest = 16 << 20
+	// maxBackupRequest is large enough for maxBackupObjects names and subject.MaxDigests digests.
+	maxBackupRequest = 64 << 20
+	maxBackupObjects = 1 << 18
 	// backupWriteTimeout is how long a client may pause while reading a snapshot. The client
 	// verifies and uploads a segment during such a pause.
 	backupWriteTimeout = 15 * time.Minute
@@ -37,17 +38,21 @@ type Snapshot interface {
 	Close()
 }
 
+// A WholeSnapshot is a Snapshot that supports all options of a request.
+type WholeSnapshot interface {
+	// SendFor is like Send. It calls flush while it has nothing to send, so that the client keeps
+	// waiting.
+	SendFor(ctx context.Context, w io.Writer, flush func() error, r nodeapi.BackupRequest) error
+}
+
 // sendBackup serves POST /v1/admin/backup.
 func (h adminHandler) sendBackup(c *call) error {
-	body, err := c.body.readAll(maxBackupRequest, func() error { return badRequest("the request body exceeds 16 MiB") })
+	body, err := c.body.readAll(maxBackupRequest, func() error { return badRequest("the request body exceeds 64 MiB") })
 	if err != nil {
 		return err
 	}
-	var has struct {
-		Entries  uint64   `json:"entries"`
-		Segments []string `json:"segments"`
-	}
-	if len(body) > 0 && (bytes.Count(body, []byte(",")) > maxBackupRequest/64 || json.Unmarshal(body, &has) != nil) {
+	var has nodeapi.BackupRequest
+	if len(body) > 0 && (bytes.Count(body, []byte(",")) > maxBackupObjects || json.Unmarshal(body, &has) != nil) {
 		return badRequest(`the request body must be empty or describe the existing backup, as in {"entries":40,"segments":["<object>"]}`)
 	}
 	if err := c.read.awaitConsistency(&query{}); err != nil {
@@ -62,6 +67,11 @@ func (h adminHandler) sendBackup(c *call) error {
 		return err
 	}
 	defer h.backups.release()
+	if has.SubjectKeys && c.backend.Erasure().Revision > 0 { // before the snapshot, which then has the entry
+		if err := (subjectHandler{backend: c.backend}).recordKeyBackup(c); err != nil {
+			return err
+		}
+	}
 	snapshot, err := from.OpenSnapshot(c.req.Context())
 	if err != nil {
 		return err
@@ -72,13 +82,25 @@ func (h adminHandler) sendBackup(c *call) error {
 	}
 	out := &backupWriter{c: c, closing: h.closing}
 	w := bufio.NewWriterSize(out, smallBytes)
-	if err = snapshot.Send(c.req.Context(), w, has.Entries, has.Segments); err == nil {
+	if whole, ok := snapshot.(WholeSnapshot); ok {
+		err = whole.SendFor(c.req.Context(), w, func() error { return cmp.Or(w.Flush(), out.flush()) }, has)
+	} else {
+		err = snapshot.Send(c.req.Context(), w, has.Entries, has.Objects)
+	}
+	if err == nil {
 		err = w.Flush()
 	}
 	if out.disconnected {
 		return nil
 	}
 	return err
+}
+
+// recordKeyBackup records in the audit trail that a backup requests the subject keys.
+func (h subjectHandler) recordKeyBackup(c *call) error {
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	return h.recordRequest(wait, c, "keystore/backup", "backup")
 }
 
 // backupWriter sends a snapshot within the caller's rate limit. Writes fail once the caller's
@@ -100,3 +122,5 @@ func (w *backupWriter) Write(p []byte) (int, error) {
 	w.disconnected = err != nil
 	return n, err
 }
+
+func (w *backupWriter) flush() error { return http.NewResponseController(w.c.resp.w).Flush() }

@@ -112,6 +112,9 @@ func (h healthHandler) getHealth(c *call) error {
 	s, access, now := &n.node, n.access, n.clock
 	status, body := n.health()
 	body.Region = h.opt.Region
+	if s.ClusterID != "" {
+		c.resp.head.add(nodeapi.ClusterTagHeader, nodeapi.ClusterTag(s.ClusterID))
+	}
 	for _, m := range s.Members {
 		if m.NodeID == s.Leader {
 			body.LeaderRegion = m.Region

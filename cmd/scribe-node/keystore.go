@@ -8,6 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // openKeyStore opens the configured key store without contacting it, or returns nil if there is none.
@@ -58,4 +59,14 @@ func (p *process) reloadKeyStore(c config.Config) {
 	}
 	p.logs.recent.AddSecrets(p.config.Secrets(os.Environ(), diag.ReadSecrets))
 	p.logs.Info("loaded the master keys", "file", p.config.Erasure.MasterKeyFile)
+}
+
+// openBackupKeys opens the place of a backup's subject keys, with the endpoint and credentials of the
+// backup. A restore uses it once, and its idle connections time out.
+func (p *process) openBackupKeys(url string) (objstore.Store, error) {
+	place, err := p.config.Tier.At(url)
+	if err != nil {
+		return nil, err
+	}
+	return objopen.Store(place, objopen.Options{Existing: true})
 }

@@ -103,7 +103,7 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 			"taken", c.Network.RaftAddr, "used", host)
 	}
 	life, err := lifecycle.Begin(lifecycle.Options{Host: p, FS: vfs.NewOS(), Config: &p.config,
-		WAL: nodeOptions(c, p.addrs, nil, nil).WAL, Logger: logs.Logger})
+		WAL: nodeOptions(c, p.addrs, nil, nil).WAL, Logger: logs.Logger, OpenKeys: p.openBackupKeys})
 	if err != nil {
 		return err
 	}

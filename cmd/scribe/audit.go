@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -183,11 +184,11 @@ func lagError(source string, r *audit.Report) error {
 }
 
 func auditScratch() (audit.Scratch, error) {
-	f, err := newScratch()
+	f, err := backup.NewScratch()
 	if err != nil {
 		return nil, err
 	}
-	return f.(scratchFile), nil
+	return f.(backup.ScratchFile), nil
 }
 
 // auditOnce runs one audit. A source that is too corrupt to open also produces a report.

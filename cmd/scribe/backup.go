@@ -7,14 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -34,16 +33,17 @@ data is corrupt.`
 
 // backupCmd implements scribe backup.
 type backupCmd struct {
-	env *environment
-	out *printer
+	env  *environment
+	out  *printer
+	conn *connector
 
-	cmd        *cobra.Command
-	opts       backup.Options
-	pruneAfter time.Duration
+	cmd  *cobra.Command
+	opts backup.Options
+	keys keyPlaces
 }
 
 func newBackupCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	bc := &backupCmd{env: env, out: out}
+	bc := &backupCmd{env: env, out: out, conn: run.conn, keys: keyPlaces{env: env}}
 	cmd := &cobra.Command{
 		Use:   "backup DEST",
 		Short: "Back up a running ledger to a directory or bucket",
@@ -51,34 +51,51 @@ func newBackupCommand(run *runner, env *environment, out *printer) *cobra.Comman
 acknowledged before the command started. It never contains the private signing
 key. Only segments that are missing from DEST are copied. Each one is verified
 in $TMPDIR and read back from DEST. A protected ledger requires an access key
-with the admin role.` + backupNote,
+with the admin role.
+
+The backup includes the keys of subjects, wrapped by the master key, and each run
+removes those that were erased. If DEST cannot delete objects, give the keys
+another place with --subject-keys-to, or decline them.
+
+DEST belongs to the cluster that last backed up to it. A restored cluster can
+continue there unless that owner is running, but removes nothing until one run
+with --take-over.` + backupNote,
 		Example: `  scribe backup ./backup
   scribe backup ./backup --recheck --prune-after 24h`,
 		Args: cobra.ExactArgs(1),
 	}
 	bc.cmd = cmd
-	bc.opts = backup.Options{Scratch: newScratch, Retrying: func(err error) {
-		fmt.Fprintf(env.stderr, "scribe: backup: %s; retrying\n", oneLine(err.Error()))
-	}}
-	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "also verify the segments already in DEST, and replace corrupt ones")
-	cmd.Flags().DurationVar(&bc.pruneAfter, "prune-after", 0,
+	warn := func(text string) { fmt.Fprintf(env.stderr, "scribe: backup: %s\n", oneLine(text)) }
+	bc.opts = backup.Options{Warn: warn, Retrying: func(err error) { warn(err.Error() + "; retrying") }}
+	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "also verify what is already in DEST, and replace corrupt objects")
+	cmd.Flags().DurationVar(&bc.opts.PruneAfter, "prune-after", 0,
 		"delete segments and manifests in DEST that were superseded this long ago (default never)")
+	cmd.Flags().BoolVar(&bc.opts.Owner.TakeOver, "take-over", false,
+		"make this cluster the only owner of DEST, and discard what another history has published there")
+	bc.keys.addFlags(cmd, "subject-keys-to", "keep the subject keys at `URL` from now on, instead of in DEST", "take this backup without the subject keys")
 	return run.withClient(cmd, bc.run)
 }
 
 func (bc *backupCmd) run(ctx context.Context, c *client.Client, args []string) error {
-	if bc.cmd.Flags().Changed("prune-after") && bc.pruneAfter <= 0 {
+	if bc.cmd.Flags().Changed("prune-after") && bc.opts.PruneAfter <= 0 {
 		return &usageError{"--prune-after must be a positive duration, such as 24h"}
+	}
+	keys, err := bc.keys.destination()
+	if err != nil {
+		return err
+	}
+	if err := bc.conn.completeOwnerOptions(&bc.opts.Owner); err != nil {
+		return err
 	}
 	store, err := bc.env.openOrCreateBucket(args[0])
 	if err != nil {
 		return err
 	}
-	bc.opts.Snapshot = c.Snapshot
-	return errors.Join(backupError(bc.takeBackup(ctx, store, bc.opts, bc.pruneAfter)), objopen.Close(store))
+	bc.opts.Client, bc.opts.Keys = c, keys
+	return errors.Join(backupError(bc.takeBackup(ctx, store, bc.opts)), objopen.Close(store), bc.keys.close())
 }
 
-func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts backup.Options, pruneAge time.Duration) error {
+func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts backup.Options) error {
 	var done func()
 	opts.Progress, done = bc.out.startProgress("backing up")
 	r, err := backup.Take(ctx, store, opts)
@@ -88,28 +105,30 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 	}
 	out := struct {
 		backupJSON
-		Copied      int   `json:"copied"` // number of segments
-		CopiedBytes int64 `json:"copied_bytes"`
-		PrunedBytes int64 `json:"pruned_bytes"`
-	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes}
+		Copied      int               `json:"copied"` // number of segments
+		CopiedBytes int64             `json:"copied_bytes"`
+		PrunedBytes int64             `json:"pruned_bytes"`
+		SubjectKeys *backup.KeyResult `json:"subject_keys,omitempty"`
+		KeepsFormer bool              `json:"keeps_former,omitempty"`
+	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes, PrunedBytes: r.PrunedBytes,
+		SubjectKeys: r.Keys, KeepsFormer: r.KeepsFormer}
 	if !out.Signed {
 		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed; see signing.problem in /health")
 	}
-	if r.Published.State.Setting(erasure.Setting) != "" {
-		fmt.Fprintln(bc.env.stderr, "scribe: backup: values with a subject are encrypted, and their keys are not in this backup; "+
-			"also run scribe subject backup")
-	}
-	if pruneAge > 0 {
-		if out.PrunedBytes, err = backup.Prune(ctx, store, r.Published, pruneAge); err != nil {
-			return fmt.Errorf("the backup is complete, but pruning failed: %w", err)
-		}
+	if r.KeepsFormer {
+		opts.Warn("the backup had another owner, so nothing is pruned or removed from it; " + takeOverAdvice)
 	}
 	if bc.out.json {
 		return json.NewEncoder(bc.out.stdout).Encode(out)
 	}
 	p := out.printSummary(bc.out.stdout)
 	p.Printf("copied    %s, %s\n", humanize.Count(r.Copied, "segment", "segments"), humanize.Size(uint64(r.Bytes)))
-	if pruneAge > 0 {
+	if k := r.Keys; k != nil && k.Declined {
+		p.Printf("keys      declined: this backup restores no value that has a subject\n")
+	} else if k != nil {
+		p.Printf("keys      %d in %s; %d copied, %d removed as erased\n", k.Keys, humanize.Key(k.Store), k.Copied, k.Removed)
+	}
+	if opts.PruneAfter > 0 {
 		p.Printf("pruned    %s\n", humanize.Size(uint64(out.PrunedBytes)))
 	}
 	return p.Err
@@ -122,10 +141,11 @@ type restoreCmd struct {
 	exit *exitPolicy
 
 	opts backup.RestoreOptions
+	keys keyPlaces
 }
 
 func newRestoreCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
-	rc := &restoreCmd{env: env, out: out, exit: exit}
+	rc := &restoreCmd{env: env, out: out, exit: exit, keys: keyPlaces{env: env}}
 	cmd := &cobra.Command{
 		Use:   "restore SOURCE DIR",
 		Short: "Create a data directory from a backup",
@@ -135,13 +155,15 @@ is verified. No server is needed, SOURCE is only read, and the restored node
 does not depend on it. Other nodes can join afterwards.
 
 The ledger keeps its access keys, and continues with a new signing key and
-origin.` + backupNote,
+origin. On its first start with the master key, the node moves the backup's
+subject keys from DIR into its key store.` + backupNote,
 		Example: `  scribe backup ./backup
   scribe restore ./backup ./restored`,
 		Args: cobra.ExactArgs(2),
 	}
 	rc.opts = backup.RestoreOptions{RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001"}
 	cmd.Flags().Uint64Var(&rc.opts.NodeID, "node-id", 1, "ID of the node that will run on DIR")
+	rc.keys.addSourceFlags(cmd)
 	cmd.RunE = rc.run
 	return cmd
 }
@@ -155,9 +177,9 @@ func (rc *restoreCmd) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	rc.opts.FS, rc.opts.Dir = rc.env.fs, args[1]
+	rc.opts.FS, rc.opts.Dir, rc.opts.Keys = rc.env.fs, args[1], rc.keys.source()
 	err = cmp.Or(backupError(rc.restoreBackup(cmd.Context(), store, rc.opts)), vfs.KeepOwner(rc.opts.Dir))
-	return errors.Join(err, objopen.Close(store))
+	return errors.Join(err, objopen.Close(store), rc.keys.close())
 }
 
 func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, opts backup.RestoreOptions) error {
@@ -172,14 +194,24 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 	}
 	out := struct {
 		backupJSON
-		Dir string `json:"dir"`
-	}{backupOf(store, from), opts.Dir}
+		Dir         string `json:"dir"`
+		SubjectKeys int    `json:"subject_keys,omitempty"`
+	}{backupOf(store, from.Published), opts.Dir, from.Keys.Keys}
+	var lost error
+	if problem := from.Keys.Problem(); from.Keys.Lost > 0 {
+		lost = &statusError{exitCorrupt, "the ledger is restored, but " + problem}
+	} else if problem != "" {
+		fmt.Fprintf(rc.env.stderr, "scribe: restore: %s\n", problem)
+	}
 	if rc.out.json {
-		return json.NewEncoder(rc.out.stdout).Encode(out)
+		return cmp.Or(json.NewEncoder(rc.out.stdout).Encode(out), lost)
 	}
 	p := out.printSummary(rc.out.stdout)
+	if from.Keys.Keys > 0 {
+		p.Printf("keys      %d, which the node moves into its key store; give it the master key\n", from.Keys.Keys)
+	}
 	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", humanize.Key(opts.Dir), opts.NodeID)
-	return p.Err
+	return cmp.Or(p.Err, lost)
 }
 
 // backupJSON describes the contents of a backup.
@@ -204,6 +236,8 @@ func (b *backupJSON) printSummary(w io.Writer) *humanize.Printer {
 	return p
 }
 
+const takeOverAdvice = "if this cluster should be the only one that backs up there, run the command once with --take-over"
+
 func backupError(err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
@@ -211,6 +245,12 @@ func backupError(err error) error {
 	case client.IsCode(err, "no_route"):
 		return fmt.Errorf("%w; if the endpoint is correct, this server does not support backups: upgrade it, or "+
 			"copy its cold tier with scribe tier copy", err)
+	case errors.As(err, new(*backup.HistoryError)):
+		return fmt.Errorf("%w; %s", err, takeOverAdvice)
+	case errors.Is(err, backup.ErrNoDeletion):
+		return fmt.Errorf("%w; give the keys another place with --subject-keys-to, or decline them with --no-subject-keys", err)
+	case errors.Is(err, keybackup.ErrUnavailable):
+		return fmt.Errorf("%w; name their place with --subject-keys-from, or restore without them with --no-subject-keys", err)
 	case vfs.IsCorrupt(err):
 		return &statusError{exitCorrupt, err.Error() + "; run scribe fsck to see what is corrupt and how to repair it"}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -91,13 +93,25 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 }
 
 // openKeyStore opens the key store for reading the archive at url, or returns nil if the node
-// settings in the environment have none.
-func (env *environment) openKeyStore(url string) (*wiring.KeyStore, error) {
+// settings in the environment have no master key. If they name no key store and the archive is a backup
+// with subject keys, it uses those.
+func (env *environment) openKeyStore(ctx context.Context, url string, archive objstore.Store) (*wiring.KeyStore, error) {
 	c, err := config.LoadStore(url, env.environ, os.ReadFile)
 	if err != nil || c.Erasure.MasterKeyFile == "" {
 		return nil, err
 	}
-	objects, err := objopen.Store(c.KeyStore(), objopen.Options{AwaitDir: true})
+	var record keybackup.Record
+	if c.Erasure.IsPrivate() {
+		if record, err = keybackup.ReadRecord(ctx, archive); err != nil {
+			return nil, err
+		}
+	}
+	var objects objstore.Store
+	if record.IsComplete() {
+		objects, err = keybackup.Opener(env.openBucket).Store(archive, record.Place)
+	} else {
+		objects, err = objopen.Store(c.KeyStore(), objopen.Options{AwaitDir: true})
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -36,8 +36,9 @@ func newEraseCommand(run *runner, env *environment, prompt *prompter, out *print
 		Use:   "erase SUBJECT | --replay FILE",
 		Short: "Erase all values of a subject by destroying its keys",
 		Long: `Erase makes every value that was written for SUBJECT permanently unreadable, on
-all members and in all archives and backups. It counts the affected entries and
-asks for confirmation. A protected ledger requires the admin role.
+all members and in all archives, and in a backup after its next scribe backup.
+It counts the affected entries and asks for confirmation. A protected ledger
+requires the admin role.
 
 The entries remain, with their keys, sizes, times and writers, so all proofs stay
 valid. Values that were written without a subject are not affected. A later write
@@ -92,6 +93,7 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if err := saveReceipt(r, ec.output); err != nil {
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
+	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
 	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased")
 }
 

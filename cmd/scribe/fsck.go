@@ -36,10 +36,11 @@ type fsckCmd struct {
 	exit *exitPolicy
 
 	bucket string
+	keys   keyPlaces
 }
 
 func newFsckCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
-	fc := &fsckCmd{env: env, out: out, exit: exit}
+	fc := &fsckCmd{env: env, out: out, exit: exit, keys: keyPlaces{env: env}}
 	cmd := &cobra.Command{
 		Use:   "fsck DATA_DIR | --bucket URL",
 		Short: "Check a data directory or archive for corruption, offline",
@@ -60,7 +61,8 @@ of every object in the latest manifest; the checksums, entry order and root
 within each; the tiles, checkpoints and ledger root, recomputed from all
 entries; and the pointer to the latest publication. It also reports unreferenced
 objects. A cluster can keep publishing during the check. Objects that were
-compacted but not yet deleted are not corruption.
+compacted but not yet deleted are not corruption. A backup must also have the
+subject keys that its values need, unless they were declined.
 
 The endpoint and credentials of the object store are configured as for a node:
 by SCRIBE_TIER_S3_ENDPOINT and related variables, by the file named in
@@ -79,6 +81,7 @@ for a usage error.`,
 		},
 	}
 	cmd.Flags().StringVar(&fc.bucket, "bucket", "", "check the archive at `URL`: s3://bucket/prefix, dir:/path or a directory")
+	fc.keys.addSourceFlags(cmd)
 	cmd.RunE = fc.run
 	return cmd
 }
@@ -124,9 +127,9 @@ func (fc *fsckCmd) checkBucket(ctx context.Context, url string) error {
 		return err
 	}
 	progress, done := fc.out.startProgress("checking")
-	report, err := fsck.CheckBucket(ctx, fsck.BucketOptions{Store: store, Progress: progress})
+	report, err := fsck.CheckBucket(ctx, fsck.BucketOptions{Store: store, Keys: fc.keys.source(), Progress: progress})
 	done()
-	if err = errors.Join(err, objopen.Close(store)); errors.Is(err, fsck.ErrNoArchive) {
+	if err = errors.Join(err, objopen.Close(store), fc.keys.close()); errors.Is(err, fsck.ErrNoArchive) {
 		return fmt.Errorf("%s does not contain a ledger archive; specify another bucket, or a data directory without --bucket", store.Name())
 	}
 	if err != nil {

@@ -59,7 +59,7 @@ func (rn *runner) withClientOrArchive(cmd *cobra.Command, body func(ctx context.
 		if err != nil {
 			return err
 		}
-		keys, err := rn.env.openKeyStore(*bucket)
+		keys, err := rn.env.openKeyStore(cmd.Context(), *bucket, store)
 		if err == nil {
 			err = withArchive(cmd.Context(), store, keys, func(c *client.Client) error { return body(cmd.Context(), c, args) })
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -179,7 +180,7 @@ func (d *tamperDemo) copyArchive(ctx context.Context, url string) error {
 	d.exit.started, d.exit.offline = true, true
 	to, err := d.env.openOrCreateBucket(d.dir)
 	if err == nil {
-		_, err = archive.Copy(ctx, from, to, archive.CopyOptions{Scratch: newScratch})
+		_, err = archive.Copy(ctx, from, to, archive.CopyOptions{Scratch: backup.NewScratch})
 	}
 	if err != nil {
 		return errors.Join(err, objopen.Close(from))

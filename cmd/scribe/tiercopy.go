@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -73,7 +73,7 @@ func (tc *tierCopyCmd) run(cmd *cobra.Command, args []string) error {
 	}
 	if err == nil {
 		tc.exit.started = true
-		err = tc.copyArchive(cmd.Context(), from, to, archive.CopyOptions{Scratch: newScratch, SegmentsOnly: tc.segmentsOnly})
+		err = tc.copyArchive(cmd.Context(), from, to, archive.CopyOptions{Scratch: backup.NewScratch, SegmentsOnly: tc.segmentsOnly})
 	}
 	return errors.Join(err, objopen.Close(from), objopen.Close(to))
 }
@@ -144,28 +144,4 @@ func (tc *tierCopyCmd) printSummary(out *copyJSON) error {
 	}
 	p.Printf("archive   %s\n", formatPublished(out.TreeSize))
 	return p.Err
-}
-
-// scratchFile is a temporary file. It is unlinked immediately if the system allows that for open
-// files, and otherwise removed on Close.
-type scratchFile struct {
-	*os.File
-	named bool
-}
-
-func newScratch() (archive.Scratch, error) {
-	f, err := os.CreateTemp("", "scribe-copy-*")
-	if err != nil {
-		return nil, err
-	}
-	return scratchFile{f, os.Remove(f.Name()) != nil}, nil
-}
-
-// Close implements archive.Scratch.
-func (s scratchFile) Close() error {
-	err := s.File.Close()
-	if s.named {
-		err = errors.Join(err, os.Remove(s.Name()))
-	}
-	return err
 }

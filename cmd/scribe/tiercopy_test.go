@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -45,7 +46,7 @@ func TestTierCopyInterrupted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := tc.copyArchive(ctx, s.store, to, archive.CopyOptions{Scratch: newScratch}); err == nil || !strings.Contains(err.Error(), "to resume") {
+	if err := tc.copyArchive(ctx, s.store, to, archive.CopyOptions{Scratch: backup.NewScratch}); err == nil || !strings.Contains(err.Error(), "to resume") {
 		t.Error(err)
 	}
 }

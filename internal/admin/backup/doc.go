@@ -3,27 +3,30 @@
 //
 // A node opens a Snapshot and streams it as a tar file with these files, in order:
 //
-//	ledger.json   the archive's identity
+//	ledger.json   the archive's identity, and the node's cluster and stores
 //	checkpoint    covering exactly the snapshot's entries
-//	manifest      the state at a seal point, in the on-disk format
+//	manifest      the state, in the on-disk format
 //	nodes         the root of each full tile of 256 leaves
 //	leaves        the leaf hashes, starting at the tile where the existing backup ends
+//	keys          on request, any number of files with the key store objects that the backup lacks
+//	keys-end      after them
+//	windows/…     on request, each part of the idempotency window that the backup lacks
 //	segments/…    each segment that the backup lacks, under its object name
 //
-// If a segment cannot be opened, the stream ends with a file named "error" that contains the
-// reason.
+// If a segment or the subject keys cannot be read, the stream ends with a file named "error" that
+// contains the reason.
 //
 // Invariants:
 //
 //   - A node keeps no backup state after the request, and contacts only other members and its own
 //     store to serve it.
-//   - Take writes nothing to the store until it has verified that the snapshot's tree extends the
-//     published one.
-//   - Take publishes last, so the previous backup remains intact if Take is interrupted. The
-//     archive has no owner.
-//   - Restore only reads the archive, and the resulting directory does not depend on it.
+//   - Take writes nothing until it has verified that the snapshot's tree extends the published one,
+//     and that the snapshot's cluster may own the location.
+//   - Take adds objects before it publishes, and deletes objects afterwards. The previous backup
+//     therefore remains whole if Take is interrupted.
+//   - Restore only reads the backup, and the resulting directory does not depend on it.
 //
-// The only goroutines are those of archive.Publish, which exit before Take returns.
+// All goroutines exit before the call that started them returns.
 package backup
 
 // The files of a snapshot other than its segments.
@@ -33,5 +36,7 @@ const (
 	manifestFile   = "manifest"
 	nodesFile      = "nodes"
 	leavesFile     = "leaves"
+	keysFile       = "keys"
+	keysEndFile    = "keys-end"
 	errorFile      = "error"
 )

@@ -43,15 +43,25 @@ func (r receiver) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// nextFile advances to the next file and checks its name and size.
-func (r receiver) nextFile(name string, minSize, maxSize uint64) (size int64, err error) {
+// nextHeader advances to the next file. what names the expected content in errors.
+func (r receiver) nextHeader(what string) (*tar.Header, error) {
 	h, err := r.files.Next()
 	switch {
 	case err != nil:
-		return 0, interruptedError(err)
+		return nil, interruptedError(err)
 	case h.Name == errorFile:
 		text, _ := io.ReadAll(io.LimitReader(r, maxSmallBytes)) // a partial reason is still useful
-		return 0, retryf("the node cannot send %s: %q", name, text)
+		return nil, retryf("the node cannot send %s: %q", what, text)
+	}
+	return h, nil
+}
+
+// nextFile advances to the next file and checks its name and size.
+func (r receiver) nextFile(name string, minSize, maxSize uint64) (size int64, err error) {
+	h, err := r.nextHeader(name)
+	switch {
+	case err != nil:
+		return 0, err
 	case h.Name != name || uint64(h.Size) < minSize || uint64(h.Size) > maxSize:
 		return 0, retryf("the node sent %.100q with %d bytes; expected %s with %d to %d", h.Name, h.Size, name, minSize, maxSize)
 	}
@@ -67,14 +77,15 @@ func (r receiver) readFile(name string, least, most uint64) ([]byte, error) {
 }
 
 // readPublication reads the identity, checkpoint and manifest.
-func (r receiver) readPublication() (p archive.Publication, err error) {
+func (r receiver) readPublication(from *sourceInfo) (p archive.Publication, err error) {
 	b, err := r.readFile(identityFile, 0, maxSmallBytes)
 	if err != nil {
 		return p, err
 	}
-	if err := json.Unmarshal(b, &p.Identity); err != nil {
+	if err := json.Unmarshal(b, from); err != nil {
 		return p, retryf("the node's %s: %w", identityFile, err)
 	}
+	p.Identity = from.Identity
 	if p.Checkpoint, err = r.readFile(checkpointFile, 0, maxSmallBytes); err != nil {
 		return p, err
 	}
@@ -84,6 +95,7 @@ func (r receiver) readPublication() (p archive.Publication, err error) {
 	if p.State, err = manifest.Decode(b); err != nil {
 		return p, retryf("the node's manifest: %w", err)
 	}
+	from.members = httpAddrs(p.State)
 	return p, nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -29,20 +30,29 @@ type RestoreOptions struct {
 	// addresses.
 	NodeID             uint64
 	RaftAddr, HTTPAddr string
+	Keys               keybackup.Source
 	// Progress, if set, receives the number of bytes restored.
 	Progress func(done, total int64)
 }
 
-// Restore creates the data directory of a single-node cluster from an archive's latest publication,
-// which it returns. Each segment is verified and stored locally. A node cannot start on the
-// directory until all segments are present, and a repeated call reuses those already downloaded.
-func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (p *archive.Published, err error) {
-	err = new(objstore.Retry).Do(ctx, func(ctx context.Context) (err error) {
+// Restored describes a completed restore.
+type Restored struct {
+	*archive.Published
+	Keys keybackup.Staged
+}
+
+// Restore creates the data directory of a single-node cluster from an archive's latest publication.
+// Each segment is verified and stored locally, and the subject keys are staged. A node cannot start on
+// the directory until all of them are present, and a repeated call reuses the downloaded segments.
+func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (*Restored, error) {
+	var p *archive.Published
+	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) (err error) {
 		p, err = archive.Read(ctx, store)
 		return err
 	})
+	r := &Restored{Published: p}
 	if err == nil {
-		err = opts.stageSegments(ctx, store, p.State.Segments)
+		err = opts.stageFiles(ctx, store, r)
 	}
 	if err != nil {
 		return nil, err
@@ -56,11 +66,12 @@ func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (p 
 		return nil, err
 	}
 	// A location without an address makes the first start look for members of an existing cluster.
-	return p, errors.Join(identity.Location{ClusterID: n.ClusterID()}.Write(opts.FS, opts.Dir), n.Close())
+	return r, errors.Join(identity.Location{ClusterID: n.ClusterID()}.Write(opts.FS, opts.Dir), n.Close())
 }
 
-// stageSegments downloads the segments to the location from which the ledger installs them.
-func (o *RestoreOptions) stageSegments(ctx context.Context, store objstore.Store, segments []manifest.Segment) error {
+// stageFiles downloads the subject keys and the segments to the locations from which the node installs
+// them.
+func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r *Restored) error {
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
 		return err
 	}
@@ -75,9 +86,16 @@ func (o *RestoreOptions) stageSegments(ctx context.Context, store objstore.Store
 		return err
 	}
 	defer lock.Close()
-	return eachSegment(segments, o.Progress, func(g *manifest.Segment) error {
+	if r.Keys, err = keybackup.Stage(ctx, store, r.Published, o.Keys, o.FS, o.Dir); err != nil {
+		return err
+	}
+	err = eachSegment(r.State.Segments, o.Progress, func(g *manifest.Segment) error {
 		return new(objstore.Retry).Do(ctx, func(ctx context.Context) error { return o.stageSegment(ctx, store, g) })
 	})
+	if err != nil { // no erasure would reach the keys in an abandoned directory
+		return errors.Join(err, keybackup.RemoveStaged(o.FS, o.Dir))
+	}
+	return nil
 }
 
 func (o *RestoreOptions) stageSegment(ctx context.Context, store objstore.Store, g *manifest.Segment) error {

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -16,28 +16,39 @@ import (
 
 // scanStore reads the store's latest publication and lists its segments.
 func (t *backupRun) scanStore(ctx context.Context) (err error) {
-	t.before, err = archive.Read(ctx, t.store)
+	if _, err := readClaim(ctx, t.store, t.Owner.TakeOver); err != nil {
+		return err
+	}
+	t.before, err = readPublished(ctx, t.store)
 	if err != nil && !errors.Is(err, archive.ErrNothingPublished) {
 		return err
 	}
 	if t.before != nil && t.before.Owner.Cluster != "" {
-		return fmt.Errorf("%s is the cold tier of cluster %.64s, or a copy of it; use a separate location for the backup", t.store.Name(),
-			t.before.Owner.Cluster)
+		return otherUseError(t.store, ownership.Archive, t.before.Owner.Cluster)
 	}
-	for after := ""; ; {
-		page, err := t.store.List(ctx, objstore.SegmentPrefix, after, 0)
-		if err != nil {
-			return err
-		}
-		for _, o := range page.Objects {
-			if _, err := objstore.ParseSegmentName(o.Key); err == nil && replacementOf(t.before, o.Key) == "" {
-				t.objects[o.Key] = manifest.Object{}
-			}
-		}
-		if after = page.Next; after == "" {
-			return t.trustPublished(ctx)
+	t.objects, t.parts = make(map[string]manifest.Object), make(map[string]bool)
+	objects, err := listAll(ctx, t.store, objstore.SegmentPrefix)
+	if err != nil {
+		return err
+	}
+	for _, o := range objects {
+		if _, err := objstore.ParseSegmentName(o.Key); err == nil && replacementOf(t.before, o.Key) == "" {
+			t.objects[o.Key] = manifest.Object{}
 		}
 	}
+	if err := t.findWindowParts(ctx); err != nil {
+		return err
+	}
+	return t.trustPublished(ctx)
+}
+
+// readPublished reads the latest publication without its idempotency window.
+func readPublished(ctx context.Context, store objstore.Store) (*archive.Published, error) {
+	latest, err := archive.ReadLatest(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	return archive.ReadWithoutWindow(ctx, store, latest)
 }
 
 // trustPublished marks the previous backup's objects as verified if their size and hash in the
@@ -181,16 +192,20 @@ func replacementOf(p *archive.Published, name string) string {
 	return ""
 }
 
-// Prune deletes superseded segments and manifests, and abandoned uploads. It deletes only those
+// prune deletes superseded segments, manifests and window parts, and abandoned uploads. It deletes only those
 // that have been obsolete for at least age. It returns the number of bytes freed.
-func Prune(ctx context.Context, store objstore.Store, p *archive.Published, age time.Duration) (freed int64, err error) {
+func prune(ctx context.Context, store objstore.Store, p *archive.Published, age time.Duration) (freed int64, err error) {
 	opts := objstore.SweepOptions{Published: p.State.TreeSize, Age: age,
 		Keep:    func(name string) bool { return replacementOf(p, name) == "" },
 		Instead: func(name string) string { return replacementOf(p, name) }}
 	for at := new(objstore.SweepCursor); ; {
 		r, err := objstore.Sweep(ctx, store, opts, at)
-		if freed += r.Bytes; err != nil || r.Done {
+		if freed += r.Bytes; err != nil {
 			return freed, err
+		}
+		if r.Done {
+			more, err := pruneWindows(ctx, store, p, age)
+			return freed + more, err
 		}
 	}
 }

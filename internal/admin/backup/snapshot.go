@@ -9,7 +9,11 @@ import (
 	"io"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -25,19 +29,36 @@ type Snapshot struct {
 	held       *ledger.Held
 	state      *manifest.State
 	checkpoint string
+	keys       *subject.Keys // nil if the node has no key store
+	canSplit   bool          // every member could restore a split window
+	info       sourceInfo
+}
+
+// sourceInfo is the content of a snapshot's first file. Earlier versions send only the identity.
+type sourceInfo struct {
+	archive.Identity
+	Cluster string `json:"cluster,omitempty"`
+	// Archive and KeyStore are the names of the node's stores.
+	Archive  string `json:"archive,omitempty"`
+	KeyStore string `json:"key_store,omitempty"`
+	// NotOwner is set if the node may not change one of its stores. It is the reason.
+	NotOwner string `json:"not_owner,omitempty"`
+	HasKeys  bool   `json:"has_keys,omitempty"` // the snapshot has the subject keys
+
+	members []string // their HTTP addresses, from the manifest
 }
 
 // Open seals pending client writes and returns a snapshot of everything the node had applied. It
 // creates no segment if there have been no writes since the last seal.
 func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
-	if err := n.SealWrites(ctx); err != nil {
-		return nil, err
-	}
-	held, err := n.Ledger().Hold()
+	stores := n.DescribeStores(ctx)
+	held, err := n.HoldForBackup(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State()}
+	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(), canSplit: n.FeatureLevel() >= identity.LevelStores}
+	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
+		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner}
 	if s.state.TreeSize > 0 {
 		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
 	}
@@ -57,21 +78,39 @@ func (s *Snapshot) Close() { s.held.Release() }
 // Send writes the snapshot to w. It omits the data that the backup already has: the given number of
 // entries, and the objects named in have.
 func (s *Snapshot) Send(ctx context.Context, w io.Writer, entries uint64, have []string) error {
-	id, err := json.Marshal(archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()})
+	return s.SendFor(ctx, w, func() error { return nil }, client.BackupRequest{Entries: entries, Objects: have})
+}
+
+// SendFor implements httpapi.WholeSnapshot.
+func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error, r client.BackupRequest) error {
+	info, state, have := s.info, *s.state, slices.Sorted(slices.Values(r.Objects))
+	info.HasKeys = r.SubjectKeys && keybackup.HasSubjects(s.state)
+	id, err := json.Marshal(info)
+	var parts [][]byte
+	if err == nil && r.SplitWindow && s.canSplit {
+		state.Idempotency, parts, err = archive.SplitWindow(state.Idempotency)
+	}
 	if err != nil {
 		return err
 	}
 	out := sender{tar.NewWriter(w)}
 	// A tar.Writer keeps its first error and writes nothing after it.
-	err = cmp.Or(out.writeFile(identityFile, id), out.writeFile(checkpointFile, []byte(s.checkpoint)), out.writeFile(manifestFile, s.state.Encode()))
+	err = cmp.Or(out.writeFile(identityFile, id), out.writeFile(checkpointFile, []byte(s.checkpoint)), out.writeFile(manifestFile, state.Encode()))
 	if err == nil {
 		err = s.sendHashes(out, nodesFile, 1, 0)
 	}
 	if err == nil {
-		err = s.sendHashes(out, leavesFile, 0, min(entries, s.state.TreeSize)/merkle.TileWidth)
+		err = s.sendHashes(out, leavesFile, 0, min(r.Entries, s.state.TreeSize)/merkle.TileWidth)
 	}
-	if err == nil {
-		err = s.sendSegments(ctx, out, slices.Sorted(slices.Values(have)))
+	more := true
+	if err == nil && info.HasKeys {
+		more, err = s.sendKeys(ctx, out, flush, r)
+	}
+	if err == nil && more {
+		err = sendWindow(out, parts, have)
+	}
+	if err == nil && more {
+		err = s.sendSegments(ctx, out, have)
 	}
 	if err != nil {
 		return err

@@ -5,10 +5,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
+	"fmt"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -26,18 +29,23 @@ var ErrEmpty = errors.New("the ledger has no entries yet, so there is nothing to
 
 // Options configures Take.
 type Options struct {
-	// Snapshot requests the output of Snapshot.Send from a node. It is required.
-	Snapshot func(ctx context.Context, entries uint64, have []string) (io.ReadCloser, error)
-	// Scratch creates a temporary file, for the new leaf hashes and for each segment in turn. It is
-	// required.
+	Client *client.Client // of the ledger; required
+	Keys   KeyOptions
+	Owner  OwnerOptions
+	// PruneAfter, if positive, deletes the objects that have been superseded for that long.
+	PruneAfter time.Duration
+	// Scratch creates a temporary file, for the new leaf hashes and for each segment in turn. The
+	// default is NewScratch.
 	Scratch func() (archive.Scratch, error)
-	// Recheck re-reads the segments of earlier backups and replaces corrupt ones. By default, only
+	// Recheck re-reads the objects of earlier backups and replaces corrupt ones. By default, only
 	// their metadata is compared with the manifest.
 	Recheck bool
 	// Progress, if set, receives the number of the ledger's bytes that are in the backup.
 	Progress func(done, total int64)
 	// Retrying, if set, receives the error that caused another snapshot to be requested.
 	Retrying func(error)
+	// Warn, if set, receives problems that do not fail the backup.
+	Warn func(string)
 }
 
 // Result describes a completed backup.
@@ -45,6 +53,10 @@ type Result struct {
 	*archive.Published       // as read back from the store
 	Copied             int   // segments copied from the ledger
 	Bytes              int64 // their total size
+	PrunedBytes        int64
+	Keys               *KeyResult // nil if the ledger has no subjects
+	// KeepsFormer indicates that nothing is removed until a backup sets OwnerOptions.TakeOver.
+	KeepsFormer bool
 }
 
 // backupRun is the state of one call to Take.
@@ -56,28 +68,52 @@ type backupRun struct {
 	before *archive.Published
 	// objects holds the segments in the store, by name. A zero Object has not been verified yet.
 	objects map[string]manifest.Object
-	result  Result
+	parts   map[string]bool // true for the window parts in the store, by name
+	keys    keyBackup
+	// keepsFormer is set if the backup or its keys were taken from a cluster that may still need them.
+	keepsFormer bool
+	result      Result
 }
 
 // Take updates the backup in store to include every write acknowledged before the call. After an
 // error, another call reuses the segments already copied. It returns ErrEmpty or an error from
 // archive.Read, archive.Publish or the node.
 func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, error) {
-	t := &backupRun{Options: opts, store: store, objects: make(map[string]manifest.Object)}
+	t := &backupRun{Options: opts, store: store, keys: keyBackup{KeyOptions: opts.Keys, backup: store}}
+	if t.Scratch == nil {
+		t.Scratch = NewScratch
+	}
+	if t.Warn == nil {
+		t.Warn = func(string) {}
+	}
 	if err := t.retry.Do(ctx, t.scanStore); err != nil {
 		return nil, err
 	}
+	if err := t.keys.open(ctx, t.Recheck); err != nil {
+		return nil, err
+	}
+	if err := t.publish(ctx); err != nil {
+		return nil, err
+	}
+	if err := t.removeObsolete(ctx); err != nil {
+		return nil, err
+	}
+	return &t.result, nil
+}
+
+// publish requests snapshots until it has published one.
+func (t *backupRun) publish(ctx context.Context) error {
 	for n, idle := 1, 0; ; n++ {
-		copied := t.result.Copied
+		copied := t.result.Copied + t.keys.result.Copied
 		err := t.takeSnapshot(ctx)
 		if err == nil {
-			return &t.result, nil
+			return nil
 		}
-		if idle++; t.result.Copied > copied {
+		if idle++; t.result.Copied+t.keys.result.Copied > copied {
 			idle = 0
 		}
 		if ctx.Err() != nil || !errors.As(err, new(retryError)) || idle == maxIdleSnapshots || n == maxSnapshots {
-			return nil, cmp.Or(ctx.Err(), err)
+			return cmp.Or(ctx.Err(), err)
 		}
 		if t.Retrying != nil {
 			t.Retrying(err)
@@ -85,9 +121,26 @@ func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, err
 	}
 }
 
-// publishedSize returns the number of entries in the store's previous publication.
+// removeObsolete removes erased keys and prunes the backup, unless a former owner may need either.
+func (t *backupRun) removeObsolete(ctx context.Context) (err error) {
+	if keybackup.HasSubjects(t.result.State) {
+		t.result.Keys = &t.keys.result
+		if err := t.keys.finish(ctx, t.keepsFormer, t.Warn); err != nil {
+			return err
+		}
+	}
+	if t.result.KeepsFormer = t.keepsFormer; t.keepsFormer || t.PruneAfter <= 0 {
+		return nil
+	}
+	if t.result.PrunedBytes, err = prune(ctx, t.store, t.result.Published, t.PruneAfter); err != nil {
+		return fmt.Errorf("the backup is complete, but pruning failed: %w", err)
+	}
+	return nil
+}
+
+// publishedSize returns the number of entries in the publication that a snapshot must extend.
 func (t *backupRun) publishedSize() uint64 {
-	if t.before == nil {
+	if t.before == nil || t.Owner.TakeOver {
 		return 0
 	}
 	return t.before.State.TreeSize
@@ -100,17 +153,30 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 		return err
 	}
 	defer leaves.Close()
-	body, err := t.Snapshot(ctx, t.publishedSize(), slices.Collect(maps.Keys(t.objects)))
+	body, err := t.Client.SnapshotFor(ctx, t.request())
 	if err != nil {
 		return err
 	}
 	defer body.Close()
 	in := receiver{tar.NewReader(body)}
-	p, err := t.acceptSnapshot(in, leaves)
+	var from sourceInfo
+	p, err := t.acceptSnapshot(in, leaves, &from)
 	if err != nil {
 		return err
 	}
+	hasKeys := keybackup.HasSubjects(p.State) && !t.keys.Decline
+	if err := t.claimStores(ctx, &from, hasKeys); err != nil {
+		return err
+	}
 	if err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.Claim(ctx, t.store, p.Identity) }); err != nil {
+		return err
+	}
+	if hasKeys {
+		if err := t.copyKeys(ctx, in, &from); err != nil {
+			return err
+		}
+	}
+	if err := t.copyWindow(ctx, in, p.State); err != nil {
 		return err
 	}
 	if err := t.copySegments(ctx, in, p.State.Segments); err != nil {
@@ -119,23 +185,51 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	if err := t.verifyFound(ctx, p.State.Segments); err != nil {
 		return err
 	}
+	if keybackup.HasSubjects(p.State) {
+		if err := t.keys.next.Write(ctx, t.store, t.keys.was); err != nil {
+			return err
+		}
+	}
 	assignObjects(p.State, t.objects)
+	if t.Owner.TakeOver {
+		if err := t.retry.Do(ctx, func(ctx context.Context) error { return rewind(ctx, t.store, p) }); err != nil {
+			return err
+		}
+	}
 	// for example, a member that has not compacted yet
 	if err = archive.Publish(ctx, t.store, p); errors.Is(err, archive.ErrBehind) {
-		return retryError{err}
+		return retryError{&HistoryError{err}}
+	} else if errors.As(err, new(*archive.ConflictError)) { // with what an interrupted backup has left
+		return &HistoryError{err}
 	} else if err != nil {
 		return err
 	}
 	return t.retry.Do(ctx, func(ctx context.Context) (err error) {
-		t.result.Published, err = archive.Read(ctx, t.store)
+		t.result.Published, err = readPublished(ctx, t.store)
 		return err
 	})
 }
 
+// request describes the existing backup.
+func (t *backupRun) request() client.BackupRequest {
+	r := client.BackupRequest{Entries: t.publishedSize(), Objects: slices.Collect(maps.Keys(t.objects)), SplitWindow: true}
+	for name, has := range t.parts {
+		if has {
+			r.Objects = append(r.Objects, name)
+		}
+	}
+	checked := t.publishedSize()
+	if t.Recheck {
+		checked = 0
+	}
+	t.keys.request(&r, checked, t.Owner.TakeOver)
+	return r
+}
+
 // acceptSnapshot reads the files that precede the segments, and rejects a snapshot that does not
 // extend the backup.
-func (t *backupRun) acceptSnapshot(in receiver, leaves spoolFile) (p archive.Publication, err error) {
-	p, err = in.readPublication()
+func (t *backupRun) acceptSnapshot(in receiver, leaves spoolFile, from *sourceInfo) (p archive.Publication, err error) {
+	p, err = in.readPublication(from)
 	switch {
 	case err != nil:
 		return p, err
@@ -144,18 +238,19 @@ func (t *backupRun) acceptSnapshot(in receiver, leaves spoolFile) (p archive.Pub
 	case t.before != nil && t.before.Identity.LedgerID != p.Identity.LedgerID:
 		return p, &archive.ForeignError{Store: t.store.Name(), Has: t.before.Identity, Want: p.Identity}
 	case p.State.TreeSize < t.publishedSize():
-		return p, retryf("%w: %s has %d entries, but the node has sealed %d", archive.ErrBehind, t.store.Name(), t.publishedSize(), p.State.TreeSize)
+		return p, retryError{&HistoryError{fmt.Errorf("%w: %s has %d entries, but the node has %d", archive.ErrBehind, t.store.Name(),
+			t.publishedSize(), p.State.TreeSize)}}
 	}
 	hashes, err := in.readTree(leaves, t.publishedSize(), p.State.TreeSize)
 	if err == nil {
 		p.Tree, err = hashes, hashes.verifyCheckpoint(p.Checkpoint)
 	}
-	if err != nil || t.before == nil {
+	if err != nil || t.publishedSize() == 0 {
 		return p, err
 	}
 	root, err := hashes.RootAt(t.publishedSize())
 	if was := t.before.Checkpoint; err == nil && root != was.Root {
-		err = &archive.ConflictError{Store: t.store.Name(), Object: objstore.LatestName, Size: was.Size, Published: was.Root, Own: root}
+		err = &HistoryError{fmt.Errorf("the first %d entries in %s differ from this ledger's: the two have diverged", was.Size, t.store.Name())}
 	}
 	return p, err
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -16,7 +17,8 @@ import (
 
 // BucketOptions configures CheckBucket.
 type BucketOptions struct {
-	Store objstore.Store // holds the archive; owned by the caller
+	Store objstore.Store   // holds the archive; owned by the caller
+	Keys  keybackup.Source // of a backup's subject keys
 
 	// Progress, if set, receives the number of bytes checked and the total. Calls are never
 	// concurrent.
@@ -40,7 +42,7 @@ const (
 	remedyArchiveManifest = "publish again from a cluster (scribe tier); without a cluster, restore the object from " +
 		"a copy of the bucket or use an older manifest"
 	remedyPointer  = "publish again from a cluster (scribe tier) to rewrite it"
-	remedyIdentity = "restore the original object; a cluster does not publish to an archive that it cannot identify as its own"
+	remedyIdentity = "restore the original object, or delete it: reads and restores work without it, and the next backup or node start writes it again"
 	remedyMissing  = remedyPointer + "; if a copy was interrupted, run scribe tier copy again"
 	remedyTile     = "restore it from a copy of the bucket, or delete it and publish again from a cluster (scribe tier)"
 	remedyForeign  = "find out where it came from and delete it if it is not needed, but not between a failover and its failback"
@@ -51,6 +53,7 @@ const (
 type bucketChecker struct {
 	*checker
 	store objstore.Store
+	keys  keybackup.Source
 	retry objstore.Retry
 	mu    sync.Mutex // guards the report and the progress while tiles are read
 
@@ -79,7 +82,7 @@ type listing struct {
 // CheckBucket reads and checks the whole archive in a bucket. It returns an error only if the check
 // could not start or ctx is done; all other problems are in the report.
 func CheckBucket(ctx context.Context, opts BucketOptions) (*Report, error) {
-	b := &bucketChecker{store: opts.Store, retry: opts.Retry}
+	b := &bucketChecker{store: opts.Store, keys: opts.Keys, retry: opts.Retry}
 	b.checker = newChecker(ctx, Options{Dir: opts.Store.Name(), Progress: opts.Progress,
 		WindowEntries: opts.WindowEntries, CacheBytes: opts.CacheBytes})
 	b.guard = &b.mu
@@ -95,7 +98,7 @@ func CheckBucket(ctx context.Context, opts BucketOptions) (*Report, error) {
 		return nil, fmt.Errorf("%w: %s", ErrNoArchive, opts.Store.Name())
 	}
 	for _, step := range []func() error{b.checkIdentity, b.checkPointers, b.checkManifests, b.checkCheckpoints,
-		b.checkObjects, b.checkTiles, b.checkOrphans, b.checkConcurrentPublication} {
+		b.collectKeyUses, b.checkObjects, b.checkSubjectKeys, b.checkTiles, b.checkOrphans, b.checkConcurrentPublication} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -168,6 +171,9 @@ func (b *bucketChecker) classifyObject(o *objstore.Object) {
 		s.bytes += o.Size
 	case strings.HasPrefix(o.Key, objstore.TilePrefix):
 		b.classifyTile(o.Key)
+	case o.Key == keybackup.RecordName:
+		s.names[o.Key] = o.Size
+	case archive.IsWindowName(o.Key), strings.HasPrefix(o.Key, keybackup.Prefix):
 	case strings.HasPrefix(o.Key, objstore.ScratchPrefix):
 	default:
 		b.addNotice(KindForeign, o.Key, "move it elsewhere unless you put it here on purpose", "it is not part of the archive")

@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -35,6 +36,8 @@ func (c *checker) checkDirectory() error {
 			incomingDir, coldDir, cacheDir, keyStoreDir, discovery.StateName, signer.KeyFileName, signer.SourcesFileName:
 		case identity.TailDir, identity.FormerDir, identity.AdminKeyName, identity.LocationName:
 		case ownership.MarkPrefix + string(ownership.Archive), ownership.MarkPrefix + string(ownership.Keys):
+		case keybackup.StagedName:
+			c.addNotice(KindNote, c.path(name), "start the node with its master key", "the subject keys of the backup are not in the key store yet")
 		case identity.FailbackName:
 			c.addNotice(KindIdentity, c.path(name), "start the node to finish it", "a failback was interrupted, so files may be missing")
 		case bootstrap.RecordName:

@@ -73,6 +73,7 @@ type checker struct {
 	tree          *treeCheck
 	window        window
 	records       recordCheck
+	keyUses       *keyUses // nil unless a backup with subjects is checked
 	advice        advice
 	places        places
 	// names the section at an offset of the current segment; nil between segments

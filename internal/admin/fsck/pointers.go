@@ -189,7 +189,7 @@ func (b *bucketChecker) readManifest(name string) *manifest.State {
 func (b *bucketChecker) checkState() {
 	const lost = "the state needed to restore a cluster"
 	name := b.places.manifest
-	if _, err := manifest.CountKeyedWrites(b.state.Idempotency); err != nil {
+	if err := b.checkWindow(lost); err != nil {
 		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest, "invalid idempotency window: %v", err)
 	}
 	if _, ok := frontierRoot(b.state); !ok {
@@ -202,6 +202,25 @@ func (b *bucketChecker) checkState() {
 			b.addCorruption(KindManifest, name, 0, lostOf(s), remedyArchiveManifest, "the manifest lists no object for segment %s", idOf(s))
 		}
 	}
+}
+
+// checkWindow reports a part of the idempotency window that cannot be read. It returns an error if the
+// window is malformed.
+func (b *bucketChecker) checkWindow(lost string) error {
+	w, err := archive.ParseWindow(b.state.Idempotency)
+	if err != nil {
+		return err
+	}
+	whole, err := w.Read(b.ctx, b.store)
+	name := archive.WindowPrefix
+	if corrupt, ok := errors.AsType[*vfs.CorruptError](err); ok {
+		name = strings.TrimPrefix(corrupt.File, b.store.Name()+"/")
+	}
+	if b.reportReadError(KindManifest, name, lost, "run scribe backup --recheck, or restore the object from a copy", err) {
+		return nil
+	}
+	_, err = manifest.CountKeyedWrites(whole)
+	return err
 }
 
 // checkCheckpoints reads all checkpoints. Those up to the manifest's size are compared with the

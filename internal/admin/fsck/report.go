@@ -45,8 +45,10 @@ const (
 	// a checkpoint is missing, corrupt, or does not match the entries
 	KindCheckpoint = "checkpoint"
 	KindTile       = "tile" // a tile is missing or does not match the entries
-	maxFindings    = 1000
-	remedySegment  = "start the node if it is a cluster member: it replaces the file automatically; " +
+	// a backup lacks subject keys that its values need
+	KindSubjectKeys = "subject_keys"
+	maxFindings     = 1000
+	remedySegment   = "start the node if it is a cluster member: it replaces the file automatically; " +
 		"otherwise restore the file of the same name from a backup (segments are immutable)"
 	remedyLog = "restore the file from a backup of this same node; in a cluster, remove the member and " +
 		"rejoin it with an empty directory; never delete the file"

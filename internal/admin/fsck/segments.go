@@ -142,6 +142,7 @@ func (c *checker) verifySegment(t *sstable.Table, s *manifest.Segment, name stri
 		if e.Op == tlog.OpSegment {
 			c.records.add(e)
 		}
+		c.keyUses.add(e)
 		return leaf
 	})
 	if ctxErr := c.ctx.Err(); ctxErr != nil {

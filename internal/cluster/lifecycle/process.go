@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -29,7 +30,7 @@ type Host interface {
 	CloseNode(stop Stop)
 }
 
-// Options configures Begin. All fields but Logger and Now are required.
+// Options configures Begin. All fields but Logger, Now and OpenKeys are required.
 type Options struct {
 	Host Host
 	FS   vfs.FS
@@ -39,6 +40,8 @@ type Options struct {
 	WAL    wal.Options      // as in node.Options
 	Logger *slog.Logger     // the default discards all output
 	Now    func() time.Time // the default is time.Now
+	// OpenKeys opens the place of a backup's subject keys, if they are not in the backup.
+	OpenKeys keybackup.Opener
 }
 
 // A Process is the state that outlives a node but not a restart. It is not safe for concurrent use.

@@ -2,11 +2,13 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -56,7 +58,26 @@ func (p *Process) commitRestore(opts *node.Options) error {
 			return err
 		}
 	}
+	if err := p.stageKeys(opts); err != nil {
+		return err
+	}
 	return p.store.remember() // a restart must not mistake the backup for its own store
+}
+
+// stageKeys copies the subject keys of the backup into the data directory, from which the node adds them
+// to its key store.
+func (p *Process) stageKeys(opts *node.Options) error {
+	from := keybackup.Source{Place: p.opts.Config.Archive.RestoreKeysFrom, Open: p.opts.OpenKeys}
+	return p.opts.Host.AccessArchive(func(ctx context.Context) error {
+		staged, err := keybackup.Stage(ctx, opts.Tier.Store, opts.Restore, from, opts.FS, opts.Dir)
+		if errors.Is(err, keybackup.ErrUnavailable) {
+			return fmt.Errorf("%w; set archive.restore_keys_from to their location, or to %s", err, keybackup.None)
+		}
+		if problem := staged.Problem(); problem != "" {
+			p.opts.Logger.Warn(problem)
+		}
+		return err
+	})
 }
 
 // checkRestored rejects a data directory whose ledger differs from that of the archive to restore.

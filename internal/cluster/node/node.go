@@ -96,12 +96,13 @@ type Node struct {
 	commitHint        *commitHint
 
 	// Components that run a goroutine.
-	loop       *raftLoop
-	writer     *logWriter
-	applier    *applier
-	backfiller *backfiller
-	eraser     *eraser
-	cleaner    *logCleaner
+	loop        *raftLoop
+	writer      *logWriter
+	applier     *applier
+	backfiller  *backfiller
+	eraser      *eraser
+	keyRestorer *keyRestorer
+	cleaner     *logCleaner
 }
 
 // Ledger returns the applied state, for reading.

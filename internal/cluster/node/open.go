@@ -235,6 +235,7 @@ func (n *Node) startLoops() {
 	l.goroutines.Go(func() { l.runSteps(n.ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
 	l.goroutines.Go(func() { l.runSteps(n.BackfillStep, n.backfiller.wakeup, n.backfiller.pause) })
 	n.startKeepers()
+	n.keyRestorer.start(&n.opts, l, n.subjects)
 	n.eraser.start()
 	l.goroutines.Go(n.loop.run)
 	l.goroutines.Go(n.writer.run)

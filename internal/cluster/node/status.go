@@ -54,6 +54,7 @@ type statusReporter struct {
 	leaderStatus *leaderStatusExchange
 	eraser       *eraser
 	owners       *storeOwners
+	keyRestorer  *keyRestorer
 	backfiller   *backfiller
 }
 
@@ -74,7 +75,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 		LastIndex:    max(st.Last, r.log.LastIndex()),
 		TreeSize:     size,
 		Root:         root,
-		Ready:        r.health.isReady(),
+		Ready:        r.health.isReady() && r.keyRestorer.isSettled(),
 		Level:        st.Members.Level,
 		Regions:      r.regionView(),
 	}
@@ -82,7 +83,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
 	otherLedger, _ := r.failover.OtherLedger()
-	warning := cmp.Or(otherLedger, r.admission.warning(), r.owners.warning(), r.eraser.warning(), r.backfiller.warning())
+	warning := cmp.Or(otherLedger, r.admission.warning(), r.owners.warning(), r.keyRestorer.warning(), r.eraser.warning(), r.backfiller.warning())
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
 	out.WarningCode, out.Warning = warning.Code, warning.Message

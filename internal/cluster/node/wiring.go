@@ -98,6 +98,7 @@ func (n *Node) createComponents() {
 	n.indexChanger = &indexChanger{
 		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,
 	}
+	n.keyRestorer = newKeyRestorer(&n.opts)
 	n.eraser = &eraser{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, lifecycle: n.lifecycle,
 		keys: n.subjects,
@@ -125,7 +126,8 @@ func (n *Node) createComponents() {
 		detector: &n.detector, copier: n.copier, tier: n.tier, failover: n.failover,
 		regions: n.regions, net: n.net, clock: n.clock, identity: n.identity, health: n.health,
 		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, eraser: n.eraser, owners: n.owners,
-		backfiller: n.backfiller,
+		keyRestorer: n.keyRestorer,
+		backfiller:  n.backfiller,
 	}
 
 	// The goroutines.

@@ -298,6 +298,7 @@ type Policy struct {
 type Archive struct {
 	RestoreFrom       string // URL; see Tier.At
 	ContinueInArchive bool   // the tier is also RestoreFrom, so the ledger continues writing to that archive
+	RestoreKeysFrom   string // URL of the subject keys, or "none"; empty for the place that the backup records
 	RestoreFetch      bool   // fetch every segment before serving
 	ReadOnly          bool   // serve Bucket and reject writes
 	Bucket            string // URL

@@ -345,6 +345,9 @@ func archiveFields(c *Archive) []field {
 		{key: "archive.restore_from", flag: "restore-from", to: bucketValue{&c.RestoreFrom},
 			help: "bucket from which to restore an empty data directory; never written to unless it is " +
 				"also configured as the tier"},
+		{key: "archive.restore_keys_from", to: bucketValue{&c.RestoreKeysFrom},
+			help: "bucket with the subject keys of archive.restore_from, if they have moved since the backup; " +
+				"none restores without them"},
 		{key: "archive.restore_fetch", flag: "restore-fetch", to: boolValue{&c.RestoreFetch},
 			help: "download every segment before serving, instead of reading segments from the bucket"},
 		{key: "archive.read_only", flag: "read-only", to: boolValue{&c.ReadOnly},

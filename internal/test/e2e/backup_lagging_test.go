@@ -42,8 +42,8 @@ func TestBackupOfLaggingMember(t *testing.T) {
 	s.put("c", "1")
 	later, state := s.snapshotFiles()
 	maps.Copy(files, later)
-	state.Segments = append(unmerged.Segments, state.Segments[1:]...)
-	if err := state.Validate(); err != nil || len(state.Segments) != 3 || len(state.Recorded) != 1 {
+	state.Segments = append(unmerged.Segments[:2], state.Segments[1:]...)
+	if err := state.Validate(); err != nil || len(state.Segments) != 4 || len(state.Recorded) != 2 {
 		t.Fatalf("%v: %+v", err, state)
 	}
 	files["manifest"] = state.Encode()

@@ -152,10 +152,10 @@ func TestBackupCopiesWhatIsMissing(t *testing.T) {
 				return r
 			}
 			s.seal()
-			copies(len(s.segments()) - there)
+			copies(len(s.segments()) + 1 - there) // and one with the record of the last
 			copies(0)
 			s.del("k001")
-			copies(1)
+			copies(2)
 
 			dir, names := t.TempDir(), place.segmentNames(t)
 			place.replace(t, names[1], nil)
@@ -254,10 +254,13 @@ func TestBackupLifecycle(t *testing.T) {
 		t.Fatal("the backup has changed")
 	}
 
-	if next := place.runJSON(t, of(r)...); next.Copied != 1 {
+	place.wantExit(t, 1, "is running at "+s.url(""), of(r)...)
+	s.stop()
+	if next := place.runJSON(t, of(r)...); next.Copied != 2 {
 		t.Errorf("extending the backup from the restored ledger: %+v", next)
 	}
 	before = fingerprintDir(t, folder)
+	s = start(t, options{dir: s.dir, env: smallFiles()})
 	s.fill("two")
 	if place.wantExit(t, 1, "diverged", of(s)...); !maps.Equal(before, fingerprintDir(t, folder)) {
 		t.Fatal("a diverged ledger changed the backup")

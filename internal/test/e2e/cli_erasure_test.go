@@ -31,7 +31,7 @@ func TestCLIErasure(t *testing.T) {
 	check(`scribe verify p/3 --key ledger.key --latest --value secret --save latest.json`, 0, "without values")
 	check(`scribe verify p/3 --key ledger.key --latest --value public --save latest.json`, 5, "commitment")
 	check(`scribe evidence --prefix p/ -o before.json; scribe verify --proof before.json --key ledger.key p/3 --value secret`, 0, "verified")
-	check(`scribe backup ./backup; scribe subject backup keys.ndjson`, 0, "also run scribe subject backup")
+	check(`scribe backup ./backup; scribe subject backup keys.ndjson`, 0, "2 copied, 0 removed as erased")
 
 	check(`scribe erase ada`, 1, "permanently erases 3 values (under 2 keys, such as p/3) of the subject ada; nothing was changed")
 	check(`scribe erase Ada --yes`, 3, "subject_not_found")

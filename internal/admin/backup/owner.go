@@ -1,0 +1,221 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// The limits that keep an owner record small.
+const (
+	maxEndpoints     = 16
+	maxEndpointBytes = 300
+)
+
+// OwnerOptions determines whether a backup may use a location that another cluster has used.
+type OwnerOptions struct {
+	// TakeOver makes the ledger's cluster the only owner, even if the backup has another history.
+	TakeOver bool
+	// Endpoints returns the URLs at which the cluster responds, given its members' HTTP addresses.
+	// FindCluster returns one of the URLs at which a cluster responds now, or "". Both may be nil.
+	Endpoints   func(members []string) []string
+	FindCluster func(ctx context.Context, cluster string, urls []string) string
+}
+
+// A HistoryError reports a problem that OwnerOptions.TakeOver overrides.
+type HistoryError struct{ error }
+
+func (e *HistoryError) Unwrap() error { return e.error }
+
+// claimStores makes the snapshot's cluster the owner of the backup and, with hasKeys, of the place of
+// its keys. It changes neither unless it may own both.
+func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys bool) error {
+	if from.Cluster == "" {
+		status, err := t.Client.Status(ctx)
+		if err != nil {
+			return fmt.Errorf("identify the node's cluster: %w", err)
+		}
+		from.Cluster = status.ClusterID
+	}
+	stores := []objstore.Store{t.store}
+	if hasKeys {
+		if t.keys.openErr != nil {
+			return t.keys.openErr
+		}
+		if err := t.keys.checkPlace(ctx); err != nil {
+			return err
+		}
+		stores = append(stores, t.keys.copy.Store())
+	}
+	claims := make([]claim, len(stores))
+	for i, store := range stores {
+		var err error
+		if claims[i], err = readClaim(ctx, store, t.Owner.TakeOver); err != nil {
+			return err
+		}
+		// The record of a place that the backup already uses may have been lost.
+		if isKnown := i == 0 && t.before != nil || i > 0 && t.keys.was.Format != 0 && t.keys.was.Place == t.keys.next.Place; !isKnown {
+			if err := claims[i].rejectUnrecordedUse(ctx, from); err != nil {
+				return err
+			}
+		}
+		if i == 0 && t.before != nil {
+			claims[i].inferOwner(t.before, &t.Owner)
+		}
+		if err := claims[i].decide(ctx, from, &t.Owner); err != nil {
+			return err
+		}
+	}
+	if hasKeys {
+		if err := t.keys.checkDeletion(ctx); err != nil {
+			return err
+		}
+	}
+	for i := range claims {
+		if err := claims[i].write(ctx); err != nil {
+			return err
+		}
+		t.keepsFormer = t.keepsFormer || claims[i].next.KeepsFormer
+	}
+	return nil
+}
+
+// A claim is the owner record that a backup will write to one of its stores.
+type claim struct {
+	store      objstore.Store
+	was, next  ownership.Record
+	isInferred bool // the store has no record, and was describes the cluster of its publication
+}
+
+// readClaim returns an error if store has another use than a backup's.
+func readClaim(ctx context.Context, store objstore.Store, takeOver bool) (c claim, err error) {
+	c.store = store
+	err = new(objstore.Retry).Do(ctx, func(ctx context.Context) (err error) {
+		c.was, err = ownership.Read(ctx, store)
+		return err
+	})
+	switch {
+	case vfs.IsCorrupt(err) && !takeOver:
+		return c, &HistoryError{fmt.Errorf("%s/%s names no valid owner", store.Name(), objstore.OwnerName)}
+	case vfs.IsCorrupt(err), errors.Is(err, ownership.ErrNoRecord):
+		return c, nil
+	case err == nil && c.was.Kind != ownership.Backup:
+		return c, otherUseError(store, c.was.Kind, c.was.Cluster)
+	}
+	return c, err
+}
+
+func otherUseError(store objstore.Store, kind ownership.Kind, cluster string) error {
+	noun := kind.Noun()
+	if kind == ownership.Archive {
+		noun = "cold tier"
+	}
+	return fmt.Errorf("%s is the %s of cluster %.64s, or a copy of it; use a separate location for the backup", store.Name(), noun, cluster)
+}
+
+// rejectUnrecordedUse returns an error if a store without an owner record is a cold tier or a key store.
+// Those get their record after the cluster's first start, and only from identity.LevelStores on.
+func (c *claim) rejectUnrecordedUse(ctx context.Context, from *sourceInfo) error {
+	if c.was.Cluster != "" {
+		return nil
+	}
+	page, err := c.store.List(ctx, "keyring/", "", 1)
+	switch name := absoluteName(c.store.Name()); {
+	case err != nil:
+		return err
+	case len(page.Objects) > 0:
+		return fmt.Errorf("%s is a key store; use a separate location for the backup", c.store.Name())
+	case name == from.KeyStore:
+		return otherUseError(c.store, ownership.Keys, from.Cluster)
+	case name == from.Archive:
+		return otherUseError(c.store, ownership.Archive, from.Cluster)
+	}
+	return nil
+}
+
+// absoluteName returns the name of a store, with an absolute path if it is a folder.
+func absoluteName(name string) string {
+	if dir, ok := strings.CutPrefix(name, "dir:"); ok {
+		if dir, err := filepath.Abs(dir); err == nil {
+			return "dir:" + dir
+		}
+	}
+	return name
+}
+
+// inferOwner treats the cluster that published p as the owner of a backup that has no record.
+func (c *claim) inferOwner(p *archive.Published, o *OwnerOptions) {
+	signing, err := sign.Decode(p.State.Setting("signing"))
+	if c.was.Cluster != "" || err != nil || signing == nil {
+		return
+	}
+	c.was.Ledger, c.was.Cluster, c.isInferred = p.Identity.LedgerID, signing.Cluster, true
+	if o.Endpoints != nil {
+		c.was.Endpoints = o.Endpoints(httpAddrs(p.State))
+	}
+}
+
+// httpAddrs returns the HTTP addresses of a state's members.
+func httpAddrs(s *manifest.State) (addrs []string) {
+	members, _ := raft.ParseMembership(s.Members) // only a search for the cluster uses them
+	for _, m := range members.Members {
+		addrs = append(addrs, m.HTTPAddr)
+	}
+	return addrs
+}
+
+// decide sets the record with which the cluster of from owns the store, or returns the reason why it
+// must not.
+func (c *claim) decide(ctx context.Context, from *sourceInfo, o *OwnerOptions) error {
+	was := &c.was
+	c.next = ownership.Record{Kind: ownership.Backup, Ledger: from.LedgerID, Cluster: from.Cluster, Previous: was.Previous,
+		KeepsFormer: was.KeepsFormer && !o.TakeOver, IsReader: from.NotOwner != ""}
+	if o.Endpoints != nil {
+		urls := slices.DeleteFunc(o.Endpoints(from.members), func(url string) bool { return len(url) > maxEndpointBytes })
+		c.next.Endpoints = slices.Compact(slices.Sorted(slices.Values(urls[:min(len(urls), maxEndpoints)])))
+	}
+	isOther := was.Cluster != "" && was.Cluster != from.Cluster
+	if isOther {
+		c.next.Previous, c.next.KeepsFormer = was.Cluster, !o.TakeOver
+	}
+	switch {
+	case was.Cluster != "" && was.Ledger != from.LedgerID:
+		return fmt.Errorf("%s is the backup location of ledger %.64s, and not of ledger %.64s; use another location", c.store.Name(), was.Ledger, from.LedgerID)
+	case o.TakeOver:
+		return nil
+	case from.NotOwner != "" && was.Cluster != "" && (isOther || !was.IsReader): // a clone may have a backup of its own
+		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this cluster may be a copy of it: %.500s", c.store.Name(), was.Cluster, from.NotOwner)}
+	case isOther && o.FindCluster != nil:
+		if url := o.FindCluster(ctx, was.Cluster, was.Endpoints[:min(len(was.Endpoints), maxEndpoints)]); url != "" {
+			return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, which is running at %.300s", c.store.Name(), was.Cluster, url)}
+		}
+	}
+	return nil
+}
+
+// write stores the record if it has changed.
+func (c *claim) write(ctx context.Context) error {
+	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader &&
+		slices.Equal(c.was.Endpoints, c.next.Endpoints) {
+		return nil
+	}
+	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {
+		_, err := ownership.Write(ctx, c.store, c.was, c.next)
+		return err
+	})
+	if errors.Is(err, objstore.ErrChanged) {
+		return retryError{err}
+	}
+	return err
+}

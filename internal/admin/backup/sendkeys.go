@@ -1,0 +1,110 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"iter"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+const (
+	// A keys file is sent once it has keysFileBytes, or after keysInterval even if it is empty. The
+	// client would give up on a node that is silent while it lists a large key store.
+	keysFileBytes = 256 << 10
+	keysInterval  = 5 * time.Second
+)
+
+// sendKeys sends the objects of the key store that the backup lacks. It reports false if it has sent
+// the file "error" instead.
+func (s *Snapshot) sendKeys(ctx context.Context, out sender, flush func() error, r client.BackupRequest) (bool, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var reader errgroup.Group
+	defer func() { _ = reader.Wait() }() // its error is handled below, unless sending has failed
+	defer cancel()
+	objects := make(chan subject.Object)
+	reader.Go(func() error {
+		defer close(objects)
+		for o, err := range s.keyObjects(ctx, r) {
+			if err != nil {
+				return err
+			}
+			select {
+			case objects <- o:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+		return nil
+	})
+	ticker := time.NewTicker(keysInterval)
+	defer ticker.Stop()
+	var file bytes.Buffer
+	for more := true; more; {
+		var o subject.Object
+		select {
+		case o, more = <-objects:
+			if more && json.NewEncoder(&file).Encode(o) == nil && file.Len() < keysFileBytes {
+				continue
+			}
+		case <-ticker.C:
+		}
+		if err := errors.Join(out.writeFile(keysFile, file.Bytes()), out.Flush(), flush()); err != nil {
+			return false, err
+		}
+		file.Reset()
+	}
+	if err := reader.Wait(); err != nil {
+		return false, out.writeFile(errorFile, []byte(err.Error()))
+	}
+	return true, out.writeFile(keysEndFile, nil)
+}
+
+// keyObjects yields what the backup lacks of the key store, and then the tombstones that it lacks for
+// the ledger's erasures. A key store that was itself restored may not have those.
+func (s *Snapshot) keyObjects(ctx context.Context, r client.BackupRequest) iter.Seq2[subject.Object, error] {
+	return func(yield func(subject.Object, error) bool) {
+		if s.keys == nil {
+			yield(subject.Object{}, errors.New("it has no erasure.master_key_file"))
+			return
+		}
+		has := subject.ParseDigests(r.KeyDigests)
+		for o, err := range s.keys.BackupExcept(ctx, has, s.ledger.NeededKeys(ctx, r.KeysFrom), s.ledger.IsKeyNeeded) {
+			if !yield(o, err) || err != nil {
+				return
+			}
+		}
+		if err := eachErasure(s.ledger, func(o subject.Object) bool { return has.Contains(o.Name) || yield(o, nil) }); err != nil {
+			yield(subject.Object{}, err)
+		}
+	}
+}
+
+// eachErasure passes a tombstone for each erased subject to yield.
+func eachErasure(l *ledger.Ledger, yield func(subject.Object) bool) error {
+	statuses, err := l.Scan(ledger.ScanOptions{Prefix: []byte(system.StatusPrefix), AsOf: l.NextSeq() - 1})
+	if err != nil {
+		return err
+	}
+	defer statuses.Close()
+	for statuses.Next() {
+		id, ok := erasure.ParseStatusKey(statuses.Entry().Key)
+		if !ok {
+			continue // erasure.StoreKey
+		}
+		status, err := erasure.ParseStatus(statuses.Entry().Value)
+		if err != nil || status.Erased > 0 && !yield(subject.Tombstone(id, status.Erased)) {
+			return err
+		}
+	}
+	return statuses.Err()
+}

@@ -1,0 +1,107 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+const (
+	// keyRestoreTries is the number of failed attempts after which a node serves without its restored
+	// keys. Further attempts follow, with pauses of up to maxKeyRestorePause.
+	keyRestoreTries    = 4
+	minKeyRestorePause = 100 * time.Millisecond
+	maxKeyRestorePause = 10 * time.Second
+)
+
+// keyRestorer moves the subject keys that a restore has staged in the data directory into the key
+// store. Its writes are subject to the store's ownership like any others. It is safe for concurrent use.
+type keyRestorer struct {
+	// settled is closed once the keys are restored, or the node has stopped waiting for them.
+	settled chan struct{}
+	failure atomic.Pointer[error] // why the keys are still staged, or nil
+}
+
+// newKeyRestorer returns a keyRestorer that is settled unless it has work.
+func newKeyRestorer(opts *Options) *keyRestorer {
+	r := &keyRestorer{settled: make(chan struct{})}
+	if opts.Manual || opts.KeyStore == nil || !keybackup.IsStaged(opts.FS, opts.Dir) {
+		close(r.settled)
+	}
+	return r
+}
+
+// KeysRestored returns a channel that is closed unless the node is waiting for the subject keys of a
+// restore to reach its key store.
+func (n *Node) KeysRestored() <-chan struct{} { return n.keyRestorer.settled }
+
+func (r *keyRestorer) isSettled() bool {
+	select {
+	case <-r.settled:
+		return true
+	default:
+		return false
+	}
+}
+
+// start restores the keys once the node has caught up. keys is nil without a key store.
+func (r *keyRestorer) start(opts *Options, l *lifecycle, keys *subject.Keys) {
+	if keys == nil && keybackup.IsStaged(opts.FS, opts.Dir) {
+		r.failure.Store(&nodeapi.ErrNoErasure)
+	}
+	if r.isSettled() {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	l.goroutines.Go(func() {
+		<-l.ended
+		cancel()
+	})
+	l.goroutines.Go(func() {
+		select {
+		case <-l.ready:
+			r.run(ctx, opts, l, keys)
+		case <-ctx.Done():
+		}
+	})
+}
+
+func (r *keyRestorer) run(ctx context.Context, opts *Options, l *lifecycle, keys *subject.Keys) {
+	for try, pause := 1, minKeyRestorePause; ; try, pause = try+1, min(2*pause, maxKeyRestorePause) {
+		restored, err := keys.RestoreMissing(ctx, keybackup.ReadStaged(opts.FS, opts.Dir))
+		if err == nil {
+			err = keybackup.RemoveStaged(opts.FS, opts.Dir)
+		}
+		switch {
+		case err == nil:
+			r.failure.Store(nil)
+			opts.Logger.Info("the key store has the subject keys of the backup", "objects_added", restored)
+		case try >= keyRestoreTries && !errors.Is(err, context.Canceled):
+			r.failure.Store(&err)
+			opts.Logger.Warn("cannot restore the subject keys of the backup", "error", err, "retry_in", pause)
+		}
+		if (err == nil || try == keyRestoreTries) && !r.isSettled() {
+			close(r.settled)
+		}
+		if err == nil || !l.sleep(pause) {
+			return
+		}
+	}
+}
+
+// warning reports keys that are still staged. No erasure reaches them there.
+func (r *keyRestorer) warning() condition.Report {
+	cause := r.failure.Load()
+	if cause == nil {
+		return condition.Report{}
+	}
+	return condition.Report{Code: condition.KeyStoreUnavailable, Message: fmt.Sprintf(
+		"the subject keys of the backup are still in the file %s of the data directory: %v", keybackup.StagedName, *cause)}
+}
