@@ -1,0 +1,318 @@
+package embedded
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/fsck"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// A backupSite is a ledger with a master key, and the location of its backup.
+type backupSite struct {
+	*client.Client
+	t                 *testing.T
+	dir, master, dest string
+}
+
+func newBackupSite(t *testing.T) *backupSite {
+	t.Parallel()
+	s := &backupSite{t: t, dir: t.TempDir(), master: filepath.Join(t.TempDir(), "master.key"), dest: t.TempDir()}
+	testkit.NoError(t, os.WriteFile(s.master, []byte(strings.Repeat("A", 43)+"=\n"), 0o600))
+	s.Client = mustOpen(t, s.dir, WithMasterKeyFile(s.master))
+	return s
+}
+
+// write puts a value for each subject, under the subject's name.
+func (s *backupSite) write(subjects ...string) {
+	s.t.Helper()
+	for _, name := range subjects {
+		_, err := s.Put(s.t.Context(), name, []byte("of "+name), client.PutOptions{Subject: name})
+		testkit.NoError(s.t, err)
+	}
+}
+
+func (s *backupSite) erase(name string) {
+	s.t.Helper()
+	_, err := s.Erase(s.t.Context(), client.Subject{Name: name})
+	testkit.NoError(s.t, err)
+}
+
+// backUp takes a backup, which must pass fsck.
+func (s *backupSite) backUp(opts BackupOptions) BackupInfo {
+	s.t.Helper()
+	info, err := Backup(s.t.Context(), s.Client, s.dest, opts)
+	testkit.NoError(s.t, err)
+	if r := s.check(); !r.Clean {
+		s.t.Fatalf("the backup is not clean: %+v", r.Findings)
+	}
+	return info
+}
+
+func (s *backupSite) wantBackupError(opts BackupOptions, text string) {
+	s.t.Helper()
+	_, err := Backup(s.t.Context(), s.Client, s.dest, opts)
+	wantError(s.t, err, text)
+}
+
+func (s *backupSite) check() *fsck.Report {
+	s.t.Helper()
+	store, err := openFolder(s.dest, true)
+	testkit.NoError(s.t, err)
+	r, err := fsck.CheckBucket(s.t.Context(), fsck.BucketOptions{Store: store, Keys: keybackup.Source{Open: folderOpener(true)}})
+	testkit.NoError(s.t, err)
+	return r
+}
+
+func (s *backupSite) wantFinding(kind string) {
+	s.t.Helper()
+	r := s.check()
+	for _, f := range r.Findings {
+		if f.Kind == kind && f.Severity == fsck.Damage {
+			return
+		}
+	}
+	s.t.Fatalf("fsck found no %s: %+v", kind, r.Findings)
+}
+
+// restore opens a restored ledger, which must have the values of the given subjects.
+func (s *backupSite) restore(subjects ...string) *backupSite {
+	s.t.Helper()
+	r := &backupSite{t: s.t, dir: s.t.TempDir(), master: s.master, dest: s.dest}
+	_, err := Restore(s.t.Context(), s.dest, r.dir, RestoreOptions{})
+	testkit.NoError(s.t, err)
+	r.Client = mustOpen(s.t, r.dir, WithMasterKeyFile(s.master))
+	for _, name := range subjects {
+		wantValue(s.t, r.Client, name, "of "+name)
+	}
+	if _, err := os.Stat(filepath.Join(r.dir, keybackup.StagedName)); !errors.Is(err, fs.ErrNotExist) {
+		s.t.Errorf("the restored directory keeps a second copy of the keys: %v", err)
+	}
+	return r
+}
+
+// keyFiles returns the files of the subject keys in a key store or in a backup's copy.
+func keyFiles(t *testing.T, dir string) (names []string) {
+	all, err := filepath.Glob(filepath.Join(dir, "subjects/*/*/*"))
+	testkit.NoError(t, err)
+	for _, name := range all {
+		if !strings.HasSuffix(name, "-erased") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (s *backupSite) keysDir() string { return filepath.Join(s.dest, keybackup.Prefix) }
+
+func (s *backupSite) wantKeyFiles(dir string, n int) {
+	s.t.Helper()
+	if files := keyFiles(s.t, dir); len(files) != n {
+		s.t.Fatalf("%s has %d keys, want %d", dir, len(files), n)
+	}
+}
+
+func TestBackupFollowsSubjectKeys(t *testing.T) {
+	s := newBackupSite(t)
+	s.write("ada", "bob")
+	s.backUp(BackupOptions{})
+	s.write("eve")
+	s.erase("ada")
+	s.wantKeyFiles(s.keysDir(), 2)
+	if info := s.backUp(BackupOptions{}); info.SubjectKeys != 2 {
+		t.Errorf("%+v, want 2 keys", info)
+	}
+	s.wantKeyFiles(s.keysDir(), 2)
+	r := s.restore("bob", "eve")
+	if _, err := r.Get(t.Context(), "ada", client.GetOptions{}); !client.IsCode(err, client.CodeErased) {
+		t.Errorf("the erased value: %v", err)
+	}
+
+	// The backup keeps a key that the key store loses, and replaces one that it loses itself.
+	own := keyFiles(t, filepath.Join(s.dir, "subject-keys"))
+	testkit.NoError(t, errors.Join(os.Rename(own[0], own[0]+".gone"), os.Remove(keyFiles(t, s.keysDir())[1])))
+	s.wantFinding(fsck.KindSubjectKeys)
+	_, _ = Backup(t.Context(), s.Client, s.dest, BackupOptions{}) // it may report the key store's loss
+	testkit.NoError(t, os.Rename(own[0]+".gone", own[0]))
+	s.backUp(BackupOptions{})
+	testkit.NoError(t, os.WriteFile(keyFiles(t, s.keysDir())[0], []byte("rotten"), 0o600))
+	s.wantFinding(fsck.KindSubjectKeys)
+	s.backUp(BackupOptions{Recheck: true})
+	s.restore("bob", "eve")
+}
+
+func TestBackupFailsWithoutANeededKey(t *testing.T) {
+	s := newBackupSite(t)
+	s.write("ada")
+	testkit.NoError(t, os.Remove(keyFiles(t, filepath.Join(s.dir, "subject-keys"))[0]))
+	s.wantBackupError(BackupOptions{}, "lacks a key")
+	s.backUp(BackupOptions{NoSubjectKeys: true})
+	if info, err := Restore(t.Context(), s.dest, t.TempDir(), RestoreOptions{}); err != nil || len(info.Warnings) != 1 {
+		t.Errorf("restore of a backup without keys: %+v, %v", info, err)
+	}
+	s.wantBackupError(BackupOptions{}, "lacks a key") // although the entry is not new
+
+	// An earlier version wrote neither keys nor their record.
+	testkit.NoError(t, errors.Join(os.RemoveAll(s.keysDir()), os.Remove(filepath.Join(s.dest, keybackup.RecordName))))
+	s.wantFinding(fsck.KindSubjectKeys)
+}
+
+func TestBackupKeysInAnotherPlace(t *testing.T) {
+	s := newBackupSite(t)
+	s.write("ada", "bob")
+	s.backUp(BackupOptions{})
+	s.backUp(BackupOptions{SubjectKeysDir: s.keysDir()}) // the same place by another name
+	s.wantKeyFiles(s.keysDir(), 2)
+	s.wantBackupError(BackupOptions{SubjectKeysDir: filepath.Join(s.dir, "subject-keys")}, "key store")
+	s.wantBackupError(BackupOptions{SubjectKeysDir: s.dest}, "a location of their own")
+
+	place := filepath.Join(t.TempDir(), "keys")
+	s.backUp(BackupOptions{SubjectKeysDir: place})
+	s.wantKeyFiles(s.keysDir(), 0)
+	s.erase("ada")
+	s.backUp(BackupOptions{})
+	s.wantKeyFiles(place, 1)
+	s.restore("bob")
+
+	testkit.NoError(t, os.Rename(place, place+".moved"))
+	_, err := Restore(t.Context(), s.dest, t.TempDir(), RestoreOptions{})
+	wantError(t, err, "SubjectKeysDir")
+	if info, err := Restore(t.Context(), s.dest, t.TempDir(), RestoreOptions{SubjectKeysDir: place + ".moved"}); err != nil || info.SubjectKeys != 1 {
+		t.Errorf("%+v, %v", info, err)
+	}
+}
+
+func TestBackupChangesOwner(t *testing.T) {
+	s := newBackupSite(t)
+	s.write("ada", "bob")
+	s.backUp(BackupOptions{})
+	r := s.restore("ada", "bob")
+	r.write("eve")
+	if info := r.backUp(BackupOptions{}); len(info.Warnings) != 1 {
+		t.Errorf("the first backup of a restored ledger: %+v", info)
+	}
+	r.erase("ada")
+	r.wantBackupError(BackupOptions{}, "TakeOver")
+	r.wantKeyFiles(r.keysDir(), 3)
+	r.backUp(BackupOptions{TakeOver: true})
+	r.wantKeyFiles(r.keysDir(), 2)
+
+	s.write("zoe")
+	s.wantBackupError(BackupOptions{}, "TakeOver")
+	s.backUp(BackupOptions{TakeOver: true})
+	s.restore("ada", "bob", "zoe")
+}
+
+// A backup proves all its writes even if others are in flight, and its segments can be extended.
+func TestBackupProvesConcurrentWrites(t *testing.T) {
+	s := newBackupSite(t)
+	stop := make(chan struct{})
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer close(stop)
+	put(t, s.Client, "first", "v")
+	for w := range 4 {
+		writers.Go(func() {
+			for i := 0; ; i++ {
+				select {
+				case <-stop:
+					return
+				default:
+				}
+				if _, err := s.Put(t.Context(), fmt.Sprint(w, "/", i), nil, client.PutOptions{}); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	for range 4 {
+		s.backUp(BackupOptions{})
+		store, err := openFolder(s.dest, true)
+		testkit.NoError(t, err)
+		a, err := readonly.Open(t.Context(), store, readonly.Options{Interval: -1})
+		testkit.NoError(t, err)
+		p, err := a.ProveRange(ledger.RangeProofOptions{Keys: 1, Bytes: 1 << 20}, nil)
+		testkit.NoError(t, errors.Join(err, a.Close()))
+		segments := a.Published().State.Segments
+		if last := segments[len(segments)-1]; p.AsOf != last.FirstSeq || last.MinKey != nil {
+			t.Fatalf("proofs cover %d entries, and the last segment is %+v", p.AsOf, last)
+		}
+	}
+	r := s.restore()
+	put(t, r.Client, "later", "v")
+	wantValue(t, r.Client, "first", "v")
+	r.backUp(BackupOptions{})
+}
+
+// The backup of an idle ledger ends where its newest checkpoint does, also after a compaction.
+func TestBackupOfIdleLedgerHasAllEntries(t *testing.T) {
+	s := newBackupSite(t)
+	for i := range 10 {
+		put(t, s.Client, fmt.Sprint(i), "v")
+		info, err := Backup(t.Context(), s.Client, s.dest, BackupOptions{})
+		testkit.NoError(t, err)
+		wantValue(t, s.Client, "0", "v")
+		if status, err := s.Status(t.Context()); err != nil || status.TreeSize != info.Entries {
+			t.Fatalf("the backup has %d entries, and the ledger %+v, %v", info.Entries, status, err)
+		}
+	}
+}
+
+func TestBackupSharesTheIdempotencyWindow(t *testing.T) {
+	s := newBackupSite(t)
+	parts := func() []string {
+		names, err := filepath.Glob(filepath.Join(s.dest, "windows/*"))
+		testkit.NoError(t, err)
+		return names
+	}
+	const writers, each = 64, 128 // fewer than four parts have a probability of 10^-10
+	var group sync.WaitGroup
+	retry := func(c *client.Client, w, i int) client.Receipt {
+		r, err := c.Put(t.Context(), "k", nil, client.PutOptions{IdempotencyKey: fmt.Sprint(w, "/", i)})
+		if err != nil {
+			t.Error(err)
+		}
+		return r
+	}
+	for w := range writers {
+		group.Go(func() {
+			for i := range each {
+				retry(s.Client, w, i)
+			}
+		})
+	}
+	group.Wait()
+	s.backUp(BackupOptions{})
+	before := parts()
+	put(t, s.Client, "one", "more")
+	s.backUp(BackupOptions{PruneAfter: 1})
+	if after := parts(); len(before) < 3 || len(after) < len(before) || len(after) > len(before)+1 {
+		t.Fatalf("the window had %d parts, and has %d after one write", len(before), len(after))
+	}
+
+	testkit.NoError(t, os.Remove(before[0]))
+	s.wantFinding(fsck.KindManifest)
+	_, err := Restore(t.Context(), s.dest, t.TempDir(), RestoreOptions{})
+	wantError(t, err, "idempotency window")
+	s.backUp(BackupOptions{})
+
+	testkit.NoError(t, os.Remove(filepath.Join(s.dest, "ledger.json")))
+	r := s.restore()
+	for i := range each {
+		if was, is := retry(s.Client, 0, i), retry(r.Client, 0, i); is.Seq != was.Seq {
+			t.Fatalf("a retry of entry %d has become entry %d", was.Seq, is.Seq)
+		}
+	}
+	s.backUp(BackupOptions{})
+}
