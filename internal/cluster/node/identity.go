@@ -196,5 +196,12 @@ func (s *identityStore) isRestoredFrom(latest *archive.Latest) bool {
 // if the cluster was restored from exactly this publication. It is also allowed if the cluster's
 // members belonged to the cluster that owns the archive.
 func (s *identityStore) canTakeOver(latest *archive.Latest) bool {
-	return s.isRestoredFrom(latest) || slices.Contains(s.record.Former(), latest.Owner.Cluster)
+	return s.isRestoredFrom(latest) || s.descendsFrom(latest.Owner.Cluster)
+}
+
+// descendsFrom reports whether recoveries or failovers have made this cluster out of another. A
+// member that has failed back knows all but the last failover only from EarlierFailovers.
+func (s *identityStore) descendsFrom(cluster string) bool {
+	return slices.Contains(s.record.Former(), cluster) ||
+		slices.ContainsFunc(s.record.EarlierFailovers, func(f *identity.Failover) bool { return f.Former == cluster })
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -49,7 +48,7 @@ func (n *Node) openOwners() {
 		RootAt:  func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
 		HasReplaced: func(cluster string) bool {
 			f := n.identity.record.Failover
-			return f != nil && f.Cluster == n.ClusterID() && slices.Contains(n.identity.record.Former(), cluster)
+			return f != nil && f.Cluster == n.ClusterID() && n.identity.descendsFrom(cluster)
 		},
 		IsVoid: func(cluster string) bool { return n.failover.IsVoidCluster(cluster) },
 	}
