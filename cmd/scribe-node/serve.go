@@ -20,7 +20,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
@@ -328,16 +327,13 @@ func (p *process) shutdown(serves bool) error {
 			cancel()
 		}
 	}()
-	var left node.Remainder
-	if p.node != nil {
-		left = p.node.Retire(ctx)
-	}
+	isLast := p.node != nil && !p.node.Retire(ctx)
 	if err := p.server.Shutdown(ctx); err != nil {
 		p.logs.Warn("aborted in-flight requests", "error", err)
 		p.server.Close()
 	}
-	if serves && p.node != nil {
-		p.node.PublishBeforeStop(ctx, left)
+	if serves && isLast {
+		p.node.PublishBeforeStop(ctx)
 	}
 	closed := make(chan error, 1)
 	go func() { closed <- p.closeAll() }()

@@ -3,8 +3,10 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -13,44 +15,23 @@ import (
 // archiveReadTimeout limits reading the size of the archive during a stop.
 const archiveReadTimeout = time.Second
 
-// Remainder is what remains of a cluster when one member stops.
-type Remainder uint8
-
-const (
-	// QuorumRemains means that the other voters continue.
-	QuorumRemains Remainder = iota
-	// QuorumEnds means that the cluster has a quorum, but only until the stop.
-	QuorumEnds
-	// QuorumLost means that the cluster has no quorum even now.
-	QuorumLost
-)
-
-// remainder returns what remains of the cluster without this node. A change of leader makes the
-// result unreliable for an election timeout.
-func (n *Node) remainder() Remainder {
-	st := n.status.Load()
-	staying, running := make(map[uint64]bool), map[uint64]bool{n.opts.NodeID: true}
+// hasQuorumWithoutSelf reports whether a quorum of voters continues once this node has stopped. For
+// an election timeout after a change of leader, a follower may wrongly report false.
+func (n *Node) hasQuorumWithoutSelf() bool {
+	st, staying := n.status.Load(), make(map[uint64]bool)
 	peers, _ := n.reporter.leaderStatus.peerStatus(st)
+	draining := n.reporter.detector.Draining()
 	for _, p := range peers {
-		if p.ID != n.opts.NodeID && p.Active {
-			staying[p.ID], running[p.ID] = true, true
-		}
+		staying[p.ID] = p.ID != n.opts.NodeID && p.Active && !slices.Contains(draining, p.ID)
 	}
-	switch {
-	case st.Members.Tally(staying) == raft.VoteWon:
-		return QuorumRemains
-	case st.Members.Tally(running) == raft.VoteWon:
-		return QuorumEnds
-	}
-	return QuorumLost
+	return st.Members.Tally(staying) == raft.VoteWon
 }
 
-// PublishBeforeStop brings the archive up to date if no cluster remains to do so. It seals, uploads
-// and publishes until ctx is done, and logs a warning with the entries that the archive then lacks.
-// left is the result of Retire. Call it once clients can no longer write through this node. It must
-// not be used in manual mode.
-func (n *Node) PublishBeforeStop(ctx context.Context, left Remainder) {
-	if left == QuorumRemains || n.tier == nil || n.rebuilding.Load() || n.health.removed.Load() {
+// PublishBeforeStop seals, uploads and publishes until ctx is done, and logs a warning with the
+// entries that the archive then lacks. Call it if Retire has reported that no cluster remains, once
+// clients can no longer write through this node. It must not be used in manual mode.
+func (n *Node) PublishBeforeStop(ctx context.Context) {
+	if n.tier == nil || n.rebuilding.Load() || n.health.removed.Load() || !n.hasWritesFrom(n.publishedSize(ctx)) {
 		return
 	}
 	var err error
@@ -61,24 +42,22 @@ func (n *Node) PublishBeforeStop(ctx context.Context, left Remainder) {
 		err = errors.New("the store is in the data directory, so a stop does not publish; run scribe seal and scribe tier first")
 	case n.opts.Tier.Backup:
 		err = errors.New("the store is the backup from which this ledger was restored")
-	case left == QuorumLost:
-		err = errors.New("too few voters are running")
 	default:
 		err = n.publishWrites(ctx)
 	}
 	n.reportUnpublished(ctx, err)
 }
 
-// writesEnd returns the size that the archive needs to hold every write that this node has applied.
-// Later entries are only records of the ledger's own maintenance.
-func (n *Node) writesEnd() uint64 {
-	unsealed := n.ledger.Unsealed(nil, nil) // read first, since a flush may finish meanwhile
-	installed, _ := n.ledger.Installed()
-	return max(unsealed, installed)
-}
-
+// publishWrites publishes every write that is committed. It gives up if the cluster loses its leader,
+// as it does when the other members have stopped first.
 func (n *Node) publishWrites(ctx context.Context) error {
-	if err := n.Barrier(ctx); err != nil || n.TierStatus().Published >= n.writesEnd() {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		n.awaitLeaderless(ctx)
+		cancel()
+	}()
+	if err := n.Barrier(ctx); err != nil {
 		return err
 	}
 	n.opts.Logger.Info("publishing the archive before the stop, because no cluster remains to do so", "store", n.opts.Tier.Store.Name())
@@ -87,8 +66,11 @@ func (n *Node) publishWrites(ctx context.Context) error {
 	}
 	// A round omits a segment that the leader has not recorded yet.
 	for sealed, _ := n.ledger.Installed(); ; {
-		if _, err := n.Tier(ctx, false); err != nil || n.publishedSize(ctx, sealed) >= sealed {
+		if _, err := n.Tier(ctx, false); err != nil {
 			return err
+		}
+		if published := n.publishedSize(ctx); published >= sealed || !n.hasWritesFrom(published) {
+			return nil
 		}
 		if err := n.lifecycle.sleepUntil(ctx, time.Now().Add(n.opts.Heartbeat)); err != nil {
 			return err
@@ -96,11 +78,45 @@ func (n *Node) publishWrites(ctx context.Context) error {
 	}
 }
 
+// awaitLeaderless returns when no leader has been known for two of the longest election timeouts, or
+// ctx is done.
+func (n *Node) awaitLeaderless(ctx context.Context) {
+	for ticks := 0; ticks < 2*n.opts.ElectionMaxTicks; ticks++ {
+		if n.lifecycle.sleepUntil(ctx, time.Now().Add(n.opts.Heartbeat)) != nil {
+			return
+		}
+		if n.status.Load().Leader != 0 {
+			ticks = 0
+		}
+	}
+}
+
+// hasWritesFrom reports whether the ledger may have an entry at or after seq that is not just the
+// record of a segment. It does not read the object store.
+func (n *Node) hasWritesFrom(seq uint64) bool {
+	if seq >= n.ledger.NextSeq() {
+		return false
+	}
+	if slices.ContainsFunc(n.ledger.Placements(), func(p ledger.Placed) bool { return p.Cold && p.LastSeq >= seq }) {
+		return true
+	}
+	it, err := n.ledger.Entries(ledger.EntriesOptions{From: seq, KeysOnly: true})
+	if err != nil {
+		return true
+	}
+	defer it.Close()
+	for it.Next() {
+		if it.Entry().Op != tlog.OpSegment {
+			return true
+		}
+	}
+	return it.Err() != nil
+}
+
 // reportUnpublished logs the entries that the archive lacks, if any. cause may be nil.
 func (n *Node) reportUnpublished(ctx context.Context, cause error) {
-	end := n.writesEnd()
-	published := n.publishedSize(ctx, end)
-	if published >= end {
+	published := n.publishedSize(ctx)
+	if !n.hasWritesFrom(published) {
 		return
 	}
 	problem := "the entries were written during the last publication"
@@ -108,14 +124,15 @@ func (n *Node) reportUnpublished(ctx context.Context, cause error) {
 		problem = objstore.Describe(cause)
 	}
 	n.opts.Logger.Warn("the archive lacks entries; keep the data directory, or a restore will lose them",
-		"store", n.opts.Tier.Store.Name(), "first_seq", published, "last_seq", end-1, "problem", problem)
+		"store", n.opts.Tier.Store.Name(), "first_seq", published, "last_seq", n.ledger.NextSeq()-1, "problem", problem)
 }
 
 // publishedSize returns how many of this ledger's entries the archive is known to hold. It reads the
-// store if this node knows of fewer than wanted, because only a leader knows the newest publication.
-func (n *Node) publishedSize(ctx context.Context, wanted uint64) uint64 {
+// store unless this node knows that no write is missing, because only a leader knows the newest
+// publication.
+func (n *Node) publishedSize(ctx context.Context) uint64 {
 	known := n.TierStatus().Published
-	if known >= wanted {
+	if !n.hasWritesFrom(known) {
 		return known
 	}
 	ctx, cancel := context.WithTimeout(ctx, archiveReadTimeout)

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -29,6 +30,11 @@ type stoppingCluster struct {
 	log   strings.Builder
 }
 
+// A newestLink reports that every peer supports the newest feature level.
+type newestLink struct{ link }
+
+func (newestLink) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
+
 func newStoppingCluster(t *testing.T, size uint64) *stoppingCluster {
 	c := &stoppingCluster{hub: &hub{nodes: make(map[uint64]*Node)}, t: t}
 	c.store = objstore.NewMem(objstore.MemOptions{Now: time.Now, Faults: func(objstore.Request) (f objstore.Fault) {
@@ -42,7 +48,9 @@ func newStoppingCluster(t *testing.T, size uint64) *stoppingCluster {
 		initial = append(initial, Founder{NodeID: id, RaftAddr: raftAddr(id)})
 	}
 	for _, f := range initial {
-		c.openTiered(t, f.NodeID, initial, c.store, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(c, nil)) })
+		c.openTiered(t, f.NodeID, initial, c.store, func(o *Options) {
+			o.Logger, o.Network = slog.New(slog.NewTextHandler(c, nil)), newestLink{link{c.hub, f.NodeID}}
+		})
 	}
 	time.Sleep(2 * time.Second)
 	return c
@@ -82,7 +90,9 @@ func (c *stoppingCluster) stop(ids ...uint64) {
 			began := time.Now()
 			ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
 			defer cancel()
-			c.node(id).PublishBeforeStop(ctx, c.node(id).Retire(ctx))
+			if !c.node(id).Retire(ctx) {
+				c.node(id).PublishBeforeStop(ctx)
+			}
 			if c.close(c.t, id); time.Since(began) > stopLimit {
 				c.t.Errorf("node %d took %v to stop", id, time.Since(began))
 			}
@@ -129,8 +139,10 @@ func TestStopWithHungStoreWarns(t *testing.T) {
 		published := c.publishedSize()
 		c.put(1)
 		c.isStalled.Store(true)
+		l := c.node(1).Ledger()
 		c.stop(1)
-		c.wantWarning(published, published+1)
+		last := l.NextSeq() - 1
+		c.wantWarning(published, last)
 	})
 }
 
@@ -148,6 +160,15 @@ func TestOnlyStopThatEndsQuorumPublishes(t *testing.T) {
 			c.wantPublished(seq)
 		})
 	}
+}
+
+func TestStopOfAllMembersPublishes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newStoppingCluster(t, 3)
+		seq := c.put(1)
+		c.stop(1, 2, 3)
+		c.wantPublished(seq)
+	})
 }
 
 func TestStopWithoutQuorumWarns(t *testing.T) {

@@ -162,18 +162,18 @@ const retirePoll = 2 * time.Millisecond
 // Retire prepares a graceful shutdown. It transfers leadership to another voter, if there is one,
 // and then waits for the requests in flight to complete. Each of the two phases ends when ctx is
 // done or after four minimum election timeouts, whichever is first. The node keeps serving until
-// Close is called. Retire returns what will then remain of the cluster. It must not be used in
-// manual mode.
-func (n *Node) Retire(ctx context.Context) (left Remainder) {
+// Close is called. Retire reports whether a quorum continues without this node. It must not be used
+// in manual mode.
+func (n *Node) Retire(ctx context.Context) (quorumRemains bool) {
 	n.Drain()
-	left = n.remainder()
+	quorumRemains = n.hasQuorumWithoutSelf()
 	timeout := time.Duration(noLeaderTimeouts*2*n.opts.ElectionTicks) * n.opts.Heartbeat
 	if st := n.status.Load(); st.Role == raft.Leader && !st.Members.SoleVoter(st.ID) && n.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		if err := n.Transfer(limited, 0); err != nil {
 			n.opts.Logger.Warn("failed to transfer leadership", "error", err)
-			left = max(left, QuorumEnds) // the others may have stopped just now
+			quorumRemains = false // the others may have stopped just now
 		}
 	}
 	limited, cancel := context.WithTimeout(ctx, timeout)
@@ -184,12 +184,12 @@ func (n *Node) Retire(ctx context.Context) (left Remainder) {
 		select {
 		case <-poll.C:
 		case <-limited.Done():
-			return left
+			return quorumRemains
 		case <-n.lifecycle.ended:
-			return left
+			return quorumRemains
 		}
 	}
-	return left
+	return quorumRemains
 }
 
 // Close stops the goroutines, waits for them, and closes the log and the ledger. Writes in flight
