@@ -105,7 +105,7 @@ var layers = []map[string]string{
 			erasure failover identity index keybackup ledger membership merkle metricset nodeapi objstore ownership raft regions sign
 			signer subject tier tlog vfs wal wire`,
 		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
-			raft segfile tlog vfs wal`,
+			ownership raft segfile tlog vfs wal`,
 	},
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow

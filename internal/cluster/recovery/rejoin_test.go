@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -198,5 +200,19 @@ func TestLostAgainGivesNoEarlierTail(t *testing.T) {
 	defer in.Close()
 	if h, err := CheckTail(in); err != nil || h.ClusterID != st.ClusterID {
 		t.Errorf("%+v, %v", h, err)
+	}
+}
+
+// A fenced member has seen its successor renew the owner record. Once it has joined that cluster,
+// that observation must not keep it from owning the stores.
+func TestFailbackForgetsOtherOwners(t *testing.T) {
+	mem, st := fenced(t)
+	mark := ownership.MarkPrefix + string(ownership.Archive)
+	testkit.NoError(t, vfs.WriteFileAtomic(mem, "data", mark, []byte("mem\n")))
+	testkit.NoError(t, begin(t, mem, st, nil))
+	_, err := FinishRejoin(mem, "data", options(nil).WAL)
+	testkit.NoError(t, err)
+	if _, err := mem.Stat("data/" + mark); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("%s remains after the failback: %v", mark, err)
 	}
 }
