@@ -139,5 +139,7 @@ func Bugs() []Bug {
 		{Number: 122, What: "write skew"},
 		{Number: 123, What: "a phantom"},
 		{Number: 124, What: "a transaction that commits in another history than it read"},
+		{Number: 125, What: "a store changed by a cluster that does not own it"},
+		{Number: 126, What: "data of a former owner deleted without a command"},
 	}
 }

@@ -102,5 +102,6 @@ func All() []Mutation {
 		failoverMutations(),
 		operatorMutations(),
 		transactionMutations(),
+		ownershipMutations(),
 	)
 }

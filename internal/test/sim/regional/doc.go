@@ -27,7 +27,7 @@
 // changes the members on both sides of a partition, fails over once or twice, and restores. After
 // each incident it reconciles, fails back and replaces members (settle_test.go). Meanwhile clients
 // write and retry through every machine, a watcher follows the ledger, and segments are uploaded,
-// evicted, compacted and swept. The invariants are:
+// evicted, compacted and swept. Nodes start and reopen through package lifecycle. The invariants are:
 //
 //   - One history is writable, except after a failover without a lease, until the old cluster is
 //     fenced. No copy and no second ledger acknowledges a write (writes_test.go).
@@ -35,6 +35,9 @@
 //     newer than the source of a restore (writes_test.go).
 //   - Only members change the store, and they never delete an object that the archive references or
 //     that a member still needs (bucket_test.go).
+//   - A second environment made from production (staging_test.go) changes the stores only if
+//     production has been absent, and never deletes an object or a key that production needs.
+//     Production decrypts every value that it has not erased (subjects_test.go).
 //   - The watcher receives a prefix of the history that it reads, or an error. A valid position is
 //     never rejected (watcher_test.go).
 //   - After each incident the expected cluster accepts writes and publishes, and its former voters

@@ -205,10 +205,11 @@ func (o *operator) wipe(p *process) {
 	p.disk, p.join = vfs.NewMem(), nil
 }
 
-// startWiped starts a machine with an empty disk, which must wait instead of creating a ledger.
+// startWiped starts a machine with an empty disk, which must not create a ledger. It waits, or exits
+// if it has nothing to restore.
 func (o *operator) startWiped(p *process) {
 	err := p.tryStart()
-	if o.logf("%v starts with an empty disk: %v", p, err); !errors.Is(err, errWaits) {
+	if o.logf("%v starts with an empty disk: %v", p, err); !errors.Is(err, errWaits) && !errors.Is(err, archive.ErrNothingPublished) {
 		o.must(fmt.Errorf("%v does not wait with its empty disk, although the ledger exists: %v", p, err))
 	}
 	p.retired = true

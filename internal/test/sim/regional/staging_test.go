@@ -49,7 +49,11 @@ func (w *world) observeProduction() {
 	}) {
 		s.ledAt = w.now
 	}
-	if w.now-s.ledAt > maxLeaderGap {
+	// A failover by members that production has removed is void, but takes the stores until then.
+	isDisplaced := slices.ContainsFunc(w.all, func(p *process) bool {
+		return p.Node != nil && len(p.removedFrom) > 0 && !slices.Contains(p.removedFrom, p.ClusterID())
+	})
+	if isDisplaced || w.now-s.ledAt > maxLeaderGap {
 		s.wasAbsent.Store(true)
 	}
 }

@@ -1,0 +1,20 @@
+package mutations
+
+// ownershipMutations covers the rules that keep a second environment from harming production (bugs
+// 125 and 126). TestOperator in sim/regional detects them.
+func ownershipMutations() []Mutation {
+	mutation := func(bug int, name, what string, edit Edit) Mutation {
+		return Mutation{Bug: bug, Name: name, What: what, Edits: []Edit{edit}, Tests: []string{"./internal/test/sim/regional"}, SkipSim: noOperator}
+	}
+	const decide = "internal/storage/ownership/decide.go"
+	return []Mutation{
+		mutation(125, "ownership-unchecked", "every cluster of a ledger counts as the owner of its stores",
+			Edit{File: decide, In: "func (k *Keeper) decide(", Old: "case k.isOwn(&r):", New: "case true:"}),
+		mutation(125, "copy-is-owner", "a copy of the disks counts as the owner, because it has the owner's cluster ID",
+			Edit{File: decide, In: "func (k *Keeper) isOwn(", Old: " && k.host.Sessions.Has(r.Session)", New: ""}),
+		mutation(126, "former-objects-swept", "a takeover sweeps the objects of an owner that is only cut off",
+			Edit{File: "tier/sweep.go", In: "func (t *Daemon) isHeld(", Old: "h.former = t.isFormerOwners(o)", New: ""}),
+		mutation(126, "former-keys-destroyed", "a takeover destroys the subject keys of an owner that is only cut off",
+			Edit{File: "internal/storage/ownership/keeper.go", In: "func (k *Keeper) CheckDelete(", Old: "k.State().Record.KeepsFormer", New: "false"}),
+	}
+}
