@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -22,6 +23,31 @@ type circuit struct {
 	counted []string            // objects counted by store since the last success; fixed once it opens
 	objects map[string]*breaker // objects whose last read failed
 }
+
+// A Breaker is a circuit breaker for a store whose objects do not fail individually. It is safe for
+// concurrent use.
+type Breaker struct{ circuit circuit }
+
+// NewBreaker returns a closed Breaker.
+func NewBreaker() *Breaker {
+	return &Breaker{circuit{random: rand.Float64, objects: make(map[string]*breaker)}}
+}
+
+// Allow returns an error unless a request may proceed. It reports whether the request is a probe of
+// a store that is failing.
+func (b *Breaker) Allow(now time.Time) (isProbe bool, err error) {
+	_, err = b.circuit.allowRequest("", now)
+	return b.circuit.isOpen(""), err
+}
+
+// RecordSuccess closes the breaker.
+func (b *Breaker) RecordSuccess() { b.circuit.recordSuccess("") }
+
+// RecordFailure counts a failure. The breaker opens after StoreFails consecutive ones.
+func (b *Breaker) RecordFailure(now time.Time, err error) { b.circuit.recordFailure("", now, err) }
+
+// Failing returns the last failure, if the breaker is open and that failure is recent.
+func (b *Breaker) Failing(now time.Time) error { return b.circuit.openCause(now) }
 
 // breaker opens after failuresToOpen consecutive failures. While it is open, reads fail except for
 // one probe after each pause. Each failed probe lengthens the pause, up to maxPause, and any
