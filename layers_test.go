@@ -70,7 +70,7 @@ var layers = []map[string]string{
 	{
 		"client":                    "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign system tlog trust",
 		"internal/cluster/clock":    "merkle sign wire",
-		"internal/security/subject": "erasure objstore plaintext vfs wire",
+		"internal/security/subject": "erasure merkle objstore plaintext vfs wire",
 		"internal/server/config":    "bootstrap objstore plaintext sign",
 		"ledger/command":            "access erasure index manifest merkle sign tlog wire",
 		"tier/archive":              "manifest merkle objstore sign tlog vfs wire",

@@ -25,7 +25,7 @@ type ScrubResult struct {
 	SkippedObjects int
 }
 
-// A ScrubFinding describes a corrupt copy of a segment.
+// A ScrubFinding describes a corrupt copy of a segment or, without a Segment, missing subject keys.
 type ScrubFinding struct {
 	Segment  string // segment ID
 	File     string // local path, or store and object name

@@ -30,6 +30,7 @@ type Status struct {
 	// a failure that is being retried and does not yet affect requests
 	Warning                                 string
 	FaultCode, WritesFaultCode, WarningCode Condition // the codes of the three messages above
+	KeyStoreRisk                            string    // set if the archive would outlive the keys of its values
 	Members                                 []View
 	Upgrade                                 Upgrade
 	Regions                                 *Regions // nil if no member has a region

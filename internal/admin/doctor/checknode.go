@@ -189,6 +189,15 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 	case runbook.KeyStore: // a restart would drop the keys that the node still has
 		return "values with a subject may be unavailable, and erasures may be incomplete",
 			[]Step{{"Restore access to the key store. If you changed the master key file, have the node reload it", "systemctl kill -s HUP scribe"}}
+	case runbook.KeyStoreSettings:
+		return "the key store of subjects is not shared by all members, or would be lost with a disk",
+			[]Step{{"Save the keys, if there are any", "scribe subject backup keys.ndjson" + at},
+				{"Give every member the same master key, and the same erasure.dir or erasure.s3 off its disk; restart each", "systemctl restart scribe"},
+				{"If the store is new, copy the keys to it", "scribe subject restore keys.ndjson" + at}}
+	case runbook.KeysMissing:
+		return "values cannot be read, because their subject keys are missing",
+			[]Step{{"Restore the newest backup of the key store", "scribe subject restore FILE" + at},
+				{"Only if no backup has the keys, give up their values", "scribe subject record-loss" + at}}
 	case runbook.AuditGaps:
 		return "requests are not recorded", []Step{{"Make access.audit_file writable, and have the node reopen it", "systemctl kill -s HUP scribe"}}
 	}

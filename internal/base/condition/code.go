@@ -51,6 +51,9 @@ const (
 const (
 	ErasurePending      Code = "erasure_pending" // an erasure is ordered, but its keys cannot be destroyed
 	KeyStoreUnavailable Code = "key_store_unavailable"
+	KeyStoreNotShared   Code = "key_store_not_shared" // a member has another store or master key, or none
+	KeyStoreAtRisk      Code = "key_store_at_risk"    // it is on the node's disk, but the archive is not
+	SubjectKeysMissing  Code = "subject_keys_missing" // values need keys that the store lacks
 )
 
 // Conditions of signing, TLS and auditing.

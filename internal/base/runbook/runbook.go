@@ -20,6 +20,8 @@ const (
 	StoreAway        Heading = "The store is away"
 	SweepHeld        Heading = "The sweep is held"
 	KeyStore         Heading = "The key store cannot be used"
+	KeyStoreSettings Heading = "The key store is in the wrong place"
+	KeysMissing      Heading = "Subject keys are missing"
 	DisksEmpty       Heading = "The disks are empty"
 	Restore          Heading = "A restore elsewhere"
 	MemberDown       Heading = "A member is down"
@@ -87,6 +89,10 @@ func For(code condition.Code) Heading {
 		return SweepHeld
 	case condition.ErasurePending, condition.KeyStoreUnavailable:
 		return KeyStore
+	case condition.KeyStoreNotShared, condition.KeyStoreAtRisk:
+		return KeyStoreSettings
+	case condition.SubjectKeysMissing:
+		return KeysMissing
 	case condition.StoreIsBackup:
 		return Restore
 	case condition.IndexStalled:

@@ -17,6 +17,8 @@ type Policy struct {
 	ReplaceAfter time.Duration
 	// AutoConfirm confirms an upgrade as soon as every member runs the new version.
 	AutoConfirm bool
+	// KeyStore states which members can open the key store of subjects. If it is nil, all can.
+	KeyStore Holdings
 }
 
 // Promoted returns the membership with one caught-up standby promoted. It returns the current
@@ -25,15 +27,17 @@ func (p Policy) Promoted(st *raft.Status) raft.Membership {
 	if p.Voters > 0 && countVoters(st.Members) >= p.Voters {
 		return st.Members
 	}
-	if at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return isReadyStandby(st, m) }); at >= 0 {
+	if at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return p.isReadyStandby(st, m) }); at >= 0 {
 		return WithRole(st.Members, at, raft.Voter)
 	}
 	return st.Members
 }
 
-// isReadyStandby reports whether a member is waiting for promotion and has caught up.
-func isReadyStandby(st *raft.Status, m raft.Member) bool {
-	return m.Role == raft.Joining && m.Instance != 0 && isCaughtUp(st, m.ID)
+// isReadyStandby reports whether a member is waiting for promotion, has caught up, and can open the
+// key store if any member can.
+func (p Policy) isReadyStandby(st *raft.Status, m raft.Member) bool {
+	return m.Role == raft.Joining && m.Instance != 0 && isCaughtUp(st, m.ID) &&
+		(p.KeyStore == nil || p.KeyStore(m.ID) == Holds || p.KeyStore.IsLackedByAll(st.Members))
 }
 
 func isCaughtUp(st *raft.Status, id uint64) bool {

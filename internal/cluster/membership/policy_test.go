@@ -65,6 +65,25 @@ func TestPromotion(t *testing.T) {
 	})
 }
 
+func TestAutomaticChangesKeepTheKeyStore(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		st, e, up := drawCluster(t)
+		has := rapid.SliceOfN(rapid.SampledFrom([]Holding{MayHold, Lacks, Holds}), 9, 9).Draw(t, "key store")
+		p := Policy{ReplaceAfter: time.Minute, KeyStore: func(id uint64) Holding { return has[id] }}
+		replaced, gone := p.Replaced(st, e)
+		if gone != 0 && has[gone] != Lacks &&
+			!slices.ContainsFunc(replaced.Members, func(m raft.Member) bool { return has[m.ID] == Holds && up[m.ID] }) {
+			t.Fatalf("node %d may have been the last holder", gone)
+		}
+		isNeeded := slices.ContainsFunc(st.Members.Members, func(m raft.Member) bool { return has[m.ID] != Lacks })
+		for _, m := range slices.Concat(replaced.Members, p.Promoted(st).Members) {
+			if was, _ := st.Members.Get(m.ID); was.Role != m.Role && has[m.ID] != Holds && isNeeded {
+				t.Fatalf("node %d is promoted without the key store", m.ID)
+			}
+		}
+	})
+}
+
 func TestReplacementIsSafe(t *testing.T) {
 	replaced := 0
 	property := func(t *rapid.T) {

@@ -107,8 +107,11 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 		return st.Members, "all of region " + dead.Region + " was silent too and may only be partitioned; if it is permanently lost, use scribe leave"
 	}
 	next = withoutMember(st.Members, dead.ID)
+	if p.KeyStore != nil && p.KeyStore.LastHolder(st, next) != 0 {
+		return st.Members, "no live member is known to open the key store; restart it, or correct the erasure settings of the others"
+	}
 	if dead.Role == raft.Voter && countVoters(next) < cmp.Or(p.Voters, minVoters) {
-		if at := findSuccessor(st, next, dead.Region); at >= 0 {
+		if at := p.findSuccessor(st, next, dead.Region); at >= 0 {
 			next = WithRole(next, at, raft.Voter)
 		} else if !awaited {
 			return st.Members, "no standby has caught up; join a new node"
@@ -121,11 +124,11 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 }
 
 // findSuccessor returns the index of a ready standby, preferably in region, or -1.
-func findSuccessor(st *raft.Status, members raft.Membership, region string) int {
-	if at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return isReadyStandby(st, m) && m.Region == region }); at >= 0 {
+func (p Policy) findSuccessor(st *raft.Status, members raft.Membership, region string) int {
+	if at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return p.isReadyStandby(st, m) && m.Region == region }); at >= 0 {
 		return at
 	}
-	return slices.IndexFunc(members.Members, func(m raft.Member) bool { return isReadyStandby(st, m) })
+	return slices.IndexFunc(members.Members, func(m raft.Member) bool { return p.isReadyStandby(st, m) })
 }
 
 // isPresent reports whether a member is the leader or responds to it.

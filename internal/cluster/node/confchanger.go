@@ -19,23 +19,24 @@ import (
 // confChanger carries out cluster changes. On a follower it forwards them to the leader. On the
 // leader it also makes automatic changes. It runs on the raft loop.
 type confChanger struct {
-	opts       *Options
-	ledger     *ledger.Ledger
-	metrics    *metrics
-	status     *atomic.Pointer[raft.Status]
-	applied    *appliedPosition
-	failover   *failover.Agent
-	regions    *regions.Monitor
-	net        *peerNetwork
-	raft       *raftState
-	clock      *clusterClock
-	identity   *identityStore
-	peers      *peerTracker
-	keyHolders *keyHolders
-	introducer *introducer
-	reads      *readIndexer
-	cleaner    *logCleaner
-	publisher  *statusPublisher
+	opts            *Options
+	ledger          *ledger.Ledger
+	metrics         *metrics
+	status          *atomic.Pointer[raft.Status]
+	applied         *appliedPosition
+	failover        *failover.Agent
+	regions         *regions.Monitor
+	net             *peerNetwork
+	raft            *raftState
+	clock           *clusterClock
+	identity        *identityStore
+	peers           *peerTracker
+	keyHolders      *keyHolders
+	keyStoreHolders *keyStoreHolders
+	introducer      *introducer
+	reads           *readIndexer
+	cleaner         *logCleaner
+	publisher       *statusPublisher
 
 	// Owned by the raft loop.
 	waiting    []*confChange // in arrival order
@@ -384,6 +385,9 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 			return false, nil
 		}
 		return true, rejection
+	}
+	if wait, rejection := cc.keyStoreHolders.checkChange(c, st, target, time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat); wait || rejection != nil {
+		return rejection != nil, rejection
 	}
 	if objection := cc.failover.ApproveChange(st, target); objection != nil {
 		if c.objectedAt = cmp.Or(c.objectedAt, cc.raft.ticks); time.Duration(cc.raft.ticks-c.objectedAt)*cc.opts.Heartbeat < failover.ApprovalTimeout {

@@ -23,11 +23,15 @@ const (
 	// where it stopped.
 	resumeTimeout = time.Minute
 	sweepInterval = 24 * time.Hour
+	// The pause between searches for missing keys is searchPauseFactor times as long as the last
+	// search, at least minSearchPause and at most sweepInterval.
+	searchPauseFactor = 1000
+	minSearchPause    = 5 * time.Minute
 )
 
-// eraser completes interrupted erasures and sweeps the key store, while this node is the leader. On
-// every member, it checks that the master keys open the store. Each task has a goroutine, so that a
-// long sweep delays no erasure.
+// eraser completes interrupted erasures, sweeps the key store and searches for missing keys, while
+// this node is the leader. On every member, it checks that the master keys open the store. Each task
+// has a goroutine, so that a long sweep delays no erasure.
 type eraser struct {
 	opts      *Options
 	ledger    *ledger.Ledger
@@ -35,23 +39,33 @@ type eraser struct {
 	metrics   *metrics
 	lifecycle *lifecycle
 	keys      *subject.Keys // nil without a key store
+	holders   *keyStoreHolders
 
-	resumeFailure, sweepFailure, masterFailure atomic.Pointer[error] // of the last attempt, or nil
+	resumeFailure, sweepFailure, masterFailure, searchFailure atomic.Pointer[error] // of the last attempt, or nil
 
 	// Owned by the goroutine that sweeps.
 	sweptTerm uint64
 	sweptAt   time.Time
+	// sweepTerm is the term of the last attempt to sweep.
+	sweepTerm atomic.Uint64
+
+	// Owned by the goroutine that searches.
+	searchedTerm uint64
+	searchAt     time.Time
+	mustSearch   bool
 }
 
 func (e *eraser) start() {
-	if e.keys == nil {
-		return
-	}
 	ctx, cancel := context.WithCancel(context.Background())
 	e.lifecycle.goroutines.Go(func() {
 		<-e.lifecycle.ended
 		cancel()
 	})
+	e.lifecycle.goroutines.Go(func() { e.holders.run(ctx) })
+	if e.keys == nil {
+		return
+	}
+	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.search, "search for missing subject keys", &e.searchFailure) })
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.resume, "complete an erasure", &e.resumeFailure) })
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.sweep, "sweep the key store", &e.sweepFailure) })
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.checkMaster, "open the key store", &e.masterFailure) })
@@ -65,7 +79,7 @@ func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, n
 	case <-ctx.Done():
 		return
 	}
-	for pause := time.Duration(0); e.lifecycle.sleep(pause); {
+	for pause := time.Duration(0); e.sleep(pause, interval); {
 		err := task(ctx)
 		// Other conditions already report that the cluster is unavailable.
 		if err == nil || ctx.Err() != nil || errors.As(err, new(*nodeapi.Unavailable)) {
@@ -78,6 +92,18 @@ func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, n
 		e.metrics.erasureFailures.Inc()
 		e.opts.Logger.Warn("cannot "+name, "error", err, "retry_in", pause)
 	}
+}
+
+// sleep waits for pause, and reports whether the node still runs. It returns early once the key store
+// was opened or a loss was recorded, so that a failure is not reported for long after its remedy.
+func (e *eraser) sleep(pause, interval time.Duration) bool {
+	wasOpen, losses := e.keys.IsOpen(), e.ledger.Erasure().Losses
+	for ; pause > interval && (wasOpen || !e.keys.IsOpen()) && losses == e.ledger.Erasure().Losses; pause -= interval {
+		if !e.lifecycle.sleep(interval) {
+			return false
+		}
+	}
+	return e.lifecycle.sleep(min(pause, interval))
 }
 
 func (e *eraser) isLeader() bool { return e.status.Load().Role == raft.Leader }
@@ -105,6 +131,7 @@ func (e *eraser) sweep(ctx context.Context) error {
 		return nil
 	}
 	r, err := e.keys.Sweep(ctx)
+	e.sweepTerm.Store(term)
 	if r.Destroyed+r.Recorded+r.Held > 0 {
 		e.opts.Logger.Warn("the ledger and the key store disagreed about erasures, as they do after a restore or a failover",
 			"subjects_destroyed_again", r.Destroyed, "erasures_recorded", r.Recorded, "not_recorded_because_of_holds", r.Held)
@@ -115,8 +142,52 @@ func (e *eraser) sweep(ctx context.Context) error {
 	return err
 }
 
-// warning returns the reason why this node cannot do its tasks, if there is one.
-func (e *eraser) warning() condition.Report {
+// search looks for missing keys once in each term, and then periodically. It follows the sweep, which
+// records the erasures that a restored ledger lacks. On every member, it rechecks known missing keys.
+func (e *eraser) search(ctx context.Context) error {
+	isIncomplete, err := e.keys.RecheckMissing(ctx)
+	e.mustSearch = e.mustSearch || isIncomplete
+	term, began := e.status.Load().Term, time.Now()
+	isDue := e.isLeader() && term == e.sweepTerm.Load() && (term != e.searchedTerm || began.After(e.searchAt))
+	if err != nil || !isDue && !e.mustSearch {
+		return err
+	}
+	missing, err := e.keys.FindMissing(ctx, subject.Listing)
+	if err != nil {
+		return err
+	}
+	if missing.Keys > 0 {
+		e.opts.Logger.Error(missing.Problem())
+	}
+	pause := min(max(searchPauseFactor*min(time.Since(began), time.Hour), minSearchPause), sweepInterval)
+	e.searchedTerm, e.searchAt, e.mustSearch = term, time.Now().Add(pause), false
+	return nil
+}
+
+// warning returns the reason why values with a subject cannot be read, written or erased, if there is
+// one. A node that is not ready has a more urgent reason to report.
+func (e *eraser) warning(isReady bool) condition.Report {
+	if failure := e.taskFailure(); failure.Code != "" || !isReady {
+		return failure
+	}
+	if e.keys == nil {
+		return e.holders.warning()
+	}
+	if err := e.keys.Failing(); err != nil {
+		return condition.Report{Code: condition.KeyStoreUnavailable, Message: "cannot use " + err.Error()}
+	}
+	if problem := e.keys.KnownMissing().Problem(); problem != "" {
+		return condition.Report{Code: condition.SubjectKeysMissing, Message: problem}
+	}
+	// Other conditions already report an unreadable ledger.
+	if cause := e.searchFailure.Load(); cause != nil && errors.As(*cause, new(*subject.StoreError)) {
+		return condition.Report{Code: condition.KeyStoreUnavailable, Message: fmt.Sprintf("cannot search for missing keys in %v", *cause)}
+	}
+	return e.holders.warning()
+}
+
+// taskFailure returns the reason why this node cannot open, sweep or erase from the store, if any.
+func (e *eraser) taskFailure() condition.Report {
 	pending, cause := len(e.ledger.Erasure().Pending), e.resumeFailure.Load()
 	if e.keys == nil {
 		cause = &nodeapi.ErrNoErasure

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -11,9 +13,11 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 const (
@@ -23,11 +27,19 @@ const (
 	probeQuery  = "key-store-probe "
 	probeRead   = "+"
 	probeFailed = "-"
+	// opensQuery asks a member whether it opens the key store whose ID follows in hexadecimal. The
+	// result is as for a probe, without a secret. It requires level 6.
+	opensQuery = "key-store-opens "
+	// storeErrorPrefix starts the reason of a member that got no response from its store.
+	storeErrorPrefix = "the key store "
+	noMasterKey      = "it has no erasure.master_key_file"
 
 	// probeTimeout is how long a member may take to read a probe, and checkTimeout limits the check.
 	probeTimeout = 5 * time.Second
 	checkTimeout = 12 * time.Second
 )
+
+const sameSettings = "give every member the same erasure settings and master key"
 
 const shareKeyStore = "move it to a shared folder or a bucket, and set erasure.dir or erasure.s3 on every member"
 
@@ -125,8 +137,7 @@ func (c *keyStoreChecker) askMembers(ctx context.Context, p *subject.Probe, memb
 		return nil
 	}
 	slices.Sort(problems)
-	return fmt.Errorf("too few members can read it (%s); give every member the same erasure settings and master key",
-		strings.Join(problems, "; "))
+	return fmt.Errorf("too few members can read it (%s); %s", strings.Join(problems, "; "), sameSettings)
 }
 
 func (c *keyStoreChecker) askMember(ctx context.Context, p *subject.Probe, m raft.Member, needsFirstMaster bool) probeResult {
@@ -150,6 +161,13 @@ func (c *keyStoreChecker) askMember(ctx context.Context, p *subject.Probe, m raf
 
 // serveQuery responds to another member's query.
 func (n *Node) serveQuery(ctx context.Context, query string) []byte {
+	if text, ok := strings.CutPrefix(query, opensQuery); ok {
+		id, err := hex.DecodeString(text)
+		if err != nil || len(id) != len(erasure.StoreID{}) {
+			return nil
+		}
+		return checkOpens(ctx, n.subjects, erasure.StoreID(id))
+	}
 	name, isProbe := strings.CutPrefix(query, probeQuery)
 	switch {
 	case !isProbe && n.opts.ServeQuery == nil:
@@ -157,7 +175,7 @@ func (n *Node) serveQuery(ctx context.Context, query string) []byte {
 	case !isProbe:
 		return n.opts.ServeQuery(ctx, query)
 	case n.subjects == nil:
-		return []byte(probeFailed + "it has no erasure.master_key_file")
+		return []byte(probeFailed + noMasterKey)
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -166,4 +184,36 @@ func (n *Node) serveQuery(ctx context.Context, query string) []byte {
 		return []byte(probeFailed + err.Error())
 	}
 	return append([]byte(probeRead), secret...)
+}
+
+// checkOpens returns the result of an opensQuery. keys may be nil. The zero ID stands for a ledger
+// without subjects, which any store suits.
+func checkOpens(ctx context.Context, keys *subject.Keys, id erasure.StoreID) []byte {
+	if keys == nil {
+		return []byte(probeFailed + noMasterKey)
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if err := keys.CheckOpens(ctx, id); err != nil {
+		return []byte(probeFailed + err.Error())
+	}
+	return []byte(probeRead)
+}
+
+// keyStoreRisk returns a message if the archive would survive the loss of this node's disk, but the
+// keys of its values would not.
+func keyStoreRisk(opts *Options, state *erasure.State) string {
+	isOnDisk := func(store objstore.Store) bool {
+		dir, isDir := strings.CutPrefix(store.Name(), "dir:")
+		dir, _ = filepath.Abs(dir)
+		data, _ := filepath.Abs(opts.Dir)
+		rel, err := filepath.Rel(data, dir)
+		return isDir && err == nil && filepath.IsLocal(rel)
+	}
+	if state.Revision == 0 || opts.KeyStore == nil || opts.Tier == nil || opts.Tier.Private ||
+		!opts.KeyStore.IsPrivate && !isOnDisk(opts.KeyStore.Objects) || isOnDisk(opts.Tier.Store) {
+		return ""
+	}
+	return "the key store is in this node's data directory, so no value that has a subject could be restored from the archive " +
+		"after the loss of this disk; move the key store off the disk, and set erasure.dir or erasure.s3"
 }

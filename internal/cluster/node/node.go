@@ -90,6 +90,7 @@ type Node struct {
 	indexChanger      *indexChanger
 	peers             *peerTracker
 	keyHolders        *keyHolders
+	keyStoreHolders   *keyStoreHolders
 	leaderStatus      *leaderStatusExchange
 	reporter          *statusReporter
 	installer         *snapshotInstaller

@@ -39,7 +39,11 @@ func (n *Node) Scrub(ctx context.Context) (nodeapi.ScrubResult, error) {
 		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 			Detail: "this node is being rebuilt, and verifies all data as it fetches it"}
 	}
-	return n.scrubber.Pass(ctx)
+	result, err := n.scrubber.Pass(ctx)
+	if err == nil {
+		result.Findings = append(result.Findings, n.scrubKeys(ctx)...)
+	}
+	return result, err
 }
 
 // minSealInterval is the minimum time between two seals by sealUnlessInstalled. Each seal creates a

@@ -22,7 +22,9 @@ import (
 func openWithFolder(t *testing.T, disk vfs.FS) *Node {
 	folder, err := objstore.NewDir(disk, "keys", objstore.DirOptions{})
 	testkit.NoError(t, err)
-	return openWithKeys(t, disk, keyStoreOn(t, folder, "a"))
+	keys := keyStoreOn(t, folder, "a")
+	keys.IsPrivate = true // the owner record and probes of a shared store would add unrelated crash points
+	return openWithKeys(t, disk, keys)
 }
 
 // TestCrashAtEveryStepOfErasure kills the process, and cuts the power, before each change of the

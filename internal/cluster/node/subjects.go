@@ -3,12 +3,14 @@ package node
 import (
 	"context"
 	"errors"
+	"path"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // Subjects returns the keys of the ledger's subjects, or nil without Options.KeyStore.
@@ -23,17 +25,64 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 	checker := &keyStoreChecker{opts: &n.opts, status: &n.status, queries: n.queries}
 	n.subjects = subject.New(subject.Options{Ledger: subjectLedger{n}, Store: *n.opts.KeyStore,
 		CheckStore: checker.checkStore, CheckRotation: checker.checkRotation,
-		CheckWrite: n.owners.checkKeyWrite, CheckDestroy: n.owners.checkKeyDestroy})
+		CheckWrite: n.owners.checkKeyWrite, CheckDestroy: n.owners.checkKeyDestroy,
+		CheckLoss: func(ctx context.Context, isWholeStore bool) error { return n.checkLoss(ctx, checker, isWholeStore) },
+		Index:     subject.IndexOptions{History: subjectLedger{n}, FS: n.opts.FS, Dir: path.Join(n.opts.Dir, "cache")}})
 	checker.keys, lo.OnSubjectChange = n.subjects, n.subjects.Forget
 }
 
-// subjectLedger implements subject.Ledger.
+// checkLoss implements subject.Options.CheckLoss. One member's wrong settings must not make the
+// cluster give up a store that the others still use.
+func (n *Node) checkLoss(ctx context.Context, checker *keyStoreChecker, isWholeStore bool) error {
+	if err := n.keyChanger.awaitLevel(ctx, command.LevelLoss, "records of lost keys"); err != nil || !isWholeStore {
+		return err
+	}
+	if err := n.keyStoreHolders.checkNoHolder(ctx); err != nil {
+		return err
+	}
+	if err := checker.probe(ctx, n.status.Load().Members.Members, false); err != nil {
+		return &subject.StoreError{Store: n.opts.KeyStore.Objects.Name(), Err: err}
+	}
+	return nil
+}
+
+// scrubKeys reads every key that a value needs. It returns a finding if any cannot be read.
+func (n *Node) scrubKeys(ctx context.Context) []nodeapi.ScrubFinding {
+	switch {
+	case n.ledger.Erasure().Revision == 0:
+		return nil
+	case n.subjects == nil:
+		return []nodeapi.ScrubFinding{{File: "key store", Reason: "this node cannot check it: " + noMasterKey}}
+	}
+	missing, err := n.subjects.FindMissing(ctx, subject.Reading)
+	reason := missing.Problem()
+	if err != nil {
+		reason = "the keys of subjects cannot be checked: " + err.Error()
+	} else if reason == "" {
+		return nil
+	}
+	return []nodeapi.ScrubFinding{{File: n.opts.KeyStore.Objects.Name(), Reason: reason}}
+}
+
+// subjectLedger implements subject.Ledger and subject.History.
 type subjectLedger struct{ *Node }
 
 func (l subjectLedger) Erasure() *erasure.State { return l.ledger.Erasure() }
 
 func (l subjectLedger) SubjectStatus(id erasure.SubjectID) (erasure.Status, error) {
 	return l.ledger.SubjectStatus(id)
+}
+
+func (l subjectLedger) HasLossMarker(marker erasure.SubjectID) (bool, error) {
+	return l.ledger.HasLossMarker(marker)
+}
+
+func (l subjectLedger) NextSeq() uint64 { return l.ledger.NextSeq() }
+
+func (l subjectLedger) RootAt(size uint64) (merkle.Hash, error) { return l.ledger.RootAt(size) }
+
+func (l subjectLedger) ScanSubjectKeys(ctx context.Context, from uint64, visit func(erasure.KeyID) error) (uint64, error) {
+	return l.ledger.ScanSubjectKeys(ctx, from, visit)
 }
 
 func (l subjectLedger) ChangeErasure(ctx context.Context, c erasure.Change) error {

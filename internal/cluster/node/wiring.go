@@ -99,9 +99,14 @@ func (n *Node) createComponents() {
 		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,
 	}
 	n.keyRestorer = newKeyRestorer(&n.opts)
+	n.keyStoreHolders = &keyStoreHolders{
+		opts: &n.opts, ledger: n.ledger, status: &n.status, detector: &n.detector, net: n.net, queries: n.queries,
+		lifecycle: n.lifecycle, keys: n.subjects, wakeup: make(chan struct{}, 1), found: map[uint64]keyStoreAccess{},
+	}
+	n.opts.MembershipPolicy.KeyStore = n.keyStoreHolders.holding
 	n.eraser = &eraser{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, lifecycle: n.lifecycle,
-		keys: n.subjects,
+		keys: n.subjects, holders: n.keyStoreHolders,
 	}
 
 	// The view of the cluster.
@@ -210,6 +215,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		applied: &n.applied, failover: n.failover, regions: n.regions, net: n.net, raft: n.raft,
 		clock: n.clock, identity: n.identity, peers: n.peers, introducer: l.introducer,
 		cleaner: n.cleaner, publisher: l.publisher, keyHolders: n.keyHolders, reads: n.reads,
+		keyStoreHolders: n.keyStoreHolders,
 	}
 	l.tierMessenger = &tierMessenger{
 		opts: &n.opts, status: &n.status, tier: n.tier, tierHost: n.tierHost, net: n.net,

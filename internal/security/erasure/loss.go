@@ -23,14 +23,12 @@ type Loss struct {
 // any new kind as tampering.
 const markerPrefix = "\xff\xff\xff\xff\xff\xff\xff"
 
-// FirstMarker returns the lowest ID of a loss marker.
-func FirstMarker() (id SubjectID) {
-	copy(id[:], markerPrefix)
-	return id
-}
+// IsLossMarker reports whether id has the form of a loss marker.
+func (id SubjectID) IsLossMarker() bool { return string(id[:len(markerPrefix)]) == markerPrefix }
 
-func newMarker(lost []byte) SubjectID {
-	id, sum := FirstMarker(), sha256.Sum256(slices.Concat([]byte("scribe-loss-v1\n"), lost))
+func newMarker(lost []byte) (id SubjectID) {
+	sum := sha256.Sum256(slices.Concat([]byte("scribe-loss-v1\n"), lost))
+	copy(id[:], markerPrefix)
 	copy(id[len(markerPrefix):], sum[:])
 	return id
 }

@@ -174,7 +174,7 @@ func (k *Keys) namesOfSubject(v *inventory, has Digests) (names []string, _ erro
 			if err != nil {
 				return nil, err
 			}
-			if !status.IsErased(id) {
+			if !status.IsErased(id) && !k.ledger.Erasure().IsOfLostStore(id) {
 				names = append(names, name)
 			}
 		}

@@ -81,11 +81,15 @@ func (k *Keys) remember(key *Key, isWritable bool) (bool, error) {
 	return live != nil, err
 }
 
-// unlessErased returns key, or nil if it is nil or erased. It reads the subject's status only once
-// per erasure revision.
+// unlessErased returns key, or nil if it is nil or erased, or must be read again because a loss was
+// recorded. It reads the subject's status only once per erasure revision.
 func (k *Keys) unlessErased(key *Key) (*Key, error) {
-	revision := k.ledger.Erasure().Revision // before the status, which may then only be newer
-	if key == nil || revision > 0 && key.liveAt.Load() == revision {
+	state := k.ledger.Erasure() // before the status, which may then only be newer
+	if key == nil || key.losses != state.Losses {
+		return nil, nil
+	}
+	revision := state.Revision
+	if revision > 0 && key.liveAt.Load() == revision {
 		return key, nil
 	}
 	if status, err := k.status(key.ID.Subject); err != nil || status.IsErased(key.ID) {

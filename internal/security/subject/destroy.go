@@ -88,13 +88,10 @@ func (d destroyer) destroy(ctx context.Context, id erasure.SubjectID, through ui
 
 // abandonedPuts returns the copies of keys that a crash has left in a folder's temporary files.
 func (s *store) abandonedPuts(ctx context.Context, id erasure.SubjectID, through uint32) ([]objstore.Upload, error) {
-	var uploads []objstore.Upload
-	err := s.do(ctx, func(ctx context.Context) error {
-		page, err := s.objects.Uploads(ctx, subjectPrefix(id), objstore.Upload{}, 0)
-		uploads = page.Uploads
-		return err
+	page, err := request(ctx, s, readTimeout, func(ctx context.Context) (objstore.UploadPage, error) {
+		return s.objects.Uploads(ctx, subjectPrefix(id), objstore.Upload{}, 0)
 	})
-	return slices.DeleteFunc(uploads, func(u objstore.Upload) bool {
+	return slices.DeleteFunc(page.Uploads, func(u objstore.Upload) bool {
 		key, isTombstone, ok := parseObject(u.Key)
 		return !ok || isTombstone || key.Generation > through
 	}), err

@@ -20,6 +20,8 @@
 //     the key from the store. Once an erasure is complete, therefore, no new request returns the
 //     erased values, even on a member that is cut off. This guarantee does not depend on a clock.
 //   - Only a Status in the ledger makes a value erased. A key that is merely absent is an error.
+//     [Keys.FindMissing] searches for such keys, and [Keys.RecordLoss] gives them up.
+//   - Every request to the store has a deadline.
 //   - No error contains a subject's name, a value or a key.
 //
 // All methods are safe for concurrent use, except those of a Reader.

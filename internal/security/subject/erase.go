@@ -25,19 +25,30 @@ func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Descriptio
 	}
 	v, err := k.knownInventory(ctx, id, d.Status)
 	if err == nil {
-		d.LiveKeys = len(slices.DeleteFunc(v.keys, d.IsErased))
+		d.LiveKeys = len(slices.DeleteFunc(slices.DeleteFunc(v.keys, d.IsErased), k.ledger.Erasure().IsOfLostStore))
 	}
 	return d, err
 }
 
-// knownInventory returns ErrUnknown for a subject that has left no trace in the ledger or the
-// store. Its name was probably mistyped, so an erasure or a hold must not appear to succeed.
+// knownInventory is like tracedInventory, but accepts any ID that may be from a lost key store.
 func (k *Keys) knownInventory(ctx context.Context, id erasure.SubjectID, s erasure.Status) (*inventory, error) {
-	v, err := k.store.inventory(ctx, id)
-	if err == nil && len(v.keys) == 0 && v.destroyed == 0 && s == (erasure.Status{}) {
-		return nil, ErrUnknown
+	if k.ledger.Erasure().LostThrough > 0 {
+		return k.store.inventory(ctx, id)
 	}
-	return v, err
+	return k.tracedInventory(ctx, id, s)
+}
+
+// tracedInventory returns ErrUnknown for a subject that has left no trace in the ledger or the
+// store. Its name was probably mistyped, so an erasure or a hold must not appear to succeed.
+func (k *Keys) tracedInventory(ctx context.Context, id erasure.SubjectID, s erasure.Status) (*inventory, error) {
+	v, err := k.store.inventory(ctx, id)
+	if err != nil || len(v.keys) > 0 || v.destroyed > 0 || s != (erasure.Status{}) {
+		return v, err
+	}
+	if hasLostKey, err := k.ledger.HasLossMarker(id.LossMarker()); err != nil || hasLostKey {
+		return v, err
+	}
+	return nil, ErrUnknown
 }
 
 // Erase erases every value that was written for a subject before the call, and returns once the
@@ -53,7 +64,7 @@ func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status,
 	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		v, err := k.knownInventory(ctx, id, s)
 		if err == nil {
-			s.Erased = v.liveGeneration(s)
+			s.Erased = v.liveGeneration(s, k.ledger.Erasure())
 		}
 		return s, err
 	}); err != nil {

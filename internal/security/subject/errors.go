@@ -32,18 +32,35 @@ func (e *StoreError) Error() string { return fmt.Sprintf("the key store %s: %v",
 
 func (e *StoreError) Unwrap() error { return e.Err }
 
-// A MissingKeyError indicates that a key is missing from the store, although the ledger records no
-// erasure of it.
+// A MismatchError indicates that a member's key store or master key differs from another member's.
+type MismatchError struct{ reason string }
+
+func (e *MismatchError) Error() string { return e.reason }
+
+const lossRemedy = "only if no copy exists, run scribe subject record-loss"
+
+// A MissingKeyError indicates that the store has no usable copy of a key, although the ledger
+// records no erasure of it.
 type MissingKeyError struct {
 	Key erasure.KeyID
 	// IsDestroyed indicates that the store has the tombstone of an erasure. This copy of the ledger
 	// is then older than that erasure.
 	IsDestroyed bool
+	IsLost      bool  // the ledger records the loss of the key
+	Corruption  error // nil unless the store has an object for the key
 }
 
 func (e *MissingKeyError) Error() string {
-	if e.IsDestroyed {
+	const remedy = "restore it with scribe subject restore; " + lossRemedy
+	switch {
+	case e.IsLost:
+		return fmt.Sprintf("a key of subject %s is recorded as lost, so its values cannot be read", e.Key.Subject)
+	case e.IsDestroyed:
 		return fmt.Sprintf("the key of subject %s was destroyed, but this copy of the ledger does not record the erasure yet", e.Key.Subject)
+	case e.Corruption != nil:
+		return fmt.Sprintf("a key of subject %s is corrupt (%v); %s", e.Key.Subject, e.Corruption, remedy)
 	}
-	return fmt.Sprintf("the key store lacks a key of subject %s, and no erasure is recorded; restore it with scribe subject restore", e.Key.Subject)
+	return fmt.Sprintf("the key store lacks a key of subject %s, and no erasure is recorded; %s", e.Key.Subject, remedy)
 }
+
+func (e *MissingKeyError) Unwrap() error { return e.Corruption }

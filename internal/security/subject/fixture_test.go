@@ -2,14 +2,19 @@ package subject
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // memLedger is the replicated state of erasure, without entries.
@@ -18,6 +23,8 @@ type memLedger struct {
 	state    *erasure.State
 	statuses map[erasure.SubjectID]erasure.Status
 	isCutOff bool
+	used     []erasure.KeyID // by the entries
+	scanned  int             // entries
 }
 
 func newMemLedger() *memLedger {
@@ -26,7 +33,7 @@ func newMemLedger() *memLedger {
 
 // clone returns a copy that later changes do not reach.
 func (l *memLedger) clone() *memLedger {
-	return &memLedger{state: l.Erasure(), statuses: maps.Clone(l.statuses)}
+	return &memLedger{state: l.Erasure(), statuses: maps.Clone(l.statuses), used: slices.Clone(l.used)}
 }
 
 func (l *memLedger) Erasure() *erasure.State {
@@ -55,7 +62,30 @@ func (l *memLedger) ChangeErasure(_ context.Context, c erasure.Change) error {
 	if err == nil {
 		l.state, l.statuses[c.Subject] = next, c.Status
 	}
+	if err == nil && c.Loss != nil {
+		for _, marker := range c.Loss.Markers() {
+			l.statuses[marker] = erasure.Status{}
+		}
+	}
 	return err
+}
+
+func (l *memLedger) HasLossMarker(marker erasure.SubjectID) (bool, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, ok := l.statuses[marker]
+	return ok, nil
+}
+
+func (l *memLedger) NextSeq() uint64 { return uint64(len(l.used)) }
+
+func (l *memLedger) RootAt(size uint64) (merkle.Hash, error) {
+	return sha256.Sum256(fmt.Append(nil, l.used[:size])), nil
+}
+
+func (l *memLedger) ScanSubjectKeys(_ context.Context, from uint64, visit func(erasure.KeyID) error) (uint64, error) {
+	l.scanned++
+	return from + 1, visit(l.used[from])
 }
 
 func masterKeys(t testing.TB, seeds ...byte) *MasterKeys {
@@ -81,8 +111,9 @@ func newMember(t testing.TB, l Ledger, objects objstore.Store, masterSeeds ...by
 		masterSeeds = []byte{1}
 	}
 	master := masterKeys(t, masterSeeds...)
+	history, _ := l.(History)
 	return member{New(Options{Ledger: l, Store: Store{Objects: objects, Master: func() *MasterKeys { return master }},
-		Retry: objstore.Retry{Tries: 1}}), t}
+		Index: IndexOptions{history, vfs.NewMem(), "cache"}, Retry: objstore.Retry{Tries: 1}}), t}
 }
 
 // A storedValue is what the ledger has of a put of the key "k".

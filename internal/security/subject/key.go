@@ -31,6 +31,7 @@ func must[T any](v T, err error) T {
 // A Key encrypts the values of one subject.
 type Key struct {
 	ID     erasure.KeyID
+	losses uint32 // the number of losses that the ledger had recorded when the store had the key
 	Name   string // of the subject
 	secret secret
 	liveAt atomic.Uint64 // an erasure revision at which the key was not erased, or 0

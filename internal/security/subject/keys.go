@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +19,8 @@ type Ledger interface {
 	Erasure() *erasure.State
 	// SubjectStatus returns the newest Status of a subject that this node has applied.
 	SubjectStatus(id erasure.SubjectID) (erasure.Status, error)
+	// HasLossMarker reports whether this node has applied the entry of a marker. See erasure.Loss.
+	HasLossMarker(marker erasure.SubjectID) (bool, error)
 	// Barrier returns once this node has applied everything that was committed before the call. An
 	// archive always returns an error.
 	Barrier(ctx context.Context) error
@@ -56,7 +57,11 @@ type Options struct {
 	// tombstones or rotate the master key. It is called once for each erasure, rotation or restored
 	// batch that needs it. It may be nil.
 	CheckDestroy func(ctx context.Context) error
-	Retry        objstore.Retry
+	// CheckLoss returns an error unless a loss may be recorded now. It may be nil.
+	CheckLoss func(ctx context.Context, isWholeStore bool) error
+	// Index is required by FindMissing and RecordLoss.
+	Index IndexOptions
+	Retry objstore.Retry
 }
 
 // Keys manages the keys of one ledger's subjects.
@@ -67,9 +72,13 @@ type Keys struct {
 	isArchive bool
 
 	checkStore, checkRotation func(context.Context) error
+	checkLoss                 func(context.Context, bool) error
+
+	index   keyIndex
+	missing missingKeys
 
 	ring     atomic.Pointer[loadedKeyring] // nil until the first use
-	loading  sync.Mutex                    // held while ring is loaded
+	loading  semaphore                     // held while ring is loaded
 	cache    *cache
 	choosing singleflight.Group // of the keys for writes, by subject
 	// cutOffUntil is set when a read barrier fails. Until that time, in Unix nanoseconds, readers
@@ -91,20 +100,41 @@ func New(o Options) *Keys {
 			*check = func(context.Context) error { return nil }
 		}
 	}
+	if o.CheckLoss == nil {
+		o.CheckLoss = func(context.Context, bool) error { return nil }
+	}
 	return &Keys{ledger: o.Ledger, master: o.Master, isArchive: o.IsArchive, cache: newCache(),
-		store:      store{objects: o.Objects, retry: o.Retry, checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
-		checkStore: o.CheckStore, checkRotation: o.CheckRotation}
+		store:      store{objects: o.Objects, retry: o.Retry, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
+		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss,
+		loading: make(semaphore, 1), index: keyIndex{o.Index, make(semaphore, 1)}}
 }
 
+// A semaphore is a lock for which a caller waits only as long as its context allows.
+type semaphore chan struct{}
+
+func (s semaphore) acquire(ctx context.Context) error {
+	ctx, cancel := enforceDeadline(ctx)
+	defer cancel()
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (s semaphore) release() { <-s }
+
 var (
-	errNoKeyring  = errors.New("it is empty, but this ledger has subjects; check the erasure settings, or run scribe subject restore")
+	errNoKeyring  = errors.New("it is empty, but this ledger has subjects; check the erasure settings, or run scribe subject restore; " + lossRemedy)
 	errOtherStore = errors.New("it is not the one that this ledger uses; check the erasure settings")
+	errReplaced   = errors.New("it was started again after a loss that this ledger does not record; if the old store is gone, run scribe subject record-loss")
 )
 
 // keyring returns the keyring of the ledger's key store.
 func (k *Keys) keyring(ctx context.Context) (*keyring, error) {
 	old := k.ring.Load()
-	if old == nil || time.Now().After(old.expires) {
+	if old == nil || time.Now().After(old.expires) || old.store != k.ledger.Erasure().Store {
 		return k.reloadKeyring(ctx, old)
 	}
 	return old.keyring, nil
@@ -112,9 +142,11 @@ func (k *Keys) keyring(ctx context.Context) (*keyring, error) {
 
 // reloadKeyring replaces old with the store's newest keyring, unless another call already has.
 func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring, error) {
-	k.loading.Lock()
-	defer k.loading.Unlock()
-	if current := k.ring.Load(); current != old {
+	if err := k.loading.acquire(ctx); err != nil {
+		return nil, k.store.wrapError(err)
+	}
+	defer k.loading.release()
+	if current := k.ring.Load(); current != old && current.store == k.ledger.Erasure().Store {
 		return current.keyring, nil
 	}
 	master := k.master()
@@ -122,7 +154,9 @@ func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring,
 	if err != nil {
 		return nil, err
 	}
-	if r.store != k.ledger.Erasure().Store {
+	if want := k.ledger.Erasure().Store; isSuccessor(r.store, want) {
+		return nil, k.store.wrapError(errReplaced)
+	} else if r.store != want {
 		return nil, k.store.wrapError(errOtherStore)
 	}
 	k.ring.Store(&loadedKeyring{r, master, time.Now().Add(cacheTTL)})
@@ -197,11 +231,18 @@ func (k *Keys) adoptStore(ctx context.Context) error {
 }
 
 // Identify returns the ID of the named subject and the salt that proves it. It returns ErrUnknown if
-// the ledger has never had a subject.
+// the ledger has never had a subject. After the loss of a key store, every ID counts as known, so it
+// also returns ErrUnknown for a name that the new store does not know.
 func (k *Keys) Identify(ctx context.Context, name string) (id erasure.SubjectID, salt erasure.Salt, err error) {
 	r, err := k.currentKeyring(ctx)
-	if err == nil {
-		id, salt = r.identify(name)
+	if err != nil {
+		return id, salt, err
+	}
+	if id, salt = r.identify(name); k.ledger.Erasure().LostThrough > 0 {
+		var status erasure.Status
+		if status, err = k.status(id); err == nil {
+			_, err = k.tracedInventory(ctx, id, status)
+		}
 	}
 	return id, salt, err
 }
@@ -218,22 +259,39 @@ func (k *Keys) currentKeyring(ctx context.Context) (*keyring, error) {
 	return k.keyring(ctx)
 }
 
-// readKey reads a key from the store.
+// readKey reads a key from the store. It returns a *MissingKeyError if the key is absent or corrupt.
 func (k *Keys) readKey(ctx context.Context, id erasure.KeyID) (*Key, error) {
+	state := k.ledger.Erasure()
+	if state.IsOfLostStore(id) {
+		return nil, &MissingKeyError{Key: id, IsLost: true}
+	}
 	r, err := k.keyring(ctx)
 	if err != nil {
 		return nil, err
 	}
-	key, err := k.store.readKey(ctx, r, id)
+	var key *Key
+	content, err := k.store.get(ctx, keyObject(id))
+	if err == nil {
+		key, err = r.unwrapKey(id, content)
+	}
 	if errors.Is(err, errOldKeyring) {
-		if r, err = k.reloadKeyring(ctx, k.ring.Load()); err == nil {
-			key, err = k.store.readKey(ctx, r, id)
+		if r, err = k.reloadKeyring(ctx, k.ring.Load()); err != nil {
+			return nil, err
 		}
+		key, err = r.unwrapKey(id, content)
 	}
-	if errors.Is(err, errOldKeyring) {
-		err = k.store.wrapError(err)
+	switch {
+	case err == nil:
+		key.losses = state.Losses
+		return key, nil
+	case errors.Is(err, objstore.ErrNotFound):
+		return nil, &MissingKeyError{Key: id}
+	case errors.Is(err, errOldKeyring):
+		return nil, &MissingKeyError{Key: id, Corruption: k.store.wrapError(err)}
+	case errors.Is(err, ErrCorrupt), isCorrupt(err):
+		return nil, &MissingKeyError{Key: id, Corruption: err}
 	}
-	return key, err
+	return nil, err
 }
 
 // IsStoreEmpty reports whether the store has no keyring, and therefore no usable key.

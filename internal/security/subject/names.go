@@ -67,8 +67,8 @@ func (v *inventory) add(id erasure.KeyID, isTombstone bool) {
 }
 
 // liveGeneration returns the generation under which the subject's values are now written.
-func (v *inventory) liveGeneration(s erasure.Status) uint32 {
-	generation := max(s.Erased, v.destroyed) + 1
+func (v *inventory) liveGeneration(s erasure.Status, state *erasure.State) uint32 {
+	generation := max(s.Erased, v.destroyed, state.LostThrough) + 1
 	if len(v.keys) > 0 {
 		return max(generation, v.keys[len(v.keys)-1].Generation)
 	}

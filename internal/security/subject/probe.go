@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -33,8 +34,11 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	if locking, ok := k.store.objects.(objstore.Locking); ok {
 		// Querying the object lock needs its own permission, so an error is ignored. In that case,
 		// the version check of the probe below still detects the lock.
-		if isLocked, _ := locking.LockAvailable(ctx); isLocked {
+		switch isLocked, err := request(ctx, &k.store, readTimeout, locking.LockAvailable); {
+		case isLocked:
 			return errRetains
+		case errors.Is(err, errHung):
+			return err
 		}
 	}
 	p := &Probe{Name: rand.Text()}
@@ -79,7 +83,7 @@ func (k *Keys) ReadProbe(ctx context.Context, name string) ([]byte, error) {
 	object := probesPrefix + name
 	content, err := k.store.get(ctx, object)
 	if errors.Is(err, objstore.ErrNotFound) {
-		return nil, errors.New("it uses another key store, " + k.store.objects.Name())
+		return nil, &MismatchError{"it uses another key store, " + k.store.objects.Name()}
 	} else if err != nil {
 		return nil, err
 	}
@@ -90,11 +94,29 @@ func (k *Keys) ReadProbe(ctx context.Context, name string) ([]byte, error) {
 			}
 		}
 	}
-	return nil, errors.New("it has another master key")
+	return nil, &MismatchError{"it has another master key"}
 }
 
 // MasterOf identifies the master key with which another member obtained result from ReadProbe. It
 // returns that key's position in the local master key file, or -1.
 func (p *Probe) MasterOf(result []byte) int {
 	return slices.IndexFunc(p.secrets, func(s secret) bool { return bytes.Equal(s[:], result) })
+}
+
+// CheckOpens returns nil if the master keys open the store now, and it has the given ID. It returns a
+// *MismatchError if that is known to be false, and another error if the store does not respond. The zero
+// ID is that of a ledger without subjects, which can adopt any store, including an empty one.
+func (k *Keys) CheckOpens(ctx context.Context, id erasure.StoreID) error {
+	r, err := k.readKeyring(ctx)
+	switch name := k.store.objects.Name(); {
+	case id == erasure.StoreID{} && (err == nil || errors.Is(err, errNoKeyring)):
+		return nil
+	case errors.Is(err, errWrongMaster):
+		return &MismatchError{"its master key does not open the key store " + name}
+	case isKeyringLost(err), errors.Is(err, objstore.ErrNoBucket):
+		return &MismatchError{"its key store " + name + " has no usable keyring"}
+	case err == nil && r.store != id:
+		return &MismatchError{"it uses another key store, " + name}
+	}
+	return err
 }

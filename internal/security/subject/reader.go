@@ -24,7 +24,8 @@ type Reader struct {
 	keys *Keys
 	// isCurrent indicates that a barrier was passed after the request began, so the cache can be used.
 	isCurrent bool
-	own       map[erasure.KeyID]*Key // read from the store; nil until a barrier has failed
+	own       map[erasure.KeyID]*Key             // read from the store; nil until a barrier has failed
+	missing   map[erasure.KeyID]*MissingKeyError // found by Prefetch or an earlier Decrypt
 }
 
 // NewReader returns a Reader. isCurrent states that the caller has just passed a read barrier.
@@ -50,27 +51,31 @@ func (r *Reader) Held(ctx context.Context, id erasure.KeyID) *Key {
 	return key
 }
 
+// KnowsMissing reports whether Decrypt would fail for a missing key without asking the store.
+func (r *Reader) KnowsMissing(id erasure.KeyID) bool {
+	return r.missing[id] != nil || r.keys.ledger.Erasure().IsOfLostStore(id)
+}
+
 // Prefetch reads the keys of many entries concurrently, so that Decrypt need not wait for each. It
 // leaves errors to Decrypt.
 func (r *Reader) Prefetch(ctx context.Context, ids []erasure.KeyID) {
 	r.confirm(ctx)
 	keys, requested := make([]*Key, min(len(ids), maxOwnKeys/2)), make(map[erasure.KeyID]bool)
+	failures := make([]error, len(keys))
 	var group errgroup.Group
 	group.SetLimit(maxRequests)
 	for i, id := range ids[:len(keys)] {
-		if !requested[id] && r.lookUp(id) == nil && r.checkStatus(id) == nil {
+		if !requested[id] && !r.KnowsMissing(id) && r.Held(ctx, id) == nil && r.checkStatus(id) == nil {
 			requested[id] = true
 			group.Go(func() error {
-				keys[i], _ = r.keys.readKey(ctx, id)
+				keys[i], failures[i] = r.keys.readForValue(ctx, id)
 				return nil
 			})
 		}
 	}
 	group.Wait()
-	for _, key := range keys {
-		if key != nil {
-			r.hold(key)
-		}
+	for i, key := range keys {
+		r.hold(key, failures[i])
 	}
 }
 
@@ -81,18 +86,46 @@ func (r *Reader) key(ctx context.Context, id erasure.KeyID) (*Key, error) {
 	if err := r.checkStatus(id); err != nil {
 		return nil, err
 	}
-	key, err := r.keys.readKey(ctx, id)
-	if missing, ok := err.(*MissingKeyError); ok {
-		// An erasure may have been ordered since the status was read.
-		if r.keys.passBarrier(ctx) && r.checkStatus(id) == ErrErased {
-			return nil, ErrErased
+	missing := r.missing[id]
+	if missing == nil {
+		key, err := r.keys.readForValue(ctx, id)
+		r.hold(key, err)
+		if missing = r.missing[id]; missing == nil {
+			return key, err
 		}
+	}
+	if missing.IsLost {
 		return nil, missing
 	}
-	if err == nil {
-		r.hold(key)
+	// An erasure may have been ordered since the status was read.
+	isCurrent := r.keys.passBarrier(ctx)
+	if r.checkStatus(id) == ErrErased {
+		return nil, ErrErased
 	}
-	return key, err
+	if isCurrent && !missing.IsDestroyed {
+		r.keys.missing.add(id)
+	}
+	return nil, missing
+}
+
+// readForValue is like readKey, but also finds out why a key is absent.
+func (k *Keys) readForValue(ctx context.Context, id erasure.KeyID) (*Key, error) {
+	key, err := k.readKey(ctx, id)
+	missing, ok := err.(*MissingKeyError)
+	if !ok || missing.IsLost || missing.Corruption != nil {
+		return key, err
+	}
+	if missing.IsLost, err = k.ledger.HasLossMarker(id.LossMarker()); err != nil {
+		return nil, err
+	}
+	if !missing.IsLost {
+		v, err := k.store.inventory(ctx, id.Subject)
+		if err != nil {
+			return nil, err
+		}
+		missing.IsDestroyed = id.Generation <= v.destroyed
+	}
+	return nil, missing
 }
 
 func (r *Reader) checkStatus(id erasure.KeyID) error {
@@ -119,7 +152,17 @@ func (r *Reader) lookUp(id erasure.KeyID) *Key {
 	return r.own[id]
 }
 
-func (r *Reader) hold(key *Key) {
+// hold remembers the result of readForValue.
+func (r *Reader) hold(key *Key, err error) {
+	if missing, ok := err.(*MissingKeyError); ok {
+		if r.missing == nil || len(r.missing) == maxOwnKeys {
+			r.missing = make(map[erasure.KeyID]*MissingKeyError)
+		}
+		r.missing[missing.Key] = missing
+	}
+	if key == nil {
+		return
+	}
 	if r.isCurrent {
 		r.keys.remember(key, false) // after an error, the key is read again
 		return

@@ -14,7 +14,7 @@ import (
 )
 
 // Restore adds a batch of objects of a backup to the key store, and returns how many it did not skip.
-// It skips erased keys, and a keyring that is not newer than the store's. The keyring must be the
+// It skips erased keys, those of a lost store, and a keyring that is not newer than the store's. The keyring must be the
 // first object of the first batch. The caller must call Sweep after the last batch, since an erasure
 // may run concurrently.
 func (k *Keys) Restore(ctx context.Context, objects ...Object) (int, error) {
@@ -58,6 +58,9 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object) (isRest
 			return true, err
 		}
 		return true, d.putTombstone(ctx, id.Subject, id.Generation)
+	}
+	if k.ledger.Erasure().IsOfLostStore(id) {
+		return false, nil
 	}
 	if _, err := r.unwrapKey(id, o.Content); err != nil {
 		return false, fmt.Errorf("%w: %w", ErrInvalidBackup, err)
@@ -108,12 +111,12 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 }
 
 // putOrRepair puts an object that the caller has authenticated. It overwrites an existing copy that
-// fails the store's checksum.
+// is corrupt.
 func (d destroyer) putOrRepair(ctx context.Context, o Object) error {
 	switch content, err := d.store.get(ctx, o.Name); {
 	case err == nil && bytes.Equal(content, o.Content):
 		return d.store.sync(ctx, o.Name)
-	case isCorrupt(err):
+	case isCorrupt(err), err == nil && !isKeyringObject(o.Name): // a key has only one valid content
 		if err := d.delete(ctx, o.Name); err != nil {
 			return err
 		}
@@ -122,5 +125,6 @@ func (d destroyer) putOrRepair(ctx context.Context, o Object) error {
 }
 
 func isCorrupt(err error) bool {
-	return errors.Is(err, objstore.ErrMismatch) || errors.As(err, new(*vfs.CorruptError))
+	_, isInTransit := objstore.Temporary(err)
+	return errors.Is(err, objstore.ErrMismatch) && !isInTransit || errors.As(err, new(*vfs.CorruptError))
 }

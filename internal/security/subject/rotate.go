@@ -65,10 +65,15 @@ func (d destroyer) deleteKeyringsBefore(ctx context.Context, newest string) (del
 // CheckMaster returns an error unless the current master keys open the ledger's key store. It reads
 // the store only if they were reloaded, or the keyring is due to be read again.
 func (k *Keys) CheckMaster(ctx context.Context) error {
-	old := k.ring.Load()
-	if k.ledger.Erasure().Revision == 0 || old != nil && old.master == k.master() && time.Now().Before(old.expires) {
+	if k.ledger.Erasure().Revision == 0 || k.IsOpen() {
 		return nil
 	}
-	_, err := k.reloadKeyring(ctx, old)
+	_, err := k.reloadKeyring(ctx, k.ring.Load())
 	return err
+}
+
+// IsOpen reports whether the current master keys have recently opened the ledger's key store.
+func (k *Keys) IsOpen() bool {
+	r := k.ring.Load()
+	return r != nil && r.master == k.master() && r.store == k.ledger.Erasure().Store && time.Now().Before(r.expires)
 }

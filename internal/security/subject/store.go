@@ -2,9 +2,8 @@ package subject
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"iter"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -18,6 +17,8 @@ const maxObjectBytes = 1 << 20
 type store struct {
 	objects objstore.Store
 	retry   objstore.Retry
+	breaker *objstore.Breaker
+	stuck   atomic.Int32 // abandoned requests that have not returned
 
 	checkWrite, checkDestroy func(context.Context) error
 }
@@ -29,31 +30,17 @@ func (s *store) wrapError(err error) error {
 	return &StoreError{s.objects.Name(), err}
 }
 
+// do is request for a change of the store.
 func (s *store) do(ctx context.Context, call func(context.Context) error) error {
-	ctx, cancel := enforceDeadline(ctx)
-	defer cancel()
-	err := s.retry.Do(ctx, call)
-	if errors.Is(err, objstore.ErrNoBucket) {
-		err = fmt.Errorf("%w; check erasure.dir or erasure.s3.bucket", err)
-	}
-	return s.wrapError(err)
+	_, err := request(ctx, s, writeTimeout, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
+	return err
 }
 
-// enforceDeadline returns a context that is done at the deadline of ctx. The context of a request may
-// have a deadline but no Done channel, to spare a timer.
-func enforceDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if deadline, ok := ctx.Deadline(); ok {
-		return context.WithDeadline(ctx, deadline)
-	}
-	return ctx, func() {}
-}
-
-func (s *store) get(ctx context.Context, object string) (content []byte, err error) {
-	err = s.do(ctx, func(ctx context.Context) (err error) {
-		content, _, err = objstore.ReadAll(ctx, s.objects, object, maxObjectBytes)
-		return err
+func (s *store) get(ctx context.Context, object string) ([]byte, error) {
+	return request(ctx, s, readTimeout, func(ctx context.Context) ([]byte, error) {
+		content, _, err := objstore.ReadAll(ctx, s.objects, object, maxObjectBytes)
+		return content, err
 	})
-	return content, err
 }
 
 // permitWrite enforces Options.CheckWrite.
@@ -89,12 +76,16 @@ func (s *store) deleteUnchecked(ctx context.Context, object string) error {
 // list yields the names of the objects with a prefix, in order.
 func (s *store) list(ctx context.Context, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		for after := ""; ; {
-			var page objstore.Page
-			if err := s.do(ctx, func(ctx context.Context) (err error) {
-				page, err = s.objects.List(ctx, prefix, after, 0)
-				return err
-			}); err != nil {
+		timeout := readTimeout
+		if prefix == keysPrefix {
+			timeout = pageTimeout
+		}
+		for next := ""; ; {
+			after := next
+			page, err := request(ctx, s, timeout, func(ctx context.Context) (objstore.Page, error) {
+				return s.objects.List(ctx, prefix, after, 0)
+			})
+			if err != nil {
 				yield("", err)
 				return
 			}
@@ -103,7 +94,7 @@ func (s *store) list(ctx context.Context, prefix string) iter.Seq2[string, error
 					return
 				}
 			}
-			if after = page.Next; after == "" {
+			if next = page.Next; next == "" {
 				return
 			}
 		}
@@ -142,20 +133,4 @@ func (s *store) inventory(ctx context.Context, id erasure.SubjectID) (*inventory
 		return v, err
 	}
 	return &inventory{subject: id}, nil
-}
-
-// readKey returns a key, a *MissingKeyError, or the errors of keyring.unwrapKey.
-func (s *store) readKey(ctx context.Context, r *keyring, id erasure.KeyID) (*Key, error) {
-	content, err := s.get(ctx, keyObject(id))
-	if err == nil {
-		return r.unwrapKey(id, content)
-	}
-	if !errors.Is(err, objstore.ErrNotFound) {
-		return nil, err
-	}
-	v, err := s.inventory(ctx, id.Subject)
-	if err != nil {
-		return nil, err
-	}
-	return nil, &MissingKeyError{Key: id, IsDestroyed: id.Generation <= v.destroyed}
 }

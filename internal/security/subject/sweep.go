@@ -43,7 +43,7 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 	if err != nil {
 		return err
 	}
-	if n := len(v.keys); n > 0 && v.keys[n-1].Generation > max(s.Erased, v.destroyed) {
+	if n := len(v.keys); n > 0 && v.keys[n-1].Generation > max(s.Erased, v.destroyed, k.ledger.Erasure().LostThrough) {
 		result.Live++
 	}
 	switch {

@@ -30,6 +30,7 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 	if err := k.adoptStore(ctx); err != nil {
 		return nil, 0, err
 	}
+	revision = k.ledger.Erasure().Revision // before the keyring and the statuses, which may then only be newer
 	r, err := k.keyring(ctx)
 	if err != nil {
 		return nil, 0, err
@@ -37,7 +38,6 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 	if err := k.checkStore(ctx); err != nil {
 		return nil, 0, k.store.wrapError(err)
 	}
-	revision = k.ledger.Erasure().Revision // before the statuses, which may then only be newer
 	keys = make([]*Key, len(names))
 	var missing []int
 	for i, name := range names {
@@ -97,7 +97,7 @@ func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key
 			}
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), chooseTimeout)
 			defer cancel()
-			return k.choose(ctx, r, name)
+			return k.choose(ctx, name)
 		})
 		select {
 		case <-ctx.Done():
@@ -116,10 +116,11 @@ func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key
 }
 
 // choose reads or creates a subject's live key, and approves it for writes. It returns nil if the
-// key was erased in the meantime.
-func (k *Keys) choose(ctx context.Context, r *keyring, name string) (*Key, error) {
-	key, err := k.readOrCreate(ctx, r, name)
-	if _, isGone := errors.AsType[*MissingKeyError](err); isGone {
+// key was erased, or a loss was recorded, in the meantime.
+func (k *Keys) choose(ctx context.Context, name string) (*Key, error) {
+	state := k.ledger.Erasure()
+	key, err := k.readOrCreate(ctx, state, name)
+	if missing, ok := errors.AsType[*MissingKeyError](err); ok && missing.Corruption == nil {
 		return nil, nil
 	}
 	if err != nil {
@@ -128,8 +129,12 @@ func (k *Keys) choose(ctx context.Context, r *keyring, name string) (*Key, error
 	if err := k.ledger.Barrier(ctx); err != nil {
 		return nil, err
 	}
+	key.losses = state.Losses
 	if isLive, err := k.remember(key, true); isLive || err != nil {
 		return key, err
+	}
+	if status, err := k.status(key.ID.Subject); err != nil || !status.IsErased(key.ID) {
+		return nil, err
 	}
 	// The erasure may not have seen the key. Without permission, a later sweep deletes it.
 	if err := k.store.newDestroyer(ctx).delete(ctx, keyObject(key.ID)); !errors.As(err, new(deniedError)) {
@@ -139,7 +144,11 @@ func (k *Keys) choose(ctx context.Context, r *keyring, name string) (*Key, error
 }
 
 // readOrCreate returns a durable key of the subject's live generation.
-func (k *Keys) readOrCreate(ctx context.Context, r *keyring, name string) (*Key, error) {
+func (k *Keys) readOrCreate(ctx context.Context, state *erasure.State, name string) (*Key, error) {
+	r, err := k.keyring(ctx)
+	if err != nil {
+		return nil, err
+	}
 	id, _ := r.identify(name)
 	status, err := k.status(id)
 	if err != nil {
@@ -149,7 +158,7 @@ func (k *Keys) readOrCreate(ctx context.Context, r *keyring, name string) (*Key,
 	if err != nil {
 		return nil, err
 	}
-	generation := v.liveGeneration(status)
+	generation := v.liveGeneration(status, state)
 	i := slices.IndexFunc(v.keys, func(key erasure.KeyID) bool { return key.Generation == generation })
 	if i < 0 {
 		return k.createKey(ctx, erasure.KeyID{Subject: id, Generation: generation}, name)

@@ -1,0 +1,116 @@
+package subject
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// The time limits of one request to the store.
+const (
+	readTimeout  = 5 * time.Second
+	writeTimeout = 10 * time.Second
+	pageTimeout  = 30 * time.Second // for a page of the listing of all keys
+)
+
+const (
+	// slowTime is how long a caller waits for a store that is failing. A request that its caller
+	// abandons after that time also counts as a failure.
+	slowTime = time.Second
+	// cancelTime is how long a request may take to notice that it was canceled.
+	cancelTime = 250 * time.Millisecond
+	// maxStuck limits the abandoned requests that have not returned, as on a hung network mount.
+	maxStuck = 256
+)
+
+var errHung = errors.New("it does not respond")
+
+// request calls the store, and retries temporary failures. It returns in time even if call ignores
+// its context, so call must not share variables with the caller.
+func request[T any](ctx context.Context, s *store, timeout time.Duration, call func(context.Context) (T, error)) (result T, _ error) {
+	ctx, cancel := enforceDeadline(ctx)
+	defer cancel()
+	err := s.retry.Do(ctx, func(ctx context.Context) (err error) {
+		result, err = attempt(ctx, s, timeout, call)
+		return err
+	})
+	if errors.Is(err, objstore.ErrNoBucket) {
+		err = fmt.Errorf("%w; check erasure.dir or erasure.s3.bucket", err)
+	}
+	return result, s.wrapError(err)
+}
+
+// attempt makes one request. Only requests without a response open the circuit breaker, because
+// other failures delay nobody.
+func attempt[T any](ctx context.Context, s *store, timeout time.Duration, call func(context.Context) (T, error)) (zero T, _ error) {
+	began := time.Now()
+	isProbe, err := s.breaker.Allow(began)
+	if err != nil {
+		return zero, err
+	}
+	if s.stuck.Load() >= maxStuck {
+		return zero, errHung
+	}
+	parent, wait := ctx, timeout
+	if isProbe { // it continues without the caller, so that a slow response still closes the breaker
+		parent, wait = context.Background(), slowTime
+	}
+	var result T
+	var failure error
+	var isLate bool
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		ctx, cancel := context.WithTimeout(parent, timeout)
+		defer cancel()
+		result, failure = call(ctx)
+		if isLate = failure != nil && ctx.Err() != nil; !isLate {
+			s.breaker.RecordSuccess()
+		}
+	}()
+	waiting, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if s.await(waiting, done) && !isLate {
+		return result, failure
+	}
+	if time.Since(began) < slowTime {
+		return zero, fmt.Errorf("%w in time: %w", errHung, context.Cause(ctx))
+	}
+	s.breaker.RecordFailure(time.Now(), errHung)
+	return zero, errHung
+}
+
+// await reports whether a request ends before ctx does, or soon afterwards.
+func (s *store) await(ctx context.Context, done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+		return true
+	case <-time.After(cancelTime):
+	}
+	s.stuck.Add(1)
+	go func() {
+		<-done
+		s.stuck.Add(-1)
+	}()
+	return false
+}
+
+// enforceDeadline returns a context that is done at the deadline of ctx. The context of a request may
+// have a deadline but no Done channel, to spare a timer.
+func enforceDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithDeadline(ctx, deadline)
+	}
+	return ctx, func() {}
+}
+
+// Failing returns a *StoreError while requests fail immediately because the store does not respond.
+func (k *Keys) Failing() error { return k.store.wrapError(k.store.breaker.Failing(time.Now())) }

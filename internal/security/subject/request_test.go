@@ -1,0 +1,55 @@
+package subject
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// A hungStore ignores the context of a read, as a network mount does.
+type hungStore struct {
+	objstore.Store
+	resumed chan struct{}
+}
+
+func (s hungStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+	<-s.resumed
+	return s.Store.Get(ctx, key, off, n)
+}
+
+func (s hungStore) List(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
+	<-s.resumed
+	return s.Store.List(ctx, prefix, after, limit)
+}
+
+func TestReadsFailFastWhileStoreHangs(t *testing.T) {
+	l, objects := newMemLedger(), newMemStore()
+	v := newMember(t, l, objects).write("alice", "1")
+	m := newMember(t, l, objects)
+	synctest.Test(t, func(t *testing.T) {
+		hung := hungStore{objects, make(chan struct{})}
+		m.t, m.store.objects, m.loading = t, hung, make(semaphore, 1)
+		for i := range 4 * objstore.StoreFails {
+			began, limit := time.Now(), readTimeout
+			if i >= objstore.StoreFails {
+				limit = slowTime
+			}
+			if _, err := m.readKey(t.Context(), v.envelope.Key); !errors.Is(err, errHung) || time.Since(began) > limit+cancelTime {
+				t.Fatalf("read %d: %v after %v", i, err, time.Since(began))
+			}
+			time.Sleep(time.Second)
+		}
+		if m.Failing() == nil {
+			t.Error("the failure is not reported")
+		}
+		close(hung.resumed)
+		time.Sleep(readTimeout)
+		if _, err := m.readKey(t.Context(), v.envelope.Key); err != nil || m.Failing() != nil {
+			t.Errorf("after the store has resumed: %v, %v", err, m.Failing())
+		}
+	})
+}
