@@ -151,7 +151,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	c.own = ownWrites{history: &c.history, verifiers: c.Verifiers, hasKey: opts.Key != ""}
 	c.limit = accessLimit{d: &c.dispatcher, checkpoints: c, own: &c.own}
 	c.records = recordReader{d: &c.dispatcher, history: &c.history, shared: &c.shared}
-	c.versions, c.ranges, c.writes = keyProver{c}, rangeProver{c}, writeChecker{c}
+	c.versions, c.ranges, c.writes = keyProver{c: c}, rangeProver{c}, writeChecker{c}
 	c.needsSignature = c.verifiesReads
 	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {

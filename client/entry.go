@@ -39,6 +39,9 @@ type Entry struct {
 	SubjectID, Subject string
 	Salt               []byte
 	Erased             bool
+	// KeyMissing indicates that the entry has no value, because the key store lacks the key that
+	// encrypts it. Lost is also set once an operator has given up that key. Neither is proven.
+	KeyMissing, Lost bool
 }
 
 // A Batch identifies the entries that one batch appended: Count entries starting at FirstSeq.
@@ -65,12 +68,15 @@ type wireEntry struct {
 	Batch       Batch   `json:"batch,omitzero"`
 	LeafHash    string  `json:"leaf_hash"`
 	wireSubject
+	KeyMissing bool `json:"key_missing,omitempty"`
+	Lost       bool `json:"lost,omitempty"`
 }
 
 // MarshalJSON encodes the entry as the server does.
 func (e *Entry) MarshalJSON() ([]byte, error) {
 	w := wireEntry{Seq: &e.Seq, Time: e.Time.UTC().Format(timeLayout), Op: e.Op, Size: &e.Size,
-		ContentType: e.ContentType, Principal: e.Principal, Batch: e.Batch, LeafHash: e.LeafHash.String()}
+		ContentType: e.ContentType, Principal: e.Principal, Batch: e.Batch, LeafHash: e.LeafHash.String(),
+		KeyMissing: e.KeyMissing, Lost: e.Lost}
 	w.Key, w.KeyB64 = splitBytes(e.Key)
 	w.wireSubject = wireSubject{nilIfZero(e.SubjectID), nilIfZero(e.Subject),
 		nilIfZero(base64.StdEncoding.EncodeToString(e.Salt)), nilIfZero(e.Erased)}
@@ -82,7 +88,10 @@ func (e *Entry) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON decodes an entry in the server's encoding.
 func (e *Entry) UnmarshalJSON(data []byte) error {
-	var w wireEntry
+	var w struct {
+		wireEntry
+		Subject any `json:"subject"` // false if the key is missing
+	}
 	if err := json.Unmarshal(data, &w); err != nil {
 		return err
 	}
@@ -123,11 +132,20 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	if out.LeafHash, err = merkle.ParseHash(w.LeafHash); err != nil {
 		return fmt.Errorf("client: entry %d: leaf_hash: %w", out.Seq, err)
 	}
+	if name, ok := w.Subject.(string); ok {
+		w.wireSubject.Subject = &name
+	} else if w.Subject != nil && !w.KeyMissing {
+		return fmt.Errorf("client: entry %d has an invalid subject", out.Seq)
+	}
 	c, err := w.toContent()
 	if err != nil {
 		return fmt.Errorf("client: entry %d: %w", out.Seq, err)
 	}
 	out.SubjectID, out.Subject, out.Salt, out.Erased = c.subjectID, c.subject, c.salt, c.erased
+	if w.KeyMissing && (hasValue || c.erased || c.subjectID == "") || w.Lost && !w.KeyMissing {
+		return fmt.Errorf("client: entry %d cannot lack its key", out.Seq)
+	}
+	out.KeyMissing, out.Lost = w.KeyMissing, w.Lost
 	*e = out
 	return nil
 }

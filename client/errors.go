@@ -52,6 +52,7 @@ const (
 	CodeErasureNotConfigured Code = "erasure_not_configured"
 	CodeKeyStoreUnavailable  Code = "key_store_unavailable" // 503; nothing is known to be lost
 	CodeSubjectKeyMissing    Code = "subject_key_missing"   // 500: a key is gone, but was not erased
+	CodeSubjectKeyLost       Code = "subject_key_lost"      // 500: like CodeSubjectKeyMissing, after Client.RecordKeyLoss
 )
 
 // An Error is an error response: an application/problem+json document (RFC 9457), or an error page

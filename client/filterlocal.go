@@ -62,7 +62,7 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 			if len(corrections) > 0 {
 				misreading = errors.New(corrections[0].String())
 			}
-			if !ok || len(corrections) > 0 {
+			if (!ok || len(corrections) > 0) && !e.KeyMissing { // Nothing proves that such a value does not match.
 				continue
 			}
 			if f.keysOnly {

@@ -22,7 +22,7 @@ const (
 // Values holds the versions of several keys in one state of the ledger.
 type Values struct {
 	// Values has one element per requested key, which is nil if the key has no live version. Check
-	// Value.Erased before you use Data.
+	// Value.Erased and Value.KeyMissing before you use Data.
 	Values []*Value
 	// AsOf is the number of entries in the state that was read. Unless it is 0, AsOfSeq(AsOf-1)
 	// selects the same state.
@@ -159,11 +159,11 @@ func parseValues(body []byte, keys []string) (*Values, error) {
 		if e == nil {
 			continue
 		}
-		if e.Key != keys[i] || e.Op != OpPut || e.HasValue == e.Erased || e.Seq >= out.AsOf {
+		if e.Key != keys[i] || e.Op != OpPut || e.HasValue == (e.Erased || e.KeyMissing) || e.Seq >= out.AsOf {
 			return nil, fmt.Errorf("entry %d is not a value of key %.100q in the state that was read", e.Seq, keys[i])
 		}
 		out.Values[i] = &Value{Data: e.Value, Seq: e.Seq, Time: e.Time, ContentType: cmp.Or(e.ContentType, anyBytes),
-			Subject: e.Subject, SubjectID: e.SubjectID, Salt: e.Salt, Erased: e.Erased}
+			Subject: e.Subject, SubjectID: e.SubjectID, Salt: e.Salt, Erased: e.Erased, KeyMissing: e.KeyMissing, Lost: e.Lost}
 	}
 	return out, nil
 }

@@ -58,6 +58,8 @@ type KeyStoreRestore struct {
 	// recorded. Held counts the erasures that were not recorded because of a legal hold.
 	Recorded int `json:"recorded"`
 	Held     int `json:"held"`
+	// Missing counts the keys that values need, and that the key store still lacks.
+	Missing int `json:"missing,omitempty"`
 }
 
 // RestoreKeyStore adds the objects of a backup to the key store, except for erased keys. It then
@@ -83,6 +85,29 @@ func (c *Client) RestoreKeyStore(ctx context.Context, backup io.Reader) (out Key
 		return out, err
 	}
 	err := c.postErasure(ctx, keyStorePath+"sweep", nil, true, &out)
+	return out, err
+}
+
+// KeyLossOptions configures [Client.RecordKeyLoss].
+type KeyLossOptions struct {
+	DryRun bool // report what would be given up, and change nothing
+	// WholeStore allows giving up all keys, if the key store is empty or no master key opens it.
+	WholeStore bool
+}
+
+// A KeyLoss is the result of [Client.RecordKeyLoss].
+type KeyLoss struct {
+	Keys       int  `json:"keys"`
+	WholeStore bool `json:"whole_store"` // the ledger continues with a new keyring
+}
+
+// RecordKeyLoss gives up the keys that values need and that the key store lacks. Their values then
+// have Entry.Lost set, and no longer count as a fault. It reads every key, and is idempotent.
+func (c *Client) RecordKeyLoss(ctx context.Context, o KeyLossOptions) (out KeyLoss, err error) {
+	var q query
+	q.addFlag("dry_run", o.DryRun)
+	q.addFlag("whole_store", o.WholeStore)
+	err = c.postErasure(ctx, keyStorePath+"loss"+q.String(), nil, !o.DryRun, &out)
 	return out, err
 }
 

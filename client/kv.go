@@ -216,10 +216,12 @@ type Value struct {
 	// Erased indicates that the key is live, but its value was erased: Data, Subject and Salt are
 	// empty. Only GetMany returns such a version; Get returns an error instead.
 	Erased bool
+	// KeyMissing and Lost are as in Entry, and like Erased are set only by GetMany.
+	KeyMissing, Lost bool
 }
 
 func (v *Value) toContent() content {
-	return content{v.Data, !v.Erased, v.SubjectID, v.Subject, v.Salt, v.Erased}
+	return content{v.Data, !v.Erased && !v.KeyMissing, v.SubjectID, v.Subject, v.Salt, v.Erased}
 }
 
 // Get reads a version of a key. If there is none, it returns an *Error with CodeKeyNotFound or

@@ -101,6 +101,16 @@ func (d *dispatcher) erasedError(v *Value) error {
 		SubjectID: v.SubjectID, Proven: v.Proven, Detail: fmt.Sprintf("the value of entry %d was erased", v.Seq)}
 }
 
+// missingKeyError returns the error for a read of a value whose key is missing.
+func (d *dispatcher) missingKeyError(seq uint64, subjectID string, isLost bool) error {
+	code := CodeSubjectKeyMissing
+	if isLost {
+		code = CodeSubjectKeyLost
+	}
+	return &Error{Endpoint: d.describe(), Status: http.StatusInternalServerError, Code: code, Seq: seq, HasSeq: true,
+		SubjectID: subjectID, Detail: fmt.Sprintf("the key store lacks the key of entry %d", seq)}
+}
+
 // rejectStrayErasure replaces an "erased" error if the call reads no value. The caller of a
 // verified read would otherwise mistake that error for a proven erasure.
 func (r *call) rejectStrayErasure(err error) error {

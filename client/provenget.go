@@ -15,7 +15,11 @@ import (
 const anyBytes = "application/octet-stream"
 
 // A keyProver proves reads of one key: its newest version, a selected version, or its history.
-type keyProver struct{ c *Client }
+type keyProver struct {
+	c *Client
+	// acceptsMissingKey makes a version whose key is missing a result instead of an error.
+	acceptsMissingKey bool
+}
 
 // getProven implements Get for a client with verifier keys. A proof identifies the version, and the
 // server supplies only its value. An erased version is not an error.
@@ -46,14 +50,14 @@ func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*
 	case !isLive(s.record):
 		return nil, kp.c.absenceError(o.Version, s.record, s.proven)
 	}
+	read := new(Value)
 	if !s.content.hasValue {
-		read, err := kp.fetchValue(ctx, s.record, o.Consistency)
-		if err != nil {
+		if read, err = kp.fetchValue(ctx, s.record, o.Consistency); err != nil {
 			return nil, err
 		}
 		s.content = read.toContent()
 	}
-	v := valueOf(s.record, s.content, s.proven)
+	v := valueOf(s.record, s.content, s.proven).withKeyStateOf(read)
 	if read := localOf(ctx); read != nil && o.Version == (Selector{}) {
 		v.NewestAt = read.signed.At
 	}
@@ -152,13 +156,15 @@ func (kp *keyProver) readVersion(ctx context.Context, key string, o GetOptions) 
 	v, err := kp.c.getUnverified(ctx, key, o)
 	if e, ok := errors.AsType[*Error](err); ok && e.Code == CodeErased {
 		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, Erased: true}, nil
+	} else if kp.acceptsMissingKey && IsCode(err, CodeSubjectKeyMissing, CodeSubjectKeyLost) && e.HasSeq && e.SubjectID != "" {
+		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, KeyMissing: true, Lost: e.Code == CodeSubjectKeyLost}, nil
 	}
 	return v, err
 }
 
 // checkVersion compares the result of readVersion with the version's proven record.
 func (kp *keyProver) checkVersion(ctx context.Context, v *Value, r *tlog.Record) error {
-	if err := kp.c.checkContent(ctx, v.toContent(), r); err != nil || v.Erased {
+	if err := kp.c.checkContent(ctx, v.toContent(), r); err != nil || v.Erased || v.KeyMissing {
 		return err
 	}
 	return v.matchRecord(r)
@@ -173,7 +179,7 @@ func (kp *keyProver) getIncluded(ctx context.Context, key string, o GetOptions) 
 		if err != nil {
 			return err
 		}
-		claim := Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: !read.Erased, Subject: read.Subject, Salt: read.Salt}
+		claim := Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: read.toContent().hasValue, Subject: read.Subject, Salt: read.Salt}
 		e, err := kp.c.proveClaim(ctx, claim, o.Consistency)
 		if err == nil {
 			err = kp.checkVersion(ctx, read, &e.Record)
@@ -188,7 +194,7 @@ func (kp *keyProver) getIncluded(ctx context.Context, key string, o GetOptions) 
 			err = kp.c.checkAge(ctx, e.Checkpoint)
 		}
 		if err == nil {
-			v = valueOf(&e.Record, read.toContent(), Proven{Guarantee: Included, Checkpoint: e.Checkpoint})
+			v = valueOf(&e.Record, read.toContent(), Proven{Guarantee: Included, Checkpoint: e.Checkpoint}).withKeyStateOf(read)
 		}
 		return proofRequestError("proving the version that was read", err)
 	})
@@ -203,6 +209,14 @@ func valueOf(r *tlog.Record, c content, proven Proven) *Value {
 	contentType, subjectID := describeValue(r)
 	return &Value{Data: c.value, Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), ContentType: cmp.Or(contentType, anyBytes),
 		Principal: r.Principal, Proven: proven, Subject: c.subject, SubjectID: subjectID, Salt: c.salt, Erased: c.erased}
+}
+
+// withKeyStateOf marks v as lacking its key, if read does.
+func (v *Value) withKeyStateOf(read *Value) *Value {
+	if read.KeyMissing {
+		v.Data, v.KeyMissing, v.Lost = nil, true, read.Lost
+	}
+	return v
 }
 
 // matchRecord compares the metadata in a response with the version's proven record.

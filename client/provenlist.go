@@ -47,7 +47,7 @@ func yieldRecords(records []tlog.Record, yield func(*Entry) bool) {
 // checkEntry compares a listed entry with its proven record. wantValue indicates that values were
 // requested.
 func (c *Client) checkEntry(ctx context.Context, e *Entry, r *tlog.Record, wantValue bool) error {
-	if err := e.matchFields(entryOf(r), wantValue && !e.Erased); err != nil {
+	if err := e.matchFields(entryOf(r), wantValue && !e.Erased && !e.KeyMissing); err != nil {
 		return err
 	}
 	return c.checkContent(ctx, e.toContent(), r)
@@ -60,7 +60,7 @@ func checkStoredEntry(e *Entry, r *tlog.Record, wantValue bool) error {
 	if err := e.matchFields(want, wantValue); err != nil {
 		return err
 	}
-	e.SubjectID, e.Subject, e.Salt, e.Erased = want.SubjectID, "", nil, false
+	e.SubjectID, e.Subject, e.Salt, e.Erased, e.KeyMissing, e.Lost = want.SubjectID, "", nil, false, false, false
 	return (&content{value: e.Value, hasValue: e.HasValue}).check(&opaque)
 }
 

@@ -73,6 +73,7 @@ func (kp *keyProver) proveValues(ctx context.Context, keys []string, size uint64
 	o.Version = AsOfSeq(size - 1)
 	ctx, fail := context.WithCancelCause(withMinEntries(ctx, size))
 	defer fail(nil)
+	kp = &keyProver{c: kp.c, acceptsMissingKey: true}
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range min(len(keys), maxConcurrentProofs) {

@@ -99,7 +99,7 @@ func (wc *writeChecker) checkStoredValue(ctx context.Context, op appendedOp, v *
 	} else if r.Op != tlog.OpPut || string(r.Key) != string(want.Key) || r.ValueSize != want.ValueSize || contentType != want.ContentType {
 		return invalidProof("record", "entry %d does not match the request", r.Seq)
 	}
-	if v == nil || v.Seq != r.Seq { // The key may have been written again.
+	if v == nil || v.Seq != r.Seq || v.KeyMissing { // The key may have been written again.
 		v, err = wc.c.versions.fetchValue(ctx, r, Consistency{})
 	} else {
 		err = wc.c.checkContent(ctx, v.toContent(), r)

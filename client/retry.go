@@ -44,6 +44,8 @@ type call struct {
 	probe  bool   // sent without the access key; any cluster may respond
 	// readsValue indicates that the response can be "erased".
 	readsValue bool
+	// lastsLong is an error code that each endpoint may return only once, because retries are futile.
+	lastsLong Code
 	// optional lists the query parameters that a server may ignore without affecting the result.
 	optional []string
 	// check, if set, validates a 2xx response. Its error becomes the error of the attempt.
@@ -88,6 +90,9 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		if attempt > 0 && attempt%n == 0 {
 			if failedHandshakes == n {
 				break // Waiting does not fix a certificate.
+			}
+			if r.lastsLong != "" && IsCode(err, r.lastsLong) {
+				break
 			}
 			failedHandshakes = 0
 			wait := d.retryDelay(int(attempt/n), err)

@@ -149,7 +149,7 @@ func (c *Client) ReplaySubject(ctx context.Context, s SubjectStatus) (out Subjec
 
 // postErasure sends a request to an admin route of erasure. A nil request has no body.
 func (d *dispatcher) postErasure(ctx context.Context, target string, request any, change bool, out any) (err error) {
-	r := &call{method: http.MethodPost, target: target, change: change}
+	r := &call{method: http.MethodPost, target: target, change: change, lastsLong: CodeKeyStoreUnavailable}
 	if request != nil {
 		r.header = map[string]string{"Content-Type": "application/json"}
 		if r.body, err = json.Marshal(request); err != nil {

@@ -70,7 +70,8 @@ type ScrubResult struct {
 	SkippedObjects int `json:"skipped_objects,omitempty"`
 }
 
-// A ScrubFinding is one corrupt copy of a segment.
+// A ScrubFinding is one corrupt copy of a segment or, if Segment is empty, a problem with the keys of
+// subjects.
 type ScrubFinding struct {
 	Segment  string `json:"segment"`
 	File     string `json:"file"` // file path or object name

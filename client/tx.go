@@ -47,12 +47,14 @@ func (tx *Tx) Get(key string) (*Value, error) {
 			Code: CodeKeyNotFound, Detail: "the key has no live version in this transaction"}
 	case values[0].Erased:
 		return nil, d.erasedError(values[0])
+	case values[0].KeyMissing:
+		return nil, d.missingKeyError(values[0].Seq, values[0].SubjectID, values[0].Lost)
 	}
 	return values[0], nil
 }
 
 // GetMany reads several keys, in as few requests as [Client.GetMany] takes. The element of a key
-// without a live version is nil. Check Value.Erased before you use Data.
+// without a live version is nil. Check Value.Erased and Value.KeyMissing before you use Data.
 func (tx *Tx) GetMany(keys ...string) ([]*Value, error) {
 	unwritten := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return tx.writes[key].Op != "" })
 	if err := tx.readKeys(unwritten); err != nil {

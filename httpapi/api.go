@@ -186,6 +186,7 @@ func (a *API) registerRoutes() {
 		"/v1/admin/keystore/rotate":  subjectHandler.rotateMasterKey,
 		"/v1/admin/keystore/restore": subjectHandler.restoreKeyStore,
 		"/v1/admin/keystore/sweep":   subjectHandler.sweepKeyStore,
+		"/v1/admin/keystore/loss":    subjectHandler.recordKeyLoss,
 	} {
 		a.addRoute(path, &route{class: classAdmin, method: http.MethodPost, handler: subjects(method), writes: true})
 	}

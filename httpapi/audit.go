@@ -79,6 +79,7 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/admin/keystore/restore":  AuditAdmin,
 		"POST /v1/admin/keystore/rotate":   AuditAdmin,
 		"POST /v1/admin/keystore/sweep":    AuditAdmin,
+		"POST /v1/admin/keystore/loss":     AuditAdmin,
 
 		// the ledger itself records writes
 		"PUT /v1/erasable/*key": notAudited,

@@ -37,6 +37,7 @@ type protectedValue struct {
 	erasure.Envelope
 	subject.Plaintext // zero unless the value was decrypted
 	isErased          bool
+	missing           *subject.MissingKeyError // set if the value could not be decrypted for that reason
 }
 
 func (v *protectedValue) isDecrypted() bool { return v.Subject != "" }
@@ -48,6 +49,12 @@ func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
 	switch {
 	case v.isErased:
 		return append(dst, `,"erased":true`...)
+	case v.missing != nil:
+		// Clients that predate key_missing reject a subject that is not a string. They would
+		// otherwise take the entry for one with an empty value.
+		if dst = append(dst, `,"subject":false,"key_missing":true`...); v.missing.IsLost {
+			dst = append(dst, `,"lost":true`...)
+		}
 	case withValue && v.isDecrypted():
 		return appendBase64(append(appendString(append(dst, `,"subject":`...), v.Subject), `,"salt":`...), v.Salt[:])
 	}
@@ -132,6 +139,15 @@ func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 	return v, err
 }
 
+// decryptListed is like decrypt, but a missing key is not an error, so that a list can continue.
+func (d *decrypter) decryptListed(e *ledger.Entry) (*protectedValue, error) {
+	v, err := d.decrypt(e)
+	if missing, ok := errors.AsType[*subject.MissingKeyError](err); ok {
+		v.missing, err = missing, nil
+	}
+	return v, err
+}
+
 // open decrypts e's value. It starts a timer only if the key is not cached and must be read from
 // the key store.
 func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.Plaintext, error) {
@@ -140,8 +156,9 @@ func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.P
 	}
 	wait, cancel := d.req.waitContext()
 	defer cancel()
+	wasMissing := d.reader.KnowsMissing(envelope.Key)
 	plaintext, err := d.reader.Decrypt(wait, e.Key, envelope, e.Value)
-	d.hasMissed = d.hasMissed || err == nil
+	d.hasMissed = d.hasMissed || err == nil || !wasMissing && d.reader.KnowsMissing(envelope.Key)
 	return plaintext, err
 }
 
@@ -179,9 +196,14 @@ func decryptVersion(c *call, e *ledger.Entry) (*ledger.Entry, error) {
 		}
 		defer c.resp.unsent.Shrink(int64(size)) // the ciphertext
 	}
-	v, err := c.subjects.decrypt(e)
+	v, err := c.subjects.decryptListed(e)
 	if err != nil {
 		return nil, err
+	}
+	if v.missing != nil {
+		p := subjectProblem(v.missing)
+		p.hasSeq, p.seq, p.subjectID = true, e.Seq, v.Key.Subject.String()
+		return nil, p
 	}
 	if v.isErased {
 		id := v.Key.Subject.String()

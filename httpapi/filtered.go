@@ -255,7 +255,10 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 		return false
 	}
 	f.err, f.bytes = f.Load(), f.bytes+work
-	return f.err == nil && !f.isErased() && f.filter.matchValue(f.value(), spaced)
+	if f.err == nil && f.isUnreadable() { // a value that can still be restored may match
+		return f.protected.missing != nil && !f.protected.missing.IsLost
+	}
+	return f.err == nil && f.filter.matchValue(f.value(), spaced)
 }
 
 // Err returns the error that ended the walk early, if any.

@@ -78,6 +78,7 @@ func (n *nodeConditions) firstFault() condition.Report {
 	for _, c := range []Certificate{n.access.Client, n.access.Cluster} {
 		problems = append(problems, condition.Report{Code: c.Code, Message: c.Problem})
 	}
+	problems = append(problems, condition.Report{Code: condition.KeyStoreAtRisk, Message: n.node.KeyStoreRisk})
 	for _, p := range problems {
 		if p.Message != "" && !p.Code.IsInformational() {
 			return p

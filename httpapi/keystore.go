@@ -78,11 +78,55 @@ func (h subjectHandler) sweepKeyStore(c *call) error {
 	if err != nil {
 		return err
 	}
+	missing, err := keys.FindMissing(ctx, subject.Listing)
+	if err != nil {
+		return err
+	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Live      int `json:"live"`
 		Destroyed int `json:"destroyed"`
 		Recorded  int `json:"recorded"`
 		Held      int `json:"held"`
+		Missing   int `json:"missing,omitempty"`
+	}{result.Live, result.Destroyed, result.Recorded, result.Held, missing.Keys})
+}
+
+// recordKeyLoss serves POST /v1/admin/keystore/loss.
+func (h subjectHandler) recordKeyLoss(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	if all, _ := parseQuery(c.req.rawQuery()); len(all.params) > len(q.params) { // it may be a misspelled dry_run
+		return badRequest("this request supports only the query parameters dry_run and whole_store")
+	}
+	var o subject.LossOptions
+	if o.IsDryRun, err = q.getBool("dry_run"); err != nil {
+		return err
+	}
+	if o.MayReplaceStore, err = q.getBool("whole_store"); err != nil {
+		return err
+	}
+	action := "loss"
+	if o.IsDryRun {
+		action = "loss-dry-run"
+	}
+	keys, err := h.beginKeyStoreAction(c, action)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := h.untilShutdown(c)
+	defer cancel()
+	result, err := keys.RecordLoss(ctx, o)
+	if err != nil {
+		return err
+	}
+	if !o.IsDryRun && result != (subject.LossResult{}) {
+		c.logger().Warn("recorded the loss of subject keys", "keys", result.Keys, "whole_store", result.IsWholeStore)
+	}
+	return c.resp.encodeJSON(http.StatusOK, struct {
+		Keys         int  `json:"keys"`
+		IsWholeStore bool `json:"whole_store"`
 	}(result))
 }
 

@@ -123,12 +123,13 @@ func appendProvenValue(dst []byte, c *call, e *ledger.Entry) ([]byte, error) {
 	if c.subjects.applies(e) {
 		read := c.subjects.describe
 		if withValue {
-			read = c.subjects.decrypt
+			read = c.subjects.decryptListed
 		}
 		v, err := read(e)
 		if err != nil {
 			return nil, err
 		}
+		v.missing = nil // the proof is valid without the value, and a read of the value reports the key
 		dst, value, withValue = v.appendFields(dst, withValue), v.Value, v.isDecrypted()
 	}
 	if withValue {

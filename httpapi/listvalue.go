@@ -14,7 +14,7 @@ import (
 const valueChunkSize = 12 << 10
 
 // Load loads the value of the current entry, after reserving memory for it, and decrypts it if
-// necessary. An erased value is not an error.
+// necessary. An erased value or a missing key is not an error.
 func (f *filteredWalk) Load() (err error) {
 	e := f.Entry()
 	if !f.c.subjects.applies(e) {
@@ -23,14 +23,14 @@ func (f *filteredWalk) Load() (err error) {
 	if e.ValueSize > smallBytes { // not worth loading if it is erased
 		err = f.describe()
 	}
-	if err != nil || f.isErased() || f.protected != nil && f.protected.isDecrypted() {
+	if err != nil || f.isUnreadable() || f.protected != nil && f.protected.isDecrypted() {
 		return err
 	}
 	if err := f.loadStored(2); err != nil {
 		return err
 	}
 	f.Pause() // the key store may be slow
-	f.protected, err = f.c.subjects.decrypt(e)
+	f.protected, err = f.c.subjects.decryptListed(e)
 	return err
 }
 
@@ -42,7 +42,10 @@ func (f *filteredWalk) describe() (err error) {
 	return err
 }
 
-func (f *filteredWalk) isErased() bool { return f.protected != nil && f.protected.isErased }
+// isUnreadable reports whether the current value is known to be erased, or to lack its key.
+func (f *filteredWalk) isUnreadable() bool {
+	return f.protected != nil && (f.protected.isErased || f.protected.missing != nil)
+}
 
 // value returns the value that Load has loaded.
 func (f *filteredWalk) value() []byte {

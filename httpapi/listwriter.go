@@ -69,7 +69,7 @@ func (w *listWriter) addEntry(prefix, suffix string) error {
 	}
 	e, contentType := w.walk.Entry(), w.walk.Entry().ContentType
 	w.buf = appendEntryHead(append(w.buf, prefix...), e)
-	if w.values && e.Op != tlog.OpDelete && !w.walk.isErased() {
+	if w.values && e.Op != tlog.OpDelete && !w.walk.isUnreadable() {
 		if err := w.addValue(); err != nil {
 			return err
 		}

@@ -1077,6 +1077,19 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/KeyStoreSwept'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keystore/loss:
+    post:
+      operationId: recordKeyLoss
+      summary: Give up the subject keys that the key store lacks
+      parameters:
+        - {name: dry_run, in: query, schema: {type: boolean}, description: Report what would be given up and change nothing.}
+        - {name: whole_store, in: query, schema: {type: boolean}, description: Give up all keys if the keyring or the master key is lost.}
+      responses:
+        '200':
+          description: What was given up.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/KeyLoss'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keystore/rotate:
     post:
       operationId: rotateMasterKey
@@ -1728,7 +1741,7 @@ components:
         evidence_too_large, period_not_provable, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
-        subject_key_missing, erasure_not_configured, legal_hold, subject_not_found]
+        subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found]
     BinaryOperations:
       type: string
       format: binary
@@ -1870,9 +1883,13 @@ components:
         size: {type: integer, format: int64, minimum: 0}
         content_type: {type: string}
         subject_id: {$ref: '#/components/schemas/SubjectID'}
-        subject: {$ref: '#/components/schemas/Subject'}
+        subject:
+          description: The name that accompanies the value, or false with key_missing.
+          oneOf: [{$ref: '#/components/schemas/Subject'}, {type: boolean, enum: [false]}]
         salt: {type: string, format: byte, description: Opens the commitment to the value. Sent with the subject and the value.}
         erased: {type: boolean, description: Present if the value was erased.}
+        key_missing: {type: boolean, description: Present if the value is omitted because the key store lacks its key.}
+        lost: {type: boolean, description: Present with key_missing if the loss of the key is recorded.}
         principal: {type: string}
         batch:
           type: object
@@ -2018,6 +2035,13 @@ components:
         destroyed: {type: integer, format: int64, minimum: 0}
         recorded: {type: integer, format: int64, minimum: 0}
         held: {type: integer, format: int64, minimum: 0}
+        missing: {type: integer, format: int64, minimum: 1, description: Present if values need keys that the store lacks.}
+    KeyLoss:
+      type: object
+      required: [keys, whole_store]
+      properties:
+        keys: {type: integer, format: int64, minimum: 0}
+        whole_store: {type: boolean}
     KeyringVersion:
       type: object
       required: [version]

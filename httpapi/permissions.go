@@ -41,6 +41,7 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/keystore/rotate":   {access.Administer},
 		"POST /v1/admin/stores/take":       {access.Administer},
 		"POST /v1/admin/keystore/sweep":    {access.Administer},
+		"POST /v1/admin/keystore/loss":     {access.Administer},
 
 		"GET /v1/idempotency/*key": {access.Write}, // reports only the caller's own writes
 

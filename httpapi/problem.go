@@ -44,6 +44,7 @@ const (
 	codeErased            = "erased"
 	codeKeyStore          = "key_store_unavailable"
 	codeSubjectKeyMissing = "subject_key_missing"
+	codeSubjectKeyLost    = "subject_key_lost"
 	codeNoErasure         = "erasure_not_configured"
 	codeLegalHold         = "legal_hold"
 	codeSubjectNotFound   = "subject_not_found"
@@ -305,6 +306,8 @@ func (p *problem) title() string {
 		return "The key store is not available"
 	case codeSubjectKeyMissing:
 		return "The key of the subject is missing"
+	case codeSubjectKeyLost:
+		return "The key of the subject is lost"
 	case codeNoErasure:
 		return "Erasure is not configured"
 	case codeLegalHold:

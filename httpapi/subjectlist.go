@@ -7,6 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -36,7 +37,7 @@ func (h subjectHandler) listSubjects(c *call) error {
 		return err
 	}
 	limit = min(cmp.Or(limit, defaultLimit), maxLimit)
-	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: erasure.StatusKey(erasure.FirstMarker())}
+	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: access.After(system.StatusPrefix)}
 	if cursor, _, err := q.get("cursor"); err != nil {
 		return err
 	} else if cursor != "" {
@@ -69,10 +70,6 @@ func (h subjectHandler) listSubjects(c *call) error {
 func (p *statusPage) fill(statuses *feed.Walk, limit int) error {
 	defer statuses.Close()
 	for statuses.Next() {
-		if len(p.Subjects) == limit {
-			p.Next = p.Subjects[limit-1].SubjectID.String()
-			break
-		}
 		if err := statuses.Load(); err != nil {
 			return err
 		}
@@ -81,6 +78,13 @@ func (p *statusPage) fill(statuses *feed.Walk, limit int) error {
 		status, err := erasure.ParseStatus(e.Value)
 		if err != nil {
 			return err
+		}
+		if id.IsLossMarker() && status == (erasure.Status{}) {
+			continue
+		}
+		if len(p.Subjects) == limit {
+			p.Next = p.Subjects[limit-1].SubjectID.String()
+			break
 		}
 		p.Subjects = append(p.Subjects, listedStatus{statusJSON{id, status}, e.Seq, string(appendTime(nil, e.Time))})
 	}

@@ -20,7 +20,9 @@ func subjectProblem(err error) *problem {
 		return &problem{status: http.StatusServiceUnavailable, code: codeKeyStore, cause: err,
 			detail: "cannot use the key store: " + store.Err.Error()}
 	}
-	if _, ok := errors.AsType[*subject.MissingKeyError](err); ok {
+	if missing, ok := errors.AsType[*subject.MissingKeyError](err); ok && missing.IsLost {
+		return answer(http.StatusInternalServerError, codeSubjectKeyLost) // clients take 410 for an erasure
+	} else if ok && missing.Corruption == nil {
 		return answer(http.StatusInternalServerError, codeSubjectKeyMissing)
 	}
 	switch {

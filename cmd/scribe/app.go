@@ -181,7 +181,7 @@ func (a *app) addCommands(root *cobra.Command) {
 	addGroup("Security",
 		newKeyCommand(run, env, out, exit),
 		newEraseCommand(run, env, prompt, out, exit),
-		newSubjectCommand(run, env, out, exit),
+		newSubjectCommand(run, env, prompt, out, exit),
 		newSigningCommand(run, env, out, exit),
 		newCertsCommand(out, exit))
 	addGroup("Connection",

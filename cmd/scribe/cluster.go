@@ -99,14 +99,15 @@ changed and cannot be used in this cluster again, but its node ID can be reused
 with an empty directory. A removal is rejected if the responding voters would
 not be a majority without the member, so remove failed members first.
 
-The last member that holds the ledger's signing key is removed only with --force.
+The last member that holds the ledger's signing key, or that can open the key
+store, is removed only with --force.
 With regions.fence_after, a replica is removed only if half of the replicas
 confirm it, because silent replicas may have failed over. --accept-split-brain
 skips that confirmation: use it only if they have stopped permanently.`,
 		`  scribe leave 3
   scribe leave 3 --endpoint http://10.0.0.1:8001,http://10.0.0.2:8001`,
 		"node %d is no member", leave)
-	cmd.Flags().BoolVar(&force, "force", false, "remove the member even if it may be the last holder of the signing key")
+	cmd.Flags().BoolVar(&force, "force", false, "remove the member even if it may be the last holder of the signing key or the key store")
 	cmd.Flags().BoolVar(&acceptSplitBrain, "accept-split-brain", false,
 		"like --force, and remove the member even if it may have failed over; two clusters may then accept writes")
 	return cmd

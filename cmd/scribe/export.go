@@ -46,7 +46,9 @@ Cells that a spreadsheet would run as formulas are prefixed with '. With --exact
 they are not, and export is the inverse of import.
 
 Encrypted values are written as plaintext, with their subjects unless the file has
-only values. Erased values are skipped. An erasure does not reach the file.`,
+only values. Erased values are skipped. An erasure does not reach the file.
+Values whose subject key is missing are skipped too. The command then fails unless
+their loss is recorded, and if FILE exists, it writes FILE.incomplete instead.`,
 		Example: `  scribe export > all.ndjson
   scribe export orders/ --csv --exact
   scribe export orders/ --output orders.csv --separator ';' --bom`,

@@ -131,6 +131,8 @@ type valueJSON struct {
 	Subject     string      `json:"subject,omitempty"`
 	Salt        []byte      `json:"salt,omitempty"`
 	Erased      bool        `json:"erased,omitempty"`
+	KeyMissing  bool        `json:"key_missing,omitempty"`
+	Lost        bool        `json:"lost,omitempty"`
 	NewestAt    time.Time   `json:"newest_at,omitzero"`
 	Proven      *provenJSON `json:"proven,omitempty"`
 }
@@ -139,12 +141,12 @@ type valueJSON struct {
 func toValueJSON(key string, v *client.Value) *valueJSON {
 	return &valueJSON{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data),
 		ContentType: v.ContentType, SubjectID: v.SubjectID, Subject: v.Subject, Salt: v.Salt, Erased: v.Erased,
-		NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
+		KeyMissing: v.KeyMissing, Lost: v.Lost, NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
 }
 
 func (doc *valueJSON) setValue(data []byte) {
 	switch {
-	case doc.Erased:
+	case doc.Erased, doc.KeyMissing:
 	case utf8.Valid(data):
 		doc.Value = new(string(data))
 	default:

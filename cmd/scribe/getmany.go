@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 
@@ -20,7 +21,7 @@ func (gc *getCmd) printMany(ctx context.Context, c *client.Client, keys []string
 	if got.AsOf > 0 {
 		doc.AsOfSeq = new(got.AsOf - 1)
 	}
-	noteDowngrade := !gc.inclusion
+	noteDowngrade, missing := !gc.inclusion, missingValues(0)
 	for i, v := range got.Values {
 		if v != nil && noteDowngrade {
 			gc.out.noteDowngrade(v.Proven)
@@ -29,11 +30,12 @@ func (gc *getCmd) printMany(ctx context.Context, c *client.Client, keys []string
 		if v != nil {
 			doc.Entries[i] = toValueJSON(keys[i], v)
 			doc.Entries[i].setValue(v.Data)
+			missing.add(v.KeyMissing, v.Lost)
 		}
 	}
 	text, err := json.MarshalIndent(doc, "", "  ")
 	if err != nil {
 		return err
 	}
-	return gc.out.printResult(doc, "%s", text)
+	return cmp.Or(gc.out.printResult(doc, "%s", text), missing.check())
 }

@@ -80,7 +80,9 @@ func newKeyStoreRestoreCommand(run *runner, env *environment, out *printer) *cob
 		Long: `Restore adds the keys in FILE, or in standard input for -, to the key store of the
 running ledger. It skips the keys that the ledger has erased, and then completes
 every erasure that the ledger or the key store records. The nodes need the master
-key that was current when FILE was written. It is safe to run the command again.`,
+key that was current when FILE was written. It is safe to run the command again.
+
+It fails if values need keys that the key store still lacks afterwards.`,
 		Example: subjectExample + "  scribe subject backup subject-keys.ndjson\n  scribe subject restore subject-keys.ndjson",
 		Args:    cobra.ExactArgs(1),
 	}, client.Options{AttemptTimeout: maxSweepTime}, func(ctx context.Context, c *client.Client, args []string) error {
@@ -98,9 +100,13 @@ key that was current when FILE was written. It is safe to run the command again.
 			fmt.Fprintf(out.stderr, "scribe: legal holds prevent %s that the key store records; see scribe subject list\n",
 				humanize.Count(r.Held, "erasure", "erasures"))
 		}
-		return out.printResult(r, "%s restored, %d skipped as erased or outdated\nthe key store has %s; %d destroyed, %s added to the ledger",
+		err = out.printResult(r, "%s restored, %d skipped as erased or outdated\nthe key store has %s; %d destroyed, %s added to the ledger",
 			humanize.Count(r.Restored, "object", "objects"), r.Skipped, humanize.Count(r.Live, "live key", "live keys"), r.Destroyed,
 			humanize.Count(r.Recorded, "erasure", "erasures"))
+		if err == nil && r.Missing > 0 {
+			return fmt.Errorf("values cannot be read, because %s still missing; %s", humanize.Count(r.Missing, "key is", "keys are"), missingKeysRemedy)
+		}
+		return err
 	})
 }
 

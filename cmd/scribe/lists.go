@@ -208,7 +208,7 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 	header := !pr.json && pr.isTerminal(pr.stdout)
 	encode := json.NewEncoder(out)
 	encode.SetEscapeHTML(false)
-	listed := uint64(0)
+	listed, missing := uint64(0), missingValues(0)
 	for e, err := range entries {
 		if err != nil {
 			return err
@@ -222,17 +222,23 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 		} else {
 			_, err = io.WriteString(out, entryRow(e))
 		}
+		missing.add(e.KeyMissing, e.Lost)
 		if listed++; err != nil || listed == limit {
-			return err
+			return cmp.Or(err, missing.check())
 		}
 	}
-	return nil
+	return missing.check()
 }
 
 // entryRow formats an entry as a line of a text list.
 func entryRow(e *client.Entry) string {
-	return fmt.Sprintf("%10d  %s  %-7s  %12d  %s\n", e.Seq, e.Time.Format(humanize.TimeLayout), describeOp(string(e.Op), e.Erased), e.Size,
-		humanize.Key(e.Key))
+	op := describeOp(string(e.Op), e.Erased)
+	if e.Lost {
+		op = "lost"
+	} else if e.KeyMissing {
+		op = "no-key"
+	}
+	return fmt.Sprintf("%10d  %s  %-7s  %12d  %s\n", e.Seq, e.Time.Format(humanize.TimeLayout), op, e.Size, humanize.Key(e.Key))
 }
 
 // describeOp returns the OP column of a list.

@@ -17,7 +17,7 @@ import (
 // subjectExample starts the examples of commands that need a subject.
 const subjectExample = "  scribe put customers/7/address '12 Main St' --subject customer-7\n"
 
-func newSubjectCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+func newSubjectCommand(run *runner, env *environment, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "subject",
 		Aliases: []string{"subjects"},
@@ -45,7 +45,8 @@ hold. Pass the id to --subject-id of range, entries or export to see its values.
 			Short: "Release a legal hold",
 			Long:  `Release ends the legal hold on SUBJECT. It does not erase anything.`}),
 		newSubjectListCommand(run, out), newSubjectReceiptCommand(run, env, out, exit),
-		newKeyStoreBackupCommand(run, out), newKeyStoreRestoreCommand(run, env, out), newRotateMasterCommand(run, out))
+		newKeyStoreBackupCommand(run, out), newKeyStoreRestoreCommand(run, env, out), newRotateMasterCommand(run, out),
+		newRecordLossCommand(run, prompt, out))
 	return cmd
 }
 

@@ -152,7 +152,8 @@ also verifies the objects in the object store. A corrupt copy is repaired from
 another one: a peer's, the object store's or the node's own. Nodes also scrub
 automatically, at tier.scrub_bytes_per_second.
 
-The exit status is 5 if corruption was found that could not be repaired.`,
+Scrub also reads every subject key that a value needs. The exit status is 5 if such
+a key is missing, or if corruption was found that could not be repaired.`,
 		Example: `  scribe scrub
   scribe scrub --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
@@ -173,6 +174,9 @@ func (sc *scrubCmd) run(ctx context.Context, c *client.Client, _ []string) error
 		if !f.Repaired {
 			bad++
 		}
+	}
+	if bad == 1 && r.Findings[len(r.Findings)-1].Segment == "" && !r.Findings[len(r.Findings)-1].Repaired {
+		return &statusError{exitCorrupt, "values that have a subject may be unreadable; see the finding about the key store"}
 	}
 	if bad > 0 {
 		return &statusError{exitCorrupt, humanize.Count(bad, "copy is", "copies are") + " corrupt and not repaired"}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -124,7 +125,7 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 func (wc *watchCmd) printBatches(batches iter.Seq2[[]*client.Entry, error]) error {
 	encode := json.NewEncoder(wc.out.stdout)
 	encode.SetEscapeHTML(false)
-	listed := uint64(0)
+	listed, missing := uint64(0), missingValues(0)
 	for entries, err := range batches {
 		if err != nil {
 			return err
@@ -141,8 +142,11 @@ func (wc *watchCmd) printBatches(batches iter.Seq2[[]*client.Entry, error]) erro
 			}
 			_, err = fmt.Fprintf(wc.out.stdout, "%s\n", &text) // an empty line ends a batch
 		}
+		for _, e := range entries {
+			missing.add(e.KeyMissing, e.Lost)
+		}
 		if listed += uint64(len(entries)); err != nil || wc.limit > 0 && listed >= wc.limit {
-			return err
+			return cmp.Or(err, missing.check())
 		}
 	}
 	return nil

@@ -1,9 +1,11 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -22,11 +24,21 @@ type ExportOptions struct {
 	ByKey       bool // sort by key instead of by write order
 }
 
+// A MissingKeysError indicates that an export has written everything except the values whose subject
+// keys are missing.
+type MissingKeysError struct{ Values int }
+
+func (e *MissingKeysError) Error() string {
+	return fmt.Sprintf("values were skipped because their subject keys are missing (%d); run scribe subject restore "+
+		"with a newer backup; only if no copy exists, run scribe subject record-loss", e.Values)
+}
+
 // listLive calls each for every live version, in key order. It skips the ledger's access key
 // records, because they cannot be imported into another ledger. A prefix that selects those records
-// explicitly overrides this. It also skips erased values.
+// explicitly overrides this. It also skips erased and lost values. If it skips a value whose key is
+// missing otherwise, it returns a *MissingKeysError at the end.
 func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each func(*item) error) error {
-	step, own, erased := o.beginStage("reading", -1), 0, 0
+	step, own, erased, lost, missing := o.beginStage("reading", -1), 0, 0, 0, 0
 	for e, err := range c.Range(ctx, o.Range) {
 		switch {
 		case err != nil:
@@ -36,6 +48,12 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 			continue
 		case e.Erased:
 			erased++
+			continue
+		case e.Lost:
+			lost++
+			continue
+		case e.KeyMissing:
+			missing++
 			continue
 		case !e.HasValue:
 			return errors.New("the ledger returned keys without values; an export requires a role that can read values")
@@ -48,8 +66,14 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 	if erased > 0 {
 		o.notef("keys whose values were erased were skipped (%d)", erased)
 	}
+	if lost > 0 {
+		o.notef("keys whose values are recorded as lost were skipped (%d)", lost)
+	}
 	if own > 0 {
 		o.notef("keys under the ledger's reserved prefix %s were skipped (%d); specify that prefix to export them", access.DefaultPrefix, own)
+	}
+	if missing > 0 {
+		return &MissingKeysError{missing}
 	}
 	return nil
 }
@@ -57,12 +81,17 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 // Export writes the live versions in a range at a single point in time and returns their number. It
 // reads all of them before writing any.
 func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOptions) (n int64, err error) {
+	var incomplete error
 	err = o.Compression.compress(out, func(out io.Writer) (err error) {
-		n, err = o.writeRecords(ctx, c, out)
+		if n, err = o.writeRecords(ctx, c, out); isIncomplete(err) {
+			incomplete, err = err, nil
+		}
 		return err
 	})
-	return n, err
+	return n, cmp.Or(err, incomplete)
 }
+
+func isIncomplete(err error) bool { return errors.As(err, new(*MissingKeysError)) }
 
 func (o *ExportOptions) writeRecords(ctx context.Context, c *client.Client, out io.Writer) (int64, error) {
 	all := sorter{compare: byOrder}
@@ -73,34 +102,35 @@ func (o *ExportOptions) writeRecords(ctx context.Context, c *client.Client, out 
 	o.File.Note = o.Note
 	w := NewWriter(out, o.File)
 	defer w.Discard()
-	err := o.listLive(ctx, c, func(it *item) error {
+	listErr := o.listLive(ctx, c, func(it *item) error {
 		if err := w.Survey(it.Record); err != nil {
 			return err
 		}
 		return all.add(it)
 	})
-	if err != nil {
-		return 0, err
+	if listErr != nil && !isIncomplete(listErr) {
+		return 0, listErr
 	}
 	step := o.beginStage("writing", all.count)
-	err = all.forEachSorted(ctx, func(it *item) error {
+	err := all.forEachSorted(ctx, func(it *item) error {
 		step(len(it.Value))
 		return w.Write(it.Record)
 	})
 	if err != nil {
 		return 0, err
 	}
-	return all.count, w.Close()
+	return all.count, cmp.Or(w.Close(), listErr)
 }
 
-// ExportFile runs Export into the named file. A regular file is created or replaced atomically.
+// ExportFile runs Export into the named file. A regular file is created or replaced atomically. An
+// export that lacks values does not replace a file, which may be their last copy.
 func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOptions) (int64, error) {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
 	}
-	mode := os.FileMode(0o666)
+	mode, exists := os.FileMode(0o666), false
 	if old, err := os.Stat(name); err == nil {
-		mode = old.Mode()
+		mode, exists = old.Mode(), true
 	}
 	if !mode.IsRegular() { // a pipe or a device must not be replaced
 		f, err := os.OpenFile(name, os.O_WRONLY, 0)
@@ -115,11 +145,18 @@ func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOpti
 		return 0, err
 	}
 	n, err := Export(ctx, c, f, o)
+	var incomplete error
+	if isIncomplete(err) {
+		if exists {
+			name += ".incomplete"
+		}
+		incomplete, err = fmt.Errorf("%s is incomplete: %w", name, err), nil
+	}
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
 		err = os.Rename(f.Name(), name)
 	}
 	if err != nil {
 		return 0, errors.Join(err, os.Remove(f.Name()))
 	}
-	return n, nil
+	return n, incomplete
 }

@@ -161,9 +161,18 @@ func TestKeyStoreFaultsAreNotErasure(t *testing.T) {
 			testkit.NoError(t, err)
 		}
 	}
-	wantReadsFail(500, "corrupt")
+	wantEntryFails := func(code string) {
+		c.want(500, "GET /v1/kv/u/1").has(`"code":"` + code + `"`).lacks("ann\"")
+		for _, list := range []string{"GET /v1/range?prefix=u/", "GET /v1/entries?prefix=u/&keys_only=1&where=a:1",
+			"GET /v1/history/u/1?values=1", `POST /v1/get {"keys":["u/1"]}`} {
+			c.want(200, list).has(`"subject":false,"key_missing":true,"size":3`).lacks(`"value`, "lost", "ann\"")
+		}
+		c.want(200, "GET /v1/proof/latest/u/1?value=1").lacks(`"data"`, "erased", "key_missing")
+		c.want(410, "GET /v1/kv/u/2")
+	}
+	wantEntryFails("corrupt")
 	c.loseObjects("subjects/")
-	wantReadsFail(500, "subject_key_missing")
+	wantEntryFails("subject_key_missing")
 }
 
 // TestListsReadKeysAhead checks that a list reads the keys of later entries before it needs them, and
