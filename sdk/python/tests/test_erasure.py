@@ -9,6 +9,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+import httpx
 import pytest
 
 import scribe_ledger as scribe
@@ -261,3 +262,27 @@ def test_writer_overwrites(client: Client, prefix: str) -> None:
             writer.put(prefix + name, name, subject=prefix + name)
         writer.put(prefix + "b", "plain")
     assert [entry.text for entry in client.entries(prefix)] == [*"abac", "plain"]
+
+
+@pytest.mark.parametrize("verifies", [False, True])
+def test_missing_key_fails_only_its_entry(flags: list[str], tmp_path: Path, verifies: bool) -> None:
+    config = tmp_path / "scribe.toml"
+    config.write_text(f"[erasure]\ndir = '{tmp_path / 'keys'}'\n")
+    with run_node(*flags, "--config", str(config)) as node, Client(node.url) as plain:
+        plain.put("u/1", "one", subject="alice")
+        for key in (tmp_path / "keys" / "subjects").glob("*/*/*"):
+            key.unlink()
+        plain.put("u/2", "two", subject="bob")
+        with Client(node.url, verify=node.verifier_key) if verifies else Client(node.url) as client:
+            for route, code in ("sweep", "subject_key_missing"), ("loss", "subject_key_lost"):
+                httpx.post(f"{node.url}/v1/admin/keystore/{route}").raise_for_status()
+                lists = client.range("u/"), client.entries("u/"), client.get_many(["u/1", "u/2"])
+                for first, second in lists:
+                    assert first
+                    assert second
+                    assert (first.key_missing, first.lost) == (True, route == "loss")
+                    assert (first.value, first.erased, second.text) == (None, False, "two")
+                    with pytest.raises(scribe.ServerError, match=code):
+                        first.json()
+                with pytest.raises(scribe.ServerError, match=code):
+                    client.get("u/1")

@@ -1,7 +1,7 @@
 import { type ByteString, type Bytes, fromByteString, toExactText, toText } from "./base/bytes.js";
 import type { Fields } from "./base/fields.js";
 import { formatNanos } from "./base/time.js";
-import { ErasedError, ProtocolError, ScribeError } from "./errors.js";
+import { ErasedError, ProtocolError, ScribeError, ServerError } from "./errors.js";
 import { type SubjectClaim, parseEnvelope, parseSubjectClaim } from "./verify/envelope.js";
 import { type LedgerRecord, OPS, type Op } from "./verify/record.js";
 
@@ -23,10 +23,12 @@ export interface Listed {
   value?: Bytes;
   proven?: Guarantee;
   subject?: SubjectClaim;
+  /** Set if the server claims that it lacks the key that encrypts the value. */
+  missing?: { lost: boolean };
 }
 
 /** What a version has besides its value. */
-export type Described = Pick<Listed, "proven" | "subject"> & {
+export type Described = Pick<Listed, "proven" | "subject" | "missing"> & {
   record: Omit<Metadata, "op" | "size" | "leaf">;
 };
 
@@ -40,7 +42,7 @@ export class Version<Value = Bytes> {
   readonly contentType: string;
   /** The name of the writer's access key. It is empty in an open ledger, and from an unverified `get`. */
   readonly principal: string;
-  /** If `getMany` or a transaction's `range` returns an erased version, reading this throws. */
+  /** In `getMany` and a transaction's `range`, reading this throws if `erased` or `keyMissing`. */
   readonly value: Value;
   /** The name of the subject. It is known only together with the value. */
   readonly subject?: string;
@@ -48,12 +50,16 @@ export class Version<Value = Bytes> {
   readonly subjectId?: string;
   /** Whether the value was erased with its subject. */
   readonly erased: boolean;
+  /** Whether the value is absent because the server lacks its encryption key. It is not proven. */
+  readonly keyMissing: boolean;
+  /** Whether an operator has given up the missing key. It is not proven. */
+  readonly lost: boolean;
   /** Undefined if the client does not verify. */
   readonly proven?: Guarantee;
   readonly #key: ByteString;
 
   /** @internal */
-  constructor({ record, proven, subject }: Described, value: Value) {
+  constructor({ record, proven, subject, missing }: Described, value: Value) {
     const envelope = parseEnvelope(record.contentType);
     this.#key = record.key;
     this.key = toText(record.key);
@@ -65,6 +71,8 @@ export class Version<Value = Bytes> {
     this.subject = subject?.name && toText(subject.name);
     this.subjectId = subject?.id ?? envelope?.subjectId;
     this.erased = subject?.erased ?? false;
+    this.keyMissing = missing !== undefined;
+    this.lost = missing?.lost ?? false;
     this.proven = proven;
   }
 
@@ -74,7 +82,7 @@ export class Version<Value = Bytes> {
 
   /** Returns the value as text. It throws if there is no value in memory, or if it is not UTF-8. */
   text(): string {
-    checkNotErased(this);
+    checkReadable(this);
     const text = this.value instanceof Uint8Array ? toExactText(this.value) : undefined;
     if (text !== undefined) return text;
     const problem = this.value instanceof Uint8Array ? "is not UTF-8" : "is absent or was not read";
@@ -87,7 +95,7 @@ export class Version<Value = Bytes> {
   }
 }
 
-/** One entry of the ledger. It has no value if it is a delete, erased, or listed with `keysOnly`. */
+/** One entry of the ledger. It has no value if it is a delete, `erased`, `keyMissing` or `keysOnly`. */
 export class Entry extends Version<Bytes | undefined> {
   readonly op: Op;
   /** The length of the value in bytes. */
@@ -110,16 +118,21 @@ export class Entry extends Version<Bytes | undefined> {
   }
 }
 
-/** Returns a live version. If it is erased, its value throws, so it is never mistaken for empty. */
+/** Returns a live version. An unreadable value throws, so it is never mistaken for empty. */
 export function toVersion(listed: Described & { value?: Bytes }): Version {
   const version = new Version(listed, listed.value ?? new Uint8Array());
-  if (!version.erased) return version;
-  const get = () => checkNotErased(version);
+  if (!version.erased && !version.keyMissing) return version;
+  const get = () => checkReadable(version);
   return Object.defineProperty(version, "value", { enumerable: false, get });
 }
 
-export function checkNotErased(version: Version<unknown> | null): void {
+export function checkReadable(version: Version<unknown> | null): void {
   if (version?.erased) throw new ErasedError(version.seq, version.subjectId ?? "");
+  if (!version?.keyMissing) return;
+  const { seq, lost } = version;
+  const code = lost ? "subject_key_lost" : "subject_key_missing";
+  const message = `500 ${code}: the key store lacks the key of entry ${seq}`;
+  throw new ServerError(message, { status: 500, code, seq });
 }
 
 export function positionOf(seq: bigint, leaf: string): string {
@@ -143,6 +156,13 @@ export function parseListed(fields: Fields): Listed {
   const value = fields.hasBytes("value") ? fields.bytes("value") : undefined;
   if (value && BigInt(value.length) !== record.size) {
     throw new ProtocolError(`the value of entry ${record.seq} differs from its size`);
+  }
+  const isSet = (name: string) => fields.has(name) && fields.boolean(name);
+  if (isSet("key_missing")) {
+    if (value || isSet("erased"))
+      throw new ProtocolError(`entry ${record.seq} cannot lack its key`);
+    const subject = { id: fields.string("subject_id"), erased: false };
+    return { record, subject, missing: { lost: isSet("lost") } };
   }
   const subject = parseSubjectClaim(fields);
   if (value && subject?.erased) throw new ProtocolError(`erased entry ${record.seq} has a value`);

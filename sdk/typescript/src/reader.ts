@@ -2,7 +2,14 @@ import { type ByteString, type Bytes, fromBase64, toBytes } from "./base/bytes.j
 import { Fields, parseUint } from "./base/fields.js";
 import { type KeyRange, contains, isEmpty, rangeOfKey } from "./base/keyrange.js";
 import { parseNanos } from "./base/time.js";
-import { type Described, type Listed, Version, parseListed, toVersion } from "./entry.js";
+import {
+  type Described,
+  type Listed,
+  Version,
+  checkReadable,
+  parseListed,
+  toVersion,
+} from "./entry.js";
 import { ErasedError, ProtocolError, hasCode, isNotFound } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
@@ -90,7 +97,7 @@ export class PlainReader implements Reader {
   ): Promise<(Described & { value: Bytes }) | null> {
     if (isDotSegment(key)) {
       const listing = { pageSize: 1, keysOnly: false };
-      for await (const { record, value, subject } of this.range(
+      for await (const { record, value, subject, missing } of this.range(
         rangeOfKey(key),
         target,
         false,
@@ -99,6 +106,7 @@ export class PlainReader implements Reader {
       )) {
         if (target.isExact && record.seq !== target.seq) continue;
         if (subject?.erased) throw new ErasedError(record.seq, subject.id);
+        if (missing) checkReadable(toVersion({ record, subject, missing }));
         if (value) return { record, value, subject };
       }
       return null;
@@ -292,7 +300,9 @@ export class PlainReader implements Reader {
     const entries = page.objectsOrNulls("entries").map((fields, i) => {
       if (!fields) return null;
       const listed = parseListed(fields);
-      checkOrder(listed.record.key === keys[i] && (listed.value ?? listed.subject?.erased));
+      checkOrder(
+        listed.record.key === keys[i] && (listed.value ?? listed.missing ?? listed.subject?.erased),
+      );
       return listed;
     });
     checkOrder(entries.length <= keys.length && (entries.length > 0 || keys.length === 0));

@@ -10,7 +10,7 @@ import {
   rangeOfKey,
   toKey,
 } from "./base/keyrange.js";
-import { Version, checkNotErased, toVersion } from "./entry.js";
+import { Version, checkReadable, toVersion } from "./entry.js";
 import { ProtocolError, ScribeError } from "./errors.js";
 import type { Context } from "./http/transport.js";
 import { type Operation, newOperation, stringify, withJsonType } from "./operation.js";
@@ -50,7 +50,7 @@ export class Transaction {
    */
   async get(key: Data): Promise<Version | null> {
     const [version] = await this.getMany([key]);
-    checkNotErased(version);
+    checkReadable(version);
     return version;
   }
 

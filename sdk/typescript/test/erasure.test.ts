@@ -1,3 +1,5 @@
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
 import {
   Client,
   ErasedError,
@@ -292,5 +294,33 @@ test("limited access keys prove values and erasures", async () => {
   for (const client of [writer, auditor]) {
     const versions = await collect(client.history("p/2", { keysOnly: true }));
     expect(versions).toMatchObject([{ subjectId, erased: true }]);
+  }
+});
+
+test("a missing key fails only its entry", async () => {
+  const node = new Ledger().withErasure();
+  await node.start();
+  try {
+    const plain = new Client(node.url);
+    await plain.put("u/1", "one", { subject: "alice" });
+    await rm(join(node.dir, "data", "subject-keys", "subjects"), { recursive: true });
+    await plain.put("u/2", "two");
+    for (const route of ["sweep", "loss"]) {
+      const code = route === "loss" ? "subject_key_lost" : "subject_key_missing";
+      await fetch(`${node.url}/v1/admin/keystore/${route}`, { method: "POST" });
+      for (const c of [plain, new Client(node.url, { verify: node.key })]) {
+        const many = await c.getMany(["u/1", "u/2"]);
+        const lists = [c.range({ prefix: "u/" }), c.entries({ prefix: "u/" })];
+        for (const [first, second] of [many, ...(await Promise.all(lists.map(collect)))]) {
+          expect(first).toMatchObject({ keyMissing: true, lost: route === "loss", erased: false });
+          expect(() => first?.text()).toThrow(code);
+          expect(second?.text()).toBe("two");
+        }
+        expect(() => many[0]?.value).toThrow(code);
+        await expect(c.get("u/1")).rejects.toThrow(code);
+      }
+    }
+  } finally {
+    await node.remove();
   }
 });

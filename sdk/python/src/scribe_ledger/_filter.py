@@ -33,5 +33,8 @@ async def _select(entries: Entries, listing: Listing, order: str | None) -> Entr
             is_late = listing.to_time and entry.time >= listing.to_time
             if (is_early and order == "newest first") or (is_late and order == "oldest first"):
                 return
-            if not (is_early or is_late) and (not matches or matches(entry.value or b"")):
+            if is_early or is_late:
+                continue
+            # Nothing proves that a value whose key is missing does not match.
+            if not matches or entry.key_missing or matches(entry.value or b""):
                 yield replace(entry, value=None) if listing.keys_only else entry

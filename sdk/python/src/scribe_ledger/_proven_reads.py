@@ -7,7 +7,7 @@ from datetime import datetime
 
 from ._access import InclusionOnlyError
 from ._encoding import AsOf, KeyRange, to_micros
-from ._errors import VerificationError, require
+from ._errors import ServerError, VerificationError, require
 from ._feed import Feed
 from ._filter import apply_filter, without_filter
 from ._proofs.query import Search
@@ -15,12 +15,12 @@ from ._proofs.record import PUT, Record
 from ._proven_queries import prove_query
 from ._prover import Opened, Prover, check_not_lost
 from ._reads import Entries, Listing, Reads, Snapshot
-from ._results import Entry, Proven, check_not_erased
+from ._results import Entry, Proven, check_readable
 from ._streams import Spool
 from ._transport import Transport
 from ._values import check_entry, check_read, to_value
 from ._watch import watch
-from ._wire import Params
+from ._wire import ANY_BYTES, Params
 
 _MAX_UNPROVEN_BYTES = 16 << 20  # of the values that wait for their proof in a reverse range
 
@@ -34,7 +34,7 @@ class ProvenReads(Reads):
         self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
     ) -> Entry | None:
         entry = await self._get(key, seq, as_of, sink)
-        check_not_erased(entry)
+        check_readable(entry)
         return entry
 
     async def get_many(
@@ -45,7 +45,7 @@ class ProvenReads(Reads):
             _, snapshot = await super().get_many([], max(size, 1) - 1)
             require(snapshot.size >= size, "the server lacks entries of its checkpoint")
             snapshot = Snapshot(size, snapshot.position if size else "start")
-        return [await self._get_in(key, snapshot.size) for key in keys], snapshot
+        return [await self._get_listed(key, snapshot.size) for key in keys], snapshot
 
     def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
         entries = self._list_versions(key, as_of, without_filter(listing))
@@ -101,6 +101,18 @@ class ProvenReads(Reads):
         if record is None or seq not in (None, record.seq):
             return None
         return await self._load_value(record, value, proven, sink)
+
+    async def _get_listed(self, key: bytes, size: int) -> Entry | None:
+        """Like `_get_in`, but return a version whose encryption key is missing too."""
+        try:
+            return await self._get_in(key, size)
+        except ServerError as error:
+            if error.code not in ("subject_key_missing", "subject_key_lost"):
+                raise
+            async with aclosing(self.history(key, size - 1, Listing(limit=1))) as versions:
+                if (entry := await anext(versions, None)) and not entry.deleted:
+                    return replace(entry, content_type=entry.content_type or ANY_BYTES)
+            raise
 
     async def _get_in(self, key: bytes, size: int) -> Entry | None:
         """Read a key as of size entries, with one request if it has not changed since."""

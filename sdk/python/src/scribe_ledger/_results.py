@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Generic, Literal, NamedTuple, TypeVar
 
-from ._errors import erased_error
+from ._errors import erased_error, server_error
 
 T = TypeVar("T")
 FieldType = Literal["text", "number", "time"]
@@ -45,7 +45,9 @@ class Entry:
     `value_sha256` is None unless the entry comes from a proof.
 
     An encrypted value has a `subject_id`, and its `value_sha256` is that of the ciphertext. The
-    name `subject` is known only together with the value. An `erased` entry has neither.
+    name `subject` is known only together with the value. An `erased` entry has neither, and nor
+    has one with `key_missing`, whose encryption key the server lacks. `lost` is also set once an
+    operator has given up that key. Neither flag is proven.
     """
 
     key: str
@@ -63,6 +65,8 @@ class Entry:
     subject_id: str | None = None
     erased: bool = False
     _salt: bytes | None = field(default=None, repr=False, compare=False)
+    key_missing: bool = False
+    lost: bool = False
 
     @property
     def key_bytes(self) -> bytes:
@@ -72,7 +76,7 @@ class Entry:
     @property
     def text(self) -> str:
         """The value, decoded as UTF-8."""
-        check_not_erased(self)
+        check_readable(self)
         if self.value is None:
             cause = "it is a tombstone" if self.deleted else "its value was not read"
             raise ValueError(f"entry {self.seq} of {self.key!r} has no text: {cause}")
@@ -83,9 +87,15 @@ class Entry:
         return json.loads(self.text, **options)
 
 
-def check_not_erased(entry: Entry | None) -> None:
+def check_readable(entry: Entry | None) -> None:
     if entry and entry.erased:
         raise erased_error(entry.seq, entry.subject_id or "")
+    if entry and entry.key_missing:
+        code = "subject_key_lost" if entry.lost else "subject_key_missing"
+        message = f"500 {code}: the key store lacks the key of entry {entry.seq}"
+        error = server_error(message, 500, code)
+        error.seq = entry.seq
+        raise error
 
 
 @dataclass(frozen=True, slots=True)

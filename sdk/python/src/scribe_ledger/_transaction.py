@@ -9,7 +9,7 @@ from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
 from ._errors import ConflictError, ProtocolError, ScribeError, ServerError
 from ._operations import NO_JSON, Check, Delete, Operation, Put, RangeCheck
 from ._reads import Entries, Listing, Reads, Snapshot, take
-from ._results import Entry, TransactionResult, check_not_erased
+from ._results import Entry, TransactionResult, check_readable
 from ._transport import backoff
 from ._writes import Writes, clean_idempotency_key, generate_idempotency_key
 
@@ -39,7 +39,7 @@ class AsyncTransaction:
         An ErasedError does not fail the transaction.
         """
         [entry] = await self.get_many([key])
-        check_not_erased(entry)
+        check_readable(entry)
         return entry
 
     async def get_many(self, keys: Iterable[Key]) -> list[Entry | None]:

@@ -1,5 +1,6 @@
 """Compares the values that the server sends with proven records."""
 
+from dataclasses import replace
 from hashlib import sha256
 
 from ._errors import ErasedError, UnprovableError, require
@@ -19,12 +20,14 @@ async def check_entry(
     claim = _claim_of(listed)
     known = SubjectClaim(erased=claim.erased) if listed.value is None else claim
     entry = record.to_entry(listed.value, proven, known)
+    if listed.key_missing:
+        entry = replace(entry, key_missing=True, lost=listed.lost)
     require(entry == listed, "a listed entry does not match its record")
     if listed.value is not None:
         record.check_value(listed.value, claim)
     elif listed.erased:
         await prover.subjects.prove_erased(record, listed.subject_id)
-    elif record.op == PUT and not listing.keys_only:
+    elif record.op == PUT and not listing.keys_only and not listed.key_missing:
         raise UnprovableError(
             f"entry {record.seq} was listed without its value; pass keys_only=True if the access "
             "key may not read values"

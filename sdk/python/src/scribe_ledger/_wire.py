@@ -101,6 +101,11 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
     seq, size = parse_uint(fields["seq"]), parse_uint(fields.get("size", 0))
     if not isinstance(key, str) or (value is not None and len(value) != size):
         raise ValueError(f"entry {seq} has an invalid key or size")
+    key_missing = fields.get("key_missing") is True
+    if key_missing:
+        if value is not None or "erased" in fields or "subject_id" not in fields:
+            raise ValueError(f"entry {seq} cannot lack its key")
+        fields = {name: field for name, field in fields.items() if name != "subject"}
     if not all(isinstance(fields.get(name, ""), str) for name in ("subject", "subject_id")):
         raise ValueError(f"entry {seq} has an invalid subject")
     return Entry(
@@ -117,6 +122,8 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
         subject_id=fields.get("subject_id"),
         erased=fields.get("erased") is True,
         _salt=b64decode(fields["salt"], validate=True) if "salt" in fields else None,
+        key_missing=key_missing,
+        lost=key_missing and fields.get("lost") is True,
     )
 
 

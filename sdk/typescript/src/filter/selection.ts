@@ -62,7 +62,8 @@ export async function* selectEntries(
     if ((isEarly && order === "newestFirst") || (isLate && order === "oldestFirst")) return;
     if (isEarly || isLate || (op ? record.op !== op : record.op === "segment")) continue;
     if (isSystemRecord(record)) continue;
-    if (matches && !(record.op === "put" && value && matches(value))) continue;
+    // Nothing proves that a value whose key is missing does not match.
+    if (matches && !listed.missing && !(record.op === "put" && value && matches(value))) continue;
     yield new Entry(keysOnly ? { ...listed, value: undefined } : listed);
     if (++count === limit) return;
   }

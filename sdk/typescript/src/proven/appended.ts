@@ -106,7 +106,7 @@ async function provePlaintexts(
       page = (await prover.plain.fetchMany(keys, { seq: end - 1n }, context)).listed;
     }
     const listed = page.shift();
-    const { value, subject } = await (listed?.record.seq === record.seq
+    const { value, subject } = await (listed?.record.seq === record.seq && !listed.missing
       ? verifyListed(prover, listed, record, false, context)
       : readBack(prover, record, context));
     if (!value) continue; // It is proven to be erased already.

@@ -33,7 +33,7 @@ export async function verifyListed(
   keysOnly: boolean,
   context: Context,
 ): Promise<Listed> {
-  const { record: claimed, value, subject } = listed;
+  const { record: claimed, value, subject, missing } = listed;
   const fields = ["seq", "time", "op", "key", "size", "principal", "leaf"] as const;
   // JSON replaces invalid UTF-8 in a content type.
   const isSame =
@@ -44,6 +44,7 @@ export async function verifyListed(
     return { record, subject: await prover.erasures.prove(record, subject.id, context) };
   }
   const envelope = verifySubjectId(record, subject);
+  if (missing) return { record, subject, missing };
   if (value) await verifyPlaintext(record, value, subject);
   else if (!keysOnly && (record.size > 0n || envelope)) {
     throw new UnprovableError(

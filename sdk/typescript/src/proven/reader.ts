@@ -7,10 +7,10 @@ import {
   type Described,
   type Listed,
   Version,
-  checkNotErased,
+  checkReadable,
   toVersion,
 } from "../entry.js";
-import { ErasedError, ForbiddenError, check } from "../errors.js";
+import { ErasedError, ForbiddenError, check, hasCode } from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
 import type { Search } from "../indexes.js";
@@ -43,7 +43,7 @@ export class ProvenReader implements Reader {
 
   async get(key: ByteString, target: Target, context: Context): Promise<Version | null> {
     const version = await this.getVersion(key, target, context);
-    checkNotErased(version);
+    checkReadable(version);
     return version;
   }
 
@@ -79,7 +79,7 @@ export class ProvenReader implements Reader {
         throw proofFailure(error);
       });
       if (size === 0n) return { size, versions: keys.map(() => null) };
-      const get = (key: ByteString) => this.getVersion(key, { seq: size - 1n }, context);
+      const get = (key: ByteString) => this.getListed(key, { seq: size - 1n }, context);
       return { size, versions: await mapConcurrently(keys, MAX_CONCURRENT_PROOFS, get) };
     });
   }
@@ -108,6 +108,20 @@ export class ProvenReader implements Reader {
 
   watch(request: WatchRequest, keysOnly: boolean, context: Context): AsyncGenerator<Listed> {
     return this.iterate(context, this.proveWatch(request, keysOnly, context));
+  }
+
+  /** Is like `getVersion`, but returns a version whose encryption key is missing too. */
+  private async getListed(key: ByteString, at: Selector, context: Context) {
+    try {
+      return await this.getVersion(key, at, context);
+    } catch (error) {
+      if (!hasCode(error, "subject_key_missing", "subject_key_lost")) throw error;
+      for await (const listed of this.history(key, at, { pageSize: 1, keysOnly: false }, context)) {
+        if (listed.record.op === "put") return toVersion(listed);
+        break;
+      }
+      throw error;
+    }
   }
 
   /** Is like `get`, but returns an erased version too. */
