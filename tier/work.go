@@ -95,7 +95,10 @@ func (t *Daemon) nextTask(now time.Time) *task {
 		return t.nextBackup(now)
 	}
 	if !t.access.usable {
-		return t.nextOpen(now)
+		if w := t.nextOpen(now); w != nil || t.fencedOwner == "" {
+			return w
+		}
+		return t.nextBackup(now) // the owner deletes objects without regard to this cluster
 	}
 	if !now.Before(t.nextRound) && t.running[jobCheckOwner] == 0 {
 		t.nextRound = now.Add(t.opts.Interval)

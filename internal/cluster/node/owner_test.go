@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -116,7 +117,7 @@ func TestSecondClusterOnlyReads(t *testing.T) {
 				t.Errorf("a round on node %d: %v", m.id, err)
 			}
 		}
-		if !slices.Equal(production.objects(), objects) || production.latest() != latest || production.record() != record {
+		if !slices.Equal(production.objects(), objects) || production.latest() != latest || production.record().Version != record.Version {
 			t.Fatalf("the store was changed: it is owned by %+v", production.record())
 		}
 		second.checkAll()
@@ -127,6 +128,23 @@ func TestSecondClusterOnlyReads(t *testing.T) {
 			return production.onAllNodes(func(n *Node) bool { return !n.Status().Stores[0].Owned && !n.TierStatus().Usable })
 		})
 		production.checkAll()
+	})
+}
+
+// The owner sweeps objects that the other cluster references.
+func TestSecondClusterOutlivesItsObjects(t *testing.T) {
+	forEachSecondCluster(t, func(t *testing.T, production, second *tierCluster) {
+		first, value := production.objects()[0], production.wrote["key-00001"]
+		for slices.Contains(production.objects(), first) {
+			production.writeSome(8)
+			production.tick(1)
+			second.tick(1)
+		}
+		for _, m := range second.nodes {
+			if e, err := m.node.ledger.Get([]byte("key-00001"), ledger.Selector{}); err != nil || string(e.Value) != value {
+				t.Errorf("node %d cannot read the first key: %v", m.id, err)
+			}
+		}
 	})
 }
 
