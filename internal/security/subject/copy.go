@@ -33,7 +33,7 @@ type Copy struct {
 // OpenCopy lists the copy in objects, which may be empty.
 func OpenCopy(ctx context.Context, objects objstore.Store) (*Copy, error) {
 	allow := func(context.Context) error { return nil }
-	c := &Copy{store: store{objects: objects, checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
+	c := &Copy{store: store{objects: objects, breaker: objstore.NewBreaker(), checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
 		tombstones: make(map[erasure.SubjectID]uint32), erasures: make(map[erasure.SubjectID]uint32)}
 	for name, err := range c.store.list(ctx, keyringPrefix) {
 		if err != nil {
