@@ -225,4 +225,11 @@ func TestStatusOfAFollower(t *testing.T) {
 	if p := b.Problem(); p != "" {
 		t.Errorf("%q, long after", p)
 	}
+	for i, want := range []string{"", "too few witnesses are cosigning to satisfy the witness policy; w1: it is down"} {
+		s := &b.scheduler.states[i]
+		s.trouble, s.detail, s.lastContact = Silent, "it is down", time.Now()
+		if p := b.Problem(); p != want {
+			t.Errorf("%q, with %d of 2 witnesses down", p, i+1)
+		}
+	}
 }
