@@ -176,3 +176,25 @@ func TestForeignOrUnreachableStoreIsNotLost(t *testing.T) {
 		}
 	}
 }
+
+// A restore keeps offering the keys of its backup until they are accepted.
+func TestRestoreEndsAfterLossOfMasterKey(t *testing.T) {
+	l, objects := newMemLedger(), newMemStore()
+	newMember(t, l, objects).commit("alice")
+	rotated := newMember(t, l, objects, 2, 1)
+	_, err := rotated.RotateMaster(t.Context())
+	testkit.NoError(t, err)
+	backup := backUp(t, rotated)
+	m := newMember(t, l, newMemStore(), 3)
+	m.expectLoss(LossOptions{MayReplaceStore: true}, LossResult{1, true})
+	restored, err := m.RestoreMissing(t.Context(), func(yield func(Object, error) bool) {
+		for _, o := range backup {
+			if !yield(o, nil) {
+				return
+			}
+		}
+	})
+	if restored != 0 || err != nil {
+		t.Errorf("restored %d objects, %v", restored, err)
+	}
+}

@@ -30,6 +30,9 @@ func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, erro
 		if id, isTombstone, ok := parseObject(o.Name); ok && !isTombstone && k.ledger.Erasure().IsOfLostStore(id) {
 			continue // its keyring is gone
 		}
+		if o.IsKeyring() && k.isKeyringOfLostStore(ctx, o) {
+			continue
+		}
 		if !has.supersedes(o.Name) {
 			batch = append(batch, o)
 		}
@@ -42,6 +45,20 @@ func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, erro
 	}
 	_, err = k.Sweep(ctx)
 	return restored, err
+}
+
+// isKeyringOfLostStore reports whether the ledger has replaced a key store, and continues with a
+// keyring of which o is no version.
+func (k *Keys) isKeyringOfLostStore(ctx context.Context, o Object) bool {
+	if k.ledger.Erasure().LostThrough == 0 {
+		return false
+	}
+	current, err := k.keyring(ctx)
+	if err != nil {
+		return false
+	}
+	r, err := unwrapKeyring(k.master(), o.Name, o.Content)
+	return err != nil || r.store != current.store
 }
 
 // supersedes reports whether a restore has no need for the named object, because c has it or a later
