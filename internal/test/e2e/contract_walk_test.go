@@ -232,7 +232,7 @@ func (c *contract) walkKeyStore(erasedID string) {
 	lines := strings.Fields(string(c.send(200, "GET /v1/admin/keystore/backup").body))
 	c.send(200, "POST /v1/admin/keystore/restore ["+strings.Join(lines[:len(lines)-1], ",")+"]")
 	c.send(200, "POST /v1/admin/keystore/sweep")
-	c.send(200, "POST /v1/admin/keystore/loss")
+	c.send(200, "POST /v1/admin/keystore/loss?dry_run=1&whole_store=1")
 	c.send(200, "POST /v1/admin/keystore/rotate")
 	c.send(200, `POST /v1/admin/subjects/replay {"subject_id":"`+erasedID+`","erased_through":1,"hold":false}`)
 }
