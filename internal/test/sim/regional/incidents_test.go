@@ -16,7 +16,7 @@ import (
 // makeMistakes makes mistakes on a healthy cluster.
 func (o *operator) makeMistakes() {
 	for range 3 {
-		pick(o.rand, []func(){o.restartMember, o.cloneDisks, o.reuseID, o.wipeDisk, o.removeLiveVoter, o.moveMember})()
+		pick(o.rand, []func(){o.restartMember, o.cloneDisks, o.reuseID, o.wipeDisk, o.removeLiveVoter, o.removeLiveVoter, o.moveMember})()
 		o.runFor(o.upTo(time.Second))
 		o.awaitLeader()
 	}
@@ -285,7 +285,7 @@ func (o *operator) loseAllDisks() {
 	o.staging.wasAbsent.Store(true)
 	o.startWiped(first)
 	o.runFor(o.upTo(time.Second))
-	if o.bucket = source; how == restoredBackup && o.isLastIncident {
+	if o.bucket = source; how == restoredBackup && o.isLastIncident && o.rand.IntN(3) > 0 {
 		source.readOnly, o.bucket, how = true, nil, restoredReadOnly // the other members have no store
 	}
 	first.bucket, first.restore, first.retired = source, true, false

@@ -31,7 +31,7 @@ const (
 // TestIndexes runs the incidents of TestOperator while clients write documents and add and drop
 // indexes through every machine. Every query must equal a scan (indexcheck_test.go).
 func TestIndexes(t *testing.T) {
-	from, n := *firstSeed, max(*seeds/indexShare, 1)
+	from, n := *firstSeed, max(*seeds/indexShare, 4) // at least one seed for each incident
 	if *onlySeed != 0 {
 		from, n = *onlySeed, 1
 	}
@@ -39,7 +39,7 @@ func TestIndexes(t *testing.T) {
 	total := counts{}
 	required := []event{killedInBackfill, changedLeader, compacted, evicted, restoredIndex, failedOverIndex, recreated, queried}
 	isMissing := func(e event) bool { return total[e] == 0 && n >= defaultSeeds/indexShare && !t.Failed() }
-	for i := 0; i < n || i < defaultSeeds && slices.ContainsFunc(required, isMissing); i++ {
+	for i := 0; i < n || i < 2*defaultSeeds && slices.ContainsFunc(required, isMissing); i++ {
 		t.Run(fmt.Sprint(from+i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runIndexes(t, from+i, total) })
 		})
@@ -63,6 +63,9 @@ func runIndexes(t *testing.T, seed int, total counts) {
 	load.repeat(2*time.Second, func(p *process) { p.BeginTree(load.deadline()) })
 	o.runFor(2 * time.Second)
 	load.killDuringBackfill()
+	if size := o.awaitLeader().Ledger().NextSeq(); seed%8 == 2 { // the restore that follows then has the index
+		o.runUntil("the publication of the index", func() bool { return o.awaitLeader().TierStatus().Published >= size })
+	}
 	load.repeat(6*time.Second, load.changeIndex)
 	load.repeat(2*time.Second, func(p *process) { o.checkIndexes(p, false) })
 	o.isLastIncident = true

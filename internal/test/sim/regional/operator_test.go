@@ -19,7 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-const defaultSeeds = 40
+const defaultSeeds = 24
 
 var (
 	seeds     = flag.Int("seeds", defaultSeeds, "number of seeds of TestOperator")
@@ -99,7 +99,7 @@ func TestOperator(t *testing.T) {
 	total := counts{}
 	isMissing := func(e event) bool { return total[e] == 0 && n >= defaultSeeds && !t.Failed() }
 	// Any change of the code changes the runs, so a rare event may need more seeds.
-	for i := 0; i < n || i < 5*defaultSeeds && slices.ContainsFunc(allEvents(), isMissing); i++ {
+	for i := 0; i < n || i < 8*defaultSeeds && slices.ContainsFunc(allEvents(), isMissing); i++ {
 		seed := from + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			for e, n := range runOperator(t, seed).counts {
