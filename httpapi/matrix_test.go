@@ -98,6 +98,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/admin/keystore/restore", "{}", "admin"},
 	{"POST /v1/admin/keystore/rotate", "{}", "admin"},
 	{"POST /v1/admin/keystore/sweep", "{}", "admin"},
+	{"POST /v1/admin/stores/take", "", "admin"},
 	{"POST /v1/admin/keystore/loss", "{}", "admin"},
 	{"GET /v1/openapi.yaml", "", anyKey},
 	{"GET /v1/admin/keys", "", "admin"},

@@ -39,5 +39,5 @@ func (h adminHandler) takeStores(c *call) error {
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Stores []nodeapi.StoreOwner `json:"stores"`
-	}{stores})
+	}{append([]nodeapi.StoreOwner{}, stores...)})
 }

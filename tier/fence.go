@@ -53,9 +53,9 @@ func (t *Daemon) fence(job job, err error) {
 		t.metrics.errors[job].Inc()
 		o.recordFailure(t.host.Now(), err, t.rand.Float64())
 		t.logFence(o.problem, err)
+		t.fenced.Store(true) // not during a wait, or a member that catches up would fetch every segment
 	}
 	t.access = o
-	t.fenced.Store(true)
 	t.cancelUploads()
 	for name, u := range t.uploads {
 		if u.cancel == nil {

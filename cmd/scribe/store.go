@@ -41,8 +41,8 @@ With --discard-former, what only the former owner needs is given up: its
 segments are deleted in time, erasures destroy its subject keys, and its
 publications that contradict this ledger are dropped. Use it only once the
 former owner is permanently stopped. It needs the admin role.`,
-		Example: `  scribe store take --help
-  scribe store take --discard-former --help`,
+		Example: `  scribe store take --yes
+  scribe store take --discard-former --yes`,
 		Args: cobra.NoArgs,
 	}
 	take.Flags().BoolVar(&sc.discardFormer, "discard-former", false, "give up the data that only the former owner needs")

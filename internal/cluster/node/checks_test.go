@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -26,7 +27,7 @@ func checkedPut(key string, size uint64) *ledger.Command {
 // TestForwardedChecks checks that of two conflicting writes with the same lookups, one is applied.
 func TestForwardedChecks(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	c.levels = map[uint64]uint16{1: ledger.LevelExtended, 2: ledger.LevelExtended, 3: ledger.LevelExtended}
+	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
 	c.mustWrite(c.leader(), "first", "value")
 	n := c.follower()
 	c.until("the level rises", func() bool { return n.Status().Level >= ledger.LevelExtended })

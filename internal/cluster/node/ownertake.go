@@ -18,10 +18,6 @@ import (
 // It returns a *nodeapi.ChangeError, a *nodeapi.Unavailable or a store's error, and can be repeated
 // after any of them. In manual mode, it may be called only on the leader.
 func (n *Node) TakeStores(ctx context.Context, discardFormer bool) ([]nodeapi.StoreOwner, error) {
-	if len(n.owners.all) == 0 {
-		return nil, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "this node has no archive or key store that another " +
-			"cluster could own; set tier.dir, tier.s3, erasure.dir or erasure.s3"}
-	}
 	err := n.takeStores(ctx, discardFormer)
 	if errors.As(err, new(*ownership.Error)) || errors.As(err, new(*archive.ForeignError)) || errors.Is(err, ownership.ErrUnprepared) {
 		err = &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
