@@ -115,7 +115,7 @@ func segmentMutations() []Mutation {
 		{Bug: 53, Name: "state-of-the-flush",
 			What: "a manifest records the applied index at the end of the flush instead of the seal",
 			Edits: []Edit{{File: "ledger/flusher.go", In: "func (f *flusher) installSegment(",
-				Old: "s.index,", New: "f.l.applied.Load(),"}},
+				Old: "state, err := s.stateAfter(", New: "s.index = f.l.applied.Load()\nstate, err := s.stateAfter("}},
 			Tests: []string{"./internal/test/sim", "./ledger"}, SkipSim: storageOnly},
 		{Bug: 53, Name: "half-written-stays", What: "a temporary file left by a crash blocks the next attempt",
 			Edits: []Edit{
