@@ -40,6 +40,7 @@ type eraser struct {
 	lifecycle *lifecycle
 	keys      *subject.Keys // nil without a key store
 	holders   *keyStoreHolders
+	restored  <-chan struct{} // see keyRestorer.settled; the tasks would report the keys as missing
 
 	resumeFailure, sweepFailure, masterFailure, searchFailure atomic.Pointer[error] // of the last attempt, or nil
 
@@ -61,6 +62,16 @@ func (e *eraser) start() {
 		<-e.lifecycle.ended
 		cancel()
 	})
+	e.lifecycle.goroutines.Go(func() {
+		select {
+		case <-e.restored:
+			e.startTasks(ctx)
+		case <-ctx.Done():
+		}
+	})
+}
+
+func (e *eraser) startTasks(ctx context.Context) {
 	e.lifecycle.goroutines.Go(func() { e.holders.run(ctx) })
 	if e.keys == nil {
 		return

@@ -55,7 +55,10 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 		}
 	}
 	if p.State.Setting(index.Setting) != "" { // indexes or subjects: no write could be encoded at a lower level
-		members.Level, id.Format = command.LevelIndexes, max(id.Format, identity.FormatOf(command.LevelIndexes))
+		// No leader raises such a level by itself, so the ledger keeps the one that it had.
+		published, _ := raft.ParseMembership(p.State.Members)
+		members.Level = min(max(published.Level, command.LevelIndexes), identity.Level)
+		id.Format = max(id.Format, identity.FormatOf(members.Level))
 	}
 	if err := ledger.PutRestored(d.opts.FS, d.opts.Dir, p.State, raft.AppendMembership(nil, members)); err != nil {
 		return err

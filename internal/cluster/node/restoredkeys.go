@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -19,6 +20,7 @@ const (
 	keyRestoreTries    = 4
 	minKeyRestorePause = 100 * time.Millisecond
 	maxKeyRestorePause = 10 * time.Second
+	ownerPollInterval  = 50 * time.Millisecond
 )
 
 // keyRestorer moves the subject keys that a restore has staged in the data directory into the key
@@ -27,11 +29,12 @@ type keyRestorer struct {
 	// settled is closed once the keys are restored, or the node has stopped waiting for them.
 	settled chan struct{}
 	failure atomic.Pointer[error] // why the keys are still staged, or nil
+	owner   *ownership.Keeper     // of the key store; nil if it is private
 }
 
 // newKeyRestorer returns a keyRestorer that is settled unless it has work.
-func newKeyRestorer(opts *Options) *keyRestorer {
-	r := &keyRestorer{settled: make(chan struct{})}
+func newKeyRestorer(opts *Options, owner *ownership.Keeper) *keyRestorer {
+	r := &keyRestorer{settled: make(chan struct{}), owner: owner}
 	if opts.Manual || opts.KeyStore == nil || !keybackup.IsStaged(opts.FS, opts.Dir) {
 		close(r.settled)
 	}
@@ -75,7 +78,10 @@ func (r *keyRestorer) start(opts *Options, l *lifecycle, keys *subject.Keys) {
 
 func (r *keyRestorer) run(ctx context.Context, opts *Options, l *lifecycle, keys *subject.Keys) {
 	for try, pause := 1, minKeyRestorePause; ; try, pause = try+1, min(2*pause, maxKeyRestorePause) {
-		restored, err := keys.RestoreMissing(ctx, keybackup.ReadStaged(opts.FS, opts.Dir))
+		restored, err := 0, r.awaitOwnerRecord(ctx, l)
+		if err == nil {
+			restored, err = keys.RestoreMissing(ctx, keybackup.ReadStaged(opts.FS, opts.Dir))
+		}
 		if err == nil {
 			err = keybackup.RemoveStaged(opts.FS, opts.Dir)
 		}
@@ -94,6 +100,23 @@ func (r *keyRestorer) run(ctx context.Context, opts *Options, l *lifecycle, keys
 			return
 		}
 	}
+}
+
+// awaitOwnerRecord waits until the key store has an owner, whichever it is. If keys came first, the
+// leader would take them for those of another cluster, and could erase none.
+func (r *keyRestorer) awaitOwnerRecord(ctx context.Context, l *lifecycle) error {
+	for waited := time.Duration(0); r.owner != nil; waited += ownerPollInterval {
+		err := r.owner.Check(ctx)
+		switch {
+		case r.owner.State().Record.Cluster != "":
+			return nil
+		case err != nil && !ownership.IsWaiting(err):
+			return err
+		case waited > maxKeyRestorePause || !l.sleep(ownerPollInterval):
+			return errors.New("the leader has not become the owner of the key store")
+		}
+	}
+	return nil
 }
 
 // warning reports keys that are still staged. No erasure reaches them there.

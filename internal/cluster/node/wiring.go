@@ -98,7 +98,7 @@ func (n *Node) createComponents() {
 	n.indexChanger = &indexChanger{
 		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,
 	}
-	n.keyRestorer = newKeyRestorer(&n.opts)
+	n.keyRestorer = newKeyRestorer(&n.opts, n.owners.keys)
 	n.keyStoreHolders = &keyStoreHolders{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, detector: &n.detector, net: n.net, queries: n.queries,
 		lifecycle: n.lifecycle, keys: n.subjects, wakeup: make(chan struct{}, 1), found: map[uint64]keyStoreAccess{},
@@ -106,7 +106,7 @@ func (n *Node) createComponents() {
 	n.opts.MembershipPolicy.KeyStore = n.keyStoreHolders.holding
 	n.eraser = &eraser{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, lifecycle: n.lifecycle,
-		keys: n.subjects, holders: n.keyStoreHolders,
+		keys: n.subjects, holders: n.keyStoreHolders, restored: n.keyRestorer.settled,
 	}
 
 	// The view of the cluster.
