@@ -141,7 +141,7 @@ var layers = []map[string]string{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
 			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect keybackup merkle migrate nodeapi objopen
-			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
+			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",

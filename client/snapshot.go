@@ -25,11 +25,9 @@ type BackupRequest struct {
 	// SplitWindow allows the node to send the idempotency window in parts.
 	SplitWindow bool `json:"split_window,omitempty"`
 	// SubjectKeys requests the keys of subjects, except for the objects in KeyDigests: the first 8
-	// bytes of the SHA-256 of each name. The node checks that it has the keys of the entries from
-	// KeysFrom on.
+	// bytes of the SHA-256 of each name.
 	SubjectKeys bool   `json:"subject_keys,omitempty"`
 	KeyDigests  []byte `json:"key_digests,omitempty"`
-	KeysFrom    uint64 `json:"keys_from,omitempty"`
 }
 
 // SnapshotFor is like [Client.Snapshot], with all options of the request.

@@ -142,7 +142,8 @@ func TestBackupFollowsSubjectKeys(t *testing.T) {
 	own := keyFiles(t, filepath.Join(s.dir, "subject-keys"))
 	testkit.NoError(t, errors.Join(os.Rename(own[0], own[0]+".gone"), os.Remove(keyFiles(t, s.keysDir())[1])))
 	s.wantFinding(fsck.KindSubjectKeys)
-	_, _ = Backup(t.Context(), s.Client, s.dest, BackupOptions{}) // it may report the key store's loss
+	s.wantBackupError(BackupOptions{}, "missing from the key store")
+	s.wantKeyFiles(s.keysDir(), 1)
 	testkit.NoError(t, os.Rename(own[0]+".gone", own[0]))
 	s.backUp(BackupOptions{})
 	testkit.NoError(t, os.WriteFile(keyFiles(t, s.keysDir())[0], []byte("rotten"), 0o600))
@@ -155,12 +156,12 @@ func TestBackupFailsWithoutANeededKey(t *testing.T) {
 	s := newBackupSite(t)
 	s.write("ada")
 	testkit.NoError(t, os.Remove(keyFiles(t, filepath.Join(s.dir, "subject-keys"))[0]))
-	s.wantBackupError(BackupOptions{}, "lacks a key")
+	s.wantBackupError(BackupOptions{}, "missing from the key store")
 	s.backUp(BackupOptions{NoSubjectKeys: true})
 	if info, err := Restore(t.Context(), s.dest, t.TempDir(), RestoreOptions{}); err != nil || len(info.Warnings) != 1 {
 		t.Errorf("restore of a backup without keys: %+v, %v", info, err)
 	}
-	s.wantBackupError(BackupOptions{}, "lacks a key") // although the entry is not new
+	s.wantBackupError(BackupOptions{}, "missing from the key store") // although the entry is not new
 
 	// An earlier version wrote neither keys nor their record.
 	testkit.NoError(t, errors.Join(os.RemoveAll(s.keysDir()), os.Remove(filepath.Join(s.dest, keybackup.RecordName))))

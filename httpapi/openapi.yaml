@@ -2398,7 +2398,6 @@ components:
         split_window: {type: boolean, description: Allows the idempotency window to be sent in parts}
         subject_keys: {type: boolean, description: Requests the subject keys}
         key_digests: {type: string, format: byte, description: For each key store object that the backup has the first 8 bytes of the SHA-256 of its name}
-        keys_from: {type: integer, format: int64, minimum: 0, description: The first seq whose subject key the node must find}
     NewAccessKey:
       type: object
       required: [name, role]

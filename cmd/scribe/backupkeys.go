@@ -1,12 +1,20 @@
 package main
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
+	"io"
+	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
@@ -72,4 +80,62 @@ func (k *keyPlaces) close() (err error) {
 		err = errors.Join(err, objopen.Close(store))
 	}
 	return err
+}
+
+// withKeyBackup passes use the objects of a key store in the format of scribe subject backup. name is
+// such a file, or the location of a ledger's backup.
+func (env *environment) withKeyBackup(ctx context.Context, name string, use func(io.Reader) error) error {
+	if info, err := os.Stat(name); err == nil && !info.IsDir() || err != nil && !strings.HasPrefix(name, "s3://") && !strings.HasPrefix(name, "dir:") {
+		return env.withTextStream(name, use)
+	}
+	places := keyPlaces{env: env}
+	defer places.close()
+	keys, err := openBackupKeys(ctx, name, places.opener(env.openBucket))
+	if err != nil {
+		return err
+	}
+	r, w := io.Pipe()
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer r.Close()
+	writer.Go(func() { w.CloseWithError(writeKeys(ctx, w, keys, env.stderr)) })
+	return use(r)
+}
+
+// openBackupKeys lists the subject keys of the backup at url, which may also be their own place.
+func openBackupKeys(ctx context.Context, url string, open keybackup.Opener) (*subject.Copy, error) {
+	store, err := open(url)
+	if err != nil {
+		return nil, err
+	}
+	record, err := keybackup.ReadRecord(ctx, store)
+	if err == nil && record.Format != 0 {
+		store, err = open.Store(store, record.Place)
+	}
+	if err != nil {
+		return nil, err
+	}
+	keys, err := subject.OpenCopy(ctx, store)
+	if err == nil && !keys.HasKeyring() {
+		return nil, fmt.Errorf("%s has no subject keys", store.Name())
+	}
+	return keys, err
+}
+
+// writeKeys writes the intact objects of keys, and their count. It names the corrupt keys in warnings.
+func writeKeys(ctx context.Context, w io.Writer, keys *subject.Copy, warnings io.Writer) error {
+	lines, count := json.NewEncoder(w), 0
+	for o, err := range keys.Objects(ctx) {
+		if subject.IsLost(err) && !o.IsKeyring() {
+			fmt.Fprintf(warnings, "scribe: skipping a key: %s\n", oneLine(err.Error()))
+			continue
+		}
+		if err == nil {
+			err = lines.Encode(o)
+		}
+		if count++; err != nil {
+			return err
+		}
+	}
+	return lines.Encode(map[string]int{"objects": count})
 }

@@ -25,8 +25,8 @@ func newKeyStoreBackupCommand(run *runner, out *printer) *cobra.Command {
 		Use:   "backup FILE",
 		Short: "Back up the key store to a file",
 		Long: `Backup writes the keys of all subjects to FILE, or to standard output for -. They
-are wrapped by the master key, which FILE does not contain. Run it after scribe
-backup, so that it has every key that the ledger's backup needs.
+are wrapped by the master key, which FILE does not contain. scribe backup
+includes the keys too. If you decline them there, run this command afterwards.
 
 An erasure does not reach FILE. Replace or delete each backup of the key store
 within the time in which you must complete an erasure.`,
@@ -75,19 +75,21 @@ func replaceFile(name string, write func(io.Writer) error) error {
 
 func newKeyStoreRestoreCommand(run *runner, env *environment, out *printer) *cobra.Command {
 	return run.withClientOptions(&cobra.Command{
-		Use:   "restore FILE",
+		Use:   "restore FILE | BACKUP",
 		Short: "Restore the key store from a backup",
 		Long: `Restore adds the keys in FILE, or in standard input for -, to the key store of the
 running ledger. It skips the keys that the ledger has erased, and then completes
 every erasure that the ledger or the key store records. The nodes need the master
 key that was current when FILE was written. It is safe to run the command again.
 
-It fails if values need keys that the key store still lacks afterwards.`,
+It fails if values need keys that the key store still lacks afterwards.
+
+BACKUP is the directory or bucket of scribe backup, whose subject keys are used.`,
 		Example: subjectExample + "  scribe subject backup subject-keys.ndjson\n  scribe subject restore subject-keys.ndjson",
 		Args:    cobra.ExactArgs(1),
 	}, client.Options{AttemptTimeout: maxSweepTime}, func(ctx context.Context, c *client.Client, args []string) error {
 		r, err := readInterruptibly(env.interrupted, func() (r client.KeyStoreRestore, err error) {
-			err = env.withTextStream(args[0], func(in io.Reader) (err error) {
+			err = env.withKeyBackup(ctx, args[0], func(in io.Reader) (err error) {
 				r, err = c.RestoreKeyStore(ctx, in)
 				return err
 			})

@@ -83,15 +83,10 @@ func (k *keyBackup) openCopy(ctx context.Context, place string) (*subject.Copy, 
 	return subject.OpenCopy(ctx, store)
 }
 
-// request completes r. published is the size of the existing backup, or 0 if all keys must be checked.
-// With all, the node is asked for the objects that the backup has too.
-func (k *keyBackup) request(r *client.BackupRequest, published uint64, all bool) {
-	if r.SubjectKeys = k.copy != nil; !r.SubjectKeys || all {
-		return
-	}
-	r.KeyDigests = k.copy.Digests()
-	if k.was.IsComplete() && k.was.Place == k.next.Place && k.copy.HasKeyring() {
-		r.KeysFrom = published
+// request completes r. With all, the node is asked for the objects that the backup has too.
+func (k *keyBackup) request(r *client.BackupRequest, all bool) {
+	if r.SubjectKeys = k.copy != nil; r.SubjectKeys && !all {
+		r.KeyDigests = k.copy.Digests()
 	}
 }
 

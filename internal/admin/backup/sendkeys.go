@@ -70,15 +70,24 @@ func (s *Snapshot) sendKeys(ctx context.Context, out sender, flush func() error,
 }
 
 // keyObjects yields what the backup lacks of the key store, and then the tombstones that it lacks for
-// the ledger's erasures. A key store that was itself restored may not have those.
+// the ledger's erasures. A key store that was itself restored may not have those. It fails if the
+// key store lacks a key that a value needs.
 func (s *Snapshot) keyObjects(ctx context.Context, r client.BackupRequest) iter.Seq2[subject.Object, error] {
 	return func(yield func(subject.Object, error) bool) {
 		if s.keys == nil {
 			yield(subject.Object{}, errors.New("it has no erasure.master_key_file"))
 			return
 		}
+		missing, err := s.keys.FindMissing(ctx, subject.Listing)
+		if err == nil && missing.Keys > 0 {
+			err = errors.New(missing.Problem())
+		}
+		if err != nil {
+			yield(subject.Object{}, err)
+			return
+		}
 		has := subject.ParseDigests(r.KeyDigests)
-		for o, err := range s.keys.BackupExcept(ctx, has, s.ledger.NeededKeys(ctx, r.KeysFrom), s.ledger.IsKeyNeeded) {
+		for o, err := range s.keys.BackupExcept(ctx, has) {
 			if !yield(o, err) || err != nil {
 				return
 			}

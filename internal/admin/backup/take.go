@@ -218,11 +218,7 @@ func (t *backupRun) request() client.BackupRequest {
 			r.Objects = append(r.Objects, name)
 		}
 	}
-	checked := t.publishedSize()
-	if t.Recheck {
-		checked = 0
-	}
-	t.keys.request(&r, checked, t.Owner.TakeOver)
+	t.keys.request(&r, t.Owner.TakeOver)
 	return r
 }
 

@@ -101,7 +101,7 @@ func FuzzReceive(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer leaves.Close()
-		if _, err := new(backupRun).acceptSnapshot(receiver{tar.NewReader(bytes.NewReader(b))}, leaves); err != nil && bytes.Equal(b, seed.Bytes()) {
+		if _, err := new(backupRun).acceptSnapshot(receiver{tar.NewReader(bytes.NewReader(b))}, leaves, new(sourceInfo)); err != nil && bytes.Equal(b, seed.Bytes()) {
 			t.Fatal(err)
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -37,82 +36,19 @@ const readBatch = 8 * maxRequests
 // Backup yields the objects of the key store, without erased keys. It includes every key that a
 // write had used before the call. A keyring precedes the keys that need it.
 func (k *Keys) Backup(ctx context.Context) iter.Seq2[Object, error] {
-	return k.backupOf(ctx, func(yield func(Object) bool) error {
-		return k.yieldObjects(ctx, k.namesToBackUp(ctx, Digests{}), yield)
-	})
+	return k.BackupExcept(ctx, Digests{})
 }
 
-// BackupExcept is like Backup, but neither reads nor yields the keys and tombstones in has. It ends
-// with a *MissingKeyError if one of the needed keys is in neither has nor the store, and isNeeded
-// confirms that it has not been erased meanwhile.
-func (k *Keys) BackupExcept(ctx context.Context, has Digests, needed iter.Seq2[erasure.KeyID, error],
-	isNeeded func(erasure.KeyID) (bool, error)) iter.Seq2[Object, error] {
-	return k.backupOf(ctx, func(yield func(Object) bool) error {
-		var sent Digests
-		for o, err := range k.store.readAll(ctx, k.namesToBackUp(ctx, has)) {
-			if IsLost(err) && o.Name != "" { // an error below if a value needs it
-				continue
-			}
-			if err != nil || !yield(o) {
-				return err
-			}
-			sent.sorted = append(sent.sorted, digestOf(o.Name))
-		}
-		slices.Sort(sent.sorted)
-		for id, err := range needed {
-			if err == nil && (has.Contains(keyObject(id)) || sent.Contains(keyObject(id))) {
-				continue
-			}
-			var o Object
-			if err == nil {
-				o, err = k.findNeeded(ctx, id, isNeeded)
-			}
-			if err != nil || o.Name != "" && !yield(o) {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// findNeeded returns the object of a key that a listing did not have, or the tombstone that covers it.
-// It returns no object if the key is no longer needed.
-func (k *Keys) findNeeded(ctx context.Context, id erasure.KeyID, isNeeded func(erasure.KeyID) (bool, error)) (Object, error) {
-	v, err := k.store.inventory(ctx, id.Subject)
-	if err != nil {
-		return Object{}, err
-	}
-	if id.Generation <= v.destroyed {
-		return Tombstone(id.Subject, v.destroyed), nil
-	}
-	content, err := k.store.getWhole(ctx, keyObject(id))
-	if !IsLost(err) {
-		return Object{keyObject(id), content}, err
-	}
-	if err := k.ledger.Barrier(ctx); err != nil {
-		return Object{}, err
-	}
-	if needs, err := isNeeded(id); err != nil || !needs {
-		return Object{}, err
-	}
-	return Object{}, &MissingKeyError{Key: id}
-}
-
-// backupOf yields the keyring, and then the objects that body passes on.
-func (k *Keys) backupOf(ctx context.Context, body func(yield func(Object) bool) error) iter.Seq2[Object, error] {
+// BackupExcept is like Backup, but neither reads nor yields the keys and tombstones in has.
+func (k *Keys) BackupExcept(ctx context.Context, has Digests) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
-		more := true
-		err := k.backUp(ctx, body, func(o Object) bool {
-			more = yield(o, nil)
-			return more
-		})
-		if err != nil && more {
+		if err := k.backUp(ctx, has, func(o Object) bool { return yield(o, nil) }); err != nil {
 			yield(Object{}, err)
 		}
 	}
 }
 
-func (k *Keys) backUp(ctx context.Context, body func(func(Object) bool) error, yield func(Object) bool) error {
+func (k *Keys) backUp(ctx context.Context, has Digests, yield func(Object) bool) error {
 	if _, err := k.currentKeyring(ctx); err != nil {
 		return err
 	}
@@ -120,26 +56,23 @@ func (k *Keys) backUp(ctx context.Context, body func(func(Object) bool) error, y
 	if err != nil || !yield(Object{ring, content}) {
 		return err
 	}
-	if err := body(yield); err != nil {
-		return err
-	}
-	if newest, _, err := k.store.newestKeyring(ctx); err != nil || newest == ring {
-		return err
-	}
-	return errors.New("the master key was rotated during the backup; repeat it")
-}
-
-// yieldObjects passes the named objects to yield.
-func (k *Keys) yieldObjects(ctx context.Context, names iter.Seq2[string, error], yield func(Object) bool) error {
-	for o, err := range k.store.readAll(ctx, names) {
+	for o, err := range k.store.readAll(ctx, k.namesToBackUp(ctx, has)) {
 		if errors.Is(err, objstore.ErrNotFound) { // erased since it was listed
 			continue
+		}
+		if id, _, ok := parseObject(o.Name); ok && isCorrupt(err) {
+			if isNeeded, failure := k.isNeeded(id); !isNeeded && failure == nil { // recorded as lost
+				continue
+			}
 		}
 		if err != nil || !yield(o) {
 			return err
 		}
 	}
-	return nil
+	if newest, _, err := k.store.newestKeyring(ctx); err != nil || newest == ring {
+		return err
+	}
+	return errors.New("the master key was rotated during the backup; repeat it")
 }
 
 // namesToBackUp yields the names of the keys that are not erased, and of each subject's newest

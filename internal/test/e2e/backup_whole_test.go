@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestBackupKeysBesideALockedBucket backs up to a bucket that cannot delete, and restores three nodes
@@ -28,6 +29,10 @@ func TestBackupKeysBesideALockedBucket(t *testing.T) {
 	place.wantExit(t, 0, "next scribe backup", "erase", "ada", "--yes")
 	place.wantExit(t, 0, "0 copied, 1 removed", "backup", place.url)
 	place.wantExit(t, 0, "clean", "fsck", "--bucket", place.url)
+	testkit.NoError(t, os.RemoveAll(filepath.Join(s.dir, "subject-keys", "subjects")))
+	place.wantExit(t, 1, "subject restore", "backup", place.url)
+	place.wantExit(t, 0, "1 live key", "subject", "restore", place.url)
+	place.runJSON(t, "backup", place.url)
 	place.readerEnv = append(place.readerEnv, master)
 	place.wantExit(t, 0, "of bob", "get", "bob", "--bucket", place.url)
 	s.kill()
@@ -59,9 +64,7 @@ func TestRehearsalCannotUseProductionsStores(t *testing.T) {
 	place.wantExit(t, 1, "is the cold tier", "backup", tier)
 	s.put("ada", "of ada", "X-Scribe-Subject", "ada")
 	place.restore(t, dir, place.runJSON(t, "backup", place.url))
-	if err := os.Remove(filepath.Join(place.url, "owner")); err != nil { // as if an earlier version had written it
-		t.Fatal(err)
-	}
+	testkit.NoError(t, os.Remove(filepath.Join(place.url, "owner"))) // as if an earlier version had written it
 
 	r := start(t, options{dir: dir, env: env})
 	r.get("/v1/kv/ada").wantBody("of ada")
