@@ -48,7 +48,7 @@ get new ids, so place their legal holds again.`,
 			}
 		}
 		if loss.WholeStore {
-			fmt.Fprintln(out.stderr, "scribe: subjects now get new ids; place their legal holds again, and back up the new key store")
+			fmt.Fprintln(out.stderr, "scribe: subjects now get new ids; place their legal holds again, and back up to a new location")
 		}
 		return out.printResult(loss, "recorded the loss of %s", describeLoss(loss))
 	})
