@@ -49,10 +49,6 @@ func requestCheckpoint(n *node.Node) (none sign.Signed, _ error) {
 	default:
 		return none, fmt.Errorf("the node is not ready: %s", n.Status().Warning)
 	}
-	select {
-	case <-n.KeysRestored():
-	case <-n.Failed():
-	}
 	switch signing := n.SigningStatus(); {
 	case len(signing.Keys) == 0:
 		return none, fmt.Errorf("no signing key was created: %s", signing.Problem)

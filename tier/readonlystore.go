@@ -24,6 +24,7 @@ const (
 	// backupProblem is the status message for Options.Backup.
 	backupProblem = "the ledger was restored from this store, which is therefore read-only: nothing is " +
 		"uploaded, published or evicted; to write to it or to a copy, set tier.dir or tier.s3.bucket"
+	beingFetched = "which are being fetched"
 )
 
 // readOnlyReason returns why the store is read-only, or "" if it is writable.
@@ -72,6 +73,9 @@ func (t *Daemon) nextBackup(now time.Time) *task {
 	if t.running[jobCheckOwner] > 0 || now.Before(t.nextRound) {
 		return nil
 	}
+	if t.nextRound.IsZero() {
+		t.setUnfetched(len(t.coldPlacements()), beingFetched)
+	}
 	t.nextRound = now.Add(t.opts.Interval)
 	return &task{jobCheckOwner, t.checkBackup}
 }
@@ -80,8 +84,8 @@ func (t *Daemon) nextBackup(now time.Time) *task {
 // they fit.
 func (t *Daemon) checkBackup(ctx context.Context) {
 	cold := t.coldPlacements()
-	t.reportUnfetched(len(cold), "which are being fetched")
 	if len(cold) == 0 {
+		t.reportUnfetched(0, "")
 		return
 	}
 	newest, err := t.readNewer(ctx)
@@ -101,7 +105,7 @@ func (t *Daemon) checkBackup(ctx context.Context) {
 	}
 	left := len(t.coldPlacements())
 	if err == nil || left == 0 || ctx.Err() != nil {
-		t.reportUnfetched(left, "which are being fetched")
+		t.reportUnfetched(left, beingFetched)
 		return
 	}
 	problem := objstore.Describe(err)
@@ -164,6 +168,11 @@ func (t *Daemon) fetchFromBackup(ctx context.Context, p ledger.Placed, newest *m
 func (t *Daemon) reportUnfetched(segments int, why string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.setUnfetched(segments, why)
+}
+
+// setUnfetched is reportUnfetched for a caller that holds mu.
+func (t *Daemon) setUnfetched(segments int, why string) {
 	if !t.opts.Backup {
 		return
 	}

@@ -40,15 +40,20 @@ type eraser struct {
 	lifecycle *lifecycle
 	keys      *subject.Keys // nil without a key store
 	holders   *keyStoreHolders
-	restored  <-chan struct{} // see keyRestorer.settled; the tasks would report the keys as missing
+	// removeBackupKeys is Node.removeBackupKeys.
+	removeBackupKeys func(context.Context) (isDone bool, _ error)
+	restored         <-chan struct{} // see keyRestorer.settled; the tasks would report the keys as missing
 
-	resumeFailure, sweepFailure, masterFailure, searchFailure atomic.Pointer[error] // of the last attempt, or nil
+	resumeFailure, sweepFailure, masterFailure, searchFailure, strayFailure atomic.Pointer[error] // of the last attempt, or nil
 
 	// Owned by the goroutine that sweeps.
 	sweptTerm uint64
 	sweptAt   time.Time
 	// sweepTerm is the term of the last attempt to sweep.
 	sweepTerm atomic.Uint64
+
+	// Owned by the goroutine that removes stray keys.
+	hasNoStrayKeys bool
 
 	// Owned by the goroutine that searches.
 	searchedTerm uint64
@@ -77,6 +82,7 @@ func (e *eraser) startTasks(ctx context.Context) {
 		return
 	}
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.search, "search for missing subject keys", &e.searchFailure) })
+	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.removeStrayKeys, "remove a backup's subject keys", &e.strayFailure) })
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.resume, "complete an erasure", &e.resumeFailure) })
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.sweep, "sweep the key store", &e.sweepFailure) })
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.checkMaster, "open the key store", &e.masterFailure) })
@@ -123,6 +129,13 @@ func (e *eraser) checkMaster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	return e.keys.CheckMaster(ctx)
+}
+
+func (e *eraser) removeStrayKeys(ctx context.Context) (err error) {
+	if e.isLeader() && !e.hasNoStrayKeys {
+		e.hasNoStrayKeys, err = e.removeBackupKeys(ctx)
+	}
+	return err
 }
 
 func (e *eraser) resume(ctx context.Context) error {
@@ -189,6 +202,9 @@ func (e *eraser) warning(isReady bool) condition.Report {
 	}
 	if problem := e.keys.KnownMissing().Problem(); problem != "" {
 		return condition.Report{Code: condition.SubjectKeysMissing, Message: problem}
+	}
+	if cause := e.strayFailure.Load(); cause != nil && e.isLeader() {
+		return condition.Report{Code: condition.ErasurePending, Message: (*cause).Error()}
 	}
 	// Other conditions already report an unreadable ledger.
 	if cause := e.searchFailure.Load(); cause != nil && errors.As(*cause, new(*subject.StoreError)) {

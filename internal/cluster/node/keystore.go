@@ -210,7 +210,7 @@ func keyStoreRisk(opts *Options, state *erasure.State) string {
 		rel, err := filepath.Rel(data, dir)
 		return isDir && err == nil && filepath.IsLocal(rel)
 	}
-	if state.Revision == 0 || opts.KeyStore == nil || opts.Tier == nil || opts.Tier.Private ||
+	if state.Revision == 0 || opts.KeyStore == nil || opts.Tier == nil || opts.Tier.Private || opts.Tier.Backup ||
 		!opts.KeyStore.IsPrivate && !isOnDisk(opts.KeyStore.Objects) || isOnDisk(opts.Tier.Store) {
 		return ""
 	}

@@ -121,8 +121,13 @@ func (n *Node) LedgerID() string { return n.identity.record.LedgerID() }
 func (n *Node) Instance() uint64 { return n.identity.instance() }
 
 // Ready returns a channel that is closed when the node first has a leader and has caught up with
-// it.
-func (n *Node) Ready() <-chan struct{} { return n.lifecycle.ready }
+// it. After a restore, the node also waits for its subject keys to reach the key store.
+func (n *Node) Ready() <-chan struct{} {
+	if !n.keyRestorer.isSettled() {
+		return n.keyRestorer.settled // closed after lifecycle.ready
+	}
+	return n.lifecycle.ready
+}
 
 // Failed returns a channel that is closed when the node hits a fatal error. Err returns that error.
 func (n *Node) Failed() <-chan struct{} { return n.lifecycle.failed }

@@ -41,10 +41,6 @@ func newKeyRestorer(opts *Options, owner *ownership.Keeper) *keyRestorer {
 	return r
 }
 
-// KeysRestored returns a channel that is closed unless the node is waiting for the subject keys of a
-// restore to reach its key store.
-func (n *Node) KeysRestored() <-chan struct{} { return n.keyRestorer.settled }
-
 func (r *keyRestorer) isSettled() bool {
 	select {
 	case <-r.settled:

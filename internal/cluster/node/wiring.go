@@ -106,7 +106,7 @@ func (n *Node) createComponents() {
 	n.opts.MembershipPolicy.KeyStore = n.keyStoreHolders.holding
 	n.eraser = &eraser{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, lifecycle: n.lifecycle,
-		keys: n.subjects, holders: n.keyStoreHolders, restored: n.keyRestorer.settled,
+		keys: n.subjects, holders: n.keyStoreHolders, restored: n.keyRestorer.settled, removeBackupKeys: n.removeBackupKeys,
 	}
 
 	// The view of the cluster.

@@ -76,6 +76,33 @@ func TestRehearsalCannotUseProductionsStores(t *testing.T) {
 	}
 }
 
+// TestBackupThatBecomesAnArchiveKeepsNoKeys continues a ledger in its backup, which has lost ledger.json.
+func TestBackupThatBecomesAnArchiveKeepsNoKeys(t *testing.T) {
+	t.Parallel()
+	env, place := []string{newMasterKeyFile(t).env(), "SCRIBE_TIER_POLICY_INTERVAL=50ms"}, t.TempDir()
+	s := start(t, options{env: env})
+	s.put("ada", "of ada", "X-Scribe-Subject", "ada")
+	s.cli(0, "backup", place)
+	s.kill()
+	testkit.NoError(t, os.Remove(filepath.Join(place, "ledger.json")))
+
+	r := start(t, options{env: append(env, "SCRIBE_TIER_DIR="+place), args: []string{"--restore-from", place}})
+	r.get("/v1/kv/ada").wantBody("of ada")
+	await := func(isReported bool, keys int) {
+		t.Helper()
+		eventually(t, func() string {
+			files, _ := filepath.Glob(filepath.Join(place, "subject-keys/subjects/*/*/*"))
+			if health := string(r.get("/health").body); strings.Contains(health, "the archive was a backup") != isReported || len(files) != keys {
+				return fmt.Sprint(files, health)
+			}
+			return ""
+		})
+	}
+	await(true, 1)
+	r.cli(0, "store", "take", "--discard-former", "--yes")
+	await(false, 0)
+}
+
 // TestRestoredNodeSurvivesPruning stops a restored node that cannot fetch its segments, and prunes their
 // objects from the backup.
 func TestRestoredNodeSurvivesPruning(t *testing.T) {
@@ -104,8 +131,8 @@ func TestRestoredNodeSurvivesPruning(t *testing.T) {
 	})
 	r = start(t, restored)
 	eventually(t, func() string {
-		if _, h := r.tierHealth(); !strings.HasPrefix(h.Problem, "the ledger was restored") || len(r.segmentFiles()) < len(needed) {
-			return h.Problem
+		if _, h := r.tierHealth(); !strings.HasPrefix(h.Problem, "the ledger was restored") {
+			return "the tier reports: " + h.Problem
 		}
 		return ""
 	})

@@ -34,6 +34,8 @@ func TestRestore(t *testing.T) {
 		o := options{dir: filepath.Join(t.TempDir(), "data"), env: s3Env(store, "SCRIBE_TIER_S3_BUCKET="), args: []string{"--restore-from", url}}
 		if fetch {
 			o.args = append(o.args, "--restore-fetch")
+		} else { // limits the background download
+			o.env = append(o.env, "SCRIBE_TIER_POLICY_MAX_LOCAL_BYTES=1")
 		}
 		r := start(t, o)
 		if local := len(r.segmentFiles()) > 0; local != fetch {
