@@ -20,6 +20,8 @@ const (
 	// maxLeaderGap is how long production may lack a leader that reaches the stores, and still count
 	// as alive throughout.
 	maxLeaderGap = ownerLease / 2
+	// readSuspension is how long cold reads may still fail once the store is reachable again.
+	readSuspension = 5 * time.Second
 	// noRoute is the side of machines that reach no production machine.
 	noRoute = -1
 )
@@ -199,7 +201,9 @@ func (o *operator) loseProduction() {
 		o.isStoreCut.Store(true)
 	}
 	o.runFor(2*ownerLease + 2*o.supervisor.deleteAfter + o.upTo(4*time.Second))
-	o.isStoreCut.Store(false)
+	if o.isStoreCut.Swap(false) {
+		o.runFor(readSuspension)
+	}
 }
 
 // awaitStaging gives the second environment the time to take the stores over, compact and sweep.
