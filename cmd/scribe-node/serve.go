@@ -304,7 +304,8 @@ func (p *process) handleSignal(s os.Signal) error {
 // requests.
 const minStopGrace = time.Second
 
-// closeGrace is how long closing the node and its stores may last beyond http.shutdown_timeout.
+// closeGrace is the least time for closing the node and its stores. The last publication leaves that
+// much of http.shutdown_timeout unused.
 const closeGrace = 2 * time.Second
 
 // shutdown drains the HTTP server if it is serving, transfers leadership, finishes requests,
@@ -332,16 +333,18 @@ func (p *process) shutdown(serves bool) error {
 		p.logs.Warn("aborted in-flight requests", "error", err)
 		p.server.Close()
 	}
+	deadline, _ := ctx.Deadline()
 	if serves && isLast {
-		p.node.PublishBeforeStop(ctx)
+		limited, cancel := context.WithDeadline(ctx, deadline.Add(-min(closeGrace, p.config.HTTP.ShutdownTimeout/2)))
+		defer cancel()
+		p.node.PublishBeforeStop(limited)
 	}
 	closed := make(chan error, 1)
 	go func() { closed <- p.closeAll() }()
-	deadline, _ := ctx.Deadline()
 	select {
 	case err := <-closed:
 		return err
-	case <-time.After(max(time.Until(deadline), 0) + closeGrace):
+	case <-time.After(max(time.Until(deadline), closeGrace)):
 		// A call to a hung mount cannot be canceled. Every acknowledged write is durable already.
 		p.logs.Warn("stopped without closing all files; a disk or a store does not respond")
 		return nil
