@@ -26,6 +26,7 @@ type (
 	DebugRecorder    = diag.Recorder
 	ErasureChange    = erasure.Change
 	ErasureKeyID     = erasure.KeyID
+	ErasureLoss      = erasure.Loss
 	ErasureState     = erasure.State
 	ErasureStatus    = erasure.Status
 	ErasureStoreID   = erasure.StoreID

@@ -2,51 +2,13 @@ package ledger
 
 import (
 	"context"
-	"errors"
-	"iter"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-const (
-	// maxRecentKeys limits the keys that NeededKeys remembers to avoid repeating them.
-	maxRecentKeys = 1 << 16
-	// ScanSubjectKeys reads a segment in seq order if it needs less than this fraction of it.
-	seqScanFraction = 16
-)
-
-var errStopped = errors.New("ledger: the caller has stopped")
-
-// NeededKeys yields the subject keys without which a value from seq from on cannot be read. It omits
-// keys that are erased or recorded as lost. The keys are in no order, and some may repeat. It uses
-// bounded memory, and costs as much as ScanSubjectKeys.
-func (l *Ledger) NeededKeys(ctx context.Context, from uint64) iter.Seq2[erasure.KeyID, error] {
-	return func(yield func(erasure.KeyID, error) bool) {
-		recent := make(map[erasure.KeyID]bool)
-		visit := func(key erasure.KeyID) error {
-			if recent[key] {
-				return nil
-			}
-			if len(recent) == maxRecentKeys {
-				clear(recent)
-			}
-			recent[key] = true
-			isNeeded, err := l.IsKeyNeeded(key)
-			if isNeeded && !yield(key, nil) {
-				return errStopped
-			}
-			return err
-		}
-		var err error
-		for next, end := from, l.NextSeq(); next < end && err == nil; {
-			next, err = l.ScanSubjectKeys(ctx, next, visit)
-		}
-		if err != nil && err != errStopped {
-			yield(erasure.KeyID{}, err)
-		}
-	}
-}
+// ScanSubjectKeys reads a segment in seq order if it needs less than this fraction of it.
+const seqScanFraction = 16
 
 // IsKeyNeeded reports whether a subject key is neither erased nor recorded as lost.
 func (l *Ledger) IsKeyNeeded(key erasure.KeyID) (bool, error) {

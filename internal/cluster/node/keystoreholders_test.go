@@ -75,9 +75,16 @@ func TestMissingKeyIsReportedAfterStart(t *testing.T) {
 		}
 	}
 	needed := func() (keys []erasure.KeyID) {
-		for key, err := range n.Ledger().NeededKeys(ctx, 0) {
+		for l, next := n.Ledger(), uint64(0); next < l.NextSeq(); {
+			var err error
+			next, err = l.ScanSubjectKeys(ctx, next, func(key erasure.KeyID) error {
+				isNeeded, err := l.IsKeyNeeded(key)
+				if isNeeded && !slices.Contains(keys, key) {
+					keys = append(keys, key)
+				}
+				return err
+			})
 			testkit.NoError(t, err)
-			keys = append(keys, key)
 		}
 		return keys
 	}

@@ -2,7 +2,6 @@ package readonly
 
 import (
 	"context"
-	"iter"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -24,12 +23,6 @@ func (a *Archive) SubjectStatus(id erasure.SubjectID) (erasure.Status, error) {
 // HasLossMarker is like Ledger.HasLossMarker, as of the publication.
 func (a *Archive) HasLossMarker(marker erasure.SubjectID) (bool, error) {
 	return readCurrent(a, func(e *publication) (bool, error) { return e.ledger.HasLossMarker(marker) })
-}
-
-// NeededKeys is like Ledger.NeededKeys, as of the publication. It needs no key store, and fails if a
-// newer publication is loaded before it ends.
-func (a *Archive) NeededKeys(ctx context.Context, from uint64) iter.Seq2[erasure.KeyID, error] {
-	return a.current.Load().ledger.NeededKeys(ctx, from)
 }
 
 // subjectLedger implements subject.Ledger. Its Barrier always fails. That keeps the key store
