@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -62,8 +61,8 @@ func (h *History) checkContinues(ctx context.Context, s objstore.Store, p *Lates
 
 // Rewind discards what another history of the ledger has published, so that h can publish. It
 // points "latest" at the newest complete publication that h continues, or deletes "latest" if there
-// is none. It then deletes the checkpoints and tiles that contradict h. It deletes no segment. Only
-// an operator's command may call it. It can be repeated after any error.
+// is none. It then deletes the manifests, checkpoints and tiles that contradict h, but no segment.
+// Only an operator's command may call it. It can be repeated after any error.
 func Rewind(ctx context.Context, s objstore.Store, h History) error {
 	now, etag, err := readLatest(ctx, s)
 	switch {
@@ -74,10 +73,18 @@ func Rewind(ctx context.Context, s objstore.Store, h History) error {
 			now, err = h.rewindLatest(ctx, s, now, etag)
 		}
 	}
+	if err == nil {
+		err = h.deleteContradictions(ctx, s, now.TreeSize)
+	}
+	if err != nil || now.Version == 0 {
+		return err
+	}
+	p, err := ReadVersion(ctx, s, now)
 	if err != nil {
 		return err
 	}
-	return h.deleteContradictions(ctx, s, now.TreeSize)
+	w := &publisher{store: s, p: Publication{Identity: p.Identity, State: p.State, Checkpoint: p.Note}, root: now.Root}
+	return w.updateCheckpoint(ctx)
 }
 
 // rewindLatest replaces now with the newest publication that h continues, and returns that
@@ -159,6 +166,12 @@ func (h *History) deleteContradictions(ctx context.Context, s objstore.Store, si
 		}
 		return nil
 	}
+	err := forEachObject(ctx, s, objstore.ManifestPrefix, objstore.ManifestName(size+1, merkle.Hash{}), func(name string) error {
+		return deleteUnless(name, maxManifestBytes, h.hasState)
+	})
+	if err != nil {
+		return err
+	}
 	deleteCheckpoint := func(name string) error { return deleteUnless(name, tlog.MaxCheckpointBytes, h.hasCheckpoint) }
 	if err := deleteCheckpoint(objstore.CheckpointName); err != nil {
 		return err
@@ -166,7 +179,7 @@ func (h *History) deleteContradictions(ctx context.Context, s objstore.Store, si
 	if err := forEachObject(ctx, s, objstore.CheckpointPrefix, objstore.CheckpointNameAt(size), deleteCheckpoint); err != nil {
 		return err
 	}
-	err := forEachObject(ctx, s, objstore.TilePrefix, "", func(name string) error {
+	err = forEachObject(ctx, s, objstore.TilePrefix, "", func(name string) error {
 		t, err := objstore.ParseTileName(name)
 		if err != nil || t.Width <= merkle.TileWidthAt(t.Level, t.Index, size) {
 			return nil
@@ -177,6 +190,15 @@ func (h *History) deleteContradictions(ctx context.Context, s objstore.Store, si
 		return err
 	}
 	return s.Delete(ctx, objstore.TimeName) // the next round publishes a new one
+}
+
+func (h *History) hasState(content []byte) (bool, error) {
+	state, err := manifest.Decode(content)
+	if err != nil {
+		return false, nil
+	}
+	root, err := h.Tree.RootAt(state.TreeSize)
+	return err == nil && checkRoot(state, root) == nil, err
 }
 
 func (h *History) hasCheckpoint(note []byte) (bool, error) {
@@ -202,7 +224,7 @@ func forEachObject(ctx context.Context, s objstore.Store, prefix, after string, 
 	for {
 		page, err := s.List(ctx, prefix, after, 0)
 		if err != nil {
-			return storeError(s, fmt.Sprintf("list %s", prefix), err)
+			return storeError(s, "list "+prefix, err)
 		}
 		for _, o := range page.Objects {
 			if err := visit(o.Key); err != nil {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -72,7 +73,11 @@ func (b *bucketChecker) checkOrphan(name string, p objstore.ParsedSegment) error
 		return nil
 	}
 	for _, seq := range []uint64{p.FirstSeq, p.LastSeq} {
-		if same, err := b.matchesTile(t, seq); err == nil && !same {
+		if same, err := b.matchesTile(t, seq); err == nil && !same && b.hasFormerOwner() {
+			b.addNotice(KindLeftOver, name, "nothing: the owner deletes it once it has discarded the former owner",
+				"segment %s belongs to a former owner of the store: its entry %d differs from this ledger's", info.ID, seq)
+			return nil
+		} else if err == nil && !same {
 			b.addCorruption(KindForeign, name, 0, "nothing: no manifest names it", remedyForeign,
 				"the object is a segment of another ledger: its entry %d differs from this ledger's", seq)
 			return nil
@@ -81,6 +86,12 @@ func (b *bucketChecker) checkOrphan(name string, p objstore.ParsedSegment) error
 	b.addNotice(KindLeftOver, name, "nothing: a cluster deletes it eventually",
 		"segment %s is not in the newest manifest: it has been compacted", info.ID)
 	return nil
+}
+
+// hasFormerOwner reports whether the store has been taken over from another cluster.
+func (b *bucketChecker) hasFormerOwner() bool {
+	r, err := ownership.Read(b.ctx, b.store)
+	return err == nil && (r.Previous != "" || r.KeepsFormer)
 }
 
 // matchesTile reports whether an entry's leaf in t matches the archive's tile.

@@ -116,13 +116,22 @@ func testRestoreFencesOldCluster(t *testing.T, shelf testBucket) {
 	restored.checkValues(news)
 	restored.stop()
 
+	// Return the archive to the old cluster.
+	old.cli(1, "store", "take", "--yes")
+	old.cli(0, "store", "take", "--discard-former", "--yes")
+	old.fill("returned")
+	old.evict()
+	if code, out, stderr := shelf.scribe(t, "fsck"); code != 0 {
+		t.Errorf("scribe fsck after the return: exit %d, %s%s", code, out, stderr)
+	}
+	olds = old.fill("last")
+
 	cold, isFolder := strings.CutPrefix(shelf.url, "dir:")
 	if !isFolder {
 		old.stop()
 		return
 	}
-	// Abandon the restored cluster. Give the old one its own copy of the store, without what the
-	// restored one published.
+	// Give the old cluster a copy of the store, without any publication.
 	own := t.TempDir()
 	for _, name := range []string{"ledger.json", "segments"} {
 		if out, err := old.shell(fmt.Sprintf("cp -a %s %s", filepath.Join(cold, name), own)); err != nil {
