@@ -10,7 +10,7 @@ package identity
 //	3  signed checkpoints, signing keys and the signing protocol
 //	4  member regions
 //	5  signing keys on every voter, and additions to proofs
-//	6  store ownership, and whole backups
+//	6  the sessions that own stores, whole backups, and lost subject keys
 const Level = 6
 
 // LevelStores is the feature level that adds the ownership of stores.

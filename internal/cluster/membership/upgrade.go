@@ -143,7 +143,7 @@ func featureOf(level uint16) string {
 	case identity.LevelProofs:
 		return "checks in batches, visible batches, lasting idempotency keys, indexes, erasure, faster proofs, neighbor proofs for access keys with prefixes, and the role maintainer"
 	case identity.LevelStores:
-		return "ownership of stores, and the record of lost subject keys"
+		return "backups that prove all their writes, and the record of lost subject keys"
 	}
 	return unknownFeature
 }
