@@ -44,7 +44,7 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r.evictionsUnplanned = false
+	r.evictionsUnplanned, r.planningEvictions = !t.access.usable, false // another task may have fenced this node
 	switch {
 	case !t.recordOwnerCheck(ctx, err), r.stage == stageEnded: // the request was abandoned
 	case err != nil:

@@ -65,7 +65,7 @@ func (t *Daemon) fence(job job, err error) {
 	t.updateVerified()
 	t.evictions, t.fetches, t.archive.known = nil, nil, false
 	for _, r := range t.requests {
-		r.evictions, r.evictionsUnplanned = nil, false
+		r.evictions, r.evictionsUnplanned, r.planningEvictions = nil, o.problem == "" && r.stage == stageEvict && r.evict, false
 		if r.stage != stageFindLeader && r.stage != stageEnded && r.problem == "" {
 			r.problem = o.problem
 		}

@@ -56,6 +56,9 @@ func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 		t.beginEvictions(r)
 		return true
 	case stageEvict:
+		if r.evictionsUnplanned && !t.access.usable && t.access.problem != "" {
+			r.evictionsUnplanned, r.problem = false, cmp.Or(r.problem, t.access.problem)
+		}
 		if r.evictionsUnplanned || len(r.evictions) > 0 || t.running[jobEvict] > 0 {
 			return false
 		}
@@ -144,18 +147,6 @@ func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
 	return true
 }
 
-// beginEvictions starts the last stage. It plans evictions only if evictions were requested and the
-// store is usable.
-func (t *Daemon) beginEvictions(r *request) {
-	r.stage = stageEvict
-	if !r.evict {
-		return
-	}
-	if !t.access.usable {
-		if r.problem == "" {
-			r.problem = t.access.problem
-		}
-		return
-	}
-	r.evictionsUnplanned = true
-}
+// beginEvictions starts the last stage. Evictions that were requested wait until the store is usable
+// or has a problem.
+func (t *Daemon) beginEvictions(r *request) { r.stage, r.evictionsUnplanned = stageEvict, r.evict }

@@ -132,13 +132,13 @@ func testRestoreFencesOldCluster(t *testing.T, shelf testBucket) {
 		return
 	}
 	// Give the old cluster a copy of the store, without any publication.
+	old.stop()
 	own := t.TempDir()
 	for _, name := range []string{"ledger.json", "segments"} {
 		if out, err := old.shell(fmt.Sprintf("cp -a %s %s", filepath.Join(cold, name), own)); err != nil {
 			t.Fatal(out, err)
 		}
 	}
-	old.stop()
 	old = start(t, options{dir: old.dir, env: append(env, "SCRIBE_TIER_DIR="+own)})
 	old.evict()
 	old.checkValues(olds)
