@@ -122,12 +122,16 @@ func openBackupKeys(ctx context.Context, url string, open keybackup.Opener) (*su
 	return keys, err
 }
 
-// writeKeys writes the intact objects of keys, and their count. It names the corrupt keys in warnings.
+// writeKeys writes the keyring and the intact keys, and their count. It names the corrupt keys in warnings.
+// It omits the tombstones, which would erase live subjects if a clone of the ledger has made the backup.
 func writeKeys(ctx context.Context, w io.Writer, keys *subject.Copy, warnings io.Writer) error {
 	lines, count := json.NewEncoder(w), 0
 	for o, err := range keys.Objects(ctx) {
 		if subject.IsLost(err) && !o.IsKeyring() {
 			fmt.Fprintf(warnings, "scribe: skipping a key: %s\n", oneLine(err.Error()))
+			continue
+		}
+		if o.IsTombstone() {
 			continue
 		}
 		if err == nil {

@@ -24,7 +24,7 @@ func newSubjectCommand(run *runner, env *environment, prompt *prompter, out *pri
 		Short:   "Manage subjects, legal holds and the key store",
 		Long: `A subject is a person whose values can be erased. A write with --subject is
 encrypted under that subject's key, and scribe erase destroys the key. The keys
-are in a key store, which is not part of the ledger's backups. A protected ledger
+are in a key store, and scribe backup copies them. A protected ledger
 requires the admin role.`,
 		Example: subjectExample + "  scribe subject show customer-7",
 		Args:    cobra.NoArgs,

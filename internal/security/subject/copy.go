@@ -261,6 +261,12 @@ func IsLost(err error) bool { return errors.Is(err, objstore.ErrNotFound) || isC
 // IsKeyring reports whether o is a keyring.
 func (o Object) IsKeyring() bool { return isKeyringObject(o.Name) }
 
+// IsTombstone reports whether o records an erasure.
+func (o Object) IsTombstone() bool {
+	_, isTombstone, ok := parseObject(o.Name)
+	return ok && isTombstone
+}
+
 // RemoveFrom deletes from an earlier copy the keys that c has or has erased. It does nothing if the two
 // turn out to be the same store. It returns the number of keys that remain in the earlier copy.
 func (c *Copy) RemoveFrom(ctx context.Context, earlier *Copy) (left int, _ error) {
