@@ -109,7 +109,7 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
-			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign subject system tlog vfs`,
+			index ledger manifest merkle metricset nodeapi objstore ownership position quota request runbook sign subject system tlog vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
@@ -140,7 +140,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
-			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect keybackup merkle migrate nodeapi objopen
+			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect keybackup merkle migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
@@ -233,10 +233,11 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
-		"embedded/open.go",                   // reads the memory limit
-		"internal/server/wiring/signing.go",  // corrects the mode of the key file
-		"internal/server/wiring/keystore.go", // reads the master key file, which may be a pipe
-		"internal/server/admission/idle.go",  // a pipe that only wakes the network poller
+		"embedded/open.go",                    // reads the memory limit
+		"internal/server/wiring/signing.go",   // corrects the mode of the key file
+		"internal/server/wiring/keystore.go",  // reads the master key file, which may be a pipe
+		"internal/server/admission/idle.go",   // a pipe that only wakes the network poller
+		"internal/storage/ownership/probe.go", // asks other clusters over the network
 	}
 	for _, f := range sourceFiles(t) {
 		if !f.isTest && !isUnder(f.name, exempt) {

@@ -58,8 +58,8 @@ removes those that were erased. If DEST cannot delete objects, give the keys
 another place with --subject-keys-to, or decline them.
 
 DEST belongs to the cluster that last backed up to it. A restored cluster can
-continue there unless that owner is running, but removes nothing until one run
-with --take-over.` + backupNote,
+continue there if that owner has evidently stopped, but removes nothing until
+one run with --take-over.` + backupNote,
 		Example: `  scribe backup ./backup
   scribe backup ./backup --recheck --prune-after 24h`,
 		Args: cobra.ExactArgs(1),

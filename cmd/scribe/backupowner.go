@@ -1,21 +1,12 @@
 package main
 
 import (
-	"context"
-	"crypto/tls"
-	"net/http"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
-
-// ownerProbeTimeout limits the search for the owner of a backup location.
-const ownerProbeTimeout = 5 * time.Second
 
 // completeOwnerOptions sets how a backup records its cluster's endpoints, and looks for another owner.
 func (cn *connector) completeOwnerOptions(o *backup.OwnerOptions) error {
@@ -40,40 +31,6 @@ func (cn *connector) completeOwnerOptions(o *backup.OwnerOptions) error {
 		}
 		return urls
 	}
-	o.FindCluster = func(ctx context.Context, cluster string, urls []string) string {
-		return findCluster(ctx, settings.TLS, cluster, urls)
-	}
+	o.TLS = settings.TLS
 	return nil
-}
-
-// findCluster returns one of the URLs at which a node of a cluster responds, or "". The URLs come from
-// the backup, so it sends no access key. It accepts any certificate, because a rehearsal may have
-// another CA than production, and a false response can only make the backup refuse.
-func findCluster(ctx context.Context, settings *tls.Config, cluster string, urls []string) string {
-	config := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // see above
-	if settings != nil {
-		config.Certificates, config.GetClientCertificate = settings.Certificates, settings.GetClientCertificate
-	}
-	transport := &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-	ctx, cancel := context.WithTimeout(ctx, ownerProbeTimeout)
-	defer cancel()
-	found := make(chan string, len(urls)+1)
-	var probes sync.WaitGroup
-	for _, url := range urls {
-		probes.Go(func() {
-			request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(url, "/")+"/health", nil)
-			if err != nil {
-				return
-			}
-			if response, err := transport.RoundTrip(request); err == nil {
-				if response.Body.Close(); response.Header.Get(nodeapi.ClusterTagHeader) == nodeapi.ClusterTag(cluster) {
-					found <- url
-					cancel()
-				}
-			}
-		})
-	}
-	probes.Wait()
-	found <- ""
-	return <-found
 }

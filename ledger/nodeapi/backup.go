@@ -1,21 +1,6 @@
 package nodeapi
 
-import (
-	"crypto/sha256"
-	"encoding/hex"
-
-	"github.com/scribe-ledger/scribe/client"
-)
+import "github.com/scribe-ledger/scribe/client"
 
 // A BackupRequest describes an existing backup to a node.
 type BackupRequest = client.BackupRequest
-
-// ClusterTagHeader is the header of /health that has the ClusterTag of the node's cluster.
-const ClusterTagHeader = "Scribe-Cluster-Tag"
-
-// ClusterTag returns a value by which a caller without credentials recognizes a cluster whose ID it
-// already knows.
-func ClusterTag(clusterID string) string {
-	sum := sha256.Sum256([]byte("scribe-cluster-tag-v1\n" + clusterID))
-	return hex.EncodeToString(sum[:8])
-}

@@ -133,7 +133,7 @@ func (w *publisher) tryPublish(ctx context.Context) error {
 		return err
 	}
 	fresh := now.Manifest != w.latest.Manifest
-	if fresh {
+	if fresh || w.lacksManifest(ctx) {
 		if err := w.putObjects(ctx, now.TreeSize); err != nil {
 			return err
 		}
@@ -144,6 +144,12 @@ func (w *publisher) tryPublish(ctx context.Context) error {
 		}
 	}
 	return w.updateCheckpoint(ctx)
+}
+
+// lacksManifest reports whether the state's manifest is known to be missing from the store.
+func (w *publisher) lacksManifest(ctx context.Context) bool {
+	_, err := w.store.Head(ctx, w.latest.Manifest)
+	return errors.Is(err, objstore.ErrNotFound)
 }
 
 // checkExtends returns an error unless the new state extends the published one.

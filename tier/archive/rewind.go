@@ -69,7 +69,7 @@ func Rewind(ctx context.Context, s objstore.Store, h History) error {
 	case errors.Is(err, ErrNothingPublished):
 		err = nil
 	case err == nil:
-		if err = h.checkContinues(ctx, s, &now); errors.As(err, new(*ConflictError)) {
+		if err = h.checkContinues(ctx, s, &now); errors.As(err, new(*ConflictError)) || vfs.IsCorrupt(err) {
 			now, err = h.rewindLatest(ctx, s, now, etag)
 		}
 	}

@@ -2,8 +2,10 @@ package backup
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,20 +19,18 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// The limits that keep an owner record small.
-const (
-	maxEndpoints     = 16
-	maxEndpointBytes = 300
-)
+// maxEndpointBytes keeps an owner record small.
+const maxEndpointBytes = 300
 
 // OwnerOptions determines whether a backup may use a location that another cluster has used.
 type OwnerOptions struct {
 	// TakeOver makes the ledger's cluster the only owner, even if the backup has another history.
 	TakeOver bool
 	// Endpoints returns the URLs at which the cluster responds, given its members' HTTP addresses.
-	// FindCluster returns one of the URLs at which a cluster responds now, or "". Both may be nil.
-	Endpoints   func(members []string) []string
-	FindCluster func(ctx context.Context, cluster string, urls []string) string
+	// It may be nil.
+	Endpoints func(members []string) []string
+	// TLS has the client certificate with which another owner is asked whether it runs. It may be nil.
+	TLS *tls.Config
 }
 
 // A HistoryError reports a problem that OwnerOptions.TakeOver overrides.
@@ -72,6 +72,10 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 		}
 		if i == 0 && t.before != nil {
 			claims[i].inferOwner(t.before, &t.Owner)
+		}
+		// No flag may take the keys of another backup, whose ledger would receive this one's erasures.
+		if owner, own := claims[i].was.Cluster, &claims[0].was; i > 0 && !slices.Contains([]string{"", from.Cluster, own.Cluster, own.Previous}, owner) {
+			return fmt.Errorf("%s has the subject keys of a backup of cluster %.64s; give this backup's keys a location of their own", store.Name(), owner)
 		}
 		if err := claims[i].decide(ctx, from, &t.Owner); err != nil {
 			return err
@@ -180,10 +184,11 @@ func httpAddrs(s *manifest.State) (addrs []string) {
 func (c *claim) decide(ctx context.Context, from *sourceInfo, o *OwnerOptions) error {
 	was := &c.was
 	c.next = ownership.Record{Kind: ownership.Backup, Ledger: from.LedgerID, Cluster: from.Cluster, Previous: was.Previous,
-		KeepsFormer: was.KeepsFormer && !o.TakeOver, IsReader: from.NotOwner != ""}
+		KeepsFormer: was.KeepsFormer && !o.TakeOver, IsReader: from.MayBeCopy}
 	if o.Endpoints != nil {
 		urls := slices.DeleteFunc(o.Endpoints(from.members), func(url string) bool { return len(url) > maxEndpointBytes })
-		c.next.Endpoints = slices.Compact(slices.Sorted(slices.Values(urls[:min(len(urls), maxEndpoints)])))
+		c.next.Endpoints = slices.Compact(slices.Sorted(slices.Values(urls[:min(len(urls), ownership.MaxEndpoints)])))
+		c.next.Place, _ = os.Hostname() // for the loopback endpoints
 	}
 	isOther := was.Cluster != "" && was.Cluster != from.Cluster
 	if isOther {
@@ -194,11 +199,11 @@ func (c *claim) decide(ctx context.Context, from *sourceInfo, o *OwnerOptions) e
 		return fmt.Errorf("%s is the backup location of ledger %.64s, and not of ledger %.64s; use another location", c.store.Name(), was.Ledger, from.LedgerID)
 	case o.TakeOver:
 		return nil
-	case from.NotOwner != "" && was.Cluster != "" && (isOther || !was.IsReader): // a clone may have a backup of its own
+	case from.NotOwner != "" && isOther, from.MayBeCopy && was.Cluster != "" && !was.IsReader: // a copy may have a backup of its own
 		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this cluster may be a copy of it: %.500s", c.store.Name(), was.Cluster, from.NotOwner)}
-	case isOther && o.FindCluster != nil:
-		if url := o.FindCluster(ctx, was.Cluster, was.Endpoints[:min(len(was.Endpoints), maxEndpoints)]); url != "" {
-			return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, which is running at %.300s", c.store.Name(), was.Cluster, url)}
+	case isOther:
+		if err := was.CheckGone(ctx, from.Cluster, o.TLS); err != nil {
+			return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, which %w", c.store.Name(), was.Cluster, err)}
 		}
 	}
 	return nil
@@ -207,7 +212,7 @@ func (c *claim) decide(ctx context.Context, from *sourceInfo, o *OwnerOptions) e
 // write stores the record if it has changed.
 func (c *claim) write(ctx context.Context) error {
 	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader &&
-		slices.Equal(c.was.Endpoints, c.next.Endpoints) {
+		c.was.Place == c.next.Place && slices.Equal(c.was.Endpoints, c.next.Endpoints) {
 		return nil
 	}
 	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {

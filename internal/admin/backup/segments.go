@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
@@ -20,6 +21,9 @@ func (t *backupRun) scanStore(ctx context.Context) (err error) {
 		return err
 	}
 	t.before, err = readPublished(ctx, t.store)
+	if vfs.IsCorrupt(err) {
+		err = t.noteBroken(ctx, err)
+	}
 	if err != nil && !errors.Is(err, archive.ErrNothingPublished) {
 		return err
 	}
@@ -40,6 +44,31 @@ func (t *backupRun) scanStore(ctx context.Context) (err error) {
 		return err
 	}
 	return t.trustPublished(ctx)
+}
+
+// noteBroken handles a latest publication that cannot be read because of cause. It returns nil if the
+// backup will replace that publication.
+func (t *backupRun) noteBroken(ctx context.Context, cause error) (err error) {
+	if t.broken, err = archive.ReadLatest(ctx, t.store); err != nil || t.broken.Owner.Cluster != "" {
+		return cause
+	}
+	if !t.Recheck {
+		return fmt.Errorf("%w; a backup with --recheck replaces it", cause)
+	}
+	return nil
+}
+
+// deleteBroken deletes what remains of a broken publication, if p extends it.
+func (t *backupRun) deleteBroken(ctx context.Context, p *archive.Publication) error {
+	if t.broken.Version == 0 {
+		return nil
+	}
+	if root, err := p.Tree.RootAt(t.broken.TreeSize); err != nil || root != t.broken.Root {
+		return nil // Publish reports it
+	}
+	return t.retry.Do(ctx, func(ctx context.Context) error {
+		return errors.Join(t.store.Delete(ctx, t.broken.Manifest), t.store.Delete(ctx, objstore.CheckpointNameAt(t.broken.TreeSize)))
+	})
 }
 
 // readPublished reads the latest publication without its idempotency window.

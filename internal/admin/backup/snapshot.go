@@ -42,8 +42,9 @@ type sourceInfo struct {
 	Archive  string `json:"archive,omitempty"`
 	KeyStore string `json:"key_store,omitempty"`
 	// NotOwner is set if the node may not change one of its stores. It is the reason.
-	NotOwner string `json:"not_owner,omitempty"`
-	HasKeys  bool   `json:"has_keys,omitempty"` // the snapshot has the subject keys
+	NotOwner  string `json:"not_owner,omitempty"`
+	MayBeCopy bool   `json:"may_be_copy,omitempty"` // the owner of that store has the same cluster ID
+	HasKeys   bool   `json:"has_keys,omitempty"`    // the snapshot has the subject keys
 
 	members []string // their HTTP addresses, from the manifest
 }
@@ -58,7 +59,8 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	}
 	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(), canSplit: n.FeatureLevel() >= identity.LevelStores}
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
-		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner}
+		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
+		MayBeCopy: stores.MayBeCopy}
 	if s.state.TreeSize > 0 {
 		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
 	}

@@ -66,6 +66,8 @@ type backupRun struct {
 	retry objstore.Retry
 	// before is the store's previous publication, or nil.
 	before *archive.Published
+	// broken points to the previous publication if that is corrupt, and is otherwise zero.
+	broken archive.Latest
 	// objects holds the segments in the store, by name. A zero Object has not been verified yet.
 	objects map[string]manifest.Object
 	parts   map[string]bool // true for the window parts in the store, by name
@@ -191,6 +193,9 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 		}
 	}
 	assignObjects(p.State, t.objects)
+	if err := t.deleteBroken(ctx, &p); err != nil {
+		return err
+	}
 	if t.Owner.TakeOver {
 		if err := t.retry.Do(ctx, func(ctx context.Context) error { return rewind(ctx, t.store, p) }); err != nil {
 			return err

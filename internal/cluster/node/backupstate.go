@@ -75,8 +75,10 @@ func (n *Node) captureState(ctx context.Context) (*ledger.Held, error) {
 // Stores names a node's stores, so that a backup is not written into one of them.
 type Stores struct {
 	Archive, KeyStore string // empty if the node has none
-	// NotOwner is the reason why this node's cluster may be the copy of a running one, or "".
-	NotOwner string
+	// NotOwner is the reason why this node may not change one of them, or "". MayBeCopy indicates that
+	// its owner has this cluster's ID.
+	NotOwner  string
+	MayBeCopy bool
 }
 
 // DescribeStores returns the node's stores. It waits while their owner is undecided.
@@ -89,7 +91,7 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 	}
 	for _, k := range n.owners.all {
 		if rejected, ok := errors.AsType[*ownership.Error](ownership.Await(ctx, k.CheckRecent)); ok {
-			s.NotOwner = rejected.Message
+			s.NotOwner, s.MayBeCopy = rejected.Message, s.MayBeCopy || k.State().Record.Cluster == n.ClusterID()
 		}
 	}
 	return s

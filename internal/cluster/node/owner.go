@@ -180,12 +180,16 @@ func (s *storeOwners) status() (out []nodeapi.StoreOwner) {
 }
 
 // warning reports a key store that this cluster cannot change. The tier daemon reports the archive.
-func (s *storeOwners) warning() condition.Report {
+func (s *storeOwners) warning(hasSubjects bool) condition.Report {
 	if s.keys == nil {
 		return condition.Report{}
 	}
 	if rejected, ok := errors.AsType[*ownership.Error](s.keys.State().Err); ok && rejected.IsProblem() {
 		return condition.Report{Code: condition.KeyStoreUnavailable, Message: rejected.Message}
+	}
+	if state := s.keys.State(); state.Err == nil && state.Record.KeepsFormer && hasSubjects {
+		return condition.Report{Code: condition.KeyStoreUnavailable, Message: "erasures cannot destroy keys, because the key store " +
+			"was taken over from a cluster that may still need them; " + ownership.DiscardAdvice}
 	}
 	return condition.Report{}
 }

@@ -32,7 +32,7 @@ func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, e
 		return r, nil
 	case role == Isolated:
 		return r, k.waitingError()
-	case k.isOwnPredecessor(&r):
+	case k.hasRunIn(&r, role):
 		next := r
 		next.Session = k.host.Session
 		return k.write(ctx, r, next)
@@ -56,13 +56,20 @@ func (k *Keeper) isOwn(r *Record) bool {
 	return r.Kind == k.opts.Kind && r.Cluster == k.host.ClusterID && k.host.Sessions.Has(r.Session)
 }
 
-// isOwnPredecessor reports whether an earlier process on this data directory wrote the record, and
-// has ended.
-func (k *Keeper) isOwnPredecessor(r *Record) bool {
-	m := k.host.Machine
-	return r.Cluster == k.host.ClusterID && r.Node == k.host.NodeID &&
-		(m.Boot != "" && r.Boot == m.Boot || r.Stopped && m.Place != "" && r.Place == m.Place && k.checkPosition(r) == nil)
+// hasRunIn reports whether an earlier process on this data directory took part in the record's
+// session, which proves that this cluster is the owner and not its copy. A follower that did not
+// write the record first gives the other members time to send it the session.
+func (k *Keeper) hasRunIn(r *Record, role Role) bool {
+	isThisMachine := func(was Machine) bool {
+		now := k.host.Machine
+		return k.isThisBoot(was) || r.Stopped && now.Place != "" && was.Place == now.Place && k.checkPosition(r) == nil
+	}
+	hasWaited := role == Leading || !k.waitingSince.IsZero() && k.host.Now().Sub(k.waitingSince) >= k.opts.Period
+	return r.Cluster == k.host.ClusterID && r.Kind != Backup &&
+		(r.Node == k.host.NodeID && isThisMachine(r.Machine) || hasWaited && k.watch.Session == r.Session && isThisMachine(k.watch.Machine))
 }
+
+func (k *Keeper) isThisBoot(m Machine) bool { return m.Boot != "" && m.Boot == k.host.Machine.Boot }
 
 // checkPosition returns an error unless this ledger contains everything that the record's writer
 // had. A copy lacks what its original wrote after the copy was made.
@@ -107,14 +114,14 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	isCopy := r.Cluster == k.host.ClusterID && r.Kind != Backup
 	isVoid, hasReplaced := k.host.IsVoid(r.Cluster), k.host.HasReplaced(r.Cluster)
 	// A member that ran beside the owner is no copy, so its failover is real.
-	isSuccessor := hasReplaced && k.host.Sessions.Has(r.Session)
-	isExpired := k.rival.observe(&r)
+	isSuccessor := hasReplaced && (k.host.Sessions.Has(r.Session) || k.watch.Session == r.Session && k.isThisBoot(k.watch.Machine))
+	isExpired := k.watch.observe(&r)
 	switch {
 	case isVoid:
 	case !isCopy && r.Previous == k.host.ClusterID:
 		return r, k.rejectedError(&r, "which took it over from this cluster")
 	case isSuccessor:
-	case k.rival.wasAlive && !(hasReplaced && isExpired):
+	case k.watch.IsReader && !(hasReplaced && isExpired):
 		return r, k.rejectedError(&r, "which has been running beside this one")
 	case isCopy:
 		if err := k.checkPosition(&r); err != nil {
@@ -126,6 +133,12 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	}
 	if role != Leading || !isExpired && !isSuccessor && !isVoid {
 		return r, k.waitingError()
+	}
+	if r.Kind == Backup {
+		if err := r.CheckGone(ctx, k.host.ClusterID, nil); err != nil {
+			k.watch.IsReader = errors.Is(err, ErrRunning)
+			return r, k.rejectedError(&r, "which backs up there and "+err.Error())
+		}
 	}
 	next := k.takenFrom(&r, !isSuccessor)
 	now, err := k.write(ctx, r, next)

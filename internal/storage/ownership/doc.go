@@ -3,7 +3,7 @@
 // docs/reference/format/owner.md has the format and the rules.
 //
 // A copy of a cluster's disks has the same cluster ID as its original, so the record also names a
-// session: a random number that exists only in the memory of the running members ([Sessions]). Each
+// session: a random number that only the running members share ([Sessions]). Each
 // member has a [Keeper] for each shared store. The leader's Keeper renews the record, and all of
 // them decide from it whether their member may change the store.
 //
@@ -16,5 +16,6 @@
 //     an operator clears it, nothing that the previous owner may reference is deleted.
 //   - No decision compares the clocks of two machines.
 //
-// The package starts no goroutines. The methods of Keeper and Sessions are safe for concurrent use.
+// Only Record.CheckGone starts goroutines, and it waits for them.
+// The methods of Keeper and Sessions are safe for concurrent use.
 package ownership

@@ -92,7 +92,7 @@ type Keeper struct {
 	// wrote it.
 	held         Record
 	wroteAt      time.Time
-	rival        rivalWatch
+	watch        ownerWatch
 	waitingSince time.Time // zero unless the last check ended in a wait
 }
 
@@ -106,7 +106,7 @@ type State struct {
 // NewKeeper returns a Keeper without accessing the store.
 func NewKeeper(host *Host, opts Options) *Keeper {
 	opts.Period = min(max(opts.Period, MinPeriod), MaxPeriod)
-	k := &Keeper{host: host, opts: opts, turn: make(chan struct{}, 1), rival: newRivalWatch(host, opts)}
+	k := &Keeper{host: host, opts: opts, turn: make(chan struct{}, 1), watch: newOwnerWatch(host, opts)}
 	k.state.Store(&State{Err: k.waitingError()})
 	return k
 }
@@ -229,7 +229,7 @@ func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Rec
 	defer cancel()
 	var s State
 	for range maxAttempts {
-		k.rival.readAt = k.host.Now()
+		k.watch.readAt = k.host.Now()
 		s.Record, s.Err = Read(limited, k.opts.Store)
 		if s.Err == nil || errors.Is(s.Err, ErrNoRecord) || vfs.IsCorrupt(s.Err) {
 			s.Record, s.Err = act(limited, s.Record, s.Err)
@@ -250,7 +250,7 @@ func (k *Keeper) publish(s *State) {
 	rejected, isRejected := errors.AsType[*Error](s.Err)
 	if s.Err == nil && s.Record.Cluster != "" {
 		k.held = s.Record
-		k.rival.forget()
+		k.watch.hold(s.Record.Session)
 	} else if isRejected {
 		k.held = Record{}
 	}

@@ -174,8 +174,8 @@ func TestRehearsalNeedsACommand(t *testing.T) {
 			t.Errorf("it %s, want that it %s: %v", w.verdict(rehearsal), want, err)
 		}
 	}
-	if names, err := rehearsal.disk.List("data"); err != nil || len(names) > 0 {
-		t.Errorf("the owner's directory has %q: %v", names, err)
+	if w.start(*rehearsal).watch.IsReader {
+		t.Error("the owner's directory is still marked as a reader")
 	}
 }
 
@@ -190,6 +190,33 @@ func TestSuccessorsNeedNoLease(t *testing.T) {
 	survivor := w.start(member{cluster: "b", replaced: "a", sessions: restarted.sessions})
 	if got := w.verdict(survivor); got != "deletes" || w.verdict(restarted) != "reads" {
 		t.Errorf("after a failover, it %s and the former cluster %s", got, w.verdict(restarted))
+	}
+}
+
+// The member that wrote the record does not return.
+func TestAnyFormerMemberResumes(t *testing.T) {
+	for name, c := range map[string]struct {
+		isStopped bool
+		now       Machine
+		want      string
+	}{
+		"killed":      {false, Machine{Place: "second", Boot: "boot"}, "deletes"},
+		"rebooted":    {true, Machine{Place: "second", Boot: "next"}, "deletes"},
+		"power cut":   {false, Machine{Place: "second", Boot: "next"}, "writes"},
+		"copied disk": {true, Machine{Place: "other", Boot: "next"}, "writes"},
+	} {
+		w := newWorld(t)
+		leader := w.start(production)
+		w.run(leader)
+		follower := w.start(member{cluster: "a", entries: "xyz", machine: Machine{Place: "second", Boot: "boot"}, sessions: leader.sessions})
+		follower.host.Role = func() Role { return Following }
+		if w.run(leader, follower); c.isStopped && leader.Release(t.Context()) != nil {
+			t.Fatal("cannot release the store")
+		}
+		restarted := w.start(member{cluster: "a", entries: "xyz", machine: c.now, disk: follower.disk})
+		if w.run(restarted); w.verdict(restarted) != c.want {
+			t.Errorf("%s: it %s, want that it %s", name, w.verdict(restarted), c.want)
+		}
 	}
 }
 

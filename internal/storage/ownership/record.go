@@ -61,7 +61,8 @@ type Record struct {
 	// IsReader indicates that it did not own its archive or key store then.
 	IsReader bool `json:"reader,omitempty"`
 
-	// The remaining fields describe a running owner, so a backup location has none of them.
+	// The remaining fields describe a running owner, so a backup location has none of them but Place,
+	// which is the name of the host that made the backup.
 
 	Session Session `json:"session,omitempty,string"`
 	// LeaseMillis is how long the record must stay unchanged before the owner counts as absent.

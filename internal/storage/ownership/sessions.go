@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// A Session is a random number that a member draws when it opens its data directory. It is never
-// written to that directory, so a copy of the directory cannot know it.
+// A Session is a random number that a member draws when it opens its data directory. Only the
+// members that run beside it receive it, so a copy of the directory does not know it.
 type Session uint64
 
 // maxSessions limits the sessions that a process remembers. It is several times the number of

@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"path"
@@ -10,55 +11,80 @@ import (
 )
 
 // MarkPrefix starts the name of a file in the data directory, which ends with a Kind. The file holds
-// the name of a store whose owner this directory has seen running.
-const MarkPrefix = "READER-"
+// what the directory has seen of that store's owner.
+const MarkPrefix = "OWNER-"
 
 const maxMarkBytes = 4 << 10
 
-// A rivalWatch observes the record of another owner, to learn whether that owner runs.
-type rivalWatch struct {
-	host        *Host
-	file, store string
-
-	readAt time.Time // when the current read of the record began
-	// last is the last observed record, which was first seen at lastAt.
-	last   Record
-	lastAt time.Time
-	// wasAlive indicates that the owner has been seen to renew the record. The result is permanent:
-	// otherwise a rehearsal would take production's stores while production restarts.
-	wasAlive, isSaved bool
+// A mark is the content of such a file.
+type mark struct {
+	Store string `json:"store"`
+	// IsReader indicates that another owner has been seen running. The result is permanent: otherwise
+	// a rehearsal would take production's stores while production restarts.
+	IsReader bool `json:"reader,omitempty"`
+	// Session last held the store for this member's cluster, while the member ran on Machine. A copy
+	// of the directory has the session too, so the session counts only on that machine.
+	Session Session `json:"session,omitempty,string"`
+	Machine
 }
 
-func newRivalWatch(host *Host, opts Options) rivalWatch {
-	w := rivalWatch{host: host, file: MarkPrefix + string(opts.Kind), store: opts.Store.Name()}
+// An ownerWatch observes a store's record, and remembers the result across restarts.
+type ownerWatch struct {
+	host *Host
+	file string
+	mark
+	saved mark // the content of the file
+
+	readAt time.Time // when the current read of the record began
+	// last is the last observed record of another owner, which was first seen at lastAt.
+	last   Record
+	lastAt time.Time
+}
+
+func newOwnerWatch(host *Host, opts Options) ownerWatch {
+	w := ownerWatch{host: host, file: MarkPrefix + string(opts.Kind)}
 	b, err := vfs.ReadFile(host.FS, path.Join(host.Dir, w.file), maxMarkBytes)
-	// A mark that cannot be read may be for this store.
-	w.wasAlive = string(b) == w.store+"\n" || err != nil && !errors.Is(err, fs.ErrNotExist)
-	w.isSaved = w.wasAlive
+	if err == nil {
+		err = json.Unmarshal(b, &w.saved)
+	}
+	if w.mark = w.saved; w.Store != opts.Store.Name() {
+		// A mark that cannot be read may be for this store.
+		w.mark = mark{Store: opts.Store.Name(), IsReader: err != nil && !errors.Is(err, fs.ErrNotExist)}
+	}
 	return w
 }
 
-// observe notes a record that has just been read, and reports whether it has been unchanged for its
-// lease.
-func (w *rivalWatch) observe(r *Record) (isExpired bool) {
+// observe notes another owner's record that has just been read, and reports whether it has been
+// unchanged for its lease.
+func (w *ownerWatch) observe(r *Record) (isExpired bool) {
 	if isSame := r.Session == w.last.Session && r.Cluster == w.last.Cluster; !isSame || r.Version != w.last.Version {
-		w.wasAlive = w.wasAlive || isSame && r.Kind != Backup && !r.Stopped
+		w.IsReader = w.IsReader || isSame && r.Kind != Backup && !r.Stopped
 		w.last, w.lastAt = *r, w.host.Now()
 	}
-	if w.wasAlive && !w.isSaved {
-		err := vfs.WriteFileAtomic(w.host.FS, w.host.Dir, w.file, []byte(w.store+"\n"))
-		if w.isSaved = err == nil; !w.isSaved {
-			w.host.Logger.Debug("cannot record that the store has another owner; will retry", "error", err)
-		}
+	if w.IsReader {
+		w.save()
 	}
 	return r.lease() == 0 || w.readAt.Sub(w.lastAt) >= r.lease()
 }
 
-// forget discards the observations, once this cluster owns the store.
-func (w *rivalWatch) forget() {
-	if w.isSaved {
-		err := w.host.FS.Remove(path.Join(w.host.Dir, w.file))
-		w.isSaved = err != nil && !errors.Is(err, fs.ErrNotExist) // the next call tries again
+// hold notes that a session of this cluster holds the store.
+func (w *ownerWatch) hold(session Session) {
+	w.last, w.mark = Record{}, mark{Store: w.Store, Session: session, Machine: w.host.Machine}
+	w.save()
+}
+
+// save writes the mark if it has changed. After a failure, the next call tries again.
+func (w *ownerWatch) save() {
+	if w.mark == w.saved {
+		return
 	}
-	w.last, w.wasAlive = Record{}, false
+	b, err := json.MarshalIndent(w.mark, "", "  ")
+	if err == nil {
+		err = vfs.WriteFileAtomic(w.host.FS, w.host.Dir, w.file, append(b, '\n'))
+	}
+	if err != nil {
+		w.host.Logger.Debug("cannot record the store's owner in the data directory; will retry", "error", err)
+		return
+	}
+	w.saved = w.mark
 }

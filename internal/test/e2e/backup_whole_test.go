@@ -74,6 +74,22 @@ func TestRehearsalCannotUseProductionsStores(t *testing.T) {
 	for range 2 {
 		place.runJSON(t, "backup", own, "--endpoint", r.url(""))
 	}
+
+	keys := t.TempDir()
+	place.runJSON(t, "backup", place.url, "--subject-keys-to", keys)
+	place.wantExit(t, 1, "a location of their own", "backup", own, "--endpoint", r.url(""), "--subject-keys-to", keys, "--take-over")
+
+	// A rehearsal that continues in the backup, or that erases and backs up on its own.
+	inBackup := start(t, options{env: []string{env[0], "SCRIBE_TIER_DIR=" + place.url}, args: []string{"--restore-from", place.url}})
+	if out := inBackup.cli(1, "tier"); !strings.Contains(out, "belongs to cluster "+s.clusterID()) {
+		t.Errorf("a rehearsal's tiering in production's backup: %s", out)
+	}
+	place.runJSON(t, "backup", place.url)
+	clone, its := start(t, options{env: env[:1], args: []string{"--restore-from", place.url}}), t.TempDir()
+	clone.cli(0, "erase", "ada", "--yes")
+	clone.cli(0, "backup", its)
+	s.cli(0, "subject", "restore", its)
+	s.get("/v1/kv/ada").wantBody("of ada")
 }
 
 // TestBackupThatBecomesAnArchiveKeepsNoKeys continues a ledger in its backup, which has lost ledger.json.
@@ -153,4 +169,26 @@ func (s *process) awaitTierProblem(text string) {
 		}
 		return ""
 	})
+}
+
+// TestRecheckReplacesABrokenPublication removes the newest checkpoint or manifest of a backup, with and
+// without a later write.
+func TestRecheckReplacesABrokenPublication(t *testing.T) {
+	t.Parallel()
+	s, place := start(t, options{}), t.TempDir()
+	s.put("first", "1")
+	s.cli(0, "backup", place)
+	for i, folder := range []string{"checkpoints", "manifests", "checkpoints", "manifests"} {
+		names, err := filepath.Glob(filepath.Join(place, folder, "0*"))
+		testkit.NoError(t, err)
+		testkit.NoError(t, os.Remove(names[len(names)-1]))
+		if i >= 2 {
+			s.put("later", fmt.Sprint(i))
+		}
+		if out := s.cli(5, "backup", place); !strings.Contains(out, "--recheck") {
+			t.Errorf("the error names no remedy: %s", out)
+		}
+		s.cli(0, "backup", place, "--recheck")
+		s.cli(0, "fsck", "--bucket", place)
+	}
 }
