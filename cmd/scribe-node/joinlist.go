@@ -14,7 +14,9 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // statusTimeout limits status requests to the nodes in cluster.join.
@@ -104,7 +106,7 @@ func checkJoined(of config.Config, cluster string, own ...string) (refusal error
 	}
 	refreshContacts(context.Background(), contacts)
 	for _, c := range contacts {
-		if c.err != nil || c.status.ClusterID == "" || c.status.ClusterID == cluster {
+		if c.err != nil || c.status.ClusterID == "" || c.status.ClusterID == cluster || hasKnownMember(of.Node.DataDir, c.status.Members) {
 			return nil // an unreachable member must not prevent startup
 		}
 		refusal = &config.Error{Source: "configuration", Key: "cluster.join", Problem: fmt.Sprintf("%s belongs to cluster %s, but the data directory %s belongs to a node of cluster %s; "+
@@ -112,6 +114,18 @@ func checkJoined(of config.Config, cluster string, own ...string) (refusal error
 			c.endpoint, c.status.ClusterID, of.Node.DataDir, cluster)}
 	}
 	return refusal
+}
+
+// hasKnownMember reports whether another cluster has a member with the ID and address of one that the
+// data directory knows. That member may have lost its data and started an empty ledger. This node must
+// then start, because it may have the only copy of the ledger, and its call stops the empty one.
+func hasKnownMember(dir string, members []client.Member) bool {
+	id, err := identity.Read(vfs.NewOS(), dir)
+	return err == nil && id != nil && slices.ContainsFunc(slices.Concat(id.Contacts, id.Founding), func(known identity.Member) bool {
+		return known.NodeID != id.NodeID && slices.ContainsFunc(members, func(m client.Member) bool {
+			return m.NodeID == known.NodeID && m.RaftAddr == known.RaftAddr
+		})
+	})
 }
 
 // joinListing returns a discovery seed source that queries the nodes in cluster.join for their raft

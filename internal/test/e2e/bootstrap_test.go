@@ -167,3 +167,26 @@ func TestInitialMemberAbsent(t *testing.T) {
 		t.Errorf("%+v, %v", st, err)
 	}
 }
+
+// TestSurvivorStopsAnEmptyLedger wipes the only voter while its learner is down. The learner's
+// cluster.join then names an empty ledger, and the learner has the only copy of the real one.
+func TestSurvivorStopsAnEmptyLedger(t *testing.T) {
+	t.Parallel()
+	c := formCluster(t, clusterOptions{nodes: 1})
+	voter := c.nodes[0]
+	learner := c.addJoiner(voter)
+	learner.start("SCRIBE_CLUSTER_LEARNER=true")
+	c.awaitReady(learner)
+	learner.put("pay", "4200")
+	learner.stop()
+	voter.kill()
+	voter.wipe()
+	voter.start()
+	c.awaitReady(voter)
+
+	learner.start("SCRIBE_CLUSTER_LEARNER=true")
+	voter.awaitHealthWith("it has stopped serving")
+	if a, err := voter.try(plainClient(), "GET", "/v1/kv/pay", nil); err != nil || a.status != 503 {
+		t.Errorf("the empty ledger responded with %+v, %v; want status 503", a, err)
+	}
+}
