@@ -278,6 +278,7 @@ type member struct {
 	LastHeard     string   `json:"last_heard"`
 	SilentSeconds float64  `json:"silent_seconds"`
 	HeardBy       []uint64 `json:"heard_by"`
+	Draining      bool     `json:"draining"`
 }
 
 func (s *process) status() (st clusterStatus) {
