@@ -9,8 +9,12 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// maxAnnouncedSessions limits the sessions in one request.
-const maxAnnouncedSessions = 8
+const (
+	// maxAnnouncedSessions limits the sessions in one request.
+	maxAnnouncedSessions = 8
+	// sessionInterval lets a member learn a session before it sees that session renew a record.
+	sessionInterval = ownership.MinPeriod / 2
+)
 
 // sessionExchange sends the other members this member's session, and the sessions that hold its
 // stores. Whichever member leads next then knows that those stores are its cluster's. It runs on
@@ -23,9 +27,10 @@ type sessionExchange struct {
 	raft   *raftState
 }
 
-// broadcast sends the sessions about once per election timeout.
+// broadcast sends the sessions once per election timeout, and at least every sessionInterval.
 func (e *sessionExchange) broadcast() {
-	if len(e.owners.all) == 0 || e.raft.ticks%uint64(e.opts.ElectionTicks) != 1%uint64(e.opts.ElectionTicks) {
+	every := uint64(max(1, min(e.opts.ElectionTicks, int(sessionInterval/e.opts.Heartbeat))))
+	if len(e.owners.all) == 0 || e.raft.ticks%every != 1%every {
 		return
 	}
 	for _, id := range otherMembers(e.status.Load(), e.opts.NodeID) {

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -41,6 +42,7 @@ func newObjects() *objstore.Mem { return objstore.NewMem(objstore.MemOptions{}) 
 func openWithKeys(t *testing.T, fsys vfs.FS, keys *subject.Store) *Node {
 	opts := testOptions(fsys)
 	opts.KeyStore, opts.Heartbeat = keys, time.Millisecond
+	opts.Location.Boot = "one machine" // a restart is no takeover of the key store
 	return openNode(t, opts)
 }
 
@@ -258,7 +260,12 @@ func TestKeyStoreMustBeSharedAndDeletable(t *testing.T) {
 		if _, err := n.Write(t.Context(), putFor("alice", "k", "v")); !errors.As(err, new(*subject.StoreError)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
-		if page, _ := stores[0].Objects.List(t.Context(), "", "", 0); len(page.Objects) > 0 || n.Ledger().Erasure().Revision > 0 {
+		page, err := stores[0].Objects.List(t.Context(), "", "", 0)
+		testkit.NoError(t, err)
+		page.Objects = slices.DeleteFunc(page.Objects, func(o objstore.Object) bool {
+			return o.Key == objstore.OwnerName || strings.HasPrefix(o.Key, "probes/") // both are written in the background
+		})
+		if len(page.Objects) > 0 || n.Ledger().Erasure().Revision > 0 {
 			t.Errorf("%s: the store was used: %v", want, page.Objects)
 		}
 	}
