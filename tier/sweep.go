@@ -81,7 +81,7 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 		t.forgetUnrecorded()
 	case err != nil:
 		t.recordResult(jobSweep, err)
-		t.sweep.failedOnce = true
+		t.sweep.failedOnce = t.sweep.failedOnce || found.Failed > 0 // otherwise the retry leaves nothing out
 		d := t.sweep.recordFailure(now, err, t.rand.Float64())
 		t.host.Logger.Warn("failed to delete some unreferenced objects; will retry", "objects", found.Failed,
 			"error", err, "retry_in", d)
