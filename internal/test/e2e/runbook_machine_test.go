@@ -39,7 +39,7 @@ func buildWithWrongClock(t *testing.T) (programs, file string) {
 	source := readFiles(t, "cmd/scribe-node/options.go")["cmd/scribe-node/options.go"]
 	writeFiles(t, dir, map[string]string{
 		"wrong":      "",
-		"options.go": strings.Replace(source, "node.Options{", "node.Options{Wall: wrongClock,", 1),
+		"options.go": strings.Replace(source, "return opts", "opts.Wall = wrongClock; return opts", 1),
 		"clock.go": fmt.Sprintf(`package main; import ("os"; "time")
 			func wrongClock() time.Time { if _, err := os.Stat(%q); err == nil { return time.Now().Add(time.Hour) }; return time.Now() }`, file),
 		"overlay": fmt.Sprintf(`{"Replace":{"cmd/scribe-node/options.go":%q,"cmd/scribe-node/wrongclock.go":%q}}`, dir+"/options.go", dir+"/clock.go"),
