@@ -138,7 +138,7 @@ func coldTierMutations() []Mutation {
 			Tests: []string{"./tier/objstore"}, SkipSim: notQueried},
 		{Bug: 76, Name: "sweep-forgets", What: "a completed sweep clears the failures that it encountered",
 			Edits: []Edit{{File: "tier/sweep.go", In: "func (t *Daemon) sweepPage(",
-				Old: "t.sweep.failedOnce = true", New: "t.sweep.failedOnce = false"}},
+				Old: "t.sweep.failedOnce || found.Failed > 0", New: "false"}},
 			Tests: []string{"./tier", "./internal/cluster/node"}, SkipSim: notQueried},
 		{Bug: 76, Name: "sweep-error-not-reported",
 			What: "the status omits failures to delete unreferenced objects",
