@@ -148,6 +148,16 @@ var nodeStates = []nodeState{
 		awaitNoLeader(us)
 		k.mustRun("region", "failover", "--yes")
 		eu.start()
+		eu.awaitRejection(secrets["admin"], "/", "this node is fenced")
+		eventually(t, func() string {
+			// Each key that the member applies suspends the survivor's confirmation, so ask twice.
+			for _, role := range slices.Concat(access.Roles(), access.Roles()) {
+				if status, body := eu.askWithKey(secrets[string(role)], "GET", "/v1/admin/failback"); status != 200 && status != 403 {
+					return body
+				}
+			}
+			return ""
+		})
 		return eu.process, secrets
 	}},
 	{name: "reading an archive", newState: func(t *testing.T) (*process, map[string]string) {
