@@ -18,9 +18,6 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// releaseTimeout limits how long a stop waits for a store.
-const releaseTimeout = time.Second
-
 // storeOwners holds this member's keepers for the stores that other clusters can reach. It is safe
 // for concurrent use.
 type storeOwners struct {
@@ -42,7 +39,7 @@ func (n *Node) openOwners() {
 	s.host = &ownership.Host{
 		LedgerID: n.LedgerID(), ClusterID: n.ClusterID(), NodeID: o.NodeID, Sessions: o.Sessions,
 		Machine: ownership.Machine{Place: placeOf(o), Boot: o.Location.Boot},
-		FS:      o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, Role: n.ownerRole,
+		FS:      o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, IsManual: o.Manual, Role: n.ownerRole,
 		IsAlone: func() bool { return len(n.status.Load().Members.Members) == 1 },
 		Root:    func() (uint64, merkle.Hash) { return n.ledger.Root() },
 		RootAt:  func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
@@ -157,11 +154,9 @@ func (n *Node) startKeepers() {
 // release records a clean stop in the stores.
 func (s *storeOwners) release() {
 	for _, k := range s.all {
-		ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
-		if err := k.Release(ctx); err != nil {
+		if err := k.Release(context.Background()); err != nil {
 			s.host.Logger.Warn("cannot record the stop in the store", "store", k.StoreName(), "error", err)
 		}
-		cancel()
 	}
 }
 

@@ -36,6 +36,8 @@ type Host struct {
 	Dir                 string // the data directory
 	Now                 func() time.Time
 	Logger              *slog.Logger
+	// IsManual indicates that Now is simulated, so no result may depend on the system clock.
+	IsManual bool
 
 	Role func() Role
 	// IsAlone reports whether the cluster has no other member.
@@ -74,6 +76,8 @@ const RetryPause = 250 * time.Millisecond
 const (
 	// requestTimeout limits one attempt to read and write the record.
 	requestTimeout = 5 * time.Second
+	// releaseTimeout limits how long a stop waits for the store.
+	releaseTimeout = time.Second
 	// maxAttempts limits how often a check starts again after another writer came first.
 	maxAttempts = 4
 	// trimEvery is the number of writes after which the record's old versions are deleted.
@@ -206,6 +210,8 @@ func (k *Keeper) Release(ctx context.Context) error {
 	if k.wroteAt.IsZero() || !k.isOwn(&r) || r.Node != k.host.NodeID {
 		return nil
 	}
+	ctx, cancel := k.limit(ctx, releaseTimeout)
+	defer cancel()
 	next := k.stamped(r)
 	if next.Stopped = true; k.host.IsAlone() {
 		next.LeaseMillis = 0
@@ -225,7 +231,7 @@ func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Rec
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	limited, cancel := context.WithTimeout(ctx, requestTimeout)
+	limited, cancel := k.limit(ctx, requestTimeout)
 	defer cancel()
 	var s State
 	for range maxAttempts {
@@ -243,6 +249,14 @@ func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Rec
 		k.publish(&s)
 	}
 	return s.Err
+}
+
+// limit returns ctx with a timeout, unless the host is manual.
+func (k *Keeper) limit(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if k.host.IsManual {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, timeout)
 }
 
 // publish makes s the current state, and reports a change of ownership.
