@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -150,11 +151,14 @@ var nodeStates = []nodeState{
 		eu.start()
 		eu.awaitRejection(secrets["admin"], "/", "this node is fenced")
 		eventually(t, func() string {
-			// Each key that the member applies suspends the survivor's confirmation, so ask twice.
-			for _, role := range slices.Concat(access.Roles(), access.Roles()) {
-				if status, body := eu.askWithKey(secrets[string(role)], "GET", "/v1/admin/failback"); status != 200 && status != 403 {
-					return body
-				}
+			// Each key that the member applies suspends the survivor's confirmation of the admins.
+			var st clusterStatus
+			if _, body := eu.askWithKey(secrets["admin"], "GET", "/cluster/status"); json.Unmarshal([]byte(body), &st) != nil ||
+				st.LastIndex == 0 || st.AppliedIndex < st.LastIndex {
+				return body
+			}
+			if status, body := eu.askWithKey(secrets["admin"], "GET", "/v1/admin/failback"); status != 200 {
+				return body
 			}
 			return ""
 		})
