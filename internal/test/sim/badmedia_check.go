@@ -48,8 +48,15 @@ func (w *World) runWithBadMedia() {
 	for _, r := range w.nodes {
 		r.disk.bad.active = false
 	}
-	if w.bucket != nil {
-		w.bucket.bad = badObject{}
+	if w.bucket == nil || w.bucket.bad.name == "" {
+		return
+	}
+	w.bucket.bad = badObject{}
+	// If no member has the segment's file, nothing repairs the object. A node then reports it as
+	// corrupt until its scrubber reads it again, which takes hours.
+	for i := 0; i < storeTries && w.failed == nil && !w.isRepaired(); i++ {
+		w.traceFault("an object is still reported as corrupt")
+		w.skipTime()
 	}
 }
 
