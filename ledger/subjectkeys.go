@@ -10,18 +10,6 @@ import (
 // ScanSubjectKeys reads a segment in seq order if it needs less than this fraction of it.
 const seqScanFraction = 16
 
-// IsKeyNeeded reports whether a subject key is neither erased nor recorded as lost.
-func (l *Ledger) IsKeyNeeded(key erasure.KeyID) (bool, error) {
-	if l.Erasure().IsOfLostStore(key) {
-		return false, nil
-	}
-	if status, err := l.SubjectStatus(key.Subject); err != nil || status.IsErased(key) {
-		return false, err
-	}
-	isLost, err := l.HasLossMarker(key.LossMarker())
-	return !isLost && err == nil, err
-}
-
 // ScanSubjectKeys calls visit with the key of each encrypted value from seq from to the end of its
 // segment, or of the ledger if it is in none. It returns the seq at which to continue. It reads a
 // segment sequentially, without large values and without filling the block cache, and reads nothing

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -78,7 +79,7 @@ func TestMissingKeyIsReportedAfterStart(t *testing.T) {
 		for l, next := n.Ledger(), uint64(0); next < l.NextSeq(); {
 			var err error
 			next, err = l.ScanSubjectKeys(ctx, next, func(key erasure.KeyID) error {
-				isNeeded, err := l.IsKeyNeeded(key)
+				isNeeded, err := isKeyNeeded(l, key)
 				if isNeeded && !slices.Contains(keys, key) {
 					keys = append(keys, key)
 				}
@@ -125,4 +126,13 @@ func TestKeyStoreRisk(t *testing.T) {
 			t.Errorf("%+v: %q", c, risk)
 		}
 	}
+}
+
+// isKeyNeeded reports whether a ledger records a subject key as neither erased nor lost.
+func isKeyNeeded(l *ledger.Ledger, key erasure.KeyID) (bool, error) {
+	if status, err := l.SubjectStatus(key.Subject); err != nil || status.IsErased(key) || l.Erasure().IsOfLostStore(key) {
+		return false, err
+	}
+	isLost, err := l.HasLossMarker(key.LossMarker())
+	return !isLost && err == nil, err
 }
