@@ -61,20 +61,7 @@ type eraser struct {
 	mustSearch   bool
 }
 
-func (e *eraser) start() {
-	ctx, cancel := context.WithCancel(context.Background())
-	e.lifecycle.goroutines.Go(func() {
-		<-e.lifecycle.ended
-		cancel()
-	})
-	e.lifecycle.goroutines.Go(func() {
-		select {
-		case <-e.restored:
-			e.startTasks(ctx)
-		case <-ctx.Done():
-		}
-	})
-}
+func (e *eraser) start() { e.lifecycle.startAfter(e.restored, e.startTasks) }
 
 func (e *eraser) startTasks(ctx context.Context) {
 	e.lifecycle.goroutines.Go(func() { e.holders.run(ctx) })

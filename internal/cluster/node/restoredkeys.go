@@ -58,18 +58,7 @@ func (r *keyRestorer) start(opts *Options, l *lifecycle, keys *subject.Keys) {
 	if r.isSettled() {
 		return
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	l.goroutines.Go(func() {
-		<-l.ended
-		cancel()
-	})
-	l.goroutines.Go(func() {
-		select {
-		case <-l.ready:
-			r.run(ctx, opts, l, keys)
-		case <-ctx.Done():
-		}
-	})
+	l.startAfter(l.ready, func(ctx context.Context) { r.run(ctx, opts, l, keys) })
 }
 
 func (r *keyRestorer) run(ctx context.Context, opts *Options, l *lifecycle, keys *subject.Keys) {
