@@ -78,16 +78,13 @@ func (s *Scrubber) noteVersion(id string, etag string) bool {
 // listSegmentObjects returns the ETag of each segment object, by name.
 func listSegmentObjects(ctx context.Context, store objstore.Store) (etags map[string]string, pages int, err error) {
 	etags = make(map[string]string)
-	for after := ""; ; {
-		page, err := store.List(ctx, objstore.SegmentPrefix, after, 0)
+	for page, err := range objstore.Pages(ctx, store, objstore.SegmentPrefix, "") {
 		if pages++; err != nil {
 			return nil, pages, err
 		}
 		for _, o := range page.Objects {
 			etags[o.Key] = o.ETag
 		}
-		if after = page.Next; after == "" {
-			return etags, pages, nil
-		}
 	}
+	return etags, pages, nil
 }

@@ -162,8 +162,7 @@ func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, et
 func (c *copier) copyObjects(ctx context.Context) error {
 	var all []objstore.Object
 	var total int64
-	for after := ""; ; {
-		page, err := c.from.List(ctx, "", after, 0)
+	for page, err := range objstore.Pages(ctx, c.from, "", "") {
 		if err != nil {
 			return storeError(c.from, "list objects", err)
 		}
@@ -176,9 +175,6 @@ func (c *copier) copyObjects(ctx context.Context) error {
 			} else if !isPointer(o.Key) && !strings.HasPrefix(o.Key, objstore.ScratchPrefix) {
 				c.result.Foreign++
 			}
-		}
-		if after = page.Next; after == "" {
-			break
 		}
 	}
 	group, ctx := errgroup.WithContext(ctx)

@@ -221,8 +221,7 @@ func (h *History) hasTile(t merkle.Tile, content []byte) (bool, error) {
 
 // forEachObject calls visit for each object under prefix whose name is greater than after.
 func forEachObject(ctx context.Context, s objstore.Store, prefix, after string, visit func(name string) error) error {
-	for {
-		page, err := s.List(ctx, prefix, after, 0)
+	for page, err := range objstore.Pages(ctx, s, prefix, after) {
 		if err != nil {
 			return storeError(s, "list "+prefix, err)
 		}
@@ -231,8 +230,6 @@ func forEachObject(ctx context.Context, s objstore.Store, prefix, after string, 
 				return err
 			}
 		}
-		if after = page.Next; after == "" {
-			return nil
-		}
 	}
+	return nil
 }

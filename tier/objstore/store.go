@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"iter"
 	"time"
 )
 
@@ -124,6 +125,19 @@ type Object struct {
 type Page struct {
 	Objects []Object
 	Next    string // value of after for the next page; empty on the last page
+}
+
+// Pages yields the pages of a listing until the last one or an error. prefix and after are as for
+// Store.List.
+func Pages(ctx context.Context, s Store, prefix, after string) iter.Seq2[Page, error] {
+	return func(yield func(Page, error) bool) {
+		for next := after; ; {
+			page, err := s.List(ctx, prefix, next, 0)
+			if next = page.Next; !yield(page, err) || err != nil || next == "" {
+				return
+			}
+		}
+	}
 }
 
 // Upload identifies an incomplete upload.

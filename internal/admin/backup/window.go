@@ -160,10 +160,11 @@ func readWindowOf(ctx context.Context, store objstore.Store, name string) (archi
 
 // listAll returns the objects with a prefix.
 func listAll(ctx context.Context, store objstore.Store, prefix string) (all []objstore.Object, _ error) {
-	for after := ""; ; {
-		page, err := store.List(ctx, prefix, after, 0)
-		if all, after = append(all, page.Objects...), page.Next; err != nil || after == "" {
-			return all, err
+	for page, err := range objstore.Pages(ctx, store, prefix, "") {
+		if err != nil {
+			return nil, err
 		}
+		all = append(all, page.Objects...)
 	}
+	return all, nil
 }
