@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -20,20 +21,38 @@ const originalTimeout = 2 * time.Second
 // locationOptions describes where the data directory runs. A copy differs from its original in the
 // host name, the path or the inode, even if it advertises the same address.
 func (p *process) locationOptions(opts *node.Options) node.LocationOptions {
-	host, _ := os.Hostname() // if it is unknown, the inode remains
-	boot := ""
+	l := node.LocationOptions{ClusterName: p.config.Cluster.Name, FormerName: p.config.Cluster.FormerName,
+		Seeds: slices.Concat(p.config.Discovery.Seeds, p.config.Discovery.DNS), InstanceAt: p.instanceAt}
+	l.Host, _ = os.Hostname()      // if it is unknown, the inode remains
 	_ = opts.FS.MkdirAll(opts.Dir) // opening the node reports a failure
-	if info, err := os.Stat(opts.Dir); err == nil {
-		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
-			dir, _ := filepath.Abs(opts.Dir)
-			host = fmt.Sprintf("%s:%s:%d", host, dir, stat.Ino)
-			if id := bootID(); id != "" {
-				boot = fmt.Sprintf("%s:%d:%d", id, stat.Dev, stat.Ino)
-			}
-		}
+	data := statFile(opts.Dir)
+	if data == nil {
+		return l
 	}
-	return node.LocationOptions{ClusterName: p.config.Cluster.Name, FormerName: p.config.Cluster.FormerName, Host: host,
-		Boot: boot, Seeds: slices.Concat(p.config.Discovery.Seeds, p.config.Discovery.DNS), InstanceAt: p.instanceAt}
+	dir, _ := filepath.Abs(opts.Dir)
+	l.Host = fmt.Sprintf("%s:%s:%d", l.Host, dir, data.Ino)
+	if id := bootID(); id != "" {
+		l.Boot = fmt.Sprintf("%s:%d:%d", id, data.Dev, data.Ino)
+	}
+	l.IsOnDataDisk = func(store string) bool {
+		folder, isFolder := strings.CutPrefix(store, "dir:")
+		if !isFolder {
+			return false
+		}
+		at := statFile(folder)
+		return at != nil && at.Dev == data.Dev
+	}
+	return l
+}
+
+// statFile returns the status of a file, or nil if it is unknown.
+func statFile(name string) *syscall.Stat_t {
+	info, err := os.Stat(name)
+	if err != nil {
+		return nil
+	}
+	stat, _ := info.Sys().(*syscall.Stat_t)
+	return stat
 }
 
 // instanceAt returns the instance of the member at a raft address, or 0 if none responds. This

@@ -20,6 +20,8 @@ type LocationOptions struct {
 	// InstanceAt returns the instance of the member that responds at a raft address, or 0. Open
 	// calls it only for a directory that has moved. By default no member responds.
 	InstanceAt func(addr string) uint64
+	// IsOnDataDisk is as in ownership.Host. By default no store is.
+	IsOnDataDisk func(store string) bool
 }
 
 // locationKeeper owns the LOCATION file. It is used by Open, and then only by the log cleaner.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -38,11 +37,12 @@ func (n *Node) openOwners() {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.host = &ownership.Host{
 		LedgerID: n.LedgerID(), ClusterID: n.ClusterID(), NodeID: o.NodeID, Sessions: o.Sessions,
-		Machine: ownership.Machine{Place: placeOf(o), Boot: o.Location.Boot},
+		Machine: ownership.Machine{Place: o.Location.Host, Boot: o.Location.Boot},
 		FS:      o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, IsManual: o.Manual, Role: n.ownerRole,
-		IsAlone: func() bool { return len(n.status.Load().Members.Members) == 1 },
-		Root:    func() (uint64, merkle.Hash) { return n.ledger.Root() },
-		RootAt:  func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
+		IsAlone:      func() bool { return len(n.status.Load().Members.Members) == 1 },
+		IsOnDataDisk: func(store string) bool { return o.Location.IsOnDataDisk != nil && o.Location.IsOnDataDisk(store) },
+		Root:         func() (uint64, merkle.Hash) { return n.ledger.Root() },
+		RootAt:       func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
 		HasReplaced: func(cluster string) bool {
 			f := n.identity.record.Failover
 			return f != nil && f.Cluster == n.ClusterID() && n.identity.descendsFrom(cluster)
@@ -67,15 +67,6 @@ func (n *Node) openOwners() {
 		s.host.Session = ownership.Session(n.rand.Uint64() | 1)
 		o.Sessions.Add(s.host.Session)
 	}
-}
-
-// placeOf returns ownership.Machine.Place. An image of a machine may keep its host name, but rarely
-// its address too. The port is omitted, because a single node chooses another if its own is taken.
-func placeOf(o *Options) string {
-	if o.Location.Host == "" {
-		return ""
-	}
-	return o.Location.Host + " " + strings.TrimRight(o.RaftAddr, "0123456789")
 }
 
 // ownerRole implements ownership.Host.Role. A leader with an older version renews nothing, so its

@@ -192,7 +192,7 @@ func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
 	})
 }
 
-// Elections, crashes and reboots are no takeovers.
+// Elections, crashes and reboots that an image cannot imitate are no takeovers.
 func TestOwnershipSurvivesRestarts(t *testing.T) {
 	c := newProduction(t)
 	for name, event := range map[string]func(){
@@ -204,12 +204,13 @@ func TestOwnershipSurvivesRestarts(t *testing.T) {
 			c.restart(id)
 		},
 		"all processes are killed": c.restartAll,
-		"all machines reboot": func() {
+		"all machines reboot, with the stores on their disk": func() {
 			for _, m := range c.nodes {
 				if err := m.node.Close(); err != nil {
 					t.Fatal(err)
 				}
 				m.opts.Location.Boot += "again"
+				m.opts.Location.IsOnDataDisk = func(string) bool { return true }
 			}
 			c.restartAll()
 		},

@@ -61,8 +61,8 @@ func (k *Keeper) isOwn(r *Record) bool {
 // write the record first gives the other members time to send it the session.
 func (k *Keeper) hasRunIn(r *Record, role Role) bool {
 	isThisMachine := func(was Machine) bool {
-		now := k.host.Machine
-		return k.isThisBoot(was) || r.Stopped && now.Place != "" && was.Place == now.Place && k.checkPosition(r) == nil
+		return k.isThisBoot(was) ||
+			was.Place != "" && was.Place == k.host.Machine.Place && k.host.IsOnDataDisk(k.StoreName()) && k.checkPosition(r) == nil
 	}
 	hasWaited := role == Leading || !k.waitingSince.IsZero() && k.host.Now().Sub(k.waitingSince) >= k.opts.Period
 	return r.Cluster == k.host.ClusterID && r.Kind != Backup &&

@@ -36,7 +36,7 @@ const TakeAdvice = "give this cluster a store of its own, or, if it should own t
 	"(docs/operations/ownership.md)"
 
 // DiscardAdvice is the remedy for a store that keeps a former owner's objects.
-const DiscardAdvice = "if that cluster is permanently stopped, run scribe store take --discard-former"
+const DiscardAdvice = "if that cluster is permanently stopped, or is this one before a reboot or a move, run scribe store take --discard-former"
 
 // Await repeats a check while it reports a normal wait. It uses the system clock.
 func Await(ctx context.Context, check func(context.Context) error) error {

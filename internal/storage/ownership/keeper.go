@@ -42,6 +42,9 @@ type Host struct {
 	Role func() Role
 	// IsAlone reports whether the cluster has no other member.
 	IsAlone func() bool
+	// IsOnDataDisk reports whether the named store is a folder in the data directory's file system.
+	// It is called only after that store has responded.
+	IsOnDataDisk func(store string) bool
 	// Root returns the ledger's size and root. RootAt returns merkle.ErrRange beyond that size.
 	Root   func() (uint64, merkle.Hash)
 	RootAt func(size uint64) (merkle.Hash, error)
@@ -203,8 +206,8 @@ func (k *Keeper) Take(ctx context.Context, discardFormer bool) error {
 	})
 }
 
-// Release records that this member has stopped, if it was the last to write the record. The member
-// can then resume after a reboot. No other method may be called afterwards.
+// Release records that this member has stopped, if it was the last to write the record. No other
+// method may be called afterwards.
 func (k *Keeper) Release(ctx context.Context) error {
 	r := k.State().Record
 	if k.wroteAt.IsZero() || !k.isOwn(&r) || r.Node != k.host.NodeID {

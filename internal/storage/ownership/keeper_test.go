@@ -38,6 +38,7 @@ type member struct {
 	disk                       *vfs.Mem
 	sessions                   *Sessions
 	replaced                   string // the cluster that it has replaced in a failover
+	hasLocalStore              bool
 	*Keeper
 }
 
@@ -64,6 +65,7 @@ func (w *world) start(m member) *member {
 			return uint64(len(m.entries)), root
 		},
 		HasReplaced: func(c string) bool { return c == m.replaced }, IsVoid: func(string) bool { return false },
+		IsOnDataDisk: func(string) bool { return m.hasLocalStore },
 	}, Options{Store: w.store, Kind: cmp.Or(m.kind, Keys), Admit: func(context.Context) (bool, error) { return false, nil }})
 	return &m
 }
@@ -104,7 +106,7 @@ func TestWhoMayChangeTheStore(t *testing.T) {
 		"copy":           {member{cluster: "a", entries: "xyz", machine: elsewhere}, "reads", "writes", "writes"},
 		"older copy":     {member{cluster: "a", entries: "xy", machine: elsewhere}, "reads", "reads", "reads"},
 		"diverged image": {member{cluster: "a", entries: "xyq", machine: rebooted}, "reads", "reads", "reads"},
-		"image":          {member{cluster: "a", entries: "xyz", machine: rebooted}, "reads", "writes", "deletes"},
+		"image":          {member{cluster: "a", entries: "xyz", machine: rebooted}, "reads", "writes", "writes"},
 		"failed over":    {member{cluster: "b", replaced: "a"}, "reads", "writes", "writes"},
 		"another ledger": {member{cluster: "b", ledgerID: "other"}, "reads", "reads", "reads"},
 		"another use":    {member{cluster: "a", entries: "xyz", machine: production.machine, kind: Archive}, "reads", "reads", "reads"},
@@ -196,14 +198,17 @@ func TestSuccessorsNeedNoLease(t *testing.T) {
 // The member that wrote the record does not return.
 func TestAnyFormerMemberResumes(t *testing.T) {
 	for name, c := range map[string]struct {
-		isStopped bool
-		now       Machine
-		want      string
+		isStopped, hasLocalStore bool
+		now                      Machine
+		want                     string
 	}{
-		"killed":      {false, Machine{Place: "second", Boot: "boot"}, "deletes"},
-		"rebooted":    {true, Machine{Place: "second", Boot: "next"}, "deletes"},
-		"power cut":   {false, Machine{Place: "second", Boot: "next"}, "writes"},
-		"copied disk": {true, Machine{Place: "other", Boot: "next"}, "writes"},
+		"killed":                  {false, false, Machine{Place: "second", Boot: "boot"}, "deletes"},
+		"rebooted, or an image":   {true, false, Machine{Place: "second", Boot: "next"}, "writes"},
+		"rebooted, local store":   {true, true, Machine{Place: "second", Boot: "next"}, "deletes"},
+		"power cut":               {false, false, Machine{Place: "second", Boot: "next"}, "writes"},
+		"power cut, local store":  {false, true, Machine{Place: "second", Boot: "next"}, "deletes"},
+		"copied disk":             {true, false, Machine{Place: "other", Boot: "next"}, "writes"},
+		"copied beside the store": {true, true, Machine{Place: "other", Boot: "next"}, "writes"},
 	} {
 		w := newWorld(t)
 		leader := w.start(production)
@@ -213,7 +218,7 @@ func TestAnyFormerMemberResumes(t *testing.T) {
 		if w.run(leader, follower); c.isStopped && leader.Release(t.Context()) != nil {
 			t.Fatal("cannot release the store")
 		}
-		restarted := w.start(member{cluster: "a", entries: "xyz", machine: c.now, disk: follower.disk})
+		restarted := w.start(member{cluster: "a", entries: "xyz", machine: c.now, disk: follower.disk, hasLocalStore: c.hasLocalStore})
 		if w.run(restarted); w.verdict(restarted) != c.want {
 			t.Errorf("%s: it %s, want that it %s", name, w.verdict(restarted), c.want)
 		}

@@ -83,7 +83,7 @@ type Record struct {
 // Machine identifies where a member runs. An empty field matches nothing.
 type Machine struct {
 	// Place identifies the host and the data directory. It survives a reboot, so an image of the
-	// whole machine may have it too.
+	// whole machine may have it too. It counts only for a store that such an image would include.
 	Place string `json:"place,omitempty"`
 	// Boot identifies the data directory within one run of the kernel. Only one process at a time
 	// can lock that directory, so an equal Boot proves that the record's writer has ended.

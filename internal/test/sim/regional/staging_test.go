@@ -126,8 +126,7 @@ func (o *operator) stageDisks(int) {
 		if !p.retired && !p.isCopy && (isWhole || p.region == o.home) {
 			image := o.copyToStaging(p, noRoute)
 			image.origin, image.raftAddr, image.httpAddr = stagedDisks, p.raftAddr, p.httpAddr
-			// An image of a cleanly stopped machine that even keeps its host name is that machine.
-			if keepsHost && (p.Node != nil || p.isPowerless.Load()) {
+			if keepsHost {
 				image.host = p.host
 			}
 		}
