@@ -36,12 +36,17 @@ func (u *keyUses) add(e *sstable.Entry) {
 	}
 }
 
-// needed returns the keys that are neither erased nor recorded as lost.
+// needed returns the keys that the backup must have, in order.
 func (u *keyUses) needed(state *erasure.State) []erasure.KeyID {
 	return slices.DeleteFunc(slices.SortedFunc(maps.Keys(u.keys), erasure.KeyID.Compare), func(id erasure.KeyID) bool {
-		_, isLost := u.erased[id.LossMarker()]
-		return isLost || state.IsOfLostStore(id) || id.Generation <= u.erased[id.Subject]
+		isNeeded, _ := state.IsNeeded(id, erasure.Status{Erased: u.erased[id.Subject]}, u.hasMarker) // hasMarker cannot fail
+		return !isNeeded
 	})
+}
+
+func (u *keyUses) hasMarker(marker erasure.SubjectID) (bool, error) {
+	_, ok := u.erased[marker]
+	return ok, nil
 }
 
 // collectKeyUses makes the check of the segments collect their keys, if the archive is a backup with

@@ -54,3 +54,14 @@ func (l *Loss) Markers() []SubjectID {
 
 // IsOfLostStore reports whether a key belonged to a key store that a Loss has replaced.
 func (s *State) IsOfLostStore(key KeyID) bool { return key.Generation <= s.LostThrough }
+
+// IsNeeded reports whether a key store or a backup must have a key that a value uses, because the key
+// is neither erased nor recorded as lost. status is that of the key's subject, and hasMarker reports
+// whether the ledger has the entry of a loss marker.
+func (s *State) IsNeeded(key KeyID, status Status, hasMarker func(SubjectID) (bool, error)) (bool, error) {
+	if status.IsErased(key) || s.IsOfLostStore(key) {
+		return false, nil
+	}
+	isLost, err := hasMarker(key.LossMarker())
+	return !isLost && err == nil, err
+}

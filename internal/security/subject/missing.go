@@ -136,13 +136,13 @@ func (k *Keys) FindMissing(ctx context.Context, depth Depth) (Missing, error) {
 	return k.KnownMissing(), err
 }
 
-// isNeeded reports whether a key is neither erased nor recorded as lost.
+// isNeeded applies erasure.State.IsNeeded to the ledger's current state.
 func (k *Keys) isNeeded(id erasure.KeyID) (bool, error) {
-	if status, err := k.status(id.Subject); err != nil || status.IsErased(id) || k.ledger.Erasure().IsOfLostStore(id) {
+	status, err := k.status(id.Subject)
+	if err != nil {
 		return false, err
 	}
-	isLost, err := k.ledger.HasLossMarker(id.LossMarker())
-	return !isLost && err == nil, err
+	return k.ledger.Erasure().IsNeeded(id, status, k.ledger.HasLossMarker)
 }
 
 // withIndex calls use with the IDs of the keys of all values, in order.
