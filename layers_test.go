@@ -29,6 +29,7 @@ var layers = []map[string]string{
 		"internal/base/quota":       "",
 		"internal/base/reload":      "",
 		"internal/base/socket":      "",
+		"internal/base/watchdog":    "",
 		"internal/base/wire":        "",
 		"internal/server/admission": "",
 		"internal/server/console":   "",
@@ -64,13 +65,14 @@ var layers = []map[string]string{
 	{
 		"internal/security/erasure":  "system wire",
 		"internal/security/trust":    "plaintext sign tlog vfs",
+		"internal/storage/folder":    "objstore vfs watchdog",
 		"internal/storage/ownership": "merkle objstore vfs",
 		"internal/storage/index":     "access jsonfilter system tlog",
 	},
 	{
 		"client":                    "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign system tlog trust",
 		"internal/cluster/clock":    "merkle sign wire",
-		"internal/security/subject": "erasure merkle objstore plaintext vfs wire",
+		"internal/security/subject": "erasure merkle objstore plaintext vfs watchdog wire",
 		"internal/server/config":    "bootstrap objstore plaintext sign",
 		"ledger/command":            "access erasure index manifest merkle sign tlog wire",
 		"tier/archive":              "manifest merkle objstore sign tlog vfs wire",
@@ -80,7 +82,7 @@ var layers = []map[string]string{
 	{
 		"internal/server/request":    "access command erasure jsonfilter tlog",
 		"internal/storage/keybackup": "archive erasure manifest objstore subject vfs",
-		"internal/storage/objopen":   "config objstore reload s3store vfs",
+		"internal/storage/objopen":   "config folder objstore reload s3store vfs",
 		"ledger": `access command condition erasure hashindex index manifest memtable merkle
 			metricset quota segfile sign sstable system tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
@@ -134,7 +136,7 @@ var layers = []map[string]string{
 			objstore regions segfile sign signer subject tier tlog trust vfs wal`,
 	},
 	{
-		"embedded": `backup client config httpapi httpserver identity keybackup manifest node nodeapi objstore raft recovery
+		"embedded": `backup client config folder httpapi httpserver identity keybackup manifest node nodeapi objstore raft recovery
 			sign signer tlog trust vfs wiring`,
 	},
 	{

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/storage/folder"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -45,11 +46,11 @@ func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptio
 	if opts.NoSubjectKeys && opts.SubjectKeysDir != "" {
 		return info, errors.New("NoSubjectKeys and SubjectKeysDir exclude each other")
 	}
-	store, err := openFolder(dest, false)
+	store, err := openFolder(ctx, dest, false)
 	if err != nil {
 		return info, err
 	}
-	keys := backup.KeyOptions{Decline: opts.NoSubjectKeys, Open: folderOpener(false)}
+	keys := backup.KeyOptions{Decline: opts.NoSubjectKeys, Open: folderOpener(ctx, false)}
 	if keys.Place, err = folderURL(opts.SubjectKeysDir); err != nil {
 		return info, err
 	}
@@ -83,14 +84,14 @@ type RestoreOptions struct {
 // key, and with [WithMasterKeyFile] also the values that have a subject.
 func Restore(ctx context.Context, source, dir string, opts RestoreOptions) (info BackupInfo, err error) {
 	defer wrapError(&err, "restore")
-	store, err := openFolder(source, true)
+	store, err := openFolder(ctx, source, true)
 	if err != nil {
 		return info, err
 	}
 	if dir == "" {
 		return info, errors.New("the name of the data directory is empty")
 	}
-	keys := keybackup.Source{Place: keybackup.None, Open: folderOpener(true)}
+	keys := keybackup.Source{Place: keybackup.None, Open: folderOpener(ctx, true)}
 	if !opts.NoSubjectKeys {
 		if keys.Place, err = folderURL(opts.SubjectKeysDir); err != nil {
 			return info, err
@@ -124,14 +125,14 @@ func folderURL(dir string) (string, error) {
 	return "dir:" + dir, err
 }
 
-func folderOpener(mustExist bool) keybackup.Opener {
-	return func(url string) (objstore.Store, error) { return openFolder(url, mustExist) }
+func folderOpener(ctx context.Context, mustExist bool) keybackup.Opener {
+	return func(url string) (objstore.Store, error) { return openFolder(ctx, url, mustExist) }
 }
 
 // openFolder opens a directory, whose name may start with "dir:".
-func openFolder(name string, mustExist bool) (objstore.Store, error) {
+func openFolder(ctx context.Context, name string, mustExist bool) (objstore.Store, error) {
 	if name == "" || strings.Contains(name, "://") {
 		return nil, fmt.Errorf("%q is not a directory; use the scribe command for a bucket", name)
 	}
-	return objstore.NewDir(vfs.NewOS(), strings.TrimPrefix(name, "dir:"), objstore.DirOptions{Existing: mustExist})
+	return folder.Open(ctx, vfs.NewOS(), strings.TrimPrefix(name, "dir:"), objstore.DirOptions{Existing: mustExist})
 }

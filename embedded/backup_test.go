@@ -67,9 +67,9 @@ func (s *backupSite) wantBackupError(opts BackupOptions, text string) {
 
 func (s *backupSite) check() *fsck.Report {
 	s.t.Helper()
-	store, err := openFolder(s.dest, true)
+	store, err := openFolder(s.t.Context(), s.dest, true)
 	testkit.NoError(s.t, err)
-	r, err := fsck.CheckBucket(s.t.Context(), fsck.BucketOptions{Store: store, Keys: keybackup.Source{Open: folderOpener(true)}})
+	r, err := fsck.CheckBucket(s.t.Context(), fsck.BucketOptions{Store: store, Keys: keybackup.Source{Open: folderOpener(s.t.Context(), true)}})
 	testkit.NoError(s.t, err)
 	return r
 }
@@ -239,7 +239,7 @@ func TestBackupProvesConcurrentWrites(t *testing.T) {
 	}
 	for range 4 {
 		s.backUp(BackupOptions{})
-		store, err := openFolder(s.dest, true)
+		store, err := openFolder(t.Context(), s.dest, true)
 		testkit.NoError(t, err)
 		a, err := readonly.Open(t.Context(), store, readonly.Options{Interval: -1})
 		testkit.NoError(t, err)

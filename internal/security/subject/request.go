@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -22,8 +23,6 @@ const (
 	slowTime = time.Second
 	// cancelTime is how long a request may take to notice that it was canceled.
 	cancelTime = 250 * time.Millisecond
-	// maxStuck limits the abandoned requests that have not returned, as on a hung network mount.
-	maxStuck = 256
 )
 
 var errHung = errors.New("it does not respond")
@@ -51,56 +50,32 @@ func attempt[T any](ctx context.Context, s *store, timeout time.Duration, call f
 	if err != nil {
 		return zero, err
 	}
-	if s.stuck.Load() >= maxStuck {
-		return zero, errHung
-	}
 	parent, wait := ctx, timeout
 	if isProbe { // it continues without the caller, so that a slow response still closes the breaker
 		parent, wait = context.Background(), slowTime
 	}
-	var result T
-	var failure error
-	var isLate bool
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		ctx, cancel := context.WithTimeout(parent, timeout)
-		defer cancel()
-		result, failure = call(ctx)
-		if isLate = failure != nil && ctx.Err() != nil; !isLate {
-			s.breaker.RecordSuccess()
-		}
-	}()
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if s.await(waiting, done) && !isLate {
-		return result, failure
+	result, err := watchdog.Run(waiting, &s.watchdog, cancelTime, func() (T, error) {
+		ctx, cancel := context.WithTimeout(parent, timeout)
+		defer cancel()
+		result, err := call(ctx)
+		if err != nil && ctx.Err() != nil { // it ended without a response
+			return result, watchdog.ErrAbandoned
+		}
+		s.breaker.RecordSuccess()
+		return result, err
+	}, nil)
+	if err == watchdog.ErrFull {
+		return zero, errHung
+	} else if err != watchdog.ErrAbandoned {
+		return result, err
 	}
 	if time.Since(began) < slowTime {
 		return zero, fmt.Errorf("%w in time: %w", errHung, context.Cause(ctx))
 	}
 	s.breaker.RecordFailure(time.Now(), errHung)
 	return zero, errHung
-}
-
-// await reports whether a request ends before ctx does, or soon afterwards.
-func (s *store) await(ctx context.Context, done <-chan struct{}) bool {
-	select {
-	case <-done:
-		return true
-	case <-ctx.Done():
-	}
-	select {
-	case <-done:
-		return true
-	case <-time.After(cancelTime):
-	}
-	s.stuck.Add(1)
-	go func() {
-		<-done
-		s.stuck.Add(-1)
-	}()
-	return false
 }
 
 // enforceDeadline returns a context that is done at the deadline of ctx. The context of a request may

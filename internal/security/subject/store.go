@@ -3,8 +3,8 @@ package subject
 import (
 	"context"
 	"iter"
-	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -15,10 +15,10 @@ const maxObjectBytes = 1 << 20
 // A store reads and writes the objects of a key store. It holds no secret. It retries temporary
 // failures, and returns others as a *StoreError.
 type store struct {
-	objects objstore.Store
-	retry   objstore.Retry
-	breaker *objstore.Breaker
-	stuck   atomic.Int32 // abandoned requests that have not returned
+	objects  objstore.Store
+	retry    objstore.Retry
+	breaker  *objstore.Breaker
+	watchdog watchdog.Watchdog
 
 	checkWrite, checkDestroy func(context.Context) error
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/folder"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tier/objstore/s3store"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -72,11 +73,9 @@ func newFolder(root string, opts Options) (objstore.Store, error) {
 	if root == "" {
 		root = config.ColdDir(opts.DataDir)
 	}
-	f := &folder{fs: opts.FS, root: root, opts: objstore.DirOptions{Existing: opts.Existing || opts.AwaitDir, Now: opts.Now}}
+	dirOpts := objstore.DirOptions{Existing: opts.Existing || opts.AwaitDir, Now: opts.Now}
 	if opts.Existing {
-		if err := f.run(context.Background(), operation{name: "open"}, func(context.Context, *objstore.Dir) error { return nil }); err != nil {
-			return nil, fmt.Errorf("folder %s: %w", root, err)
-		}
+		return folder.Open(context.Background(), opts.FS, root, dirOpts)
 	}
-	return f, nil
+	return folder.New(opts.FS, root, dirOpts), nil
 }

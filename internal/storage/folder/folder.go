@@ -1,9 +1,16 @@
-package objopen
+// Package folder provides an object store in a directory, whose operations have deadlines.
+//
+// A system call on a hung network mount cannot be interrupted. Each operation therefore runs on its
+// own goroutine, which the caller abandons at a deadline. As with a request to S3 that times out, the
+// operation may still take effect.
+package folder
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -15,12 +22,26 @@ type folder struct {
 	fs       vfs.FS
 	root     string
 	opts     objstore.DirOptions
-	watchdog watchdog
+	watchdog watchdog.Watchdog
 
 	dir atomic.Pointer[objstore.Dir] // nil until opened
 }
 
 var _ objstore.Store = (*folder)(nil)
+
+// New returns the store in the directory root, without accessing the directory.
+func New(fsys vfs.FS, root string, opts objstore.DirOptions) objstore.Store {
+	return &folder{fs: fsys, root: root, opts: opts}
+}
+
+// Open is like New, but opens the directory immediately, and fails as objstore.NewDir does.
+func Open(ctx context.Context, fsys vfs.FS, root string, opts objstore.DirOptions) (objstore.Store, error) {
+	f := &folder{fs: fsys, root: root, opts: opts}
+	if err := f.run(ctx, operation{name: "open"}, func(context.Context, *objstore.Dir) error { return nil }); err != nil {
+		return nil, fmt.Errorf("folder %s: %w", root, err)
+	}
+	return f, nil
+}
 
 func (f *folder) open() (*objstore.Dir, error) {
 	if f.dir.Load() == nil {

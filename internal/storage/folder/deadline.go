@@ -1,18 +1,14 @@
-package objopen
+package folder
 
 import (
 	"context"
 	"fmt"
 	"io"
-	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
-
-// A system call on a hung network mount cannot be interrupted. Each operation on a folder therefore
-// runs on its own goroutine, which the caller abandons at a deadline. As with a request to S3 that
-// times out, the operation may still take effect.
 
 const (
 	// folderTimeout and folderBytesPerSecond give an operation its deadline.
@@ -20,16 +16,9 @@ const (
 	folderBytesPerSecond = 256 << 10
 	// cancelGrace is how long a canceled operation may take to clean up before it is abandoned.
 	cancelGrace = time.Second
-	// maxAbandoned limits the goroutines, and therefore threads, that a hung mount holds.
-	maxAbandoned = 256
 )
 
 var errHung = fmt.Errorf("the folder does not respond; check its mount: %w", context.DeadlineExceeded)
-
-// A watchdog bounds the operations on one folder.
-type watchdog struct {
-	abandoned atomic.Int64 // operations that are still running without a caller
-}
 
 // An operation describes a call for its deadline and its errors.
 type operation struct {
@@ -40,45 +29,17 @@ type operation struct {
 // runBounded calls do and waits until it returns, its deadline passes or ctx is done. The context of
 // do ends when it is abandoned. If do succeeds after that, its result is passed to discard, which
 // may be nil.
-func runBounded[T any](ctx context.Context, w *watchdog, op operation, do func(context.Context) (T, error), discard func(T)) (T, error) {
-	var none T
-	if w.abandoned.Load() >= maxAbandoned {
-		return none, objstore.ContextError(op.name, op.key, errHung)
-	}
+func runBounded[T any](ctx context.Context, w *watchdog.Watchdog, op operation, do func(context.Context) (T, error), discard func(T)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, folderTimeout+time.Duration(op.bytes/folderBytesPerSecond)*time.Second)
 	defer cancel()
-	type outcome struct {
-		value T
-		err   error
+	value, err := watchdog.Run(ctx, w, cancelGrace, func() (T, error) { return do(ctx) }, discard)
+	switch {
+	case err == watchdog.ErrAbandoned && ctx.Err() == context.Canceled:
+		err = objstore.ContextError(op.name, op.key, ctx.Err())
+	case err == watchdog.ErrAbandoned, err == watchdog.ErrFull:
+		err = objstore.ContextError(op.name, op.key, errHung)
 	}
-	done, gone := make(chan outcome), make(chan struct{})
-	go func() {
-		value, err := do(ctx)
-		select {
-		case done <- outcome{value, err}:
-		case <-gone:
-			if err == nil && discard != nil {
-				discard(value)
-			}
-			w.abandoned.Add(-1)
-		}
-	}()
-	select {
-	case o := <-done:
-		return o.value, o.err
-	case <-ctx.Done():
-	}
-	select {
-	case o := <-done:
-		return o.value, o.err
-	case <-time.After(cancelGrace):
-	}
-	w.abandoned.Add(1)
-	close(gone)
-	if ctx.Err() == context.Canceled {
-		return none, objstore.ContextError(op.name, op.key, ctx.Err())
-	}
-	return none, objstore.ContextError(op.name, op.key, errHung)
+	return value, err
 }
 
 // maxReadBytes limits one read of a watchedBody, and thus its buffer.
@@ -87,7 +48,7 @@ const maxReadBytes = 1 << 20
 // A watchedBody bounds each read of an object.
 type watchedBody struct {
 	ctx      context.Context
-	watchdog *watchdog
+	watchdog *watchdog.Watchdog
 	key      string
 	body     io.ReadCloser
 	buf      []byte // an abandoned read must not write to the caller's memory

@@ -1,4 +1,4 @@
-package objopen
+package folder
 
 import (
 	"context"
@@ -7,8 +7,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
-	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -38,23 +39,20 @@ func TestHungFolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isHung atomic.Bool
 		resumed, ctx, body := make(chan struct{}), t.Context(), objstore.BytesBody([]byte("value"))
-		opts := Options{FS: hangingFS{vfs.NewMem(), func() {
+		fsys := hangingFS{vfs.NewMem(), func() {
 			if isHung.Load() {
 				<-resumed
 			}
-		}}}
-		tier := config.Tier{Backend: "dir", Dir: "cold"}
-		s, err := Store(tier, opts)
-		testkit.NoError(t, err)
-		_, err = s.Put(ctx, "k", body, objstore.PutOptions{})
+		}}
+		s := New(fsys, "cold", objstore.DirOptions{})
+		_, err := s.Put(ctx, "k", body, objstore.PutOptions{})
 		testkit.NoError(t, err)
 		opened, err := s.Get(ctx, "k", 0, objstore.Rest)
 		testkit.NoError(t, err)
 
 		isHung.Store(true)
-		opts.Existing = true
 		for name, call := range map[string]func() error{
-			"open":    func() error { _, err := Store(tier, opts); return err },
+			"open":    func() error { _, err := Open(ctx, fsys, "cold", objstore.DirOptions{Existing: true}); return err },
 			"get":     func() error { _, err := s.Get(ctx, "k", 0, 1); return err },
 			"read":    func() error { _, err := io.ReadAll(opened); return errors.Join(err, opened.Close()) },
 			"head":    func() error { _, err := s.Head(ctx, "k"); return err },
@@ -68,11 +66,12 @@ func TestHungFolder(t *testing.T) {
 				t.Errorf("%s gives %v", name, err)
 			}
 		}
-		for range 2 * maxAbandoned {
+		for range watchdog.MaxAbandoned {
 			_, _ = s.Head(ctx, "k")
 		}
-		if n := s.(*folder).watchdog.abandoned.Load(); n != maxAbandoned {
-			t.Errorf("%d operations are abandoned", n)
+		began := time.Now()
+		if _, err := s.Head(ctx, "k"); !errors.Is(err, errHung) || time.Since(began) > 0 {
+			t.Errorf("beyond the limit of abandoned operations: %v after %v", err, time.Since(began))
 		}
 
 		close(resumed)
