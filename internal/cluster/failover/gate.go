@@ -32,6 +32,7 @@ type gate struct {
 	ticked   atomic.Int64
 	followed atomic.Int64 // the last tick at which this node was not the leader
 	asked    atomic.Bool  // the other regions were queried since woken
+	resumed  atomic.Bool  // woken is the end of a pause, not the first tick
 	leased   atomic.Int64 // lease expiry; 0 if no lease is required
 }
 
@@ -39,8 +40,15 @@ func (g *gate) since(now time.Time) int64 { return int64(now.Sub(g.opened)) }
 
 func (g *gate) hasSlept(now time.Time) bool { return g.since(now)-g.ticked.Load() > int64(longestTick) }
 
+// isResuming reports whether the process was paused, and has not queried the other regions since. It
+// reads the fields in the reverse of the order in which tick writes them.
+func (g *gate) isResuming(now time.Time) bool {
+	return g.ticked.Load() != 0 && g.hasSlept(now) || !g.asked.Load() && g.resumed.Load()
+}
+
 func (g *gate) tick(now time.Time, leads bool) {
 	if g.woken.IsZero() || g.hasSlept(now) {
+		g.resumed.Store(!g.woken.IsZero())
 		g.woken = now
 		g.asked.Store(false)
 		g.followed.Store(g.since(now))
@@ -113,9 +121,9 @@ func (a *Agent) isLeaseExpired() bool {
 }
 
 // Withheld returns the error to report instead of a committed write's receipt, or nil if the write
-// may be acknowledged.
+// may be acknowledged. A write that was admitted before a pause may commit after a failover.
 func (a *Agent) Withheld() error {
-	if a.Halted() || a.regional.Load() && a.isLeaseExpired() {
+	if a.Halted() || a.regional.Load() && (a.isLeaseExpired() || a.gate.isResuming(a.host.Now())) {
 		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the ledger may have failed over before the write was confirmed"}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package regional
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"strings"
@@ -186,29 +187,45 @@ func TestTheHeadCrashesAsTheLeader(t *testing.T) {
 }
 
 // TestPausedRegionChecksForFailover resumes a paused region, with its leader and quorum, after a
-// second failover. It must not acknowledge writes.
+// second failover. It must neither acknowledge the write that was in flight, nor accept new ones.
 func TestPausedRegionChecksForFailover(t *testing.T) {
-	w := newWorld(t, 1, 0)
-	pause := func(on bool) {
-		for _, p := range w.eu {
-			p.paused = on
+	eachSeed(t, func(t *testing.T, seed int) {
+		w := newWorld(t, seed, 0)
+		leader := w.all[w.eu[0].Status().Leader-1]
+		put := func(key string) *node.Pending {
+			leader.woken = true
+			return leader.Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key)}}}, w.clock().Add(time.Hour))
 		}
-	}
-	pause(true)
-	w.setLinks(w.eu, w.survivors, link{cut: true}) // no messages are in flight when they resume
-	w.awaitNoLeader(w.survivors)
-	f := w.failOver(w.us[0], false)
-	w.awaitVoters("us", w.survivors...)
-	crash(w.us...)
-	w.awaitNoLeader(w.ap)
-	w.awaitWrite(w.failOver(w.ap[0], false).NewCluster)
-	w.setLinks(w.eu, w.ap, link{slow: 300 * time.Millisecond})
-	woke := w.now
-	pause(false)
-	w.awaitFenced(w.eu...)
-	if last := w.lastAck(f.Cluster); last > woke+3*timeStep { // earlier receipts may still be in flight
-		t.Errorf("a write was acknowledged %v after the pause", last-woke)
-	}
+		inFlight := put("before")
+		w.runFor(timeStep) // the leader appends the write, but cannot commit it yet
+		pause := func(on bool) {
+			for _, p := range w.eu {
+				p.paused = on
+			}
+		}
+		pause(true)
+		w.setLinks(w.eu, w.survivors, link{cut: true}) // no messages are in flight when they resume
+		w.awaitNoLeader(w.survivors)
+		f := w.failOver(w.us[0], false)
+		w.awaitVoters("us", w.survivors...)
+		crash(w.us...)
+		w.awaitNoLeader(w.ap)
+		w.awaitWrite(w.failOver(w.ap[0], false).NewCluster)
+		w.setLinks(w.eu, w.ap, link{slow: 300 * time.Millisecond})
+		woke := w.now
+		pause(false)
+		put("after")
+		w.awaitFenced(w.eu...)
+		if _, err, done := inFlight.Outcome(); !done || err == nil {
+			t.Errorf("the write that was in flight: done %v, error %v", done, err)
+		}
+		if _, err := leader.Ledger().Get([]byte("after"), ledger.Selector{}); !errors.As(err, new(*ledger.NotFoundError)) {
+			t.Errorf("a write was accepted after the pause: %v", err)
+		}
+		if last := w.lastAck(f.Cluster); last > woke+3*timeStep { // earlier receipts may still be in flight
+			t.Errorf("a write was acknowledged %v after the pause", last-woke)
+		}
+	})
 }
 
 func TestAbort(t *testing.T) {
