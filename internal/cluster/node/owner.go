@@ -36,10 +36,15 @@ func (n *Node) openOwners() {
 	n.owners = s
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.host = &ownership.Host{
-		LedgerID: n.LedgerID(), ClusterID: n.ClusterID(), NodeID: o.NodeID, Sessions: o.Sessions,
+		LedgerID: n.LedgerID(), ClusterID: n.ClusterID(), NodeID: o.NodeID, Instance: n.Instance(), Sessions: o.Sessions,
 		Machine: ownership.Machine{Place: o.Location.Host, Boot: o.Location.Boot},
 		FS:      o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, IsManual: o.Manual, Role: n.ownerRole,
-		IsAlone:      func() bool { return len(n.status.Load().Members.Members) == 1 },
+		Members: func() (instances []uint64) {
+			for _, m := range n.status.Load().Members.Members {
+				instances = append(instances, m.Instance)
+			}
+			return instances
+		},
 		IsOnDataDisk: func(store string) bool { return o.Location.IsOnDataDisk != nil && o.Location.IsOnDataDisk(store) },
 		Root:         func() (uint64, merkle.Hash) { return n.ledger.Root() },
 		RootAt:       func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },

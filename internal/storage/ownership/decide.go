@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -113,8 +114,9 @@ func (k *Keeper) create(ctx context.Context, none Record, role Role) (Record, er
 func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, error) {
 	isCopy := r.Cluster == k.host.ClusterID && r.Kind != Backup
 	isVoid, hasReplaced := k.host.IsVoid(r.Cluster), k.host.HasReplaced(r.Cluster)
-	// A member that ran beside the owner is no copy, so its failover is real.
-	isSuccessor := hasReplaced && (k.host.Sessions.Has(r.Session) || k.watch.Session == r.Session && k.isThisBoot(k.watch.Machine))
+	// A member that ran beside the owner is no copy, so its failover is real unless it was removed.
+	isSuccessor := hasReplaced && (r.Members == nil || slices.Contains(r.Members, k.host.Instance)) &&
+		(k.host.Sessions.Has(r.Session) || k.watch.Session == r.Session && k.isThisBoot(k.watch.Machine))
 	isExpired := k.watch.observe(&r)
 	switch {
 	case isVoid:

@@ -28,7 +28,7 @@ const (
 // Host is the interface from a Keeper to its member. Its functions must not block for long.
 type Host struct {
 	LedgerID, ClusterID string
-	NodeID              uint64
+	NodeID, Instance    uint64
 	Machine             Machine
 	Session             Session // this member's own; it must be in Sessions
 	Sessions            *Sessions
@@ -40,8 +40,8 @@ type Host struct {
 	IsManual bool
 
 	Role func() Role
-	// IsAlone reports whether the cluster has no other member.
-	IsAlone func() bool
+	// Members returns the instances of the cluster's members.
+	Members func() []uint64
 	// IsOnDataDisk reports whether the named store is a folder in the data directory's file system.
 	// It is called only after that store has responded.
 	IsOnDataDisk func(store string) bool
@@ -216,7 +216,7 @@ func (k *Keeper) Release(ctx context.Context) error {
 	ctx, cancel := k.limit(ctx, releaseTimeout)
 	defer cancel()
 	next := k.stamped(r)
-	if next.Stopped = true; k.host.IsAlone() {
+	if next.Stopped = true; len(next.Members) == 1 {
 		next.LeaseMillis = 0
 	}
 	if _, err := Write(ctx, k.opts.Store, r, next); !errors.Is(err, objstore.ErrChanged) {
@@ -292,6 +292,7 @@ func (k *Keeper) stamped(r Record) Record {
 	size, root := k.host.Root()
 	r.Kind, r.Ledger, r.Cluster = k.opts.Kind, k.host.LedgerID, k.host.ClusterID
 	r.Node, r.Machine, r.Stopped = k.host.NodeID, k.host.Machine, false
+	r.Members = k.host.Members()
 	r.LeaseMillis, r.Size, r.Root = k.lease().Milliseconds(), size, root.String()
 	if r.KeepsFormer && r.Since.IsZero() {
 		r.Since = r.modified.UTC()

@@ -39,6 +39,8 @@ type member struct {
 	sessions                   *Sessions
 	replaced                   string // the cluster that it has replaced in a failover
 	hasLocalStore              bool
+	instance                   uint64
+	others                     []uint64 // the instances of the other members
 	*Keeper
 }
 
@@ -59,7 +61,8 @@ func (w *world) start(m member) *member {
 	}
 	m.Keeper = NewKeeper(&Host{LedgerID: cmp.Or(m.ledgerID, "ledger"), ClusterID: m.cluster, NodeID: 1, Machine: m.machine,
 		Session: w.sessions, Sessions: m.sessions, FS: m.disk, Dir: "data", Now: w.clock, Logger: slog.New(slog.DiscardHandler),
-		Role: func() Role { return Leading }, IsAlone: func() bool { return true }, RootAt: rootAt,
+		Role: func() Role { return Leading }, Instance: m.instance,
+		Members: func() []uint64 { return append([]uint64{m.instance}, m.others...) }, RootAt: rootAt,
 		Root: func() (uint64, merkle.Hash) {
 			root, _ := rootAt(uint64(len(m.entries)))
 			return uint64(len(m.entries)), root
@@ -192,6 +195,30 @@ func TestSuccessorsNeedNoLease(t *testing.T) {
 	survivor := w.start(member{cluster: "b", replaced: "a", sessions: restarted.sessions})
 	if got := w.verdict(survivor); got != "deletes" || w.verdict(restarted) != "reads" {
 		t.Errorf("after a failover, it %s and the former cluster %s", got, w.verdict(restarted))
+	}
+}
+
+// A replica does not learn during a partition that it was removed, but the record shows it.
+func TestFailoverByARemovedMember(t *testing.T) {
+	for _, isRemoved := range []bool{false, true} {
+		w := newWorld(t)
+		first := w.start(member{cluster: "a", instance: 1, others: []uint64{2}})
+		if w.run(first); isRemoved {
+			first.others = nil
+		}
+		w.run(first)
+		replica := w.start(member{cluster: "b", replaced: "a", instance: 2, sessions: first.sessions})
+		w.run(first, replica)
+		owner, reader := replica, first
+		if isRemoved {
+			owner, reader = first, replica
+		}
+		if w.verdict(owner) != "deletes" || w.verdict(reader) != "reads" {
+			t.Errorf("removed %v: production %s, and the replica %s", isRemoved, w.verdict(first), w.verdict(replica))
+		}
+		if w.run(replica); isRemoved && w.verdict(replica) != "writes" {
+			t.Errorf("once production is absent, the removed replica %s, want that it writes", w.verdict(replica))
+		}
 	}
 }
 

@@ -72,6 +72,8 @@ type Record struct {
 	Node uint64 `json:"node_id,omitempty"`
 	Machine
 	Stopped bool `json:"stopped,omitempty"`
+	// Members are the instances of the owner's members. Only they can succeed it in a failover.
+	Members []uint64 `json:"members,omitempty"`
 	// Size and Root are that member's position in the ledger.
 	Size uint64 `json:"tree_size,omitempty"`
 	Root string `json:"root,omitempty"`
