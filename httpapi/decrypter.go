@@ -42,6 +42,14 @@ type protectedValue struct {
 
 func (v *protectedValue) isDecrypted() bool { return v.Subject != "" }
 
+// missingKeyProblem returns the problem for a request that needs v, the value of entry seq, whose
+// key is missing.
+func (v *protectedValue) missingKeyProblem(seq uint64) *problem {
+	p := subjectProblem(v.missing)
+	p.hasSeq, p.seq, p.subjectID = true, seq, v.Key.Subject.String()
+	return p
+}
+
 // appendFields appends the JSON fields that describe v, each preceded by a comma. The name and the
 // salt accompany only the value, because they could be used to confirm a guess of the value.
 func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
@@ -114,9 +122,9 @@ func (d *decrypter) describe(e *ledger.Entry) (*protectedValue, error) {
 	return v, err
 }
 
-// decrypt is like describe, but includes the plaintext unless the value is erased. It reads the
-// ciphertext if e omits it. The caller must have reserved memory for both the ciphertext and the
-// plaintext.
+// decrypt is like describe, but includes the plaintext unless the value is erased or its key is
+// missing. Neither is an error, so that a list can continue. It reads the ciphertext if e omits it.
+// The caller must have reserved memory for both the ciphertext and the plaintext.
 func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 	if err := d.openReader(); err != nil || uint64(len(e.Value)) != e.ValueSize {
 		if v, err := d.describe(e); err != nil || v.isErased {
@@ -135,14 +143,7 @@ func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 	}
 	if v.Plaintext, err = d.open(e, &v.Envelope); errors.Is(err, subject.ErrErased) {
 		v.isErased, err = true, nil
-	}
-	return v, err
-}
-
-// decryptListed is like decrypt, but a missing key is not an error, so that a list can continue.
-func (d *decrypter) decryptListed(e *ledger.Entry) (*protectedValue, error) {
-	v, err := d.decrypt(e)
-	if missing, ok := errors.AsType[*subject.MissingKeyError](err); ok {
+	} else if missing, ok := errors.AsType[*subject.MissingKeyError](err); ok {
 		v.missing, err = missing, nil
 	}
 	return v, err
@@ -196,14 +197,12 @@ func decryptVersion(c *call, e *ledger.Entry) (*ledger.Entry, error) {
 		}
 		defer c.resp.unsent.Shrink(int64(size)) // the ciphertext
 	}
-	v, err := c.subjects.decryptListed(e)
+	v, err := c.subjects.decrypt(e)
 	if err != nil {
 		return nil, err
 	}
 	if v.missing != nil {
-		p := subjectProblem(v.missing)
-		p.hasSeq, p.seq, p.subjectID = true, e.Seq, v.Key.Subject.String()
-		return nil, p
+		return nil, v.missingKeyProblem(e.Seq)
 	}
 	if v.isErased {
 		id := v.Key.Subject.String()

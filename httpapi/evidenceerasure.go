@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -34,6 +35,12 @@ func (r *evidenceWriter) appendProtected(dst []byte, rest []ledger.Entry, values
 	}
 	if err != nil {
 		return nil, err
+	}
+	if v.missing != nil { // The format allows only an erased record to lack its value.
+		p := v.missingKeyProblem(e.Seq)
+		p.detail = fmt.Sprintf("cannot make evidence with the value of entry %d: %s; to continue without that value, "+
+			"select other keys or another period, or request evidence without values", e.Seq, p.detail)
+		return nil, p
 	}
 	dst = v.appendFields(appendRecordFields(dst, e, v.ContentType), values)
 	if v.isErased {

@@ -123,7 +123,7 @@ func appendProvenValue(dst []byte, c *call, e *ledger.Entry) ([]byte, error) {
 	if c.subjects.applies(e) {
 		read := c.subjects.describe
 		if withValue {
-			read = c.subjects.decryptListed
+			read = c.subjects.decrypt
 		}
 		v, err := read(e)
 		if err != nil {

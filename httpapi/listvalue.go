@@ -30,7 +30,7 @@ func (f *filteredWalk) Load() (err error) {
 		return err
 	}
 	f.Pause() // the key store may be slow
-	f.protected, err = f.c.subjects.decryptListed(e)
+	f.protected, err = f.c.subjects.decrypt(e)
 	return err
 }
 

@@ -81,7 +81,7 @@ type problem struct {
 	// ETag for a 412.
 	hasSeq    bool
 	seq       uint64
-	subjectID string // X-Scribe-Subject-Id of a 410
+	subjectID string // X-Scribe-Subject-Id of an erased value, or of one whose key is missing
 	allow     string // Allow header of a 405
 	size      int    // value size, for the Content-Range of a 416
 	closeConn bool   // the body was not fully read, so close the connection after responding

@@ -134,7 +134,7 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 		return nil, err
 	}
 	f, err := es.request(ctx, c, o)
-	if client.IsCode(err, client.CodeForbidden) && strings.Contains(err.Error(), "without values") {
+	if e, ok := errors.AsType[*client.Error](err); ok && strings.Contains(e.Detail, "without values") {
 		flag := map[string]string{"evidence": "--no-values", "verify": "--no-value"}[es.trust.cmd.Name()]
 		return nil, fmt.Errorf("%w: add %s", err, flag)
 	}
