@@ -156,7 +156,8 @@ func (kp *keyProver) readVersion(ctx context.Context, key string, o GetOptions) 
 	v, err := kp.c.getUnverified(ctx, key, o)
 	if e, ok := errors.AsType[*Error](err); ok && e.Code == CodeErased {
 		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, Erased: true}, nil
-	} else if kp.acceptsMissingKey && IsCode(err, CodeSubjectKeyMissing, CodeSubjectKeyLost) && e.HasSeq && e.SubjectID != "" {
+	} else if kp.acceptsMissingKey && IsCode(err, CodeSubjectKeyMissing, CodeSubjectKeyLost, CodeCorrupt) && e.HasSeq && e.SubjectID != "" {
+		// CodeCorrupt comes with a subject id only if the key is corrupt.
 		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, KeyMissing: true, Lost: e.Code == CodeSubjectKeyLost}, nil
 	}
 	return v, err

@@ -15,14 +15,17 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // loseKeyOf deletes the keys of the subject with the given id.
 func (c *caller) loseKeyOf(id string) { c.loseObjects("subjects/" + id[:1] + "/" + id[1:3] + "/" + id) }
 
-// wantListsFlag checks that every list has the value of u/2, and flags that of u/1.
-func wantListsFlag(t *testing.T, c *client.Client, isLost bool) {
+// wantListsFlag checks that every list has the value of u/2, and flags that of u/1, and that
+// only the reads that cannot omit the value of u/1 fail, with code.
+func wantListsFlag(t *testing.T, c *client.Client, code client.Code) {
 	t.Helper()
+	isLost := code == client.CodeSubjectKeyLost
 	ctx, want := t.Context(), fmt.Sprintf("u/1::true:%t u/2:two:false:false", isLost)
 	for name, list := range map[string]iter.Seq2[*client.Entry, error]{
 		"range":   c.Range(ctx, client.RangeOptions{Prefix: "u/"}),
@@ -45,9 +48,19 @@ func wantListsFlag(t *testing.T, c *client.Client, isLost bool) {
 	if v := many.Values; !v[0].KeyMissing || v[0].Lost != isLost || v[0].Data != nil || v[0].Erased || string(v[1].Data) != "two" {
 		t.Errorf("got %+v and %+v", v[0], v[1])
 	}
-	code := map[bool]client.Code{false: client.CodeSubjectKeyMissing, true: client.CodeSubjectKeyLost}[isLost]
 	if _, err := c.Get(ctx, "u/1", client.GetOptions{}); !client.IsCode(err, code) || client.Refused(err) {
 		t.Errorf("get: %v", err)
+	}
+	_, err = c.MakeEvidence(ctx, client.EvidenceOptions{Prefix: "u/"})
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != code || !e.HasSeq || e.Seq != many.Values[0].Seq ||
+		e.SubjectID != many.Values[0].SubjectID || !strings.Contains(e.Detail, fmt.Sprintf("entry %d", e.Seq)) ||
+		!strings.HasSuffix(e.Detail, "request evidence without values") {
+		t.Errorf("evidence: %v", err)
+	}
+	for _, o := range []client.EvidenceOptions{{Prefix: "u/", NoValues: true}, {Prefix: "u/2"}} {
+		if f, err := c.MakeEvidence(ctx, o); err != nil || f.Records[0].Erased {
+			t.Errorf("evidence with %+v: %+v, %v", o, f, err)
+		}
 	}
 }
 
@@ -65,7 +78,7 @@ func TestMissingKeyFailsOnlyItsEntry(t *testing.T) {
 	clients := []*client.Client{plain, n.connect(client.Options{Verifiers: n.verifiers()}, nil),
 		n.connect(client.Options{Verifiers: n.verifiers(), InclusionOnly: true}, nil)}
 	for _, c := range clients {
-		wantListsFlag(t, c, false)
+		wantListsFlag(t, c, client.CodeSubjectKeyMissing)
 	}
 	file, export := filepath.Join(t.TempDir(), "all.ndjson"), bulk.ExportOptions{Range: client.RangeOptions{Prefix: "u/"}}
 	testkit.NoError(t, os.WriteFile(file, []byte("earlier"), 0o600))
@@ -84,13 +97,50 @@ func TestMissingKeyFailsOnlyItsEntry(t *testing.T) {
 	n.want(200, "GET /v1/admin/subjects").has(`{"subjects":[]}`)
 	n.wantList("GET /v1/range?prefix=u/&where=a:1", "")
 	for _, c := range clients {
-		wantListsFlag(t, c, true)
+		wantListsFlag(t, c, client.CodeSubjectKeyLost)
 	}
 	if count, err := bulk.ExportFile(ctx, plain, file, export); count != 1 || err != nil {
 		t.Errorf("exported %d values, %v", count, err)
 	}
 	n.admin(200, "erase", "ann")
 	n.want(410, "GET /v1/kv/u/1")
+}
+
+func TestCorruptKeyFailsOnlyItsEntry(t *testing.T) {
+	n, ctx := startNode(t), t.Context()
+	n.put("u/1", "one", "ann")
+	names := n.objects("subjects/")
+	n.loseObjects("subjects/")
+	_, err := n.store.Put(ctx, names[0], objstore.BytesBody([]byte("garbage")), objstore.PutOptions{})
+	testkit.NoError(t, err)
+	n.put("u/2", "two", "ben")
+	for _, o := range []client.Options{{}, {Verifiers: n.verifiers()}, {Verifiers: n.verifiers(), InclusionOnly: true}} {
+		wantListsFlag(t, n.connect(o, nil), client.CodeCorrupt)
+	}
+}
+
+// TestClientVerifiesEntryWithMissingKey checks that the claim of a missing key excuses only the
+// value of an encrypted entry.
+func TestClientVerifiesEntryWithMissingKey(t *testing.T) {
+	n := startNode(t)
+	ann := n.put("u/1", "one", "ann")
+	n.want(201, "PUT /v1/kv/plain secret")
+	n.loseKeyOf(ann)
+	for _, edit := range []struct{ name, key, pattern, with string }{
+		{"size", "u/1", `"key_missing":true,"size":3`, `"key_missing":true,"size":4`},
+		{"subject id", "u/1", `"subject_id":"` + ann, `"subject_id":"` + strings.Repeat("0", len(ann))},
+		{"also erased", "u/1", `"key_missing":true`, `$0,"erased":true`},
+		{"erased instead", "u/1", `"subject":false,"key_missing":true`, `"erased":true`},
+		{"plain value", "plain", `"value":"secret"`, `"subject_id":"` + ann + `","subject":false,"key_missing":true`},
+	} {
+		via := liar{node: n, response: func(_ string, m *message) { m.replace(edit.pattern, edit.with) }}
+		for _, list := range []string{"Range", "History", "Entries"} {
+			c := n.connect(client.Options{Verifiers: n.verifiers()}, via)
+			if err := readsOf(t.Context(), edit.key)[list](c); err == nil {
+				t.Errorf("%s: %s accepted the entry", edit.name, list)
+			}
+		}
+	}
 }
 
 func TestLedgerContinuesWithoutItsMasterKey(t *testing.T) {
@@ -102,7 +152,7 @@ func TestLedgerContinuesWithoutItsMasterKey(t *testing.T) {
 	if n.put("u/2", "two", "ann") == ann {
 		t.Error("the subject has kept its id")
 	}
-	wantListsFlag(t, n.connect(client.Options{Verifiers: n.verifiers()}, nil), true)
+	wantListsFlag(t, n.connect(client.Options{Verifiers: n.verifiers()}, nil), client.CodeSubjectKeyLost)
 	n.want(200, "POST /v1/admin/scrub").has(`"findings":[]`)
 	n.want(200, "GET /v1/admin/keystore/backup").has(`{"objects":2}`)
 	n.admin(200, "erase", "ann")

@@ -270,10 +270,13 @@ def test_missing_key_fails_only_its_entry(flags: list[str], tmp_path: Path, veri
     config.write_text(f"[erasure]\ndir = '{tmp_path / 'keys'}'\n")
     with run_node(*flags, "--config", str(config)) as node, Client(node.url) as plain:
         plain.put("u/1", "one", subject="alice")
-        for key in (tmp_path / "keys" / "subjects").glob("*/*/*"):
-            key.unlink()
+        (key,) = (tmp_path / "keys" / "subjects").glob("*/*/*")
+        key.write_text("garbage")
         plain.put("u/2", "two", subject="bob")
         with Client(node.url, verify=node.verifier_key) if verifies else Client(node.url) as client:
+            httpx.post(f"{node.url}/v1/admin/scrub").raise_for_status()
+            assert [e and e.key_missing for e in client.get_many(["u/1", "u/2"])] == [True, False]
+            key.unlink()
             for route, code in ("sweep", "subject_key_missing"), ("loss", "subject_key_lost"):
                 httpx.post(f"{node.url}/v1/admin/keystore/{route}").raise_for_status()
                 lists = client.range("u/"), client.entries("u/"), client.get_many(["u/1", "u/2"])

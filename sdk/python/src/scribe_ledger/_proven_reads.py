@@ -103,11 +103,11 @@ class ProvenReads(Reads):
         return await self._load_value(record, value, proven, sink)
 
     async def _get_listed(self, key: bytes, size: int) -> Entry | None:
-        """Like `_get_in`, but return a version whose encryption key is missing too."""
+        """Like `_get_in`, but return a version whose encryption key is missing or corrupt too."""
         try:
             return await self._get_in(key, size)
         except ServerError as error:
-            if error.code not in ("subject_key_missing", "subject_key_lost"):
+            if error.code not in ("subject_key_missing", "subject_key_lost", "corrupt"):
                 raise
             async with aclosing(self.history(key, size - 1, Listing(limit=1))) as versions:
                 if (entry := await anext(versions, None)) and not entry.deleted:

@@ -110,12 +110,12 @@ export class ProvenReader implements Reader {
     return this.iterate(context, this.proveWatch(request, keysOnly, context));
   }
 
-  /** Is like `getVersion`, but returns a version whose encryption key is missing too. */
+  /** Is like `getVersion`, but returns a version whose encryption key is missing or corrupt too. */
   private async getListed(key: ByteString, at: Selector, context: Context) {
     try {
       return await this.getVersion(key, at, context);
     } catch (error) {
-      if (!hasCode(error, "subject_key_missing", "subject_key_lost")) throw error;
+      if (!hasCode(error, "subject_key_missing", "subject_key_lost", "corrupt")) throw error;
       for await (const listed of this.history(key, at, { pageSize: 1, keysOnly: false }, context)) {
         if (listed.record.op === "put") return toVersion(listed);
         break;
