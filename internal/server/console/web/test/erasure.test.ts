@@ -1,7 +1,9 @@
+import { readdir, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { Client, checkErasureReceipt } from "scribe-ledger";
 import { expect, onTestFinished, test } from "vitest";
 import { Ledger, checkView, open } from "./harness.js";
-import { button, download, field, go, seeText } from "./sample.js";
+import { button, download, field, go, names, seeText } from "./sample.js";
 
 const NAME = "<img src=x> Zoë 山田";
 
@@ -53,7 +55,7 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   await button(page, "Download").click();
   const csv = await download(dialog.getByRole("button", { name: "Download" }));
   expect(csv.text).toMatch(
-    /,kept,,,someone else,\w{32},\r\nprofile,.*,current,,,,,\w{32},true\r\n$/,
+    /,kept,,,someone else,\w{32},,,\r\nprofile,.*,current,,,,,\w{32},true,,\r\n$/,
   );
   await go(page, "browse?key=profile");
   await seeText(page, "The signed ledger records the erasure");
@@ -76,4 +78,70 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   });
   await go(page, "browse");
   await seeText(page, "no receipt for the erasure");
+});
+
+test("a missing subject key fails only its entry", async () => {
+  const ledger = await new Ledger().withErasure().start();
+  onTestFinished(() => ledger.remove());
+  const client = new Client(ledger.url);
+  const post = (route: string) => fetch(`${ledger.url}/v1/admin/${route}`, { method: "POST" });
+  await client.put("ann", '{"a":1}', { subject: "ann" });
+  const store = join(ledger.dir, "data", "subject-keys", "subjects");
+  const files = await readdir(store, { recursive: true, withFileTypes: true });
+  const keyFiles = files.filter((f) => f.isFile()).map((f) => join(f.parentPath, f.name));
+  await client.put("ben", '{"a":1}', { subject: "ben" });
+  await client.put("plain", '{"a":1}');
+  const page = await open(`${ledger.url}/ui#/admin`);
+  const dialog = page.getByRole("dialog");
+  const row = (key: string) => page.getByRole("row", { name: new RegExp(`^${key} `) });
+  const visit = async (route: string) => {
+    await go(page, "admin");
+    await field(page, "Subject").waitFor();
+    await go(page, route);
+  };
+  const expectMarked = async (label: string, columns: string, ...lists: string[]) => {
+    for (const list of lists) {
+      await visit(`browse?${list}`);
+      await row("ann").getByText(label).waitFor();
+      await row("ben").getByText('{"a":1}').waitFor();
+      expect(await names(page)).toEqual(["ann", "ben", "plain"]);
+      await button(page, "Download").click();
+      const csv = await download(dialog.getByRole("button", { name: "Download" }));
+      expect(csv.text).toMatch(new RegExp(`\nann,.*,,,,,\\w{32},,${columns}\r\nben,.*,ben,`));
+    }
+    await go(page, "browse?key=ann");
+    await seeText(page, label);
+    await seeText(page, "This is not proven, and is not an erasure");
+  };
+
+  // A scrub drops the cached copy of a key that is corrupt or gone.
+  await Promise.all(keyFiles.map((file) => writeFile(file, "corrupt")));
+  await post("scrub");
+  await expectMarked("Subject key missing", "true,", "view=changes&op=put");
+  await Promise.all(keyFiles.map((file) => rm(file)));
+  await post("keystore/sweep");
+  await expectMarked("Subject key missing", "true,", "", "view=changes", "filter=a%20==%201");
+  await button(page, "Evidence").click();
+  await button(page, "Continue").click();
+  await seeText(page, /entry \d+.*request evidence without values/);
+  await field(page, "Include the values").uncheck();
+  await button(page, "Continue").click();
+  await button(page, "Close").click();
+  await post("keystore/loss");
+  await expectMarked("Subject key lost", "true,true", "", "view=changes&op=put");
+  await button(page, "Edit").click();
+  await dialog.getByLabel("Value").waitFor();
+  await visit("browse");
+  await row("ann").waitFor();
+  await checkView(page, "browse-missing-key");
+
+  // Only an entry whose proven record is encrypted can lack a key.
+  await page.route(/\/v1\/entries/, async (route) => {
+    const json = (await (await route.fetch()).json()) as { entries: object[] };
+    const claim = { key_missing: true, subject_id: "0".repeat(32) };
+    json.entries = json.entries.slice(-1).map((entry) => ({ ...entry, ...claim }));
+    await route.fulfill({ json });
+  });
+  await go(page, "browse?view=changes&op=put");
+  await seeText(page, "list differs from its proof");
 });

@@ -29,12 +29,24 @@ export function SubjectBadge({ row: { subject, subjectId, erased } }: { row: Row
   );
 }
 
+export function describeMissingKey({ lost }: { lost: boolean }): string {
+  return lost ? "Subject key lost" : "Subject key missing";
+}
+
 function Content({ row }: { row: Row }) {
   if (!row.subjectId) return <Preview row={row} />;
   return (
     <div class="with-subject">
       <SubjectBadge row={row} />
-      {!row.erased && <Preview row={row} />}
+      {row.keyMissing ? (
+        <span title="The node reports that it cannot decrypt the value. This is not proven.">
+          <Badge tone="warning" icon="alert">
+            {describeMissingKey(row)}
+          </Badge>
+        </span>
+      ) : (
+        !row.erased && <Preview row={row} />
+      )}
     </div>
   );
 }

@@ -15,7 +15,10 @@ export function Coverage({ query, page }: { query: Query; page: Page }) {
         <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} />
       )}{" "}
       {describe(query, page)}{" "}
-      {proven && keys.some((row) => !row.proven) && "Rows with a warning sign are not verified."}
+      {proven && keys.some((row) => !row.proven) && "Rows with a warning sign are not verified."}{" "}
+      {proven &&
+        keys.some((row) => row.keyMissing) &&
+        "That a subject key is missing is only the node's claim."}{" "}
       {skipsFolders && <a href={linkTo({ ...query, provesFolders: true })}>Prove that too</a>}
     </p>
   );

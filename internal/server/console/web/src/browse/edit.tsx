@@ -8,7 +8,7 @@ import { Failure } from "../verify/verdict.js";
 import { decodeText, isJson, toBase64 } from "./formats.js";
 import { type Key, encodeText } from "./keys.js";
 import { linkTo } from "./query.js";
-import type { Row } from "./rows.js";
+import { MissingKeyError, type Row } from "./rows.js";
 import { loadValue } from "./value.js";
 
 const MAX_EDITED_BYTES = 256 << 10;
@@ -33,6 +33,7 @@ export function PutDialog(props: PutProps) {
     return text?.includes("\r") ? { subject } : { text, subject };
   }, []);
   if (value) return <PutForm {...props} initial={value.text} initialSubject={value.subject} />;
+  if (error instanceof MissingKeyError) return <PutForm {...props} initial="" />;
   if (!error) return <Loading />;
   return (
     <Dialog title="Edit the value" onClose={onClose}>

@@ -1,10 +1,20 @@
 // Turns entries that the node has listed into rows that may be shown.
 
-import { type Entry, ErasedError, InvalidArgumentError, VerificationError } from "scribe-ledger";
+import {
+  type Client,
+  type Entry,
+  ErasedError,
+  InvalidArgumentError,
+  ServerError,
+  VerificationError,
+} from "scribe-ledger";
 import type { Ledger } from "../verify/ledger.js";
 import { type Key, isSameKey } from "./keys.js";
 
-/** An entry that is ready to be shown. `proven` covers all of its fields, including `value`. */
+/**
+ * An entry that is ready to be shown. `proven` covers all of its fields, including `value`, except
+ * for `keyMissing` and `lost`, which are only the node's claim.
+ */
 export type Row = Pick<
   Entry,
   | "keyBytes"
@@ -18,6 +28,8 @@ export type Row = Pick<
   | "subject"
   | "subjectId"
   | "erased"
+  | "keyMissing"
+  | "lost"
   | "proven"
 >;
 
@@ -31,9 +43,34 @@ const MAX_RUN = 2048n;
 
 export function toRow(entry: Row, changes: Partial<Row> = {}): Row {
   const { keyBytes, seq, time, op, size, contentType, principal, value, proven } = entry;
-  const { subject, subjectId, erased } = entry;
+  const { subject, subjectId, erased, keyMissing, lost } = entry;
   const record = { keyBytes, seq, time, op, size, contentType, principal };
-  return { ...record, value, subject, subjectId, erased, proven, ...changes };
+  return { ...record, value, subject, subjectId, erased, keyMissing, lost, proven, ...changes };
+}
+
+/** The node reports that it cannot decrypt a value, because it has no intact subject key. */
+export class MissingKeyError extends Error {
+  readonly lost: boolean;
+
+  constructor(seq: bigint, lost: boolean) {
+    super(`the subject key of version ${seq} is ${lost ? "lost" : "missing"}`);
+    this.lost = lost;
+  }
+}
+
+/** Reads the value of a listed put. It can throw an `ErasedError` or a `MissingKeyError`. */
+export async function readValue(client: Client, row: Row, signal: AbortSignal) {
+  const { keyBytes: key, seq } = row;
+  try {
+    const version = await client.get(key, { seq, signal });
+    if (!version) throw new VerificationError("the node withholds the value of a listed version");
+    return version;
+  } catch (error) {
+    if (!(error instanceof ServerError && error.status === 500 && row.subjectId)) throw error;
+    // A corrupt key has the same error code as a corrupt value. Only a list distinguishes them.
+    const [listed] = await client.getMany([key], { asOf: seq, signal });
+    throw listed?.keyMissing ? new MissingKeyError(seq, listed.lost) : error;
+  }
 }
 
 /** Proves that a listed entry is in the ledger, and loads its value if that is small enough. */
@@ -46,9 +83,13 @@ export async function proveRow(
   try {
     return await proveAsListed(ledger, listed, maxValueBytes, signal);
   } catch (error) {
-    if (!(error instanceof ErasedError)) throw error;
+    const proveAs = (changes: Partial<Row>) =>
+      proveAsListed(ledger, toRow(listed, changes), maxValueBytes, signal);
+    // A list without values does not report a missing key.
+    if (error instanceof MissingKeyError) return proveAs({ keyMissing: true, lost: error.lost });
     // The subject was erased after the entry was listed.
-    return proveAsListed(ledger, toRow(listed, { erased: true }), maxValueBytes, signal);
+    if (error instanceof ErasedError) return proveAs({ erased: true });
+    throw error;
   }
 }
 
@@ -58,17 +99,18 @@ async function proveAsListed(
   maxValueBytes: number,
   signal: AbortSignal,
 ): Promise<Row> {
-  const { keyBytes: key, seq, erased } = listed;
-  const isWanted = mayReadValues && listed.op === "put" && !erased && listed.size <= maxValueBytes;
-  const read = isWanted ? (listed.value ? listed : await plain.get(key, { seq, signal })) : null;
+  const { keyBytes: key, seq, erased, keyMissing, lost } = listed;
+  const isReadable = mayReadValues && listed.op === "put" && !erased && !keyMissing;
+  const isWanted = isReadable && listed.size <= maxValueBytes;
+  const read = isWanted ? (listed.value ? listed : await readValue(plain, listed, signal)) : null;
   const value = read?.value;
-  if (isWanted && !value) throw withheldValue();
   const unproven = toRow(listed, { value, subject: read?.subject, proven: undefined });
   if (!verified) return unproven;
   try {
     const { entry } = await verified.prove(key, seq, { value, erased, signal });
     expectMatch(entry.op === listed.op && entry.size === listed.size);
-    return toRow(entry);
+    expectMatch(!keyMissing || entry.subjectId === listed.subjectId);
+    return toRow(entry, { keyMissing, lost });
   } catch (error) {
     // Browsers remove the keys "." and ".." from the URL of the proof.
     if (error instanceof InvalidArgumentError && key.length <= 2) return unproven;
@@ -113,10 +155,6 @@ export function haveSameEntries(a: Row[], b: Row[]): boolean {
 
 export function expectMatch(isMatch: boolean): void {
   if (!isMatch) throw new VerificationError("the node's list differs from its proof");
-}
-
-export function withheldValue(): Error {
-  return new VerificationError("the node withholds the value of a listed version");
 }
 
 export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {

@@ -4,9 +4,10 @@ import { ErasedError } from "scribe-ledger";
 import { Button, EmptyState, Loading, formatBytes } from "../ui/index.js";
 import { type Ledger, useLedger, useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
+import { describeMissingKey } from "./cells.js";
 import type { Key } from "./keys.js";
 import { type Page, listVersions } from "./listing.js";
-import { type Row, toRow, withheldValue } from "./rows.js";
+import { MissingKeyError, type Row, readValue, toRow } from "./rows.js";
 import { Viewer } from "./viewer.js";
 
 /** A larger value is loaded only on request. */
@@ -28,8 +29,7 @@ export async function loadVersion(
 export async function loadValue(ledger: Ledger, row: Row, signal: AbortSignal) {
   if (row.op === "delete") return { value: new Uint8Array(), subject: undefined };
   const client = (row.proven && ledger.verified) || ledger.plain;
-  const version = await client.get(row.keyBytes, { seq: row.seq, signal });
-  if (!version) throw withheldValue();
+  const version = await readValue(client, row, signal);
   return { value: version.value, subject: version.subject };
 }
 
@@ -49,9 +49,10 @@ export function Value({
     [isLoaded],
   );
   const isErased = row.erased || error instanceof ErasedError;
-  if (error && !isErased)
+  const missing = error instanceof MissingKeyError ? error : undefined;
+  if (error && !isErased && !missing)
     return <Failure title="The value could not be read" error={error} retry={reload} />;
-  if (isLoaded && !value && !isErased) return <Loading label="Reading and verifying" />;
+  if (isLoaded && !value && !error) return <Loading label="Reading and verifying" />;
   return (
     <>
       {children(value?.subject)}
@@ -63,6 +64,14 @@ export function Value({
             {row.proven
               ? "The signed ledger records the erasure of its subject."
               : "The node reports that its subject was erased."}
+          </p>
+        </EmptyState>
+      ) : missing ? (
+        <EmptyState icon="alert" title={describeMissingKey(missing)}>
+          <p>
+            The node reports that it lacks the key that decrypts this value. This is not proven, and
+            is not an erasure. An operator can restore the key from a backup with{" "}
+            <code>scribe subject restore</code>.
           </p>
         </EmptyState>
       ) : row.op === "delete" ? (
