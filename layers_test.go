@@ -111,13 +111,13 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
-			index ledger manifest merkle metricset nodeapi objstore ownership position quota request runbook sign subject system tlog vfs`,
+			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign subject system tlog vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable system tlog trust vfs`,
-		"internal/admin/backup": `archive client erasure humanize identity keybackup ledger manifest merkle node objstore
-			ownership raft segfile sign subject system tier tlog vfs`,
+		"internal/admin/backup": `archive client erasure identity keybackup ledger manifest merkle node objstore
+			ownership segfile sign subject system tier tlog vfs`,
 		"internal/admin/bulk":     "access client erasure humanize spool system tlog xlsx",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
@@ -235,11 +235,10 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
-		"embedded/open.go",                    // reads the memory limit
-		"internal/server/wiring/signing.go",   // corrects the mode of the key file
-		"internal/server/wiring/keystore.go",  // reads the master key file, which may be a pipe
-		"internal/server/admission/idle.go",   // a pipe that only wakes the network poller
-		"internal/storage/ownership/probe.go", // asks other clusters over the network
+		"embedded/open.go",                   // reads the memory limit
+		"internal/server/wiring/signing.go",  // corrects the mode of the key file
+		"internal/server/wiring/keystore.go", // reads the master key file, which may be a pipe
+		"internal/server/admission/idle.go",  // a pipe that only wakes the network poller
 	}
 	for _, f := range sourceFiles(t) {
 		if !f.isTest && !isUnder(f.name, exempt) {

@@ -24,8 +24,8 @@ type BackupOptions struct {
 	NoSubjectKeys  bool          // take the backup without the subject keys
 	Recheck        bool          // also verify what the backup already has, and replace corrupt objects
 	PruneAfter     time.Duration // if positive, delete the objects that were superseded this long ago
-	// TakeOver makes this ledger the backup's only owner. After a restore, erased keys are removed and
-	// objects are pruned only once a backup has set it.
+	// TakeOver makes this ledger the backup's only owner. A restored ledger needs it once to
+	// continue its backup. It discards the entries that only another ledger has backed up.
 	TakeOver bool
 }
 
@@ -54,7 +54,7 @@ func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptio
 	if keys.Place, err = folderURL(opts.SubjectKeysDir); err != nil {
 		return info, err
 	}
-	r, err := backup.Take(ctx, store, backup.Options{Client: c, Keys: keys, Owner: backup.OwnerOptions{TakeOver: opts.TakeOver},
+	r, err := backup.Take(ctx, store, backup.Options{Client: c, Keys: keys, TakeOver: opts.TakeOver,
 		Recheck: opts.Recheck, PruneAfter: opts.PruneAfter, Warn: func(text string) { info.Warnings = append(info.Warnings, text) }})
 	switch {
 	case errors.As(err, new(*backup.HistoryError)):
@@ -66,9 +66,6 @@ func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptio
 	}
 	if info.Entries, info.Root = r.Checkpoint.Size, r.Checkpoint.Root.String(); r.Keys != nil {
 		info.SubjectKeys = r.Keys.Keys
-	}
-	if r.KeepsFormer {
-		info.Warnings = append(info.Warnings, "the backup had another owner, so nothing is removed from it until BackupOptions.TakeOver is set")
 	}
 	return info, nil
 }

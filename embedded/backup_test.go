@@ -199,12 +199,10 @@ func TestBackupChangesOwner(t *testing.T) {
 	s.backUp(BackupOptions{})
 	r := s.restore("ada", "bob")
 	r.write("eve")
-	if info := r.backUp(BackupOptions{}); len(info.Warnings) != 1 {
-		t.Errorf("the first backup of a restored ledger: %+v", info)
-	}
 	r.erase("ada")
 	r.wantBackupError(BackupOptions{}, "TakeOver")
-	r.wantKeyFiles(r.keysDir(), 3)
+	r.wantKeyFiles(r.keysDir(), 2)
+	s.restore("ada", "bob")
 	r.backUp(BackupOptions{TakeOver: true})
 	r.wantKeyFiles(r.keysDir(), 2)
 
@@ -253,7 +251,7 @@ func TestBackupProvesConcurrentWrites(t *testing.T) {
 	r := s.restore()
 	put(t, r.Client, "later", "v")
 	wantValue(t, r.Client, "first", "v")
-	r.backUp(BackupOptions{})
+	r.backUp(BackupOptions{TakeOver: true})
 }
 
 // The backup of an idle ledger ends where its newest checkpoint does, also after a compaction.

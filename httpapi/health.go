@@ -7,7 +7,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -114,7 +113,7 @@ func (h healthHandler) getHealth(c *call) error {
 	status, body := n.health()
 	body.Region = h.opt.Region
 	if s.ClusterID != "" {
-		c.resp.head.add(ownership.ClusterTagHeader, ownership.ClusterTag(s.ClusterID))
+		c.resp.head.add(clusterTagHeader, clusterTag(s.ClusterID))
 	}
 	for _, m := range s.Members {
 		if m.NodeID == s.Leader {

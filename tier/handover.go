@@ -45,10 +45,16 @@ func (t *Daemon) checkClaim(ctx context.Context) error {
 // CheckHandover returns an error if an operator cannot give the archive to this cluster. Without
 // discard, this cluster's ledger, whose tree is given, must continue the newest publication.
 func (t *Daemon) CheckHandover(ctx context.Context, tree archive.HashReader, discard bool) error {
-	if err := t.checkClaim(ctx); err != nil || discard {
+	err := t.checkClaim(ctx)
+	if errors.Is(err, ownership.ErrUnprepared) { // a publication identifies the ledger too
+		if now, readErr := t.readLatest(ctx); readErr != nil || now.Version > 0 {
+			err = readErr
+		}
+	}
+	if err != nil || discard {
 		return err
 	}
-	err := archive.CheckContinues(ctx, t.opts.Store, t.history(tree))
+	err = archive.CheckContinues(ctx, t.opts.Store, t.history(tree))
 	if conflict, ok := errors.AsType[*archive.ConflictError](err); ok {
 		return &ownership.Error{Message: fmt.Sprintf("another cluster has published %d entries in %s, which this cluster cannot "+
 			"continue; to drop what only that cluster has published, add --discard-former", conflict.Size, conflict.Store)}

@@ -33,9 +33,8 @@ data is corrupt.`
 
 // backupCmd implements scribe backup.
 type backupCmd struct {
-	env  *environment
-	out  *printer
-	conn *connector
+	env *environment
+	out *printer
 
 	cmd  *cobra.Command
 	opts backup.Options
@@ -43,7 +42,7 @@ type backupCmd struct {
 }
 
 func newBackupCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	bc := &backupCmd{env: env, out: out, conn: run.conn, keys: keyPlaces{env: env}}
+	bc := &backupCmd{env: env, out: out, keys: keyPlaces{env: env}}
 	cmd := &cobra.Command{
 		Use:   "backup DEST",
 		Short: "Back up a running ledger to a directory or bucket",
@@ -57,9 +56,8 @@ The backup includes the keys of subjects, wrapped by the master key, and each ru
 removes those that were erased. If DEST cannot delete objects, give the keys
 another place with --subject-keys-to, or decline them.
 
-DEST belongs to the cluster that last backed up to it. A restored cluster can
-continue there if that owner has evidently stopped, but removes nothing until
-one run with --take-over.` + backupNote,
+DEST belongs to one cluster, and passes to its successor after a failover. Any
+other cluster, such as a restored one, needs one run with --take-over.` + backupNote,
 		Example: `  scribe backup ./backup
   scribe backup ./backup --recheck --prune-after 24h`,
 		Args: cobra.ExactArgs(1),
@@ -70,7 +68,7 @@ one run with --take-over.` + backupNote,
 	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "also verify what is already in DEST, and replace corrupt objects")
 	cmd.Flags().DurationVar(&bc.opts.PruneAfter, "prune-after", 0,
 		"delete segments and manifests in DEST that were superseded this long ago (default never)")
-	cmd.Flags().BoolVar(&bc.opts.Owner.TakeOver, "take-over", false,
+	cmd.Flags().BoolVar(&bc.opts.TakeOver, "take-over", false,
 		"make this cluster the only owner of DEST, and discard what another history has published there")
 	bc.keys.addFlags(cmd, "subject-keys-to", "keep the subject keys at `URL` from now on, instead of in DEST", "take this backup without the subject keys")
 	return run.withClient(cmd, bc.run)
@@ -82,9 +80,6 @@ func (bc *backupCmd) run(ctx context.Context, c *client.Client, args []string) e
 	}
 	keys, err := bc.keys.destination()
 	if err != nil {
-		return err
-	}
-	if err := bc.conn.completeOwnerOptions(&bc.opts.Owner); err != nil {
 		return err
 	}
 	store, err := bc.env.openOrCreateBucket(args[0])
@@ -109,14 +104,10 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 		CopiedBytes int64             `json:"copied_bytes"`
 		PrunedBytes int64             `json:"pruned_bytes"`
 		SubjectKeys *backup.KeyResult `json:"subject_keys,omitempty"`
-		KeepsFormer bool              `json:"keeps_former,omitempty"`
 	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes, PrunedBytes: r.PrunedBytes,
-		SubjectKeys: r.Keys, KeepsFormer: r.KeepsFormer}
+		SubjectKeys: r.Keys}
 	if !out.Signed {
 		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed; see signing.problem in /health")
-	}
-	if r.KeepsFormer {
-		opts.Warn("the backup had another owner, so nothing is pruned or removed from it; " + takeOverAdvice)
 	}
 	if bc.out.json {
 		return json.NewEncoder(bc.out.stdout).Encode(out)
@@ -236,8 +227,6 @@ func (b *backupJSON) printSummary(w io.Writer) *humanize.Printer {
 	return p
 }
 
-const takeOverAdvice = "if this cluster should be the only one that backs up there, run the command once with --take-over"
-
 func backupError(err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
@@ -246,7 +235,7 @@ func backupError(err error) error {
 		return fmt.Errorf("%w; if the endpoint is correct, this server does not support backups: upgrade it, or "+
 			"copy its cold tier with scribe tier copy", err)
 	case errors.As(err, new(*backup.HistoryError)):
-		return fmt.Errorf("%w; %s", err, takeOverAdvice)
+		return fmt.Errorf("%w; if this cluster should be the only one that backs up there, run the command once with --take-over", err)
 	case errors.Is(err, backup.ErrNoDeletion):
 		return fmt.Errorf("%w; give the keys another place with --subject-keys-to, or decline them with --no-subject-keys", err)
 	case errors.Is(err, keybackup.ErrUnavailable):

@@ -8,7 +8,6 @@ import (
 	"iter"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -113,7 +112,7 @@ func (k *keyBackup) checkDeletion(ctx context.Context) error {
 
 // copyKeys stores the subject keys that the backup lacks.
 func (t *backupRun) copyKeys(ctx context.Context, in receiver, from *sourceInfo) error {
-	if t.Owner.TakeOver { // the node sends this ledger's tombstones again
+	if t.TakeOver { // the node sends this ledger's tombstones again
 		if err := t.keys.copy.DropTombstones(ctx); err != nil {
 			return err
 		}
@@ -125,11 +124,7 @@ func (t *backupRun) copyKeys(ctx context.Context, in receiver, from *sourceInfo)
 	if err := t.keys.add(ctx, objects); err != nil {
 		return err
 	}
-	err := t.keys.copy.CheckKeyring(ctx, !t.keepsFormer)
-	if errors.Is(err, subject.ErrOtherKeyring) {
-		return &HistoryError{err}
-	}
-	return err
+	return t.keys.copy.CheckKeyring(ctx)
 }
 
 // add stores the keys among objects.
@@ -196,9 +191,8 @@ func readKeyStore(ctx context.Context, c *client.Client) iter.Seq2[subject.Objec
 	}
 }
 
-// finish runs after the publication. It removes the erased keys, and those in an earlier place. If
-// keepsFormer is set, it removes nothing, and returns an error if it should have.
-func (k *keyBackup) finish(ctx context.Context, keepsFormer bool, warn func(string)) error {
+// finish runs after the publication. It removes the erased keys, and those in an earlier place.
+func (k *keyBackup) finish(ctx context.Context, warn func(string)) error {
 	if k.result.Declined = k.Decline; k.Decline {
 		if earlier, err := k.openCopy(ctx, k.was.Place); err == nil && earlier.Len() > 0 {
 			warn(fmt.Sprintf("%s still has the subject keys of an earlier backup, and erased ones are not removed from it while they are declined",
@@ -207,14 +201,8 @@ func (k *keyBackup) finish(ctx context.Context, keepsFormer bool, warn func(stri
 		return nil
 	}
 	erased := k.copy.Erasable()
-	if keepsFormer && erased > 0 {
-		return &HistoryError{fmt.Errorf("the backup is complete, but %s still has %s, which the backup's former owner may need",
-			k.copy.Store().Name(), humanize.Count(erased, "erased subject key", "erased subject keys"))}
-	}
-	if !keepsFormer {
-		if err := k.copy.Commit(ctx); err != nil {
-			return fmt.Errorf("the backup is complete, but %w: %w", ErrNoDeletion, err)
-		}
+	if err := k.copy.Commit(ctx); err != nil {
+		return fmt.Errorf("the backup is complete, but %w: %w", ErrNoDeletion, err)
 	}
 	k.result.Store, k.result.Keys, k.result.Removed = k.copy.Store().Name(), k.copy.Len(), erased
 	if k.was.Place == k.next.Place {
@@ -223,7 +211,7 @@ func (k *keyBackup) finish(ctx context.Context, keepsFormer bool, warn func(stri
 	earlier, err := k.openCopy(ctx, k.was.Place)
 	left := 0
 	if err == nil {
-		if left = earlier.Len(); earlier.HasKeyring() && !keepsFormer {
+		if left = earlier.Len(); earlier.HasKeyring() {
 			left, err = k.copy.RemoveFrom(ctx, earlier)
 		}
 	}

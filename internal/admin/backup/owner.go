@@ -2,38 +2,20 @@ package backup
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
-	"github.com/scribe-ledger/scribe/ledger/manifest"
-	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// maxEndpointBytes keeps an owner record small.
-const maxEndpointBytes = 300
-
-// OwnerOptions determines whether a backup may use a location that another cluster has used.
-type OwnerOptions struct {
-	// TakeOver makes the ledger's cluster the only owner, even if the backup has another history.
-	TakeOver bool
-	// Endpoints returns the URLs at which the cluster responds, given its members' HTTP addresses.
-	// It may be nil.
-	Endpoints func(members []string) []string
-	// TLS has the client certificate with which another owner is asked whether it runs. It may be nil.
-	TLS *tls.Config
-}
-
-// A HistoryError reports a problem that OwnerOptions.TakeOver overrides.
+// A HistoryError reports a problem that Options.TakeOver overrides.
 type HistoryError struct{ error }
 
 func (e *HistoryError) Unwrap() error { return e.error }
@@ -61,7 +43,7 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 	claims := make([]claim, len(stores))
 	for i, store := range stores {
 		var err error
-		if claims[i], err = readClaim(ctx, store, t.Owner.TakeOver); err != nil {
+		if claims[i], err = readClaim(ctx, store, t.TakeOver); err != nil {
 			return err
 		}
 		// The record of a place that the backup already uses may have been lost.
@@ -71,13 +53,14 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 			}
 		}
 		if i == 0 && t.before != nil {
-			claims[i].inferOwner(t.before, &t.Owner)
+			claims[i].inferOwner(t.before)
 		}
 		// No flag may take the keys of another backup, whose ledger would receive this one's erasures.
-		if owner, own := claims[i].was.Cluster, &claims[0].was; i > 0 && !slices.Contains([]string{"", from.Cluster, own.Cluster, own.Previous}, owner) {
+		if owner, own := claims[i].was.Cluster, &claims[0].was; i > 0 && !slices.Contains(from.Replaced, owner) &&
+			!slices.Contains([]string{"", from.Cluster, own.Cluster, own.Previous}, owner) {
 			return fmt.Errorf("%s has the subject keys of a backup of cluster %.64s; give this backup's keys a location of their own", store.Name(), owner)
 		}
-		if err := claims[i].decide(ctx, from, &t.Owner); err != nil {
+		if err := claims[i].decide(from, t.TakeOver); err != nil {
 			return err
 		}
 	}
@@ -90,7 +73,6 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 		if err := claims[i].write(ctx); err != nil {
 			return err
 		}
-		t.keepsFormer = t.keepsFormer || claims[i].next.KeepsFormer
 	}
 	return nil
 }
@@ -159,60 +141,41 @@ func absoluteName(name string) string {
 }
 
 // inferOwner treats the cluster that published p as the owner of a backup that has no record.
-func (c *claim) inferOwner(p *archive.Published, o *OwnerOptions) {
+func (c *claim) inferOwner(p *archive.Published) {
 	signing, err := sign.Decode(p.State.Setting("signing"))
 	if c.was.Cluster != "" || err != nil || signing == nil {
 		return
 	}
 	c.was.Ledger, c.was.Cluster, c.isInferred = p.Identity.LedgerID, signing.Cluster, true
-	if o.Endpoints != nil {
-		c.was.Endpoints = o.Endpoints(httpAddrs(p.State))
-	}
-}
-
-// httpAddrs returns the HTTP addresses of a state's members.
-func httpAddrs(s *manifest.State) (addrs []string) {
-	members, _ := raft.ParseMembership(s.Members) // only a search for the cluster uses them
-	for _, m := range members.Members {
-		addrs = append(addrs, m.HTTPAddr)
-	}
-	return addrs
 }
 
 // decide sets the record with which the cluster of from owns the store, or returns the reason why it
 // must not.
-func (c *claim) decide(ctx context.Context, from *sourceInfo, o *OwnerOptions) error {
-	was := &c.was
-	c.next = ownership.Record{Kind: ownership.Backup, Ledger: from.LedgerID, Cluster: from.Cluster, Previous: was.Previous,
-		KeepsFormer: was.KeepsFormer && !o.TakeOver, IsReader: from.MayBeCopy}
-	if o.Endpoints != nil {
-		urls := slices.DeleteFunc(o.Endpoints(from.members), func(url string) bool { return len(url) > maxEndpointBytes })
-		c.next.Endpoints = slices.Compact(slices.Sorted(slices.Values(urls[:min(len(urls), ownership.MaxEndpoints)])))
-		c.next.Place, _ = os.Hostname() // for the loopback endpoints
-	}
-	isOther := was.Cluster != "" && was.Cluster != from.Cluster
+func (c *claim) decide(from *sourceInfo, takeOver bool) error {
+	was, name := &c.was, c.store.Name()
+	c.next = ownership.Record{Kind: ownership.Backup, Ledger: from.LedgerID, Cluster: from.Cluster, Previous: was.Previous, IsReader: from.IsReader}
+	isOther := was.Cluster != from.Cluster
 	if isOther {
-		c.next.Previous, c.next.KeepsFormer = was.Cluster, !o.TakeOver
+		c.next.Previous = was.Cluster
 	}
 	switch {
 	case was.Cluster != "" && was.Ledger != from.LedgerID:
-		return fmt.Errorf("%s is the backup location of ledger %.64s, and not of ledger %.64s; use another location", c.store.Name(), was.Ledger, from.LedgerID)
-	case o.TakeOver:
+		return fmt.Errorf("%s is the backup location of ledger %.64s, and not of ledger %.64s; use another location", name, was.Ledger, from.LedgerID)
+	case was.Cluster == "", takeOver:
 		return nil
-	case from.NotOwner != "" && isOther, from.MayBeCopy && was.Cluster != "" && !was.IsReader: // a copy may have a backup of its own
-		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this cluster may be a copy of it: %.500s", c.store.Name(), was.Cluster, from.NotOwner)}
-	case isOther:
-		if err := was.CheckGone(ctx, from.Cluster, o.TLS); err != nil {
-			return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, which %w", c.store.Name(), was.Cluster, err)}
-		}
+	case isOther && !slices.Contains(from.Replaced, was.Cluster):
+		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this is cluster %.64s", name, was.Cluster, from.Cluster)}
+	case isOther && from.NotOwner != "", from.IsReader && !was.IsReader: // a reader may have a backup of its own
+		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this cluster is not the only owner of its stores: %.500s", name, was.Cluster, from.NotOwner)}
+	case was.KeepsFormer && !slices.Contains(from.Replaced, was.Previous): // only earlier versions set it
+		return &HistoryError{fmt.Errorf("%s was taken from cluster %.64s without an operator's command", name, was.Previous)}
 	}
 	return nil
 }
 
 // write stores the record if it has changed.
 func (c *claim) write(ctx context.Context) error {
-	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader &&
-		c.was.Place == c.next.Place && slices.Equal(c.was.Endpoints, c.next.Endpoints) {
+	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader {
 		return nil
 	}
 	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {

@@ -95,7 +95,6 @@ func (r receiver) readPublication(from *sourceInfo) (p archive.Publication, err 
 	if p.State, err = manifest.Decode(b); err != nil {
 		return p, retryf("the node's manifest: %w", err)
 	}
-	from.members = httpAddrs(p.State)
 	return p, nil
 }
 

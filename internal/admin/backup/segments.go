@@ -17,7 +17,7 @@ import (
 
 // scanStore reads the store's latest publication and lists its segments.
 func (t *backupRun) scanStore(ctx context.Context) (err error) {
-	if _, err := readClaim(ctx, t.store, t.Owner.TakeOver); err != nil {
+	if _, err := readClaim(ctx, t.store, t.TakeOver); err != nil {
 		return err
 	}
 	t.before, err = readPublished(ctx, t.store)

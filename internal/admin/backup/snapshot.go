@@ -41,12 +41,12 @@ type sourceInfo struct {
 	// Archive and KeyStore are the names of the node's stores.
 	Archive  string `json:"archive,omitempty"`
 	KeyStore string `json:"key_store,omitempty"`
-	// NotOwner is set if the node may not change one of its stores. It is the reason.
-	NotOwner  string `json:"not_owner,omitempty"`
-	MayBeCopy bool   `json:"may_be_copy,omitempty"` // the owner of that store has the same cluster ID
-	HasKeys   bool   `json:"has_keys,omitempty"`    // the snapshot has the subject keys
-
-	members []string // their HTTP addresses, from the manifest
+	// NotOwner and IsReader are as in node.Stores.
+	NotOwner string `json:"not_owner,omitempty"`
+	IsReader bool   `json:"may_be_copy,omitempty"`
+	// Replaced lists the clusters that Cluster has succeeded by failovers.
+	Replaced []string `json:"replaced,omitempty"`
+	HasKeys  bool     `json:"has_keys,omitempty"` // the snapshot has the subject keys
 }
 
 // Open seals pending client writes and returns a snapshot of everything the node had applied. It
@@ -60,7 +60,7 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(), canSplit: n.FeatureLevel() >= identity.LevelStores}
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
-		MayBeCopy: stores.MayBeCopy}
+		IsReader: stores.IsReader, Replaced: n.ReplacedClusters()}
 	if s.state.TreeSize > 0 {
 		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
 	}

@@ -31,7 +31,8 @@ var ErrEmpty = errors.New("the ledger has no entries yet, so there is nothing to
 type Options struct {
 	Client *client.Client // of the ledger; required
 	Keys   KeyOptions
-	Owner  OwnerOptions
+	// TakeOver makes the ledger's cluster the owner, even if the backup has another owner or history.
+	TakeOver bool
 	// PruneAfter, if positive, deletes the objects that have been superseded for that long.
 	PruneAfter time.Duration
 	// Scratch creates a temporary file, for the new leaf hashes and for each segment in turn. The
@@ -55,8 +56,6 @@ type Result struct {
 	Bytes              int64 // their total size
 	PrunedBytes        int64
 	Keys               *KeyResult // nil if the ledger has no subjects
-	// KeepsFormer indicates that nothing is removed until a backup sets OwnerOptions.TakeOver.
-	KeepsFormer bool
 }
 
 // backupRun is the state of one call to Take.
@@ -72,9 +71,7 @@ type backupRun struct {
 	objects map[string]manifest.Object
 	parts   map[string]bool // true for the window parts in the store, by name
 	keys    keyBackup
-	// keepsFormer is set if the backup or its keys were taken from a cluster that may still need them.
-	keepsFormer bool
-	result      Result
+	result  Result
 }
 
 // Take updates the backup in store to include every write acknowledged before the call. After an
@@ -123,15 +120,15 @@ func (t *backupRun) publish(ctx context.Context) error {
 	}
 }
 
-// removeObsolete removes erased keys and prunes the backup, unless a former owner may need either.
+// removeObsolete removes erased keys and prunes the backup.
 func (t *backupRun) removeObsolete(ctx context.Context) (err error) {
 	if keybackup.HasSubjects(t.result.State) {
 		t.result.Keys = &t.keys.result
-		if err := t.keys.finish(ctx, t.keepsFormer, t.Warn); err != nil {
+		if err := t.keys.finish(ctx, t.Warn); err != nil {
 			return err
 		}
 	}
-	if t.result.KeepsFormer = t.keepsFormer; t.keepsFormer || t.PruneAfter <= 0 {
+	if t.PruneAfter <= 0 {
 		return nil
 	}
 	if t.result.PrunedBytes, err = prune(ctx, t.store, t.result.Published, t.PruneAfter); err != nil {
@@ -142,7 +139,7 @@ func (t *backupRun) removeObsolete(ctx context.Context) (err error) {
 
 // publishedSize returns the number of entries in the publication that a snapshot must extend.
 func (t *backupRun) publishedSize() uint64 {
-	if t.before == nil || t.Owner.TakeOver {
+	if t.before == nil || t.TakeOver {
 		return 0
 	}
 	return t.before.State.TreeSize
@@ -196,7 +193,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	if err := t.deleteBroken(ctx, &p); err != nil {
 		return err
 	}
-	if t.Owner.TakeOver {
+	if t.TakeOver {
 		if err := t.retry.Do(ctx, func(ctx context.Context) error { return rewind(ctx, t.store, p) }); err != nil {
 			return err
 		}
@@ -223,7 +220,7 @@ func (t *backupRun) request() client.BackupRequest {
 			r.Objects = append(r.Objects, name)
 		}
 	}
-	t.keys.request(&r, t.Owner.TakeOver)
+	t.keys.request(&r, t.TakeOver)
 	return r
 }
 

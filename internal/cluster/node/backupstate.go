@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -75,10 +76,10 @@ func (n *Node) captureState(ctx context.Context) (*ledger.Held, error) {
 // Stores names a node's stores, so that a backup is not written into one of them.
 type Stores struct {
 	Archive, KeyStore string // empty if the node has none
-	// NotOwner is the reason why this node may not change one of them, or "". MayBeCopy indicates that
-	// its owner has this cluster's ID.
-	NotOwner  string
-	MayBeCopy bool
+	// NotOwner is the reason why this cluster is not proven to be their only owner, or "". IsReader
+	// indicates that one of them has another owner, which may be a copy of this cluster.
+	NotOwner string
+	IsReader bool
 }
 
 // DescribeStores returns the node's stores. It waits while their owner is undecided.
@@ -90,9 +91,18 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 		s.KeyStore = k.Objects.Name()
 	}
 	for _, k := range n.owners.all {
-		if rejected, ok := errors.AsType[*ownership.Error](ownership.Await(ctx, k.CheckRecent)); ok {
-			s.NotOwner, s.MayBeCopy = rejected.Message, s.MayBeCopy || k.State().Record.Cluster == n.ClusterID()
+		if err := ownership.Await(ctx, k.CheckRecent); err != nil {
+			owner := k.State().Record.Cluster
+			s.NotOwner = err.Error()
+			s.IsReader = s.IsReader || owner != "" && (owner != n.ClusterID() || errors.As(err, new(*ownership.Error)))
+		} else if k.State().Record.KeepsFormer && s.NotOwner == "" { // as after a void failover
+			s.NotOwner = fmt.Sprintf("the %s %s keeps the data of a former owner; %s", k.Kind().Noun(), k.StoreName(), ownership.DiscardAdvice)
 		}
 	}
 	return s
+}
+
+// ReplacedClusters returns the clusters that this one has succeeded by failovers alone, newest first.
+func (n *Node) ReplacedClusters() []string {
+	return identity.Replaced(n.ClusterID(), append([]*identity.Failover{n.failover.Failover()}, n.failover.EarlierFailovers()...))
 }

@@ -151,9 +151,9 @@ func (c *Copy) replace(ctx context.Context, o Object) error {
 	return c.store.put(ctx, o.Name, o.Content)
 }
 
-// CheckKeyring returns an error unless c holds the keyring that Add received. With replace, it
-// overwrites a different one of the same name. It always overwrites a corrupt one.
-func (c *Copy) CheckKeyring(ctx context.Context, replace bool) error {
+// CheckKeyring returns an error unless c holds the keyring that Add received. It overwrites
+// a different or corrupt one of the same name.
+func (c *Copy) CheckKeyring(ctx context.Context) error {
 	if c.keyring.Name == "" {
 		return fmt.Errorf("%w: it has no keyring", ErrInvalidBackup)
 	}
@@ -161,16 +161,11 @@ func (c *Copy) CheckKeyring(ctx context.Context, replace bool) error {
 	switch {
 	case err == nil && bytes.Equal(content, c.keyring.Content):
 		return nil
-	case err == nil && !replace:
-		return c.store.wrapError(ErrOtherKeyring)
 	case err != nil && !isCorrupt(err):
 		return err
 	}
 	return c.replace(ctx, c.keyring)
 }
-
-// ErrOtherKeyring indicates that a backup has another keyring of the same version as the ledger's.
-var ErrOtherKeyring = errors.New("its keyring differs from this ledger's")
 
 // Erasable returns the number of keys that Commit would remove.
 func (c *Copy) Erasable() (n int) {

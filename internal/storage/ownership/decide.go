@@ -27,6 +27,9 @@ func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, e
 			return r, err // it offers a restore, since another ledger's archive cannot be taken
 		}
 		return r, k.rejectedError(&r, "which has another ledger")
+	case r.Kind == Backup:
+		return r, &Error{Message: fmt.Sprintf("the archive %s is the backup location of cluster %.64s, so this cluster only reads it; %s",
+			k.StoreName(), r.Cluster, TakeAdvice)}
 	case k.isOwn(&r) && role == Leading && k.host.Now().Sub(k.wroteAt) >= k.opts.Period/2:
 		return k.write(ctx, r, r)
 	case k.isOwn(&r):
@@ -42,7 +45,7 @@ func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, e
 }
 
 // isUsable reports whether a store with the given use can serve this Keeper. A restored ledger can
-// continue in its backup.
+// continue in its backup, after Take.
 func (k *Keeper) isUsable(kind Kind) bool {
 	return kind == k.opts.Kind || kind == Backup && k.opts.Kind == Archive
 }
@@ -66,7 +69,7 @@ func (k *Keeper) hasRunIn(r *Record, role Role) bool {
 			was.Place != "" && was.Place == k.host.Machine.Place && k.host.IsOnDataDisk(k.StoreName()) && k.checkPosition(r) == nil
 	}
 	hasWaited := role == Leading || !k.waitingSince.IsZero() && k.host.Now().Sub(k.waitingSince) >= k.opts.Period
-	return r.Cluster == k.host.ClusterID && r.Kind != Backup &&
+	return r.Cluster == k.host.ClusterID &&
 		(r.Node == k.host.NodeID && isThisMachine(r.Machine) || hasWaited && k.watch.Session == r.Session && isThisMachine(k.watch.Machine))
 }
 
@@ -112,7 +115,7 @@ func (k *Keeper) create(ctx context.Context, none Record, role Role) (Record, er
 
 // contest handles a record of this ledger that another cluster, or a copy of this one, has written.
 func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, error) {
-	isCopy := r.Cluster == k.host.ClusterID && r.Kind != Backup
+	isCopy := r.Cluster == k.host.ClusterID
 	isVoid, hasReplaced := k.host.IsVoid(r.Cluster), k.host.HasReplaced(r.Cluster)
 	// A member that ran beside the owner is no copy, so its failover is real unless it was removed.
 	isSuccessor := hasReplaced && (r.Members == nil || slices.Contains(r.Members, k.host.Instance)) &&
@@ -135,12 +138,6 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	}
 	if role != Leading || !isExpired && !isSuccessor && !isVoid {
 		return r, k.waitingError()
-	}
-	if r.Kind == Backup {
-		if err := r.CheckGone(ctx, k.host.ClusterID, nil); err != nil {
-			k.watch.IsReader = errors.Is(err, ErrRunning)
-			return r, k.rejectedError(&r, "which backs up there and "+err.Error())
-		}
 	}
 	next := k.takenFrom(&r, !isSuccessor)
 	now, err := k.write(ctx, r, next)

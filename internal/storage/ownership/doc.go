@@ -16,6 +16,5 @@
 //     an operator clears it, nothing that the previous owner may reference is deleted.
 //   - No decision compares the clocks of two machines.
 //
-// Only Record.CheckGone starts goroutines, and it waits for them.
 // The methods of Keeper and Sessions are safe for concurrent use.
 package ownership

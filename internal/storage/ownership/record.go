@@ -56,13 +56,11 @@ type Record struct {
 	KeepsFormer bool      `json:"keeps_former,omitempty"`
 	Since       time.Time `json:"since,omitzero"`
 
-	// Endpoints are the URLs at which the owner of a backup location responded at its last backup.
-	Endpoints []string `json:"endpoints,omitempty"`
-	// IsReader indicates that it did not own its archive or key store then.
+	// IsReader indicates that the owner of a backup location did not own its archive or key store at
+	// its last backup.
 	IsReader bool `json:"reader,omitempty"`
 
-	// The remaining fields describe a running owner, so a backup location has none of them but Place,
-	// which is the name of the host that made the backup.
+	// The remaining fields describe a running owner, so a backup location has none of them.
 
 	Session Session `json:"session,omitempty,string"`
 	// LeaseMillis is how long the record must stay unchanged before the owner counts as absent.

@@ -58,7 +58,7 @@ func newOwnerWatch(host *Host, opts Options) ownerWatch {
 // unchanged for its lease.
 func (w *ownerWatch) observe(r *Record) (isExpired bool) {
 	if isSame := r.Session == w.last.Session && r.Cluster == w.last.Cluster; !isSame || r.Version != w.last.Version {
-		w.IsReader = w.IsReader || isSame && r.Kind != Backup && !r.Stopped
+		w.IsReader = w.IsReader || isSame && !r.Stopped
 		w.last, w.lastAt = *r, w.host.Now()
 	}
 	if w.IsReader {

@@ -254,9 +254,11 @@ func TestBackupLifecycle(t *testing.T) {
 		t.Fatal("the backup has changed")
 	}
 
-	place.wantExit(t, 1, "is running at "+s.url(""), of(r)...)
 	s.stop()
-	if next := place.runJSON(t, of(r)...); next.Copied != 2 {
+	if place.wantExit(t, 1, "--take-over", of(r)...); !maps.Equal(before, fingerprintDir(t, folder)) {
+		t.Fatal("a restored ledger changed the backup of a stopped owner")
+	}
+	if next := place.runJSON(t, of(r, "--take-over")...); next.Copied != 2 {
 		t.Errorf("extending the backup from the restored ledger: %+v", next)
 	}
 	before = fingerprintDir(t, folder)

@@ -68,7 +68,7 @@ func TestRehearsalCannotUseProductionsStores(t *testing.T) {
 
 	r := start(t, options{dir: dir, env: env})
 	r.get("/v1/kv/ada").wantBody("of ada")
-	place.wantExit(t, 1, "may be a copy", "backup", place.url, "--endpoint", r.url(""))
+	place.wantExit(t, 1, "--take-over", "backup", place.url, "--endpoint", r.url(""))
 	place.runJSON(t, "backup", place.url)
 	own := t.TempDir()
 	for range 2 {
@@ -81,7 +81,7 @@ func TestRehearsalCannotUseProductionsStores(t *testing.T) {
 
 	// A rehearsal that continues in the backup, or that erases and backs up on its own.
 	inBackup := start(t, options{env: []string{env[0], "SCRIBE_TIER_DIR=" + place.url}, args: []string{"--restore-from", place.url}})
-	if out := inBackup.cli(1, "tier"); !strings.Contains(out, "belongs to cluster "+s.clusterID()) {
+	if out := inBackup.cli(1, "tier"); !strings.Contains(out, "is the backup location of cluster "+s.clusterID()) {
 		t.Errorf("a rehearsal's tiering in production's backup: %s", out)
 	}
 	place.runJSON(t, "backup", place.url)
@@ -114,6 +114,9 @@ func TestBackupThatBecomesAnArchiveKeepsNoKeys(t *testing.T) {
 			return ""
 		})
 	}
+	r.awaitTierProblem("scribe store take")
+	await(false, 1)
+	r.cli(0, "store", "take", "--yes")
 	await(true, 1)
 	r.cli(0, "store", "take", "--discard-former", "--yes")
 	await(false, 0)

@@ -116,7 +116,7 @@ func TestBackupPage(t *testing.T) {
 	rehearsal := d.launch("rehearsal", lines[2], 1)
 	d.awaitReady("10.1.0.1")
 	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "scribe erase person-1 --yes")...)
-	if out, err := d.command("rehearsal", nightly[0]).CombinedOutput(); err == nil || !strings.Contains(string(out), "is running at") {
+	if out, err := d.command("rehearsal", nightly[0]).CombinedOutput(); err == nil || !strings.Contains(string(out), "--take-over") {
 		t.Fatalf("production's job against the rehearsal: %v\n%s", err, out)
 	}
 	rehearsal.kill()

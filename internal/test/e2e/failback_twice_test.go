@@ -16,9 +16,16 @@ func TestFailbackAfterTwoFailovers(t *testing.T) {
 	env := []string{"SCRIBE_ENDPOINT=" + ap.url("")}
 	order := func(p *peer) { p.do("PUT", "/v1/kv/order", []byte("pending"), "Idempotency-Key", "17").wantStatus(201) }
 
+	backups := []string{t.TempDir(), t.TempDir(), t.TempDir()}
+	eu.put("first", "v")
+	for _, dir := range backups {
+		untilOK(t, nil, "backup", dir, "--endpoint", eu.url(""))
+	}
+
 	w.setLinksOf("eu", condition{cut: true})
 	eu.put("only-eu", "v")
 	order(eu)
+	untilOK(t, nil, "backup", backups[2], "--endpoint", eu.url(""))
 	eu.kill()
 	untilOK(t, []string{"SCRIBE_ENDPOINT=" + us.url("")}, "region", "failover", "--to", "us", "--yes")
 	w.awaitReady(us, ap)
@@ -30,6 +37,8 @@ func TestFailbackAfterTwoFailovers(t *testing.T) {
 	w.awaitReady(ap)
 	order(ap)
 	ap.put("order", "paid")
+	wantOutput(t, env, 0, "backup --prune-after 1ms "+backups[0])
+	wantOutput(t, env, 1, "backup "+backups[2], "--take-over") // it has the lost writes
 	if _, out, _ := run(t, env, "scribe", "doctor"); !strings.Contains(out, "node 1 at") || !strings.Contains(out, "node 2 at") {
 		t.Errorf("doctor does not name both lost voters:\n%s", out)
 	}
@@ -51,6 +60,9 @@ func TestFailbackAfterTwoFailovers(t *testing.T) {
 		eu.do("GET", "/v1/kv/"+key, nil).wantBody(value)
 	}
 	eu.awaitVoters(map[uint64]bool{eu.id: true, us.id: false, ap.id: false})
+	for _, dir := range backups[:2] {
+		wantOutput(t, nil, 0, "backup "+dir+" --endpoint "+eu.url(""))
+	}
 }
 
 // TestFailbackOfAReplicaAlone returns a replica that missed a failover whose voter is gone.
