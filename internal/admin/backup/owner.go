@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +15,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
+
+// maxArchives keeps an owner record small.
+const maxArchives = 32
 
 // A HistoryError reports a problem that Options.TakeOver overrides.
 type HistoryError struct{ error }
@@ -158,6 +162,15 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 	if isOther {
 		c.next.Previous = was.Cluster
 	}
+	c.next.Archives = map[uint64]string{}
+	if !isOther && !takeOver && len(was.Archives) < maxArchives {
+		maps.Copy(c.next.Archives, was.Archives)
+	}
+	archive := fmt.Sprintf("%.300s", from.Archive)
+	if from.IsArchiveShared {
+		c.next.Archives[from.NodeID] = archive
+	}
+	formerArchive, hadArchive := was.Archives[from.NodeID]
 	switch {
 	case was.Cluster != "" && was.Ledger != from.LedgerID:
 		return fmt.Errorf("%s is the backup location of ledger %.64s, and not of ledger %.64s; use another location", name, was.Ledger, from.LedgerID)
@@ -167,6 +180,8 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this is cluster %.64s", name, was.Cluster, from.Cluster)}
 	case isOther && from.NotOwner != "", from.IsReader && !was.IsReader: // a reader may have a backup of its own
 		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this cluster is not the only owner of its stores: %.500s", name, was.Cluster, from.NotOwner)}
+	case !isOther && hadArchive && formerArchive != archive:
+		return &HistoryError{fmt.Errorf("%s belongs to a cluster with the archive %s, so this one may be a copy of its disks", name, formerArchive)}
 	case was.KeepsFormer && !slices.Contains(from.Replaced, was.Previous): // only earlier versions set it
 		return &HistoryError{fmt.Errorf("%s was taken from cluster %.64s without an operator's command", name, was.Previous)}
 	}
@@ -175,7 +190,8 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 
 // write stores the record if it has changed.
 func (c *claim) write(ctx context.Context) error {
-	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader {
+	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader &&
+		maps.Equal(c.was.Archives, c.next.Archives) {
 		return nil
 	}
 	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {

@@ -9,6 +9,7 @@ import (
 
 func TestWhoMayBackUp(t *testing.T) {
 	const earlier = `,"previous":"z","keeps_former":true,"endpoints":["https://10.0.0.1:8001"],"place":"host"`
+	const archives = `,"archives":{"1":"s3://production"}`
 	for name, c := range map[string]struct {
 		fields    string // of cluster a's record
 		from      sourceInfo
@@ -18,6 +19,10 @@ func TestWhoMayBackUp(t *testing.T) {
 		"owner, archive unreachable":      {"", sourceInfo{Cluster: "a", NotOwner: "timeout"}, true},
 		"owner, stores taken":             {"", sourceInfo{Cluster: "a", NotOwner: "taken", IsReader: true}, false},
 		"reader with its own backup":      {`,"reader":true`, sourceInfo{Cluster: "a", NotOwner: "taken", IsReader: true}, true},
+		"owner with its archive":          {archives, sourceInfo{Cluster: "a", NodeID: 1, Archive: "s3://production", IsArchiveShared: true}, true},
+		"member with another mount":       {archives, sourceInfo{Cluster: "a", NodeID: 2, Archive: "dir:/mnt", IsArchiveShared: true}, true},
+		"copy with its own archive":       {archives, sourceInfo{Cluster: "a", NodeID: 1, Archive: "s3://staging", IsArchiveShared: true}, false},
+		"copy without an archive":         {archives, sourceInfo{Cluster: "a", NodeID: 1}, false},
 		"restore":                         {"", sourceInfo{Cluster: "b"}, false},
 		"predecessor":                     {`,"previous":"z"`, sourceInfo{Cluster: "z"}, false},
 		"successor":                       {"", sourceInfo{Cluster: "c", Replaced: []string{"b", "a"}}, true},

@@ -76,6 +76,8 @@ func (n *Node) captureState(ctx context.Context) (*ledger.Held, error) {
 // Stores names a node's stores, so that a backup is not written into one of them.
 type Stores struct {
 	Archive, KeyStore string // empty if the node has none
+	NodeID            uint64
+	IsArchiveShared   bool // the archive is outside the data directory
 	// NotOwner is the reason why this cluster is not proven to be their only owner, or "". IsReader
 	// indicates that one of them has another owner, which may be a copy of this cluster.
 	NotOwner string
@@ -87,6 +89,7 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 	if t := n.opts.Tier; t != nil && !t.Backup {
 		s.Archive = t.Store.Name()
 	}
+	s.NodeID, s.IsArchiveShared = n.opts.NodeID, n.owners.archive != nil
 	if k := n.opts.KeyStore; k != nil {
 		s.KeyStore = k.Objects.Name()
 	}

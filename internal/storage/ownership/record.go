@@ -59,6 +59,9 @@ type Record struct {
 	// IsReader indicates that the owner of a backup location did not own its archive or key store at
 	// its last backup.
 	IsReader bool `json:"reader,omitempty"`
+	// Archives names the archive of each member that has backed up to a backup location. A copy of a
+	// member's disk has its ids, but must have another archive to own one.
+	Archives map[uint64]string `json:"archives,omitempty"`
 
 	// The remaining fields describe a running owner, so a backup location has none of them.
 
