@@ -60,6 +60,8 @@ type KeyStoreRestore struct {
 	Held     int `json:"held"`
 	// Missing counts the keys that values need, and that the key store still lacks.
 	Missing int `json:"missing,omitempty"`
+	// Rejected counts the keys of the backup that are corrupt or belong to another key store.
+	Rejected int `json:"rejected,omitempty"`
 }
 
 // RestoreKeyStore adds the objects of a backup to the key store, except for erased keys. It then
@@ -69,6 +71,7 @@ func (c *Client) RestoreKeyStore(ctx context.Context, backup io.Reader) (out Key
 	flush := func() error {
 		var part KeyStoreRestore
 		err := c.postErasure(ctx, keyStorePath+"restore", batch, true, &part)
+		out.Rejected += part.Rejected
 		out.Restored, out.Skipped, batch = out.Restored+part.Restored, out.Skipped+part.Skipped, batch[:0]
 		return err
 	}

@@ -315,3 +315,24 @@ func TestBackupSharesTheIdempotencyWindow(t *testing.T) {
 	}
 	s.backUp(BackupOptions{})
 }
+
+func TestBackupWithAnotherKeyringChangesNothing(t *testing.T) {
+	s := newBackupSite(t)
+	s.write("ada")
+	s.backUp(BackupOptions{})
+	owner, err := os.ReadFile(filepath.Join(s.dest, "owner"))
+	testkit.NoError(t, err)
+
+	staging := &backupSite{t: t, dir: t.TempDir(), dest: s.dest}
+	_, err = Restore(t.Context(), s.dest, staging.dir, RestoreOptions{NoSubjectKeys: true})
+	testkit.NoError(t, err)
+	staging.Client = mustOpen(t, staging.dir, WithMasterKeyFile(s.master))
+	_, err = staging.RecordKeyLoss(t.Context(), client.KeyLossOptions{WholeStore: true})
+	testkit.NoError(t, err)
+	staging.write("bob")
+	staging.wantBackupError(BackupOptions{}, "belongs to cluster")
+	s.wantKeyFiles(s.keysDir(), 1)
+	if now, err := os.ReadFile(filepath.Join(s.dest, "owner")); err != nil || string(now) != string(owner) {
+		t.Errorf("the owner changed to %s, %v", now, err)
+	}
+}

@@ -172,14 +172,15 @@ func (h subjectHandler) restoreKeyStore(c *call) error {
 	}
 	ctx, cancel := h.untilShutdown(c)
 	defer cancel()
-	restored, err := keys.Restore(ctx, objects...)
+	result, err := keys.Restore(ctx, objects...)
 	if err != nil {
 		return err
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Restored int `json:"restored"`
 		Skipped  int `json:"skipped"`
-	}{restored, len(objects) - restored})
+		Rejected int `json:"rejected,omitempty"`
+	}{result.Restored, len(objects) - result.Restored - result.Rejected, result.Rejected})
 }
 
 func readKeyStoreObjects(c *call) (objects []subject.Object, err error) {

@@ -2027,6 +2027,7 @@ components:
       properties:
         restored: {type: integer, format: int64, minimum: 0}
         skipped: {type: integer, format: int64, minimum: 0}
+        rejected: {type: integer, format: int64, minimum: 0, description: The keys that are corrupt or belong to another key store.}
     KeyStoreSwept:
       type: object
       required: [live, destroyed, recorded, held]

@@ -98,6 +98,10 @@ BACKUP is the directory or bucket of scribe backup, whose subject keys are used.
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
+		if r.Rejected > 0 {
+			fmt.Fprintf(out.stderr, "scribe: rejected %s of the backup as corrupt or from another key store\n",
+				humanize.Count(r.Rejected, "key", "keys"))
+		}
 		if r.Held > 0 {
 			fmt.Fprintf(out.stderr, "scribe: legal holds prevent %s that the key store records; see scribe subject list\n",
 				humanize.Count(r.Held, "erasure", "erasures"))

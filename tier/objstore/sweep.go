@@ -42,6 +42,9 @@ type SweepOptions struct {
 	Age time.Duration
 	// Pages limits the list requests per call, each of up to MaxListed entries. The default is 16.
 	Pages int
+	// StoreTime, if set, is a time that the store's clock has passed. Sweep then measures ages from
+	// it, and writes no object to read that clock.
+	StoreTime time.Time
 	// Nonce names the object used to read the store's clock. The default is random.
 	Nonce func() uint64
 	// Now is the local clock, used only to measure elapsed time. The default is the system clock.
@@ -160,6 +163,9 @@ func (s *sweep) recordOutcome(ctx context.Context, err error) error {
 // storeTime reads the store's clock from a temporary object, so that ages do not depend on node
 // clocks.
 func (s *sweep) storeTime(ctx context.Context) (time.Time, error) {
+	if !s.opts.StoreTime.IsZero() {
+		return s.opts.StoreTime, nil
+	}
 	if c := s.at.clock; !c.store.IsZero() {
 		if passed := s.opts.Now().Sub(c.local); 0 <= passed && passed < clockReadingTTL {
 			return c.store.Add(passed), nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -55,12 +56,13 @@ func (k *keyBackup) open(ctx context.Context, recheck bool) (err error) {
 	if k.was, err = keybackup.ReadRecord(ctx, k.backup); err != nil {
 		return err
 	}
-	k.next = keybackup.Record{Place: k.was.Place, Declined: k.Decline}
+	k.next = keybackup.Record{Place: k.was.Place, Declined: k.Decline, Former: k.was.Former}
 	if k.Decline {
 		return nil
 	}
-	if k.Place != "" {
+	if k.Place != "" && k.Place != k.was.Place {
 		k.next.Place = k.Place
+		k.next.Former = slices.DeleteFunc(append(slices.Clone(k.was.Former), k.was.Place), func(place string) bool { return place == k.Place })
 	}
 	k.copy, k.openErr = k.openCopy(ctx, k.next.Place)
 	if k.openErr != nil || !recheck || !k.copy.HasKeyring() {
@@ -205,23 +207,5 @@ func (k *keyBackup) finish(ctx context.Context, warn func(string)) error {
 		return fmt.Errorf("the backup is complete, but %w: %w", ErrNoDeletion, err)
 	}
 	k.result.Store, k.result.Keys, k.result.Removed = k.copy.Store().Name(), k.copy.Len(), erased
-	if k.was.Place == k.next.Place {
-		return nil
-	}
-	earlier, err := k.openCopy(ctx, k.was.Place)
-	left := 0
-	if err == nil {
-		if left = earlier.Len(); earlier.HasKeyring() {
-			left, err = k.copy.RemoveFrom(ctx, earlier)
-		}
-	}
-	if err != nil || left > 0 {
-		store, _ := keybackup.Opener(nil).Store(k.backup, "")
-		place := k.was.Place
-		if place == "" {
-			place = store.Name()
-		}
-		warn(fmt.Sprintf("the subject keys have moved, but %s may still have some; no erasure reaches them there, so delete them", place))
-	}
-	return nil
+	return k.clearFormerPlaces(ctx, warn)
 }

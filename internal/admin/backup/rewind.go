@@ -3,19 +3,60 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
+// checkRewind returns an error if a take-over has to discard a publication that the store cannot delete.
+func (t *backupRun) checkRewind(ctx context.Context, p archive.Publication) error {
+	if !t.TakeOver || t.before == nil {
+		return nil
+	}
+	err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.CheckContinues(ctx, t.store, historyOf(p)) })
+	if !errors.As(err, new(*archive.ConflictError)) {
+		return err
+	}
+	if hasObjectLock(ctx, t.store) {
+		return cannotRewindError(t.store, errors.New("it has Object Lock"))
+	}
+	err = t.retry.Do(ctx, func(ctx context.Context) error {
+		const probe = objstore.ScratchPrefix + "take-over" // a store that cannot delete keeps only one
+		if _, err := t.store.Put(ctx, probe, objstore.BytesBody(nil), objstore.PutOptions{}); err != nil && !errors.Is(err, objstore.ErrExists) {
+			return err
+		}
+		return t.store.Delete(ctx, probe)
+	})
+	if errors.Is(err, objstore.ErrLocked) || errors.Is(err, objstore.ErrAccessDenied) {
+		return cannotRewindError(t.store, err)
+	}
+	return err
+}
+
+func cannotRewindError(store objstore.Store, cause error) error {
+	return fmt.Errorf("%s has another history, which cannot be discarded: %w; back up to a new location, with a new place for any subject keys",
+		store.Name(), cause)
+}
+
+func historyOf(p archive.Publication) archive.History {
+	h := archive.History{Tree: p.Tree}
+	for _, g := range p.State.Segments {
+		h.Boundaries = append(h.Boundaries, g.FirstSeq)
+	}
+	return h
+}
+
 // rewind discards the publications that p does not continue, with the manifests and segments that only
 // they have. fsck would report those as parts of another ledger.
 func rewind(ctx context.Context, store objstore.Store, p archive.Publication) error {
-	h, isOwn := archive.History{Tree: p.Tree}, make(map[string]bool)
+	isOwn := make(map[string]bool)
 	for _, g := range p.State.Segments {
-		h.Boundaries, isOwn[g.Object.Name] = append(h.Boundaries, g.FirstSeq), true
+		isOwn[g.Object.Name] = true
 	}
-	if err := archive.Rewind(ctx, store, h); err != nil {
+	if err := archive.Rewind(ctx, store, historyOf(p)); errors.Is(err, objstore.ErrLocked) { // left by an interrupted backup
+		return cannotRewindError(store, err)
+	} else if err != nil {
 		return err
 	}
 	now, err := archive.ReadLatest(ctx, store)

@@ -223,18 +223,41 @@ func replacementOf(p *archive.Published, name string) string {
 
 // prune deletes superseded segments, manifests and window parts, and abandoned uploads. It deletes only those
 // that have been obsolete for at least age. It returns the number of bytes freed.
-func prune(ctx context.Context, store objstore.Store, p *archive.Published, age time.Duration) (freed int64, err error) {
+func prune(ctx context.Context, store objstore.Store, p *archive.Published, age time.Duration) (result pruneResult, _ error) {
 	opts := objstore.SweepOptions{Published: p.State.TreeSize, Age: age,
 		Keep:    func(name string) bool { return replacementOf(p, name) == "" },
 		Instead: func(name string) string { return replacementOf(p, name) }}
+	if hasObjectLock(ctx, store) { // a clock object could not be deleted
+		latest, err := store.Head(ctx, objstore.LatestName)
+		if err != nil {
+			return result, err
+		}
+		opts.StoreTime = latest.Modified
+	}
 	for at := new(objstore.SweepCursor); ; {
 		r, err := objstore.Sweep(ctx, store, opts, at)
-		if freed += r.Bytes; err != nil {
-			return freed, err
+		if result = (pruneResult{result.bytes + r.Bytes, result.locked + r.Locked}); err != nil {
+			return result, err
 		}
 		if r.Done {
 			more, err := pruneWindows(ctx, store, p, age)
-			return freed + more, err
+			result.bytes += more
+			return result, err
 		}
 	}
+}
+
+type pruneResult struct {
+	bytes  int64 // deleted
+	locked int   // objects that retention has kept
+}
+
+// hasObjectLock reports whether store is known to have Object Lock. The query needs its own permission.
+func hasObjectLock(ctx context.Context, store objstore.Store) bool {
+	locking, ok := store.(objstore.Locking)
+	if !ok {
+		return false
+	}
+	isAvailable, _ := locking.LockAvailable(ctx)
+	return isAvailable
 }

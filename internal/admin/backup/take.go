@@ -121,7 +121,7 @@ func (t *backupRun) publish(ctx context.Context) error {
 }
 
 // removeObsolete removes erased keys and prunes the backup.
-func (t *backupRun) removeObsolete(ctx context.Context) (err error) {
+func (t *backupRun) removeObsolete(ctx context.Context) error {
 	if keybackup.HasSubjects(t.result.State) {
 		t.result.Keys = &t.keys.result
 		if err := t.keys.finish(ctx, t.Warn); err != nil {
@@ -131,8 +131,12 @@ func (t *backupRun) removeObsolete(ctx context.Context) (err error) {
 	if t.PruneAfter <= 0 {
 		return nil
 	}
-	if t.result.PrunedBytes, err = prune(ctx, t.store, t.result.Published, t.PruneAfter); err != nil {
+	pruned, err := prune(ctx, t.store, t.result.Published, t.PruneAfter)
+	if t.result.PrunedBytes = pruned.bytes; err != nil {
 		return fmt.Errorf("the backup is complete, but pruning failed: %w", err)
+	}
+	if pruned.locked > 0 {
+		t.Warn("some superseded objects are under retention; a later backup prunes them")
 	}
 	return nil
 }
@@ -164,6 +168,9 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 		return err
 	}
 	hasKeys := keybackup.HasSubjects(p.State) && !t.keys.Decline
+	if err := t.checkRewind(ctx, p); err != nil {
+		return err
+	}
 	if err := t.claimStores(ctx, &from, hasKeys); err != nil {
 		return err
 	}

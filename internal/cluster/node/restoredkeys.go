@@ -63,9 +63,9 @@ func (r *keyRestorer) start(opts *Options, l *lifecycle, keys *subject.Keys) {
 
 func (r *keyRestorer) run(ctx context.Context, opts *Options, l *lifecycle, keys *subject.Keys) {
 	for try, pause := 1, minKeyRestorePause; ; try, pause = try+1, min(2*pause, maxKeyRestorePause) {
-		restored, err := 0, r.awaitOwnerRecord(ctx, l)
+		result, err := subject.RestoreResult{}, r.awaitOwnerRecord(ctx, l)
 		if err == nil {
-			restored, err = keys.RestoreMissing(ctx, keybackup.ReadStaged(opts.FS, opts.Dir))
+			result, err = keys.RestoreMissing(ctx, keybackup.ReadStaged(opts.FS, opts.Dir))
 		}
 		if err == nil {
 			err = keybackup.RemoveStaged(opts.FS, opts.Dir)
@@ -73,7 +73,10 @@ func (r *keyRestorer) run(ctx context.Context, opts *Options, l *lifecycle, keys
 		switch {
 		case err == nil:
 			r.failure.Store(nil)
-			opts.Logger.Info("the key store has the subject keys of the backup", "objects_added", restored)
+			opts.Logger.Info("the key store has the subject keys of the backup", "objects_added", result.Restored)
+			if result.Rejected > 0 {
+				opts.Logger.Warn("skipped subject keys of the backup that are corrupt or belong to another key store", "keys", result.Rejected)
+			}
 		case try >= keyRestoreTries && !errors.Is(err, context.Canceled):
 			r.failure.Store(&err)
 			opts.Logger.Warn("cannot restore the subject keys of the backup", "error", err, "retry_in", pause)

@@ -168,13 +168,16 @@ func (c *Copy) CheckKeyring(ctx context.Context) error {
 }
 
 // Erasable returns the number of keys that Commit would remove.
-func (c *Copy) Erasable() (n int) {
-	for id := range c.keys {
+func (c *Copy) Erasable() int { return len(c.erasedIn(c)) }
+
+// erasedIn returns the names of the keys in other that c's stored or received tombstones cover.
+func (c *Copy) erasedIn(other *Copy) (names []string) {
+	for id := range other.keys {
 		if c.IsErased(id) || id.Generation <= c.erasures[id.Subject] {
-			n++
+			names = append(names, keyObject(id))
 		}
 	}
-	return n
+	return names
 }
 
 // Commit stores the tombstones that Add received and deletes the keys that they cover. It also deletes
@@ -262,8 +265,15 @@ func (o Object) IsTombstone() bool {
 	return ok && isTombstone
 }
 
-// RemoveFrom deletes from an earlier copy the keys that c has or has erased. It does nothing if the two
-// turn out to be the same store. It returns the number of keys that remain in the earlier copy.
+// RemoveErasedFrom deletes from an earlier copy every version of the keys that c has erased. It returns
+// the number of keys that remain there.
+func (c *Copy) RemoveErasedFrom(ctx context.Context, earlier *Copy) (left int, _ error) {
+	names := c.erasedIn(earlier)
+	return earlier.Len() - len(names), forEach(ctx, slices.Values(names), earlier.store.deleteUnchecked)
+}
+
+// RemoveFrom deletes from an earlier copy every version of the keys that c has or has erased. It does
+// nothing if the two turn out to be the same store. It returns the number of keys that remain there.
 func (c *Copy) RemoveFrom(ctx context.Context, earlier *Copy) (left int, _ error) {
 	probe := probesPrefix + rand.Text()
 	if err := c.store.put(ctx, probe, nil); err != nil {
@@ -272,9 +282,6 @@ func (c *Copy) RemoveFrom(ctx context.Context, earlier *Copy) (left int, _ error
 	_, missing := earlier.store.get(ctx, probe)
 	if err := c.store.deleteUnchecked(ctx, probe); err != nil || !errors.Is(missing, objstore.ErrNotFound) {
 		return 0, errors.Join(err, missing)
-	}
-	if err := earlier.CheckDeletion(ctx); err != nil {
-		return 0, err
 	}
 	var names []string
 	for id := range earlier.keys {

@@ -3,6 +3,7 @@ package subject
 import (
 	"context"
 	"errors"
+	"iter"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -27,20 +28,61 @@ func TestUnsharedStoreStopsWritesAndErasures(t *testing.T) {
 	}
 }
 
-func TestRestoredHoldBringsNoKeyBack(t *testing.T) {
+func TestOnlyTheOwnersExplicitRestoreRevivesHeldKey(t *testing.T) {
 	l, objects := newMemLedger(), newMemStore()
 	m := newMember(t, l, objects)
 	v := m.write("alice", "1")
 	m.SetHold(t.Context(), v.envelope.Key.Subject, true)
-	backup, held := backUp(t, m), newMember(t, l.clone(), objects)
+	backup, held, reader := backUp(t, m), newMember(t, l.clone(), objects), newMember(t, l.clone(), objects)
 	m.SetHold(t.Context(), v.envelope.Key.Subject, false)
 	m.erase(v)
-	for _, o := range backup {
-		_, err := held.Restore(t.Context(), o)
-		testkit.NoError(t, err)
+	_, err := held.RestoreMissing(t.Context(), streamOf(backup))
+	testkit.NoError(t, err)
+	reader.store.checkDestroy = deny
+	_, err = reader.Restore(t.Context(), backup...)
+	if reader.expectDenied("restore", err); held.hasKey(v) {
+		t.Fatal("a key was restored next to its tombstone")
 	}
-	if held.hasKey(v) {
-		t.Error("a key was restored next to its tombstone")
+
+	_, err = held.Restore(t.Context(), backup...)
+	testkit.NoError(t, err)
+	if r, err := held.Sweep(t.Context()); err != nil || r != (SweepResult{Live: 1}) {
+		t.Errorf("the sweep: %+v, %v", r, err)
+	}
+	if held.expect(v, "1"); len(backUp(t, held)) != len(backup) {
+		t.Error("the next backup differs")
+	}
+}
+
+func streamOf(objects []Object) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		for _, o := range objects {
+			if !yield(o, nil) {
+				return
+			}
+		}
+	}
+}
+
+func TestForeignKeyFailsOnlyItself(t *testing.T) {
+	l := newMemLedger()
+	m, other := newMember(t, l, newMemStore()), newMember(t, newMemLedger(), newMemStore())
+	v := m.write("alice", "1")
+	other.write("bob", "2")
+	own, foreign := backUp(t, m), backUp(t, other)
+	mixed := []Object{own[0], foreign[1], own[1]}
+	for name, restore := range map[string]func(member) (RestoreResult, error){
+		"explicit":  func(m member) (RestoreResult, error) { return m.Restore(t.Context(), mixed...) },
+		"automatic": func(m member) (RestoreResult, error) { return m.RestoreMissing(t.Context(), streamOf(mixed)) },
+	} {
+		restored := newMember(t, l.clone(), newMemStore())
+		if r, err := restore(restored); err != nil || r != (RestoreResult{Restored: 2, Rejected: 1}) {
+			t.Errorf("%s: %+v, %v", name, r, err)
+		}
+		restored.expect(v, "1")
+	}
+	if _, err := m.Restore(t.Context(), foreign...); !errors.Is(err, ErrInvalidBackup) {
+		t.Errorf("the backup of another key store: %v", err)
 	}
 }
 

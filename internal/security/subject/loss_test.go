@@ -187,14 +187,8 @@ func TestRestoreEndsAfterLossOfMasterKey(t *testing.T) {
 	backup := backUp(t, rotated)
 	m := newMember(t, l, newMemStore(), 3)
 	m.expectLoss(LossOptions{MayReplaceStore: true}, LossResult{1, true})
-	restored, err := m.RestoreMissing(t.Context(), func(yield func(Object, error) bool) {
-		for _, o := range backup {
-			if !yield(o, nil) {
-				return
-			}
-		}
-	})
-	if restored != 0 || err != nil {
-		t.Errorf("restored %d objects, %v", restored, err)
+	restored, err := m.RestoreMissing(t.Context(), streamOf(backup))
+	if restored.Restored != 0 || err != nil {
+		t.Errorf("restored %d objects, %v", restored.Restored, err)
 	}
 }

@@ -9,22 +9,42 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Restore adds a batch of objects of a backup to the key store, and returns how many it did not skip.
-// It skips erased keys, those of a lost store, and a keyring that is not newer than the store's. The keyring must be the
-// first object of the first batch. The caller must call Sweep after the last batch, since an erasure
-// may run concurrently.
-func (k *Keys) Restore(ctx context.Context, objects ...Object) (int, error) {
-	var restored atomic.Int64
+// A RestoreResult counts the objects of a backup.
+type RestoreResult struct {
+	Restored int
+	Rejected int // keys that the keyring does not open: corrupt ones, and those of another key store
+}
+
+// errRejected indicates that the keyring does not open a key of a backup.
+var errRejected = errors.New("the key is corrupt or belongs to another key store")
+
+// Restore adds a batch of objects of a backup to the key store. It skips erased keys, those of a lost
+// store, and a keyring that is not newer than the store's. A key under a legal hold replaces the
+// tombstones that the ledger has not recorded, so only an operator's command may call it. The keyring
+// must be the first object of the first batch. The caller must call Sweep after the last batch, since
+// an erasure may run concurrently.
+func (k *Keys) Restore(ctx context.Context, objects ...Object) (RestoreResult, error) {
+	return k.restoreBatch(ctx, objects, true)
+}
+
+// restoreBatch implements Restore. Without revivesHeld, it skips a held key that has a tombstone.
+func (k *Keys) restoreBatch(ctx context.Context, objects []Object, revivesHeld bool) (RestoreResult, error) {
+	var restored, rejected atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxRequests)
 	d := k.store.newDestroyer(ctx)
 	for i, o := range objects {
 		restore := func() error {
-			isRestored, err := k.restoreObject(ctx, d, o)
+			isRestored, err := k.restoreObject(ctx, d, o, revivesHeld)
+			if errors.Is(err, errRejected) {
+				rejected.Add(1)
+				return nil
+			}
 			if isRestored && err == nil {
 				restored.Add(1)
 			}
@@ -38,10 +58,10 @@ func (k *Keys) Restore(ctx context.Context, objects ...Object) (int, error) {
 		}
 	}
 	err := group.Wait()
-	return int(restored.Load()), err
+	return RestoreResult{int(restored.Load()), int(rejected.Load())}, err
 }
 
-func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object) (isRestored bool, err error) {
+func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revivesHeld bool) (isRestored bool, err error) {
 	if isKeyringObject(o.Name) {
 		return k.restoreKeyring(ctx, d, o)
 	}
@@ -62,19 +82,56 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object) (isRest
 	if k.ledger.Erasure().IsOfLostStore(id) {
 		return false, nil
 	}
-	if _, err := r.unwrapKey(id, o.Content); err != nil {
-		return false, fmt.Errorf("%w: %w", ErrInvalidBackup, err)
+	if _, err = r.unwrapKey(id, o.Content); errors.Is(err, errOldKeyring) { // another member may have restored a newer one
+		if r, err = k.reloadKeyring(ctx, k.ring.Load()); err != nil {
+			return false, err
+		}
+		_, err = r.unwrapKey(id, o.Content)
+	}
+	if err != nil {
+		return false, errRejected
 	}
 	status, err := k.status(id.Subject)
 	if err != nil || status.IsErased(id) {
 		return false, err
 	}
 	if status.Hold { // Sweep would leave the key next to its tombstone
-		if v, err := k.store.inventory(ctx, id.Subject); err != nil || id.Generation <= v.destroyed {
+		switch v, err := k.store.inventory(ctx, id.Subject); {
+		case err != nil:
 			return false, err
+		case id.Generation <= v.destroyed && revivesHeld:
+			return k.reviveHeldKey(ctx, d, id, o)
+		case id.Generation <= v.destroyed:
+			return false, nil
 		}
 	}
 	return true, d.putOrRepair(ctx, o)
+}
+
+// reviveHeldKey restores a key that another cluster has destroyed although this ledger holds its
+// subject, and deletes the tombstones that cover it.
+func (k *Keys) reviveHeldKey(ctx context.Context, d destroyer, id erasure.KeyID, o Object) (bool, error) {
+	if err := d.permit(); err != nil { // the erasure may be that of the store's owner
+		return false, err
+	}
+	if err := k.ledger.Barrier(ctx); err != nil {
+		return false, err
+	}
+	if status, err := k.status(id.Subject); err != nil || !status.Hold || status.IsErased(id) {
+		return false, err
+	}
+	if err := d.putOrRepair(ctx, o); err != nil {
+		return false, err
+	}
+	for name, err := range k.store.list(ctx, subjectPrefix(id.Subject)) {
+		if through, isTombstone, ok := parseObject(name); err == nil && ok && isTombstone && through.Generation >= id.Generation {
+			err = d.delete(ctx, name)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool, error) {
@@ -101,6 +158,11 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 		}
 		if err := d.putOrRepair(ctx, o); err != nil {
 			return false, err
+		}
+	}
+	if !isNeeded && k.ledger.Erasure().LostThrough == 0 { // an older keyring may need a retired master key
+		if r, err := unwrapKeyring(k.master(), o.Name, o.Content); err == nil && r.store != current.store || err != nil && o.Name == current.object() {
+			return false, ErrInvalidBackup
 		}
 	}
 	if err := k.adoptStore(ctx); err != nil {

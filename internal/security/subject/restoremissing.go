@@ -8,16 +8,16 @@ import (
 
 // RestoreMissing is like Restore for a whole backup, but skips the keys that the key store has or has
 // destroyed, and runs Sweep if necessary. It changes nothing in a store that lacks nothing, so that
-// store may be another cluster's. It returns the number of objects restored.
-func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, error]) (restored int, _ error) {
+// store may be another cluster's.
+func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, error]) (result RestoreResult, _ error) {
 	has, err := OpenCopy(ctx, k.store.objects)
 	if err != nil {
-		return 0, err
+		return result, err
 	}
 	var batch []Object
 	flush := func() error {
-		n, err := k.Restore(ctx, batch...)
-		restored, batch = restored+n, batch[:0]
+		r, err := k.restoreBatch(ctx, batch, false)
+		result, batch = RestoreResult{result.Restored + r.Restored, result.Rejected + r.Rejected}, batch[:0]
 		return err
 	}
 	for o, err := range backup {
@@ -25,7 +25,7 @@ func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, erro
 			err = flush()
 		}
 		if err != nil {
-			return restored, err
+			return result, err
 		}
 		if id, isTombstone, ok := parseObject(o.Name); ok && !isTombstone && k.ledger.Erasure().IsOfLostStore(id) {
 			continue // its keyring is gone
@@ -38,13 +38,13 @@ func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, erro
 		}
 	}
 	if err := flush(); err != nil {
-		return restored, err
+		return result, err
 	}
-	if _, err := k.keyring(ctx); err != nil || restored == 0 { // the store may be another ledger's
-		return restored, err
+	if _, err := k.keyring(ctx); err != nil || result.Restored == 0 { // the store may be another ledger's
+		return result, err
 	}
 	_, err = k.Sweep(ctx)
-	return restored, err
+	return result, err
 }
 
 // isKeyringOfLostStore reports whether the ledger has replaced a key store, and continues with a

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -32,6 +33,8 @@ type Record struct {
 	// Declined indicates that the newest backup was taken without its keys. Place may still hold
 	// those of an earlier one.
 	Declined bool `json:"declined,omitempty"`
+	// Former lists the earlier values of Place that may still hold keys.
+	Former []string `json:"former_places,omitempty"`
 }
 
 // IsComplete reports whether the newest backup was taken with its keys.
@@ -63,7 +66,7 @@ func ReadRecord(ctx context.Context, backup objstore.Store) (r Record, _ error) 
 
 // Write stores r in a backup, unless it equals the record was, which the backup has.
 func (r Record) Write(ctx context.Context, backup objstore.Store, was Record) error {
-	if r.Format = format; r == was {
+	if r.Format = format; was.Format == format && r.Place == was.Place && r.Declined == was.Declined && slices.Equal(r.Former, was.Former) {
 		return nil
 	}
 	b, err := json.MarshalIndent(r, "", "  ")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -114,11 +115,14 @@ func (s *Store) deleteOne(ctx context.Context, key, version string) error {
 	if version != "" {
 		in.VersionId = aws.String(version)
 	}
-	_, err := s.client.DeleteObject(rctx, in)
+	out, err := s.client.DeleteObject(rctx, in)
+	if err == nil && version == "" && aws.ToBool(out.DeleteMarker) && aws.ToString(out.VersionId) != "null" {
+		return s.deleteVersions(ctx, key, 0) // the object is older than the bucket's versioning, and is only hidden
+	}
 	if status := statusOf(err); status == http.StatusForbidden || status == http.StatusBadRequest ||
 		status == http.StatusConflict {
 		// Servers report a lock with various generic errors, so check the object itself.
-		if s.isLocked(ctx, key, version) {
+		if s.isLocked(ctx, key, version, err) {
 			return permanentError("delete", key, objstore.ErrLocked)
 		}
 	}
@@ -129,6 +133,13 @@ func (s *Store) deleteOne(ctx context.Context, key, version string) error {
 	return err
 }
 
+// namesObjectLock reports whether a response blames Object Lock. Some servers do not show a bucket's
+// default retention on its objects.
+func namesObjectLock(err error) bool {
+	var api smithy.APIError
+	return errors.As(err, &api) && strings.Contains(strings.ToLower(api.ErrorMessage()), "protected by object lock")
+}
+
 // lockSkew is how long after its expiry a retention period can still explain a failed delete. The
 // retention may expire between the delete and the query for the lock, and a store's servers may
 // have different clocks.
@@ -136,12 +147,13 @@ const lockSkew = 15 * time.Minute
 
 // isLocked reports whether retention or a legal hold explains a failed delete. It returns false if
 // that cannot be determined.
-func (s *Store) isLocked(ctx context.Context, key, version string) bool {
+func (s *Store) isLocked(ctx context.Context, key, version string, failure error) bool {
 	out, err := s.headObject(ctx, key, version)
 	if err != nil {
 		return false
 	}
-	return aws.ToTime(out.ObjectLockRetainUntilDate).After(s.storeTime(dateOf(out.ResultMetadata)).Add(-lockSkew)) ||
+	return out.ObjectLockRetainUntilDate == nil && namesObjectLock(failure) ||
+		aws.ToTime(out.ObjectLockRetainUntilDate).After(s.storeTime(dateOf(out.ResultMetadata)).Add(-lockSkew)) ||
 		out.ObjectLockLegalHoldStatus == types.ObjectLockLegalHoldStatusOn
 }
 

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 	"github.com/scribe-ledger/scribe/internal/storage/storetest"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -214,5 +217,25 @@ func TestLockUsesServerClock(t *testing.T) {
 		if err := open(t, opts).Delete(t.Context(), "k"); err == nil || errors.Is(err, objstore.ErrLocked) != locked {
 			t.Errorf("%v ahead: %v; locked %v", ahead, err, locked)
 		}
+	}
+}
+
+func TestDefaultRetentionIsReportedAsLock(t *testing.T) {
+	opts := options()
+	opts.Bucket = "retained"
+	if err := server.MakeBucket(t.Context(), opts.Bucket, true); err != nil {
+		t.Fatal(err)
+	}
+	rule := &types.ObjectLockRule{DefaultRetention: &types.DefaultRetention{Mode: types.ObjectLockRetentionModeGovernance, Days: aws.Int32(1)}}
+	if _, err := server.Client().PutObjectLockConfiguration(t.Context(), &s3.PutObjectLockConfigurationInput{Bucket: &opts.Bucket,
+		ObjectLockConfiguration: &types.ObjectLockConfiguration{ObjectLockEnabled: types.ObjectLockEnabledEnabled, Rule: rule}}); err != nil {
+		t.Fatal(err)
+	}
+	s := open(t, opts)
+	if _, err := s.Put(t.Context(), "k", objstore.BytesBody([]byte("v")), objstore.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Delete(t.Context(), "k"); !errors.Is(err, objstore.ErrLocked) {
+		t.Errorf("delete: %v", err)
 	}
 }
