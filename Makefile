@@ -79,25 +79,26 @@ s3: $(BIN)/versitygw ## run an S3 server with buckets on 127.0.0.1:7070, data in
 # simulation, and a few end-to-end tests. The second has the rest of the last two.
 E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
-UNIT = $(shell $(GO) list ./... | grep -vE '/internal/test/(e2e|sim)$$')
-SMOKE := '^Test(ClusterForms|Kill|Failover|Contract|Restore|TierOnS3)$$'
+UNIT = $(shell $(GO) list ./... | grep -vE '/internal/test/(e2e/.*|sim)$$')
+# The end-to-end suites other than smoke and sdk, slowest first.
+SUITES ?= cluster security storage regions docs api cli alerts
 
 .PHONY: test
 test: $(BIN)/versitygw ## run the quick tests (needs only Go; under 5 minutes)
 	@status=0; \
 	  $(GO) test $(UNIT) || status=1; \
 	  $(GO) test -short $(SIM) || status=1; \
-	  $(GO) test -parallel 4 -run $(SMOKE) $(E2E) || status=1; \
+	  $(GO) test -parallel 4 $(E2E)/smoke || status=1; \
 	  exit $$status
 
 # The end-to-end tests mostly wait, so four run at a time.
-LONG ?= $(E2E) $(SIM)
-# Tests that `make test-long` omits, as in Install|Bank.
-SKIP_TESTS ?=
+.PHONY: test-e2e
+test-e2e: $(BIN)/versitygw ## run the remaining end-to-end suites, or those in SUITES (needs bash, curl and git)
+	$(GO) test -timeout 30m -p 1 -parallel 4 $(addprefix $(E2E)/,$(SUITES))
 
 .PHONY: test-long
-test-long: $(BIN)/versitygw ## run the remaining end-to-end and simulator tests (needs bash, curl and git)
-	$(GO) test -timeout 30m -parallel 4 -skip $(SMOKE)'|^Test($(SKIP_TESTS))$$' $(LONG)
+test-long: test-e2e ## run the remaining end-to-end and simulator tests
+	$(GO) test -timeout 30m $(SIM)
 
 .PHONY: test-full
 test-full: test test-long ## run both tiers of tests
@@ -113,7 +114,7 @@ sdk-tools:
 .PHONY: test-sdk
 test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python, Node.js and Chromium)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools lint test; done
-	$(GO) test -tags sdk -count 1 -parallel 4 -run '^TestSDK$$' $(E2E)
+	$(GO) test -tags sdk -count 1 -parallel 4 $(E2E)/sdk
 
 .PHONY: bench-sdk
 bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
@@ -165,32 +166,32 @@ $(BIN)/minio: internal/tools/minio/go.mod
 
 .PHONY: race
 race: $(BIN)/versitygw ## run all tests under the race detector
-	$(GO) test -race -timeout 90m -parallel 4 $(E2E) ./...
+	$(GO) test -race -timeout 90m -parallel 4 ./...
 
 .PHONY: e2e
 e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up
 	@mkdir -p $(BIN)
-	$(GO) test $(E2E) -v -timeout 60m -artifacts -outputdir $(BIN) -kills 30 -operations 100000 -catchup 1024
+	$(GO) test $(E2E)/... -p 1 -v -timeout 60m -artifacts -outputdir $(BIN) -kills 30 -operations 100000 -catchup 1024
 
 .PHONY: prism
 prism: ## run the contract test through Prism, a proxy that validates against openapi.yaml (needs npm)
 	npm install --prefix $(BIN)/prism --ignore-scripts --no-audit --no-fund @stoplight/prism-cli@5.14.2
-	$(GO) test $(E2E) -run '^TestContract$$' -count 1 -v -prism $(abspath $(BIN))/prism/node_modules/.bin/prism
+	$(GO) test $(E2E)/smoke -run '^TestContract$$' -count 1 -v -prism $(abspath $(BIN))/prism/node_modules/.bin/prism
 
 .PHONY: proxies
 proxies: ## test the configurations of docs/operations/proxies.md in rolling restarts under load (needs nginx and haproxy)
-	PATH="$$PATH:/usr/sbin" $(GO) test $(E2E) -tags proxies -run '^TestProxies' -count 1 -v
+	PATH="$$PATH:/usr/sbin" $(GO) test $(E2E)/api -tags proxies -run '^TestProxies' -count 1 -v
 
 .PHONY: migration
 migration: ## import 100,000 revisions from etcd, kill the import halfway and compare every revision (needs etcd 3.6)
-	$(GO) test $(E2E) -tags etcd -run '^TestEtcd' -count 1 -v -timeout 30m
+	$(GO) test $(E2E)/cli -tags etcd -run '^TestEtcd' -count 1 -v -timeout 30m
 
 # The commit of the previous release.
 OLDER ?= 44033c1
 
 .PHONY: upgrade
 upgrade: $(BIN)/older/$(OLDER)/scribe-node ## upgrade the previous release node by node and back under load; UPGRADE=-quiet also checks pauses
-	$(GO) test $(E2E) -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
+	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
 
 $(BIN)/older/%/scribe-node:
 	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \
@@ -199,24 +200,24 @@ $(BIN)/older/%/scribe-node:
 .PHONY: alerts
 alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## test the alert rules, and make each fire and resolve on a real cluster; DRILL selects one (needs prometheus)
 	promtool test rules deploy/prometheus/alerts_test.yml
-	$(GO) test $(E2E) -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v -older $(abspath $(<D))
+	$(GO) test $(E2E)/alerts -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v -older $(abspath $(<D))
 
 .PHONY: alerts-quiet
 alerts-quiet: $(BIN)/versitygw ## check that no alert fires in QUIET (1h) of normal load (needs prometheus)
-	$(GO) test $(E2E) -tags alerts -run '^TestNoAlert' -count 1 -timeout 0 -v -ordinary $(QUIET)
+	$(GO) test $(E2E)/alerts -tags alerts -run '^TestNoAlert' -count 1 -timeout 0 -v -ordinary $(QUIET)
 
 .PHONY: discovery
 discovery: ## test cluster discovery in 10,000 simulations and 200 times in network namespaces (needs root and iproute2)
 	$(GO) test ./internal/cluster/discovery -run '^TestSimulated' -count 1 -seeds 5000
-	PATH="$$PATH:/usr/sbin" $(GO) test $(E2E) -tags netns -run '^TestNetns' -count 1 -v -timeout 30m
+	PATH="$$PATH:/usr/sbin" $(GO) test $(E2E)/cluster -tags netns -run '^TestNetns' -count 1 -v -timeout 30m
 
 .PHONY: runbook
 runbook: ## run all steps of docs/runbook.md on real clusters, also with a full disk and a wrong clock (needs root)
-	$(GO) test $(E2E) -tags runbook -run '^TestRunbook|^TestRecover(Alone|Moved)' -count 1 -v
+	$(GO) test $(E2E)/docs $(E2E)/cluster -tags runbook -run '^TestRunbook|^TestRecover(Alone|Moved)' -count 1 -v
 
 .PHONY: regions
 regions: ## test regions over slow links at full size: lag, backlog, failover and failback; REGIONS takes flags of go test
-	$(GO) test $(E2E) -tags regions -run '^TestRegions' -count 1 -v -timeout 60m $(REGIONS)
+	$(GO) test $(E2E)/regions -tags regions -run '^TestRegions' -count 1 -v -timeout 60m $(REGIONS)
 
 .PHONY: interop
 interop: build ## check real clusters with Tessera, torchwood, litewitness and sumdb; INTEROP takes flags of go test

@@ -1,4 +1,4 @@
-"""Serves the scenario suite. internal/test/e2e/sdk_driver_test.go defines the protocol."""
+"""Serves the scenario suite. internal/test/e2e/sdk/driver_test.go defines the protocol."""
 
 import asyncio
 import inspect

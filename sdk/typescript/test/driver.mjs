@@ -1,4 +1,4 @@
-// Serves the scenario suite. internal/test/e2e/sdk_driver_test.go documents the protocol.
+// Serves the scenario suite. internal/test/e2e/sdk/driver_test.go documents the protocol.
 
 import { createWriteStream, openAsBlob, readFileSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";

@@ -1,0 +1,90 @@
+//go:build alerts
+
+package alerts
+
+import (
+	"net/http"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+)
+
+// TestDrillForgery changes a value on disk and keeps the checksums valid.
+func TestDrillForgery(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SmallFiles(), "SCRIBE_TIER_SCRUB_BYTES_PER_SECOND=0")})
+	p := c.Nodes[0]
+	p.Put("account", "100 euros")
+	p.Seal()
+	restart := func(meanwhile func()) {
+		p.Stop()
+		meanwhile()
+		p.Start()
+		c.AwaitReady(p)
+	}
+	var restore func()
+	restart(func() { restore = e2e.ForgeValue(t, p.Dir, "account") })
+	work := t.TempDir()
+	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.key")).Addr)
+	d.shell.Work = work
+	d.respond("ScribeHistoryDisputed", p, "DOES NOT HOLD", func() { restart(restore) })
+}
+
+func TestDrillKeyHolderDown(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: append(e2e.SmallFiles(), "SCRIBE_SIGNING_HOLDERS=1")})
+	c.Leader().Put("k", "signed")
+	c.Leader().AwaitSigned()
+	d := newDrill(t, c)
+	c.Nodes[slices.IndexFunc(c.Nodes, (*e2e.Peer).HasSigningKey)].Kill()
+	c.Leader().Put("k", "unsigned")
+	d.respond("ScribeNotSigning", c.Leader(), `"problem":"[^"]*key`, nil)
+}
+
+func TestDrillFewKeyHolders(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: append(e2e.SmallFiles(), "SCRIBE_SIGNING_HOLDERS=1")})
+	newDrill(t, c).respond("ScribeFewKeyHolders", c.Nodes[1], `"has_key":false`, func() {
+		for _, p := range c.Nodes {
+			p.Stop()
+			p.Start("SCRIBE_SIGNING_HOLDERS=1,2,3")
+			c.AwaitReady(p)
+		}
+	})
+}
+
+func TestDrillWitness(t *testing.T) {
+	t.Parallel()
+	w := e2e.NewCosigner(t)
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SmallFiles(), w.Env, "SCRIBE_WITNESS_REQUIRED=true")})
+	d, p := newDrill(t, c), c.Nodes[0]
+	d.provoke = func() { p.Put("k", "v") }
+	w.FailStatus.Store(http.StatusNotFound)
+	d.awaitAlert("ScribeNotSigning")
+	d.respond("ScribeWitnessFailing", p, "does not know", func() { w.FailStatus.Store(0) })
+	w.FailStatus.Store(http.StatusUnprocessableEntity)
+	d.awaitAlert("ScribeHistoryDisputed")
+}
+
+func TestDrillCertificate(t *testing.T) {
+	t.Parallel()
+	certs := e2e.NewCA(t)
+	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1, Env: e2e.SmallFiles()})
+	p := c.Nodes[0]
+	p.Start(certify(p, certs, "13")...)
+	d := newDrill(t, c)
+	d.shell.Work = filepath.Dir(certs)
+	d.respond("ScribeCertificateExpiring", p, `"cluster_certificate":[^}]*"problem"`, nil)
+}
+
+func TestDrillAuditFile(t *testing.T) {
+	t.Parallel()
+	disk := e2e.MountSmallDisk(t, "1m")
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SmallFiles(), "SCRIBE_ACCESS_AUDIT_FILE="+disk.Outside("audit.log"))})
+	d, p := newDrill(t, c), c.Nodes[0]
+	disk.Fill(t)
+	p.Seal()
+	d.respond("ScribeAuditFileFailing", p, "no space left", func() { disk.Free(t) })
+}

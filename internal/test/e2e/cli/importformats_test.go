@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+)
+
+// TestFileNameSelectsFormat checks that an export is what its name says or is rejected, and that the
+// import reads it back from a file and from standard input.
+func TestFileNameSelectsFormat(t *testing.T) {
+	t.Parallel()
+	d := e2e.Workspace{Process: e2e.Start(t, e2e.Options{Env: []string{e2e.NewMasterKeyFile(t).Env()}}), WorkDir: t.TempDir()}
+	d.WantOutput(`printf 'id,item\n007,book\n8,=1+1\n' > in.csv; gzip -c in.csv > in.csv.gz
+		scribe import in.csv.gz --key 'orders/{id}' --subject 'person-{id}'`, "2 added")
+	d.WantOutput(`scribe export orders/ --exact -o out.CSV.GZ; gzip -dc out.CSV.GZ | cmp - in.csv`)
+	d.WantOutput(`scribe export orders/ -o rows.xlsx; test "$(head -c2 rows.xlsx)" = PK
+		scribe import rows.xlsx --key 'orders/{id}' --subject 'person-{id}'`, "2 unchanged")
+	for _, name := range []string{"a.xlsx", "a.tsv.gz", "a.json.zst", "a.gz"} {
+		d.WantOutput("scribe export orders/ --entries -o "+name+"; scribe import - < "+name, "2 unchanged")
+	}
+	for flags, want := range map[string]string{
+		"-o bad.xls":        "cannot write .xls files",
+		"-o bad.csv.bz2":    "cannot write .bz2 files",
+		"-o bad.tar.gz":     "cannot write .tar files",
+		"-o bad.xlsx.gz":    "already compressed",
+		"-o bad.xlsx --csv": "the format is csv, but the output's name ends in .xlsx",
+		"-o bad.xlsx --bom": "do not apply to a workbook",
+	} {
+		d.WantOutput("scribe export "+flags+" 2>&1 || echo status $?", want, "status 2")
+	}
+	d.WantOutput(`scribe export -o a.txt --csv; scribe export -o a.json --format ndjson`)
+	d.WantOutput(`printf 'a\001' | scribe put bell -; scribe export -o bad.xlsx 2>&1 || echo files: bad*`, "U+0001", "files: bad*")
+	d.WantOutput(`mkdir files; cp in.csv.gz rows.xlsx files; scribe import files --prefix files/
+		scribe export files/ --dir copy; diff -r files copy`)
+}

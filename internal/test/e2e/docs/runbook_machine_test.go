@@ -1,0 +1,87 @@
+//go:build runbook
+
+package docs
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+)
+
+// The drills in this file cover the parts of "docs/runbook.md" that need root or a special build.
+// Run them with make runbook.
+
+func TestRunbookFullDisk(t *testing.T) {
+	disk := e2e.MountSmallDisk(t, "64m")
+	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: append(e2e.SharedDirStore(t), "SCRIBE_STORAGE_DISK_RESERVE_BYTES=20MiB", "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
+	full := c.Nodes[0]
+	full.Dir = disk.Outside("data")
+	c.StartAll()
+	c.AwaitReady(c.Nodes...)
+	for i := range 24 {
+		full.Put(fmt.Sprint("k", i), string(e2e.Noise(512<<10, fmt.Sprint(i))))
+	}
+	full.Seal()
+	disk.Consume(t, 34<<20) // with 12 MiB of segments, less than the reserve is left
+	c.Runbook("full-disk", "A full disk", 0, full).Run()
+	full.Put("after", "x")
+	full.Get("/v1/kv/k0").WantStatus(200)
+}
+
+// buildWithWrongClock builds a scribe-node whose clock is an hour ahead while a file exists.
+// libfaketime has no effect on Go binaries.
+func buildWithWrongClock(t *testing.T) (programs, file string) {
+	dir := t.TempDir()
+	file = filepath.Join(dir, "wrong")
+	source := e2e.ReadFiles(t, "cmd/scribe-node/options.go")["cmd/scribe-node/options.go"]
+	e2e.WriteFiles(t, dir, map[string]string{
+		"wrong":      "",
+		"options.go": strings.Replace(source, "return opts", "opts.Wall = wrongClock; return opts", 1),
+		"clock.go": fmt.Sprintf(`package main; import ("os"; "time")
+			func wrongClock() time.Time { if _, err := os.Stat(%q); err == nil { return time.Now().Add(time.Hour) }; return time.Now() }`, file),
+		"overlay": fmt.Sprintf(`{"Replace":{"cmd/scribe-node/options.go":%q,"cmd/scribe-node/wrongclock.go":%q}}`, dir+"/options.go", dir+"/clock.go"),
+	})
+	build := exec.Command("go", "build", "-C", e2e.Root, "-overlay", dir+"/overlay", "-o", dir+"/", "./cmd/scribe-node")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return dir, file
+}
+
+func TestRunbookWrongClock(t *testing.T) {
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SmallFiles()})
+	wrong := c.Nodes[2]
+	programs, file := buildWithWrongClock(t)
+	wrong.Stop()
+	c.Leader(c.Nodes[:2]...)
+	wrong.BinDir = programs
+	wrong.Start()
+	r := c.Runbook("wrong-clock", "A wrong clock", 0, wrong)
+	r.SetClock = func() {
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.Run()
+}
+
+func TestRunbookWrongOwner(t *testing.T) {
+	s := e2e.Start(t, e2e.Options{Env: e2e.SmallFiles()})
+	s.Stop()
+	if err := os.Chown(s.Dir, 12345, -1); err != nil {
+		t.Fatal(err)
+	}
+	repair := "chown -R 12345 " + s.Dir + "/"
+	if out := e2e.AwaitDiagnosis(t, "A node does not start", "--endpoint", s.Addr, "--data-dir", s.Dir); !strings.Contains(out, repair) {
+		t.Fatal(out)
+	}
+	if out, err := s.Shell(repair); err != nil {
+		t.Fatal(err, out)
+	}
+	e2e.AwaitDiagnosis(t, "A member is down", "--endpoint", s.Addr, "--data-dir", s.Dir)
+}

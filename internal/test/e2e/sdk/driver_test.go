@@ -1,0 +1,177 @@
+//go:build sdk
+
+package sdk
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// TestSDK runs one set of scenarios with every client. Select one with
+// -run 'TestSDK/<scenario>/<language>$'. The SDKs must be built first; see make test-sdk.
+//
+// The scenarios control a client through a driver: a program that reads one sdkRequest per line
+// from stdin, and writes one sdkAnswer per line to stdout. Keys and values are base64, seqs are
+// numbers, times are RFC 3339, and absent fields take the SDK's defaults. ENTRY is an sdkEntry.
+//
+//	op        fields                                                    result
+//	open      endpoints, verify, state_file, access_key, ca_file,       {}
+//	          max_age_ms, attempts, timeout_ms
+//	put       key, value, content_type, if_seq, if_absent,              {"seq"}
+//	          idempotency_key, prove
+//	delete    key, if_seq, idempotency_key                              {"seq"}
+//	get       key, seq, as_of, as_of_time                               ENTRY or null
+//	get_many  keys                                                      a list of ENTRY or null
+//	history   key, page_size                                            all versions, newest first
+//	range     prefix, start, end, reverse, as_of, as_of_time, filter,   all entries
+//	          page_size
+//	entries   from, prefix, page_size                                   all but segment records
+//	watch     from, prefix, count                                       the first count of those
+//	batch     ops, idempotency_key                                      {"first_seq"}
+//	transfer  from, to, amount                                          {}
+//	bulk      prefix, count                                             {"seqs"}
+//	put_file  key, path                                                 {"seq"}
+//	get_file  key, path                                                 {"seq"}
+//	evidence  prefix, start, end, history, as_of_time, from_time,       the records; writes the page
+//	          to_time, path
+//	check_evidence  path, verify                                        the records
+//
+// as_of is the last seq that a read sees. Each of ops has op (put, delete or check), key, value,
+// if_seq and if_absent. A transfer is one transaction that reads and writes two keys with decimal
+// values, of which an absent one is 0. bulk writes the key prefix + i, with 8 digits, and the value
+// "v" + i for each i below count, with the bulk writer. The history of an unknown key is empty.
+// open closes the previous client.
+func TestSDK(t *testing.T) {
+	t.Cleanup(func() {
+		for _, l := range languages {
+			for len(l.idle) > 0 {
+				(<-l.idle).stop()
+			}
+		}
+	})
+	for name, scenario := range map[string]func(*testing.T){
+		"one-node": sdkOneNode, "leader-killed": sdkLeaderKilled, "lost-responses": sdkLostResponses,
+		"access": sdkAccess, "forged": sdkForged, "tampered": sdkTampered, "rotation": sdkRotation,
+		"trust-file": sdkTrustFile, "evidence": sdkEvidence,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			scenario(t)
+		})
+	}
+}
+
+// A language is a client under test.
+type language struct {
+	name    string
+	command []string            // of its driver, relative to the repository; empty for goDriver
+	idle    chan *driverProcess // for reuse, because a start costs more than most scenarios
+}
+
+func newLanguage(name string, command ...string) *language {
+	return &language{name, command, make(chan *driverProcess, 64)}
+}
+
+var languages = []*language{
+	newLanguage("go"),
+	newLanguage("python", "sdk/python/.venv/bin/python", "sdk/python/tests/driver.py"),
+	newLanguage("python-async", "sdk/python/.venv/bin/python", "sdk/python/tests/driver.py", "--async"),
+	newLanguage("typescript", "node", "sdk/typescript/test/driver.mjs"),
+}
+
+// forEachLanguage runs a subtest for each language in turn.
+func forEachLanguage(t *testing.T, test func(t *testing.T, d *driver)) {
+	for _, l := range languages {
+		t.Run(l.name, func(t *testing.T) { test(t, l.newDriver(t)) })
+	}
+}
+
+// An sdkAnswer is the result of a request, or its error.
+type sdkAnswer struct {
+	OK json.RawMessage `json:"ok"`
+	// Kind is condition_failed, unauthenticated, forbidden, server, unavailable, outcome_unknown,
+	// verification, unprovable, invalid (rejected before sending), or crash for anything else.
+	Kind           string `json:"error"`
+	Message        string `json:"message"`
+	Code           string `json:"code"`            // of the HTTP API, if any
+	IdempotencyKey string `json:"idempotency_key"` // with outcome_unknown
+}
+
+func (a sdkAnswer) String() string {
+	if a.Kind == "" {
+		return fmt.Sprintf("%.300s", a.OK)
+	}
+	return fmt.Sprintf("%s error %s: %s", a.Kind, a.Code, a.Message)
+}
+
+// An sdkReceipt is the result of a write.
+type sdkReceipt struct {
+	Seq      uint64   `json:"seq"`
+	FirstSeq uint64   `json:"first_seq"`
+	Seqs     []uint64 `json:"seqs"`
+}
+
+// A driver serves the requests of one test, one at a time.
+type driver struct {
+	*language
+	t     *testing.T
+	serve func(sdkRequest) sdkAnswer
+}
+
+// newDriver returns a driver for the rest of a test, which must begin with open.
+func (l *language) newDriver(t *testing.T) *driver {
+	if l.command == nil {
+		return &driver{l, t, (&goDriver{t: t}).serve}
+	}
+	var p *driverProcess
+	select {
+	case p = <-l.idle:
+	default:
+		p = startDriverProcess(t, l.command)
+	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			p.stop()
+		} else {
+			l.idle <- p
+		}
+	})
+	return &driver{l, t, p.serve}
+}
+
+// call sends a request, and fails the test if the client crashes. It may run in any goroutine.
+func (d *driver) call(r sdkRequest) sdkAnswer {
+	d.t.Helper()
+	a := d.serve(r)
+	if a.Kind == "crash" {
+		d.t.Errorf("%v: %v", r, a)
+	}
+	return a
+}
+
+// open replaces the driver's client. options are the other fields of the request.
+func (d *driver) open(options sdkRequest, endpoints ...string) {
+	d.t.Helper()
+	d.write(options.with("op", "open").with("endpoints", endpoints))
+}
+
+// write sends a request that must succeed, and returns its receipt.
+func (d *driver) write(r sdkRequest) (receipt sdkReceipt) {
+	d.t.Helper()
+	if a := d.call(r); a.Kind != "" || json.Unmarshal(a.OK, &receipt) != nil {
+		d.t.Fatalf("%v: %v", r, a)
+	}
+	return receipt
+}
+
+// wantError sends a request that must fail. want lists the allowed kinds, separated by spaces.
+func (d *driver) wantError(r sdkRequest, want string) sdkAnswer {
+	d.t.Helper()
+	a := d.call(r)
+	if a.Kind == "" || !strings.Contains(" "+want+" ", " "+a.Kind+" ") {
+		d.t.Errorf("%v: got %v, want %s", r, a, want)
+	}
+	return a
+}

@@ -1,0 +1,333 @@
+package smoke
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+)
+
+// Fragments of the walk's requests.
+const (
+	walkFresh   = "consistency=stale&max_staleness=5s"
+	walkLater   = "2200-01-01T00:00:00Z"
+	walkFilters = "prefix=a&from_time=2000-01-01T00:00:00Z&op=put&where=user.id:42&filter=user.id%3E1&json=1&keys_only=1&" + walkFresh
+	walkLines   = "application/x-ndjson"
+)
+
+// TestContract exercises every operation and query parameter in openapi.yaml, on a standalone node
+// and on a follower in a three-node cluster.
+func TestContract(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			master := e2e.NewMasterKeyFile(t)
+			members := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: nodes, Env: append(e2e.SmallFiles(), "SCRIBE_TIER_DIR="+t.TempDir(),
+				master.Env(), "SCRIBE_ERASURE_DIR="+t.TempDir())})
+			at := members.Leader()
+			if nodes > 1 {
+				at = members.Except(at)[0]
+			}
+			c := newContract(t, at.Process)
+			c.walkValues("/v1/kv/")
+			c.walkValues("/")
+			c.walkWrites()
+			c.walkProofs()
+			c.walkLists()
+			c.walkQueries()
+			erasedID := c.walkSubjects()
+			c.send(409, "POST /v1/admin/keystore/rotate")
+			for _, p := range members.Nodes {
+				master.AddKey(p.Process)
+			}
+			c.walkKeyStore(erasedID)
+			c.walkOperations(at.ID)
+			c.walkRotation(members.Nodes)
+			c.walkFailback()
+			c.walkAccess()
+			c.checkCoverage()
+		})
+	}
+}
+
+func (c *contract) walkValues(route string) {
+	key := route + "v"
+	put := c.send(201, "PUT "+key+"?wait=checkpoint hello", "Content-Type", "text/plain", "If-None-Match", "*", "Idempotency-Key", key)
+	seq, tag := put.Header.Get("X-Scribe-Seq"), put.Header.Get("ETag")
+	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh, "proof=1", "stored=1"} {
+		c.send(200, "GET "+key+"?"+query).WantBody("hello")
+	}
+	c.send(206, "GET "+key, "Range", "bytes=1-2").WantBody("el")
+	c.send(416, "GET "+key, "Range", "bytes=9-")
+	c.send(304, "GET "+key, "If-None-Match", tag)
+	c.send(400, "GET "+key+"?seq=0&as_of_seq=0")
+	c.send(404, "GET "+key+"?seq=999")
+	c.send(412, "PUT "+key, "If-None-Match", "*")
+	c.send(422, "PUT "+key, "Idempotency-Key", key)
+	c.send(200, "DELETE "+key+"?wait=checkpoint", "If-Match", tag)
+	c.send(404, "DELETE "+key)
+	c.send(404, "GET "+key)
+}
+
+func (c *contract) walkWrites() {
+	c.send(201, `PUT /v1/kv/a/1 {"user":{"id":42}}`)
+	c.send(201, "PUT /v1/kv/%FF \xfe", "Content-Type", "application/octet-stream")
+	c.send(400, "PUT /v1/kv/")
+	c.send(201, `POST /v1/batch?wait=checkpoint {"ops":[{"op":"put","key":"b","value":"1","content_type":"text/plain","if_none_match":"*"},`+
+		`{"op":"put","key_b64":"/w==","value_b64":"/g=="}]}`)
+	c.send(412, `POST /v1/batch {"ops":[{"op":"delete","key":"b","if_match":0}]}`)
+	c.send(200, `POST /v1/batch {"ops":[{"op":"check","prefix":"none/","unchanged_since":0}]}`)
+	c.send(400, `POST /v1/batch {"ops":[]}`)
+	c.send(415, "POST /v1/batch x", "Content-Type", "text/plain")
+	c.send(201, "POST /v1/batch \x01\x01c\x01v", "Content-Type", "application/x-scribe-batch")
+	member := c.node.Member
+	c.node.Member = false // a stream accepts no Idempotency-Key header and reports leader changes in its body
+	c.send(200, `POST /v1/stream?stop_on_error=1 {"op":"put","key":"s","value":"1","idempotency_key":"s"}`+"\n"+
+		`{"op":"delete","key":"none"}`+"\n", "Content-Type", walkLines)
+	c.node.Member = member
+	c.send(200, "GET /v1/idempotency/s")
+	c.send(404, "GET /v1/idempotency/none")
+}
+
+// walkPages requests the first two pages of a list.
+func (c *contract) walkPages(target string) {
+	var first struct{ Next string }
+	c.check(target, json.Unmarshal(c.send(200, "GET "+target+"&limit=1").Body, &first))
+	c.send(200, "GET "+target+"&cursor="+first.Next)
+}
+
+func (c *contract) walkProofs() {
+	c.send(200, "GET /verify/v?seq=0&"+walkFresh) // not sealed yet
+	c.send(200, "POST /v1/admin/seal")
+	for _, key := range []string{"b", "v", "%FF"} {
+		c.send(200, "GET /verify/"+key)
+		c.send(200, "GET /v1/proof/latest/"+key+"?as_of=1&"+walkFresh)
+	}
+	c.send(404, "GET /verify/none")
+	c.send(200, "GET /v1/proof/latest/none")
+	c.send(200, "GET /v1/proof/latest/v?since=1&tail=1&value=1")
+	c.send(200, "GET /checkpoint?current=1")
+	c.send(200, "GET /v1/proof/history/%FF?as_of=1&limit=1&as_of_seq=1&"+walkFresh)
+	c.send(200, "GET /v1/proof/history/v?as_of_time="+walkLater)
+	c.send(400, "GET /v1/proof/history/v?seq=0")
+	c.send(400, "GET /v1/proof/latest/v?seq=0")
+	c.walkPages("/v1/proof/range?start=a&end=z&as_of=1&" + walkFresh)
+	c.send(200, "GET /v1/proof/range?prefix=a")
+	c.send(200, "GET /v1/proof/range?compact=1")
+	c.send(200, "GET /v1/proof/range")
+	for _, path := range []string{"/verify/v", "/v1/proof/latest/v", "/v1/proof/range"} {
+		c.send(400, "GET "+path+"?as_of_time="+walkLater)
+	}
+	c.send(400, "GET /verify/v?as_of_seq=1")
+	c.send(400, "GET /v1/proof/latest/v?as_of_seq=1")
+	c.send(200, "GET /v1/proof/range?as_of_seq=1")
+	c.send(200, "GET /v1/proof/evidence?values=1&as_of_time="+walkLater)
+	c.send(200, "GET /v1/proof/evidence?prefix=%FF&start=%FF&end=%FF%FF&history=1&from_time=2020-01-01T00:00:00Z&to_time="+walkLater)
+	c.send(422, "GET /v1/proof/evidence?from_time="+walkLater)
+	c.send(200, "GET /v1/proof/consistency?from=1&to=3&"+walkFresh)
+	c.send(200, "GET /v1/proof/consistency?from=0")
+	c.send(400, "GET /v1/proof/consistency?from=3&to=1")
+	for _, path := range []string{"/checkpoint", "/checkpoint/key/changes", "/tile/0/000.p/1", "/tile/entries/000.p/1"} {
+		c.send(200, "GET "+path+"?"+walkFresh)
+	}
+	c.send(404, "GET /tile/0/999")
+}
+
+func (c *contract) walkLists() {
+	c.walkPages("/v1/history/v?values=1&" + walkFresh)
+	c.send(200, "GET /v1/history/v?before=2", "Accept", walkLines)
+	c.send(200, "GET /v1/history/v?as_of_seq=9&json=1&from_time=2000-01-01T00:00:00Z&to_time="+walkLater)
+	c.send(200, "GET /v1/history/v?op=put&where=a:1&filter=a%3E0&as_of_time="+walkLater)
+	c.send(404, "GET /v1/history/none")
+	c.send(200, `POST /v1/get {"keys":["b","absent"]}`)
+	c.send(200, `POST /v1/get?json=1&as_of_seq=0&consistency=stale&max_staleness=1s {"keys_b64":["/w=="]}`, "X-Scribe-If-Position", "start")
+	c.send(200, "POST /v1/get?as_of_time="+walkLater+` {"keys":[]}`)
+	c.send(409, `POST /v1/get {"keys":["b"]}`, "X-Scribe-If-Position", "0-0123456789abcdef")
+	c.send(409, `POST /v1/batch {"ops":[{"op":"delete","key":"b"}]}`, "X-Scribe-If-Position", "0-0123456789abcdef")
+	c.walkPages("/v1/range?start=a&end=z&reverse=true")
+	c.send(200, "GET /v1/range?as_of_seq=0")
+	c.send(200, "GET /v1/range?as_of_time="+walkLater)
+	c.walkPages("/v1/entries?from=0")
+	for _, path := range []string{"/v1/range", "/v1/entries"} {
+		c.send(200, "GET "+path+"?to_time="+walkLater+"&"+walkFilters)
+		c.send(200, "GET "+path+"?prefix=none")
+		c.send(200, "GET "+path, "Accept", walkLines)
+		c.send(400, "GET "+path+"?limit=0")
+	}
+	c.send(200, "GET /v1/watch?from=0&"+walkFilters)
+	c.send(200, "GET /v1/watch?from=0", "Accept", walkLines, "Last-Event-ID", "1").WantHeader("X-Scribe-From", "2")
+	c.send(200, "GET /v1/watch?cursor=start")
+	c.send(200, "GET /v1/watch?from=0&whole_batches=1")
+	c.send(200, "GET /v1/entries?from=1000000")
+	for _, path := range []string{"/v1/watch", "/v1/entries", "/v1/history/b"} {
+		c.send(409, "GET "+path+"?cursor=0-0123456789abcdef")
+	}
+	c.send(400, "GET /v1/watch?to_time="+walkLater)
+}
+
+func (c *contract) walkQueries() {
+	c.send(201, `POST /v1/admin/indexes {"name":"users","prefix":"a","fields":[{"path":"user.id","type":"number"}]}`)
+	c.send(409, `POST /v1/admin/indexes {"name":"users","prefix_b64":"/w==","fields":[{"path":"user.id"}]}`)
+	c.send(201, `PUT /v1/kv/a/2 {"user":{"id":42}}`)
+	e2e.Eventually(c.t, func() string {
+		if !strings.Contains(string(c.send(200, "GET /v1/index").Body), `"ready"`) {
+			return "the index is not ready"
+		}
+		return ""
+	})
+	c.send(200, "GET /v1/index?"+walkFresh)
+	c.walkPages("/v1/index/users?from=1&to=50&history=1&reverse=1&as_of_seq=999")
+	c.send(200, "GET /v1/index/users?eq=42&as_of_time="+walkLater+"&to_time="+walkLater+"&"+walkFilters)
+	c.send(200, "GET /v1/index/users", "Accept", walkLines)
+	c.send(200, "GET /v1/proof/index/users?eq=42&values=1&as_of=1")
+	c.send(200, "GET /v1/proof/index/users?from=1&to=50&history=1&as_of_seq=999&"+walkFresh)
+	for bound, target := range map[string]string{"start": "/v1/proof/index/users?limit=1", "end": "/v1/proof/index/users?limit=1&reverse=1"} {
+		var first struct{ Page struct{ Start, End []byte } }
+		c.check(target, json.Unmarshal(c.send(200, "GET "+target).Body, &first))
+		next := map[string][]byte{"start": first.Page.End, "end": first.Page.Start}[bound]
+		c.send(200, "GET "+target+"&"+bound+"="+url.PathEscape(string(next)))
+	}
+	c.send(400, "GET /v1/proof/index/users?as_of_time="+walkLater)
+	for _, path := range []string{"/v1/range", "/v1/entries"} {
+		c.send(200, "GET "+path+"?prefix=a&where=user.id:42").WantHeader("X-Scribe-Index", "users")
+		c.send(200, "GET "+path+"?index_rows=1")
+	}
+	c.send(200, "GET /v1/watch?from=0&index_rows=1")
+	c.send(200, "DELETE /v1/admin/indexes/users")
+	c.send(404, "GET /v1/index/users")
+	c.send(404, "GET /v1/proof/index/users")
+}
+
+// walkSubjects erases a subject, and returns its id.
+func (c *contract) walkSubjects() string {
+	c.send(201, "PUT /v1/erasable/p/1?wait=checkpoint hello", "Content-Type", "text/plain", "X-Scribe-Subject", "ann")
+	c.send(201, `POST /v1/batch {"ops":[{"op":"put","key":"p/2","value":"v","subject":"ben"}]}`)
+	id := c.send(200, "GET /v1/kv/p/1").Header.Get("X-Scribe-Subject-Id")
+	read := func() {
+		for _, target := range []string{"range?", "history/p/1?values=1&", "entries?", "entries?stored=1&", "watch?from=0&stored=0&"} {
+			c.send(200, "GET /v1/"+target+"subject_id="+id)
+		}
+		c.send(200, "GET /v1/proof/latest/p/1?value=1")
+	}
+	read()
+	c.send(404, "GET /v1/index/none?subject_id="+id)
+	c.send(404, "GET /v1/proof/erasure/"+id)
+	c.send(200, `POST /v1/admin/subjects/describe {"subject":"ann"}`)
+	c.send(200, `POST /v1/admin/subjects/hold {"subject":"ben"}`)
+	c.send(409, `POST /v1/admin/subjects/erase {"subject":"ben"}`)
+	c.send(200, `POST /v1/admin/subjects/release {"subject":"ben"}`)
+	c.send(200, `POST /v1/admin/subjects/erase {"subject":"ann"}`)
+	c.send(410, "GET /v1/kv/p/1")
+	read()
+	c.send(200, "GET /v1/proof/erasure/"+id+"?"+walkFresh)
+	c.walkPages("/v1/admin/subjects?" + walkFresh)
+	return id
+}
+
+func (c *contract) walkKeyStore(erasedID string) {
+	lines := strings.Fields(string(c.send(200, "GET /v1/admin/keystore/backup").Body))
+	c.send(200, "POST /v1/admin/keystore/restore ["+strings.Join(lines[:len(lines)-1], ",")+"]")
+	c.send(200, "POST /v1/admin/keystore/sweep")
+	c.send(200, "POST /v1/admin/keystore/loss?dry_run=1&whole_store=1")
+	c.send(200, "POST /v1/admin/keystore/rotate")
+	c.send(200, `POST /v1/admin/subjects/replay {"subject_id":"`+erasedID+`","erased_through":1,"hold":false}`)
+}
+
+func (c *contract) walkOperations(self uint64) {
+	for _, task := range []string{"compact?full=1", "stores/take?discard_former=1", "tier?evict=1", "scrub", `backup {"entries":1,"segments":[]}`} {
+		c.send(200, "POST /v1/admin/"+task)
+	}
+	c.send(400, `POST /v1/admin/backup {"entries":-1}`)
+	for _, path := range strings.Fields(`/v1/admin/tier /v1/manifest /v1/segments /cluster/status /cluster/members /cluster/leader /health
+		/livez /readyz /metrics /metrics/prometheus /checkpoint/key /v1/openapi.yaml /v1/whoami /cluster/diagnosis /`) {
+		c.send(200, "GET "+path)
+	}
+	c.send(200, "GET /v1/admin/debug/log")
+	c.send(200, "GET /v1/admin/debug/heap?seconds=1")
+	c.send(400, "GET /v1/admin/debug/cpu?seconds=31")
+	c.send(200, "GET /cluster/relay/1/v1/admin/debug/heap?seconds=1")
+	c.send(400, "GET /cluster/relay/1/v1/kv/a")
+	c.send(200, "GET /metrics", "Accept", "text/plain")
+	c.send(200, "GET /", "Accept", "text/html")
+	c.send(302, "GET /", "Accept", "text/html", "X-Forwarded-Prefix", "/ledger")
+	c.send(200, fmt.Sprintf(`POST /cluster/join {"node_id":9,"raft_addr":%q,"learner":true}`, e2e.FreePorts(c.t, 1)[0]))
+	c.send(200, `POST /cluster/demote {"node_id":9}`)
+	c.send(200, `POST /cluster/leave {"node_id":9}`)
+	c.send(200, "POST /cluster/upgrade/confirm")
+	c.send(200, `POST /cluster/failover {"abort":true,"confirm":true}`)
+	c.send(404, `POST /cluster/promote {"node_id":8}`)
+	c.send(200, fmt.Sprintf(`POST /cluster/promote {"node_id":%d}`, self))
+	c.send(200, fmt.Sprintf(`POST /cluster/transfer {"node_id":%d}`, self))
+}
+
+// walkRotation rotates the signing key on the member that holds it. Without TLS, the key is not
+// shared.
+func (c *contract) walkRotation(members []*e2e.Peer) {
+	for _, p := range members {
+		if strings.Contains(string(p.Get("/health").Body), `"has_key":true`) {
+			there := &contract{t: c.t, node: p.Process, doc: c.doc, seen: c.seen}
+			if p.Process == c.node {
+				there = c
+			}
+			there.send(200, `POST /v1/admin/signing/rotate {"overlap":"1h"}`)
+			return
+		}
+	}
+}
+
+func (c *contract) walkAccess() {
+	bearer := func(a *e2e.Response) []string {
+		var made struct{ Key string }
+		c.check(a.What, json.Unmarshal(a.Body, &made))
+		return []string{"Authorization", "Bearer " + made.Key}
+	}
+	admin := bearer(c.send(201, `POST /v1/admin/keys {"name":"alice","role":"admin"}`))
+	c.send(201, `POST /v1/admin/keys {"name":"bob","role":"writer","prefixes":["b"],"expires":"`+walkLater+`"}`, admin...)
+	writer := bearer(c.send(200, `POST /v1/admin/keys/bob/rotate {"overlap":"1h"}`, admin...))
+	c.send(200, "GET /v1/admin/keys?"+walkFresh, admin...)
+	c.send(200, "GET /v1/proof/access?"+walkFresh, writer...)
+	c.send(201, "PUT /v1/kv/b", writer...)
+	c.send(201, `POST /v1/batch {"ops":[{"op":"delete","key":"b"}]}`, writer...)
+	c.send(200, "GET /v1/entries", writer...)
+	c.send(403, "PUT /v1/kv/c", writer...)
+	c.send(401, "GET /v1/range")
+	c.send(200, "GET /health")
+	c.send(409, "DELETE /v1/admin/keys/alice", admin...)
+	c.send(200, "DELETE /v1/admin/keys/bob", admin...)
+}
+
+// TestIgnoredWarning checks that scribe warns when the server ignored one of its parameters.
+func TestIgnoredWarning(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Scribe-Ignored", "reverse")
+		fmt.Fprint(w, `{"entries":[]}`)
+	}))
+	defer server.Close()
+	if code, _, errs := e2e.Run(t, nil, "scribe", "range", "--reverse", "--endpoint", server.URL); code != 0 || !strings.Contains(errs, "does not support reverse") {
+		t.Errorf("exit status %d, %q", code, errs)
+	}
+}
+
+// walkFailback sends failback requests to a node that has already rejoined.
+func (c *contract) walkFailback() {
+	var state map[string]any
+	c.send(200, "GET /v1/admin/failback").Decode(&state)
+	former, order := strings.Repeat("0", 31)+"1", `POST /v1/admin/failback {"cluster_id":%q,"members":[{"node_id":1}]}`
+	c.send(200, fmt.Sprintf(order, state["cluster_id"]))
+	c.send(409, fmt.Sprintf(order, former))
+	c.send(400, "GET /v1/admin/tail/IDENTITY")
+	c.send(409, "GET /v1/admin/tail/"+former)
+	if err := os.CopyFS(c.node.Dir, fstest.MapFS{"tails/" + former + ".tail": {Data: []byte("saved")}}); err != nil {
+		c.t.Fatal(err)
+	}
+	c.send(200, "GET /v1/admin/tail/"+former+"?from=1").WantBody("saved")
+	c.send(200, "GET /v1/admin/reconcile?from=0&key=s")
+	c.send(201, `POST /v1/admin/reconcile {"batch":{"ops":[{"op":"put","key":"reconciled","value":"v"}]}}`)
+	c.send(412, "PUT /v1/kv/v", "X-Scribe-If-Unchanged-Since", "0")
+}
