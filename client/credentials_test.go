@@ -16,14 +16,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/certs"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // A client follows its key file, also if the key is ended just before the file is replaced.
 func TestAccessKeyFileIsReread(t *testing.T) {
@@ -41,21 +35,21 @@ func TestAccessKeyFileIsReread(t *testing.T) {
 	}))
 	defer node.Close()
 	file := filepath.Join(t.TempDir(), "key")
-	save := func(text string) { must(t, os.WriteFile(file, []byte(text), 0o600)) }
+	save := func(text string) { testkit.NoError(t, os.WriteFile(file, []byte(text), 0o600)) }
 	first := DrawSecret()
 	valid.Store(first)
 	save("\xfe\xff\x00" + strings.Join(strings.Split(first+"\r\n", ""), "\x00")) // UTF-16
 	invalid, waits, onWait := 0, 0, func() {}
 	source, err := CredentialFiles{AccessKey: file, Invalid: func(error) { invalid++ }}.Open()
-	must(t, err)
+	testkit.NoError(t, err)
 	c, err := New([]string{node.URL}, Options{Credentials: source, Sleep: func(context.Context, time.Duration) error {
 		waits++
 		onWait()
 		return nil
 	}})
-	must(t, err)
+	testkit.NoError(t, err)
 	defer c.CloseIdleConnections()
-	must(t, c.Ping(t.Context()))
+	testkit.NoError(t, c.Ping(t.Context()))
 
 	second := DrawSecret()
 	if save(second[:30]); source.Key(true) != first || invalid != 1 {
@@ -63,7 +57,7 @@ func TestAccessKeyFileIsReread(t *testing.T) {
 	}
 	valid.Store(second)
 	onWait = func() { save(valid.Load().(string)) }
-	must(t, c.Ping(t.Context()))
+	testkit.NoError(t, c.Ping(t.Context()))
 
 	resumed := 0
 	for _, err := range c.Watch(t.Context(), WatchOptions{Interrupted: func(error) {
@@ -88,17 +82,17 @@ func TestTLSFilesAreReread(t *testing.T) {
 	issue := func(name string) {
 		dir, now := filepath.Join(root, name), time.Now()
 		_, err := certs.NewAuthority(dir, name, time.Hour, now, false)
-		must(t, err)
+		testkit.NoError(t, err)
 		ca, err := certs.OpenAuthority(dir, now)
-		must(t, err)
+		testkit.NoError(t, err)
 		_, err = ca.Issue(certs.Node, "tls", []string{"127.0.0.1"}, time.Hour, now, false)
-		must(t, err)
+		testkit.NoError(t, err)
 		s, err := certs.NewServer(certs.ServerOptions{Files: certs.Files{Cert: dir + "/tls.pem", Key: dir + "/tls-key.pem", CA: dir + "/ca.pem"}})
-		must(t, err)
+		testkit.NoError(t, err)
 		config, _ := s.Config().GetConfigForClient(nil)
 		serving.Store(config)
-		must(t, os.Symlink(name, root+"/next"))
-		must(t, os.Rename(root+"/next", root+"/data"))
+		testkit.NoError(t, os.Symlink(name, root+"/next"))
+		testkit.NoError(t, os.Rename(root+"/next", root+"/data"))
 	}
 	issue("old")
 	node := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -110,18 +104,18 @@ func TestTLSFilesAreReread(t *testing.T) {
 	node.StartTLS()
 	defer node.Close()
 	source, err := CredentialFiles{CA: root + "/data/ca.pem", Cert: root + "/data/tls.pem", CertKey: root + "/data/tls-key.pem"}.Open()
-	must(t, err)
+	testkit.NoError(t, err)
 	c, err := New([]string{node.URL}, Options{Credentials: source})
-	must(t, err)
+	testkit.NoError(t, err)
 	defer c.CloseIdleConnections()
-	must(t, c.Ping(t.Context()))
+	testkit.NoError(t, c.Ping(t.Context()))
 	issue("new")
-	must(t, c.Ping(t.Context()))
+	testkit.NoError(t, c.Ping(t.Context()))
 	if name := c.certificateName(); name != "tls" {
 		t.Errorf("the certificate's name is %q", name)
 	}
 	used := source.TLS(false)
-	if must(t, os.Rename(root+"/old/tls-key.pem", root+"/new/tls-key.pem")); source.TLS(true) != used {
+	if testkit.NoError(t, os.Rename(root+"/old/tls-key.pem", root+"/new/tls-key.pem")); source.TLS(true) != used {
 		t.Error("a mismatched pair replaced the previous one")
 	}
 	if _, err := New(nil, Options{Credentials: source, HTTPClient: &http.Client{}}); err == nil {

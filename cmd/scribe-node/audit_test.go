@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func newAudit(t *testing.T, name string) *auditFile {
@@ -51,15 +52,6 @@ func auditLines(t *testing.T, name string) (lines []auditLine) {
 	return lines
 }
 
-func waitUntil(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); <-time.After(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 // TestAuditFile checks that existing content is kept, the file is private, and reopen follows a
 // rename.
 func TestAuditFile(t *testing.T) {
@@ -72,12 +64,12 @@ func TestAuditFile(t *testing.T) {
 	}
 	f := newAudit(t, name)
 	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditKey, Principal: "op", RequestID: "one\ntwo \"three\"", Address: netip.MustParseAddr("10.0.0.1")})
-	waitUntil(t, "the line is written", func() bool { return len(auditLines(t, name)) == 2 })
+	testkit.Await(t, "the line is written", func() bool { return len(auditLines(t, name)) == 2 })
 	if err := os.Rename(name, name+".old"); err != nil {
 		t.Fatal(err)
 	}
 	f.reopen()
-	waitUntil(t, "there is a new file", func() bool { _, err := os.Stat(name); return err == nil })
+	testkit.Await(t, "there is a new file", func() bool { _, err := os.Stat(name); return err == nil })
 	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op"})
 	f.close()
 	old, fresh := auditLines(t, name+".old"), auditLines(t, name)
@@ -137,13 +129,13 @@ func TestAuditRotation(t *testing.T) {
 			for range 300 {
 				f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op", RequestID: strings.Repeat("x", 200)})
 			}
-			waitUntil(t, "all is written", func() bool { return len(f.events) == 0 })
+			testkit.Await(t, "all is written", func() bool { return len(f.events) == 0 })
 		}
 	}
 	for range auditFiles + 3 {
 		fill()
 	}
-	waitUntil(t, "the oldest files are gone", func() bool {
+	testkit.Await(t, "the oldest files are gone", func() bool {
 		files, err := filepath.Glob(filepath.Join(dir, "logs", "*"))
 		return err == nil && len(files) == auditFiles+1
 	})
@@ -154,7 +146,7 @@ func TestAuditRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	fill()
-	waitUntil(t, "the fault is reported", func() bool { return strings.Contains(f.healthMessage(), "cannot be written") })
+	testkit.Await(t, "the fault is reported", func() bool { return strings.Contains(f.healthMessage(), "cannot be written") })
 	if lost := testutil.ToFloat64(f.lost); lost == 0 {
 		t.Error("no line is counted as lost")
 	}
@@ -162,7 +154,7 @@ func TestAuditRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op"})
-	waitUntil(t, "the fault is over", func() bool { return f.healthMessage() == "" })
+	testkit.Await(t, "the fault is over", func() bool { return f.healthMessage() == "" })
 }
 
 func TestAuditRejectsUnwritableFile(t *testing.T) {

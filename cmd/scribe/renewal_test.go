@@ -10,21 +10,15 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // newTestConnector returns a connector whose only settings are the login l.
 func newTestConnector(t *testing.T, l savedLogin) *connector {
 	env := &environment{stderr: io.Discard, fs: vfs.NewOS(), getenv: func(string) string { return "" }}
 	cn := &connector{env: env, contexts: &contextStore{env: env, loginFile: filepath.Join(t.TempDir(), "login.json")}}
-	must(t, cn.contexts.writeLogin(l, cn.contexts.loginFile))
+	testkit.NoError(t, cn.contexts.writeLogin(l, cn.contexts.loginFile))
 	return cn
 }
 
@@ -32,11 +26,11 @@ func newTestConnector(t *testing.T, l savedLogin) *connector {
 func issueClient(t *testing.T, dir, name string, at time.Time) certs.Bundle {
 	_, _ = certs.NewAuthority(dir, "test", 240*time.Hour, time.Now().Add(-48*time.Hour), false) // may exist
 	ca, err := certs.OpenAuthority(dir, time.Now())
-	must(t, err)
+	testkit.NoError(t, err)
 	_, err = ca.Issue(certs.Client, name, nil, time.Hour, at, true)
-	must(t, err)
+	testkit.NoError(t, err)
 	b, err := certs.ReadBundle(certs.Files{CA: dir + "/ca.pem", Cert: dir + "/" + name + ".pem", Key: dir + "/" + name + "-key.pem"})
-	must(t, err)
+	testkit.NoError(t, err)
 	return b
 }
 
@@ -50,7 +44,7 @@ func TestExpiredLogin(t *testing.T) {
 		cn := newTestConnector(t, l)
 		cn.tls = flags
 		r, err := cn.resolveTarget()
-		must(t, err)
+		testkit.NoError(t, err)
 		o, err := r.clientOptions(client.Options{})
 		if err != nil && !strings.HasSuffix(err.Error(), want) ||
 			err == nil && (o.TLS.Certificates[0].Leaf.Subject.CommonName != want || o.TLS.RootCAs == nil) {
@@ -71,7 +65,7 @@ func TestEndpointOverridesUnreadableLogin(t *testing.T) {
 	c.stdin = "\ufeff" + key + "\r\n"
 	c.mustRun("login", "--key-from", "-")
 	c.mustRun("key", "list")
-	must(t, os.WriteFile(c.login, []byte("{"), 0o600))
+	testkit.NoError(t, os.WriteFile(c.login, []byte("{"), 0o600))
 	c.env[keyEnv] = key
 	c.mustRun("key", "list")
 	c.env[contextEnv] = "missing"
@@ -88,9 +82,9 @@ func TestCommandsFollowCredentials(t *testing.T) {
 	l := savedLogin{Endpoints: []string{"https://127.0.0.1:1"}, Key: client.DrawSecret(), Cert: app.Cert, CertKey: app.Key}
 	follow := func(cn *connector) func(key, name string) {
 		r, err := cn.resolveTarget()
-		must(t, err)
+		testkit.NoError(t, err)
 		source, err := r.followCredentials(true, nil)
-		must(t, err)
+		testkit.NoError(t, err)
 		return func(key, name string) {
 			t.Helper()
 			if got := source.TLS(true).Certificates[0].Leaf.Subject.CommonName; got != name || source.Key(true) != key {
@@ -101,9 +95,9 @@ func TestCommandsFollowCredentials(t *testing.T) {
 	cn := newTestConnector(t, l)
 	expect := follow(cn)
 	l.Key, l.Cert, l.CertKey = client.DrawSecret(), next.Cert, next.Key
-	must(t, cn.contexts.writeLogin(l, cn.contexts.loginFile))
+	testkit.NoError(t, cn.contexts.writeLogin(l, cn.contexts.loginFile))
 	expect(l.Key, "next")
-	must(t, cn.contexts.writeLogin(savedLogin{Endpoints: []string{"https://127.0.0.1:2"}, Key: client.DrawSecret(), Cert: app.Cert,
+	testkit.NoError(t, cn.contexts.writeLogin(savedLogin{Endpoints: []string{"https://127.0.0.1:2"}, Key: client.DrawSecret(), Cert: app.Cert,
 		CertKey: app.Key}, cn.contexts.loginFile))
 	expect(l.Key, "next")
 
@@ -111,11 +105,11 @@ func TestCommandsFollowCredentials(t *testing.T) {
 	first, second := client.DrawSecret(), client.DrawSecret()
 	cn.tls, cn.keyFrom = app.Names, textFile(t, first)
 	expect = follow(cn)
-	must(t, os.WriteFile(cn.keyFrom, []byte(second[:20]), 0o600))
-	must(t, os.Rename(next.Names.Cert, app.Names.Cert))
+	testkit.NoError(t, os.WriteFile(cn.keyFrom, []byte(second[:20]), 0o600))
+	testkit.NoError(t, os.Rename(next.Names.Cert, app.Names.Cert))
 	expect(first, "app")
-	must(t, os.WriteFile(cn.keyFrom, []byte(second), 0o600))
-	must(t, os.Rename(next.Names.Key, app.Names.Key))
+	testkit.NoError(t, os.WriteFile(cn.keyFrom, []byte(second), 0o600))
+	testkit.NoError(t, os.Rename(next.Names.Key, app.Names.Key))
 	expect(second, "next")
 }
 
@@ -135,7 +129,7 @@ func TestRotationUpdatesLogin(t *testing.T) {
 		c.mustRun("key", "list", "--context", "other")
 	}
 	key, err := client.ReadKey(file)
-	must(t, err)
+	testkit.NoError(t, err)
 	if l, err := readLoginFile(c.login, ""); err != nil || l.Key == key {
 		t.Errorf("the login has the writer's key: %v", err)
 	}

@@ -108,7 +108,7 @@ settings:
 func checkStopWaitsForQuorum(e *engine) {
 	down, updated := e.folders[0], e.folders[2]
 	down.stop(syscall.SIGKILL)
-	eventually(e.T, func() error {
+	testkit.AwaitSuccess(e.T, func() error {
 		if health := sh(e.T, `curl --silent --insecure "https://$1:8001/health"`, updated.ip); !strings.Contains(health, "needed_for_quorum") {
 			return errors.New(health)
 		}
@@ -144,12 +144,12 @@ func (k kubernetes) scale(e *engine, name, values string, replicas int) {
 		f.start()
 	}
 	for _, f := range e.folders[stay:] {
-		eventually(k.T, f.ready)
+		testkit.AwaitSuccess(k.T, f.ready)
 	}
 	for i := stay - 1; i >= 0; i-- {
 		e.folders[i].stop(syscall.SIGTERM)
 		e.folders[i].start()
-		eventually(k.T, e.folders[i].ready)
+		testkit.AwaitSuccess(k.T, e.folders[i].ready)
 	}
 	e.awaitLedger()
 }

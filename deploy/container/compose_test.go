@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // A service is a service of the compose file, as parsed by docker-compose.
@@ -77,7 +79,7 @@ func TestCompose(t *testing.T) {
 	file := mounted + "/etc/prometheus/prometheus.yml"
 	sh(t, `promtool check config "$1"`, file)
 	background(t, "prometheus", exec.Command("prometheus", "--config.file", file, "--storage.tsdb.path", t.TempDir()))
-	eventually(t, func() error {
+	testkit.AwaitSuccess(t, func() error {
 		out, err := output(exec.Command("promtool", "query", "instant", "http://127.0.0.1:9090", `sum(up{job="scribe"})`))
 		if !strings.Contains(out, "=> 3 ") {
 			return fmt.Errorf("nodes that Prometheus reads: %s, %v", out, err)

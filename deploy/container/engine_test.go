@@ -13,7 +13,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -87,17 +86,6 @@ func background(t *testing.T, name string, cmd *exec.Cmd) (stop func(os.Signal) 
 		}
 	})
 	return stop
-}
-
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	end := time.Now().Add(time.Minute)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Second)
-	}
 }
 
 // imageConfig is the image's runtime configuration.

@@ -23,7 +23,7 @@ func TestImageAlone(t *testing.T) {
 	f.probe = []string{"scribe-node", "health"}
 	data := f.volume("/var/lib/scribe")
 	f.start()
-	eventually(t, f.ready)
+	testkit.AwaitSuccess(t, f.ready)
 	t.Log(f.must("scribe-node --version"), f.must("scribe-node health"))
 	sh(t, `"$1/usr/bin/scribe" --endpoint "http://$2:8001" put greeting hello`, e.root, f.ip)
 	testkit.NoError(t, f.signal(syscall.SIGTERM))
@@ -31,7 +31,7 @@ func TestImageAlone(t *testing.T) {
 		t.Errorf("the health of a stopped node: %v", err)
 	}
 	f.start()
-	eventually(t, f.ready)
+	testkit.AwaitSuccess(t, f.ready)
 	f.must("scribe verify greeting")
 	if owner := sh(t, `stat -c %u:%g "$1/data"`, data); owner != e.User {
 		t.Errorf("the node wrote as %s", owner)
@@ -65,9 +65,9 @@ func (f *sandbox) member() member {
 func (e *engine) awaitLedger() {
 	e.Helper()
 	for _, f := range e.folders {
-		eventually(e.T, f.ready)
+		testkit.AwaitSuccess(e.T, f.ready)
 	}
-	eventually(e.T, func() error {
+	testkit.AwaitSuccess(e.T, func() error {
 		members := e.folders[0].members()
 		for _, m := range members {
 			if !m.Voter || !m.Healthy || len(members) != len(e.folders) {

@@ -31,7 +31,7 @@ func startKubernetes(t *testing.T) kubernetes {
 contexts: [{name: test, context: {cluster: test, user: test, namespace: ledger}}]
 clusters: [{name: test, cluster: {server: "https://127.0.0.1:6443", certificate-authority: apiserver.crt}}]
 users: [{name: test, user: {token: %q}}]`, token), 0o600))
-	eventually(t, func() error {
+	testkit.AwaitSuccess(t, func() error {
 		_, err := output(exec.Command("kubectl", "get", "--raw", "/readyz"))
 		return err
 	})

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // podman is a container engine with its own storage, which holds only the image and one private
@@ -64,7 +66,7 @@ func (p podman) run(name string, env ...string) {
 func (p podman) await(line string, names ...string) {
 	p.Helper()
 	for _, name := range names {
-		eventually(p.T, func() error {
+		testkit.AwaitSuccess(p.T, func() error {
 			_, err := output(p.command("exec " + name + " " + line))
 			return err
 		})

@@ -20,7 +20,7 @@ func TestCrashDuringFirstStart(t *testing.T) {
 		opts := testOptions(fsys)
 		opts.Heartbeat = time.Millisecond
 		n := openNode(t, opts)
-		awaitTrue(t, "the level has risen", func() bool { return n.Status().Level > 0 })
+		testkit.Await(t, "the level has risen", func() bool { return n.Status().Level > 0 })
 		if got := n.Status().Level; got != identity.Level {
 			t.Errorf("the level is %d, want %d", got, identity.Level)
 		}

@@ -35,9 +35,9 @@ func TestErasureStaysPendingInVersionedBucket(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	wantValue(t, n, "k", subject.ErrErased)
-	awaitTrue(t, "the erasure is reported", func() bool { return n.Status().WarningCode == condition.ErasurePending })
+	testkit.Await(t, "the erasure is reported", func() bool { return n.Status().WarningCode == condition.ErasurePending })
 	bucket.isVersioned.Store(false)
-	awaitTrue(t, "the erasure is complete", func() bool { return len(n.Ledger().Erasure().Pending) == 0 })
+	testkit.Await(t, "the erasure is complete", func() bool { return len(n.Ledger().Erasure().Pending) == 0 })
 }
 
 func TestFollowerReportsWrongMasterKey(t *testing.T) {
@@ -49,10 +49,10 @@ func TestFollowerReportsWrongMasterKey(t *testing.T) {
 	n := h.node(3)
 	writeFor(t, n, "alice", "k")
 	file.Store(wrong.Master())
-	awaitTrue(t, "the key is reported", func() bool { return n.Status().WarningCode == condition.KeyStoreUnavailable })
+	testkit.Await(t, "the key is reported", func() bool { return n.Status().WarningCode == condition.KeyStoreUnavailable })
 	wantValue(t, n, "k", nil)
 	file.Store(right.Master())
-	awaitTrue(t, "the report clears", func() bool { return n.Status().Warning == "" })
+	testkit.Await(t, "the report clears", func() bool { return n.Status().Warning == "" })
 }
 
 // A member that still has only the old key first must not report a rotation. The operator would then

@@ -20,7 +20,7 @@ import (
 
 func awaitWarning(t *testing.T, n *Node, code condition.Code, text string) {
 	t.Helper()
-	awaitTrue(t, "the node reports "+string(code)+" "+text, func() bool {
+	testkit.Await(t, "the node reports "+string(code)+" "+text, func() bool {
 		s := n.Status()
 		return s.WarningCode == code && strings.Contains(s.Warning, text)
 	})

@@ -72,7 +72,7 @@ func TestCrashAtEveryStepOfErasure(t *testing.T) {
 			writeFor(t, n, "carol", "c1")
 			id, _, err := n.Subjects().Identify(t.Context(), "alice")
 			testkit.NoError(t, err)
-			awaitTrue(t, "no erasure is pending", func() bool { return len(n.Ledger().Erasure().Pending) == 0 })
+			testkit.Await(t, "no erasure is pending", func() bool { return len(n.Ledger().Erasure().Pending) == 0 })
 			status, err := n.Ledger().SubjectStatus(id)
 			testkit.NoError(t, err)
 			var first error

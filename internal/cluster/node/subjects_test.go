@@ -90,15 +90,6 @@ func eraseSubject(ctx context.Context, n *Node, name string) error {
 	return err
 }
 
-func awaitTrue(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting until " + what)
-		}
-	}
-}
-
 func TestErasureSurvivesSealAndRestart(t *testing.T) {
 	disk, keys := vfs.NewMem(), keyStoreOn(t, newObjects(), "a")
 	n := openWithKeys(t, disk, keys)
@@ -188,7 +179,7 @@ func TestEncryptedValuesAreNotIndexed(t *testing.T) {
 	testkit.NoError(t, n.AddIndex(t.Context(), "", index.Definition{Name: "by-a", Fields: []index.Field{field}}))
 	write("alice", "after")
 	write("", "plain")
-	awaitTrue(t, "the index is ready", func() bool { return n.Ledger().Indexes().Building() == nil })
+	testkit.Await(t, "the index is ready", func() bool { return n.Ledger().Indexes().Building() == nil })
 	_, err = n.Seal(t.Context())
 	testkit.NoError(t, err)
 	testkit.NoError(t, n.Close())
@@ -213,9 +204,9 @@ func TestLeaderReportsAndCompletesPendingErasure(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	wantValue(t, n, "k", subject.ErrErased)
-	awaitTrue(t, "the erasure is reported", func() bool { return n.Status().WarningCode == condition.ErasurePending })
+	testkit.Await(t, "the erasure is reported", func() bool { return n.Status().WarningCode == condition.ErasurePending })
 	isDenied.Store(false)
-	awaitTrue(t, "the erasure is complete", func() bool { return len(n.Ledger().Erasure().Pending) == 0 && n.Status().Warning == "" })
+	testkit.Await(t, "the erasure is complete", func() bool { return len(n.Ledger().Erasure().Pending) == 0 && n.Status().Warning == "" })
 }
 
 func TestRestoredLedgerRecordsLaterErasures(t *testing.T) {
@@ -225,7 +216,7 @@ func TestRestoredLedgerRecordsLaterErasures(t *testing.T) {
 	backup := disk.CrashClone(vfs.CrashOptions{})
 	testkit.NoError(t, eraseSubject(t.Context(), n, "alice"))
 	n = openWithKeys(t, backup, keys)
-	awaitTrue(t, "the sweep records the erasure", func() bool { return n.Ledger().Erasure().HasStatuses() })
+	testkit.Await(t, "the sweep records the erasure", func() bool { return n.Ledger().Erasure().HasStatuses() })
 	wantValue(t, n, "k", subject.ErrErased)
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -28,7 +29,7 @@ func BenchmarkSend(b *testing.B) {
 			to := start(b, 2, func(o *Options) { o.Handler = in })
 			from := start(b, 1, nil)
 			introduce(from, to)
-			eventually(b, "they are connected", func() bool { return from.Peers()[0].Connected })
+			testkit.Await(b, "they are connected", func() bool { return from.Peers()[0].Connected })
 			b.SetBytes(int64(wire))
 			b.ReportAllocs()
 			b.ResetTimer()

@@ -3,6 +3,8 @@ package transport
 import (
 	"sync/atomic"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestBrokenIsReported checks that Broken is called when a message connection closes in either
@@ -19,21 +21,21 @@ func TestBrokenIsReported(t *testing.T) {
 	})
 	p := join(t, a, 2, Bulk)
 	_ = p.Close()
-	eventually(t, "the bulk connection is gone", func() bool { return len(a.Peers()) == 0 })
+	testkit.Await(t, "the bulk connection is gone", func() bool { return len(a.Peers()) == 0 })
 	if n := notifications.Load(); n != 0 {
 		t.Fatalf("got %d notifications for a bulk connection", n)
 	}
 	p = join(t, a, 2, Messages)
 	_ = p.Close()
-	eventually(t, "the closed inbound connection is reported", func() bool { return notifications.Load() == 1 })
+	testkit.Await(t, "the closed inbound connection is reported", func() bool { return notifications.Load() == 1 })
 
 	b := start(t, 2, nil)
 	introduce(a, b)
-	eventually(t, "they are connected", func() bool {
+	testkit.Await(t, "they are connected", func() bool {
 		st := a.Peers()[0]
 		return st.Connected && st.Bulk && st.Inbound == 2
 	})
 	before := notifications.Load()
 	closeAll(b)
-	eventually(t, "both directions are reported", func() bool { return notifications.Load() >= before+2 })
+	testkit.Await(t, "both directions are reported", func() bool { return notifications.Load() >= before+2 })
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -36,7 +37,7 @@ func TestSmallMessagesPassLargeOnes(t *testing.T) {
 	l := &simLink{rate: 1 << 20, delay: 5 * time.Millisecond}
 	b, a := start(t, 2, withEntries(nil)), start(t, 1, withEntries(l))
 	introduce(a, b)
-	eventually(t, "the connection for entries is there", connected(a, 2, Entries))
+	testkit.Await(t, "the connection for entries is there", connected(a, 2, Entries))
 	const large, small = 1 << 20, 50
 	a.Send(appendOf(7, large))
 	if !a.SendRequest(2, make([]byte, large)) {
@@ -79,7 +80,7 @@ func TestSlowIsNotSilent(t *testing.T) {
 		if level >= levelEntries {
 			c = Entries
 		}
-		eventually(t, "they are connected", connected(a, 2, c))
+		testkit.Await(t, "they are connected", connected(a, 2, c))
 		const large = 300 << 10 // three idle timeouts
 		a.Send(appendOf(7, large))
 		if g := b.inbox.next(t); len(g.message.Entries) != 1 || len(g.message.Entries[0].Data) != large {
@@ -99,7 +100,7 @@ func TestAppendsKeepTheirOrder(t *testing.T) {
 	l := &simLink{rate: 20 << 20, delay: 10 * time.Millisecond, loss: 0.01, again: 30 * time.Millisecond, rng: rng}
 	b, a := start(t, 2, withEntries(nil)), start(t, 1, withEntries(l))
 	introduce(a, b)
-	eventually(t, "the connection for entries is there", connected(a, 2, Entries))
+	testkit.Await(t, "the connection for entries is there", connected(a, 2, Entries))
 	const n = 60
 	for i := range uint64(n) {
 		a.Send(appendOf(1+i, []int{0, 100, raft.LargeBytes, 200 << 10}[i%4]))
@@ -120,7 +121,7 @@ func TestOlderPeerGetsAllByMessages(t *testing.T) {
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: addr}})
 	for _, level := range []uint16{0, levelEntries, 0} {
 		b := start(t, 2, func(o *Options) { o.Listener, o.Level = l, level })
-		eventually(t, "its level is known", func() bool {
+		testkit.Await(t, "its level is known", func() bool {
 			got, known := a.PeerLevel(2)
 			return known && got == level && connected(a, 2, Messages)()
 		})
@@ -128,15 +129,15 @@ func TestOlderPeerGetsAllByMessages(t *testing.T) {
 		if level >= levelEntries {
 			c = Entries
 		}
-		eventually(t, "they are connected", connected(a, 2, c))
+		testkit.Await(t, "they are connected", connected(a, 2, c))
 		before := a.peerTable()[2].stream(c).sent.frames.Load()
 		a.Send(appendOf(7, 100<<10))
 		if g := b.inbox.next(t); len(g.message.Entries) != 1 {
 			t.Fatalf("level %d: got %+v", level, g)
 		}
-		eventually(t, "it is counted where it went", func() bool { return a.peerTable()[2].stream(c).sent.frames.Load() == before+1 })
+		testkit.Await(t, "it is counted where it went", func() bool { return a.peerTable()[2].stream(c).sent.frames.Load() == before+1 })
 		closeAll(b)
-		eventually(t, "it is found gone", func() bool { return !connected(a, 2, Messages)() && !connected(a, 2, Entries)() })
+		testkit.Await(t, "it is found gone", func() bool { return !connected(a, 2, Messages)() && !connected(a, 2, Entries)() })
 		l = listenAt(t, addr)
 	}
 	_ = l.Close()
@@ -150,7 +151,7 @@ func TestMovingIsReported(t *testing.T) {
 	b := start(t, 2, func(o *Options) { withEntries(nil)(o); o.Moving = func(uint64) { atB.Add(1) } })
 	a := start(t, 1, func(o *Options) { withEntries(l)(o); o.Moving = func(uint64) { atA.Add(1) } })
 	introduce(a, b)
-	eventually(t, "all is connected", func() bool {
+	testkit.Await(t, "all is connected", func() bool {
 		return connected(a, 2, Entries)() && connected(a, 2, Messages)() && connected(b, 1, Messages)()
 	})
 	for i := range uint64(20) {

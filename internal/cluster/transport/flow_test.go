@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -37,7 +38,7 @@ func TestStalledBulkDelaysNoMessage(t *testing.T) {
 	payload := make([]byte, 256<<10)
 	taken := 0
 	// The socket buffers fill first and then the queue, which includes the sender's current batch.
-	eventually(t, "the bulk queue is full", func() bool {
+	testkit.Await(t, "the bulk queue is full", func() bool {
 		for a.SendBulk(2, payload) {
 			taken++
 		}
@@ -211,12 +212,12 @@ func TestQueueCapacityIsReleased(t *testing.T) {
 	b, a := start(t, 2, nil), start(t, 1, func(o *Options) { o.QueueFrames, o.QueueBytes = 4, 1000 })
 	introduce(a, b)
 	for i := range 100 {
-		eventually(t, "the queue has capacity", func() bool { return a.SendRequest(2, []byte{byte(i), 300: 0}) })
+		testkit.Await(t, "the queue has capacity", func() bool { return a.SendRequest(2, []byte{byte(i), 300: 0}) })
 		if g := b.inbox.next(t); g.payload[0] != byte(i) {
 			t.Fatalf("got %v, want %d", g.payload[0], i)
 		}
 	}
-	eventually(t, "the queue is empty", func() bool { st := a.Peers()[0]; return st.QueuedFrames == 0 && st.QueuedBytes == 0 })
+	testkit.Await(t, "the queue is empty", func() bool { st := a.Peers()[0]; return st.QueuedFrames == 0 && st.QueuedBytes == 0 })
 }
 
 // A slowConn delays each write.

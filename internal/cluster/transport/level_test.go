@@ -3,6 +3,7 @@ package transport
 import (
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -18,12 +19,12 @@ func TestPeersReportTheirLevel(t *testing.T) {
 	knows := func(n *testNode, peer uint64, want uint16) func() bool {
 		return func() bool { l, known := n.PeerLevel(peer); return known && l == want }
 	}
-	eventually(t, "the newer node knows the older one's level", knows(newer, 2, 0))
-	eventually(t, "the older node knows the newer one's level", knows(older, 1, 7))
+	testkit.Await(t, "the newer node knows the older one's level", knows(newer, 2, 0))
+	testkit.Await(t, "the older node knows the newer one's level", knows(older, 1, 7))
 
 	addr := newer.Addr().String()
 	closeAll(newer)
 	downgraded := start(t, 1, func(o *Options) { o.Listener, o.Level = listenAt(t, addr), 3 })
 	downgraded.SetPeers([]raft.Member{{ID: 2, RaftAddr: older.Addr().String()}})
-	eventually(t, "the older node knows that the newer one was replaced", knows(older, 1, 3))
+	testkit.Await(t, "the older node knows that the newer one was replaced", knows(older, 1, 3))
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -43,7 +44,7 @@ func TestSilentSenderIsDropped(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.awaitEnd(t)
-	eventually(t, "its peer is gone with it", func() bool { return len(n.Peers()) == 0 })
+	testkit.Await(t, "its peer is gone with it", func() bool { return len(n.Peers()) == 0 })
 	if len(n.inbox) > 0 {
 		t.Error("half a frame was delivered")
 	}
@@ -59,8 +60,8 @@ func TestIdleConnectionsStayOpen(t *testing.T) {
 	a, b := start(t, 1, idle), start(t, 2, idle)
 	introduce(a, b)
 	up := func(n *testNode) bool { st := n.Peers()[0]; return st.Connected && st.Bulk && st.Inbound == 3 }
-	eventually(t, "all six are up", func() bool { return up(a) && up(b) })
-	eventually(t, "several idle timeouts have passed", func() bool { return a.Peers()[0].SentBytes > 2*500*frameHeader })
+	testkit.Await(t, "all six are up", func() bool { return up(a) && up(b) })
+	testkit.Await(t, "several idle timeouts have passed", func() bool { return a.Peers()[0].SentBytes > 2*500*frameHeader })
 	for _, n := range []*testNode{a, b} {
 		for _, s := range n.peerTable()[3-n.id].streams {
 			if got := s.connects.Load(); got != 1 {
@@ -79,15 +80,15 @@ func TestRestartedPeerIsReachedImmediately(t *testing.T) {
 	addr := l.Addr().String()
 	b := start(t, 2, func(o *Options) { slow(o); o.Listener = l })
 	introduce(a, b)
-	eventually(t, "they are connected", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
+	testkit.Await(t, "they are connected", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
 	_ = b.Close()
-	eventually(t, "the peer is found gone", func() bool { return !a.Peers()[0].Connected && !a.Peers()[0].Bulk })
+	testkit.Await(t, "the peer is found gone", func() bool { return !a.Peers()[0].Connected && !a.Peers()[0].Bulk })
 
 	l = listenAt(t, addr)
 	b = start(t, 2, func(o *Options) { slow(o); o.Listener = l })
 	introduce(a, b)
 	began := time.Now()
-	eventually(t, "it is connected again", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
+	testkit.Await(t, "it is connected again", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
 	t.Logf("reached after %v", time.Since(began))
 }
 
@@ -115,14 +116,14 @@ func TestUnreachablePeer(t *testing.T) {
 		t.Fatal("sent to a node that is not a peer")
 	}
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
-	eventually(t, "the peer is down", func() bool { return !a.SendRequest(2, []byte("old")) && !a.SendBulk(2, []byte("old")) })
+	testkit.Await(t, "the peer is down", func() bool { return !a.SendRequest(2, []byte("old")) && !a.SendBulk(2, []byte("old")) })
 	a.Send(heartbeat(1, 2, 1))
 	if st := a.Peers()[0]; st.QueuedFrames > 0 || !strings.Contains(st.LastError, "no route") || st.DroppedFrames < 3 {
 		t.Errorf("status %+v", st)
 	}
 	<-down
 	close(up)
-	eventually(t, "the peer is up", func() bool { return a.SendRequest(2, []byte("new")) })
+	testkit.Await(t, "the peer is up", func() bool { return a.SendRequest(2, []byte("new")) })
 	if g := b.inbox.next(t); string(g.payload) != "new" {
 		t.Errorf("got %+v", g)
 	}
@@ -147,7 +148,7 @@ func TestReplyToUnknownNode(t *testing.T) {
 	}
 	a.inbox.next(t)
 	a.SetPeers(nil)
-	eventually(t, "the nodes have forgotten each other", func() bool { return len(b.Peers())+len(a.Peers()) == 0 })
+	testkit.Await(t, "the nodes have forgotten each other", func() bool { return len(b.Peers())+len(a.Peers()) == 0 })
 	if b.SendRequest(1, nil) {
 		t.Error("sent to a node that is gone")
 	}
@@ -177,9 +178,9 @@ func TestMovedPeerIsFound(t *testing.T) {
 	a := start(t, 1, func(o *Options) { o.BackoffMin, o.BackoffMax = time.Hour, time.Hour })
 	b := start(t, 2, nil)
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: gone.Addr().String()}})
-	eventually(t, "the old address fails", func() bool { return a.Peers()[0].LastError != "" })
+	testkit.Await(t, "the old address fails", func() bool { return a.Peers()[0].LastError != "" })
 	b.SetPeers([]raft.Member{{ID: 1, RaftAddr: a.Addr().String()}})
-	eventually(t, "the new one is found", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
+	testkit.Await(t, "the new one is found", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
 }
 
 // TestNewAddressIsDialed checks that SetPeers with a new address interrupts the backoff.
@@ -187,9 +188,9 @@ func TestNewAddressIsDialed(t *testing.T) {
 	a := start(t, 1, func(o *Options) { o.BackoffMin, o.BackoffMax = time.Hour, time.Hour })
 	b := start(t, 2, nil)
 	a.SetPeers([]raft.Member{{ID: 2}})
-	eventually(t, "no address is known", func() bool { return a.Peers()[0].LastError != "" })
+	testkit.Await(t, "no address is known", func() bool { return a.Peers()[0].LastError != "" })
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
-	eventually(t, "it is connected", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
+	testkit.Await(t, "it is connected", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
 }
 
 func TestReachable(t *testing.T) {
@@ -219,16 +220,16 @@ func TestMembersForgetEachOther(t *testing.T) {
 		s := n.Peers()
 		return len(s) == 1 && s[0].Connected && s[0].Bulk && s[0].Inbound == 2
 	}
-	eventually(t, "they are connected", func() bool { return all(a) && all(b) })
+	testkit.Await(t, "they are connected", func() bool { return all(a) && all(b) })
 	a.SetPeers(nil)
-	eventually(t, "the other side learns that it is not a member", func() bool { return b.Peers()[0].Inbound == 0 })
+	testkit.Await(t, "the other side learns that it is not a member", func() bool { return b.Peers()[0].Inbound == 0 })
 	if !a.SendRequest(2, []byte("answer")) {
 		t.Fatal("cannot reply to a node that lists this one")
 	}
 	b.inbox.next(t)
 	introduce(a, b)
-	eventually(t, "it is a member again", func() bool { return all(a) && all(b) })
+	testkit.Await(t, "it is a member again", func() bool { return all(a) && all(b) })
 	a.SetPeers(nil)
 	b.SetPeers(nil)
-	eventually(t, "they have forgotten each other", func() bool { return len(a.Peers())+len(b.Peers()) == 0 })
+	testkit.Await(t, "they have forgotten each other", func() bool { return len(a.Peers())+len(b.Peers()) == 0 })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -118,7 +119,7 @@ func TestStart(t *testing.T) {
 func TestClosed(t *testing.T) {
 	a, b := start(t, 1, nil), start(t, 2, nil)
 	introduce(a, b)
-	eventually(t, "they are connected", func() bool { return a.Peers()[0].Connected })
+	testkit.Await(t, "they are connected", func() bool { return a.Peers()[0].Connected })
 	var wg sync.WaitGroup
 	for range 3 {
 		wg.Go(func() { closeAll(a) })
@@ -158,11 +159,11 @@ func TestMetrics(t *testing.T) {
 		"queue_bytes":           0,
 	} {
 		// the sender counts the frame too
-		eventually(t, fmt.Sprintf("%s is at least %v", name, least), func() bool {
+		testkit.Await(t, fmt.Sprintf("%s is at least %v", name, least), func() bool {
 			return metric(t, reg, name, "peer=2", "class=messages") >= least
 		})
 	}
-	eventually(t, "the frame is counted as sent", func() bool {
+	testkit.Await(t, "the frame is counted as sent", func() bool {
 		return metric(t, reg, "sent_frames_total", "peer=2", "class=messages") == 1
 	})
 	if got := metric(t, reg, "dropped_frames_total", "peer=none", "reason=no_peer"); got != 1 {
@@ -173,7 +174,7 @@ func TestMetrics(t *testing.T) {
 	}
 	_ = b.Close()
 	a.SetPeers(nil)
-	eventually(t, "the peer's metrics are gone", func() bool {
+	testkit.Await(t, "the peer's metrics are gone", func() bool {
 		return !(metric(t, reg, "sent_bytes_total", "peer=2") >= 0)
 	})
 	if _, err := New(Options{ID: 1, Cluster: testCluster, Listener: newPipeNet(), Registerer: reg}); err == nil {

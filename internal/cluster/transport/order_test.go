@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -124,20 +125,20 @@ func TestAtMostOnceInOrder(t *testing.T) {
 		for range 100 {
 			burst()
 		}
-		eventually(t, "all connections that are to break have broken", func() bool { burst(); return c.broken() })
+		testkit.Await(t, "all connections that are to break have broken", func() bool { burst(); return c.broken() })
 		// The last connection does not break, so this frame arrives.
 		sent++
 		final := make([]byte, 8)
 		binary.BigEndian.PutUint64(final, sent)
-		eventually(t, "the last connection is up", func() bool { drain(); return a.Peers()[0].Connected })
+		testkit.Await(t, "the last connection is up", func() bool { drain(); return a.Peers()[0].Connected })
 		tries := uint64(0)
-		eventually(t, "the last frame is taken", func() bool { drain(); tries++; return a.SendRequest(2, final) })
+		testkit.Await(t, "the last frame is taken", func() bool { drain(); tries++; return a.SendRequest(2, final) })
 		for last < sent {
 			check(b.inbox.next(t))
 			arrived++
 		}
 		// Frames written just before a break may also be lost undetectably.
-		eventually(t, "each frame is counted as written or as dropped", func() bool {
+		testkit.Await(t, "each frame is counted as written or as dropped", func() bool {
 			written, dropped := a.peerTable()[2].stream(Messages).sent.frames.Load(), a.Peers()[0].DroppedFrames
 			return written+dropped == sent-1+tries && dropped >= uint64(rejected) && arrived >= 1
 		})
@@ -164,7 +165,7 @@ func TestNewConnectionWaitsForTheOldReader(t *testing.T) {
 	if _, err := old.Write(encode(t, old.out, frame{kindBulk, []byte("old")})); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the reader has it", func() bool { return n.Peers()[0].ReceivedBytes > 0 })
+	testkit.Await(t, "the reader has it", func() bool { return n.Peers()[0].ReceivedBytes > 0 })
 
 	conn := dialRaw(t, n.Addr().String())
 	type result struct {
@@ -207,7 +208,7 @@ func TestLateHelloReplacesNothing(t *testing.T) {
 	if _, err := late.Write(h[:len(h)-1]); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the first one is accepted", func() bool { return n.inboundCount() == 1 })
+	testkit.Await(t, "the first one is accepted", func() bool { return n.inboundCount() == 1 })
 	p := join(t, n, 2, Messages)
 	if _, err := late.Write(h[len(h)-1:]); err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -23,7 +24,7 @@ func TestLinkQuality(t *testing.T) {
 	})
 	b, old := start(t, 2, knowsRegions), start(t, 3, nil)
 	a.SetPeers([]raft.Member{b.in("us", raft.Learner), old.in("us", raft.Learner)})
-	eventually(t, "several echoes, and bytes of both peers", func() bool {
+	testkit.Await(t, "several echoes, and bytes of both peers", func() bool {
 		q := a.Links()
 		return q[0].Variation > 0 && q[0].ReceivedBytes > 0 && q[1].ReceivedBytes > 0
 	})
@@ -34,7 +35,7 @@ func TestLinkQuality(t *testing.T) {
 		t.Errorf("the metric has a round trip of %v s", got)
 	}
 	closeAll(b)
-	eventually(t, "the end is counted", func() bool {
+	testkit.Await(t, "the end is counted", func() bool {
 		q := a.Links()[0]
 		return !q.Connected && q.RoundTrip == 0 && metric(t, reg, "link_broken_total", "peer=2") > 0
 	})

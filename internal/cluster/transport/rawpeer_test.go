@@ -159,15 +159,3 @@ func containsAll(s string, parts []string) bool {
 	}
 	return true
 }
-
-// eventually polls until the condition holds. No test depends on the polling rate.
-func eventually(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(15 * time.Second)
-	for !is() {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -30,10 +31,10 @@ func TestReplacedMachineIsDisconnected(t *testing.T) {
 	fresh := start(t, 2, func(o *Options) { o.Instance = 202 })
 	replaced.Store(true)
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: fresh.Addr().String(), Role: raft.Joining}})
-	eventually(t, "the new machine is reached", func() bool { return fresh.inboundCount() == 2 && a.Peers()[0].Connected })
+	testkit.Await(t, "the new machine is reached", func() bool { return fresh.inboundCount() == 2 && a.Peers()[0].Connected })
 	a.Send(heartbeat(1, 2, 2))
 	fresh.inbox.next(t)
-	eventually(t, "the old node is rejected", func() bool { return !old.Peers()[0].Connected })
+	testkit.Await(t, "the old node is rejected", func() bool { return !old.Peers()[0].Connected })
 	fresh.SetPeers([]raft.Member{{ID: 1, RaftAddr: a.Addr().String()}})
 	fresh.Send(heartbeat(2, 1, 3))
 	if g := a.inbox.next(t); g.message.Context != 3 {

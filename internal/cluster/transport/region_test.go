@@ -5,13 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 func (n *testNode) awaitStreams(t *testing.T) {
 	for _, p := range n.peerTable() {
 		for _, s := range p.streams {
-			eventually(t, "a connection of each class", s.isConnected)
+			testkit.Await(t, "a connection of each class", s.isConnected)
 		}
 	}
 }
@@ -100,7 +101,7 @@ func TestRateLimitDelaysOnlyLearners(t *testing.T) {
 	if g := replica.inbox.next(t); g.message.Kind != raft.MsgHeartbeat || len(replica.inbox) > 0 || a.Links()[1].ExcessBytes == 0 {
 		t.Errorf("the replica got a frame of kind %d and %d more; links: %+v", g.kind, len(replica.inbox), a.Links())
 	}
-	eventually(t, "the wait is counted", func() bool { return a.Links()[0].Throttled > 0 })
+	testkit.Await(t, "the wait is counted", func() bool { return a.Links()[0].Throttled > 0 })
 	members[0].Role = raft.Voter
 	a.SetPeers(members)
 	replica.inbox.next(t)

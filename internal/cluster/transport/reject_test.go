@@ -86,13 +86,13 @@ func TestRejections(t *testing.T) {
 				if err != nil || p.gotReply.verdict != rejectedOwnID {
 					t.Fatalf("%+v, %v", p, err)
 				}
-				eventually(t, "it is counted", func() bool {
+				testkit.Await(t, "it is counted", func() bool {
 					return metric(t, reg2, "refused_total", "reason=own_id") == 1
 				})
 				return
 			}
 			a.SetPeers([]raft.Member{{ID: tc.as, RaftAddr: b.Addr().String()}})
-			eventually(t, "both sides count several attempts", func() bool {
+			testkit.Await(t, "both sides count several attempts", func() bool {
 				reason := "reason=" + tc.want.String()
 				return metric(t, reg1, "refused_by_peer_total", reason) > 5 &&
 					metric(t, reg2, "refused_total", reason) > 5
@@ -100,14 +100,14 @@ func TestRejections(t *testing.T) {
 			// A connection may be counted but not yet logged while later ones are counted.
 			rejectedLines := func() int { return log1.count("peer rejected this node", b.Addr().String(), tc.wantReason) }
 			rejectingLines := func() int { return log2.count("rejected a peer", "peer=1", tc.wantReason) }
-			eventually(t, "both sides log the rejection", func() bool { return rejectedLines() > 0 && rejectingLines() > 0 })
+			testkit.Await(t, "both sides log the rejection", func() bool { return rejectedLines() > 0 && rejectingLines() > 0 })
 			if n := rejectedLines(); n != 1 {
 				t.Errorf("the rejected side logged %d lines:\n%s", n, log1.String())
 			}
 			if n := rejectingLines(); n != 1 {
 				t.Errorf("the rejecting side logged %d lines:\n%s", n, log2.String())
 			}
-			eventually(t, "the status reports the rejection", func() bool {
+			testkit.Await(t, "the status reports the rejection", func() bool {
 				st := a.Peers()[0]
 				return !st.Connected && strings.Contains(st.LastError, "rejected this node")
 			})
@@ -167,7 +167,7 @@ func TestDialerValidatesReply(t *testing.T) {
 			}
 			_ = conn.Close()
 		}
-		eventually(t, tc.name+" is counted", func() bool {
+		testkit.Await(t, tc.name+" is counted", func() bool {
 			return metric(t, reg, "refused_total", "reason="+tc.want.String()) == 2
 		})
 	}
@@ -242,7 +242,7 @@ func TestHostileBytes(t *testing.T) {
 				}
 			}
 			p.awaitEnd(t)
-			eventually(t, "it is counted", func() bool {
+			testkit.Await(t, "it is counted", func() bool {
 				return metric(t, reg, "bad_frames_total", "reason="+string(tc.want)) == before+1
 			})
 			if len(n.inbox) > 0 {
@@ -297,7 +297,7 @@ func TestFloodOfSilentConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.inbox.next(t)
-	eventually(t, "all but the newest have given way", func() bool {
+	testkit.Await(t, "all but the newest have given way", func() bool {
 		return metric(t, reg, "refused_total", "reason=connections") == 5*most+1-most
 	})
 	if got := n.inboundCount(); got > most {
@@ -307,7 +307,7 @@ func TestFloodOfSilentConnections(t *testing.T) {
 	for _, c := range silent {
 		_ = c.Close()
 	}
-	eventually(t, "the silent ones are gone", func() bool { return n.inboundCount() == 1 })
+	testkit.Await(t, "the silent ones are gone", func() bool { return n.inboundCount() == 1 })
 	for id := uint64(3); id < 2+most; id++ {
 		join(t, n, id, Messages)
 	}
@@ -335,7 +335,7 @@ func TestPendingHellosHaveTheirOwnLimit(t *testing.T) {
 	for _, p := range silent[:8] {
 		p.awaitEnd(t)
 	}
-	eventually(t, "three members and two silent connections are left", func() bool { return n.inboundCount() == 5 })
+	testkit.Await(t, "three members and two silent connections are left", func() bool { return n.inboundCount() == 5 })
 }
 
 // TestSlowHello checks that a connection that trickles its hello is closed.
@@ -353,7 +353,7 @@ func TestSlowHello(t *testing.T) {
 		}
 	}
 	p.awaitEnd(t)
-	eventually(t, "it is counted", func() bool { return metric(t, reg, "refused_total", "reason=slow") == 1 })
+	testkit.Await(t, "it is counted", func() bool { return metric(t, reg, "refused_total", "reason=slow") == 1 })
 }
 
 // TestUnknownPeersCannotFillTheLog checks that log lines about unknown peers are limited and do not
@@ -372,5 +372,5 @@ func TestUnknownPeersCannotFillTheLog(t *testing.T) {
 		t.Errorf("%d lines and %d suppressed, want %d in total", got, n.inboundLog.Suppressed(), quietKeys)
 	}
 	n.SetPeers([]raft.Member{{ID: 2}})
-	eventually(t, "a peer out of reach is logged", func() bool { return log.count("cannot reach peer", "class=messages") == 1 })
+	testkit.Await(t, "a peer out of reach is logged", func() bool { return log.count("cannot reach peer", "class=messages") == 1 })
 }

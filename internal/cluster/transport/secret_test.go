@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -94,14 +95,14 @@ func TestSecretsOverMutualTLS(t *testing.T) {
 	a, b, old := start(t, 1, secure(1, levelSecrets)), start(t, 2, secure(2, levelSecrets)), start(t, 3, secure(3, levelSecrets-1))
 	line := newTap(t, b.Addr().String())
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: line.listener.Addr().String()}, {ID: 3, RaftAddr: old.Addr().String()}})
-	eventually(t, "it is sent", func() bool { return a.SendSecret(2, []byte(secretText)) })
+	testkit.Await(t, "it is sent", func() bool { return a.SendSecret(2, []byte(secretText)) })
 	if g := b.inbox.next(t); g.from != 1 || g.kind != kindSecret || string(g.payload) != secretText {
 		t.Fatalf("got %+v", g)
 	}
 	if line.saw(secretText) {
 		t.Error("the secret is readable on the wire")
 	}
-	eventually(t, "all are connected", func() bool { return a.Peers()[1].Connected })
+	testkit.Await(t, "all are connected", func() bool { return a.Peers()[1].Connected })
 	if a.SendSecret(3, []byte(secretText)) || a.SendSecret(4, []byte(secretText)) || a.SendSecret(2, make([]byte, MaxSecretBytes+1)) {
 		t.Error("a secret was accepted for an older binary or an unknown peer, or despite its size")
 	}
@@ -144,7 +145,7 @@ func TestSecretsStayOffOtherConnections(t *testing.T) {
 			if line.saw(secretText) {
 				t.Error("the secret was sent")
 			}
-			eventually(t, "nothing counts as waiting", func() bool {
+			testkit.Await(t, "nothing counts as waiting", func() bool {
 				_, bytes := a.peerTable()[2].stream(Messages).queue.load()
 				return bytes == 0
 			})
@@ -182,12 +183,12 @@ func TestSecretsOverAChangingConnection(t *testing.T) {
 	})
 	line := newTap(t, b.Addr().String())
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: line.listener.Addr().String()}})
-	eventually(t, "all are connected", func() bool {
+	testkit.Await(t, "all are connected", func() bool {
 		return a.Peers()[0].Connected && a.Peers()[0].Bulk && a.peerTable()[2].stream(Entries).isConnected()
 	})
 	plain.Store(true)
 	line.cut()
-	eventually(t, "they are connected without TLS", func() bool {
+	testkit.Await(t, "they are connected without TLS", func() bool {
 		a.SendSecret(2, []byte(secretText))
 		a.queueSecret(2)
 		a.SendRequest(2, []byte("no secret"))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -131,7 +132,7 @@ func TestTLSRejects(t *testing.T) {
 			})
 			a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
 			a.Send(heartbeat(1, 2, 1))
-			eventually(t, "the connection is rejected", func() bool {
+			testkit.Await(t, "the connection is rejected", func() bool {
 				return metric(t, reg, "refused_total", "reason="+tc.want.String()) > 0
 			})
 			if st := a.Peers()[0]; st.Connected || len(b.inbox) > 0 {
@@ -144,7 +145,7 @@ func TestTLSRejects(t *testing.T) {
 		b := start(t, 2, func(o *Options) { o.Registerer = reg })
 		a := start(t, 1, func(o *Options) { o.TLS = ca.config(t, 1) })
 		a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
-		eventually(t, "the connection is rejected", func() bool {
+		testkit.Await(t, "the connection is rejected", func() bool {
 			return metric(t, reg, "refused_total", "reason=tls") > 0 && a.Peers()[0].LastError != ""
 		})
 	})
@@ -156,7 +157,7 @@ func TestTLSRejects(t *testing.T) {
 			o.Handler = nil // so that it is only ever the dialer
 		})
 		a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
-		eventually(t, "it is left", func() bool {
+		testkit.Await(t, "it is left", func() bool {
 			return metric(t, reg, "refused_total", "reason=certificate") > 0
 		})
 	})
@@ -181,7 +182,7 @@ func TestResetsAreOneLine(t *testing.T) {
 		}
 		_ = conn.Close()
 	}
-	eventually(t, "all are counted", func() bool { return metric(t, reg, "refused_total", "reason=tls") == resets })
+	testkit.Await(t, "all are counted", func() bool { return metric(t, reg, "refused_total", "reason=tls") == resets })
 	if got := log.count("connection reset by peer"); got != 1 {
 		t.Errorf("%d lines", got)
 	}

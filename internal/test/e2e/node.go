@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // WaitTimeout is how long a test waits for something that should happen immediately. An idle
@@ -212,26 +214,7 @@ func (s *Process) RSS(field string) int64 {
 // Eventually waits until check returns "".
 func Eventually(t testing.TB, check func() (missing string)) {
 	t.Helper()
-	EventuallyIn(t, WaitTimeout, check)
-}
-
-// EventuallyIn is like eventually with a custom timeout.
-func EventuallyIn(t testing.TB, timeout time.Duration, check func() (missing string)) {
-	t.Helper()
-	ticker := time.NewTicker(5 * time.Millisecond)
-	defer ticker.Stop()
-	deadline := time.After(timeout)
-	for {
-		missing := check()
-		if missing == "" {
-			return
-		}
-		select {
-		case <-ticker.C:
-		case <-deadline:
-			t.Fatalf("timed out after %v: %s", timeout, missing)
-		}
-	}
+	testkit.Eventually(t, WaitTimeout, check)
 }
 
 // Output collects the output of a process.

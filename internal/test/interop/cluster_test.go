@@ -13,6 +13,8 @@ import (
 	"filippo.io/torchwood"
 	"golang.org/x/mod/sumdb/note"
 	"golang.org/x/mod/sumdb/tlog"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 const origin = "example.com/judged"
@@ -26,16 +28,16 @@ type ledgerKey struct {
 
 func newKey(t *testing.T) *ledgerKey {
 	private, public, err := note.GenerateKey(rand.Reader, origin)
-	check(t, err)
+	testkit.NoError(t, err)
 	verifier, err := note.NewVerifier(public)
-	check(t, err)
+	testkit.NoError(t, err)
 	return &ledgerKey{private, public, verifier, parsePolicy(t, "log "+public+"\nquorum none\n")}
 }
 
 func parsePolicy(t *testing.T, text string) torchwood.Policy {
 	t.Helper()
 	policy, err := torchwood.ParsePolicy([]byte(text))
-	check(t, err)
+	testkit.NoError(t, err)
 	return policy
 }
 
@@ -90,7 +92,7 @@ func (c *cluster) running() (out []*node) {
 
 func (c *cluster) leader(t *testing.T) (leader *node) {
 	t.Helper()
-	eventually(t, func() error {
+	testkit.AwaitSuccess(t, func() error {
 		var status struct{ Role string }
 		for _, leader = range c.running() {
 			if leader.get(t, &status, "/cluster/status"); status.Role == "leader" {
@@ -107,7 +109,7 @@ func (c *cluster) leader(t *testing.T) (leader *node) {
 func (c *cluster) awaitCheckpoint(t *testing.T, seq int64, policy torchwood.Policy) (tree tlog.Tree) {
 	t.Helper()
 	for _, n := range c.running() {
-		eventually(t, func() error {
+		testkit.AwaitSuccess(t, func() error {
 			_, text := n.do(t, "GET", "/checkpoint", "")
 			checkpoint, _, err := torchwood.VerifyCheckpoint(text, policy)
 			if tree = checkpoint.Tree; err != nil || tree.N <= seq {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/mod/sumdb/tlog"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // testEveryByte changes each byte of 100 proofs, both as /verify responses and as tlog-proofs.
@@ -60,13 +61,13 @@ func (j *verifierSet) changeCheckpoint(t *testing.T, a *verifyResponse, random *
 func (j *verifierSet) changePortable(t *testing.T, a *verifyResponse, random *rand.Rand) int {
 	seq := uint64(a.Seq)
 	evidence, err := j.client.Verify(t.Context(), a.Key, client.VerifyOptions{Seq: &seq})
-	check(t, err)
+	testkit.NoError(t, err)
 	portable, err := evidence.Portable()
-	check(t, err)
+	testkit.NoError(t, err)
 	_, err = verifyPortable(j.key.signed, portable)
-	check(t, err)
+	testkit.NoError(t, err)
 	_, err = client.CheckPortable(portable, j.key.public)
-	check(t, err)
+	testkit.NoError(t, err)
 	return changeText(portable, random, func(text string, padding bool) {
 		_, theirs := verifyPortable(j.key.signed, text)
 		if _, ours := client.CheckPortable(text, j.key.public); theirs == nil && !padding || !client.Refused(ours) {

@@ -14,6 +14,8 @@ import (
 
 	"filippo.io/torchwood"
 	"golang.org/x/mod/sumdb/tlog"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestLedger runs all tools against one ledger of over 100,000 entries, held in cold segments, a
@@ -35,7 +37,7 @@ func TestLedger(t *testing.T) {
 	t.Run("EveryByte", l.testEveryByte)
 	t.Run("Substitutions", l.testSubstitutions)
 
-	check(t, l.hasTiers(t, "cold", "cold", "cold", "local"))
+	testkit.NoError(t, l.hasTiers(t, "cold", "cold", "cold", "local"))
 	l.awaitCheckpoint(t, l.tree.N, l.key.signed)
 }
 
@@ -65,7 +67,7 @@ func (l *ledger) fill(t *testing.T) {
 			l.leader(t).call(t, nil, "POST", "/v1/admin/seal", "")
 		}
 		if i == 5 {
-			eventually(t, func() error {
+			testkit.AwaitSuccess(t, func() error {
 				for _, n := range l.nodes {
 					n.call(t, nil, "POST", "/v1/admin/tier?evict=1", "")
 				}
@@ -73,7 +75,7 @@ func (l *ledger) fill(t *testing.T) {
 			})
 		}
 	}
-	eventually(t, func() error { return l.hasTiers(t, "cold", "cold", "cold", "local") })
+	testkit.AwaitSuccess(t, func() error { return l.hasTiers(t, "cold", "cold", "cold", "local") })
 }
 
 // writeBatch writes 10,000 entries whose key order differs from their seq order: new keys, new
@@ -89,7 +91,7 @@ func (l *ledger) writeBatch(t *testing.T, n *node) {
 	}
 	ops[0].Key = strings.Repeat("k", 4096)
 	body, err := json.Marshal(map[string]any{"ops": ops})
-	check(t, err)
+	testkit.NoError(t, err)
 	var r struct {
 		First int64 `json:"first_seq"`
 	}
@@ -132,15 +134,15 @@ func (l *ledger) hasTiers(t *testing.T, want ...string) error {
 func (l *ledger) download(t *testing.T) {
 	l.tree = l.awaitCheckpoint(t, l.written[len(l.written)-1].seq, l.key.signed)
 	fetcher, err := torchwood.NewTileFetcher(l.node(0).url)
-	check(t, err)
+	testkit.NoError(t, err)
 	client, err := torchwood.NewClient(fetcher)
-	check(t, err)
+	testkit.NoError(t, err)
 	l.hashes = torchwood.NewHashReaderOverlay(0, nil)
 	for _, record := range client.AllEntries(t.Context(), l.tree, 0) {
 		l.records = append(l.records, bytes.Clone(record))
-		check(t, l.hashes.AppendRecordHash(tlog.RecordHash(record)))
+		testkit.NoError(t, l.hashes.AppendRecordHash(tlog.RecordHash(record)))
 	}
-	check(t, client.Err())
+	testkit.NoError(t, client.Err())
 	if root := l.root(t, int64(len(l.records))); root != l.tree.Hash {
 		t.Fatalf("root of %d records = %v, but the checkpoint has %v", len(l.records), root, l.tree)
 	}
@@ -151,7 +153,7 @@ func (l *ledger) download(t *testing.T) {
 
 func (l *ledger) root(t *testing.T, size int64) tlog.Hash {
 	root, err := tlog.TreeHash(size, l.hashes)
-	check(t, err)
+	testkit.NoError(t, err)
 	return root
 }
 

@@ -12,6 +12,8 @@ import (
 	"filippo.io/torchwood"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // witness is a litewitness process.
@@ -23,11 +25,11 @@ type witness struct {
 // startWitness starts a witness that knows the ledgers with these verifier keys.
 func startWitness(t *testing.T, name string, ledgers ...string) *witness {
 	public, private, err := ed25519.GenerateKey(nil)
-	check(t, err)
+	testkit.NoError(t, err)
 	verifier, err := torchwood.NewCosignatureVerifierFromKey(name+".example", public)
-	check(t, err)
+	testkit.NoError(t, err)
 	sshKey, err := ssh.NewPublicKey(public)
-	check(t, err)
+	testkit.NoError(t, err)
 	addr := freeAddr(t)
 	w := &witness{name: name, key: verifier.String(), url: "http://" + addr, database: filepath.Join(t.TempDir(), "witness.db")}
 	w.process = process{program: "interop/litewitness", args: []string{"-name", verifier.Name(), "-listen", addr, "-db", w.database,
@@ -36,7 +38,7 @@ func startWitness(t *testing.T, name string, ledgers ...string) *witness {
 		w.addLedger(t, key)
 	}
 	w.start(t)
-	eventually(t, func() error {
+	testkit.AwaitSuccess(t, func() error {
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			return err
@@ -50,12 +52,12 @@ func startWitness(t *testing.T, name string, ledgers ...string) *witness {
 // socket.
 func startAgent(t *testing.T, key ed25519.PrivateKey) string {
 	keys := agent.NewKeyring()
-	check(t, keys.Add(agent.AddedKey{PrivateKey: key}))
+	testkit.NoError(t, keys.Add(agent.AddedKey{PrivateKey: key}))
 	dir, err := os.MkdirTemp("", "agent") // t.TempDir may be too long for a socket's name
-	check(t, err)
+	testkit.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	l, err := net.Listen("unix", filepath.Join(dir, "socket"))
-	check(t, err)
+	testkit.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
@@ -89,7 +91,7 @@ func policyText(key string, witnesses ...*witness) (text string) {
 // awaitFault waits until the leader's metrics report a fault of a witness, and returns the leader.
 func (c *cluster) awaitFault(t *testing.T, w *witness, fault string) (leader *node) {
 	t.Helper()
-	eventually(t, func() error {
+	testkit.AwaitSuccess(t, func() error {
 		leader = c.leader(t)
 		if leader.metric(t, fmt.Sprintf("scribe_witness_trouble{trouble=%q,witness=%q}", fault, w.name)) != 1 {
 			return fmt.Errorf("witness %s is not %s: %s", w.name, fault, leader.get(t, nil, "/health"))

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // node is a scribe-node process.
@@ -39,7 +41,7 @@ func (n *node) send(method, path, body string, headers ...string) (*http.Respons
 // do retries a request while the node is starting or has no leader.
 func (n *node) do(t *testing.T, method, path, body string, headers ...string) (response *http.Response, b []byte) {
 	t.Helper()
-	eventually(t, func() (err error) {
+	testkit.AwaitSuccess(t, func() (err error) {
 		response, b, err = n.send(method, path, body, headers...)
 		if err == nil && response.StatusCode >= http.StatusServiceUnavailable {
 			return fmt.Errorf("node %d: %s %s: %s", n.id, method, path, b)
@@ -57,7 +59,7 @@ func (n *node) call(t *testing.T, out any, method, path, body string, headers ..
 		t.Fatalf("node %d: %s %s: %s", n.id, method, path, b)
 	}
 	if out != nil {
-		check(t, json.Unmarshal(b, out))
+		testkit.NoError(t, json.Unmarshal(b, out))
 	}
 	return b
 }
@@ -85,7 +87,7 @@ func (n *node) put(t *testing.T, key, value string) (r receipt) {
 func (n *node) putProven(t *testing.T, key, value string) (r receipt) {
 	t.Helper()
 	once := rand.Text()
-	eventually(t, func() error {
+	testkit.AwaitSuccess(t, func() error {
 		if n.call(t, &r, "PUT", "/v1/kv/"+key+"?wait=checkpoint", value, "Idempotency-Key", once); r.Proof == "" {
 			return fmt.Errorf("no proof: %s", r.Missing)
 		}
@@ -97,7 +99,7 @@ func (n *node) putProven(t *testing.T, key, value string) (r receipt) {
 // awaitHealth waits until /health contains all the texts.
 func (n *node) awaitHealth(t *testing.T, texts ...string) {
 	t.Helper()
-	eventually(t, func() error {
+	testkit.AwaitSuccess(t, func() error {
 		health := string(n.get(t, nil, "/health"))
 		for _, text := range texts {
 			if !strings.Contains(health, text) {

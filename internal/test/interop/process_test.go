@@ -12,31 +12,12 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // timeout limits every wait. Only a failing test reaches it.
 const timeout = 2 * time.Minute
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// eventually polls a condition until it returns nil.
-func eventually(t *testing.T, condition func() error) {
-	t.Helper()
-	for end := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
-		err := condition()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("after %v: %v", timeout, err)
-		}
-	}
-}
 
 // command prepares a binary from .bin. It inherits no settings or proxy from the environment.
 func command(ctx context.Context, t *testing.T, program string, args ...string) *exec.Cmd {
@@ -84,11 +65,11 @@ func (p *process) start(t *testing.T) {
 		})
 	}
 	out, err := os.OpenFile(p.logFile, os.O_WRONLY|os.O_APPEND, 0)
-	check(t, err)
+	testkit.NoError(t, err)
 	defer out.Close()
 	cmd := command(context.Background(), t, p.program, p.args...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, p.env...), out, out
-	check(t, cmd.Start())
+	testkit.NoError(t, cmd.Start())
 	p.cmd = cmd
 }
 
@@ -106,14 +87,14 @@ func (p *process) log(t *testing.T) string { return readFile(t, p.logFile) }
 func writeFile(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "file")
-	check(t, os.WriteFile(name, []byte(text), 0o600))
+	testkit.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	return name
 }
 
 func readFile(t *testing.T, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(name)
-	check(t, err)
+	testkit.NoError(t, err)
 	return string(b)
 }
 
@@ -130,7 +111,7 @@ func freeAddr(t *testing.T) string {
 			continue
 		}
 		if l, err := net.Listen("tcp", addr); err == nil {
-			check(t, l.Close())
+			testkit.NoError(t, l.Close())
 			return addr
 		}
 	}

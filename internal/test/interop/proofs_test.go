@@ -14,6 +14,7 @@ import (
 	"golang.org/x/mod/sumdb/tlog"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // scaled returns n, or a tenth of it with -short.
@@ -134,7 +135,7 @@ func (l *ledger) testPortable(t *testing.T) {
 	other := newKey(t)
 	verifyAll := func(e entry, text string) {
 		record, err := verifyPortable(l.key.signed, text)
-		check(t, err)
+		testkit.NoError(t, err)
 		e.checkRecord(t, record)
 		_, theirs := verifyPortable(other.signed, text)
 		if _, ours := client.CheckPortable(text, other.public); theirs == nil || !client.Refused(ours) {
@@ -152,11 +153,11 @@ func (l *ledger) testPortable(t *testing.T) {
 
 		signed := n.get(t, nil, "/checkpoint")
 		checkpoint, _, err := torchwood.VerifyCheckpoint(signed, l.key.signed)
-		check(t, err)
+		testkit.NoError(t, err)
 		tiles, err := torchwood.NewTileFetcher(n.url)
-		check(t, err)
+		testkit.NoError(t, err)
 		path, err := tlog.ProveRecord(checkpoint.N, e.seq, torchwood.TileHashReaderWithContext(t.Context(), checkpoint.Tree, tiles))
-		check(t, err)
+		testkit.NoError(t, err)
 		file := writeFile(t, string(torchwood.FormatProofWithExtraData(e.seq, l.records[e.seq], path, signed)))
 		run(t, 0, "scribe", "verify", e.Key, "--proof", file, "--key", l.key.public)
 		run(t, 5, "scribe", "verify", e.Key, "--proof", file, "--key", other.public)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // The ledger is restored from an archive that lacks entries that a witness has cosigned.
@@ -30,7 +32,7 @@ func TestWitnessAheadOfRestoredLedger(t *testing.T) {
 	n.kill()
 	restore := func(t *testing.T, checkpoint []byte) *cluster {
 		store := t.TempDir()
-		check(t, os.CopyFS(store, os.DirFS(lost.store)))
+		testkit.NoError(t, os.CopyFS(store, os.DirFS(lost.store)))
 		return startCluster(t, 1, key, witnessed, "SCRIBE_ARCHIVE_RESTORE_FROM="+store, "SCRIBE_TIER_DIR="+store,
 			"SCRIBE_SIGNING_LAST_CHECKPOINT="+writeFile(t, string(checkpoint)))
 	}

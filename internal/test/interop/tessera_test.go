@@ -13,6 +13,8 @@ import (
 	"github.com/transparency-dev/merkle/proof"
 	"github.com/transparency-dev/merkle/rfc6962"
 	tessera "github.com/transparency-dev/tessera/client"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // testTesseraFsck runs Tessera's fsck, which rebuilds the tree from each node's bundles and
@@ -59,37 +61,37 @@ func (l *ledger) testTesseraClient(t *testing.T) {
 	ctx, random := t.Context(), rand.New(rand.NewPCG(1, 1))
 	fetcher := func(n *node) *tessera.HTTPFetcher {
 		u, err := url.Parse(n.url)
-		check(t, err)
+		testkit.NoError(t, err)
 		f, err := tessera.NewHTTPFetcher(u, nil)
-		check(t, err)
+		testkit.NoError(t, err)
 		return f
 	}
 	for i := range l.nodes {
 		checkpoints, tiles := tessera.UnilateralConsensus(fetcher(l.node(i)).ReadCheckpoint), fetcher(l.node(i+1))
 		tracker, err := tessera.NewLogStateTracker(ctx, tiles.ReadTile, nil, l.key.verifier, origin, checkpoints)
-		check(t, err)
+		testkit.NoError(t, err)
 		first := tracker.Latest().Size
-		eventually(t, func() error {
+		testkit.AwaitSuccess(t, func() error {
 			_, _, _, err := tracker.Update(ctx) // checks consistency
-			if check(t, err); tracker.Latest().Size == first {
+			if testkit.NoError(t, err); tracker.Latest().Size == first {
 				return fmt.Errorf("the checkpoint stays at %d entries", first)
 			}
 			return nil
 		})
 		latest := tracker.Latest()
 		builder, err := tessera.NewProofBuilder(ctx, latest.Size, tiles.ReadTile)
-		check(t, err)
+		testkit.NoError(t, err)
 		for range 20 {
 			seq := random.Uint64N(uint64(l.tree.N))
 			bundle, err := tessera.GetEntryBundle(ctx, tiles.ReadEntryBundle, seq/256, latest.Size)
-			check(t, err)
+			testkit.NoError(t, err)
 			record := bundle.Entries[seq%256]
 			if !bytes.Equal(record, l.records[seq]) {
 				t.Fatalf("entry %d is %x, want %x", seq, record, l.records[seq])
 			}
 			path, err := builder.InclusionProof(ctx, seq)
-			check(t, err)
-			check(t, proof.VerifyInclusion(rfc6962.DefaultHasher, seq, latest.Size, rfc6962.DefaultHasher.HashLeaf(record), path, latest.Hash))
+			testkit.NoError(t, err)
+			testkit.NoError(t, proof.VerifyInclusion(rfc6962.DefaultHasher, seq, latest.Size, rfc6962.DefaultHasher.HashLeaf(record), path, latest.Hash))
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"filippo.io/torchwood"
 	"golang.org/x/mod/sumdb/tlog"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 const (
@@ -55,7 +57,7 @@ func (l *ledger) testEveryWidth(t *testing.T) {
 		}
 		for ; tile.W > 0; tile.W-- {
 			hashes, err := tlog.ReadTileData(tile, l.hashes)
-			check(t, err)
+			testkit.NoError(t, err)
 			l.checkTile(t, tile, hashes)
 			if tile.L == 0 {
 				l.checkTile(t, tlog.Tile{H: tile.H, L: bundles, N: tile.N, W: tile.W}, l.bundle(t, tile))
@@ -69,7 +71,7 @@ func (l *ledger) bundle(t *testing.T, tile tlog.Tile) (out []byte) {
 	for _, record := range l.records[tile.N*256:][:tile.W] {
 		var err error
 		out, err = torchwood.AppendTileEntry(out, record)
-		check(t, err)
+		testkit.NoError(t, err)
 	}
 	return out
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/mod/sumdb/tlog"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // A verifierSet checks a /verify response with three implementations: sumdb/tlog,
@@ -28,7 +29,7 @@ type verifierSet struct {
 func (l *ledger) newVerifierSet(t *testing.T, key *ledgerKey) *verifierSet {
 	n := l.node(0)
 	c, err := client.New([]string{n.url}, client.Options{Verifiers: []string{key.public}})
-	check(t, err)
+	testkit.NoError(t, err)
 	return &verifierSet{key, n, c, n.segments(t), make(map[string]tlog.Tree)}
 }
 
@@ -95,7 +96,7 @@ func (j *verifierSet) segmentTree(t *testing.T, id string) tlog.Tree {
 // checkWithClient performs the steps of Client.Verify on an existing response.
 func (j *verifierSet) checkWithClient(t *testing.T, a *verifyResponse) error {
 	text, err := json.Marshal(a)
-	check(t, err)
+	testkit.NoError(t, err)
 	p, err := client.ParseProof(text)
 	if err != nil {
 		return err

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 const (
@@ -37,7 +39,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 	for _, n := range c.nodes {
 		n.putProven(t, "greeting", "again")
 		_, err := verifyPortable(both, n.save(t, "greeting", "--policy", file))
-		check(t, err)
+		testkit.NoError(t, err)
 	}
 
 	t.Run("while every write demands a checkpoint", func(t *testing.T) {
@@ -63,7 +65,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 	old.call(t, nil, "POST", "/cluster/transfer", fmt.Sprintf(`{"node_id":%d}`, c.node(old.id).id), "Content-Type", "application/json")
 	south.start(t)
 	c.awaitCheckpoint(t, old.put(t, "greeting", "back").Seq, both)
-	eventually(t, func() error {
+	testkit.AwaitSuccess(t, func() error {
 		if health := old.get(t, nil, "/health"); bytes.Contains(health, []byte("problem")) {
 			return fmt.Errorf("health of the old leader = %s", health)
 		}
@@ -89,7 +91,7 @@ func TestWitnessesFailClosed(t *testing.T) {
 	c := startCluster(t, 3, key, policySetting+writeFile(t, text), failClosed)
 	for _, n := range c.nodes {
 		_, err := verifyPortable(policy, n.putProven(t, "greeting", "hello").Proof)
-		check(t, err)
+		testkit.NoError(t, err)
 	}
 	published := c.node(0).get(t, nil, "/checkpoint")
 

@@ -2,11 +2,11 @@ package testkit
 
 import (
 	"bytes"
+	"fmt"
 	"runtime"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 )
 
 // NoError stops the test if err is not nil.
@@ -44,14 +44,13 @@ func (o *Output) String() string {
 	return o.buf.String()
 }
 
-// Await waits until the output contains text, and stops the test after 20 seconds.
+// Await waits until the output contains text.
 func (o *Output) Await(t testing.TB, text string) {
 	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for !strings.Contains(o.String(), text) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no %q in\n%s", text, o)
+	Eventually(t, Timeout, func() string {
+		if got := o.String(); !strings.Contains(got, text) {
+			return fmt.Sprintf("no %q in\n%s", text, got)
 		}
-		time.Sleep(time.Millisecond)
-	}
+		return ""
+	})
 }

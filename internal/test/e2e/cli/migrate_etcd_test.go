@@ -145,7 +145,7 @@ func TestEtcdImportKilled(t *testing.T) {
 	}
 	first := newImport()
 	testkit.NoError(t, first.Start())
-	e2e.EventuallyIn(t, 10*time.Minute, func() string {
+	testkit.Eventually(t, 10*time.Minute, func() string {
 		if _, err := c.Get(t.Context(), fmt.Sprintf("migrations/etcd/@%012d", n/2), client.GetOptions{}); err != nil {
 			return err.Error()
 		}

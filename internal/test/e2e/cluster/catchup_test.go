@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // Metrics for the bytes transferred during catch-up.
@@ -124,7 +125,7 @@ func catchUpOnce(c *e2e.Cluster, name string, missed int64, killReceiver, killSe
 		t.Logf("%s: node %d, which sent the most, killed", name, sender.ID)
 		sender.Start()
 	}
-	e2e.EventuallyIn(t, e2e.WaitTimeout+time.Duration(missed/(4<<20))*time.Second, func() string {
+	testkit.Eventually(t, e2e.WaitTimeout+time.Duration(missed/(4<<20))*time.Second, func() string {
 		if err := late.GetJSON("/readyz", nil); err != nil {
 			return err.Error()
 		}
@@ -172,7 +173,7 @@ func sentOnce(acks []e2e.Ack) []e2e.Ack {
 // awaitFetched waits until a node has received the given number of bytes.
 func awaitFetched(c *e2e.Cluster, p *e2e.Peer, bytes int64) {
 	c.T.Helper()
-	e2e.EventuallyIn(c.T, e2e.WaitTimeout+time.Duration(bytes/(4<<20))*time.Second, func() string {
+	testkit.Eventually(c.T, e2e.WaitTimeout+time.Duration(bytes/(4<<20))*time.Second, func() string {
 		got, err := p.Metric(receivedBytes, ofBulk)
 		if err == nil && int64(got) < bytes {
 			err = fmt.Errorf("node %d has fetched %v of %d", p.ID, got, bytes)

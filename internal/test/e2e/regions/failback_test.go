@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // sideWrites records the acknowledged writes to one side of a failover. Each value is unique, and
@@ -62,7 +63,7 @@ func (s *sideWrites) count() int {
 func (s *sideWrites) awaitMore(n int) {
 	s.t.Helper()
 	goal := s.count() + n
-	e2e.EventuallyIn(s.t, 2*time.Minute, func() string {
+	testkit.Eventually(s.t, 2*time.Minute, func() string {
 		if has := s.count(); has < goal {
 			return fmt.Sprintf("%d of %d writes are acknowledged", has, goal)
 		}

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // awaitCopies waits until all replicas have the log of the first node.
 func awaitCopies(w *e2e.MultiRegion) {
 	want := w.Nodes[0].Status().LastIndex
-	e2e.EventuallyIn(w.T, 90*time.Second, func() string {
+	testkit.Eventually(w.T, 90*time.Second, func() string {
 		for _, p := range w.Nodes[1:] {
 			var st e2e.ClusterStatus
 			if err := p.GetJSON("/cluster/status", &st); err != nil || st.LastIndex < want {

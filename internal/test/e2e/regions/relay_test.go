@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // writeNoise writes the given amount of incompressible data.
@@ -23,7 +24,7 @@ func awaitApplied(w *e2e.MultiRegion, within time.Duration, nodes ...*e2e.Peer) 
 	w.T.Helper()
 	want := w.Leader(w.Regions["eu"]...).Status().TreeSize
 	for _, p := range nodes {
-		e2e.EventuallyIn(w.T, within, func() string {
+		testkit.Eventually(w.T, within, func() string {
 			var st e2e.ClusterStatus
 			if err := p.GetJSON("/cluster/status", &st); err != nil || st.TreeSize < want {
 				return fmt.Sprintf("node %d has %d of %d entries: %v", p.ID, st.TreeSize, want, err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // A badStore is an S3 proxy that makes some segment objects unreadable: half of them are denied,
@@ -240,7 +241,7 @@ func TestPartialCorruption(t *testing.T) {
 
 	front.clearFaults()
 	// The backoff after repeated failures is about as long as the faults lasted.
-	e2e.EventuallyIn(t, 5*e2e.WaitTimeout+2**e2e.BadPieces, func() string {
+	testkit.Eventually(t, 5*e2e.WaitTimeout+2**e2e.BadPieces, func() string {
 		for _, p := range c.Nodes {
 			if d, healthy := p.CorruptCopies(); len(d) > 0 || !healthy {
 				return fmt.Sprintf("node %d: %+v", p.ID, d)
