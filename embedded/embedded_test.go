@@ -23,6 +23,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testkit.DisableMetadataService()
 	if dir := os.Getenv(writerEnv); dir != "" {
 		writeUntilKilled(dir)
 	}

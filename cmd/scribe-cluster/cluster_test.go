@@ -24,6 +24,7 @@ import (
 const fakeNode = "TEST_CLUSTER_NODE"
 
 func TestMain(m *testing.M) {
+	testkit.DisableMetadataService()
 	if does := os.Getenv(fakeNode); does != "" {
 		os.Exit(runFakeNode(does, os.Args[1:]))
 	}

@@ -21,6 +21,7 @@ var archive = flag.String("image", "../../.bin/scribe-image.tar", "the OCI archi
 
 // TestMain runs the tests in their own namespaces, so that no packet, mount or process escapes.
 func TestMain(m *testing.M) {
+	testkit.DisableMetadataService()
 	const inside = "CONTAINER_TESTS_INSIDE"
 	if os.Getenv(inside) != "" {
 		os.Exit(m.Run())
@@ -30,7 +31,7 @@ func TestMain(m *testing.M) {
 		echo 127.0.0.1 localhost >/run/hosts; chmod 644 /run/hosts /run/resolv.conf; mount --bind /run/hosts /etc/hosts
 		ip link set lo up; ip link add hub address 02:00:00:00:00:01 up type bridge; ip addr add ` + hub + `/24 dev hub; exec "$@"`
 	cmd := exec.Command("unshare", append([]string{"--net", "--mount-proc", "--pid", "--kill-child", "sh", "-ec", setUp, "sh"}, os.Args...)...)
-	cmd.Env = []string{inside + "=1", "PATH=" + os.Getenv("PATH"), "HOME=/run/home"}
+	cmd.Env = []string{inside + "=1", "PATH=" + os.Getenv("PATH"), "HOME=/run/home", testkit.NoMetadataService}
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	if err := cmd.Run(); err != nil {
 		fmt.Println("the tests, which need root, ended with:", err)

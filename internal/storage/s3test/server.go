@@ -19,6 +19,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"golang.org/x/sys/unix"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // Server is a running S3 server.
@@ -95,13 +97,13 @@ func startServer(kind, binary, data, versions string, port int) (*Server, error)
 	switch kind {
 	case MinIO:
 		s.cmd = exec.Command(binary, "server", "--address", address, "--quiet", data)
-		s.cmd.Env = append(os.Environ(), "MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey,
+		s.cmd.Env = append(os.Environ(), testkit.NoMetadataService, "MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey,
 			// MINIO_CI_CD allows data on the root disk
 			"MINIO_BROWSER=off", "MINIO_UPDATE=off", "MINIO_CI_CD=1")
 	default:
 		s.cmd = exec.Command(binary, "--port", address, "--region", s.Region, "--quiet", "--keep-alive",
 			"posix", "--versioning-dir", versions, data)
-		s.cmd.Env = append(os.Environ(), "ROOT_ACCESS_KEY="+s.AccessKey, "ROOT_SECRET_KEY="+s.SecretKey)
+		s.cmd.Env = append(os.Environ(), "ROOT_ACCESS_KEY="+s.AccessKey, "ROOT_SECRET_KEY="+s.SecretKey, testkit.NoMetadataService)
 	}
 	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
 	killWithParent(s.cmd)
@@ -208,7 +210,7 @@ func (s *Server) Stop() {
 func (s *Server) Environ() []string {
 	return []string{
 		"SCRIBE_TIER_BACKEND=s3", "SCRIBE_TIER_S3_BUCKET=" + s.Bucket, "SCRIBE_TIER_S3_ENDPOINT=" + s.Endpoint,
-		"SCRIBE_TIER_S3_REGION=" + s.Region, "SCRIBE_TIER_S3_PATH_STYLE=true",
+		"SCRIBE_TIER_S3_REGION=" + s.Region, "SCRIBE_TIER_S3_PATH_STYLE=true", testkit.NoMetadataService,
 		"SCRIBE_TIER_S3_ACCESS_KEY_ID=" + s.AccessKey, "SCRIBE_TIER_S3_SECRET_ACCESS_KEY=" + s.SecretKey,
 	}
 }

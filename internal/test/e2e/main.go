@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // Root is the root of the repository, as seen from a suite's folder.
@@ -73,6 +75,7 @@ func prepare(dir string) error {
 	if config, err := os.UserConfigDir(); err == nil && os.Getenv("GOENV") == "" {
 		os.Setenv("GOENV", filepath.Join(config, "go", "env"))
 	}
+	testkit.DisableMetadataService()
 	os.Setenv("XDG_CONFIG_HOME", filepath.Join(dir, "config"))
 	return nil
 }

@@ -27,7 +27,7 @@ func command(ctx context.Context, t *testing.T, program string, args ...string) 
 		t.Fatalf("%v; make interop builds it", err)
 	}
 	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Env = []string{"HOME=" + t.TempDir()}
+	cmd.Env = []string{"HOME=" + t.TempDir(), testkit.NoMetadataService}
 	return cmd
 }
 

@@ -1,3 +1,4 @@
+import os
 import uuid
 from collections.abc import Iterator
 
@@ -6,6 +7,8 @@ import pytest
 from proxy import Proxy
 from scribe_ledger import Client
 from scribe_ledger.testing import Node, run_node
+
+os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # for every process that a test starts
 
 
 @pytest.fixture(scope="session")

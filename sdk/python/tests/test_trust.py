@@ -23,7 +23,8 @@ def run_scribe(node: Node, *arguments: object) -> None:
     """Run the scribe program that is next to scribe-node."""
     program = Path(shutil.which(os.environ.get("TEST_SCRIBE_NODE", "scribe-node")) or "scribe-node")
     command = program.with_name("scribe"), *arguments, "--endpoint", node.url
-    subprocess.run([str(part) for part in command], check=True, env={})
+    environment = {"AWS_EC2_METADATA_DISABLED": "true"}
+    subprocess.run([str(part) for part in command], check=True, env=environment)
 
 
 def fetch(node: Node, target: str) -> bytes:

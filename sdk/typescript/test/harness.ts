@@ -17,6 +17,8 @@ const NODE = resolve(process.env.TEST_SCRIBE_NODE ?? join(REPOSITORY, ".bin/scri
 export const SCRIBE = join(dirname(NODE), "scribe");
 
 export const run = promisify(execFile);
+/** What every process gets that does not inherit the environment. */
+export const BASE_ENV = { AWS_EC2_METADATA_DISABLED: "true" };
 
 export interface Vector {
   name: string;
@@ -114,7 +116,7 @@ export class Ledger {
         "error",
       ];
       const child = (this.process = spawn(NODE, [...args, ...this.flags], {
-        env: this.env,
+        env: { ...BASE_ENV, ...this.env },
         stdio: ["ignore", "ignore", "pipe"],
       }));
       let log = "";
@@ -142,6 +144,7 @@ export class Ledger {
   /** Runs the scribe command against the node, and returns its output. */
   async scribe(...args: string[]): Promise<string> {
     const env = {
+      ...BASE_ENV,
       SCRIBE_ENDPOINT: this.url,
       HOME: this.dir,
       XDG_CONFIG_HOME: this.dir,

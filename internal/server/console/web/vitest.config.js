@@ -16,5 +16,6 @@ export default defineConfig({
     isolate: false,
     fileParallelism: false,
     dir: "test",
+    env: { AWS_EC2_METADATA_DISABLED: "true" },
   },
 });
