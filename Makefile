@@ -9,10 +9,12 @@ FUZZTIME ?= 60s
 SEEDS ?= 2000
 OPS ?= 10000
 QUIET ?= 1h
-# Extra flags for `make bench-peers` and `make pgo`.
+# Extra flags for `make bench-peers`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
 TAGS := alerts,containers,etcd,netns,proxies,regions,runbook,sdk,upgrade
+# With -trimpath, all checkouts and the test of `go install` share one build cache.
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
 export GORACE ?= atexit_sleep_ms=0
 # The interop module needs a newer Go than the main module. The go command downloads it.
@@ -20,7 +22,9 @@ INTEROP_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
 
 .PHONY: help
 help: ## list the targets
-	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
+	@grep -hE '^([a-z0-9-]+:.*)?## ' $(MAKEFILE_LIST) | sed -E 's/^## (.*)/\n\1:/; s/^(.*):.*## /  \1\t/' | expand -t 20
+
+## Build and run
 
 .PHONY: build
 build: ## build scribe-node and scribe into .bin
@@ -37,10 +41,6 @@ dist: ## build archives, .deb, .rpm, SBOMs and checksums for PLATFORMS, in DIST 
 	CGO_ENABLED=0 $(GO) run -C internal/tools/dist -trimpath . -source "$(CURDIR)" -out "$(DIST)" -platforms "$(PLATFORMS)" \
 	  -version "$(DIST_VERSION)" -maintainer "$(MAINTAINER)"
 
-.PHONY: packages
-packages: ## test the .deb and .rpm under systemd in a new Debian root (needs root, debootstrap, systemd-container, iproute2); PACKAGES takes flags
-	CGO_ENABLED=0 $(GO) test -C internal/tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
-
 ARCH ?= $(shell $(GO) env GOARCH)
 BUILD_IMAGE = deploy/container/build.sh $(BIN)/image/*.tar.gz
 
@@ -48,11 +48,6 @@ BUILD_IMAGE = deploy/container/build.sh $(BIN)/image/*.tar.gz
 image: ## build the container image for ARCH, as the OCI archive .bin/scribe-image.tar (needs buildah)
 	$(MAKE) dist PLATFORMS=linux/$(ARCH) DIST=$(BIN)/image
 	$(BUILD_IMAGE) $(BIN)/scribe-image.tar
-
-.PHONY: containers
-containers: image $(BIN)/versitygw ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
-	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
-	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v
 
 .PHONY: run
 run: build ## build and run a one-node ledger on 127.0.0.1:8001
@@ -75,6 +70,16 @@ demo-s3: build $(BIN)/versitygw ## run the demo with S3: upload, delete all loca
 s3: $(BIN)/versitygw ## run an S3 server with buckets on 127.0.0.1:7070, data in S3DATA (scribe-s3), until Ctrl-C
 	@$(GO) run ./internal/storage/s3test/run -data $(S3DATA)
 
+.PHONY: console
+console: ## rebuild the web console's bundle, which scribe-node embeds (needs Node.js)
+	@$(CONSOLE_MAKE) build
+
+.PHONY: clean
+clean: ## remove build outputs
+	rm -rf $(BIN) dist cover.out
+
+## Tests and checks
+
 # The tests have two tiers. The first needs only Go and is quick: every package's own tests, a short
 # simulation, and a few end-to-end tests. The second has the rest of the last two.
 E2E := ./internal/test/e2e
@@ -91,10 +96,10 @@ test: $(BIN)/versitygw ## run the quick tests (needs only Go; under 5 minutes)
 	  $(GO) test -parallel 4 $(E2E)/smoke || status=1; \
 	  exit $$status
 
-# The end-to-end tests mostly wait, so four run at a time.
+# The end-to-end tests mostly wait, so two suites run at a time, each with four tests.
 .PHONY: test-e2e
 test-e2e: $(BIN)/versitygw ## run the remaining end-to-end suites, or those in SUITES (needs bash, curl and git)
-	$(GO) test -timeout 30m -p 1 -parallel 4 $(addprefix $(E2E)/,$(SUITES))
+	$(GO) test -timeout 30m -p 2 -parallel 4 $(addprefix $(E2E)/,$(SUITES))
 
 .PHONY: test-long
 test-long: test-e2e ## run the remaining end-to-end and simulator tests
@@ -116,10 +121,6 @@ test-sdk: build ## lint and test the SDKs, and run the scenario suite with every
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools lint test; done
 	$(GO) test -tags sdk -count 1 -parallel 4 $(E2E)/sdk
 
-.PHONY: bench-sdk
-bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
-	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools bench; done
-
 # The console's bundle is committed, so only a change to the console or the SDK needs Node.js.
 CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C internal/server/console/web
 
@@ -127,33 +128,114 @@ CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C interna
 console-tools:
 	@$(CONSOLE_MAKE) tools
 
-.PHONY: console
-console: ## rebuild the web console's bundle, which scribe-node embeds (needs Node.js)
-	@$(CONSOLE_MAKE) build
-
 .PHONY: test-console
 test-console: build ## check that the console's bundle is current, lint it, and test it (needs Node.js, Chromium and curl)
 	@$(CONSOLE_MAKE) check lint test
-
-.PHONY: bench-console
-bench-console: build ## measure the console in Chromium; the ledger of the first view has KEYS (100000) keys
-	@$(CONSOLE_MAKE) bench
 
 # The packages with the most concurrency, slowest first. `make race` covers all packages.
 CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness \
   ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/...
 
-# Slow tests that step through cases in one goroutine, where the race detector has nothing to find.
-SEQUENTIAL := '^Test(CrashAtEveryStepOfStart|TierSteps|MatrixDetects.*|Misreading.*)$$'
-
-# Compiles what race-concurrent needs, so that CI can do that while other tests wait.
-.PHONY: race-compile
-race-compile:
-	$(GO) list -race -test -export $(CONCURRENT) >/dev/null
-
 .PHONY: race-concurrent
 race-concurrent: $(BIN)/versitygw ## run the tests of the concurrent packages under the race detector
-	$(GO) test -race -short -timeout 20m -skip $(SEQUENTIAL) $(CONCURRENT)
+	$(GO) test -race -short -timeout 20m $(CONCURRENT)
+
+.PHONY: race
+race: $(BIN)/versitygw ## run all tests under the race detector
+	$(GO) test -race -timeout 90m -parallel 4 ./...
+
+.PHONY: check
+check: lint portable test-dist race ## run the linters, the cross builds, the packaging tests and all tests under the race detector
+
+.PHONY: lint
+lint: format vet staticcheck ## run gofmt, go vet and staticcheck
+
+.PHONY: format
+format:
+	@out=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); \
+	  if [ -n "$$out" ]; then echo "not formatted (gofmt -w):"; echo "$$out"; exit 1; fi
+
+.PHONY: vet
+vet:
+	$(GO) vet -tags $(TAGS) ./...
+	$(GO) vet -C bench/cold ./...
+
+.PHONY: test-dist
+test-dist: ## vet and test the packaging module
+	$(GO) vet -C internal/tools/dist -tags packages .
+	$(GO) test -C internal/tools/dist .
+
+.PHONY: portable
+portable: ## check that the command-line client and package embedded build for Windows and macOS
+	GOOS=windows $(GO) build -gcflags 'all=-l -dwarf=false' ./cmd/scribe ./embedded
+	GOOS=darwin $(GO) build -gcflags 'all=-l -dwarf=false' ./cmd/scribe ./embedded
+
+.PHONY: staticcheck
+staticcheck: $(BIN)/staticcheck
+	$(BIN)/staticcheck -tags $(TAGS) ./...
+
+$(BIN)/staticcheck: internal/tools/go.mod
+	@mkdir -p $(BIN)
+	$(GO) build -C internal/tools -o ../../$(BIN)/staticcheck honnef.co/go/tools/cmd/staticcheck
+
+$(BIN)/versitygw: internal/tools/go.mod # the S3 server for tests, which also build it on demand
+	@mkdir -p $(BIN)
+	$(GO) build -C internal/tools -o ../../$(BIN)/versitygw github.com/versity/versitygw/cmd/versitygw
+	@touch $@
+
+.PHONY: cover
+cover: ## report test coverage
+	$(GO) test -coverprofile=cover.out ./... && $(GO) tool cover -func=cover.out | tail -1
+
+## Simulations
+
+.PHONY: sim
+sim: sim-seeds sim-operator sim-bank sim-indexes ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
+	$(GO) test ./raft -run TestProperty -rapid.checks=10000 -timeout 30m
+
+.PHONY: sim-seeds
+sim-seeds:
+	@mkdir -p $(BIN)
+	$(GO) build -o $(BIN)/scribe-sim ./internal/test/sim/run
+	$(BIN)/scribe-sim -seeds $(SEEDS)
+
+.PHONY: sim-operator
+sim-operator: ## simulate an operator's mistakes, failovers and restores for SEEDS (2000) seeds
+	$(GO) test $(SIM)/regional -run '^TestOperator$$' -count 1 -timeout 0 -seeds $(SEEDS)
+
+.PHONY: sim-bank
+sim-bank: ## simulate concurrent transactions under faults for a tenth of SEEDS (2000)
+	$(GO) test $(SIM)/regional -run '^TestBank$$' -count 1 -timeout 0 -seeds $(SEEDS)
+
+.PHONY: sim-indexes
+sim-indexes: ## compare index queries with scans under faults for a fortieth of SEEDS (2000)
+	$(GO) test $(SIM)/regional -run '^TestIndexes$$' -count 1 -timeout 0 -seeds $$(($(SEEDS) / 4))
+
+.PHONY: metamorphic
+metamorphic: ## run OPS (10000) random operations on differently configured ledgers and compare the results
+	$(GO) test $(SIM) -run '^TestMetamorphic$$' -v -timeout 60m -args -metamorphic.ops $(OPS)
+
+.PHONY: mutants
+mutants: ## inject each mutation of the catalogue and check that the simulator or a test detects it
+	$(GO) run ./internal/test/sim/mutations/run
+
+.PHONY: fuzz
+fuzz: ## run every fuzz target for FUZZTIME (60s)
+	@set -e; for pkg in $$($(GO) list ./...); do \
+	  for target in $$($(GO) test -list '^Fuzz' $$pkg | grep ^Fuzz || true); do \
+	    echo "$$pkg $$target"; $(GO) test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$pkg; \
+	  done; done
+
+## Extended tests
+
+.PHONY: packages
+packages: ## test the .deb and .rpm under systemd in a new Debian root (needs root, debootstrap, systemd-container, iproute2); PACKAGES takes flags
+	CGO_ENABLED=0 $(GO) test -C internal/tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
+
+.PHONY: containers
+containers: image $(BIN)/versitygw ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
+	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
+	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v
 
 .PHONY: test-minio
 test-minio: $(BIN)/minio ## run the S3 store tests against MinIO (the first build takes minutes)
@@ -163,10 +245,6 @@ $(BIN)/minio: internal/tools/minio/go.mod
 	@mkdir -p $(BIN)
 	$(GO) build -C internal/tools/minio -o ../../../$(BIN)/minio github.com/minio/minio
 	@touch $@
-
-.PHONY: race
-race: $(BIN)/versitygw ## run all tests under the race detector
-	$(GO) test -race -timeout 90m -parallel 4 ./...
 
 .PHONY: e2e
 e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up
@@ -225,81 +303,15 @@ interop: build ## check real clusters with Tessera, torchwood, litewitness and s
 	$(INTEROP_GO) vet -C internal/test/interop ./...
 	$(INTEROP_GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(INTEROP)
 
-.PHONY: sim
-sim: sim-seeds sim-operator sim-bank sim-indexes ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
-	$(GO) test ./raft -run TestProperty -rapid.checks=10000 -timeout 30m
+## Benchmarks
 
-.PHONY: sim-seeds
-sim-seeds:
-	@mkdir -p $(BIN)
-	$(GO) build -o $(BIN)/scribe-sim ./internal/test/sim/run
-	$(BIN)/scribe-sim -seeds $(SEEDS)
+.PHONY: bench-sdk
+bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
+	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools bench; done
 
-.PHONY: sim-operator
-sim-operator: ## simulate an operator's mistakes, failovers and restores for SEEDS (2000) seeds
-	$(GO) test $(SIM)/regional -run '^TestOperator$$' -count 1 -timeout 0 -seeds $(SEEDS)
-
-.PHONY: sim-bank
-sim-bank: ## simulate concurrent transactions under faults for a tenth of SEEDS (2000)
-	$(GO) test $(SIM)/regional -run '^TestBank$$' -count 1 -timeout 0 -seeds $(SEEDS)
-
-.PHONY: sim-indexes
-sim-indexes: ## compare index queries with scans under faults for a fortieth of SEEDS (2000)
-	$(GO) test $(SIM)/regional -run '^TestIndexes$$' -count 1 -timeout 0 -seeds $$(($(SEEDS) / 4))
-
-.PHONY: metamorphic
-metamorphic: ## run OPS (10000) random operations on differently configured ledgers and compare the results
-	$(GO) test $(SIM) -run '^TestMetamorphic$$' -v -timeout 60m -args -metamorphic.ops $(OPS)
-
-.PHONY: mutants
-mutants: ## inject each mutation of the catalogue and check that the simulator or a test detects it
-	$(GO) run ./internal/test/sim/mutations/run
-
-.PHONY: check
-check: lint portable test-dist race ## run the linters, the cross builds, the packaging tests and all tests under the race detector
-
-.PHONY: lint
-lint: format vet staticcheck ## run gofmt, go vet and staticcheck
-
-.PHONY: format
-format:
-	@out=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); \
-	  if [ -n "$$out" ]; then echo "not formatted (gofmt -w):"; echo "$$out"; exit 1; fi
-
-.PHONY: vet
-vet:
-	$(GO) vet -tags $(TAGS) ./...
-	$(GO) vet -C bench/cold ./...
-
-.PHONY: test-dist
-test-dist: ## vet and test the packaging module
-	$(GO) vet -C internal/tools/dist -tags packages .
-	$(GO) test -C internal/tools/dist .
-
-.PHONY: portable
-portable: ## check that the command-line client and package embedded build for Windows and macOS
-	GOOS=windows $(GO) build -gcflags 'all=-l -dwarf=false' ./cmd/scribe ./embedded
-	GOOS=darwin $(GO) build -gcflags 'all=-l -dwarf=false' ./cmd/scribe ./embedded
-
-.PHONY: staticcheck
-staticcheck: $(BIN)/staticcheck
-	$(BIN)/staticcheck -tags $(TAGS) ./...
-
-$(BIN)/staticcheck: internal/tools/go.mod
-	@mkdir -p $(BIN)
-	$(GO) build -C internal/tools -o ../../$(BIN)/staticcheck honnef.co/go/tools/cmd/staticcheck
-
-$(BIN)/versitygw: internal/tools/go.mod # the S3 server for tests, which also build it on demand
-	@mkdir -p $(BIN)
-	$(GO) build -C internal/tools -o ../../$(BIN)/versitygw github.com/versity/versitygw/cmd/versitygw
-	@touch $@
-
-.PHONY: fuzz
-fuzz: ## run every fuzz target for FUZZTIME (60s)
-	@set -e; for pkg in $$($(GO) list ./...); do \
-	  for target in $$($(GO) test -list '^Fuzz' $$pkg | grep ^Fuzz || true); do \
-	    echo "$$pkg $$target"; $(GO) test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$pkg; \
-	  done; done
+.PHONY: bench-console
+bench-console: build ## measure the console in Chromium; the ledger of the first view has KEYS (100000) keys
+	@$(CONSOLE_MAKE) bench
 
 .PHONY: bench
 bench: ## run all Go benchmarks; see docs/reference/benchmarks.md
@@ -313,21 +325,7 @@ load: build ## compare the node with a bare HTTP handler under load (needs wrk)
 bench-peers: ## compare Scribe with etcd, Redis and a bare handler for 10 minutes, and update docs/reference/benchmarks.md (needs redis-server)
 	$(GO) run -C bench/peers . -rows goals -drivers scribe,etcd,redis,bare -window 1250ms -warm 250ms -half 3 -docs $(abspath docs/reference) $(PEERS)
 
-.PHONY: pgo
-pgo: ## regenerate cmd/scribe-node/default.pgo from profiles of nodes under benchmark load
-	rm -rf $(BIN)/profiles
-	$(GO) run -C bench/peers . -rows goals -drivers scribe -rounds 1 -window 5s -profile $(abspath $(BIN))/profiles $(PEERS)
-	$(GO) tool pprof -proto -output cmd/scribe-node/default.pgo $(BIN)/profiles/*.pprof
-
 .PHONY: soak
 soak: build ## run an hour of verified mixed load, and compare the last ten minutes with the first; SOAK takes flags
 	$(GO) build -o $(BIN)/ ./bench/bare ./bench/soak
 	@exec $(BIN)/soak -node $(BIN)/scribe-node -bare $(BIN)/bare $(SOAK)
-
-.PHONY: cover
-cover: ## report test coverage
-	$(GO) test -coverprofile=cover.out ./... && $(GO) tool cover -func=cover.out | tail -1
-
-.PHONY: clean
-clean: ## remove build outputs
-	rm -rf $(BIN) dist cover.out
