@@ -42,6 +42,8 @@ func TestBundlesAreReadCompletely(t *testing.T) {
 		"joined with BOM":   strings.TrimSpace(a) + "\ufeff" + b,
 		"indented":          a + "  " + strings.ReplaceAll(b, "\n", "\n  "),
 		"with descriptions": "Bag Attributes\nsubject=CN=a\n" + a + "# next\n" + key + b,
+		"with a request":    a + strings.ReplaceAll(b, "CERTIFICATE", "CERTIFICATE REQUEST") + b,
+		"with a public key": a + strings.ReplaceAll(key, "PRIVATE", "PUBLIC") + b,
 		"one commented out": a + b + "# " + strings.ReplaceAll(b, "\n", "\n# "),
 	} {
 		if all, err := parseCertificates(CA, "f", text); err != nil || len(all) != 2 {
