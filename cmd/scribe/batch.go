@@ -42,7 +42,7 @@ another, in an array, or as {"ops":[…]}. Error messages number them from 0.
 
 Fields: op (put or delete), key or key_b64, value, value_b64 or json (any JSON
 value, stored byte for byte), content_type, subject, if_match (a seq),
-if_none_match ("*"). A lone condition that is null is an error.
+if_none_match ("*"). A condition that is null is ignored.
 
 An operation with op "check" writes nothing, and fails the batch unless its
 condition holds. It has a key with if_match or if_none_match; or it has a key, a
@@ -170,8 +170,8 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		ContentType string           `json:"content_type"`
 		Subject     nullable[string] `json:"subject"`
 		JSON        json.RawMessage  `json:"json"`
-		IfMatch     nullable[uint64] `json:"if_match"`
-		IfNoneMatch nullable[string] `json:"if_none_match"`
+		IfMatch     *uint64          `json:"if_match"`
+		IfNoneMatch string           `json:"if_none_match"`
 		checkFields
 	}
 	var mistyped *json.UnmarshalTypeError
@@ -197,9 +197,7 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		return op, errors.New("only a put can have a subject")
 	case w.Subject.present && (w.Subject.value == nil || *w.Subject.value == ""):
 		return op, errors.New("the subject is empty or null; omit it to store a value that cannot be erased")
-	case w.IfMatch.present != w.IfNoneMatch.present && w.IfMatch.value == nil && w.IfNoneMatch.value == nil:
-		return op, errors.New(`a condition is null; omit it to write unconditionally, or use "if_none_match":"*" if the key must not exist`)
-	case w.IfNoneMatch.value != nil && (*w.IfNoneMatch.value != "*" || w.IfMatch.value != nil):
+	case w.IfNoneMatch != "" && (w.IfNoneMatch != "*" || w.IfMatch != nil):
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
 	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType}
@@ -211,9 +209,9 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	} else if w.JSON != nil {
 		op.Value, op.ContentType = w.JSON, cmp.Or(w.ContentType, "application/json")
 	}
-	if w.IfMatch.value != nil {
-		op.If = client.IfSeq(*w.IfMatch.value)
-	} else if w.IfNoneMatch.value != nil {
+	if w.IfMatch != nil {
+		op.If = client.IfSeq(*w.IfMatch)
+	} else if w.IfNoneMatch != "" {
 		op.If = client.IfAbsent()
 	}
 	if op.Op == client.OpCheck {

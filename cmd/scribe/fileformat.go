@@ -15,11 +15,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// unwritableExtensions lists extensions that promise a format which export does not write. Other
-// unknown extensions, such as .txt or .bak, promise nothing.
-const unwritableExtensions = `.xls .xlsb .xlsm .xlt .xltx .ods .fods .numbers .parquet .avro .orc .arrow .feather
-	.sqlite .sqlite3 .sql .xml .html .htm .toml .pdf .doc .docx
-	.zip .7z .rar .tar .tgz .tzst .tbz2 .txz .gz .gzip .zst .zstd .bz2 .xz .lz .lz4 .lzma .br .sz .snappy .gpg .age`
+// These extensions promise a format or a container that export does not write. Other unknown
+// extensions, such as .txt or .bak, promise nothing.
+const (
+	formatExtensions = `.xls .xlsb .xlsm .xlt .xltx .ods .fods .numbers .parquet .avro .orc .arrow .feather
+		.sqlite .sqlite3 .sql .xml .html .htm .toml .pdf .doc .docx`
+	containerExtensions = `.zip .7z .rar .tar .tgz .tzst .tbz2 .txz .gz .gzip .zst .zstd .bz2 .xz .lz .lz4 .lzma
+		.br .sz .snappy .gpg .age`
+)
 
 // addContainerFlags adds the import flags for workbooks and compressed files.
 func addContainerFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
@@ -45,23 +48,22 @@ func addContainerFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
 		})
 }
 
-// applyFileName sets the format and compression that the output's name indicates, and rejects a
-// name that would misdescribe the file.
+// applyFileName sets the format and compression that the output's name indicates. A text format that
+// a flag names takes precedence, unless the name promises a workbook or a container.
 func (o *exportFlags) applyFileName() error {
 	var plain string
 	plain, o.Compression = bulk.CutCompression(o.output)
 	named, extension := bulk.FormatOf(o.output), strings.ToLower(filepath.Ext(plain))
+	isTextByFlag := o.File.Format != "" && o.File.Format != bulk.XLSX
 	o.File.Format = cmp.Or(o.File.Format, named)
 	switch format := o.File.Format; {
-	case slices.Contains(strings.Fields(unwritableExtensions), extension):
+	case slices.Contains(strings.Fields(containerExtensions), extension),
+		slices.Contains(strings.Fields(formatExtensions), extension) && !isTextByFlag:
 		return &usageError{fmt.Sprintf("cannot write %s files; name the output .xlsx, or .csv, .tsv, .ndjson or .json, "+
 			"optionally followed by .gz or .zst", extension)}
 	case format == bulk.XLSX && o.Compression != "":
 		return &usageError{"a workbook is already compressed; name the output .xlsx"}
-	case named == "", named == format:
-	case named == bulk.JSON && format == bulk.NDJSON, named == bulk.CSV && format == bulk.TSV: // both names are common
-	case named == bulk.TSV && format == bulk.CSV && o.File.Separator == '\t':
-	default:
+	case named != "" && (named == bulk.XLSX) != (format == bulk.XLSX):
 		return &usageError{fmt.Sprintf("the format is %s, but the output's name ends in %s; change one of them", format, extension)}
 	}
 	return nil
