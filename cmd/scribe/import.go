@@ -134,18 +134,18 @@ func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
 // reject.
 func addAmbiguityFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
 	f := cmd.Flags()
-	addChoice := func(choice *bulk.Choice, name, drop, what string) {
-		f.Func(name, fmt.Sprintf("`ACTION` for %s: %s or keep (default fail)", what, drop), func(text string) error {
+	addChoice := func(choice *bulk.Choice, name, drop, what, otherwise string) {
+		f.Func(name, fmt.Sprintf("`ACTION` for %s: %s or keep (default %s)", what, drop, otherwise), func(text string) error {
 			if *choice = map[string]bulk.Choice{drop: bulk.Drop, "keep": bulk.Keep}[text]; *choice == bulk.Undecided {
 				return fmt.Errorf("the action must be %s or keep", drop)
 			}
 			return nil
 		})
 	}
-	addChoice(&o.Totals, "totals", "skip", "rows that look like totals, footers or rules")
-	addChoice(&o.RepeatedHeaders, "repeated-headers", "skip", "rows that repeat the header")
-	addChoice(&o.FormulaEscapes, "formula-escapes", "remove", "the ' that export puts before formulas")
-	addChoice(&o.Secrets, "secrets", "skip", "a directory's credentials, such as .env")
+	addChoice(&o.Totals, "totals", "skip", "totals, footers and rules", "fail on a labeled sum")
+	addChoice(&o.RepeatedHeaders, "repeated-headers", "skip", "rows that repeat the header", "fail")
+	addChoice(&o.FormulaEscapes, "formula-escapes", "remove", "the ' that export puts before formulas", "keep")
+	addChoice(&o.Secrets, "secrets", "skip", "a directory's credentials, such as .env", "fail")
 	f.Var(&o.SkipLines, "skip-lines", "ignore these `LINES` of a table, such as 2,7-9")
 	f.Var(&o.KeepLines, "keep-lines", "import these `LINES` as data, even if they look like headers or totals")
 	f.BoolVar(&o.Multiline, "multiline", false, "accept quoted cells whose lines look like rows")

@@ -11,7 +11,7 @@ import (
 type Choice int
 
 const (
-	Undecided Choice = iota // such input is an error
+	Undecided Choice = iota // such input is an error if it is ambiguous, and otherwise imported with a note
 	Drop
 	Keep
 )

@@ -52,7 +52,8 @@ func (d *delimitedRows) next() (row, error) {
 			return next, err
 		}
 		if next.line >= d.start && d.KeepLines.has(next.line) {
-			return next, d.unescapeFormulas(next)
+			d.unescapeFormulas(next)
+			return next, nil
 		}
 		hint := d.separatorHint(next)
 		switch {
@@ -70,7 +71,8 @@ func (d *delimitedRows) next() (row, error) {
 		if err := d.checkQuotes(next); err != nil {
 			return next, err
 		}
-		return next, d.unescapeFormulas(next)
+		d.unescapeFormulas(next)
+		return next, nil
 	}
 }
 
@@ -89,24 +91,27 @@ func (d *delimitedRows) separatorHint(r row) byte {
 
 // unescapeFormulas removes the apostrophe that an export puts before a formula, if the options say
 // so.
-func (d *delimitedRows) unescapeFormulas(r row) error {
+func (d *delimitedRows) unescapeFormulas(r row) {
 	for i, cell := range r.cells {
 		switch {
 		case !strings.HasPrefix(cell, "'") || d.FormulaEscapes == Keep || !needsEscape(cell):
 		case d.FormulaEscapes == Drop:
 			r.cells[i] = cell[1:]
 		default:
-			return fmt.Errorf("line %d: %s looks like a formula that an export escaped; --formula-escapes remove restores %s, "+
-				"--formula-escapes keep imports the apostrophe", r.line, quoteExcerpt(cell), quoteExcerpt(cell[1:]))
+			d.notef("line %d: kept the apostrophe of cells such as %s; if an export added it to escape a formula, "+
+				"use --formula-escapes remove", r.line, quoteExcerpt(cell))
 		}
 	}
-	return nil
 }
 
 // checkQuotes fails if a cell of r may have begun with a stray quote and continued to another stray
 // quote on a later line.
 func (d *delimitedRows) checkQuotes(r row) error {
 	if r.breaks == 0 || d.Multiline {
+		return nil
+	}
+	if d.width == 1 { // without separators, nothing suggests that the lines are rows
+		d.notef("lines %s are one quoted cell; if they are rows, use --no-quotes", r.lines())
 		return nil
 	}
 	for i, cell := range r.cells {
@@ -122,9 +127,6 @@ func (d *delimitedRows) checkQuotes(r row) error {
 func (d *delimitedRows) enclosesRows(r row, column int) bool {
 	if innerQuote.MatchString(r.cells[column]) {
 		return false
-	}
-	if d.width == 1 {
-		return true
 	}
 	// With the quotes restored, the first and last lines are never empty.
 	lines := strings.FieldsFunc(`"`+r.cells[column]+`"`, func(c rune) bool { return c == '\r' || c == '\n' })

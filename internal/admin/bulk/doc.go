@@ -29,8 +29,9 @@
 // table row becomes a JSON object of strings, in column order.
 //
 // Each row of a table is compared with the header and with a profile of the rows above it, to
-// recognize other headers, totals and footers. These heuristics only reject: they drop a row only
-// if an option says so.
+// recognize other headers, totals and footers. A word or a sum alone yields only a note. A row is
+// rejected only if the file's structure or both a label and a sum mark it, and dropped only if an
+// option says so.
 //
 // Invariants:
 //   - Cell text is preserved exactly. Numbers, dates and spaces are not interpreted. A workbook's

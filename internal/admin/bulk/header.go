@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 )
 
 // sampleRows is how many rows are searched for the header.
@@ -20,35 +19,19 @@ var numericName = regexp.MustCompile(`^((19|20)\d\d|\d\pL+)$`)
 // Columns and its line is 0.
 type header struct {
 	row
-	titles    []row           // the first rows above it
-	wanted    []string        // the columns of the key, by which it was found
-	keyColumn int             // position of the first of them, or -1
-	anchor    string          // the name of that column, or else the first name
-	names     map[string]bool // in lower case
+	titles []row           // the first rows above it
+	wanted []string        // the columns of the key, by which it was found
+	anchor string          // the name of the first of them, or else the first name
+	names  map[string]bool // in lower case
 }
 
 func (h *header) hasName(cell string) bool { return h.names[strings.ToLower(cleanName(cell))] }
 
-func (h *header) countFigures() (n int) {
-	for _, name := range h.cells {
-		if kindOf(name) == figureCell {
-			n++
-		}
-	}
-	return n
-}
-
-// checkNotPreamble fails if the header consists of a label and a number, like a line of a preamble
-// above the table.
-func (r *reader) checkNotPreamble(h header) error {
-	if r.HeaderLine > 0 || h.line == 0 || len(h.names) != 2 || h.countFigures() != 1 {
-		return nil
-	}
-	if h.wanted != nil && slices.ContainsFunc(h.cells, numericName.MatchString) {
-		return nil
-	}
-	return fmt.Errorf("line %d looks like a label and its value, not a header: %s; --header-line %[1]d confirms it, "+
-		"--skip-lines %[1]d with --columns reads the table without it", h.line, r.quoteRow(h.row))
+// isLabelAndValue reports whether the header looks like a line of a preamble, such as
+// "Date;2026-04-01".
+func (h *header) isLabelAndValue() bool {
+	isValue := func(name string) bool { return kindOf(name) == figureCell && !numericName.MatchString(name) }
+	return h.line > 0 && slices.ContainsFunc(h.cells, isValue)
 }
 
 // cleanName removes spaces around a column name, and the byte-order mark that the paste command
@@ -65,21 +48,19 @@ func (r *reader) wantedColumns() []string {
 
 // findHeader consumes the rows up to the header, if the table has one.
 func (r *reader) findHeader(rows rowSource) (h header, err error) {
-	h = header{row: row{cells: r.Columns}, wanted: r.wantedColumns(), keyColumn: -1, names: make(map[string]bool)}
+	h = header{row: row{cells: r.Columns}, wanted: r.wantedColumns(), names: make(map[string]bool)}
 	if r.Columns == nil || r.HeaderLine > 0 {
 		if h.row, h.titles, err = r.skipTitles(rows, h.wanted); err != nil {
 			return h, err
 		}
 	}
-	for i, cell := range h.cells {
+	for _, cell := range h.cells {
 		name := cleanName(cell)
 		if name == "" {
 			continue
 		}
 		h.names[strings.ToLower(name)] = true
-		if h.keyColumn < 0 && h.wanted != nil && sameName(name, h.wanted[0]) {
-			h.keyColumn, h.anchor = i, name
-		} else if h.anchor == "" {
+		if h.anchor == "" || h.wanted != nil && sameName(name, h.wanted[0]) {
 			h.anchor = name
 		}
 	}
@@ -150,7 +131,7 @@ func (r *reader) columnNames(header row) ([]string, error) {
 		if err := r.checkText([]byte(name)); err != nil {
 			return nil, err
 		}
-		if unconfirmed && (isNumber(name) || kindOf(name) == figureCell && !strings.ContainsFunc(name, unicode.IsLetter)) {
+		if unconfirmed && isNumber(name) {
 			return nil, fmt.Errorf("%s looks like data, not a column name; use --columns if there is no header, otherwise --header-line", quoteExcerpt(name))
 		}
 		if other := seen[name]; other > 0 && name != "" {

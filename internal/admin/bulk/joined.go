@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
 // This file recognizes headers below the first: in joined files, in files with several tables, and
@@ -73,15 +71,8 @@ func (h *header) isGluedTo(r row) bool {
 		return at >= 0 && slices.Equal(r.cells[at+1:], h.cells[1:]) && len(r.cells[at]) > len(h.cells[0]) &&
 			strings.HasSuffix(strings.TrimSuffix(r.cells[at], `"`), h.cells[0]) && (at > 0 || strings.Contains(r.cells[0], byteOrderMark))
 	}
-	if at != 0 {
-		return false
-	}
-	// With one column, the width of the row proves nothing, and an ordinary word can end with a
-	// short column name, as "valid" ends with "id".
-	rest, ok := strings.CutSuffix(r.cells[0], h.cells[0])
-	last, _ := utf8.DecodeLastRuneInString(rest)
-	return ok && (unicode.IsDigit(last) || last == '"' || unicode.IsLetter(last) && len(h.cells[0]) > len("name")) ||
-		strings.Contains(strings.Trim(r.cells[0], byteOrderMark), byteOrderMark)
+	// With one column, the width of the row proves nothing, and a word can end with the column's name.
+	return at == 0 && strings.Contains(strings.Trim(r.cells[0], byteOrderMark), byteOrderMark)
 }
 
 func (t *table) gluedError(r row) error {
@@ -89,79 +80,44 @@ func (t *table) gluedError(r row) error {
 		"them, or import the files by name; --keep-lines %[1]d imports it as data", r.line, t.quoteRow(r))
 }
 
-// isOtherHeader reports whether the current row looks like a header with other names.
-func (t *table) isOtherHeader(r row) bool {
-	return t.namesKeyColumns(r) || !t.profile.hasFigures && (t.repeatsFirstName(r) || t.looksLikeNames(r))
+// startsOtherTable reports whether the current row is a header with other names. Its words never
+// suffice: the structure of the file must also set the row apart.
+func (t *table) startsOtherTable(r row) bool {
+	switch {
+	case len(r.cells) > len(t.names):
+		return t.namesKeyColumns(r)
+	case t.profile.hasFigures:
+		return false
+	case r.marked: // a joined file starts here
+		return t.header.line > 0
+	case r.apart && len(t.names) > 1 && t.profile.rows > 0 && !r.isLone() && (t.namesKeyColumns(r) || t.countContrasts(r) > 0):
+		return true
+	}
+	// The supposed header is a line of a preamble, such as "Date;2026-04-01".
+	return t.HeaderLine == 0 && t.namesKeyColumns(r) && t.header.isLabelAndValue() && t.countContrasts(r) > 0
 }
 
-// repeatsFirstName reports whether r starts like the header. A short name, such as "ID", may be data.
-func (t *table) repeatsFirstName(r row) bool {
-	name := cleanName(t.header.cell(t.margin))
-	return t.Key != nil && len(name) > len("ID") && sameName(r.cell(t.margin), name)
+// resemblesHeader reports whether the current row could be a header, judging only by its words.
+func (t *table) resemblesHeader(r row) bool {
+	return !t.profile.hasFigures && (t.header.hasAnchor(r) || t.countContrasts(r) > 1)
 }
 
 // namesKeyColumns reports whether r has the names of the key's columns, and so could be the header.
-// It rules out chance matches, such as the country code "ID" in the data.
 func (t *table) namesKeyColumns(r row) bool {
-	h := &t.header
-	if h.keyColumn < 0 || !h.hasAnchor(r) || !r.hasNames(h.wanted) {
-		return false
-	}
-	key := cleanName(r.cell(h.keyColumn))
-	switch {
-	case key == h.anchor, r.apart, len(r.cells) > len(t.names), h.countFigures() > 0:
-		return true
-	case t.profile.hasFigures:
-		return false
-	}
-	const maxPreambleRows = 20
-	return t.profile.rows < maxPreambleRows && (len(h.anchor) > len("ID") || slices.Contains(r.cells, h.anchor))
+	return t.header.wanted != nil && r.hasNames(t.header.wanted)
 }
 
-// looksLikeNames reports whether a row without figures consists of column names. Names are distinct
-// words. They are often typical column names, and contrast with numbers above or below them.
-func (t *table) looksLikeNames(r row) bool {
-	p := &t.profile
-	const maxExamined = 32
-	words := make([]string, 0, maxExamined)
-	contrasts, named, namedContrasts, repeatsName := 0, 0, 0, false
-	for i := range min(len(p.columns), maxExamined) {
-		c, cell := &p.columns[i], r.cell(i)
-		if c.kind == codeCell && !r.apart {
-			return false
-		}
-		if c.kind == blankCell || len(cell) > maxLabelBytes || isPlaceholder(cell) {
-			continue
-		}
-		if slices.ContainsFunc(words, func(word string) bool { return strings.EqualFold(word, cell) }) {
-			return false
-		}
-		words = append(words, cell)
-		isName := t.header.hasName(cell) || isCommonName(cell)
-		if isName {
-			named, repeatsName = named+1, repeatsName || t.header.hasName(cell)
-		}
-		if c.isOutOfPlace() || c.seen[figureCell] == 0 && (p.rows == 0 || r.apart || isName) && kindOf(t.window.ahead.cell(i)) == figureCell {
-			if contrasts++; isName {
-				namedContrasts++
-			}
+// countContrasts returns the number of words in the current row that are below a column of figures,
+// or above the first figure of a column.
+func (t *table) countContrasts(r row) (n int) {
+	for i := range t.profile.columns {
+		c := &t.profile.columns[i]
+		if c.kind == wordCell && (c.isOutOfPlace() || c.seen[figureCell] == 0 && kindOf(t.window.ahead.cell(i)) == figureCell) &&
+			!isPlaceholder(r.cells[i]) {
+			n++
 		}
 	}
-	switch {
-	case contrasts > 1 && t.Key != nil: // the values of entries have no common type
-		return true
-	case namedContrasts > 0 && (len(words) > 1 || len(t.names) == 1):
-		return true
-	case named > 1 && 2*named > len(words) && (named > 2 || named == len(words) || repeatsName || isCommonName(r.cell(0))):
-		return true // otherwise two common names may be data, as in "Bob,Customer,Email"
-	case r.marked && t.header.line > 0: // a joined file starts here
-		return len(words) > 0
-	case !r.apart:
-		return false
-	case p.rows == 0:
-		return t.HeaderLine == 0 && contrasts > 0 && len(words) > 1
-	}
-	return contrasts > 0 && len(words) > 1 || named > 0 && 2*named >= len(words)
+	return n
 }
 
 func (t *table) otherHeaderError(r row) error {

@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"math"
-	"slices"
 	"strings"
 	"unicode"
 )
@@ -44,9 +43,9 @@ func kindOf(cell string) cellKind {
 	return codeCell
 }
 
-// amountOf estimates the value of a number that is formatted for any locale. It returns 0 for a
+// amountOf estimates the value of a number that is formatted for any locale. It reports false for a
 // date or time.
-func amountOf(figure string) float64 {
+func amountOf(figure string) (float64, bool) {
 	value, sign := 0.0, 1.0
 	decimals, hasMark, hasDigit, isWhole := 0, false, false, true
 	for i, c := range []byte(figure) {
@@ -58,17 +57,17 @@ func amountOf(figure string) float64 {
 		case c == '(' || c == '-' && (!hasDigit || i == len(figure)-1):
 			sign = -1
 		case c == '-' || c == '/' || c == ':':
-			return 0
+			return 0, false
 		}
 	}
 	if hasMark && (decimals != 3 || !isWhole) { // otherwise the mark separates thousands
 		value /= math.Pow10(decimals)
 	}
-	return sign * value
+	return sign * value, true
 }
 
-// isSameAmount reports whether a is not zero and equals b, give or take a rounded cent.
-func isSameAmount(a, b float64) bool { return a != 0 && math.Abs(a-b) < 0.015 }
+// isSameAmount reports whether a equals b, give or take a rounded cent.
+func isSameAmount(a, b float64) bool { return math.Abs(a-b) < 0.015 }
 
 // isPlaceholder reports whether a word stands for a missing value.
 func isPlaceholder(word string) bool {
@@ -83,7 +82,6 @@ func isPlaceholder(word string) bool {
 type profile struct {
 	columns    []columnProfile
 	rows       int
-	groupRows  int  // rows since the last subtotal
 	hasFigures bool // in the current row
 }
 
@@ -92,8 +90,9 @@ type columnProfile struct {
 	sum, groupSum float64
 
 	// The cell of the current row.
-	kind   cellKind
-	amount float64
+	kind     cellKind
+	amount   float64
+	isAmount bool
 }
 
 // measure makes r the current row.
@@ -101,15 +100,16 @@ func (p *profile) measure(r row) {
 	p.hasFigures = false
 	for i := range p.columns {
 		c := &p.columns[i]
-		if c.kind, c.amount = kindOf(r.cell(i)), 0; c.kind == figureCell {
-			c.amount, p.hasFigures = amountOf(r.cells[i]), true
+		if c.kind, c.amount, c.isAmount = kindOf(r.cell(i)), 0, false; c.kind == figureCell {
+			c.amount, c.isAmount = amountOf(r.cells[i])
+			p.hasFigures = true
 		}
 	}
 }
 
 // add counts the current row as a record.
 func (p *profile) add() {
-	p.rows, p.groupRows = p.rows+1, p.groupRows+1
+	p.rows++
 	for i := range p.columns {
 		c := &p.columns[i]
 		c.seen[c.kind]++
@@ -118,42 +118,45 @@ func (p *profile) add() {
 }
 
 func (p *profile) beginGroup() {
-	p.groupRows = 0
 	for i := range p.columns {
 		p.columns[i].groupSum = 0
 	}
 }
 
-// countSums returns the number of amounts in the current row to the right of a column, and how many
-// of them equal the sum of the table or the group above.
-func (p *profile) countSums(after int) (amounts, sums int) {
-	for i := after + 1; i < len(p.columns); i++ {
-		c := &p.columns[i]
-		if c.amount != 0 {
-			amounts++
-		}
-		if isSameAmount(c.amount, c.sum) || isSameAmount(c.amount, c.groupSum) {
-			sums++
-		}
-	}
-	return amounts, sums
+// amountMatch describes which amounts of a row have an expected value.
+type amountMatch struct {
+	some, all   bool // both are false if the row has no amounts
+	significant bool // a matching amount has too many digits to match by chance
 }
 
-// hasMean reports whether an amount in the current row to the right of a column is the mean of the
-// table above.
-func (p *profile) hasMean(after int) bool {
-	return p.rows > 1 && slices.ContainsFunc(p.columns[after+1:], func(c columnProfile) bool {
-		return isSameAmount(c.amount, c.sum/float64(p.rows))
+// matchAmounts tests the amounts in the current row to the right of a column.
+func (p *profile) matchAmounts(after int, matches func(*columnProfile) bool) (m amountMatch) {
+	differs := false
+	for i := after + 1; i < len(p.columns); i++ {
+		switch c := &p.columns[i]; {
+		case !c.isAmount:
+		case matches(c):
+			m.some = true
+			m.significant = m.significant || c.seen[figureCell] > 1 && (math.Abs(c.amount) >= 100 || c.amount != math.Trunc(c.amount))
+		default:
+			differs = true
+		}
+	}
+	m.all = m.some && !differs
+	return m
+}
+
+// matchSums compares the amounts to the right of a column with the sums of the table and of the
+// group above.
+func (p *profile) matchSums(after int) amountMatch {
+	return p.matchAmounts(after, func(c *columnProfile) bool {
+		return c.seen[figureCell] > 0 && (isSameAmount(c.amount, c.sum) || c.amount != 0 && isSameAmount(c.amount, c.groupSum))
 	})
 }
 
-func (p *profile) hasVacatedCell() bool {
-	for i := range p.columns {
-		if p.columns[i].isVacated() {
-			return true
-		}
-	}
-	return false
+// hasMeans reports whether the amounts to the right of a column are the means of the table above.
+func (p *profile) hasMeans(after int) bool {
+	return p.rows > 1 && p.matchAmounts(after, func(c *columnProfile) bool { return isSameAmount(c.amount, c.sum/float64(p.rows)) }).all
 }
 
 // isOutOfPlace reports whether the current cell is text in a column of figures.

@@ -92,7 +92,7 @@ type ReadOptions struct {
 	Multiline  bool     // accept quoted cells whose lines look like rows
 	SkipLines  Lines
 
-	Totals          Choice // rows that look like totals, footers or rules
+	Totals          Choice // totals, footers and rules
 	RepeatedHeaders Choice
 	FormulaEscapes  Choice // the apostrophes that an export puts before formulas
 }

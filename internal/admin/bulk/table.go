@@ -1,7 +1,6 @@
 package bulk
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,10 +19,12 @@ type table struct {
 	before  row // the last row that became a record
 	object  []byte
 
-	order []int // for each column, its position below a reordered header; nil if unchanged
-	top   row   // the first row, if it is labeled as a total
+	order    []int // for each column, its position below a reordered header; nil if unchanged
+	top      row   // the first row, if it is labeled as a total
+	topLabel int   // the column of that label
 
 	skippedHeaders, skippedTotals tally
+	likeHeaders, likeSummaries    tally // imported rows
 }
 
 // readTable finds the header among rows and converts the rows below it to records.
@@ -52,11 +53,14 @@ func (r *reader) readTable(rows rowSource) (err error) {
 	}
 }
 
-// readRow emits a data row. If the row looks like a header or a summary, such as a total, the
-// options determine whether readRow emits it, skips it or fails.
+// readRow emits a data row. If the row is a repeated header or a summary, such as a total, the
+// options determine whether readRow emits it, skips it or fails. A row that only resembles one is
+// emitted and reported.
 func (t *table) readRow(next row) error {
 	kept := t.KeepLines.has(next.line)
-	if order, ok := t.header.matchRepeat(next); ok && !kept {
+	// In a table with one column, a value can equal the header by chance.
+	canRepeat := len(t.header.names) > 1 || next.marked || t.RepeatedHeaders != Undecided
+	if order, ok := t.header.matchRepeat(next); ok && canRepeat && !kept {
 		if t.RepeatedHeaders != Keep {
 			return t.skipRepeatedHeader(next, order)
 		}
@@ -75,12 +79,16 @@ func (t *table) readRow(next row) error {
 		if t.header.isGluedTo(next) {
 			return t.gluedError(next)
 		}
-		if kind := t.describeSummary(next); kind != "" {
-			if t.Totals != Keep {
-				return t.skipSummary(next, kind)
-			}
-		} else if t.isOtherHeader(next) {
+		switch found, kind := t.classifySummary(next); {
+		case found != noEvidence && t.Totals == Keep:
+		case found == proof, found == likelihood && t.Totals == Drop:
+			return t.skipSummary(next, kind)
+		case found < likelihood && t.startsOtherTable(next):
 			return t.otherHeaderError(next)
+		case found != noEvidence:
+			t.likeSummaries.add(next.line)
+		case t.resemblesHeader(next):
+			t.likeHeaders.add(next.line)
 		}
 	}
 	if width > len(t.names) || width < len(t.names) && !t.Pad && !next.sparse {
@@ -113,8 +121,18 @@ func (t *table) finish() error {
 	if t.skippedTotals.count > 0 {
 		t.notef("skipped totals, footers and rules: line %s", t.skippedTotals)
 	}
-	// The header is checked last, so that a better one below it is reported instead.
-	return cmp.Or(t.checkNotPreamble(t.header), t.checkTopTotal())
+	const advice = "--skip-lines leaves rows out, and --keep-lines confirms them"
+	if t.likeHeaders.count > 0 {
+		t.notef("read as data, although they resemble headers: line %s; %s", t.likeHeaders, advice)
+	}
+	if t.likeSummaries.count > 0 {
+		t.notef("read as data, although they resemble totals, footers or rules: line %s; %s", t.likeSummaries, advice)
+	}
+	if t.HeaderLine == 0 && len(t.header.names) == 2 && t.header.isLabelAndValue() {
+		t.notef("line %d is taken as the header, although it resembles a label and its value: %s; --header-line %[1]d confirms it",
+			t.header.line, t.quoteRow(t.header.row))
+	}
+	return t.checkTopTotal()
 }
 
 func (t *table) widthError(r row, width int) error {

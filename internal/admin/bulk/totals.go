@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -17,18 +18,28 @@ var (
 		`signed|erstellt) (on|at|by|am)\b|(generated|exported|sources?|notes?|quelle|stand):)`)
 )
 
-// describeSummary returns what the current row looks like if it is a total, a footer or a rule, and
-// otherwise "".
-func (t *table) describeSummary(r row) string {
-	switch {
-	case isRule(r):
-		return "a rule"
-	case t.isTotal(r):
-		return "a row of totals"
-	case t.isFooter(r):
-		return "a footer or a heading"
+// evidence is how strongly a row appears to be a summary: a total, a footer or a rule.
+type evidence int
+
+const (
+	noEvidence  evidence = iota
+	resemblance          // a word or a sum alone: the row is always imported, with a note
+	likelihood           // the row is imported with a note, unless Totals is Drop
+	proof                // a label and the sum: Totals must decide
+)
+
+// classifySummary returns the evidence that the current row is a summary, and what kind it is.
+func (t *table) classifySummary(r row) (evidence, string) {
+	if r.line == t.LastLine && t.Totals == Undecided { // the user named it as the last row
+		return noEvidence, ""
 	}
-	return ""
+	if isRule(r) {
+		return likelihood, "a rule"
+	}
+	if e := t.footerEvidence(r); e != noEvidence {
+		return e, "a footer"
+	}
+	return t.totalEvidence(r), "a row of totals"
 }
 
 // isRule reports whether r is a line of dashes, such as sqlcmd and Markdown put below a header.
@@ -41,111 +52,80 @@ func isRule(r row) bool {
 	return strings.Contains(text, "--") || strings.Contains(text, "==") || strings.Contains(text, "__") || strings.Contains(text, "──")
 }
 
-// isTotal reports whether r looks like a total or subtotal.
-func (t *table) isTotal(r row) bool {
+// totalEvidence returns the evidence that the current row is a total or subtotal.
+func (t *table) totalEvidence(r row) evidence {
 	p := &t.profile
-	if r.line == t.LastLine && t.Totals == Undecided { // the user named it as the last row
-		return false
-	}
 	if t.Key == nil && strings.Contains(r.cells[0], "/") { // an entry such as votes/total
-		return false
+		return noEvidence
 	}
-	amounts, sums := p.countSums(t.margin)
-	if sums > 0 && p.rows > 1 && t.isUnlabeledTotal(r, amounts, sums) {
-		return true
+	// A subtotal may repeat the name of its group, so its label is in the first cell that differs.
+	lead := t.margin
+	for lead < len(p.columns)-1 && p.columns[lead].kind != figureCell && r.cell(lead) == t.before.cell(lead) {
+		lead++
 	}
-	// Only a row that stands out is searched beyond its first filled cell.
-	standsOut, leads := sums > 0 || p.hasVacatedCell(), true
-	for i := range p.columns {
-		switch kind := p.columns[i].kind; {
-		case kind == blankCell:
-			continue
-		case kind == figureCell:
-		case t.isLabeledTotal(r, i, leads):
-			return true
+	sums, found, leads := p.matchSums(lead), noEvidence, true
+	switch c := &p.columns[lead]; {
+	case !sums.all || p.rows < 2:
+	case c.isVacated(), c.isOutOfPlace() && sums.significant:
+		found = likelihood
+	case c.kind == wordCell && t.window.isAtEnd():
+		found = resemblance
+	}
+	for i := lead; i < len(p.columns); i++ {
+		kind := p.columns[i].kind
+		if kind == wordCell || kind == codeCell {
+			if found = max(found, t.labelEvidence(r, i, leads)); !sums.some {
+				break // most rows end here, which keeps wide tables fast
+			}
 		}
-		if leads = false; !standsOut {
-			break
-		}
+		leads = leads && kind == blankCell
 	}
-	return false
+	return found
 }
 
-// isUnlabeledTotal reports whether a row in which some amounts are sums is a total, although its
-// label may be missing or in an unknown language. Small sums also occur by chance.
-func (t *table) isUnlabeledTotal(r row, amounts, sums int) bool {
-	p, text := &t.profile, r.cell(t.margin)
-	lead := &p.columns[t.margin]
-	switch {
-	case lead.isVacated(), lead.isOutOfPlace() && lead.kind == wordCell && !isPlaceholder(text):
-		return 2*sums >= amounts
-	case sums < amounts:
-		return false
-	case text == t.before.cell(t.margin): // the subtotal of a group
-		return p.columns[t.margin+1].isVacated()
-	case t.Key == nil: // an entry whose value is a sum by chance
-		return false
+// labelEvidence returns the evidence that a cell of the current row is the label of a total. leads
+// indicates that no other cell identifies the row.
+func (t *table) labelEvidence(r row, column int, leads bool) evidence {
+	p, kind := &t.profile, labelOf(r.cells[column])
+	if kind == noLabel {
+		return noEvidence
 	}
-	return lead.kind == wordCell && t.window.isAtEnd() && !t.hasOwnWords(r, t.margin) && (p.rows > 2 || isPlaceholder(text))
-}
-
-// isLabeledTotal reports whether a cell of r is the label of a total. The weaker the label, the
-// more the row must differ from the records above it. leads indicates that the cell is the first
-// non-empty one in r.
-func (t *table) isLabeledTotal(r row, column int, leads bool) bool {
-	p, strength := &t.profile, strengthOf(r.cells[column])
-	if strength == noLabel {
-		return false
-	}
-	amounts, sums := p.countSums(column)
-	isBare := !t.hasOwnWords(r, column)
+	sums := p.matchSums(column)
+	isSum := sums.all || leads && sums.significant
 	switch {
-	case p.columns[column].isOutOfPlace(), strength == certainLabel && isBare && amounts > 0:
-		return true
-	case !leads: // most likely a product's name, unless the row closes a group
-		inGroup := r.cell(t.margin) == t.before.cell(t.margin)
-		return sums > 0 && sums == amounts && (inGroup || strength > partialLabel && p.groupRows > 1)
-	case sums > 0 && (sums == amounts || p.rows > 1), isBare && t.window.isAtEnd() && p.hasMean(column):
-		return true
-	case strength == partialLabel:
-		return isBare && amounts > 0 && (r.apart || p.hasVacatedCell())
+	case kind == meanLabel:
+		if leads && p.hasMeans(column) {
+			return likelihood
+		}
 	case p.rows == 0:
-		t.top = r
-		return kindOf(t.window.ahead.cell(column)) == figureCell
-	}
-	return isBare && (r.apart || p.hasVacatedCell() || t.window.isAtEnd() && !slices.Contains(t.before.cells, r.cells[column]))
-}
-
-// hasOwnWords reports whether r has, to the right of a column, a word that the record above lacks.
-// A total has only numbers or a unit there.
-func (t *table) hasOwnWords(r row, after int) bool {
-	for i := after + 1; i < len(t.profile.columns); i++ {
-		if t.profile.columns[i].kind == wordCell && r.cells[i] != t.before.cell(i) {
-			return true
+		if leads {
+			t.top, t.topLabel = r, column
 		}
+	case isSum && (kind == totalLabel || leads && p.rows > 1):
+		return proof
 	}
-	return false
+	if kind == totalLabel || leads || isSum {
+		return resemblance
+	}
+	return noEvidence
 }
 
-// isFooter reports whether r looks like a row count, a footnote, a comment or a heading.
-func (t *table) isFooter(r row) bool {
-	columns, text := t.profile.columns[t.margin:], r.cell(t.margin)
-	lead := &columns[0]
-	switch {
-	case r.line == t.LastLine && t.Totals == Undecided:
-		return false
-	case len(columns) == 1:
-		return strings.ContainsAny(text, " \x1a") && trailer.MatchString(text)
-	case len(r.cells) > t.margin && slices.ContainsFunc(r.cells[t.margin+1:], isFilled):
-		return (lead.isOutOfPlace() || r.apart) && remark.MatchString(text)
-	case trailer.MatchString(text), remark.MatchString(text):
-		return true
-	case lead.isOutOfPlace():
-		return lead.kind == wordCell || len(strings.Fields(text)) > 1
-	case r.apart && lead.kind == wordCell && len(columns) > 2 && t.names[t.margin+2] != "":
-		return true
+// footerEvidence returns the evidence that r is a row count, a footnote or a comment.
+func (t *table) footerEvidence(r row) evidence {
+	text := r.cell(t.margin)
+	if len(r.cells) <= t.margin || slices.ContainsFunc(r.cells[t.margin+1:], isFilled) || !strings.ContainsAny(text, " :©\x1a") {
+		return noEvidence
 	}
-	return lead.kind != figureCell && columns[1].isVacated() && (r.apart || t.window.isAtEnd() && len(strings.Fields(text)) > 3)
+	isTrailer, isAlone := trailer.MatchString(text), len(t.names) > t.margin+1
+	switch {
+	case !isTrailer && !remark.MatchString(text):
+		return noEvidence
+	case isTrailer && t.window.isAtEnd() && strings.HasPrefix(strings.TrimLeft(text, " ("), strconv.Itoa(t.profile.rows)+" "):
+		return proof // it counts the rows above it
+	case isAlone && (isTrailer || len(r.cells) < len(t.names) && !r.sparse), text == "\x1a":
+		return likelihood
+	}
+	return resemblance
 }
 
 // skipSummary skips a total, footer or rule if the options say so.
@@ -164,17 +144,17 @@ func (t *table) skipSummary(r row, kind string) error {
 		r.line, kind, t.quoteRow(r), r.lines())
 }
 
-// checkTopTotal fails if the first row is the total of the rows below it. The row has been emitted
-// by now, so Totals cannot drop it.
+// checkTopTotal fails if the first row is labeled as a total and is the sum of the rows below it.
+// The row has been emitted by now, so Totals cannot drop it.
 func (t *table) checkTopTotal() error {
-	if t.Totals == Keep || t.profile.rows < 3 {
+	if t.top.cells == nil || t.Totals == Keep || t.profile.rows < 3 {
 		return nil
 	}
-	for i, c := range t.profile.columns {
-		if cell := t.top.cell(i); kindOf(cell) == figureCell && isSameAmount(2*amountOf(cell), c.sum) {
-			return fmt.Errorf("line %d looks like the total of the rows below it: %s; --skip-lines %s skips it, "+
-				"--keep-lines %[1]d imports it", t.top.line, t.quoteRow(t.top), t.top.lines())
-		}
+	t.profile.measure(t.top)
+	// The sum of the column includes the row itself.
+	if !t.profile.matchAmounts(t.topLabel, func(c *columnProfile) bool { return isSameAmount(2*c.amount, c.sum) }).all {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("line %d looks like the total of the rows below it: %s; --skip-lines %s skips it, "+
+		"--keep-lines %[1]d imports it", t.top.line, t.quoteRow(t.top), t.top.lines())
 }
