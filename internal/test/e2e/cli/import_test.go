@@ -78,8 +78,10 @@ func TestImportAmbiguousFiles(t *testing.T) {
 	d.WantOutput("mkdir -p site/.git; echo x | tee site/{a,.env,.git/HEAD}; ! scribe import site", "--secrets skip")
 	d.WantPuts(0)
 	d.WantOutput("scribe import a.csv --key '{id}' --totals skip --repeated-headers skip", "2 added", "line 3", "line 4")
-	d.WantOutput("scribe export -o b.csv; ! scribe import b.csv --key '{id}'", "line 2", "--formula-escapes remove")
+	d.WantOutput("scribe export -o b.csv; scribe import b.csv --key '{id}' --dry-run", "1 added", "line 2", "--formula-escapes remove")
 	d.WantOutput("scribe import b.csv --key '{id}' --formula-escapes remove", "2 unchanged")
+	d.WantOutput(`printf 'id,n\nen,1\nid,none\nTotal,7\n' | scribe import - --key 'plain/{id}' --totals skip`,
+		"3 added", "resemble headers: line 3", "resemble totals, footers or rules: line 4")
 	d.WantOutput("scribe import site --secrets skip", "1 added", `skipped ".git"`, `credentials: ".env"`)
 }
 

@@ -23,6 +23,7 @@ func TestFileNameSelectsFormat(t *testing.T) {
 		"-o bad.xls":        "cannot write .xls files",
 		"-o bad.csv.bz2":    "cannot write .bz2 files",
 		"-o bad.tar.gz":     "cannot write .tar files",
+		"-o bad.zip --csv":  "cannot write .zip files",
 		"-o bad.xlsx.gz":    "already compressed",
 		"-o bad.xlsx --csv": "the format is csv, but the output's name ends in .xlsx",
 		"-o bad.xlsx --bom": "do not apply to a workbook",
@@ -30,6 +31,7 @@ func TestFileNameSelectsFormat(t *testing.T) {
 		d.WantOutput("scribe export "+flags+" 2>&1 || echo status $?", want, "status 2")
 	}
 	d.WantOutput(`scribe export -o a.txt --csv; scribe export -o a.json --format ndjson`)
+	d.WantOutput(`for name in a.xls a.json a.tsv; do scribe export --csv -o $name; cmp a.txt $name; done`)
 	d.WantOutput(`printf 'a\001' | scribe put bell -; scribe export -o bad.xlsx 2>&1 || echo files: bad*`, "U+0001", "files: bad*")
 	d.WantOutput(`mkdir files; cp in.csv.gz rows.xlsx files; scribe import files --prefix files/
 		scribe export files/ --dir copy; diff -r files copy`)

@@ -32,5 +32,5 @@ func TestCLIQueries(t *testing.T) {
 	check(`scribe export p/ --filter 'n > 7'`+count, 0, "<1>")
 	check(`scribe export p/ --as-of-time 2001-03-01`+count, 0, "<0>")
 	check(`scribe get p/a+b`, 0, `{"n": 10.50}`)
-	check(`echo '{"op":"put","key":"p/c","value":"","if_match":null}' | scribe batch`, 1, "a condition is null")
+	check(`echo '{"op":"put","key":"p/c","value":"unconditional","if_match":null}' | scribe batch && scribe get p/c`, 0, "unconditional")
 }
