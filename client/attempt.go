@@ -91,7 +91,15 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		return nil, err
 	}
 	d.reportIgnored(r, resp.Header.Get("X-Scribe-Ignored"))
+	d.opts.reportHint(resp.Header.Get("X-Scribe-Hint"))
 	return resp, nil
+}
+
+// reportHint passes a hint, if there is one, to Options.Hint.
+func (o *Options) reportHint(hint string) {
+	if hint != "" && o.Hint != nil {
+		o.Hint(hint)
+	}
 }
 
 // reportIgnored passes the parameters that the server ignored to Options.Ignored, except for the

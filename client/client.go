@@ -55,6 +55,10 @@ type Options struct {
 	// Ignored, if set, is called with a comma-separated list of the query parameters that a server
 	// did not recognize and ignored. It may be called concurrently.
 	Ignored func(names string)
+	// Hint, if set, is called with advice for a person if the text of a query suggests a mistake, such
+	// as the Where condition amount:>10. The query is still answered as written. Hint may be called
+	// concurrently, and once for each page.
+	Hint func(text string)
 	// Rounds is the number of times that a call tries each endpoint. The default is 4; 1 disables
 	// retries.
 	Rounds int

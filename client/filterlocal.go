@@ -34,8 +34,7 @@ type localFilter struct {
 // needsValues reports whether the unfiltered list must include values.
 func (f localFilter) needsValues() bool { return !f.keysOnly || f.hasValueConditions() }
 
-// apply returns the matching entries of list. Like a server, it fails if nothing matches and a
-// where condition was evidently meant as a filter expression.
+// apply returns the matching entries of list.
 func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
 	conditions, err := f.parse()
 	if err != nil {
@@ -43,7 +42,6 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 	}
 	return listOf(func(yield func(*Entry) bool) error {
 		var count uint64
-		var misreading error
 		for e, err := range list {
 			if err != nil {
 				return err
@@ -58,11 +56,7 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 			if f.SubjectID != "" && !strings.EqualFold(f.SubjectID, e.SubjectID) || len(conditions) > 0 && e.Erased {
 				continue
 			}
-			corrections, ok := conditions.Diagnose(e.Value)
-			if len(corrections) > 0 {
-				misreading = errors.New(corrections[0].String())
-			}
-			if (!ok || len(corrections) > 0) && !e.KeyMissing { // Nothing proves that such a value does not match.
+			if !conditions.Matches(e.Value) && !e.KeyMissing { // Nothing proves that such a value does not match.
 				continue
 			}
 			if f.keysOnly {
@@ -71,9 +65,6 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 			if count++; !yield(e) || count == f.limit {
 				return nil
 			}
-		}
-		if count == 0 && misreading != nil {
-			return rejectedFilter(misreading)
 		}
 		return nil
 	})
@@ -104,6 +95,15 @@ func (f localFilter) parse() (conditions jsonfilter.Set, err error) {
 	return append(conditions, expr), nil
 }
 
+// newLocalFilter returns a localFilter, and reports the hint that a server would have sent for it.
+func (c *Client) newLocalFilter(filter *Filter, order listOrder, limit uint64, keysOnly bool) localFilter {
+	f := localFilter{filter, order, limit, keysOnly}
+	if conditions, err := f.parse(); err == nil {
+		c.opts.reportHint(conditions.Hint())
+	}
+	return f
+}
+
 // rejectedFilter returns the error with which a server would have rejected the filter.
 func rejectedFilter(cause error) error {
 	return &Error{Status: http.StatusBadRequest, Code: CodeBadRequest, Detail: cause.Error()}
@@ -111,7 +111,7 @@ func rejectedFilter(cause error) error {
 
 // watchLocally implements a filtered watch for a client with verifier keys.
 func watchLocally(ctx context.Context, c *Client, o WatchOptions) iter.Seq2[*Entry, error] {
-	f, err := takeWatchFilter(&o)
+	f, err := c.takeWatchFilter(&o)
 	if err != nil {
 		return failedList(err)
 	}
@@ -120,8 +120,8 @@ func watchLocally(ctx context.Context, c *Client, o WatchOptions) iter.Seq2[*Ent
 
 // takeWatchFilter validates the filter of o and removes it, so that o selects every entry that the
 // filter must see.
-func takeWatchFilter(o *WatchOptions) (localFilter, error) {
-	f := localFilter{Filter: o.Filter, keysOnly: o.KeysOnly}
+func (c *Client) takeWatchFilter(o *WatchOptions) (localFilter, error) {
+	f := c.newLocalFilter(o.Filter, unordered, 0, o.KeysOnly)
 	if !f.To.IsZero() {
 		return f, rejectedFilter(errors.New("a watch does not support to_time; use Entries"))
 	}

@@ -44,7 +44,7 @@ func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Se
 	case !c.verifiesReads():
 		return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name, o} })
 	case o.Filter.isSet() || o.Prefix != "":
-		f, prefix := localFilter{cmp.Or(o.Filter, new(Filter)), unordered, o.Limit, o.KeysOnly}, o.Prefix
+		f, prefix := c.newLocalFilter(cmp.Or(o.Filter, new(Filter)), unordered, o.Limit, o.KeysOnly), o.Prefix
 		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
 		return f.apply(keepEntries(c.Query(ctx, name, o), func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
 	}

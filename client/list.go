@@ -79,7 +79,7 @@ func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, er
 		return failedList(fmt.Errorf("%w: a proven range has no index entries; list them with Entries", ErrUnprovable))
 	}
 	if c.verifiesReads() && o.Filter.isSet() {
-		f := localFilter{o.Filter, unordered, o.Limit, o.KeysOnly}
+		f := c.newLocalFilter(o.Filter, unordered, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
 		return f.apply(c.Range(ctx, o))
 	}
@@ -102,7 +102,7 @@ func (d *dispatcher) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*E
 // absent. Entry.Proven describes the proof.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
 	if c.verifiesReads() && o.Filter.isSet() {
-		f := localFilter{o.Filter, newestFirst, o.Limit, !o.Values}
+		f := c.newLocalFilter(o.Filter, newestFirst, o.Limit, !o.Values)
 		o.Filter, o.Limit, o.Values = nil, 0, f.needsValues()
 		return f.apply(c.History(ctx, key, o))
 	}
@@ -128,7 +128,7 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 		}
 	}
 	if c.verifiesReads() && o.Filter.isSet() {
-		f := localFilter{o.Filter, oldestFirst, o.Limit, o.KeysOnly}
+		f := c.newLocalFilter(o.Filter, oldestFirst, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
 		showsRows := o.IndexRows || f.Op == "" && f.SubjectID == "" && !f.hasValueConditions()
 		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))

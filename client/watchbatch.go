@@ -23,7 +23,7 @@ func (c *Client) WatchBatches(ctx context.Context, o WatchOptions) iter.Seq2[[]*
 	return func(yield func([]*Entry, error) bool) {
 		w := watch{c: c, o: o, yieldBatch: func(entries []*Entry) bool { return yield(entries, nil) }}
 		if c.verifiesReads() && o.Filter.isSet() {
-			f, err := takeWatchFilter(&w.o)
+			f, err := c.takeWatchFilter(&w.o)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -45,10 +45,8 @@ func (f localFilter) selectFrom(entries []*Entry) (matching []*Entry) {
 		slices.Values(entries)(yield)
 		return nil
 	})
-	for e, err := range f.apply(all) {
-		if err == nil { // an error only explains an empty result, which is normal for one batch
-			matching = append(matching, e)
-		}
+	for e := range f.apply(all) {
+		matching = append(matching, e)
 	}
 	return matching
 }

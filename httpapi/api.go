@@ -149,12 +149,12 @@ func (a *API) registerRoutes() {
 	}
 	a.erasable = &route{class: classKVPut, method: http.MethodPut, handler: kv(kvHandler.putErasable), writes: true, brief: true}
 	a.addRoute(erasablePrefix+"*key", a.erasable)
-	get("/v1/history/*key", classHistory, lists(listHandler.listHistory))
-	get("/v1/range", classRange, lists(listHandler.listRange))
+	get("/v1/history/*key", classHistory, lists(listRoute(listHandler.listHistory).serve))
+	get("/v1/range", classRange, lists(listRoute(listHandler.listRange).serve))
 	a.addRoute("/v1/get", &route{class: classGetMany, method: http.MethodPost, handler: lists(listHandler.getMany)})
-	get("/v1/entries", classEntries, lists(listHandler.listEntries))
+	get("/v1/entries", classEntries, lists(listRoute(listHandler.listEntries).serve))
 	get("/v1/index", classManifest, indexes(indexHandler.listIndexes))
-	get("/v1/index/:name", classQuery, lists(listHandler.queryIndex))
+	get("/v1/index/:name", classQuery, lists(listRoute(listHandler.queryIndex).serve))
 	a.addRoute("/v1/admin/indexes",
 		&route{class: classAdmin, method: http.MethodPost, handler: indexes(indexHandler.addIndex), writes: true})
 	a.addRoute("/v1/admin/indexes/:name",

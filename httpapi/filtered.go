@@ -8,6 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -23,7 +24,17 @@ const (
 // maxFields limits the number of field conditions, each of which parses the value again.
 const maxFields = 32
 
-// parseFilter parses the filter conditions of a query, except for the prefix.
+// A listFilter is the filter of a list or watch.
+type listFilter struct {
+	request.Filter
+	// isNewest, if set, is another condition. See narrowScan.
+	isNewest func(*ledger.Entry) (bool, error)
+	// showsIndexEntries lets definitions, fences and rows pass the filter.
+	showsIndexEntries bool
+}
+
+// parseFilter parses the filter conditions of a query, except for the prefix. It adds the query's
+// hint to the response.
 func parseFilter(c *call, q *query) (f listFilter, err error) {
 	if f.From, err = q.getTimeBound("from_time"); err != nil {
 		return f, err
@@ -43,28 +54,26 @@ func parseFilter(c *call, q *query) (f listFilter, err error) {
 	if f.showsIndexEntries && c.auth.hasPrefixes() {
 		return f, forbidden("index_rows covers the whole ledger and requires an access key without prefixes")
 	}
-	if f.params = q.getAll("where"); len(f.params) > maxFields {
+	params := q.getAll("where")
+	if len(params) > maxFields {
 		return f, badRequest(fmt.Sprintf("where can be given at most %d times", maxFields))
 	}
-	if expr, ok, err := q.getParam("filter"); err != nil {
+	if expr, _, err := q.getParam("filter"); err != nil {
 		return f, badRequest("filter can be given only once; join conditions with and")
-	} else if ok {
-		f.params = append(f.params, expr)
+	} else if expr.value != "" { // like a form field that was left blank
+		params = append(params, expr)
 	}
-	for _, p := range f.params {
+	for _, p := range params {
 		if !c.auth.canReadValues() {
 			return f, forbidden("the " + p.name + " parameter filters on values, which your role is not allowed to read")
 		}
-		parse := parseWhereParam
-		if p.name == "filter" {
-			parse = parseFilterParam
-		}
-		condition, err := parse(p)
+		condition, err := parseCondition(p)
 		if err != nil {
-			return f, err
+			return f, badRequest(p.name + ": " + err.Error())
 		}
 		f.Fields = append(f.Fields, condition)
 	}
+	c.addHint(q, f.Fields)
 	return f, nil
 }
 
@@ -81,8 +90,8 @@ func parseFeedFilter(c *call, q *query) (listFilter, error) {
 	if c.subjects.asStored && len(f.Fields) > 0 {
 		return f, badRequest("stored cannot be combined with where or filter, which need the plaintext of values")
 	}
-	f.prefix, _, err = q.getParam("prefix")
-	f.Prefix = []byte(f.prefix.value)
+	prefix, _, err := q.get("prefix")
+	f.Prefix = []byte(prefix)
 	return f, err
 }
 
@@ -130,8 +139,7 @@ func walkFeed(c *call, r EntryReader, from, end uint64, f *listFilter, values bo
 }
 
 // selectKeys selects, by key alone, the entries that the filter must see. It returns nil to select
-// all entries. The selection includes the keys with the alternative prefix (see listFilter), which
-// sorts before the prefix as written.
+// all entries.
 func (f *listFilter) selectKeys(c *call) *ledger.Selection {
 	if len(f.Prefix) == 0 && !c.auth.hasPrefixes() {
 		if f.Op == tlog.OpSegment {
@@ -139,15 +147,9 @@ func (f *listFilter) selectKeys(c *call) *ledger.Selection {
 		}
 		return nil
 	}
-	prefixes := [][]byte{f.Prefix}
-	if f.spacedPrefix != nil && !f.settled {
-		prefixes = [][]byte{f.spacedPrefix, f.Prefix}
-	}
 	only := new(ledger.Selection)
-	for _, prefix := range prefixes {
-		for _, s := range c.auth.visibleSpans(prefix, access.After(string(prefix))) {
-			only.Spans = append(only.Spans, ledger.KeySpan(s))
-		}
+	for _, s := range c.auth.visibleSpans(f.Prefix, access.After(string(f.Prefix))) {
+		only.Spans = append(only.Spans, ledger.KeySpan(s))
 	}
 	return only
 }
@@ -234,8 +236,7 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 	if system.IsRecord(&e.Record) && !f.filter.showsIndexEntries {
 		return false
 	}
-	spaced := !f.filter.MatchesRecord(&e.Record)
-	if spaced && !f.filter.matchesSpacedRecord(e) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
+	if !f.filter.MatchesRecord(&e.Record) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
 		return false
 	}
 	if f.filter.isNewest != nil {
@@ -245,20 +246,23 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 		}
 	}
 	if len(f.filter.Fields) == 0 {
-		return f.filter.matchValue(nil, spaced)
+		return true
 	}
 	// If a filter makes more than maxFields passes over a value, each byte counts several times, so
 	// that a page scans fewer bytes.
 	work := int(e.ValueSize) * (1 + (f.filter.Fields.Cost()-1)/maxFields)
-	if work > maxScannedBytes && work > int(e.ValueSize) { // an evaluation cannot be interrupted
-		f.err = badRequest(fmt.Sprintf("the filter is too costly for the %d bytes of entry %d; use fewer comparisons, or a prefix that excludes the entry", e.ValueSize, e.Seq))
-		return false
-	}
 	f.err, f.bytes = f.Load(), f.bytes+work
 	if f.err == nil && f.isUnreadable() { // a value that can still be restored may match
 		return f.protected.missing != nil && !f.protected.missing.IsLost
 	}
-	return f.err == nil && f.filter.matchValue(f.value(), spaced)
+	if f.err != nil || work <= maxScannedBytes {
+		return f.err == nil && f.filter.Fields.Matches(f.value())
+	}
+	// This value alone is more work than a page, so other scans take turns during its evaluation.
+	f.Pause()
+	var matches bool
+	matches, f.err = f.filter.Fields.MatchesInSteps(f.value(), f.c.turn.yield)
+	return matches
 }
 
 // Err returns the error that ended the walk early, if any.

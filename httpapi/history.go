@@ -11,7 +11,7 @@ import (
 
 // listHistory serves /v1/history/<key>. The cursor is the seq or position of the last version
 // returned. The seq can also be passed as ?before=.
-func (h listHandler) listHistory(c *call) error {
+func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 	// Do not decode into c.req.key: sendList stores the last key there while the iterator may still
 	// be using this one.
 	key, err := decodeKey(nil, c.req.rawKey, ledger.MaxKeyBytes)
@@ -21,15 +21,11 @@ func (h listHandler) listHistory(c *call) error {
 	if err := c.auth.checkKey(key); err != nil {
 		return err
 	}
-	q, err := c.req.parseQuery()
+	p, err := parsePage(c, q, "")
 	if err != nil {
 		return err
 	}
-	p, err := parsePage(c, &q, "")
-	if err != nil {
-		return err
-	}
-	f, err := parseFilter(c, &q)
+	f, err := parseFilter(c, q)
 	if err != nil {
 		return err
 	}
@@ -54,7 +50,7 @@ func (h listHandler) listHistory(c *call) error {
 		}
 		before = at.Size - 1
 	}
-	if err := c.read.awaitConsistency(&q); err != nil {
+	if err := c.read.awaitConsistency(q); err != nil {
 		return err
 	}
 	if err := c.read.checkResumePoint(at); err != nil {
@@ -76,13 +72,12 @@ func (h listHandler) listHistory(c *call) error {
 	}
 	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq, 10) }
-	f.rewind = func() []*feed.Walk { return []*feed.Walk{feed.History(h.backend, key, end, true)} }
 	it := &filteredWalk{Walk: feed.History(h.backend, key, min(before, end), p.values || len(f.Fields) > 0),
 		c: c, reader: h.backend, order: newestFirst}
 	if !f.MatchesAll() {
 		it.filter = &f
 	}
-	return h.sendList(c, it, p)
+	return send(it, p)
 }
 
 // findHistoryEnd returns the seq below which versions are visible at the read point and were
@@ -106,16 +101,12 @@ func (h listHandler) findHistoryEnd(c *call, at *pin, f *listFilter) (end uint64
 
 // listEntries serves /v1/entries. The cursor is the seq of the next entry, which can also be passed
 // as ?from=, or the position before that entry.
-func (h listHandler) listEntries(c *call) error {
-	q, err := c.req.parseQuery()
+func (h listHandler) listEntries(c *call, q *query, send listSink) error {
+	p, err := parsePage(c, q, "keys_only")
 	if err != nil {
 		return err
 	}
-	p, err := parsePage(c, &q, "keys_only")
-	if err != nil {
-		return err
-	}
-	f, err := parseFeedFilter(c, &q)
+	f, err := parseFeedFilter(c, q)
 	if err != nil {
 		return err
 	}
@@ -135,7 +126,7 @@ func (h listHandler) listEntries(c *call) error {
 		}
 		from = at.Size
 	}
-	if err := c.read.awaitConsistency(&q); err != nil {
+	if err := c.read.awaitConsistency(q); err != nil {
 		return err
 	}
 	if err := c.read.checkResumePoint(at); err != nil {
@@ -149,9 +140,8 @@ func (h listHandler) listEntries(c *call) error {
 		if err := c.read.checkDecided(nil, nil); err != nil {
 			return err
 		}
-		return h.sendEmptyList(c, p)
+		return h.sendEmptyList(c, p, send)
 	}
-	f.diagnoseFeed(c, h.backend, from)
 	end, err := findFeedEnd(c, h.backend, &f)
 	if err != nil {
 		return err
@@ -166,5 +156,5 @@ func (h listHandler) listEntries(c *call) error {
 	if p.index = found.index; p.index != "" {
 		it.Walk = found.bySeq(h.backend)
 	}
-	return h.sendList(c, it, p)
+	return send(it, p)
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -37,10 +36,6 @@ type candidates struct {
 func findCandidates(c *call, r EntryReader, f *listFilter, start, end []byte, from, to uint64) (candidates, error) {
 	if len(f.Fields) == 0 || f.showsIndexEntries {
 		return candidates{}, nil
-	}
-	hasAlternatives := func(cond *jsonfilter.Condition) bool { return len(cond.Alternatives) > 0 }
-	if f.spacedPrefix != nil || slices.ContainsFunc(f.Fields, hasAlternatives) {
-		return candidates{}, nil // only a scan can find what a misread filter would match
 	}
 	size := r.NextSeq() // before the table, whose counts must include every document
 	var plans []index.Plan

@@ -34,6 +34,7 @@ func (h proofHandler) proveIndex(c *call) error {
 	if err := r.parse(&q); err != nil {
 		return err
 	}
+	c.addHint(&q, nil)
 	if c.auth.hasPrefixes() {
 		return forbidden("the proof of an index query reveals other keys, so it needs an access key without prefixes")
 	}

@@ -1,6 +1,10 @@
 package httpapi
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -13,20 +17,16 @@ const maxQueryWork = 1 << 14
 
 // queryIndex serves /v1/index/<name>. Its cursor is that of a range over the rows. The cursor need
 // not pin the rows, because a ready index only gains rows for newer documents.
-func (h listHandler) queryIndex(c *call) error {
+func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	name, err := parseIndexName(c)
 	if err != nil {
 		return err
 	}
-	q, err := c.req.parseQuery()
+	p, err := parsePage(c, q, "keys_only")
 	if err != nil {
 		return err
 	}
-	p, err := parsePage(c, &q, "keys_only")
-	if err != nil {
-		return err
-	}
-	f, err := parseFeedFilter(c, &q)
+	f, err := parseFeedFilter(c, q)
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (h listHandler) queryIndex(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.read.awaitConsistency(&q); err != nil {
+	if err := c.read.awaitConsistency(q); err != nil {
 		return err
 	}
 	x, err := findReadyIndex(c, h.backend.Indexes(), name)
@@ -60,31 +60,17 @@ func (h listHandler) queryIndex(c *call) error {
 		return err
 	}
 	if p.isSparse = true; isEmpty {
-		return h.sendEmptyList(c, p)
+		return h.sendEmptyList(c, p, send)
 	}
 	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.backend.NextSeq()
 	if c.auth.hasPrefixes() {
 		iq.Visible = c.auth.principal.Covers
 	}
-	if start.from == nil {
-		if err := checkQueryValues(h.backend, &q, iq); err != nil {
-			return err
-		}
-	}
-	return h.sendDocuments(c, iq, &f, p, position)
+	return h.sendDocuments(c, iq, &f, p, position, send)
 }
 
 // sendDocuments sends the results of iq that follow position.
-func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, f *listFilter, p page, position cursor) error {
-	whole := iq
-	whole.MaxWork = recheckPages * maxQueryWork
-	f.rewind = func() []*feed.Walk {
-		walk, _ := feed.Query(h.backend, whole)
-		return []*feed.Walk{walk}
-	}
-	if f.prefix.hasRawPlus() {
-		f.spacedPrefix = []byte(f.prefix.withSpaces())
-	}
+func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, f *listFilter, p page, position cursor, send listSink) error {
 	if position.last != nil && iq.Reverse {
 		iq.Rest = &index.Span{Start: iq.Span.Start, End: position.last}
 	} else if position.last != nil {
@@ -105,7 +91,23 @@ func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, f *listFilter,
 		}
 		return position.continueAt(c, rest.Start)
 	}
-	return h.sendList(c, it, p)
+	return send(it, p)
+}
+
+// checkIgnoredValues rejects a parameter that was meant as eq: either the path of a field, or eq in
+// the form in which some libraries send a list, such as eq[]. Ignoring the parameter would return
+// the documents for all values of the field.
+func checkIgnoredValues(c *call, d *index.Definition) error {
+	all, _ := parseQuery(c.req.rawQuery()) // validated by the caller
+	for _, p := range all.params {
+		name, _, _ := strings.Cut(p.name, "[")
+		isField := slices.ContainsFunc(d.Fields, func(f index.Field) bool { return f.Path == p.name })
+		if (isField || strings.EqualFold(name, "eq")) && !slices.Contains(c.req.route.params, p.name) {
+			return badRequest(fmt.Sprintf("a query does not support the parameter %.80q; send one eq for each field, in order: %s",
+				access.Redact(p.name), d.DescribeFields()))
+		}
+	}
+	return nil
 }
 
 // parseSpan returns the rows of d that eq, from and to select.

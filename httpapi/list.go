@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
@@ -20,6 +21,23 @@ type page struct {
 	// isSparse is set if a page can be empty and have a cursor, even without a filter.
 	isSparse bool
 	index    string // the index that found the entries for a filter, if any
+}
+
+// A listSink consumes the walk of a list, and closes it.
+type listSink func(*filteredWalk, page) error
+
+// A listRoute opens the list that q selects, and passes it to send.
+type listRoute func(h listHandler, c *call, q *query, send listSink) error
+
+// serve answers a request for the list.
+func (list listRoute) serve(h listHandler, c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	return list(h, c, &q, func(it *filteredWalk, p page) error {
+		return sendList(c, it, p, func() error { return list.checkSpaces(h, c, &q) })
+	})
 }
 
 // parsePage parses the parameters that all lists share. keysParam names the flag that omits values.
@@ -53,8 +71,8 @@ func parsePage(c *call, q *query, keysParam string) (page, error) {
 // sendList sends the entries of the walk and closes it. A JSON page is fully encoded before its
 // first byte is sent, so that corruption results in a 500. The exception is a single entry that
 // fills a page, which is streamed. NDJSON is always sent in chunks, and an error aborts the
-// response.
-func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
+// response. If there are no entries, an error from checkEmpty replaces the response.
+func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error {
 	defer it.Close()
 	if err := c.admitScan(); err != nil {
 		return err
@@ -84,8 +102,9 @@ func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
 		return err
 	}
 	it.Close()
-	if it.filter != nil {
-		if err := it.filter.checkMisreading(c, h.backend); err != nil {
+	if !w.hasEntries && !w.sent {
+		w.buf = bytes.Clone(w.buf) // a scan that waits gives up the response buffer
+		if err := checkEmpty(); err != nil {
 			return err
 		}
 	}
@@ -93,13 +112,13 @@ func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
 }
 
 // sendEmptyList sends a list with no entries, or returns an error if the ledger is unavailable.
-func (h listHandler) sendEmptyList(c *call, p page) error {
+func (h listHandler) sendEmptyList(c *call, p page, send listSink) error {
 	if h.backend.NextSeq() == 0 {
 		if err := c.read.checkAvailable(); err != nil {
 			return err
 		}
 	}
-	return h.sendList(c, &filteredWalk{Walk: feed.Entries(h.backend, 0, 0, true), c: c, reader: h.backend}, p)
+	return send(&filteredWalk{Walk: feed.Entries(h.backend, 0, 0, true), c: c, reader: h.backend}, p)
 }
 
 // addLines adds up to limit entries as NDJSON, or all entries if limit is 0. NDJSON has no cursor,

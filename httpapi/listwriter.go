@@ -20,15 +20,16 @@ const (
 
 // listWriter encodes the entries of a walk into a buffer, and sends the buffer when it is full.
 type listWriter struct {
-	c         *call
-	walk      *filteredWalk // nil between the walks of a watch
-	buf       []byte
-	capacity  int // limit for buf; anything above smallBytes is reserved in the budget
-	ndjson    bool
-	values    bool
-	asJSON    bool // see canEmbed
-	entryFits bool // the current entry fits in the page
-	sent      bool // the headers have been sent
+	c          *call
+	walk       *filteredWalk // nil between the walks of a watch
+	buf        []byte
+	capacity   int // limit for buf; anything above smallBytes is reserved in the budget
+	ndjson     bool
+	values     bool
+	asJSON     bool // see canEmbed
+	entryFits  bool // the current entry fits in the page
+	sent       bool // the headers have been sent
+	hasEntries bool
 
 	last      position.Position // after the last entry that a JSON page has passed
 	positions bool              // last is reported in the headers
@@ -67,6 +68,7 @@ func (w *listWriter) addEntry(prefix, suffix string) error {
 	if err := w.prepareEntry(); err != nil {
 		return err
 	}
+	w.hasEntries = true
 	e, contentType := w.walk.Entry(), w.walk.Entry().ContentType
 	w.buf = appendEntryHead(append(w.buf, prefix...), e)
 	if w.values && e.Op != tlog.OpDelete && !w.walk.isUnreadable() {

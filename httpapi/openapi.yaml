@@ -235,6 +235,7 @@ paths:
           headers:
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -294,6 +295,7 @@ paths:
           description: A page of entries, or one entry per line for NDJSON.
           headers:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -350,6 +352,7 @@ paths:
           description: A page of entries in the order of field values, key and seq, or one entry per line for NDJSON.
           headers:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -384,6 +387,7 @@ paths:
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
             X-Scribe-Beyond-End: {$ref: '#/components/headers/X-Scribe-Beyond-End'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -422,6 +426,7 @@ paths:
             X-Scribe-Beyond-End: {$ref: '#/components/headers/X-Scribe-Beyond-End'}
             X-Scribe-Cluster: {$ref: '#/components/headers/X-Scribe-Cluster'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -1570,6 +1575,7 @@ components:
     X-Scribe-Proof: {schema: {type: string}, description: The version's base64-encoded C2SP tlog-proof. Sent only with proof=1.}
     X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: The last seq that this node has applied. Sent only for a stale read.}
     X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Present if entries may have been filtered out.}
+    X-Scribe-Hint: {schema: {type: string}, description: Advice for a person if the text of the query suggests a mistake. The query is answered as written.}
     X-Scribe-Index: {schema: {type: string}, description: The index that found the entries for a filter.}
     X-Scribe-Subject: {schema: {type: string}, description: The subject of a value that has one.}
     X-Scribe-Subject-Id: {schema: {$ref: '#/components/schemas/SubjectID'}, description: The id of the value's subject. Also sent with status 410.}
@@ -1811,8 +1817,8 @@ components:
         json: {nullable: true, description: "Any JSON value, stored byte for byte. The default content type is then application/json."}
         content_type: {type: string}
         subject: {$ref: '#/components/schemas/Subject'}
-        if_match: {type: integer, format: int64, minimum: 0}
-        if_none_match: {type: string, enum: ['*']}
+        if_match: {type: integer, format: int64, minimum: 0, nullable: true}
+        if_none_match: {type: string, enum: ['*', null], nullable: true}
         if_unchanged_since: {type: integer, format: int64, minimum: 0}
         unchanged_since: {type: integer, format: int64, minimum: 0, description: 'Checks only: no later entry may touch the key, prefix or range.'}
         start: {type: string}
@@ -1833,8 +1839,8 @@ components:
         json: {nullable: true, description: "As in a batch."}
         content_type: {type: string}
         subject: {$ref: '#/components/schemas/Subject'}
-        if_match: {type: integer, format: int64, minimum: 0}
-        if_none_match: {type: string, enum: ['*']}
+        if_match: {type: integer, format: int64, minimum: 0, nullable: true}
+        if_none_match: {type: string, enum: ['*', null], nullable: true}
         idempotency_key: {type: string}
     Batch:
       type: object

@@ -74,35 +74,51 @@ func paramsOf(method, path string) []string {
 }
 
 // checkSelectors rejects a parameter that selects or orders entries on some routes if it is sent to
-// a list that does not support it. Ignoring it would answer a different question. known holds the
-// parameters of the route.
-func checkSelectors(q *query, known []string) error {
+// a list that does not support it, and ignoring it would answer a different question.
+func (ri *requestInfo) checkSelectors(q *query) error {
+	known := ri.route.params
 	for _, p := range q.params {
 		switch p.name {
-		case "reverse":
-			if p.value == "0" || p.value == "false" {
-				continue
-			}
-		case "prefix", "start", "end", "from", "to", "before", "seq", "as_of", "as_of_seq", "as_of_time",
+		case "reverse", "prefix", "start", "end", "from", "to", "before", "seq", "as_of", "as_of_seq", "as_of_time",
 			"from_time", "to_time", "op", "where", "filter", "subject", "subject_id":
 		default:
 			continue
 		}
 		isList := slices.Contains(known, "limit") || slices.Contains(known, "cursor") || slices.Contains(known, "json") ||
 			slices.Contains(known, "history")
-		if isList && p.value != "" && !slices.Contains(known, p.name) {
+		if isList && !slices.Contains(known, p.name) && !ri.selectsAll(p) {
 			return badRequest("this route does not support the query parameter " + p.name + "; it takes " + strings.Join(known, ", "))
 		}
 	}
 	return nil
 }
 
+// selectsAll reports whether a selector that the route does not support would have no effect.
+func (ri *requestInfo) selectsAll(p param) bool {
+	switch p.name {
+	case "reverse":
+		return slices.Contains([]string{"", "0", "false", "no", "off"}, strings.ToLower(p.value))
+	case "from":
+		return p.value == "" || p.value == "0"
+	case "op":
+		return p.value == "" || strings.EqualFold(p.value, "put") && ri.route.path == "/v1/proof/range"
+	case "prefix":
+		key, err := url.PathUnescape(ri.rawKey)
+		return p.value == "" || err == nil && strings.HasSuffix(ri.route.path, "*key") && strings.HasPrefix(key, p.value)
+	}
+	return p.value == ""
+}
+
 // checkWriteParams rejects a query parameter that was meant to restrict a write. Ignoring it would
 // apply a write that the caller did not ask for, and that cannot be undone.
-func checkWriteParams(q *query) error {
+func (ri *requestInfo) checkWriteParams(q *query) error {
 	for _, p := range q.params {
-		switch strings.ReplaceAll(strings.ToLower(p.name), "-", "_") {
+		switch name := strings.ReplaceAll(strings.ToLower(p.name), "-", "_"); name {
 		case "if_match", "if_none_match", "if_unchanged_since", "idempotency_key":
+			header := ri.Header.Get(strings.ReplaceAll(name, "_", "-"))
+			if p.value == "" || strings.Trim(p.value, `"`) == strings.Trim(header, `"`) {
+				continue // it asks for nothing beyond the headers
+			}
 			return badRequest("a write does not support the query parameter " + p.name +
 				"; send If-Match, If-None-Match and Idempotency-Key as headers")
 		case "subject", "subject_id", "x_scribe_subject":

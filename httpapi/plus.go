@@ -2,18 +2,17 @@ package httpapi
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // A raw + in a query is a plus sign, but standard libraries send a space that way. This file
-// detects the queries in which a space was meant. Nothing here applies to %2B.
+// rejects a list that is empty only for that reason. Nothing here applies to %2B.
 
 // hasRawPlus reports whether the value was sent with a + that was not percent-encoded.
 func (p param) hasRawPlus() bool { return strings.Contains(p.raw, "+") }
@@ -24,13 +23,32 @@ func (p param) withSpaces() string {
 	return string(value)
 }
 
-// withSpaces returns q with each raw + in the named parameters replaced by a space. It also returns
-// the parameters that had a raw +.
-func (q *query) withSpaces(names ...string) (spaced query, suspects []param) {
-	spaced.params = slices.Clone(q.params)
+// isAmbiguous reports whether p selects entries, and has a raw + that may stand for a space.
+func (p param) isAmbiguous() bool {
+	if !p.hasRawPlus() {
+		return false
+	}
+	switch p.name {
+	case "prefix", "start", "end", "where":
+		return true
+	case "eq", "from", "to":
+		_, isTime := request.ParseTime(p.value) // an offset works either way
+		return !isTime
+	case "filter": // see parseCondition
+		_, err := jsonfilter.Parse(p.value)
+		_, spacedErr := jsonfilter.Parse(p.withSpaces())
+		return err == nil && spacedErr == nil
+	}
+	return false
+}
+
+// withSpaces returns q with a space for each raw + in its ambiguous parameters. It also returns
+// those parameters.
+func (q *query) withSpaces() (spaced query, suspects []param) {
+	spaced = query{params: slices.Clone(q.params), isProbe: true}
 	for i, p := range q.params {
-		if slices.Contains(names, p.name) && p.hasRawPlus() {
-			suspects, spaced.params[i].value = append(suspects, p), p.withSpaces()
+		if p.isAmbiguous() {
+			suspects, spaced.params[i] = append(suspects, p), param{name: p.name, value: p.withSpaces()}
 		}
 	}
 	return spaced, suspects
@@ -48,49 +66,67 @@ func spaceMeant(params ...param) *problem {
 	for i, p := range params {
 		advice[i] = p.spellings()
 	}
-	return badRequest("no key matches as written, but one would match with a space; " + strings.Join(advice, "; "))
+	return badRequest("nothing matches as written, but something would match with a space; " + strings.Join(advice, "; "))
 }
 
-// parseWhereParam parses a where condition. It reads a raw + as a plus sign, and adds the reading
-// as a space to the condition's Alternatives, with which listFilter detects a misread query.
-func parseWhereParam(p param) (*jsonfilter.Condition, error) {
-	cond, err := jsonfilter.ParseWhere(p.value)
-	if err != nil {
-		return nil, badRequest("where: " + err.Error())
+// parseCondition parses a where or filter parameter. The filter language has no + operator, so a
+// raw + between tokens shows that the sender encodes spaces that way. Any other + is a plus sign.
+func parseCondition(p param) (*jsonfilter.Condition, error) {
+	if p.name == "where" {
+		return jsonfilter.ParseWhere(p.value)
 	}
-	if p.hasRawPlus() {
-		if spaced, err := jsonfilter.ParseWhere(p.withSpaces()); err == nil {
-			cond.Alternatives = append(cond.Alternatives, spaced)
-		}
-	}
-	return cond, nil
-}
-
-// parseFilterParam parses a filter expression. The language has no + operator, so a raw + between
-// tokens shows that the sender encodes spaces that way. A raw + that occurs only in strings is
-// ambiguous. If the wrong reading would match nothing, the + is read as a plus sign, because the
-// empty result then reveals a mistake. Otherwise the filter is rejected.
-func parseFilterParam(p param) (*jsonfilter.Condition, error) {
 	cond, err := jsonfilter.Parse(p.value)
-	if p.hasRawPlus() {
-		spaced, spacedErr := jsonfilter.Parse(p.withSpaces())
-		// An encoder escapes these characters, so they show that a person typed the filter. A
-		// person may use + as both a space and a plus sign in one filter.
-		isTyped := strings.ContainsAny(p.raw, `="<>`) && strings.ContainsAny(p.value, "\"'`")
-		switch {
-		case err != nil && !isTyped:
-			cond, err = spaced, spacedErr
-		case err != nil || spacedErr != nil:
-		case cond.RequiresStrings("+"):
-			cond.Alternatives = append(cond.Alternatives, spaced)
-		default:
-			return nil, badRequest("filter: a string is ambiguous; " + p.spellings())
+	// An encoder escapes these characters, so they show that a person typed the filter. A person may
+	// use + as both a space and a plus sign in one filter.
+	isTyped := strings.ContainsAny(p.raw, `="<>`) && strings.ContainsAny(p.value, "\"'`")
+	if err != nil && p.hasRawPlus() && !isTyped {
+		return jsonfilter.Parse(p.withSpaces())
+	}
+	return cond, err
+}
+
+// recheckPages limits the search for an entry that matches as written. Its unit is the work allowed
+// for one page.
+const recheckPages = 4
+
+// checkSpaces is called if the page for q is empty. It returns a problem if that page has an entry
+// with spaces for raw plus signs, and the whole list as written is certain to have none.
+func (list listRoute) checkSpaces(h listHandler, c *call, q *query) error {
+	spaced, suspects := q.withSpaces()
+	if suspects == nil {
+		return nil
+	}
+	if isFound, _ := list.probe(h, c, &spaced, 1); !isFound {
+		return nil
+	}
+	isIndexQuery := slices.Contains(c.req.route.params, "eq") // whose from is a value, not a seq
+	whole := query{isProbe: true, params: slices.DeleteFunc(slices.Clone(q.params), func(p param) bool {
+		return p.name == "cursor" || p.name == "before" || p.name == "from" && !isIndexQuery
+	})}
+	if _, isEmpty := list.probe(h, c, &whole, recheckPages); !isEmpty {
+		return nil
+	}
+	return spaceMeant(suspects...)
+}
+
+// probe looks for an entry in the list that q selects, without affecting the response. Both results
+// are false if the search fails or exceeds the given number of pages. NDJSON has no such limit.
+func (list listRoute) probe(h listHandler, c *call, q *query, pages int) (isFound, isEmpty bool) {
+	head := c.resp.head
+	defer func() { c.resp.head = head }()
+	err := list(h, c, q, func(it *filteredWalk, p page) error {
+		defer it.Close()
+		if !p.ndjson {
+			it.scanLimit = maxScanned
 		}
-	}
-	if err != nil {
-		return nil, badRequest("filter: " + err.Error())
-	}
-	return cond, nil
+		for ; pages > 0 && !isFound && !isEmpty; pages-- {
+			it.scanned, it.bytes = 0, 0
+			isFound = it.Next()
+			isEmpty = !isFound && !it.truncated
+		}
+		return it.Err()
+	})
+	return isFound && err == nil, isEmpty && err == nil
 }
 
 // keyProbe looks for live keys that the caller is allowed to see.
@@ -110,51 +146,21 @@ func (k keyProbe) hasKeyIn(start, end []byte) (bool, error) {
 	return walk.Next(), walk.Err()
 }
 
-func (k keyProbe) hasPrefix(prefix string) (bool, error) {
-	return k.hasKeyIn([]byte(prefix), access.After(prefix))
-}
-
-// isOnlySecond reports whether the first key range is empty and the second is not.
-func (k keyProbe) isOnlySecond(start1, end1, start2, end2 []byte) (bool, error) {
-	if found, err := k.hasKeyIn(start1, end1); found || err != nil {
-		return false, err
-	}
-	return k.hasKeyIn(start2, end2)
-}
-
-// checkBounds returns a problem if a raw + in prefix, start or end stands for a space. It detects
-// two cases. In the first, the range is empty only because of the +. In the second, start or end
-// names a key that exists only if the + is a space. The second case would skip or add keys without
-// emptying the range. It takes at most six seeks.
+// checkBounds returns a problem if the key range of a proof is empty as written, but not with
+// spaces for raw plus signs. Otherwise it adds the query's hint to the response.
 func (k keyProbe) checkBounds(q *query) error {
-	spaced, suspects := q.withSpaces("prefix", "start", "end")
+	spaced, suspects := q.withSpaces()
 	if suspects == nil {
 		return nil
 	}
+	k.c.addHint(q, nil)
 	start, end, _ := q.parseBounds() // validated by the caller
-	spacedStart, spacedEnd, _ := spaced.parseBounds()
-	misread, err := k.isOnlySecond(start, end, spacedStart, spacedEnd)
-	for _, p := range suspects {
-		if p.name != "prefix" && !misread && err == nil {
-			plus, space := trimBound(p.value), trimBound(p.withSpaces())
-			misread, err = k.isOnlySecond([]byte(plus), access.After(plus), []byte(space), access.After(space))
-		}
+	if isFound, err := k.hasKeyIn(start, end); isFound || err != nil {
+		return err
 	}
-	if misread {
-		return spaceMeant(suspects...)
+	start, end, _ = spaced.parseBounds()
+	if isFound, err := k.hasKeyIn(start, end); !isFound {
+		return err
 	}
-	return err
-}
-
-// trimBound removes the suffix that callers add to a key to get a bound just after it.
-func trimBound(bound string) string {
-	for _, suffix := range []string{"\x00", "\xff", "\uffff", "~"} {
-		bound = strings.TrimSuffix(bound, suffix)
-	}
-	return bound
-}
-
-// encodeParam returns name=value with no raw +.
-func encodeParam(name, value string) string {
-	return name + "=" + strings.ReplaceAll(url.QueryEscape(value), "+", "%20")
+	return spaceMeant(suspects...)
 }

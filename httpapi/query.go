@@ -18,6 +18,8 @@ const maxParams = 64
 // duplicated parameter is an error when it is read.
 type query struct {
 	params []param
+	// isProbe marks a variant of a request's query, which is read after the request's own barrier.
+	isProbe bool
 }
 
 type param struct {

@@ -10,16 +10,12 @@ import (
 )
 
 // listRange serves /v1/range.
-func (h listHandler) listRange(c *call) error {
-	q, err := c.req.parseQuery()
+func (h listHandler) listRange(c *call, q *query, send listSink) error {
+	p, err := parsePage(c, q, "keys_only")
 	if err != nil {
 		return err
 	}
-	p, err := parsePage(c, &q, "keys_only")
-	if err != nil {
-		return err
-	}
-	f, err := parseFilter(c, &q)
+	f, err := parseFilter(c, q)
 	if err != nil {
 		return err
 	}
@@ -34,7 +30,7 @@ func (h listHandler) listRange(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.read.awaitConsistency(&q); err != nil {
+	if err := c.read.awaitConsistency(q); err != nil {
 		return err
 	}
 	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: opts.Reverse, bounds: boundsHash(opts.Start, opts.End)},
@@ -43,39 +39,32 @@ func (h listHandler) listRange(c *call) error {
 		return err
 	}
 	if isEmpty {
-		return h.sendEmptyList(c, p)
+		return h.sendEmptyList(c, p, send)
 	}
-	bounds := opts
 	if start.from != nil {
 		opts = feed.After(opts, position.last)
-	} else if err := (keyProbe{c, h.backend, position.pinned + 1}).checkBounds(&q); err != nil {
-		return err
 	}
 	if !f.showsIndexEntries {
-		opts.End, bounds.End = c.auth.clientEnd(opts.End), c.auth.clientEnd(bounds.End)
+		opts.End = c.auth.clientEnd(opts.End)
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
-		return h.sendEmptyList(c, p)
+		return h.sendEmptyList(c, p, send)
 	}
 	p.next = func(lastKey []byte, _ uint64) string { return position.continueAt(c, lastKey) }
 	since, asOf, err := f.narrowScan(h.backend, position.pinned)
 	if err != nil {
 		return err
 	}
-	scan := func(o ledger.ScanOptions) *feed.Walk {
-		o.Since, o.AsOf = since, asOf
-		return feed.Scan(h.backend, o, c.auth.visibleSpans(o.Start, o.End))
-	}
-	f.rewind = func() []*feed.Walk { return []*feed.Walk{scan(bounds)} }
+	opts.Since, opts.AsOf = since, asOf
 	found, err := findCandidates(c, h.backend, &f, opts.Start, opts.End, since, asOf+1)
 	if err != nil {
 		return err
 	}
-	it := &filteredWalk{Walk: scan(opts), c: c, reader: h.backend, filter: &f}
+	it := &filteredWalk{Walk: feed.Scan(h.backend, opts, c.auth.visibleSpans(opts.Start, opts.End)), c: c, reader: h.backend, filter: &f}
 	if p.index = found.index; p.index != "" {
 		it.Walk = found.byKey(h.backend, asOf, opts.Reverse)
 	}
-	return h.sendList(c, it, p)
+	return send(it, p)
 }
 
 // earlyShare defines an early to_time as one within the first 1/earlyShare of a ledger's entries. A

@@ -35,6 +35,9 @@ type readBackend interface {
 // awaitConsistency waits until subsequent reads meet the consistency level that q requests, and
 // include the position that the request requires.
 func (rs *readState) awaitConsistency(q *query) error {
+	if q.isProbe {
+		return nil
+	}
 	if err := rs.awaitRequiredPosition(); err != nil {
 		return err
 	}

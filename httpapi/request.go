@@ -73,9 +73,9 @@ func (ri *requestInfo) clientAddr() netip.Addr {
 func (ri *requestInfo) parseQuery() (query, error) {
 	q, err := parseQuery(ri.rawQuery())
 	if err == nil && ri.route.writes {
-		err = checkWriteParams(&q)
+		err = ri.checkWriteParams(&q)
 	} else if err == nil {
-		err = checkSelectors(&q, ri.route.params)
+		err = ri.checkSelectors(&q)
 	}
 	q.params = slices.DeleteFunc(q.params, func(p param) bool { return !slices.Contains(ri.route.params, p.name) })
 	return q, err

@@ -131,9 +131,6 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 			return nil, err
 		}
 	}
-	if err := w.filter.checkWatch(c, h.backend, w.next); err != nil {
-		return nil, err
-	}
 	w.beyondEnd, w.start = c.read.noticeBeyondEnd(w.next), c.read.pointAt(w.next)
 	w.positions = w.start.tagged || c.read.issuesPositions()
 	return w, nil
@@ -166,7 +163,7 @@ func (w *watchStream) sendEnd(err error) {
 
 // followEntries sends entries as they are committed, and returns the reason why it stopped.
 func (w *watchStream) followEntries() error {
-	watcher := w.h.hub.Watch(w.filter.watchedPrefix(), w.next)
+	watcher := w.h.hub.Watch(string(w.filter.Prefix), w.next)
 	defer watcher.Close()
 	w.heartbeat = time.NewTicker(w.h.opt.Heartbeat)
 	defer w.heartbeat.Stop()
@@ -179,9 +176,6 @@ func (w *watchStream) followEntries() error {
 			}
 		}
 		w.c.subjects.expire() // hold no key while waiting
-		if err := w.filter.checkMisreading(w.c, w.h.backend); err != nil {
-			return err
-		}
 		w.next = max(w.next, through)
 		err := w.flushChunk()
 		if err != nil {

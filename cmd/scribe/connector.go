@@ -226,7 +226,10 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	}
 	o.Measure = true
 	o.Regions = strings.Fields(strings.ReplaceAll(cmp.Or(cn.preferRegions, cn.connectionEnv(preferEnv)), ",", " "))
-	var warned sync.Once
+	var warned, hinted sync.Once
+	o.Hint = func(text string) {
+		hinted.Do(func() { fmt.Fprintf(cn.env.stderr, "scribe: hint: %s\n", humanize.Line(text)) })
+	}
 	o.Ignored = func(names string) {
 		warned.Do(func() {
 			fmt.Fprintf(cn.env.stderr, "scribe: warning: the server does not support %s and ignored it\n", humanize.Line(names))

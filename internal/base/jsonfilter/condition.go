@@ -3,7 +3,6 @@ package jsonfilter
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"unsafe"
 
@@ -15,20 +14,9 @@ type Condition struct {
 	Param string // "filter" or "where"
 	Text  string
 	Root  Node
-	// Alternatives are other conditions that the author may have meant. They never select a value.
-	Alternatives []*Condition
 
-	membership    []*Condition // more alternatives, which apply if a where condition finds an array
 	cost          int
 	arraySearches int // the number of Contains nodes
-}
-
-// A Correction names an alternative that matches a value where the condition itself does not.
-type Correction struct{ Given, Meant *Condition }
-
-// String describes the correction to the author of the condition.
-func (c Correction) String() string {
-	return fmt.Sprintf("%s=%s matches nothing, but %s=%s would match", c.Given.Param, c.Given.Text, c.Meant.Param, c.Meant.Text)
 }
 
 // A Set is a list of conditions that must all hold.
@@ -46,11 +34,6 @@ func (s Set) Cost() (passes int) {
 	return passes
 }
 
-// HasAlternatives reports whether Diagnose can return corrections.
-func (s Set) HasAlternatives() bool {
-	return slices.ContainsFunc(s, func(c *Condition) bool { return len(c.Alternatives)+len(c.membership) > 0 })
-}
-
 // Matches reports whether value meets all conditions. A value that is not valid JSON meets no
 // condition, not even a negated one.
 func (s Set) Matches(value []byte) bool {
@@ -64,49 +47,27 @@ func (s Set) Matches(value []byte) bool {
 	return len(s) == 0 || json.Valid(value)
 }
 
-// Diagnose is like Matches, but tries the alternatives of a condition that fails. It returns the
-// substitutions that it made, so value meets the set as written only if no substitution is
-// returned.
-func (s Set) Diagnose(value []byte) (corrections []Correction, ok bool) {
+// MatchesInSteps is like Matches, but calls pause before each comparison, and stops if it fails.
+func (s Set) MatchesInSteps(value []byte, pause func() error) (matches bool, err error) {
 	value = trimValue(value)
 	root := rootOf(value)
-	for _, c := range s {
-		meant := c.firstMatch(root)
-		if meant == nil {
-			return nil, false
+	var holds func(Node) bool
+	holds = func(n Node) bool {
+		switch n := n.(type) {
+		case And:
+			return !slices.ContainsFunc(n, func(m Node) bool { return !holds(m) })
+		case Or:
+			return slices.ContainsFunc(n, holds)
+		case *Not:
+			return !holds(n.Node)
 		}
-		if meant != c {
-			corrections = append(corrections, Correction{c, meant})
+		if err == nil {
+			err = pause()
 		}
+		return err == nil && n.holds(root)
 	}
-	if len(s) > 0 && !json.Valid(value) {
-		return nil, false
-	}
-	return corrections, true
-}
-
-// firstMatch returns c if it holds, or else the first alternative that does, or nil.
-func (c *Condition) firstMatch(root gjson.Result) *Condition {
-	var membership []*Condition
-	if where, ok := c.Root.(*TextEquals); ok {
-		found := where.find(root)
-		if where.equals(found) {
-			return c
-		}
-		if found.IsArray() {
-			membership = c.membership
-		}
-	} else if c.Root.holds(root) {
-		return c
-	}
-	for _, list := range [][]*Condition{membership, c.Alternatives} {
-		for _, alt := range list {
-			if meant := alt.firstMatch(root); meant != nil {
-				return meant
-			}
-		}
-	}
-	return nil
+	fails := slices.ContainsFunc(s, func(c *Condition) bool { return !holds(c.Root) })
+	return !fails && err == nil && (len(s) == 0 || json.Valid(value)), err
 }
 
 func trimValue(value []byte) []byte {

@@ -97,27 +97,42 @@ func TestSyntaxErrors(t *testing.T) {
 	}
 }
 
-func TestEquivalentFilters(t *testing.T) {
+func TestHints(t *testing.T) {
 	for where, want := range map[string]string{
-		`amount:<>5`: `amount != 5`, `paid:True`: `paid == true`,
-		`amount:>10`: `amount > 10`, `amount:<= 10.5`: `amount <= 10.5`, `price:>9`: `number(price) > 9`, `tags:a`: `"a" in tags`,
-		`tags:2`: `2 in tags`, `tags[0]:a`: `tags[0] == "a"`, `tags[*]:a`: `"a" in tags`, `$.user.id:42`: `user.id == 42`,
-		`$.price:12.30`: `price == "12.30"`, `$.a-b:1`: `$["a-b"] == 1`, `items[0].sku:"x"`: `items[0].sku == "x"`,
+		`amount:<>5`: `amount != 5`, `paid:True`: `paid == true`, `amount:>10`: `amount > 10`, `amount:<= 10.5`: `amount <= 10.5`,
+		`tags[0]:a`: `tags[0] == "a"`, `tags[*]:a`: `"a" in tags`, `$.user.id:42`: `user.id == 42`,
+		`$.a-b:1`: `$["a-b"] == 1`, `items[0].sku:"x"`: `items[0].sku == "x"`,
 		`at:>2026-02-28T22:00:00Z`: `at > date("2026-02-28T22:00:00Z")`, `user.id: 42`: `user.id == 42`,
 		`at > date("2026-01-01T00:00:00Z")`: `at > date("2026-01-01T00:00:00Z")`,
-		`amount:>11`:                        "", `tags:b`: "", `amount:10.5`: "", `user.id:42`: "", `$.user.id:43`: "",
+		`assignee:ann`:                      "", `tags.0:a`: "", `amount:10.5`: "", `paid:true`: "", `at:10:30`: "", `name:Jane Doe`: "", `a-b:`: "",
 	} {
 		c, err := ParseWhere(where)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := ""
-		if corrections, _ := (Set{c}).Diagnose([]byte(payment)); len(corrections) > 0 {
-			got = corrections[0].Meant.Text
-		}
-		if got != want {
+		if _, got, _ := strings.Cut(Set{c}.Hint(), "the filter "); got != want {
 			t.Errorf("%s: got %q, want %q", where, got, want)
 		}
+	}
+	for filter, want := range map[string]bool{
+		`a > "10"`: true, `b == 1 and not ("1.5" < a or b == 2)`: true, `a > 10`: false, `a == "10"`: false, `a != "10"`: false, `a > "2026-03-01"`: false,
+	} {
+		if got := (Set{mustParse(t, filter)}).Hint(); (got != "") != want {
+			t.Errorf("%s: got %q", filter, got)
+		}
+	}
+}
+
+func TestMatchesInStepsStops(t *testing.T) {
+	stop, pauses := errors.New("stop"), 0
+	matches, err := Set{mustParse(t, `not (a == 1 or a == 2 or a == 3)`)}.MatchesInSteps([]byte(`{}`), func() error {
+		if pauses++; pauses == 2 {
+			return stop
+		}
+		return nil
+	})
+	if matches || !errors.Is(err, stop) || pauses != 2 {
+		t.Errorf("got %v, %v after %d pauses", matches, err, pauses)
 	}
 }
 
@@ -136,7 +151,7 @@ func TestDecimalsCompareLikeRationals(t *testing.T) {
 }
 
 // FuzzFilter checks that errors have a position in the text, that negation inverts a filter, and
-// that diagnosis never changes what matches.
+// that both ways to evaluate it agree.
 func FuzzFilter(f *testing.F) {
 	for _, text := range []string{`amount > 10 and not ("a" in tags or $.a.b[0] in [1, null])`, `at < date("2026-03-01")`, `$.tags[*]:>1`} {
 		f.Add(text, []byte(payment))
@@ -152,9 +167,10 @@ func FuzzFilter(f *testing.F) {
 			}
 		}
 		matches := Set{c}.Matches(value)
-		if corrections, ok := (Set{c}).Diagnose(value); matches != (ok && corrections == nil) {
-			t.Fatalf("Matches is %v, but Diagnose is %v, %v", matches, corrections, ok)
+		if inSteps, _ := (Set{c}).MatchesInSteps(value, func() error { return nil }); matches != inSteps {
+			t.Fatalf("Matches is %v, but MatchesInSteps is %v", matches, inSteps)
 		}
+		Set{c}.Hint() // must not panic
 		if not, err := Parse(fmt.Sprintf("not (%s)", text)); err == nil && c.Param == "filter" && matches && (Set{not}).Matches(value) {
 			t.Fatal("a filter and its negation both match")
 		}

@@ -124,29 +124,3 @@ func (o *Operand) find(at gjson.Result) gjson.Result {
 	}
 	return at
 }
-
-// RequiresStrings reports whether every string literal that contains substr must occur in a value
-// for the value to match. If so, a mistake in such a string cannot go unnoticed: nothing matches.
-func (c *Condition) RequiresStrings(substr string) bool { return requiresStrings(c.Root, substr, true) }
-
-func requiresStrings(n Node, substr string, required bool) bool {
-	has := func(v Value) bool { return v.Kind == String && strings.Contains(v.Text, substr) }
-	all := func(nodes []Node, required bool) bool {
-		return !slices.ContainsFunc(nodes, func(m Node) bool { return !requiresStrings(m, substr, required) })
-	}
-	switch n := n.(type) {
-	case And:
-		return all(n, required)
-	case Or:
-		return all(n, false)
-	case *Not:
-		return requiresStrings(n.Node, substr, false)
-	case *Compare:
-		return required && n.Op == "==" || !has(n.Right.Literal)
-	case *OneOf:
-		return !slices.ContainsFunc(n.List, has)
-	case *Contains:
-		return required || !has(n.Element.Literal)
-	}
-	return true
-}

@@ -188,8 +188,8 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		err = s.Errorf(`an operation must have either "key" or "key_b64"`)
 	case op.Op == tlog.OpPut && bits.OnesCount(uint(set&values)) != 1:
 		err = s.Errorf(`a put must have exactly one of "value", "value_b64" and "json"`)
-	case bits.OnesCount(uint(seen&conditions)) == 1 && set&conditions == 0: // several come from an encoder that omits nothing
-		err = s.Errorf(`a condition is null; omit it to write unconditionally, or use "if_none_match":"*" if the key must not exist`)
+	case seen&conditions == fieldIfUnchanged && set&conditions == 0: // several come from an encoder that omits nothing
+		err = s.Errorf(`"if_unchanged_since" is null; omit it to write unconditionally`)
 	case set&fieldIfUnchanged != 0 && set&(fieldIfMatch|fieldIfNoneMatch) != 0:
 		err = s.Errorf(`"if_unchanged_since" cannot be combined with another condition`)
 	case op.Op == tlog.OpDelete && set&(values|fieldContentType) != 0:

@@ -1,7 +1,6 @@
 package request
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -32,15 +31,11 @@ func TestJSONValueIsStoredByteForByte(t *testing.T) {
 	}
 }
 
-func TestLoneNullConditionIsRejected(t *testing.T) {
-	for _, fields := range []string{`"if_match":null`, `"if_none_match":null`} {
-		err := decodeLine(`{"op":"put","key":"a","value":"",` + fields + `}`).Rejected
-		if err == nil || !strings.Contains(err.Error(), "a condition is null") {
-			t.Errorf("%s: %v", fields, err)
+func TestNullConditionIsAbsent(t *testing.T) {
+	for _, fields := range []string{`"if_match":null`, `"if_none_match":null`, `"if_match":null,"if_none_match":null`} {
+		if op := decodeLine(`{"op":"put","key":"a","value":"",` + fields + `}`); op.Rejected != nil || len(op.Conditions) > 0 {
+			t.Errorf("%s: %+v", fields, op)
 		}
-	}
-	if op := decodeLine(`{"op":"put","key":"a","value":"","if_match":null,"if_none_match":null}`); op.Rejected != nil || len(op.Conditions) > 0 {
-		t.Errorf("an encoder that omits no field: %+v", op)
 	}
 	op := decodeLine(`{"op":"put","key":"a","value":"","if_match":null,"if_none_match":"*"}`)
 	if op.Rejected != nil || len(op.Conditions) != 1 {

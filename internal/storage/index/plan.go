@@ -114,12 +114,7 @@ func (c *constraint) addText(text string) {
 	switch {
 	case c.field.Type == Number && isNumber && c.areTypesRight:
 		c.addOneOf(number)
-	case c.field.Type == Text && isNumber:
-		c.addOneOf(asString, number) // an array with that number shows that the condition was misread
-		if c.oneOf == nil {
-			c.addOneOf(asString)
-		}
-	case !isLiteral || c.field.Type == Text && (text == "true" || text == "false"):
+	case !isLiteral || c.field.Type == Text && (isNumber || text == "true" || text == "false"):
 		c.addOneOf(asString)
 	}
 }

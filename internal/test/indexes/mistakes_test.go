@@ -13,9 +13,8 @@ func TestMistypedIndexRequests(t *testing.T) {
 
 	t.Run("bound with a plus for a space", func(t *testing.T) {
 		c := &caller{c.Client, t, c.http, c.secret}
-		c.want(400, "GET /v1/index/i?from=New+York", "from=New%20York") // would omit t/1
-		c.want(400, "GET /v1/index/i?to=New+York", "to=New%20York")     // would include it
-		c.want(400, "GET /v1/index/i?from=New+Y", "from=New%20Y")
+		c.want(400, "GET /v1/index/i?from=New+A&to=New+Z", "from=New%20A", "to=New%20Z")
+		c.wantKeys("/v1/index/i?from=New+York", "t/2 t/4 t/3")
 		c.wantKeys("/v1/index/i?from=New%2BYork", "t/2 t/4 t/3")
 		c.wantKeys("/v1/index/i?from=O+x", "t/2 t/4 t/3")
 		c.wantKeys("/v1/index/i?from=a+b", "t/3")

@@ -42,7 +42,7 @@ func TestIndexRoutes(t *testing.T) {
 	c.wantKeys("/v1/index/i?as_of_time=2000-01-01T00:00:00Z", "")
 	c.wantKeys("/v1/index/i?limit=1&prefix=t/2", "t/2")
 	c.want(400, "GET /v1/index/i?eq=New+York", "eq=New%20York")
-	c.want(400, "GET /v1/index/i?where=at:>2026-03-15", "would match")
+	c.wantKeys("/v1/index/i?where=at:>2026-03-15", "")
 	c.want(400, "GET /v1/index/i?eq=a&eq=b", "needs a time")
 	c.want(400, "GET /v1/index/i?eq=a&eq=2026-01-01&from=1", "city:text, at:time")
 	c.want(400, "GET /v1/index/i?start=a", "does not support")

@@ -115,10 +115,6 @@ func TestFiltersEqualScans(t *testing.T) {
 					target += "&where=" + escape(field+":"+strings.Trim(pick(r, values[field]...), `"`))
 				}
 				scanned := target + "&index_rows=1&limit=1000" // never uses an index
-				if _, body := c.send("GET " + scanned); strings.Contains(body, "would match") {
-					c.want(400, "GET "+target, "would match")
-					continue
-				}
 				scan := c.list(scanned)
 				pages := c.pages(target + "&limit=9")
 				var got []*client.Entry
@@ -139,13 +135,13 @@ func TestFiltersEqualScans(t *testing.T) {
 	}
 }
 
-func TestIndexedFiltersAreDiagnosed(t *testing.T) {
+func TestIndexedFiltersAnswerLikeScans(t *testing.T) {
 	c := startNode(t)
 	c.addIndex("i", "", "v")
 	c.want(201, `PUT /v1/kv/k {"v":["a"]}`)
 	c.want(201, `PUT /v1/kv/l {"v":"b c"}`)
 	c.want(200, "GET /v1/range?where=v:b%20c", `"key":"l"`, `"index":"i"`)
-	c.want(400, "GET /v1/range?where=v:a", `\"a\" in v`)
+	c.wantKeys("/v1/range?where=v:a", "")
 	c.want(400, "GET /v1/entries?where=v:b+c", "v:b%20c")
 	c.want(201, `PUT /v1/kv/m {"v":["d","`+strings.Repeat("x", 600)+`"]}`) // too long to have rows
 	c.wantKeys(`/v1/range?filter=`+escape(`"d" in v`), "m")

@@ -220,7 +220,7 @@ const FEED = ["prefix", "from", "after"];
 
 /** The options of each call. */
 export const KNOWN = {
-  client: ["verify", "trust", "maxAgeMs", "accessKey", "attempts", "timeoutMs", "fetch"],
+  client: ["verify", "trust", "maxAgeMs", "accessKey", "attempts", "timeoutMs", "fetch", "onHint"],
   get: ["signal", "seq", ...AS_OF],
   getMany: ["signal", ...AS_OF],
   history: [...LIST, ...AS_OF],

@@ -182,3 +182,11 @@ test("an access key stays out of redirects, errors and plain HTTP", async () => 
     "plain HTTP",
   );
 });
+
+test("a node's hint is passed to onHint", async () => {
+  const hints: string[] = [];
+  const client = new Client(ledger.url, { onHint: (text) => hints.push(text) });
+  await collect(client.range({ filter: "cents > 500" }));
+  await collect(client.range({ filter: 'cents > "500"' }));
+  expect(hints).toEqual([expect.stringContaining("write 500 without quotes")]);
+});

@@ -26,7 +26,7 @@ func TestCLIQueries(t *testing.T) {
 		check(`scribe range p/ --filter 'n > 1' --filter 'n == 10.5 or n == 0'`+trust+count, 0, "<1>")
 		check(`scribe entries --prefix p/ --filter 'n in [5, 7]'`+trust+count, 0, "<2>")
 		check(`scribe watch p/ --from-time 2001-03-01 --limit 1 --filter '"x" in tags'`+trust, 0, "p/a b")
-		check(`scribe range p/ --where 'n:>7'`+trust, 1, "filter=n > 7")
+		check(`scribe range p/ --where 'n:>7'`+trust, 0, "you may want the filter n > 7")
 		check(`scribe range p/ --filter 'n = 7'`+trust, 1, "position 3")
 	}
 	check(`scribe export p/ --filter 'n > 7'`+count, 0, "<1>")

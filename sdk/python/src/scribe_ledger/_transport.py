@@ -1,5 +1,6 @@
 """Sends requests to a ledger's endpoints, with retries. It knows nothing about proofs."""
 
+import logging
 import math
 import random
 import re
@@ -23,6 +24,8 @@ _MIN_BYTES_PER_SECOND = 16 << 10
 _LARGE_BODY = 1 << 20
 _EARLY_REJECTION_TIMEOUT = 2
 _WATCH_SILENCE = 30  # three heartbeats
+
+_LOG = logging.getLogger("scribe_ledger")
 
 # With TLS 1.3, a client learns that its certificate was rejected only after it has sent a request.
 _REJECTED_CERTIFICATE = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA)")
@@ -61,6 +64,7 @@ class Transport:
         self._attempts = attempts
         self._preferred = 0  # the endpoint that the next call tries first
         self._is_closed = False
+        self._last_hint = ""  # every page of a list repeats its hint
 
     async def close(self) -> None:
         self._is_closed = True
@@ -127,6 +131,9 @@ class Transport:
         self._check_open()
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), self._timeout)
         exchange = await self._start(url, request, timeouts)
+        if (hint := exchange.headers.get("X-Scribe-Hint")) and hint != self._last_hint:
+            self._last_hint = hint
+            _LOG.warning("hint: %s", hint)
         if request.is_watch and exchange.status == 200:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
             return Response(exchange.headers, unread=exchange)

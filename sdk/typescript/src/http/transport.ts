@@ -34,6 +34,8 @@ export interface TransportOptions {
   timeoutMs?: number;
   /** Replaces the global `fetch`, for example with `tlsFetch` from `scribe-ledger/node`. */
   fetch?: Fetch;
+  /** Receives a node's advice if the text of a query suggests a mistake, once for each page. */
+  onHint?: (text: string) => void;
 }
 
 /** What all requests of one call share. */
@@ -79,6 +81,7 @@ export class Transport {
   private readonly attempts: number;
   private readonly timeoutMs: number;
   private readonly fetch: Fetch;
+  private readonly onHint?: (text: string) => void;
   private preferred = 0;
 
   constructor(
@@ -93,6 +96,7 @@ export class Transport {
     this.endpoints = [...new Set(endpoints.map(parseEndpoint))];
     this.attempts = attempts;
     this.timeoutMs = timeoutMs;
+    this.onHint = options.onHint;
     this.fetch = (url, init) => (send ?? fetch)(url, init);
     if (needsSignatures) this.#headers["x-scribe-signature"] = "required";
     if (options.accessKey === undefined) return;
@@ -182,6 +186,8 @@ export class Transport {
     try {
       const init = { ...FETCH_DEFAULTS, method, headers, body, signal: exchange.signal };
       const response = (exchange.response = await this.fetch(exchange.endpoint + path, init));
+      const hint = response.headers.get("x-scribe-hint");
+      if (hint) this.onHint?.(hint);
       if (response.ok || response.status === request.readsStatus) return await read(exchange);
       const problem = toText(await exchange.bytes(MAX_PROBLEM_BYTES));
       throw errorOfResponse(response.status, response.headers, problem);

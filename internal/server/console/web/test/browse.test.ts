@@ -112,6 +112,8 @@ test("the ledger as of a seq or a time, filters and changes", async () => {
   await link(page, "Changes").click();
   await expect.poll(() => names(page)).toEqual([ORDER, ORDER, "customers/43/order", ORDER]);
   await checkView(page, "browse-changes");
+  await apply("JSON filter", 'cents > "500"');
+  await seeText(page, "write 500 without quotes");
   await apply("JSON filter", "cents >");
   await seeText(page, "filter: at position");
   await field(page, "Operation").selectOption("delete");

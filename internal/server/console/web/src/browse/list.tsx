@@ -24,7 +24,7 @@ import { type KeyRow, listChanges, listKeys } from "./listing.js";
 import { LiveTail } from "./live.js";
 import { Breadcrumbs, PastNotice, ViewTabs, useDialog } from "./place.js";
 import { type Query, countFilters, isPast, linkTo, linkToList, momentOf } from "./query.js";
-import { SearchForm } from "./search.js";
+import { HintNotice, SearchForm } from "./search.js";
 
 /** Shows the keys under a prefix, their changes, or their live tail. */
 export function ListView({ query }: { query: Query }) {
@@ -57,6 +57,7 @@ export function ListView({ query }: { query: Query }) {
         </div>
       </div>
       <PastNotice query={query} />
+      <HintNotice query={query} />
       <Card class="listing">
         <ViewTabs query={query} />
         <SearchForm query={query} reload={() => setReloads(reloads + 1)} />

@@ -1,5 +1,5 @@
-import { useState } from "preact/hooks";
-import { Button, Checkbox, ErrorState, Field, useAction } from "../ui/index.js";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { Button, Checkbox, ErrorState, Field, Notice, useAction } from "../ui/index.js";
 import { useLedger } from "../verify/ledger.js";
 import { encodeText } from "./keys.js";
 import { type Query, countFilters, linkToList, parseMoment, parseTime } from "./query.js";
@@ -106,4 +106,16 @@ export function SearchForm({ query, reload }: { query: Query; reload(): void }) 
       {error !== undefined && <ErrorState title="Nothing was applied" error={error} />}
     </form>
   );
+}
+
+/** Shows the node's advice about the current query, if it has any. */
+export function HintNotice({ query }: { query: Query }) {
+  const { hintListeners } = useLedger();
+  const [hint, setHint] = useState("");
+  useLayoutEffect(() => {
+    setHint("");
+    hintListeners.add(setHint);
+    return () => void hintListeners.delete(setHint);
+  }, [hintListeners, query.filter]);
+  return hint ? <Notice tone="info">Hint: {hint}</Notice> : null;
 }

@@ -19,6 +19,8 @@ export interface Ledger {
   mayProveLists: boolean;
   /** Whether it may read the record of every entry. */
   mayProveFeeds: boolean;
+  /** The functions that receive the node's hints about queries. */
+  hintListeners: Set<(text: string) => void>;
   /** Continues without verification if `error` says that no member can sign. */
   report(error: unknown): void;
 }
@@ -32,7 +34,9 @@ export function LedgerProvider({ children }: { children: ComponentChildren }) {
   const { value: pin, error, reload } = useLoad(ensurePin, []);
   const ledger = useMemo((): Ledger | undefined => {
     if (!pin) return undefined;
-    const options = { fetch, attempts: 3 };
+    const hintListeners: Ledger["hintListeners"] = new Set();
+    const onHint = (text: string) => hintListeners.forEach((listener) => listener(text));
+    const options = { fetch, attempts: 3, onHint };
     const trusting = { ...options, verify: pin.key, trust: trustStore(pin) };
     return {
       pin,
@@ -41,6 +45,7 @@ export function LedgerProvider({ children }: { children: ComponentChildren }) {
       mayReadValues: may("read"),
       mayProveLists: may("inspect_neighbors"),
       mayProveFeeds: may("inspect_all"),
+      hintListeners,
       report: (error) => lacksSigner(error) && setIsSigned(false),
     };
   }, [pin, isSigned]);

@@ -1,4 +1,4 @@
-import{$a as g,Ab as w,Bb as x,L as p,Ua as m,_a as l,ab as y,k as h,tb as v,u as o,v as u,y as f,z as d,zb as b}from"./chunk-EPBDN66P.js";var k=["0eb6a4f87601375d7e487abfd6db4709fc2160b78478e5d178b7a8e704ff14c1","e0324c53d5e07218981a7c01564ba0a8bf7a56eb3f55f52de5f5ef85ef132cc3","adfde7eba1b9147b803382c4c643c43d9b4c6938f88eb1e712c69fb9ed66e2f7"],a=`<!doctype html>
+import{$a as g,Ab as w,Bb as x,L as p,Ua as m,_a as l,ab as y,k as h,tb as v,u as o,v as u,y as f,z as d,zb as b}from"./chunk-IDFOUTKZ.js";var k=["0eb6a4f87601375d7e487abfd6db4709fc2160b78478e5d178b7a8e704ff14c1","e0324c53d5e07218981a7c01564ba0a8bf7a56eb3f55f52de5f5ef85ef132cc3","adfde7eba1b9147b803382c4c643c43d9b4c6938f88eb1e712c69fb9ed66e2f7"],a=`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8" />

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -40,35 +39,54 @@ func newPeopleServer(t *testing.T) *testServer {
 	return r
 }
 
-func TestMisreadQueriesAreRejected(t *testing.T) {
+func TestInvalidQueriesAreRejected(t *testing.T) {
 	r := newPeopleServer(t)
 	for query, want := range map[string][]string{
-		"prefix=users/Jane+Doe/":                {"prefix=users/Jane%20Doe/", "prefix=users/Jane%2BDoe/"},
-		"where=name:Jane+Doe":                   {"where=name:Jane%20Doe", "where=name:Jane%2BDoe"},
-		"filter=name%3D%3D%22Jane+Doe%22":       {"Jane%20Doe", "Jane%2BDoe"},
-		"filter=name!%3D%22Jane+Doe%22":         {"ambiguous", "Jane%20Doe"},
 		"filter=name+==+'+49'":                  {"position 5", "%20"},
 		"filter=a+%3E+1+AND+b+%3E+1":            {"position 7", "lower case"},
 		"filter=amount>1&&amount<6":             {"%26%26"},
-		"filter=":                               {"position 1"},
-		"where=amount:%3E10":                    {"filter=amount > 10", "filter=amount%20%3E%2010"},
-		"where=amount:%3E+10":                   {"filter=amount > 10"},
-		"where=tags:a&keys_only=1":              {`filter="a" in tags`},
-		"where=tags[0]:a&where=amount:10.50":    {`filter=tags[0] == "a"`},
-		"where=$.user.id:42":                    {"filter=user.id == 42"},
 		"from_time=2026-01-01T00:00:00%2002:00": {"%2B"},
 	} {
-		for _, route := range []string{"range?", "entries?", "entries?limit=1&", "watch?", "watch?from=0&"} {
-			for _, accept := range []string{"Accept: */*", asLines} {
-				wantDetail(t, r.get("/v1/"+route+query, accept), want...)
-			}
+		for _, route := range []string{"range?", "entries?", "watch?"} {
+			wantDetail(t, r.get("/v1/"+route+query), want...)
 		}
 	}
-	for _, target := range []string{
-		"range?start=users/Jane+A&end=users/Jane+Z", "range?start=users/Jane+Doe/1", "range?end=users/Jane+Doe/1%00",
-		"history/users/Jane%20Doe/1?where=name:Jane+Doe", "proof/range?prefix=users/Jane+Doe/",
-	} {
-		wantDetail(t, r.get("/v1/"+target), "Jane%20", "Jane%2B")
+}
+
+func TestListEmptiedByPlusIsRejected(t *testing.T) {
+	r := newPeopleServer(t)
+	targets := []string{"range?start=users/Jane+A&end=users/Jane+Z", "history/users/Jane%20Doe/1?where=name:Jane+Doe"}
+	for _, query := range []string{"prefix=users/Jane+Doe/", "where=name:Jane+Doe", "filter=name%3D%3D%22Jane+Doe%22"} {
+		targets = append(targets, "range?"+query, "entries?"+query, "entries?limit=1&"+query)
+	}
+	for _, target := range targets {
+		for _, accept := range []string{"Accept: */*", asLines} {
+			wantDetail(t, r.get("/v1/"+target, accept), "Jane%20", "Jane%2B")
+		}
+	}
+	wantDetail(t, r.get("/v1/proof/range?prefix=users/Jane+Doe/"), "Jane%20", "Jane%2B")
+}
+
+// TestHintsDependOnlyOnTheQuery sends each query to an empty ledger, and to one with entries that
+// match what the sender may have meant.
+func TestHintsDependOnlyOnTheQuery(t *testing.T) {
+	for _, r := range []*testServer{newTestServer(t, nil), newPeopleServer(t)} {
+		for query, want := range map[string]string{
+			"where=amount:%3E10": "filter amount > 10", "where=tags[0]:a&where=amount:10.50": `filter tags[0] == "a"`,
+			"where=$.user.id:42": "filter user.id == 42", "filter=amount>'9'": "write 9 without quotes",
+			"prefix=tel/+": "prefix=tel/%2B", "filter=name!%3D%22Jane+Doe%22": "Jane%20Doe",
+			"where=$.a:%C3%BC%0D%0A.": `a == "\u00fc\r\n."`, "where=$.a:" + strings.Repeat("x", 2000): "xx...",
+			"where=assignee:ann": "", "where=tags:a": "", "prefix=a%2Bb": "", "filter=amount+%3E+1": "", "filter=": "",
+			"from_time=2001-01-01T00:00:00+02:00": "",
+		} {
+			for _, target := range []string{"GET /v1/range?", "GET /v1/entries?", "HEAD /v1/watch?from=0&"} {
+				method, path, _ := strings.Cut(target, " ")
+				got := r.do(method, path+query, "").wantStatus(t, 200).header.Get("X-Scribe-Hint")
+				if !strings.Contains(got, want) || (got == "") != (want == "") || len(got) > maxHintBytes {
+					t.Errorf("%s%.50s: got the hint %q, want %q", target, query, got, want)
+				}
+			}
+		}
 	}
 }
 
@@ -99,26 +117,26 @@ func TestWellReadQueriesAreAnswered(t *testing.T) {
 	}
 }
 
-// TestMisreadingAcrossPages checks that a similar entry is reported on whichever page it is, unless
+// TestPlusAcrossPages checks that an entry with a space is reported on whichever page it is, unless
 // another page has a match.
-func TestMisreadingAcrossPages(t *testing.T) {
+func TestPlusAcrossPages(t *testing.T) {
 	r := newTestServer(t, nil)
-	r.model.put("a", `{"kind":["x"]}`)
+	r.model.put("a", `{"kind":"x y"}`)
 	for _, key := range []string{"b", "c", "d"} {
 		r.model.put(key, "x"+strings.Repeat(" ", maxScannedBytes/3))
 	}
-	r.model.put("e", `{"kind":"x","tags":["a"]}`)
+	r.model.put("e", `{"kind":"x+y","tag":"a b"}`)
 	for _, route := range []string{"/v1/range?where=", "/v1/entries?where="} {
-		next := *r.get(route + "kind:x").decodeList(t).Next
-		if got := keysOf(r.get(route + "kind:x&cursor=" + next).decodeList(t).Entries); got != "e" {
+		next := *r.get(route + "kind:x+y").decodeList(t).Next
+		if got := keysOf(r.get(route + "kind:x+y&cursor=" + next).decodeList(t).Entries); got != "e" {
 			t.Errorf("%s: got %q", route, got)
 		}
-		next = *r.get(route + "tags:a").decodeList(t).Next
-		wantDetail(t, r.get(route+"tags:a&cursor="+next), `"a" in tags`)
+		next = *r.get(route + "tag:a+b").decodeList(t).Next
+		wantDetail(t, r.get(route+"tag:a+b&cursor="+next), "tag:a%20b")
 	}
 }
 
-func TestMisreadingRevealsNothingOutsidePrefixes(t *testing.T) {
+func TestPlusCheckRevealsNothingOutsidePrefixes(t *testing.T) {
 	r := newPeopleServer(t)
 	ring := protectModel(t, r.model)
 	for _, query := range []string{"prefix=users/Jane+Doe/", "where=name:Jane+Doe", "where=tags:a"} {
@@ -129,15 +147,19 @@ func TestMisreadingRevealsNothingOutsidePrefixes(t *testing.T) {
 	r.get("/v1/entries?filter=amount%3E1", bearer(ring["auditor"])).wantProblem(t, 403, codeForbidden)
 }
 
-func TestWatchEndsWhenMisreadingShows(t *testing.T) {
+func TestWatchIgnoresSimilarEntries(t *testing.T) {
 	r := newTestServer(t, nil)
-	prefix, where := r.open("GET /v1/watch?prefix=a+b", asLines), r.open("GET /v1/watch?where=n:%3E1", asLines)
-	filter := r.open("GET /v1/watch?filter=n+%3E+1&json=1", asLines)
-	r.model.put("other", `{"n":1}`)
-	r.model.put("a b", `{"n":2}`)
-	prefix.expectLines(`^{"status":400,.*a%20b`).expectEnd()
-	where.expectLines(`^{"status":400,.*filter=n > 1`).expectEnd()
-	filter.expectLines(`^{"seq":1,.*"json":{"n":2},`)
+	const similar = `{"n":2,"who":["ann"],"s":"a b"}`
+	r.model.put("a b", similar)
+	var watches []*liveRequest
+	for _, query := range []string{"prefix=a+b", "where=n:%3E1", "where=who:ann", "where=s:a+b"} {
+		watches = append(watches, r.open("GET /v1/watch?from=0&"+query, asLines))
+	}
+	r.model.put("a b", similar)
+	r.model.put("a+b", `{"n":">1","who":"ann","s":"a+b"}`)
+	for _, watch := range watches {
+		watch.expectLines(`^{"seq":2,`)
+	}
 }
 
 func TestHistoryFilters(t *testing.T) {
@@ -175,7 +197,16 @@ func TestUnsupportedSelectorsAreRejected(t *testing.T) {
 		"history/tel/+49?reverse=1", "proof/range?where=a:1", "proof/history/a?from_time=2001-03-01T00:00:00Z"} {
 		wantDetail(t, r.get("/v1/"+target), "does not support the query parameter")
 	}
-	r.get("/v1/entries?reverse=0&start=&unknown=1").wantStatus(t, 200)
+	wantDetail(t, r.get("/v1/history/tel/+49?prefix=users/"), "does not support the query parameter")
+	for _, target := range []string{"entries?reverse=0&start=&unknown=1", "entries?reverse=False", "range?from=0", "history/tel/+49?prefix=tel/"} {
+		r.get("/v1/"+target).wantStatus(t, 200)
+	}
+}
+
+func TestWriteParamsThatAskForNothingAreIgnored(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.do("PUT", "/v1/kv/a?if_match=&idempotency_key=k", "1", "Idempotency-Key: k").wantStatus(t, 201)
+	wantDetail(t, r.do("PUT", "/v1/kv/a?if_match=1", "2", `If-Match: "0"`), "as headers")
 }
 
 func TestListsEmbedJSON(t *testing.T) {
@@ -214,7 +245,7 @@ func TestClientsAgreeOnFilters(t *testing.T) {
 	}{
 		{client.Filter{Expr: `n > 10`}, 2}, {client.Filter{Expr: `s != "a+b"`, Op: client.OpPut}, 2}, {client.Filter{Where: []string{"s:a+b"}}, 1},
 		{client.Filter{From: versions[1].Time, To: versions[0].Time}, 1}, {client.Filter{To: versions[2].Time}, 0},
-		{client.Filter{Where: []string{"tags:a"}}, -1}, {client.Filter{Expr: `n = 1`}, -1}, {client.Filter{Op: "get"}, -1},
+		{client.Filter{Where: []string{"tags:a"}}, 0}, {client.Filter{Expr: `n = 1`}, -1}, {client.Filter{Op: "get"}, -1},
 	} {
 		read := func(cl *client.Client) (out string) {
 			history, err1 := collectEntries(cl.History(t.Context(), "doc", client.HistoryOptions{Filter: &c.filter, PageSize: 1}))
@@ -244,50 +275,38 @@ func TestGetManyEmbedsJSONAndRejectsFilters(t *testing.T) {
 	}
 }
 
-func TestFilterWorkOnOneValueIsBounded(t *testing.T) {
+func TestCostlyFilterOnLargeValueIsAnswered(t *testing.T) {
 	r := newTestServer(t, nil)
 	r.model.put("a", `{"n":[1]}`+strings.Repeat(" ", 2<<20))
-	r.get("/v1/range?keys_only=1&filter="+url.QueryEscape("2 in n or 1 in n")).wantStatus(t, 200)
-	wantDetail(t, r.get("/v1/range?keys_only=1&filter="+url.QueryEscape(strings.Repeat("2 in n or ", 50)+"1 in n")), "entry 0", "fewer comparisons")
-}
-
-// TestWatchStartsAfterLittleWork relies on a similar entry to show how far the node has searched.
-func TestWatchStartsAfterLittleWork(t *testing.T) {
-	r := newTestServer(t, nil)
-	r.model.put("large", "x"+strings.Repeat(" ", 2<<20))
-	r.model.put("a", `{"kind":["x"]}`)
-	watch := r.open("GET /v1/watch?where=kind:x", asLines)
-	r.model.put("b", `{"kind":"x"}`)
-	watch.expectLines(`^{"seq":2,`)
-}
-
-// evictedBackend reports the first two entries as evicted.
-type evictedBackend struct{ Backend }
-
-func (evictedBackend) Manifest() ledger.ManifestInfo {
-	return ledger.ManifestInfo{Segments: []ledger.SegmentInfo{{LastSeq: 1, Tier: "cold"}}}
-}
-
-func TestWatchOfLocalEntriesReadsNoEvictedSegment(t *testing.T) {
-	m := newModel()
-	r := newTestServer(t, func(o *Options) { o.Backend = Always(evictedBackend{m}) })
-	m.put("a b", `{"kind":["x"]}`) // would be reported if it were read
-	m.put("other", `{}`)
-	for _, query := range []string{"where=kind:x", "prefix=a+b"} {
-		wantDetail(t, r.get("/v1/watch?from=0&"+query), "would match")
+	costly := url.QueryEscape(strings.Repeat("2 in n or ", 50) + "1 in n")
+	if got := listSeqs(r.get("/v1/range?keys_only=1&filter="+costly).wantStatus(t, 200).body); got != "[0]" {
+		t.Errorf("got %s", got)
 	}
-	where, prefix := r.open("GET /v1/watch?where=kind:x", asLines), r.open("GET /v1/watch?prefix=a+b", asLines)
-	m.put("a+b", `{"kind":"x"}`)
-	where.expectLines(`^{"seq":2,`)
-	prefix.expectLines(`^{"seq":2,`)
 }
 
-func TestRejectionAdmitsAnIncompleteSearch(t *testing.T) {
+func TestPlusIsNotRejectedAfterAnIncompleteSearch(t *testing.T) {
 	r := newTestServer(t, nil)
-	r.model.put("a", `{"kind":["x"]}`)
+	r.model.put("a", `{"kind":"x y"}`)
 	for range 3 * recheckPages {
 		r.model.put("b", "x"+strings.Repeat(" ", 1<<20))
 	}
 	costly := url.QueryEscape(strings.Repeat("1 in n or ", 40) + "n == null") // shortens the pages
-	wantDetail(t, r.get("/v1/entries?where=kind:x&filter="+costly), "only a part of the list was searched")
+	r.get("/v1/entries?where=kind:x+y&filter="+costly).wantStatus(t, 200)
+}
+
+func TestClientsReportHints(t *testing.T) {
+	x, _ := sampleProofs(t)
+	m := &interceptor{x: x}
+	for _, verifiers := range [][]string{nil, {x.key.Verifier()}} {
+		var hints []string
+		cl := m.client(client.Options{Verifiers: verifiers, Hint: func(text string) { hints = append(hints, text) }})
+		for _, where := range []string{"n:1", "n:>1"} {
+			if _, err := collectEntries(cl.Range(t.Context(), client.RangeOptions{Filter: &client.Filter{Where: []string{where}}})); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(hints) != 1 || !strings.HasSuffix(hints[0], "n > 1") {
+			t.Errorf("with %d verifiers: got %q", len(verifiers), hints)
+		}
+	}
 }

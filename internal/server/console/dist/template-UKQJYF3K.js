@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-XOWXZ7SU.js";import"./chunk-EPBDN66P.js";export{a as checkEvidence,b as evidenceHtml,c as evidenceKey};
