@@ -264,6 +264,25 @@ proxies: ## test the configurations of docs/operations/proxies.md in rolling res
 migration: ## import 100,000 revisions from etcd, kill the import halfway and compare every revision (needs etcd 3.6)
 	$(GO) test $(E2E)/cli -tags etcd -run '^TestEtcd' -count 1 -v -timeout 30m
 
+# The commit of the release whose programs must keep working. CONTRIBUTING.md says when to change it.
+RELEASE ?= c9f35d4
+COMPAT := internal/test/compat
+
+.PHONY: compat
+compat: compat-api compat-clients ## check that programs written for RELEASE keep working (needs the git history, Python and Node.js)
+
+.PHONY: compat-api
+compat-api: | $(BIN)/release/$(RELEASE) ## compare the importable Go packages and the OpenAPI document with RELEASE
+	$(GO) build -C internal/tools/compat -o $(abspath $(BIN))/ tool
+	$(COMPAT)/api.sh $| $(BIN)
+
+.PHONY: compat-clients
+compat-clients: build | $(BIN)/release/$(RELEASE) ## run the scribe command and the clients of RELEASE against the current node
+	$(COMPAT)/clients.sh $| $(BIN)/scribe-node
+
+$(BIN)/release/%:
+	$(COMPAT)/extract.sh $* $@
+
 # The commit of the previous release.
 OLDER ?= 44033c1
 

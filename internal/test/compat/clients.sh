@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# Usage: clients.sh RELEASE_DIR NODE, from the root of the repository; see make compat-clients.
+#
+# Runs the tests of the release whose source tree is in RELEASE_DIR, with its own scribe command
+# and clients, against the scribe-node binary NODE.
+set -euo pipefail
+root=$PWD release=$(cd "$1" && pwd)
+export AWS_EC2_METADATA_DISABLED=true PYTHONPATH=$release/sdk/python/src
+export TEST_SCRIBE_NODE=$release/.bin/scribe-node
+COMPAT_NODE=$(realpath "$2")
+COMPAT_LEVEL=$(sed -n 's/^const Level = //p' internal/cluster/identity/level.go)
+export COMPAT_NODE COMPAT_LEVEL
+
+# install_tools SDK DIR TARGET LOCKFILE... provides the directory DIR of tools in the release's SDK.
+# It links to the checkout's if the lock files are the same.
+install_tools() {
+  local sdk=sdk/$1 dir=$2 target=$3 file
+  if [[ -L $release/$sdk/$dir ]]; then rm "$release/$sdk/$dir"; fi
+  for file in "${@:4}"; do
+    if ! cmp -s "$sdk/$file" "$release/$sdk/$file"; then
+      make -s -C "$release/$sdk" "$target"
+      return
+    fi
+  done
+  make -s -C "$sdk" "$target"
+  rm -rf "${release:?}/$sdk/$dir"
+  ln -s "$root/$sdk/$dir" "$release/$sdk/$dir"
+}
+
+# wrap NAME PROGRAM makes PROGRAM the release's .bin/NAME. Some of its tests clear the environment,
+# so the wrapper disables the EC2 metadata service again.
+wrap() {
+  printf '#!/bin/sh\nAWS_EC2_METADATA_DISABLED=true exec "%s" "$@"\n' "$2" >"$release/.bin/$1"
+  chmod +x "$release/.bin/$1"
+}
+
+install_tools python .venv tools pyproject.toml requirements-dev.txt
+install_tools typescript node_modules node_modules/.installed package.json package-lock.json
+cp "$(dirname "$0")/testdata/main_test.go" "$release/internal/test/e2e/"
+
+cd "$release"
+make -s -C sdk/typescript -o node_modules/.installed tools
+go build -o .bin/released/ ./cmd/scribe
+wrap scribe "$release/.bin/released/scribe"
+wrap scribe-node "$COMPAT_NODE"
+
+# The checkout's virtual environment has the current client installed. PYTHONPATH must override it.
+python_client=$(sdk/python/.venv/bin/python -c 'import scribe_ledger; print(scribe_ledger.__file__)')
+if [[ $python_client != "$PYTHONPATH"/* ]]; then
+  echo "Python imports $python_client instead of the released client" >&2
+  exit 1
+fi
+
+status=0
+go test -tags sdk -count 1 -parallel 4 -run '^TestCompat$' ./internal/test/e2e || status=1
+# The shared scenarios have no subjects or indexes, which each SDK tests separately.
+(cd sdk/python && .venv/bin/python -m pytest -q tests/test_{erasure,indexes}.py) || status=1
+(cd sdk/typescript && node_modules/.bin/vitest run test/{erasure,indexes}.test.ts) || status=1
+exit "$status"
