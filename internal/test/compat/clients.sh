@@ -10,6 +10,7 @@ export TEST_SCRIBE_NODE=$release/.bin/scribe-node
 COMPAT_NODE=$(realpath "$2")
 COMPAT_LEVEL=$(sed -n 's/^const Level = //p' internal/cluster/identity/level.go)
 export COMPAT_NODE COMPAT_LEVEL
+unset MAKEFLAGS # the jobserver of a parallel make does not reach this script
 
 # install_tools SDK DIR TARGET LOCKFILE... provides the directory DIR of tools in the release's SDK.
 # It links to the checkout's if the lock files are the same.
