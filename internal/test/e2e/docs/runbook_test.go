@@ -10,6 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
+// The drills in this file cover the parts of "docs/runbook.md" that need no privileges.
+
 func TestRunbookCorruptDisk(t *testing.T) {
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SmallFiles()})
 	for i := range 20 {

@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -43,6 +44,9 @@ func goMistakes(t *testing.T, words []string) (wrong []string) {
 			files := e2e.ReadFiles(t, filepath.Join(dir, word, "*.go"))
 			if len(files) == 0 {
 				wrong = append(wrong, word)
+			}
+			if strings.HasPrefix(word, "./internal/test/e2e/") {
+				maps.Copy(files, e2e.ReadFiles(t, "internal/test/e2e/flags.go"))
 			}
 			for _, text := range files {
 				source += text
