@@ -75,6 +75,12 @@ func (h *header) isGluedTo(r row) bool {
 	return at == 0 && strings.Contains(strings.Trim(r.cells[0], byteOrderMark), byteOrderMark)
 }
 
+// isSuffixOf reports whether the only cell of r ends with the name of the only column. That is either
+// chance or a missing line break between joined files, so the name cannot safely be cut off.
+func (h *header) isSuffixOf(r row) bool {
+	return h.line > 0 && len(h.cells) == 1 && len(r.cells) == 1 && strings.HasSuffix(r.cells[0], h.anchor)
+}
+
 func (t *table) gluedError(r row) error {
 	return fmt.Errorf("line %d looks like the end of one file and the start of another: %s; add a line break between "+
 		"them, or import the files by name; --keep-lines %[1]d imports it as data", r.line, t.quoteRow(r))
@@ -90,16 +96,39 @@ func (t *table) startsOtherTable(r row) bool {
 		return false
 	case r.marked: // a joined file starts here
 		return t.header.line > 0
-	case r.apart && len(t.names) > 1 && t.profile.rows > 0 && !r.isLone() && (t.namesKeyColumns(r) || t.countContrasts(r) > 0):
+	case t.namesNumericColumns(r), r.apart && t.profile.rows > 0 && t.countContrasts(r, t.startsFigures) > 1:
 		return true
 	}
 	// The supposed header is a line of a preamble, such as "Date;2026-04-01".
-	return t.HeaderLine == 0 && t.namesKeyColumns(r) && t.header.isLabelAndValue() && t.countContrasts(r) > 0
+	return t.HeaderLine == 0 && t.namesKeyColumns(r) && t.header.isLabelAndValue() && t.countContrasts(r, t.bordersFigures) > 0
+}
+
+// namesNumericColumns reports whether the current row repeats a column name in place, and has text in
+// every numeric column. A single figure above the row is too little evidence.
+func (t *table) namesNumericColumns(r row) bool {
+	figures, repeats := 0, false
+	for i := range t.profile.columns {
+		if c := &t.profile.columns[i]; c.isNumeric() {
+			if !c.isOutOfPlace() || isPlaceholder(r.cells[i]) {
+				return false
+			}
+			figures += c.seen[figureCell]
+		}
+		repeats = repeats || t.names[i] != "" && sameName(r.cell(i), t.names[i])
+	}
+	return repeats && figures > 1
 }
 
 // resemblesHeader reports whether the current row could be a header, judging only by its words.
 func (t *table) resemblesHeader(r row) bool {
-	return !t.profile.hasFigures && (t.header.hasAnchor(r) || t.countContrasts(r) > 1)
+	if t.RepeatedHeaders == Undecided && t.header.isSuffixOf(r) {
+		return true
+	}
+	if t.profile.hasFigures {
+		return false
+	}
+	contrasts := t.countContrasts(r, t.bordersFigures)
+	return t.header.hasAnchor(r) || contrasts > 1 || r.apart && contrasts > 0
 }
 
 // namesKeyColumns reports whether r has the names of the key's columns, and so could be the header.
@@ -107,17 +136,24 @@ func (t *table) namesKeyColumns(r row) bool {
 	return t.header.wanted != nil && r.hasNames(t.header.wanted)
 }
 
-// countContrasts returns the number of words in the current row that are below a column of figures,
-// or above the first figure of a column.
-func (t *table) countContrasts(r row) (n int) {
+// countContrasts returns the number of words in the current row whose column contrasts with them.
+func (t *table) countContrasts(r row, contrasts func(column int) bool) (n int) {
 	for i := range t.profile.columns {
-		c := &t.profile.columns[i]
-		if c.kind == wordCell && (c.isOutOfPlace() || c.seen[figureCell] == 0 && kindOf(t.window.ahead.cell(i)) == figureCell) &&
-			!isPlaceholder(r.cells[i]) {
+		if t.profile.columns[i].kind == wordCell && contrasts(i) && !isPlaceholder(r.cells[i]) {
 			n++
 		}
 	}
 	return n
+}
+
+// startsFigures reports whether the next row has the first figure of a column.
+func (t *table) startsFigures(column int) bool {
+	return t.profile.columns[column].seen[figureCell] == 0 && kindOf(t.window.ahead.cell(column)) == figureCell
+}
+
+// bordersFigures reports whether a column is numeric above the current row, or becomes so below it.
+func (t *table) bordersFigures(column int) bool {
+	return t.profile.columns[column].isNumeric() || t.startsFigures(column)
 }
 
 func (t *table) otherHeaderError(r row) error {

@@ -12,6 +12,7 @@ type labelKind int
 const (
 	noLabel      labelKind = iota
 	meanLabel              // "Average"
+	nameLabel              // "total_retries", which only gets a note
 	partialLabel           // "Total North", but also "Total Recall"
 	totalLabel             // "Total", which is also a brand
 )
@@ -23,6 +24,7 @@ var labels = func() map[string]labelKind {
 	m := make(map[string]labelKind)
 	for kind, list := range map[labelKind]string{
 		meanLabel:    `average avg mean mittelwert durchschnitt moyenne promedio среднее 平均`,
+		nameLabel:    `record_count row_count`,
 		partialLabel: `balance overall saldo kontostand endsaldo ergebnis solde остаток`,
 		totalLabel: `total totals sum summe gesamt insgesamt totale totali totaal totaux totales totais totalt somme
 			suma soma somma summa i_alt samtals yhteensä kokku kopā iš_viso razem ogółem łącznie celkem spolu součet
@@ -50,6 +52,9 @@ func labelOf(cell string) labelKind {
 	words := splitWords(cell)
 	kind := labels[strings.Join(words, " ")]
 	if kind == noLabel && len(words) > 0 && hasLabelAffix(words) {
+		if strings.Contains(cell, "_") {
+			return nameLabel
+		}
 		return partialLabel
 	}
 	return kind

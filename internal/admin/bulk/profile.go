@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"math"
+	"strconv"
 	"strings"
 	"unicode"
 )
@@ -43,10 +44,26 @@ func kindOf(cell string) cellKind {
 	return codeCell
 }
 
-// amountOf estimates the value of a number that is formatted for any locale. It reports false for a
-// date or time.
-func amountOf(figure string) (float64, bool) {
-	value, sign := 0.0, 1.0
+// toASCII maps the minus sign and full-width characters to ASCII.
+func toASCII(c rune) rune {
+	switch {
+	case c == '−':
+		return '-'
+	case '！' <= c && c <= '～':
+		return c - '！' + '!'
+	}
+	return c
+}
+
+// amountOf estimates the value of a number that is formatted for any locale, or of a duration such
+// as 7:30. It also returns the value of the last digit, which is 0 for a date.
+func amountOf(figure string) (value, unit float64) {
+	if strings.ContainsAny(figure, "eE") {
+		if value, err := strconv.ParseFloat(figure, 64); err == nil {
+			return value, 1
+		}
+	}
+	sign, hours, scale := 1.0, 0.0, 1.0
 	decimals, hasMark, hasDigit, isWhole := 0, false, false, true
 	for i, c := range []byte(figure) {
 		switch {
@@ -56,18 +73,17 @@ func amountOf(figure string) (float64, bool) {
 			decimals, hasMark, isWhole = 0, true, value > 0
 		case c == '(' || c == '-' && (!hasDigit || i == len(figure)-1):
 			sign = -1
-		case c == '-' || c == '/' || c == ':':
-			return 0, false
+		case c == ':':
+			hours, value, scale = hours+value*scale, 0, scale/60
+		case c == '-' || c == '/':
+			return 0, 0
 		}
 	}
 	if hasMark && (decimals != 3 || !isWhole) { // otherwise the mark separates thousands
-		value /= math.Pow10(decimals)
+		scale /= math.Pow10(decimals)
 	}
-	return sign * value, true
+	return sign * (hours + value*scale), scale
 }
-
-// isSameAmount reports whether a equals b, give or take a rounded cent.
-func isSameAmount(a, b float64) bool { return math.Abs(a-b) < 0.015 }
 
 // isPlaceholder reports whether a word stands for a missing value.
 func isPlaceholder(word string) bool {
@@ -86,22 +102,48 @@ type profile struct {
 }
 
 type columnProfile struct {
-	seen          [codeCell + 1]int // cells of each kind
-	sum, groupSum float64
+	seen  [codeCell + 1]int // cells of each kind
+	all   series
+	group series // since the last skipped total or header
+	rest  series // without the first row, which may be an opening balance
 
 	// The cell of the current row.
-	kind     cellKind
-	amount   float64
-	isAmount bool
+	kind         cellKind
+	amount, unit float64 // see amountOf
+}
+
+// A series summarizes amounts other than zero.
+type series struct {
+	count        int
+	sum, largest float64 // largest is a magnitude
+}
+
+func (s *series) add(amount float64) {
+	if amount != 0 {
+		s.count, s.sum, s.largest = s.count+1, s.sum+amount, max(s.largest, math.Abs(amount))
+	}
+}
+
+// maxRounding is the largest share of a total that is attributed to rounded addends.
+const maxRounding = 0.02
+
+// hasSum reports whether an amount is the sum of at least two addends. unit is the value of its last
+// digit.
+func (s series) hasSum(amount, unit float64) bool {
+	tolerance := unit / 1000 // floating-point error
+	if size := math.Abs(amount); size > s.largest {
+		tolerance += min(float64(s.count)*unit/2, size*maxRounding)
+	}
+	return s.count > 1 && math.Abs(amount-s.sum) <= tolerance
 }
 
 // measure makes r the current row.
 func (p *profile) measure(r row) {
 	p.hasFigures = false
 	for i := range p.columns {
-		c := &p.columns[i]
-		if c.kind, c.amount, c.isAmount = kindOf(r.cell(i)), 0, false; c.kind == figureCell {
-			c.amount, c.isAmount = amountOf(r.cells[i])
+		c, cell := &p.columns[i], strings.Map(toASCII, r.cell(i))
+		if c.kind, c.amount, c.unit = kindOf(cell), 0, 0; c.kind == figureCell {
+			c.amount, c.unit = amountOf(cell)
 			p.hasFigures = true
 		}
 	}
@@ -113,55 +155,64 @@ func (p *profile) add() {
 	for i := range p.columns {
 		c := &p.columns[i]
 		c.seen[c.kind]++
-		c.sum, c.groupSum = c.sum+c.amount, c.groupSum+c.amount
+		c.all.add(c.amount)
+		c.group.add(c.amount)
+		if p.rows > 1 {
+			c.rest.add(c.amount)
+		}
 	}
 }
 
 func (p *profile) beginGroup() {
 	for i := range p.columns {
-		p.columns[i].groupSum = 0
+		p.columns[i].group = series{}
 	}
 }
 
 // amountMatch describes which amounts of a row have an expected value.
 type amountMatch struct {
-	some, all   bool // both are false if the row has no amounts
-	significant bool // a matching amount has too many digits to match by chance
+	some, most, all bool // false if the row has no amounts
+	significant     bool // a matching amount has too many digits to match by chance
 }
 
-// matchAmounts tests the amounts in the current row to the right of a column.
+// matchAmounts tests the amounts in the current row to the right of a column. A column with
+// fewer than two addends is no evidence either way, unless it contradicts the sum.
 func (p *profile) matchAmounts(after int, matches func(*columnProfile) bool) (m amountMatch) {
-	differs := false
+	same, different := 0, 0
 	for i := after + 1; i < len(p.columns); i++ {
 		switch c := &p.columns[i]; {
-		case !c.isAmount:
+		case c.unit == 0:
 		case matches(c):
-			m.some = true
-			m.significant = m.significant || c.seen[figureCell] > 1 && (math.Abs(c.amount) >= 100 || c.amount != math.Trunc(c.amount))
-		default:
-			differs = true
+			same++
+			m.significant = m.significant || math.Abs(c.amount) >= 100 || c.amount != math.Trunc(c.amount)
+		case c.all.count > 1 || c.amount != c.all.sum:
+			different++
 		}
 	}
-	m.all = m.some && !differs
+	m.some, m.most, m.all = same > 0, same > different, same > 0 && different == 0
 	return m
 }
 
-// matchSums compares the amounts to the right of a column with the sums of the table and of the
-// group above.
-func (p *profile) matchSums(after int) amountMatch {
-	return p.matchAmounts(after, func(c *columnProfile) bool {
-		return c.seen[figureCell] > 0 && (isSameAmount(c.amount, c.sum) || c.amount != 0 && isSameAmount(c.amount, c.groupSum))
-	})
+// isSum reports whether the current cell is the sum of the table or of the group above.
+func (c *columnProfile) isSum() bool {
+	return c.all.hasSum(c.amount, c.unit) || c.group.hasSum(c.amount, c.unit)
 }
 
 // hasMeans reports whether the amounts to the right of a column are the means of the table above.
 func (p *profile) hasMeans(after int) bool {
-	return p.rows > 1 && p.matchAmounts(after, func(c *columnProfile) bool { return isSameAmount(c.amount, c.sum/float64(p.rows)) }).all
+	return p.matchAmounts(after, func(c *columnProfile) bool {
+		return c.all.count > 1 && math.Abs(c.amount-c.all.sum/float64(p.rows)) < 0.015
+	}).all
+}
+
+// isNumeric reports whether the column has figures and no text above the current row.
+func (c *columnProfile) isNumeric() bool {
+	return c.seen[figureCell] > 0 && c.seen[wordCell]+c.seen[codeCell] == 0
 }
 
 // isOutOfPlace reports whether the current cell is text in a column of figures.
 func (c *columnProfile) isOutOfPlace() bool {
-	return (c.kind == wordCell || c.kind == codeCell) && c.seen[figureCell] > 0 && c.seen[wordCell]+c.seen[codeCell] == 0
+	return (c.kind == wordCell || c.kind == codeCell) && c.isNumeric()
 }
 
 // isVacated reports whether the current cell is the first blank one in its column.

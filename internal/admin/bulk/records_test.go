@@ -148,7 +148,7 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 		{text: clean + "3,\"a\n4,b", wantMessage: "line 4: the quote that opens cell 2"},
 		{text: clean + "3,\"a\"b", wantMessage: "after its closing quote"},
 		{text: clean + strings.Repeat(",", maxColumns), wantMessage: "more than 16384 cells"},
-		{text: "id,n\na,2\nTotal,2\n", wantMessage: "--last-line 2 skips it"},
+		{text: "id,n\na,2\nb,1\nTotal,3\n", wantMessage: "--last-line 3 skips it"},
 		{text: clean + byteOrderMark + clean, wantMessage: "line 4 repeats the header"},
 		{text: "id,a\n,kg\n1,2", wantMessage: `line 2: the key needs the field "id", which is empty`},
 		{text: "```csv\n" + clean + "```", wantMessage: "code fence"},

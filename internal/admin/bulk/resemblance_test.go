@@ -20,14 +20,20 @@ func TestResemblanceIsANote(t *testing.T) {
 	}{
 		{"id,name\nen,English\nid,Indonesian\nit,Italian\n", header + "3", 3, 0},
 		{"id\nen\nid\nit\n", header + "3", 3, 0},
-		{clean + "id,town\n3,x\n", header + "4", 4, 0},
+		{"email\na@x.com\nb@x.comemail\nc@x.com\n", header + "3", 3, 0},
+		{clean + "\nref,who\n7,x\n", header + "5", 4, 0},
+		{"name,score\nann,10\nbob,12\n\ncarl,absent\ndan,14\n", header + "5", 4, 0},
+		{"name,val\nport,80\nretries,3\n\nhost,localhost\ntimeout,30\n", header + "5", 4, 0},
+		{"name,val\nhost,a\nmode,b\n\nuser,ann\nport,80\n", header + "5", 4, 0},
+		{"id,qty,price\na,1,5\nb,2,6\n\nc,sold,free\nd,4,9\n", header + "5", 4, 0},
+		{"id,name\nen,English\nde,German\n\nid,Indonesian\nit,Italian\n", header + "5", 4, 0},
+		{"name,val\nversion,2\nname,shop\nport,80\n", header + "3", 3, 0},
+		{"id,speakers\nen,1500\nit,68\nid,unknown\n", header + "4", 3, 0},
 		{"id,mass\n1,5\ndate,kg\n", header + "3", 2, 0},
 		{"id,2026-04-01\na,5\n", "resembles a label and its value", 1, 0},
 		{"id,2026-04-01\nen,yes\nid,no\n", header + "3", 2, 0},
-		{"id,errors\nweb,0\ndb,1\ncache,0\nqueue,1\n", summary + "5", 4, 0},
+		{"id,errors\nweb,0\ndb,1\ncache,0\nqueue,1\n", "", 4, 0},
 		{"id,price\nbasic,10\nplus,20\npro,30\nteam,60\n", summary + "5", 4, 0},
-		{"id,n\na,1\nb,2\nTotal,99\n", summary + "4", 3, 0},
-		{"id,n,m\na,1,1\nb,2,1\nTotal,3,7\n", summary + "4", 3, 0},
 		{"id,n\nSubtotal:,4\na,1\nb,2\n", summary + "2", 3, 0},
 		{"id,n\na,1\nb,2\nAverage,7\n", summary + "4", 3, 0},
 		{"id,item,n\n1,a,10\n2,b,20\n3,Colgate Total,30\n", summary + "4", 3, 0},
@@ -53,8 +59,51 @@ func TestResemblanceIsANote(t *testing.T) {
 	}
 }
 
+// In these tables, / separates rows. A row that starts with ! is a total, which Totals: Drop skips.
+func TestTotalsNeedEvidence(t *testing.T) {
+	for needsFlag, tables := range map[bool][]string{
+		false: {
+			"Anna,0/Ben,0/Suma,0/Tom,2", "Anna,0/Ben,0/Suma,0/Tom,2/Total,2", "card,0/cash,0/total,0",
+			"failed,0/skipped,0/total_retries,0/passed,9", "failed,1/skipped,2/total_retries,3",
+			"Total Recall,2/Tron,1/Up,1", "Alien,7/Tron,1/Up,1/Total Recall,2", "Alien,1979/Total Recall,1990",
+			"a,5/b,7/Record count,2", "Shell,1/Total,1", "Shell,1/Total,1/Esso,3", "Esso,100/Aral,1/Total,100", "Esso,US,1/Total,France,4",
+			"Shell,1,10.5/BP,2,20.1/Total Energies,3,7.7/Esso,9,1.0", "Esso,1/Total,4/Average,2/Aral,5",
+			"a,1/b,2/!Total,99", "web,120/app,80/!Grand Total,150", "a,5//!Total,5", "a,x,5/!Total,,5", "a,Ann/b,Bob/!Total,2",
+			"a,10/b,5/!Total,=SUM(B2:B3)", "a,10/b,5/!Subtotal,20/!Total,24/!Page 1 of 1,",
+		},
+		true: {
+			"Poor,10/Good,30/Average,20/Great,5/!Total,65", "a,2,5.00,10.00/b,1,7.00,7.00/!Total,3,5.67,17.00",
+			"a,2,5.00,10.00/b,1,7.00,7.00/!West total,3,5.67,17.00/c,1,1,1", "a,1,1/b,2,1/!Total,3,7",
+			"a,10,33%/b,10,33%/c,10,33%/!Total,30,100%", "a,33%/b,33%/c,33%/!Total,100%", "a,10/b,20/c,31/!Total,60",
+			"Mon,7:30/Tue,8:45/!Total,16:15", "Opening balance,100/a,5/b,7/!Total,12", "a,9/b,−4/!Total,5",
+			"a,1e3/b,2.5E-1/!Total,1000.25", "a,１２/b,3/!Total,15", "a,1/b,/c,NA/d,2/!Total,3", "a,1,4/b,2,5/!Total,3,",
+			"a,1,0/b,2,7/!Total West,3,7/c,4,1/!Total East,4,1/!Grand total,7,8",
+		},
+	} {
+		for _, table := range tables {
+			rows := strings.Split(table, "/")
+			text := "id,n,o,p"[:2+2*strings.Count(rows[0], ",")] + "\n" + strings.ReplaceAll(strings.Join(rows, "\n"), "!", "")
+			var notes string
+			_, err := readKeys(text, "{id}", ReadOptions{Note: func(text string) { notes += text }})
+			if (err != nil) != needsFlag || !strings.Contains(notes+fmt.Sprint(err), "totals") {
+				t.Errorf("%s: notes %q, error %v", table, notes, err)
+			}
+			var want []string
+			for _, r := range rows {
+				if key, _, _ := strings.Cut(r, ","); key != "" && key[0] != '!' {
+					want = append(want, key)
+				}
+			}
+			if keys, err := readKeys(text, "{id}", ReadOptions{Totals: Drop}); err != nil || keys != strings.Join(want, " ") {
+				t.Errorf("%s without totals: keys %q, error %v", table, keys, err)
+			}
+		}
+	}
+}
+
 // randomTable returns a header and rows that invite wrong guesses. No row of several cells repeats
-// the whole header, and no row with the label of a total has a sum.
+// the whole header, a row without figures repeats no name in place below figures, no row with the
+// label of a total has a sum, and the last row has no such label.
 func randomTable(random *rand.Rand) [][]string {
 	pick := func(from []string) string { return from[random.IntN(len(from))] }
 	names := []string{"name", "total", "date", "price", "color", "2026", "Order no"}
@@ -75,14 +124,21 @@ func randomTable(random *rand.Rand) [][]string {
 		for i := range cells {
 			cells[i] = pick(columns[i])
 		}
+		if len(names) > 1 && (row{cells: cells}).hasNames(names) {
+			cells[0] = "other"
+		}
+		isFigure := func(cell string) bool { return kindOf(cell) == figureCell }
+		for i, cell := range cells {
+			if len(table) == size-1 && isClosingRow(row{cells: []string{cell}}) ||
+				sameName(cell, names[i]) && !slices.ContainsFunc(cells, isFigure) && slices.ContainsFunc(slices.Concat(table[1:]...), isFigure) {
+				cells[i] = "other"
+			}
+		}
 		hasLabel := slices.ContainsFunc(cells, func(cell string) bool { return slices.Contains(labels, cell) })
 		for i, cell := range cells {
 			if hasLabel && strings.ContainsAny(cell, "0123456789") { // no other cells add up to this power of two
 				cells[i] = strconv.Itoa(1 << (20 + len(table)))
 			}
-		}
-		if len(names) > 1 && (row{cells: cells}).hasNames(names) {
-			cells[0] = "other"
 		}
 		table = append(table, cells)
 	}

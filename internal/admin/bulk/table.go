@@ -23,6 +23,8 @@ type table struct {
 	top      row   // the first row, if it is labeled as a total
 	topLabel int   // the column of that label
 
+	hasSubtotals bool // a row of totals was skipped
+
 	skippedHeaders, skippedTotals tally
 	likeHeaders, likeSummaries    tally // imported rows
 }
@@ -76,7 +78,7 @@ func (t *table) readRow(next row) error {
 	}
 	t.profile.measure(next)
 	if !kept {
-		if t.header.isGluedTo(next) {
+		if t.header.isGluedTo(next) || t.RepeatedHeaders == Drop && t.header.isSuffixOf(next) {
 			return t.gluedError(next)
 		}
 		switch found, kind := t.classifySummary(next); {

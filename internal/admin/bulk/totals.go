@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -28,6 +29,8 @@ const (
 	proof                // a label and the sum: Totals must decide
 )
 
+const totalsRow = "a row of totals"
+
 // classifySummary returns the evidence that the current row is a summary, and what kind it is.
 func (t *table) classifySummary(r row) (evidence, string) {
 	if r.line == t.LastLine && t.Totals == Undecided { // the user named it as the last row
@@ -39,7 +42,7 @@ func (t *table) classifySummary(r row) (evidence, string) {
 	if e := t.footerEvidence(r); e != noEvidence {
 		return e, "a footer"
 	}
-	return t.totalEvidence(r), "a row of totals"
+	return t.totalEvidence(r), totalsRow
 }
 
 // isRule reports whether r is a line of dashes, such as sqlcmd and Markdown put below a header.
@@ -63,9 +66,9 @@ func (t *table) totalEvidence(r row) evidence {
 	for lead < len(p.columns)-1 && p.columns[lead].kind != figureCell && r.cell(lead) == t.before.cell(lead) {
 		lead++
 	}
-	sums, found, leads := p.matchSums(lead), noEvidence, true
+	sums, found, leads := p.matchAmounts(lead, (*columnProfile).isSum), noEvidence, true
 	switch c := &p.columns[lead]; {
-	case !sums.all || p.rows < 2:
+	case !sums.all:
 	case c.isVacated(), c.isOutOfPlace() && sums.significant:
 		found = likelihood
 	case c.kind == wordCell && t.window.isAtEnd():
@@ -74,7 +77,7 @@ func (t *table) totalEvidence(r row) evidence {
 	for i := lead; i < len(p.columns); i++ {
 		kind := p.columns[i].kind
 		if kind == wordCell || kind == codeCell {
-			if found = max(found, t.labelEvidence(r, i, leads)); !sums.some {
+			if found = max(found, t.labelEvidence(r, i, leads)); !sums.some && !r.apart && !t.window.isAtEnd() {
 				break // most rows end here, which keeps wide tables fast
 			}
 		}
@@ -90,24 +93,53 @@ func (t *table) labelEvidence(r row, column int, leads bool) evidence {
 	if kind == noLabel {
 		return noEvidence
 	}
-	sums := p.matchSums(column)
-	isSum := sums.all || leads && sums.significant
+	sums := p.matchAmounts(column, func(c *columnProfile) bool {
+		return c.isSum() || kind == totalLabel && c.rest.hasSum(c.amount, c.unit)
+	})
 	switch {
-	case kind == meanLabel:
-		if leads && p.hasMeans(column) {
-			return likelihood
-		}
-	case p.rows == 0:
-		if leads {
-			t.top, t.topLabel = r, column
-		}
-	case isSum && (kind == totalLabel || leads && p.rows > 1):
+	case kind == totalLabel && (sums.most || leads && sums.some), kind == partialLabel && leads && (sums.most || sums.significant):
 		return proof
+	case !leads:
+		if kind != totalLabel && !sums.some {
+			return noEvidence
+		}
+	case kind == totalLabel && p.rows == 0:
+		t.top, t.topLabel = r, column
+	case kind == meanLabel && p.hasMeans(column) && t.window.isAtEnd(),
+		kind >= partialLabel && t.closesGroup(column),
+		(kind == totalLabel && t.standsOut(r, column) || kind == partialLabel && sums.some) && t.window.hasOnly(isClosingRow):
+		return likelihood
 	}
-	if kind == totalLabel || leads || isSum {
-		return resemblance
+	return resemblance
+}
+
+// closesGroup reports whether the current row repeats the amounts of the only row since a subtotal.
+func (t *table) closesGroup(after int) bool {
+	return t.hasSubtotals && t.profile.matchAmounts(after, func(c *columnProfile) bool {
+		return c.group.count == 1 && c.amount == c.group.sum
+	}).all
+}
+
+// standsOut reports whether more than its label distinguishes the current row from the records: it
+// is set apart, or has a blank cell, a formula or the largest amount. A row with words of its own to
+// the right of the label does not stand out.
+func (t *table) standsOut(r row, label int) bool {
+	found := r.apart
+	for i := range t.profile.columns {
+		c := &t.profile.columns[i]
+		if i > label && c.kind == wordCell && r.cells[i] != t.before.cell(i) && !isPlaceholder(r.cells[i]) {
+			return false
+		}
+		found = found || c.isVacated() || math.Abs(c.amount) > c.all.largest || c.isOutOfPlace() && (i == label || r.cells[i][0] == '=')
 	}
-	return noEvidence
+	return found
+}
+
+// isClosingRow reports whether r, judged by its text, can follow the total at the end of a table.
+func isClosingRow(r row) bool {
+	text := r.cells[max(slices.IndexFunc(r.cells, isFilled), 0)]
+	kind := labelOf(text)
+	return kind == totalLabel || kind == meanLabel || isRule(r) || trailer.MatchString(text) || remark.MatchString(text)
 }
 
 // footerEvidence returns the evidence that r is a row count, a footnote or a comment.
@@ -133,6 +165,7 @@ func (t *table) skipSummary(r row, kind string) error {
 	switch {
 	case t.Totals == Drop:
 		t.skippedTotals.add(r.line)
+		t.hasSubtotals = t.hasSubtotals || t.profile.hasFigures && kind == totalsRow
 		t.profile.beginGroup()
 		return nil
 	case t.window.isAtEnd():
@@ -147,12 +180,11 @@ func (t *table) skipSummary(r row, kind string) error {
 // checkTopTotal fails if the first row is labeled as a total and is the sum of the rows below it.
 // The row has been emitted by now, so Totals cannot drop it.
 func (t *table) checkTopTotal() error {
-	if t.top.cells == nil || t.Totals == Keep || t.profile.rows < 3 {
+	if t.top.cells == nil || t.Totals == Keep {
 		return nil
 	}
 	t.profile.measure(t.top)
-	// The sum of the column includes the row itself.
-	if !t.profile.matchAmounts(t.topLabel, func(c *columnProfile) bool { return isSameAmount(2*c.amount, c.sum) }).all {
+	if !t.profile.matchAmounts(t.topLabel, func(c *columnProfile) bool { return c.rest.hasSum(c.amount, c.unit) }).some {
 		return nil
 	}
 	return fmt.Errorf("line %d looks like the total of the rows below it: %s; --skip-lines %s skips it, "+

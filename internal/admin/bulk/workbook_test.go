@@ -136,7 +136,7 @@ func TestWorkbookLayout(t *testing.T) {
 		{book: testBook{rows: first, after: `<mergeCells><mergeCell ref="B2:B3"/></mergeCells>`}, want: one, message: "B2:B3"},
 		{book: testBook{rows: first + formula}, o: ReadOptions{LastLine: 2}, want: one},
 		{book: testBook{rows: formula + first}, o: ReadOptions{SkipLines: Lines{{2, 2}}}, want: one},
-		{book: testBook{rows: textRow("1", "5") + textRow("Total", "5")}, message: "line 3"},
+		{book: testBook{rows: textRow("1", "5") + textRow("2", "1") + textRow("Total", "6")}, message: "line 4"},
 		{book: testBook{rows: first + `<row r="1048576"><c r="XFD1048576"><v>1</v></c></row>`}, message: "line 1048576"},
 		{book: testBook{rows: first + `<row r="2"/>`}, message: "out of order"},
 		{book: testBook{}.withCell(`<c r="A2"><v>2</v></c>`), message: "out of place"},

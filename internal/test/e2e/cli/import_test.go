@@ -73,14 +73,14 @@ func TestImportConflicts(t *testing.T) {
 
 func TestImportAmbiguousFiles(t *testing.T) {
 	d := e2e.NewWorkspace(t)
-	d.WantOutput(`printf 'id,n\n=1+1,2\nTotal,2\nid,n\nb,3\n' > a.csv; ! scribe import a.csv --key '{id}'`,
-		"nothing was written: a.csv: line 3", "--totals skip", "--totals keep")
+	d.WantOutput(`printf 'id,n\n=1+1,2\nc,1\nTotal,3\nid,n\nb,3\n' > a.csv; ! scribe import a.csv --key '{id}'`,
+		"nothing was written: a.csv: line 4", "--totals skip", "--totals keep")
 	d.WantOutput("mkdir -p site/.git; echo x | tee site/{a,.env,.git/HEAD}; ! scribe import site", "--secrets skip")
 	d.WantPuts(0)
-	d.WantOutput("scribe import a.csv --key '{id}' --totals skip --repeated-headers skip", "2 added", "line 3", "line 4")
+	d.WantOutput("scribe import a.csv --key '{id}' --totals skip --repeated-headers skip", "3 added", "line 4", "line 5")
 	d.WantOutput("scribe export -o b.csv; scribe import b.csv --key '{id}' --dry-run", "1 added", "line 2", "--formula-escapes remove")
-	d.WantOutput("scribe import b.csv --key '{id}' --formula-escapes remove", "2 unchanged")
-	d.WantOutput(`printf 'id,n\nen,1\nid,none\nTotal,7\n' | scribe import - --key 'plain/{id}' --totals skip`,
+	d.WantOutput("scribe import b.csv --key '{id}' --formula-escapes remove", "3 unchanged")
+	d.WantOutput(`printf 'id,n\nen,1\nid,none\nTotal,1\n' | scribe import - --key 'plain/{id}' --totals skip`,
 		"3 added", "resemble headers: line 3", "resemble totals, footers or rules: line 4")
 	d.WantOutput("scribe import site --secrets skip", "1 added", `skipped ".git"`, `credentials: ".env"`)
 }
