@@ -27,7 +27,8 @@ and SCRIBE_ERASURE_DIR. For a backup, the master key is enough.`
 
 // withArchive opens an archive and calls do with a client for it. The client uses HTTP over an
 // in-memory pipe, so the responses and the client's checks are the same as with a server.
-func withArchive(ctx context.Context, store objstore.Store, keys *wiring.KeyStore, do func(*client.Client) error) error {
+func (env *environment) withArchive(ctx context.Context, store objstore.Store, keys *wiring.KeyStore,
+	do func(*client.Client) error) error {
 	a, err := readonly.Open(ctx, store, readonly.Options{Interval: -1, Open: true, KeyStore: keys.Options()})
 	if err != nil {
 		return err
@@ -36,7 +37,7 @@ func withArchive(ctx context.Context, store objstore.Store, keys *wiring.KeyStor
 	server := httpserver.ServePipes(httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).Server())
 	defer server.Stop(0)
 	c, err := client.New([]string{"http://archive"}, client.Options{Name: store.Name(), Rounds: 1,
-		HTTPClient: &http.Client{Transport: server}})
+		HTTPClient: &http.Client{Transport: server}, Hint: env.newHintPrinter()})
 	if err != nil {
 		return err
 	}

@@ -226,10 +226,8 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	}
 	o.Measure = true
 	o.Regions = strings.Fields(strings.ReplaceAll(cmp.Or(cn.preferRegions, cn.connectionEnv(preferEnv)), ",", " "))
-	var warned, hinted sync.Once
-	o.Hint = func(text string) {
-		hinted.Do(func() { fmt.Fprintf(cn.env.stderr, "scribe: hint: %s\n", humanize.Line(text)) })
-	}
+	o.Hint = cn.env.newHintPrinter()
+	var warned sync.Once
 	o.Ignored = func(names string) {
 		warned.Do(func() {
 			fmt.Fprintf(cn.env.stderr, "scribe: warning: the server does not support %s and ignored it\n", humanize.Line(names))
@@ -271,4 +269,12 @@ func (cn *connector) selectLogin(r *target) (l savedLogin, err error) {
 		err = &usageError{"--endpoint or " + endpointEnv + " names a node that the context " + name + " does not include; use only one of the two"}
 	}
 	return l, err
+}
+
+// newHintPrinter returns a function for client.Options.Hint that prints only the first hint.
+func (env *environment) newHintPrinter() func(text string) {
+	var once sync.Once
+	return func(text string) {
+		once.Do(func() { fmt.Fprintf(env.stderr, "scribe: hint: %s\n", humanize.Line(text)) })
+	}
 }

@@ -61,7 +61,7 @@ func (rn *runner) withClientOrArchive(cmd *cobra.Command, body func(ctx context.
 		}
 		keys, err := rn.env.openKeyStore(cmd.Context(), *bucket, store)
 		if err == nil {
-			err = withArchive(cmd.Context(), store, keys, func(c *client.Client) error { return body(cmd.Context(), c, args) })
+			err = rn.env.withArchive(cmd.Context(), store, keys, func(c *client.Client) error { return body(cmd.Context(), c, args) })
 		}
 		return errors.Join(err, objopen.Close(store))
 	}

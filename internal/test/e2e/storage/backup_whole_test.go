@@ -36,6 +36,7 @@ func TestBackupKeysBesideALockedBucket(t *testing.T) {
 	place.RunJSON(t, "backup", place.URL)
 	place.ReaderEnv = append(place.ReaderEnv, master)
 	place.WantExit(t, 0, "of bob", "get", "bob", "--bucket", place.URL)
+	place.WantExit(t, 0, "scribe: hint:", "range", "--where", "n:>1", "--bucket", place.URL)
 	s.Kill()
 
 	keyStore, access := t.TempDir(), slices.DeleteFunc(s3.Environ(), func(variable string) bool {
