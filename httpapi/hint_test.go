@@ -67,6 +67,23 @@ func TestListEmptiedByPlusIsRejected(t *testing.T) {
 	wantDetail(t, r.get("/v1/proof/range?prefix=users/Jane+Doe/"), "Jane%20", "Jane%2B")
 }
 
+func TestBoundWithPlusNeedsAKeyWithASpace(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.model.put("tel/+3312", "{}")
+	r.model.put("tel/#1", "{}")
+	for _, query := range []string{"prefix=tel/&start=tel/+50", "start=tel/+3312%00", "start=tel/+50&end=tel/+60", "start=tel/+50&end="} {
+		for _, route := range []string{"range?", "range?reverse=1&", "proof/range?"} {
+			if got := r.get("/v1/" + route + query); got.status == 400 {
+				t.Errorf("%s%s: %s", route, query, got.body)
+			}
+		}
+	}
+	r.model.put("tel/ 55", "{}")
+	for _, route := range []string{"range?", "range?reverse=1&", "proof/range?"} {
+		wantDetail(t, r.get("/v1/"+route+"start=tel/+50"), "tel/%2050")
+	}
+}
+
 // TestHintsDependOnlyOnTheQuery sends each query to an empty ledger, and to one with entries that
 // match what the sender may have meant.
 func TestHintsDependOnlyOnTheQuery(t *testing.T) {
@@ -174,6 +191,7 @@ func TestHistoryFilters(t *testing.T) {
 		"from_time=" + at(1) + "&to_time=" + at(3):                    "[2 1]",
 		"from_time=" + at(2): "[3 2]", "as_of_time=" + at(1): "[1 0]", "as_of_seq=2": "[2 1 0]", "op=delete": "[3]",
 		"filter=n%3C100&before=2": "[1]", "where=n:100": "[0]",
+		"where=&op=&from_time=&to_time=&as_of_seq=&as_of_time=": "[3 2 1 0]",
 	} {
 		body := ""
 		for cursor := ""; ; {

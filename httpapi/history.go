@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -21,6 +22,10 @@ func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 	if err := c.auth.checkKey(key); err != nil {
 		return err
 	}
+	// Programs send these blank, because history once ignored them.
+	q.params = slices.DeleteFunc(q.params, func(p param) bool {
+		return p.value == "" && slices.Contains([]string{"where", "op", "from_time", "to_time", "as_of_seq", "as_of_time"}, p.name)
+	})
 	p, err := parsePage(c, q, "")
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ func (p param) isAmbiguous() bool {
 }
 
 // withSpaces returns q with a space for each raw + in its ambiguous parameters. It also returns
-// those parameters.
+// those parameters. If one is a lower bound, the result selects only keys that have its first space.
 func (q *query) withSpaces() (spaced query, suspects []param) {
 	spaced = query{params: slices.Clone(q.params), isProbe: true}
 	for i, p := range q.params {
@@ -51,7 +51,25 @@ func (q *query) withSpaces() (spaced query, suspects []param) {
 			suspects, spaced.params[i] = append(suspects, p), param{name: p.name, value: p.withSpaces()}
 		}
 	}
+	for _, p := range suspects {
+		if upper := map[string]string{"start": "end", "from": "to"}[p.name]; upper != "" {
+			// A space sorts before +, so the lower bound now also admits keys without a space there.
+			// Those begin at "!", the successor of a space.
+			head, _, _ := strings.Cut(p.raw, "+")
+			spaced.capBound(upper, param{raw: head}.withSpaces()+"!")
+		}
+	}
 	return spaced, suspects
+}
+
+// capBound reduces the upper bound with the given name to at most limit.
+func (q *query) capBound(name, limit string) {
+	i := slices.IndexFunc(q.params, func(p param) bool { return p.name == name })
+	if i < 0 {
+		q.params = append(q.params, param{name: name, value: limit})
+	} else if bound := &q.params[i].value; *bound == "" || *bound > limit {
+		*bound = limit
+	}
 }
 
 // spellings returns advice that shows the two unambiguous ways to send p.

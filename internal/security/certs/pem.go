@@ -77,8 +77,8 @@ func decodePEM(data string) (blocks []pemBlock, problem string) {
 func (b pemBlock) isPrivateKey() bool { return strings.HasSuffix(b.Type, "PRIVATE KEY") }
 
 // parseCertificates returns the certificates in PEM data. There must be at least one. The data may
-// also hold keys, their parameters and signing requests, but no other type of block, because a user
-// could expect such a block to take effect.
+// also hold other blocks, except for revocation lists and certificates in other forms, which a user
+// would expect to take effect.
 func parseCertificates(part Part, name, data string) (out []*x509.Certificate, err error) {
 	wrong := func(format string, args ...any) error {
 		return &Error{Part: part, File: name, Problem: fmt.Sprintf(format, args...)}
@@ -88,8 +88,7 @@ func parseCertificates(part Part, name, data string) (out []*x509.Certificate, e
 		return nil, wrong("%s", problem)
 	}
 	for _, block := range blocks {
-		if strings.HasSuffix(block.Type, " KEY") || strings.HasSuffix(block.Type, " PARAMETERS") ||
-			strings.HasSuffix(block.Type, "CERTIFICATE REQUEST") {
+		if !strings.HasSuffix(block.Type, "CERTIFICATE") && !strings.HasSuffix(block.Type, "CRL") {
 			continue
 		}
 		if block.Type != "CERTIFICATE" {

@@ -43,6 +43,7 @@ func TestBundlesAreReadCompletely(t *testing.T) {
 		"indented":          a + "  " + strings.ReplaceAll(b, "\n", "\n  "),
 		"with descriptions": "Bag Attributes\nsubject=CN=a\n" + a + "# next\n" + key + b,
 		"with a request":    a + strings.ReplaceAll(b, "CERTIFICATE", "CERTIFICATE REQUEST") + b,
+		"with PKCS7":        a + strings.ReplaceAll(b, "CERTIFICATE", "PKCS7") + b,
 		"with a public key": a + strings.ReplaceAll(key, "PRIVATE", "PUBLIC") + b,
 		"one commented out": a + b + "# " + strings.ReplaceAll(b, "\n", "\n# "),
 	} {

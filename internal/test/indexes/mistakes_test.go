@@ -18,6 +18,8 @@ func TestMistypedIndexRequests(t *testing.T) {
 		c.wantKeys("/v1/index/i?from=New%2BYork", "t/2 t/4 t/3")
 		c.wantKeys("/v1/index/i?from=O+x", "t/2 t/4 t/3")
 		c.wantKeys("/v1/index/i?from=a+b", "t/3")
+		c.want(201, `PUT /v1/kv/t/5 {"home":{"city":"z+1"}}`)
+		c.wantKeys("/v1/index/i?from=z+2", "")
 	})
 	t.Run("value in another parameter", func(t *testing.T) {
 		c := &caller{c.Client, t, c.http, c.secret}
