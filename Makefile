@@ -249,7 +249,7 @@ $(BIN)/minio: internal/tools/minio/go.mod
 .PHONY: e2e
 e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up
 	@mkdir -p $(BIN)
-	$(GO) test $(E2E)/... -p 1 -v -timeout 60m -artifacts -outputdir $(BIN) -kills 30 -operations 100000 -catchup 1024
+	$(GO) test $(E2E)/... -p 1 -v -timeout 60m -artifacts -outputdir $(BIN) -quiet -kills 30 -operations 100000 -catchup 1024
 
 .PHONY: prism
 prism: ## run the contract test through Prism, a proxy that validates against openapi.yaml (needs npm)
