@@ -130,9 +130,7 @@ func httpAddr(id uint64) string { return fmt.Sprintf("node-%d:8001", id) }
 
 // addMachine adds a machine without opening its node.
 func (c *cluster) addMachine(id uint64) *machine {
-	if testing.Short() {
-		c.t.Skip("the short tests are for the race detector, and this cluster runs in one goroutine")
-	}
+	skipIfShort(c.t)
 	m := &machine{id: id, fsys: vfs.NewMem(), suspended: make(map[string]bool), opts: Options{Dir: "data", NodeID: id, RaftAddr: raftAddr(id), HTTPAddr: httpAddr(id), Manual: true,
 		WAL:    wal.Options{FileBytes: 64 << 10},
 		Ledger: ledger.Options{SealBytes: 16 << 10, BlockCacheBytes: 1 << 20}}}
@@ -443,4 +441,11 @@ func (c *cluster) awaitEqualLedgers() {
 		}
 		return true
 	})
+}
+
+// skipIfShort skips a test whose nodes run in one goroutine.
+func skipIfShort(t testing.TB) {
+	if testing.Short() {
+		t.Skip("the short tests are for the race detector, and this test runs in one goroutine")
+	}
 }

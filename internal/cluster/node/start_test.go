@@ -13,6 +13,7 @@ import (
 // first writes, and the starts after such a crash. It must always start, with all acknowledged
 // writes.
 func TestCrashAtEveryStepOfStart(t *testing.T) {
+	skipIfShort(t)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	keeps := []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom, vfs.KeepRandom}
 	// run starts a node, writes and seals, and returns an image of the disk before each operation.

@@ -121,6 +121,7 @@ func (n *Node) hasQueuedObjectRecord() bool {
 // No file may be evicted too early. In the end, the segment must have exactly one object, which all
 // nodes have recorded and use, with no data lost and nothing left over.
 func TestTierSteps(t *testing.T) {
+	skipIfShort(t)
 	var seen []string
 	for _, what := range []string{"nothing", "power cut", "end of the process", "another leader"} {
 		for _, step := range tierSteps {
