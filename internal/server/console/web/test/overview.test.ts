@@ -14,7 +14,9 @@ test("an empty ledger shows commands that work, and polling stops in a hidden ta
 
   const [write, read, verify] = await card.locator("code").allInnerTexts();
   const shell = (command: string) =>
-    run("sh", ["-c", command], { env: { AWS_EC2_METADATA_DISABLED: "true", PATH: process.env.PATH } });
+    run("sh", ["-c", command], {
+      env: { AWS_EC2_METADATA_DISABLED: "true", PATH: process.env.PATH },
+    });
   await shell(write);
   expect((await shell(read)).stdout).toBe("hello, ledger");
   await ledger.scribe(...verify.split(" ").slice(1));
