@@ -21,6 +21,9 @@ type IndexDefinition struct {
 	Name   string
 	Prefix string // empty for all keys
 	Fields []IndexField
+	// Clear has the paths of the leading fields that are also indexed for encrypted values. Their
+	// values are stored unencrypted, and outlive an erasure.
+	Clear []string
 }
 
 // An Index is a definition and its state.
@@ -28,7 +31,10 @@ type Index struct {
 	IndexDefinition
 	ID       uint32  // never reused in a ledger
 	Ready    bool    // the existing documents are indexed, so the index answers queries
-	Progress float64 // from 0 to 1
+	Progress float64 // from 0 to 1, of the build or the rebuild
+	// Supplement is "ready" if the index accounts for every document, "building" until then, and empty
+	// if the index needs [Client.RebuildIndex].
+	Supplement string
 	// Counts is nil for an access key with prefixes.
 	Counts *IndexCounts
 }
@@ -37,30 +43,32 @@ type Index struct {
 type IndexCounts struct {
 	Documents uint64 `json:"documents"` // versions that have rows
 	Rows      uint64 `json:"rows"`
-	// Skipped counts the versions that have no row, by cause.
+	// Skipped counts the versions that have no ordinary row, by cause. A supplement accounts for them.
 	Skipped struct {
 		NotJSON      uint64 `json:"not_json"`
 		MissingField uint64 `json:"missing_field"`
 		WrongType    uint64 `json:"wrong_type"`
 		TooLong      uint64 `json:"too_long"`
-		Encrypted    uint64 `json:"encrypted"` // values with a subject are never indexed
+		Encrypted    uint64 `json:"encrypted"`
 	} `json:"skipped"`
 }
 
 // wireIndex is an index in the HTTP API. A request has only the definition.
 type wireIndex struct {
-	Name      string       `json:"name"`
-	ID        uint32       `json:"id,omitempty"`
-	Prefix    *string      `json:"prefix,omitempty"`
-	PrefixB64 []byte       `json:"prefix_b64,omitempty"`
-	Fields    []IndexField `json:"fields"`
-	State     string       `json:"state,omitempty"`
-	Progress  *float64     `json:"progress,omitempty"`
+	Name       string       `json:"name"`
+	ID         uint32       `json:"id,omitempty"`
+	Prefix     *string      `json:"prefix,omitempty"`
+	PrefixB64  []byte       `json:"prefix_b64,omitempty"`
+	Fields     []IndexField `json:"fields"`
+	State      string       `json:"state,omitempty"`
+	Progress   *float64     `json:"progress,omitempty"`
+	Clear      []string     `json:"clear,omitempty"`
+	Supplement string       `json:"supplement,omitempty"`
 	*IndexCounts
 }
 
 func (d *IndexDefinition) toWire() wireIndex {
-	w := wireIndex{Name: d.Name, Prefix: &d.Prefix, Fields: append([]IndexField{}, d.Fields...)}
+	w := wireIndex{Name: d.Name, Prefix: &d.Prefix, Fields: append([]IndexField{}, d.Fields...), Clear: d.Clear}
 	if !utf8.ValidString(d.Prefix) {
 		w.Prefix, w.PrefixB64 = nil, []byte(d.Prefix)
 	}
@@ -71,7 +79,7 @@ func (d *IndexDefinition) toWire() wireIndex {
 func (x Index) MarshalJSON() ([]byte, error) {
 	w := x.toWire()
 	w.ID, w.State, w.Progress, w.IndexCounts = x.ID, "building", &x.Progress, x.Counts
-	if x.Ready {
+	if w.Supplement = x.Supplement; x.Ready {
 		w.State = "ready"
 	}
 	return json.Marshal(w)
@@ -88,6 +96,7 @@ func (x *Index) UnmarshalJSON(b []byte) error {
 		x.Prefix = string(w.PrefixB64)
 	}
 	x.Name, x.Fields, x.ID, x.Ready, x.Counts = w.Name, w.Fields, w.ID, w.State == "ready", w.IndexCounts
+	x.Clear, x.Supplement = w.Clear, w.Supplement
 	return nil
 }
 
@@ -113,12 +122,26 @@ func (c *Client) AddIndex(ctx context.Context, d IndexDefinition) (Index, error)
 	return out, err
 }
 
+// RebuildIndex makes an index account for every document, and adds fields to its
+// IndexDefinition.Clear. It does nothing if that is not necessary. The index keeps answering while the
+// ledger rebuilds it; see [Client.AwaitIndex]. It requires feature level 6.
+func (c *Client) RebuildIndex(ctx context.Context, name string, clear ...string) (Index, error) {
+	var out Index
+	request := struct {
+		Name    string   `json:"name"`
+		Rebuild bool     `json:"rebuild"`
+		Clear   []string `json:"clear,omitempty"`
+	}{name, true, clear}
+	err := c.changeJSON(ctx, http.MethodPost, indexesPath, request, &out)
+	return out, err
+}
+
 // indexPollInterval is the longest pause of AwaitIndex.
 const indexPollInterval = 500 * time.Millisecond
 
-// AwaitIndex returns the named index once it is ready. It fails with CodeIndexNotFound if there is
-// no such index. While it waits, it calls progress after each poll, unless progress is nil. The
-// pause between polls grows to half a second.
+// AwaitIndex returns the named index once it is ready and no rebuild is in progress. It fails with
+// CodeIndexNotFound if there is no such index. While it waits, it calls progress after each poll,
+// unless progress is nil. The pause between polls grows to half a second.
 func (c *Client) AwaitIndex(ctx context.Context, name string, progress func(Index)) (Index, error) {
 	for pause := 2 * time.Millisecond; ; pause = min(2*pause, indexPollInterval) {
 		all, err := c.Indexes(ctx)
@@ -129,7 +152,7 @@ func (c *Client) AwaitIndex(ctx context.Context, name string, progress func(Inde
 		switch {
 		case i < 0:
 			return Index{}, &Error{Endpoint: "the ledger", Status: http.StatusNotFound, Code: CodeIndexNotFound, Detail: "no index is named " + name}
-		case all[i].Ready:
+		case all[i].Ready && all[i].Supplement != "building":
 			return all[i], nil
 		case progress != nil:
 			progress(all[i])

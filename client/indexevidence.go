@@ -30,6 +30,8 @@ type IndexEvidence struct {
 	// before CompleteBefore.
 	Size           uint64
 	CompleteBefore time.Time
+	// Coverage states whether the records are all matching documents.
+	Coverage IndexCoverage
 	// OtherRows has the rows outside the query that the file reveals, with their field values.
 	OtherRows []OtherRow
 }
@@ -38,7 +40,7 @@ type IndexEvidence struct {
 // without that index's definition, and has the zero value.
 type OtherRow struct {
 	Key    string   // of the row's document
-	Values []string // one for each field
+	Values []string // of the leading fields
 }
 
 // makeIndexEvidence implements MakeEvidence for a query.
@@ -100,7 +102,7 @@ func (s *indexStatement) toAttestation() (*attestation, error) {
 // describe sets the fields of s.file.
 func (s *indexStatement) describe() {
 	c := &s.claim
-	answer := &IndexEvidence{Prefix: s.definition.Prefix, Size: c.Size}
+	answer := &IndexEvidence{Prefix: s.definition.Prefix, Size: c.Size, Coverage: s.coverageOf(s.uncovered, c.Size)}
 	for _, f := range s.definition.Fields {
 		answer.Fields = append(answer.Fields, IndexField{Path: f.Path, Type: string(f.Type)})
 	}
@@ -135,11 +137,11 @@ func (s *indexStatement) reveal(r *tlog.Record, answer *IndexEvidence, keys map[
 		return
 	}
 	var other OtherRow
-	if row, ok := s.definition.ParseRow(r.Key); ok {
+	if row, ok := s.definition.ParseRow(r.Key); ok && len(row.Key) > 0 {
 		keys[string(row.Key)] = true
-		other = OtherRow{Key: string(row.Key), Values: s.definition.Values(row.Tuple)}
+		other = OtherRow{Key: string(row.Key), Values: s.definition.Values(&row)}
 	}
-	if index.IsRow(r.Key) && !s.span.Contains(r.Key) {
+	if _, isDeclaration := index.DeclaredIndex(r.Key); index.IsRow(r.Key) && !isDeclaration && !s.isSelectedRow(r.Key) {
 		answer.OtherRows = append(answer.OtherRows, other)
 	}
 }

@@ -21,9 +21,14 @@ type indexStatement struct {
 	whole      index.Span // the rows of the claim
 	span       index.Span // the part of whole that the proof covers
 	segments   []shownLeaves
-	rows       []shownRow  // the shown rows in span, in order
-	matches    []*shownRow // the rows that have a result, in order
+	rows       []*shownRow // the shown rows that span selects, in order
 	records    []EvidenceRecord
+	contents   map[uint64]content // of records, by seq
+
+	supplement      index.Supplement // none unless the proof covers it
+	reach           index.Reach
+	uncovered       []*shownRow // the shown rows in reach.Uncovered
+	hasAllUncovered bool        // the proof omits none of those that matter
 }
 
 // shownLeaves holds the verified leaves of a segment.
@@ -96,17 +101,26 @@ func checkIndexStatement(document string) (*indexStatement, error) {
 	if err := s.setSpan(w.Page != nil); err != nil {
 		return nil, err
 	}
-	if err := s.collectRows(); err != nil {
+	if s.rows, err = s.collectRows(s.span); err != nil {
+		return nil, err
+	}
+	if err := s.checkSupplement(w.Supplement != nil); err != nil {
 		return nil, err
 	}
 	var results []tlog.Record
-	for _, row := range firstOfEachVersion(s.matches, make(map[uint64]bool), true) {
+	for _, row := range firstOfEachVersion(withResults(s.rows), make(map[uint64]bool), true) {
 		results = append(results, *row.result)
 	}
 	if s.records, err = matchRecords(w.Records, results, s.claim.Values); err != nil {
 		return nil, err
 	}
-	return s, checkErasures(nil, s.records, &s.chain.checkpoint)
+	s.contents = make(map[uint64]content, len(s.records))
+	for i, r := range s.records {
+		c, _ := w.Records[i].toContent() // validated by matchRecords
+		c.value = r.Value
+		s.contents[r.Seq] = c
+	}
+	return s, checkErasures(w.Erasures, s.records, &s.chain.checkpoint)
 }
 
 // checkSegments verifies a complete chain and its leaves.
@@ -169,10 +183,11 @@ func (s *indexStatement) checkDefinition(value []byte) error {
 // setSpan determines the rows that the proof must cover.
 func (s *indexStatement) setSpan(isPage bool) (err error) {
 	c := &s.claim
-	if s.whole, err = s.definition.PortableSpan(index.Query{Eq: c.Eq, From: c.From, To: c.To}); err != nil {
+	q := index.Query{Eq: c.Eq, From: c.From, To: c.To}
+	if s.whole, err = s.definition.PortableSpan(q); err != nil {
 		return invalidProof("claim", "%w", err)
 	}
-	if s.span = s.whole; !isPage {
+	if s.span, s.reach = s.whole, s.definition.Reach(q); !isPage {
 		return nil
 	}
 	s.span = index.Span{Start: c.PageStart, End: c.PageEnd}

@@ -12,80 +12,104 @@ import (
 // A shownRow is a proven row in the span of an index query.
 type shownRow struct {
 	index.Row
-	key []byte
+	position []byte // see index.Position
 	// gapEnd, if not 0, indicates that the segment omits rows of the same group after this one. They
 	// have a Seq below gapEnd.
 	gapEnd uint64
 	result *tlog.Record // the version that the row names, if that is a result
 }
 
-// collectRows verifies that the segments omit no row that matters, and finds the results.
-func (s *indexStatement) collectRows() error {
-	if bytes.Compare(s.span.Start, s.span.End) >= 0 {
-		return nil
+// collectRows verifies that the segments omit no row of a span that matters. It returns the shown
+// rows in order, with their results.
+func (s *indexStatement) collectRows(span index.Span) (rows []*shownRow, err error) {
+	if bytes.Compare(span.Start, span.End) >= 0 {
+		return nil, nil
 	}
 	for i := range s.segments {
-		if err := s.appendRows(&s.segments[i]); err != nil {
-			return err
+		if rows, err = s.appendRows(rows, &s.segments[i], span); err != nil {
+			return nil, err
 		}
 	}
-	slices.SortFunc(s.rows, func(a, b shownRow) int { return bytes.Compare(a.key, b.key) })
-	resolve := s.resolveCurrent
+	slices.SortFunc(rows, func(a, b *shownRow) int { return bytes.Compare(a.position, b.position) })
+	for _, row := range rows {
+		if err := s.resolve(row); err != nil {
+			return nil, err
+		}
+	}
+	return rows, nil
+}
+
+// resolve sets the result of a row, if it has one.
+func (s *indexStatement) resolve(row *shownRow) error {
+	if row.Seq >= s.claim.Size || len(row.Key) == 0 { // The same holds for the rows in its gap.
+		return nil
+	}
+	find := s.resolveCurrent
 	if s.claim.History {
-		resolve = s.resolveVersion
+		find = s.resolveVersion
 	}
-	for i := range s.rows {
-		row := &s.rows[i]
-		if row.Seq >= s.claim.Size { // so are the rows in its gap
-			continue
-		}
-		version, err := resolve(row)
-		switch {
-		case err != nil:
-			return err
-		case version.Seq != row.Seq:
-		case version.Op != tlog.OpPut:
-			return invalidProof("row", "a row names entry %d, which is not a put", row.Seq)
-		case erasure.IsEnvelope(version.ContentType):
-			return invalidProof("row", "a row names entry %d, whose value is encrypted", row.Seq)
-		default:
-			row.result, s.matches = version, append(s.matches, row)
-		}
+	version, err := find(row)
+	switch {
+	case err != nil:
+		return err
+	case version.Seq != row.Seq:
+	case version.Op != tlog.OpPut:
+		return invalidProof("row", "a row names entry %d, which is not a put", row.Seq)
+	case erasure.IsEnvelope(version.ContentType) != row.IsEncrypted:
+		return invalidProof("row", "a row and entry %d disagree on whether its value is encrypted", row.Seq)
+	default:
+		row.result = version
 	}
 	return nil
 }
 
-// appendRows appends the rows that a segment shows in the span, and verifies its gaps.
-func (s *indexStatement) appendRows(g *shownLeaves) error {
+// withResults returns the rows that have a result.
+func withResults(rows []*shownRow) []*shownRow {
+	return slices.DeleteFunc(slices.Clone(rows), func(row *shownRow) bool { return row.result == nil })
+}
+
+// rowIn returns the row that r states, or nil unless r is a valid row in span.
+func (s *indexStatement) rowIn(span index.Span, r *tlog.Record) *shownRow {
+	if !span.Contains(r.Key) {
+		return nil
+	}
+	return s.parseRow(r)
+}
+
+// parseRow returns the row that r states, or nil unless r is a row of the index.
+func (s *indexStatement) parseRow(r *tlog.Record) *shownRow {
+	if row, ok := s.definition.ParseRow(r.Key); ok && isIndexPut(r) {
+		return &shownRow{Row: row, position: index.Position(r.Key)}
+	}
+	return nil
+}
+
+// appendRows appends the rows that a segment shows in span, and verifies its gaps.
+func (s *indexStatement) appendRows(rows []*shownRow, g *shownLeaves, span index.Span) ([]*shownRow, error) {
 	var previous *shownRow // the record before records[i], if it is a row in the span
 	for i := 0; i <= len(g.records); i++ {
 		var row *shownRow
-		if i < len(g.records) && g.records[i].Op != tlog.OpSegment && s.span.Contains(g.records[i].Key) {
-			r := &g.records[i]
-			parsed, ok := s.definition.ParseRow(r.Key)
-			if !ok || !isIndexPut(r) {
-				return invalidProof("row", "entry %d is not a row of index %s", r.Seq, s.definition.Name)
+		if i < len(g.records) && g.records[i].Op != tlog.OpSegment && span.Contains(g.records[i].Key) {
+			if row = s.parseRow(&g.records[i]); row == nil {
+				return nil, invalidProof("row", "entry %d is not a row of index %s", g.records[i].Seq, s.definition.Name)
 			}
-			row = &shownRow{Row: parsed, key: r.Key}
+			rows = append(rows, row)
 		}
-		if g.hasGapBefore(i) && s.mayHideRows(g, i) {
-			if previous == nil || row == nil || !bytes.Equal(index.Group(previous.key), index.Group(row.key)) {
-				return invalidProof("leaf", "segment %s may have more rows of the query", g.ID())
+		if g.hasGapBefore(i) && g.mayHide(span, i) {
+			if previous == nil || row == nil || !bytes.Equal(index.Group(previous.position), index.Group(row.position)) {
+				return nil, invalidProof("leaf", "segment %s may have more rows of the query", g.ID())
 			}
 			previous.gapEnd = row.Seq
 		}
-		if previous = nil; row != nil {
-			s.rows = append(s.rows, *row)
-			previous = &s.rows[len(s.rows)-1]
-		}
+		previous = row
 	}
-	return nil
+	return rows, nil
 }
 
-// mayHideRows reports whether leaves omitted just before g.records[i] could have keys in s.span.
-func (s *indexStatement) mayHideRows(g *shownLeaves, i int) bool {
-	isAfterSpan := i > 0 && g.records[i-1].Op != tlog.OpSegment && bytes.Compare(g.records[i-1].Key, s.span.End) >= 0
-	isBeforeSpan := i < len(g.records) && (g.records[i].Op == tlog.OpSegment || bytes.Compare(g.records[i].Key, s.span.Start) <= 0)
+// mayHide reports whether leaves omitted just before g.records[i] could have keys in span.
+func (g *shownLeaves) mayHide(span index.Span, i int) bool {
+	isAfterSpan := i > 0 && g.records[i-1].Op != tlog.OpSegment && bytes.Compare(g.records[i-1].Key, span.End) >= 0
+	isBeforeSpan := i < len(g.records) && (g.records[i].Op == tlog.OpSegment || bytes.Compare(g.records[i].Key, span.Start) <= 0)
 	return !isAfterSpan && !isBeforeSpan
 }
 

@@ -12,6 +12,8 @@ type wireIndexProof struct {
 	Claim      *wireIndexClaim `json:"claim"`
 	Page       *wireIndexPage  `json:"page"`
 	Definition *string         `json:"definition"`
+	Supplement *bool           `json:"supplement"`
+	Erasures   []wireErasure   `json:"erasures"`
 }
 
 type wireIndexClaim struct {
@@ -42,6 +44,8 @@ func decodeIndexProof(document string) (*wireIndexProof, error) {
 		return nil, invalidProof("document", "%w", err)
 	case w.Claim == nil || w.Definition == nil:
 		return nil, invalidProof("document", "a required field is missing: claim or definition")
+	case w.Supplement != nil && !*w.Supplement:
+		return nil, invalidProof("document", "supplement must be omitted unless it is true")
 	}
 	return &w, w.checkFields()
 }

@@ -26,7 +26,16 @@ type QueryOptions struct {
 	PageSize uint64    // entries per request; 0 means 1,000
 	Reverse  bool      // descending order
 	KeysOnly bool      // omit values
+	// OnCoverage, if set, is called before the first result. It learns whether the answer may omit
+	// documents. If a later page weakens that guarantee, it is called again.
+	OnCoverage func(IndexCoverage)
 	Consistency
+}
+
+func (o *QueryOptions) reportCoverage(v IndexCoverage) {
+	if o.OnCoverage != nil {
+		o.OnCoverage(v)
+	}
 }
 
 // Query iterates over the documents that the named index selects, in the order of their field
@@ -34,7 +43,7 @@ type QueryOptions struct {
 // CodeIndexNotFound or CodeIndexBuilding if the index cannot answer.
 //
 // With Options.Verifiers, the client proves each entry, and proves that the index has no other
-// result.
+// result. It also proves the coverage that QueryOptions.OnCoverage receives.
 func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
 	switch {
 	case name == "":
@@ -42,7 +51,7 @@ func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Se
 	case o.AsOfSeq != nil && !o.AsOfTime.IsZero():
 		return failedList(errors.New("client: QueryOptions.AsOfSeq cannot be combined with AsOfTime"))
 	case !c.verifiesReads():
-		return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name, o} })
+		return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name: name, o: o} })
 	case o.Filter.isSet() || o.Prefix != "":
 		f, prefix := c.newLocalFilter(cmp.Or(o.Filter, new(Filter)), unordered, o.Limit, o.KeysOnly), o.Prefix
 		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
@@ -54,6 +63,8 @@ func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Se
 type queryWalk struct {
 	name string
 	o    QueryOptions
+
+	reported *IndexCoverage // nil before the first page
 }
 
 func (w *queryWalk) nextTarget(limit uint64, cursor string) string {
@@ -81,7 +92,14 @@ func (w *queryWalk) nextTarget(limit uint64, cursor string) string {
 	return keyPath("/v1/index/", w.name) + q.String()
 }
 
-func (w *queryWalk) startPage(http.Header) error { return nil }
+func (w *queryWalk) startPage(h http.Header) error {
+	header := h.Get("X-Scribe-Uncovered")
+	if v := parseCoverage(header); w.reported == nil || header != "" && v != *w.reported {
+		w.reported = &v
+		w.o.reportCoverage(v)
+	}
+	return nil
+}
 
 func (w *queryWalk) checkEntry(e *Entry) error {
 	if e.Op != OpPut || !strings.HasPrefix(e.Key, w.o.Prefix) || w.o.AsOfSeq != nil && e.Seq > *w.o.AsOfSeq {

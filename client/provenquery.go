@@ -43,18 +43,23 @@ func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *indexS
 	if err != nil {
 		return nil, x, err
 	}
-	key := index.DefinitionKey(p.want.Index)
-	if slices.ContainsFunc(x.unsealed, func(r tlog.Record) bool { return bytes.Equal(r.Key, key) }) {
+	if slices.ContainsFunc(x.unsealed, s.isRedefinedBy) {
 		// Fetch again without a localRead, so that the server sorts the unsealed entries.
 		x, err = p.c.extendToPin((*localRead)(nil).attachTo(ctx), fetch, span{}, x.asOf, true)
 	}
 	return s, x, err
 }
 
+// isRedefinedBy reports whether r changes the definition or the supplement of the index.
+func (s *indexStatement) isRedefinedBy(r tlog.Record) bool {
+	id, isDeclaration := index.DeclaredIndex(r.Key)
+	return isDeclaration && id == s.definition.ID || bytes.Equal(r.Key, index.DefinitionKey(s.claim.Index))
+}
+
 // readToPin extends an accepted proof with entry bundles, however many that takes. An archive
 // cannot prove its last segment otherwise.
 func (p *queryProver) readToPin(ctx context.Context, s *indexStatement) (extent, error) {
-	x, definitionKey := extent{checkpoint: p.c.Pin(), asOf: s.asOf}, index.DefinitionKey(p.want.Index)
+	x := extent{checkpoint: p.c.Pin(), asOf: s.asOf}
 	for x.asOf < x.checkpoint.Size {
 		end := min(x.asOf+maxRun, x.checkpoint.Size)
 		records, err := p.c.records.provenRecords(ctx, x.checkpoint, x.asOf, end)
@@ -62,7 +67,7 @@ func (p *queryProver) readToPin(ctx context.Context, s *indexStatement) (extent,
 			return x, err
 		}
 		for _, r := range records {
-			if s.definition.Covers(r.Key) || s.whole.Contains(r.Key) || bytes.Equal(r.Key, definitionKey) {
+			if s.definition.Covers(r.Key) || s.whole.Contains(index.Position(r.Key)) || s.isUncoveredRow(r.Key) || s.isRedefinedBy(r) {
 				x.unsealed = append(x.unsealed, r)
 			}
 		}
@@ -82,8 +87,8 @@ func (p *queryProver) fetchAgain(ctx context.Context, s *indexStatement, atLeast
 	if _, err := p.c.acceptCosigned(ctx, next.chain.note); err != nil {
 		return nil, err
 	}
-	if next.definition.ID != s.definition.ID {
-		return nil, fmt.Errorf("%w: index %s was created again during the query; repeat it", ErrUnprovable, p.want.Index)
+	if next.definition.ID != s.definition.ID || s.supplement.Exists && next.supplement != s.supplement {
+		return nil, fmt.Errorf("%w: index %s was created again or rebuilt during the query; repeat it", ErrUnprovable, p.want.Index)
 	}
 	return next, nil
 }
@@ -91,7 +96,8 @@ func (p *queryProver) fetchAgain(ctx context.Context, s *indexStatement, atLeast
 // fetch returns a proof for p.want that covers at least atLeast entries. The caller must still
 // accept its checkpoint.
 func (p *queryProver) fetch(ctx context.Context, atLeast uint64) (*indexStatement, error) {
-	a, err := p.c.do(ctx, &call{method: http.MethodGet, target: p.target(ctx, atLeast), limit: maxEvidenceBytes})
+	a, err := p.c.do(ctx, &call{method: http.MethodGet, target: p.target(ctx, atLeast), limit: maxEvidenceBytes,
+		optional: []string{"supplement"}})
 	if IsCode(err, CodeNoRoute) {
 		return nil, fmt.Errorf("%w: the server is too old for indexes; upgrade it", ErrUnprovable)
 	}
@@ -129,6 +135,7 @@ func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
 	}
 	q.addFlag("history", w.History)
 	q.addFlag("values", w.Values)
+	q.addFlag("supplement", true)
 	q.addFlag("reverse", p.reverse)
 	if p.limit > 0 {
 		q.addUint("limit", p.limit)

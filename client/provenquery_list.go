@@ -22,8 +22,12 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 	if o.AsOfSeq != nil {
 		p.want.Size = *o.AsOfSeq + 1
 	} else if !o.AsOfTime.IsZero() {
-		if p.want.Size, err = p.sizeAt(ctx, &o); err != nil || p.want.Size == 0 {
+		if p.want.Size, err = p.sizeAt(ctx, &o); err != nil {
 			return err
+		}
+		if p.want.Size == 0 {
+			o.reportCoverage(IndexCoverage{Exact: true})
+			return nil
 		}
 	}
 	s, x, err := p.fetchCurrent(ctx)
@@ -33,18 +37,21 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 	p.want.Size = min(x.asOf, cmp.Or(p.want.Size, x.asOf))
 	ctx, proven := withMinEntries(ctx, x.asOf), Proven{Guarantee: Current, AsOf: p.want.Size, Checkpoint: x.checkpoint}
 	seen, count := make(map[uint64]bool), uint64(0)
-	for {
+	for isFirst := true; ; isFirst = false {
 		if s.claim.Size < p.want.Size && s.endsInsideWrite() {
 			if s, err = p.fetchAgain(ctx, s, p.want.Size); err != nil {
 				return err
 			}
 		}
-		rows, values := s.extend(x.unsealed, p.want.Size), s.valuesBySeq()
+		if isFirst {
+			o.reportCoverage(s.coverageOf(s.extend(s.uncovered, s.isUncoveredRow, x.unsealed, p.want.Size), p.want.Size))
+		}
+		rows := withResults(s.extend(s.rows, s.isSelectedRow, x.unsealed, p.want.Size))
 		if o.Reverse {
 			slices.Reverse(rows)
 		}
 		for _, row := range firstOfEachVersion(rows, seen, false) {
-			e, err := p.entryOf(ctx, row.result, values)
+			e, err := p.entryOf(ctx, row.result, s.contents)
 			if err != nil {
 				return err
 			}
@@ -84,10 +91,10 @@ func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error
 }
 
 // entryOf returns the entry of a proven record. It fetches a requested value that the proof lacks.
-func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, values map[uint64][]byte) (*Entry, error) {
-	if value, ok := values[r.Seq]; ok || !p.want.Values {
+func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, contents map[uint64]content) (*Entry, error) {
+	if c, ok := contents[r.Seq]; ok || !p.want.Values {
 		e := entryOf(r)
-		e.Value, e.HasValue = value, p.want.Values
+		e.Value, e.HasValue, e.Subject, e.Salt, e.Erased = c.value, p.want.Values && !c.erased, c.subject, c.salt, c.erased
 		return e, nil
 	}
 	for e, err := range p.c.listEntries(ctx, EntriesOptions{From: r.Seq, Limit: 1}) {
@@ -99,23 +106,17 @@ func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, values map[ui
 	return nil, invalidProof("record", "list omits entry %d", r.Seq)
 }
 
-func (s *indexStatement) valuesBySeq() map[uint64][]byte {
-	values := make(map[uint64][]byte, len(s.records))
-	for i := range s.records {
-		values[s.records[i].Seq] = s.records[i].Value
-	}
-	return values
-}
-
-// endsInsideWrite reports whether the segments end between a row of the span and its document.
+// endsInsideWrite reports whether the segments end between a row of the query and its document.
 // The last row of each group is shown, so the proof cannot hide that.
 func (s *indexStatement) endsInsideWrite() bool {
-	return slices.ContainsFunc(s.rows, func(row shownRow) bool { return row.Seq >= s.asOf })
+	isEarly := func(row *shownRow) bool { return row.Seq >= s.asOf }
+	return slices.ContainsFunc(s.rows, isEarly) || slices.ContainsFunc(s.uncovered, isEarly)
 }
 
-// extend returns the rows that have a result as of size entries, in order. The argument later must
-// hold all versions from s.claim.Size up to size, and s must not end inside a write.
-func (s *indexStatement) extend(later []tlog.Record, size uint64) []*shownRow {
+// extend returns the shown rows and those of later that isWanted accepts, in order and with their
+// results as of size entries. The argument later must hold all versions from s.claim.Size up to size,
+// and s must not end inside a write.
+func (s *indexStatement) extend(shown []*shownRow, isWanted func(key []byte) bool, later []tlog.Record, size uint64) []*shownRow {
 	bySeq, newest := make(map[uint64]*tlog.Record), make(map[string]uint64)
 	var added []*shownRow
 	for i := range later {
@@ -123,18 +124,18 @@ func (s *indexStatement) extend(later []tlog.Record, size uint64) []*shownRow {
 		case r.Seq < s.claim.Size || r.Seq >= size || r.Op == tlog.OpSegment:
 		case !isSystemRecord(r):
 			bySeq[r.Seq], newest[string(r.Key)] = r, r.Seq
-		case s.span.Contains(r.Key):
-			if row, ok := s.definition.ParseRow(r.Key); ok {
-				added = append(added, &shownRow{Row: row, key: r.Key})
+		case isWanted(r.Key):
+			if row := s.parseRow(r); row != nil {
+				added = append(added, row)
 			}
 		}
 	}
-	rows := slices.Clone(s.matches)
 	for _, row := range added {
 		if r := bySeq[row.Seq]; r != nil && r.Op == tlog.OpPut && bytes.Equal(r.Key, row.Key) {
-			row.result, rows = r, append(rows, row)
+			row.result = r
 		}
 	}
-	slices.SortFunc(rows, func(a, b *shownRow) int { return bytes.Compare(a.key, b.key) })
+	rows := slices.Concat(shown, added)
+	slices.SortFunc(rows, func(a, b *shownRow) int { return bytes.Compare(a.position, b.position) })
 	return slices.DeleteFunc(rows, func(row *shownRow) bool { return !s.claim.History && newest[string(row.Key)] > row.Seq })
 }

@@ -303,11 +303,12 @@ func describeFile(f *EvidenceFile) vectorResult {
 	}
 	got := vectorResult{"checkpoint": describeCheckpoint(f.Checkpoint.Checkpoint), "id": f.ID.String(), "records": records,
 		"neighbor_keys_b64": neighbors}
-	if len(encrypted) > 0 {
+	if len(encrypted) > 0 && f.Index == nil {
 		got["encrypted"] = encrypted
 	}
 	if f.Index != nil {
 		got["size"], got["other_rows"] = fmt.Sprint(f.Index.Size), fmt.Sprint(len(f.Index.OtherRows))
+		got["uncovered"] = fmt.Sprint(f.Index.Coverage.Uncovered) + map[bool]string{false: "+"}[f.Index.Coverage.Exact]
 	} else {
 		got["other_records"] = fmt.Sprint(f.OtherRecords)
 	}

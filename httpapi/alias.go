@@ -48,6 +48,8 @@ type (
 	IndexRow         = index.Row
 	IndexSpan        = index.Span
 	IndexState       = index.Index
+	IndexReach       = index.Reach
+	IndexSupplement  = index.Supplement
 	IndexTable       = index.Table
 	IndexTuple       = index.Tuple
 	IndexType        = index.Type

@@ -146,11 +146,12 @@ func (h keysHandler) withBackend(b Backend) keysHandler {
 	return h
 }
 
-// indexHandler lists, adds and drops indexes.
+// indexHandler lists, adds, rebuilds and drops indexes.
 type indexHandler struct {
 	backend interface {
 		IndexManager
 		Indexes() *index.Table
+		NextSeq() uint64
 	}
 }
 

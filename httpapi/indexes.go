@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,6 +21,9 @@ type indexJSON struct {
 	Fields    []indexFieldJSON `json:"fields"`
 	State     string           `json:"state"`
 	Progress  float64          `json:"progress"`
+	// Supplement is the state of the newest supplement, and Clear has its fields.
+	Supplement string   `json:"supplement,omitempty"`
+	Clear      []string `json:"clear,omitempty"`
 	*indexCountsJSON
 }
 
@@ -41,7 +46,10 @@ type indexCountsJSON struct {
 	} `json:"skipped"`
 }
 
-func describeIndex(x *index.Index, withCounts bool) indexJSON {
+// describeIndex describes x. A table can be newer than the readable entries, and an index answers
+// only once the entry that completes it is readable.
+func (h indexHandler) describeIndex(x *index.Index, withCounts bool) indexJSON {
+	size := h.backend.NextSeq()
 	out := indexJSON{Name: x.Name, ID: x.ID, Prefix: &x.Prefix, State: "ready", Progress: 1}
 	if !utf8.ValidString(x.Prefix) {
 		out.Prefix, out.PrefixB64 = nil, []byte(x.Prefix)
@@ -49,8 +57,16 @@ func describeIndex(x *index.Index, withCounts bool) indexJSON {
 	for _, f := range x.Fields {
 		out.Fields = append(out.Fields, indexFieldJSON{f.Path, f.Type})
 	}
-	if !x.Ready {
+	if !x.Ready || x.Completed >= size {
 		out.State, out.Progress = "building", backfillProgress(x)
+	}
+	if x.Pending.Exists || x.Supplement.Exists && x.Declared >= size {
+		out.Supplement, out.Progress = "building", backfillProgress(x)
+	} else if x.Supplement.Exists {
+		out.Supplement = "ready"
+	}
+	for _, f := range x.Fields[:x.NewestSupplement().Clear] {
+		out.Clear = append(out.Clear, f.Path)
 	}
 	if withCounts {
 		out.indexCountsJSON = &indexCountsJSON{Documents: x.Outcomes[index.Indexed], Rows: x.Rows}
@@ -81,7 +97,7 @@ func (h indexHandler) listIndexes(c *call) error {
 	out := []indexJSON{}
 	for _, x := range h.backend.Indexes().All() {
 		if c.auth.canSeeIndex(x.Definition) {
-			out = append(out, describeIndex(&x, !c.auth.hasPrefixes()))
+			out = append(out, h.describeIndex(&x, !c.auth.hasPrefixes()))
 		}
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
@@ -101,14 +117,39 @@ func (h indexHandler) addIndex(c *call) error {
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	if err := h.backend.AddIndex(wait, c.auth.principalName(), d); err != nil {
+	if d.isRebuild {
+		err = h.rebuildIndex(wait, c, &d)
+	} else {
+		err = h.backend.AddIndex(wait, c.auth.principalName(), d.Definition)
+	}
+	if err != nil {
 		return err
 	}
 	x := h.backend.Indexes().Find(d.Name)
 	if x == nil {
 		return &problem{status: http.StatusConflict, code: codeIndexConflict, detail: "the index was added, but another request has dropped it"}
 	}
-	return c.resp.encodeJSON(http.StatusCreated, describeIndex(x, true))
+	return c.resp.encodeJSON(http.StatusCreated, h.describeIndex(x, true))
+}
+
+// rebuildIndex begins a rebuild. If r names no clear fields, the index keeps those that it has.
+func (h indexHandler) rebuildIndex(wait context.Context, c *call, r *indexRequest) error {
+	if err := c.read.awaitConsistency(new(query)); err != nil {
+		return err
+	}
+	x := h.backend.Indexes().Find(r.Name)
+	if x == nil {
+		return indexNotFound(r.Name)
+	}
+	d := *x.Definition
+	if err := d.SetClear(r.clear); err != nil {
+		return badRequest(access.Redact(err.Error()))
+	}
+	d.Clear = cmp.Or(d.Clear, x.NewestSupplement().Clear)
+	if err := h.backend.RebuildIndex(wait, c.auth.principalName(), d); !errors.Is(err, index.ErrNotFound) {
+		return err
+	}
+	return indexNotFound(r.Name)
 }
 
 // dropIndex serves DELETE /v1/admin/indexes/<name>.

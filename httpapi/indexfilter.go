@@ -42,7 +42,7 @@ func findCandidates(c *call, r EntryReader, f *listFilter, start, end []byte, fr
 	for _, x := range r.Indexes().All() {
 		after := access.After(x.Prefix)
 		hasAllKeys := string(start) >= x.Prefix && (after == nil || end != nil && bytes.Compare(end, after) <= 0)
-		if hasAllKeys && x.Completed < size && c.auth.checkSpan([]byte(x.Prefix), after) == nil {
+		if hasAllKeys && max(x.Completed, x.Declared) < size && c.auth.checkSpan([]byte(x.Prefix), after) == nil {
 			if plan, ok := index.NewPlan(&x, f.Fields); ok {
 				plans = append(plans, plan)
 			}
@@ -61,7 +61,7 @@ func findCandidates(c *call, r EntryReader, f *listFilter, start, end []byte, fr
 }
 
 // readCandidates returns the versions that the rows of a plan name. ok is false if there are too
-// many.
+// many, or if a marker lacks its document's key.
 func readCandidates(c *call, r EntryReader, plan index.Plan, size uint64) (versions []feed.Lookup, ok bool, err error) {
 	if err := c.admitScan(); err != nil {
 		return nil, false, err
@@ -74,7 +74,7 @@ func readCandidates(c *call, r EntryReader, plan index.Plan, size uint64) (versi
 	defer rows.Close()
 	for held := 0; rows.Next(); {
 		row, isRow := plan.Index.ParseRow(rows.Entry().Key)
-		if held += len(row.Key); !isRow || len(versions) == maxCandidateRows || held > maxCandidateBytes {
+		if held += len(row.Key); !isRow || len(row.Key) == 0 || len(versions) == maxCandidateRows || held > maxCandidateBytes {
 			return nil, false, nil
 		}
 		versions = append(versions, feed.Lookup{Key: bytes.Clone(row.Key), AsOf: row.Seq})

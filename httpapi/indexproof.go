@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 // An indexProofRequest is one call of /v1/proof/index/<name>.
@@ -51,13 +52,23 @@ func (h proofHandler) proveIndex(c *call) error {
 	if err := c.admitScan(); err != nil {
 		return err
 	}
+	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
+	if err = r.prove(size); errors.Is(err, errErasureUncovered) {
+		r.minCovered = h.backend.NextSeq() - 1
+		c.subjects.expire()
+		err = r.prove(size)
+	}
+	return err
+}
+
+// prove builds and sends a proof of at least size entries.
+func (r *indexProofRequest) prove(size uint64) error {
 	cover := r.cosignedCheckpoint
 	if r.opts.Limit > 0 {
-		cover = c.read.checkpointFor
+		cover = func(seq uint64) (sign.Signed, error) { return r.c.read.checkpointFor(max(seq, r.minCovered)) }
 	}
-	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
-	p, err := h.backend.ProveIndex(r.opts, cover)
-	_, isArchive := h.backend.(Archive)
+	p, err := r.backend.ProveIndex(r.opts, cover)
+	_, isArchive := r.backend.(Archive)
 	switch {
 	case isArchive && errors.Is(err, ledger.ErrUnrecorded):
 		return unprovableInArchive("the index is not ready among its provable entries; query a node")
@@ -113,10 +124,20 @@ func (r *indexProofRequest) setSpan(q *query) error {
 		return badRequest(err.Error())
 	}
 	r.opts.Definition, r.opts.Span = x.Definition, r.whole
+	isWanted, err := q.getBool("supplement")
+	if err != nil {
+		return err
+	}
+	if isWanted && x.Supplement.Exists {
+		r.opts.Reach = new(x.Reach(index.Query{Eq: r.claim.Eq, From: r.claim.From, To: r.claim.To}))
+	}
 	start, _, startErr := q.get("start")
 	end, _, endErr := q.get("end")
 	if err := cmp.Or(startErr, endErr); err != nil || start+end == "" {
 		return err
+	}
+	if r.opts.Reach != nil { // Only the first page counts the uncovered documents.
+		r.opts.Reach.Uncovered = nil
 	}
 	s := &r.opts.Span
 	s.Start, s.End = []byte(cmp.Or(start, string(s.Start))), []byte(cmp.Or(end, string(s.End)))
@@ -127,8 +148,8 @@ func (r *indexProofRequest) setSpan(q *query) error {
 }
 
 // awaitProvable waits until proofs cover the first size entries, the definition, and the requested
-// documents. That also covers the rows, because each row precedes either its document or the
-// definition.
+// documents. That also covers the rows, because each row precedes its document, the
+// definition or the declaration of its supplement.
 func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
 	d := r.opts.Definition
 	start, end := []byte(d.Prefix), access.After(d.Prefix)
@@ -138,10 +159,15 @@ func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
 	if at := r.opts.AtMost; at > 0 && at <= max(size, r.backend.Manifest().TreeSize) {
 		end = start // newer versions need not become provable
 	}
-	key := index.DefinitionKey(d.Name)
 	if err := r.sortForProof(r.c, q, start, end, size); err != nil {
 		return err
 	}
+	if key := index.DeclarationKey(d.ID); r.opts.Reach != nil {
+		if err := r.sortForProof(r.c, q, key, append(bytes.Clone(key), 0), size); err != nil {
+			return err
+		}
+	}
+	key := index.DefinitionKey(d.Name)
 	return r.sortForProof(r.c, q, key, append(bytes.Clone(key), 0), size)
 }
 
@@ -168,5 +194,8 @@ func (r *indexProofRequest) send(p *ledger.IndexProof) error {
 		dst = append(appendBase64(append(dst, `,"end":`...), c.PageEnd), '}')
 	}
 	dst = appendString(append(dst, ",\n"+`"definition":`...), string(r.opts.Definition.Encode(true)))
+	if p.HasSupplement {
+		dst = append(dst, `,"supplement":true`...)
+	}
 	return r.sendDocument(dst, &p.Evidence, c.Values)
 }

@@ -54,17 +54,28 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	if iq.Span, err = q.parseSpan(x.Definition); err != nil {
 		return err
 	}
+	values, _ := q.parseIndexValues() // validated by parseSpan
+	reach := x.Reach(values)
+	iq.Supplement, iq.Reach = x.Supplement, reach.Results
 	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: iq.Reverse, bounds: queryHash(&iq)},
 		[]byte(x.Prefix), access.After(x.Prefix))
 	if err != nil {
 		return err
 	}
 	if p.isSparse = true; isEmpty {
+		p.coverage = &coverage{isExact: true}
 		return h.sendEmptyList(c, p, send)
 	}
 	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.backend.NextSeq()
 	if c.auth.hasPrefixes() {
 		iq.Visible = c.auth.principal.Covers
+	}
+	if !x.Supplement.Exists {
+		p.coverage = new(coverage)
+	} else if start.from == nil {
+		if p.coverage, err = countUncovered(c, h.backend, iq, reach.Uncovered); err != nil {
+			return err
+		}
 	}
 	return h.sendDocuments(c, iq, &f, p, position, send)
 }
@@ -133,10 +144,10 @@ func (q *query) parseIndexValues() (values index.Query, err error) {
 	return values, err
 }
 
-// queryHash identifies a query by its range of rows, which implies the index, and by the kind of
-// its results.
+// queryHash identifies a query by its range of rows, which implies the index, and by the kind and
+// the order of its results. That order depends on the clear fields.
 func queryHash(iq *ledger.IndexQuery) uint64 {
-	hash := boundsHash(iq.Span.Start, iq.Span.End)
+	hash := boundsHash(iq.Span.Start, iq.Span.End) + uint64(iq.Supplement.Clear)
 	if iq.History {
 		return ^hash
 	}

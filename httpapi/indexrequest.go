@@ -15,9 +15,16 @@ import (
 // maxIndexBody is large enough for the longest definition, with every byte escaped.
 const maxIndexBody = 32 << 10
 
+// An indexRequest adds an index, or rebuilds the one that has its name.
+type indexRequest struct {
+	index.Definition
+	clear     []string
+	isRebuild bool
+}
+
 // readIndexRequest reads a definition strictly. If a misspelled prefix were ignored, the index would
 // permanently publish field values of the whole ledger.
-func readIndexRequest(c *call) (d index.Definition, err error) {
+func readIndexRequest(c *call) (d indexRequest, err error) {
 	if err := checkJSONType(c.req.Header.Get("Content-Type")); err != nil {
 		c.body.unread = true
 		return d, err
@@ -45,6 +52,14 @@ func readIndexRequest(c *call) (d index.Definition, err error) {
 				d.Fields = append(d.Fields, f)
 				return err
 			})
+		case "clear":
+			err = s.Array(func(int) error {
+				path, err := s.Text()
+				d.clear = append(d.clear, path)
+				return err
+			})
+		case "rebuild":
+			d.isRebuild, err = s.Boolean()
 		default:
 			return false, nil
 		}
@@ -53,7 +68,15 @@ func readIndexRequest(c *call) (d index.Definition, err error) {
 	if err != nil {
 		return d, err
 	}
-	if err := d.Validate(); err != nil {
+	switch {
+	case d.isRebuild && (hasPrefix || d.Fields != nil):
+		return d, badRequest("a rebuild keeps the prefix and the fields of the index; omit them")
+	case d.isRebuild:
+		err = index.CheckName(d.Name)
+	default:
+		err = cmp.Or(d.Validate(), d.SetClear(d.clear))
+	}
+	if err != nil {
 		return d, badRequest(access.Redact(err.Error()))
 	}
 	return d, nil

@@ -21,6 +21,8 @@ type page struct {
 	// isSparse is set if a page can be empty and have a cursor, even without a filter.
 	isSparse bool
 	index    string // the index that found the entries for a filter, if any
+	// coverage is set on the first page of an index query, and on every page if the index has no supplement.
+	coverage *coverage
 }
 
 // A listSink consumes the walk of a list, and closes it.
@@ -79,6 +81,9 @@ func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error 
 	}
 	if p.index != "" {
 		c.resp.head.add("X-Scribe-Index", p.index)
+	}
+	if p.coverage != nil {
+		c.resp.head.add("X-Scribe-Uncovered", p.coverage.header())
 	}
 	if p.isSparse || it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
 		c.resp.head.add("X-Scribe-Filtered", "1")
@@ -162,6 +167,9 @@ func (w *listWriter) addPage(p *page) error {
 	}
 	if p.index != "" {
 		w.buf = appendString(append(w.buf, `,"index":`...), p.index)
+	}
+	if p.coverage != nil {
+		w.buf = p.coverage.appendFields(w.buf)
 	}
 	w.buf = append(w.buf, "}\n"...)
 	return it.Err()

@@ -351,6 +351,7 @@ paths:
         '200':
           description: A page of entries in the order of field values, key and seq, or one entry per line for NDJSON.
           headers:
+            X-Scribe-Uncovered: {$ref: '#/components/headers/X-Scribe-Uncovered'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
@@ -634,6 +635,7 @@ paths:
         - {name: reverse, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: Prove the last page instead of the first.}
         - {name: start, in: query, schema: {type: string}, description: "The end of the previous page, as percent-encoded bytes."}
         - {name: end, in: query, schema: {type: string}, description: "With reverse, the start of the previous page."}
+        - {name: supplement, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: Cover the supplement of the index too.}
         - $ref: '#/components/parameters/as_of'
         - $ref: '#/components/parameters/as_of_seq'
         - $ref: '#/components/parameters/rejected_as_of_time'
@@ -937,7 +939,7 @@ paths:
   /v1/admin/indexes:
     post:
       operationId: addIndex
-      summary: Add an index; existing documents are indexed in the background
+      summary: Add or rebuild an index; existing documents are indexed in the background
       requestBody:
         required: true
         content:
@@ -1576,6 +1578,7 @@ components:
     X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: The last seq that this node has applied. Sent only for a stale read.}
     X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Present if entries may have been filtered out.}
     X-Scribe-Hint: {schema: {type: string}, description: Advice for a person if the text of the query suggests a mistake. The query is answered as written.}
+    X-Scribe-Uncovered: {schema: {type: string}, description: "The count of `uncovered`, with a + if it is not exact."}
     X-Scribe-Index: {schema: {type: string}, description: The index that found the entries for a filter.}
     X-Scribe-Subject: {schema: {type: string}, description: The subject of a value that has one.}
     X-Scribe-Subject-Id: {schema: {$ref: '#/components/schemas/SubjectID'}, description: The id of the value's subject. Also sent with status 410.}
@@ -1929,6 +1932,9 @@ components:
         entries: {type: array, items: {$ref: '#/components/schemas/Entry'}}
         next: {type: string}
         index: {type: string, description: The index that found the entries for a filter.}
+        complete: {type: boolean, description: "On the first page of an index query, whether the answer has every matching document."}
+        uncovered: {type: integer, minimum: 0, description: The documents that may match but that the index cannot evaluate.}
+        uncovered_exact: {type: boolean, description: False if there may be more uncovered documents.}
     IndexField:
       type: object
       required: [path]
@@ -1937,9 +1943,11 @@ components:
         type: {type: string, enum: [text, number, time], default: text}
     NewFieldIndex:
       type: object
-      required: [name, fields]
+      required: [name]
       properties:
         name: {type: string}
+        rebuild: {type: boolean, description: Rebuild the index with this name. Excludes the prefix and the otherwise required fields.}
+        clear: {type: array, items: {type: string}, description: The leading fields to index for encrypted values. They outlive an erasure.}
         prefix: {type: string}
         prefix_b64: {type: string, format: byte}
         fields: {type: array, minItems: 1, maxItems: 8, items: {$ref: '#/components/schemas/IndexField'}}
@@ -1953,6 +1961,8 @@ components:
         prefix_b64: {type: string, format: byte}
         fields: {type: array, items: {$ref: '#/components/schemas/IndexField'}}
         state: {type: string, enum: [building, ready]}
+        supplement: {type: string, enum: [building, ready], description: Absent if the index needs a rebuild.}
+        clear: {type: array, items: {type: string}}
         progress: {type: number, minimum: 0, maximum: 1}
         documents: {type: integer, format: int64, minimum: 0, description: The versions that have rows.}
         rows: {type: integer, format: int64, minimum: 0}
@@ -2205,6 +2215,8 @@ components:
         claim: {$ref: '#/components/schemas/IndexClaim'}
         page: {$ref: '#/components/schemas/IndexPage'}
         definition: {type: string}
+        supplement: {type: boolean, description: Present if a row of the supplement has a result.}
+        erasures: {type: array, items: {$ref: '#/components/schemas/EvidenceErasure'}}
         records: {type: array, items: {$ref: '#/components/schemas/EvidenceRecord'}}
         verifier_key: {type: string}
         checkpoint: {type: string}

@@ -172,7 +172,9 @@ func classifyError(err error, write bool) *problem {
 		return forbidden("only the ledger itself can write under its reserved prefix")
 	case errors.Is(err, ledger.ErrIndexNotReady):
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "the index changed during the query; try again"}
-	case errors.Is(err, index.ErrExists), errors.Is(err, index.ErrTooMany), errors.As(err, new(*index.RootInUseError)):
+	case errors.Is(err, index.ErrBuilding):
+		return &problem{status: http.StatusConflict, code: codeIndexBuilding, detail: err.Error()}
+	case errors.Is(err, index.ErrExists), errors.Is(err, index.ErrClear), errors.Is(err, index.ErrTooMany), errors.As(err, new(*index.RootInUseError)):
 		return &problem{status: http.StatusConflict, code: codeIndexConflict, detail: err.Error()}
 	case errors.As(err, &invalid):
 		return payloadProblem(invalid)

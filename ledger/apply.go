@@ -53,11 +53,11 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	case command.KindSigners:
 		a.applySigners(&c.Signers, now, res)
 		return a.publish()
-	case command.KindAddIndex, command.KindDropIndex:
+	case command.KindAddIndex, command.KindDropIndex, command.KindSupplement:
 		res.Receipt = Receipt{FirstSeq: a.next, Time: now}
 		res.Err = a.applyIndexChange(c, now)
 		return a.publish()
-	case command.KindBackfill:
+	case command.KindBackfill, command.KindRebuild:
 		res.Err = a.applyBackfill(c, now)
 		return a.publish()
 	case command.KindErasure, command.KindLoss:

@@ -208,6 +208,9 @@ func (s *sealed) stateAfter(before *manifest.State, g manifest.Segment) (*manife
 	if encoded := s.indexes.Encode(); err == nil && encoded != state.Setting(index.Setting) {
 		state, err = state.WithSetting(index.Setting, encoded)
 	}
+	if encoded := s.indexes.EncodeSupplements(); err == nil && encoded != state.Setting(index.SupplementSetting) {
+		state, err = state.WithSetting(index.SupplementSetting, encoded)
+	}
 	if encoded := s.erasure.Encode(); err == nil && encoded != state.Setting(erasure.Setting) {
 		state, err = state.WithSetting(erasure.Setting, encoded)
 	}

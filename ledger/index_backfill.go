@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -16,10 +17,13 @@ const (
 	backfillReadBytes = 16 << 20
 )
 
-// NextBackfill reads the next documents of an index that is not ready, at most limit entries, and
+// NextBackfill reads the next documents of an index that is being built, at most limit entries, and
 // returns the command that appends their rows. It may wait for the object store.
-func (l *Ledger) NextBackfill(x *index.Index, limit int) ([]byte, error) {
-	f := command.Backfill{Index: x.ID, From: x.Backfilled, To: x.Added}
+//
+// plaintextOf is called for each document if the index has fields in clear. It returns nil if the
+// value is not encrypted, or cannot ever be decrypted.
+func (l *Ledger) NextBackfill(x *index.Index, limit int, plaintextOf func(*Entry) ([]byte, error)) ([]byte, error) {
+	f := command.Backfill{Index: x.ID, From: x.Backfilled, To: x.Added, Rebuild: rebuildOf(x)}
 	var rows command.Rows
 	if f.From == f.To {
 		return command.EncodeBackfill(f, &rows), nil
@@ -36,7 +40,13 @@ func (l *Ledger) NextBackfill(x *index.Index, limit int) ([]byte, error) {
 	for entries, bytes := 1, 0; it.Next(); entries++ {
 		e := it.Entry()
 		if bytes += len(e.Value); e.Op == tlog.OpPut {
-			rows.AddVersion(x.Definition, &e.Record, e.Value)
+			var plaintext []byte
+			if x.Pending.Clear > 0 {
+				if plaintext, err = plaintextOf(e); err != nil {
+					return nil, err
+				}
+			}
+			rows.AddVersion(x, &e.Record, new(index.NewValue(erasure.IsEnvelope(e.ContentType), e.Value, plaintext)))
 		}
 		if entries >= limit || bytes >= backfillReadBytes || rows.Count >= backfillRows || rows.Bytes >= backfillRowBytes {
 			f.To = e.Seq + 1

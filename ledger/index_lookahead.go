@@ -50,7 +50,7 @@ func (it *indexIterator) lookUp(key []byte, asOf uint64) (*Entry, error) {
 func (it *indexIterator) addNextRows() {
 	a := &it.ahead
 	a.size = min(max(4*a.size, minLookahead), maxLookahead)
-	var rows keyMerger
+	var rows rowMerger
 	it.openRows(&rows)
 	for range a.size {
 		if rows.next(); rows.head() == nil {
@@ -61,7 +61,7 @@ func (it *indexIterator) addNextRows() {
 			r.Seq = it.q.AsOf
 		}
 		last := a.batch[len(a.batch)-1]
-		if ok && r.Seq <= it.q.AsOf && (it.q.Visible == nil || it.q.Visible(r.Key)) && (last.asOf != r.Seq || !bytes.Equal(last.key, r.Key)) {
+		if ok && len(r.Key) > 0 && r.Seq <= it.q.AsOf && (it.q.Visible == nil || it.q.Visible(r.Key)) && (last.asOf != r.Seq || !bytes.Equal(last.key, r.Key)) {
 			a.batch = append(a.batch, documentLookup{key: bytes.Clone(r.Key), asOf: r.Seq})
 		}
 	}

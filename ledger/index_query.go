@@ -20,6 +20,10 @@ var ErrIndexNotReady = errors.New("ledger: the index is not ready")
 type IndexQuery struct {
 	Index *index.Definition
 	Span  index.Span
+	// Supplement, if it exists, adds those of its rows in Span that are also in Reach. It must be
+	// complete at Size. All spans hold positions; see index.Position.
+	Supplement index.Supplement
+	Reach      index.Span
 	// Rest, if set, is the part of Span to read. See IndexIterator.Rest.
 	Rest *index.Span
 	// Size is the ledger size at which rows are read. The index must be ready at that size.
@@ -41,7 +45,7 @@ type IndexQuery struct {
 // An IndexIterator iterates over the documents of an IndexQuery.
 type IndexIterator interface {
 	Iterator
-	// Row returns the key of the current document's row.
+	// Row returns the position of the current document's row.
 	Row() []byte
 	// Rest returns the part of the span after the rows that have been examined. Unless the query is
 	// for history, the result never starts or ends inside a group of rows. Its slices are never
@@ -60,6 +64,8 @@ const (
 	yieldRows = 64
 	// bytesPerLookup is the number of parsed bytes that count as one lookup.
 	bytesPerLookup = 1 << 10
+	// tuplesPerLookup is the number of derived tuples of a supplement that count as one lookup.
+	tuplesPerLookup = 64
 )
 
 // QueryIndex starts a query. It fails with ErrIndexNotReady, or with ErrRebuilding if the ledger
@@ -68,7 +74,8 @@ func (l *Ledger) QueryIndex(q IndexQuery) (IndexIterator, error) {
 	if q.Size > l.published.Load() {
 		return nil, ErrRebuilding
 	}
-	if x := l.Indexes().Find(q.Index.Name); x == nil || x.ID != q.Index.ID || !x.Ready || x.Completed >= q.Size {
+	if x := l.Indexes().Find(q.Index.Name); x == nil || x.ID != q.Index.ID || !x.Ready || x.Completed >= q.Size ||
+		q.Supplement.Exists && (q.Supplement != x.Supplement || x.Declared >= q.Size) {
 		return nil, ErrIndexNotReady
 	}
 	v, err := l.acquire()
@@ -85,17 +92,15 @@ func (l *Ledger) QueryIndex(q IndexQuery) (IndexIterator, error) {
 }
 
 // openRows opens m on the rows that have not been examined.
-func (it *indexIterator) openRows(m *keyMerger) {
-	m.open(it.view, &ScanOptions{Start: it.rest.Start, End: it.rest.End, Reverse: it.q.Reverse, AsOf: it.q.Size - 1, KeysOnly: true})
-}
+func (it *indexIterator) openRows(m *rowMerger) { m.open(it.view, &it.q, it.rest) }
 
 type indexIterator struct {
 	iterator
 	q     IndexQuery
-	rows  keyMerger
+	rows  rowMerger
 	ahead lookahead
 	rest  index.Span
-	row   []byte // the key of the row being examined
+	row   []byte // the position of the row being examined
 
 	work, candidates int
 	isTruncated      bool
@@ -121,7 +126,7 @@ func (it *indexIterator) Next() bool {
 		}
 	}
 	if it.err == nil {
-		it.err = it.rows.err
+		it.err = it.rows.err()
 	}
 	it.ledger.corruption.report(it.err)
 	return false
@@ -130,16 +135,16 @@ func (it *indexIterator) Next() bool {
 // moveInto moves to the first visible row that does not precede s, and reports whether there is one.
 func (it *indexIterator) moveInto(s index.Span) bool {
 	m := &it.rows
-	if !m.started {
+	if m.current == nil {
 		m.next()
 	}
 	for steps := 0; m.head() != nil; steps++ {
-		key, bound := m.head().Key, s.Start
+		key, bound := m.position, s.Start
 		if it.q.Reverse {
 			bound = s.End
 		}
 		switch isBefore := bytes.Compare(key, bound) < 0; {
-		case isBefore == it.q.Reverse && it.isVisible(key):
+		case isBefore == it.q.Reverse && it.isVisible(m.head().Key):
 			return it.err == nil
 		case isBefore == it.q.Reverse || steps < maxRowSteps:
 			m.next()
@@ -167,8 +172,7 @@ func (it *indexIterator) isVisible(rowKey []byte) bool {
 // whole group. It returns the row's document if that document is a result.
 func (it *indexIterator) examineCandidate() (*Entry, error) {
 	it.work++
-	key := bytes.Clone(it.rows.head().Key)
-	r, ok := it.q.Index.ParseRow(key)
+	key, r, ok := it.copyRow()
 	if !ok {
 		return nil, fmt.Errorf("ledger: entry %d is not a valid row of index %s", it.rows.head().Seq, it.q.Index.Name)
 	}
@@ -182,7 +186,7 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	} else {
 		it.rest.Start = consumed.End
 	}
-	if asOf > it.q.AsOf {
+	if asOf > it.q.AsOf || len(r.Key) == 0 {
 		return nil, nil
 	}
 	e, err := it.lookUp(r.Key, asOf)
@@ -191,11 +195,10 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	}
 	if e.Seq != r.Seq {
 		version := index.Span{Start: binary.BigEndian.AppendUint64(group, e.Seq), End: binary.BigEndian.AppendUint64(group, e.Seq+1)}
-		if it.q.History || !it.moveInto(version) || !version.Contains(it.rows.head().Key) {
+		if it.q.History || !it.moveInto(version) || !version.Contains(it.rows.position) {
 			return nil, it.err
 		}
-		key = bytes.Clone(it.rows.head().Key)
-		r, _ = it.q.Index.ParseRow(key)
+		key, r, _ = it.copyRow()
 	}
 	if it.row = key; r.HasSiblings {
 		if isFirst, err := it.isFirstRow(r, e); !isFirst {
@@ -203,6 +206,13 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 		}
 	}
 	return e, nil
+}
+
+// copyRow returns the current row and its position, which stay valid when the iterator moves.
+func (it *indexIterator) copyRow() (position []byte, r index.Row, ok bool) {
+	key := bytes.Clone(it.rows.head().Key)
+	r, ok = it.q.Index.ParseRow(key)
+	return index.Position(key), r, ok
 }
 
 // isFirstRow reports whether r is the first row of the document e in the query's whole span. It
@@ -214,7 +224,12 @@ func (it *indexIterator) isFirstRow(r index.Row, e *Entry) (bool, error) {
 		return false, err
 	}
 	it.work += len(value) / bytesPerLookup
-	tuples, _ := it.q.Index.Tuples(r.Key, &index.Value{Bytes: value})
+	document := index.Value{Bytes: value}
+	tuples, outcome := it.q.Index.Tuples(r.Key, &document)
+	if r.Supplement.Exists {
+		tuples = it.q.Index.SupplementTuples(r.Supplement, r.Key, &document, outcome)
+		it.work += len(tuples) / tuplesPerLookup
+	}
 	i, found := slices.BinarySearchFunc(tuples, r.Tuple, func(a, b index.Tuple) int { return bytes.Compare(a, b) })
 	if it.q.Reverse {
 		i++
@@ -225,12 +240,12 @@ func (it *indexIterator) isFirstRow(r index.Row, e *Entry) (bool, error) {
 		return true, nil
 	}
 	r.Tuple = tuples[i]
-	return !it.q.Span.Contains(r.AppendKey(nil)), nil
+	return !it.q.Span.Contains(index.Position(r.AppendKey(nil))), nil
 }
 
 // Close releases the segments. It may be called more than once.
 func (it *indexIterator) Close() error {
-	it.rows, it.ahead = keyMerger{}, lookahead{}
+	it.rows, it.ahead = rowMerger{}, lookahead{}
 	return it.iterator.Close()
 }
 

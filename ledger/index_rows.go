@@ -89,16 +89,22 @@ func (a *applier) appendRows(c *command.Command, base uint64, now int64) {
 	s := &a.indexes
 	for d := range c.Documents() {
 		if x := s.edit().ByID(d.Index); x != nil {
-			x.Outcomes[d.Outcome]++
-			x.Rows += uint64(len(d.Tuples))
+			if x.Rows += uint64(len(d.Tuples)); !d.Supplement.Exists {
+				x.Outcomes[d.Outcome]++
+			}
 		}
-		row := index.Row{Index: d.Index, Key: d.Key, Seq: base + d.Position, HasSiblings: len(d.Tuples) > 1}
-		for _, row.Tuple = range d.Tuples {
-			a.appendFences(now)
-			s.key = row.AppendKey(s.key[:0])
-			a.appendIndexEntry(tlog.OpPut, s.key, now)
+		for _, t := range d.Tuples {
+			a.appendRow(d.Row(t), base+d.Position, now)
 		}
 	}
+}
+
+// appendRow appends a row of the document seq.
+func (a *applier) appendRow(row index.Row, seq uint64, now int64) {
+	a.appendFences(now)
+	row.Seq = seq
+	a.indexes.key = row.AppendKey(a.indexes.key[:0])
+	a.appendIndexEntry(tlog.OpPut, a.indexes.key, now)
 }
 
 // appendFences appends the fences that must precede a row or a status.
@@ -113,11 +119,22 @@ func (a *applier) appendIndexEntry(op tlog.Op, key []byte, now int64) {
 	a.append(&Entry{Record: tlog.Record{Op: op, Seq: a.next, Time: now, Key: key, Principal: system.IndexPrincipal}}, false)
 }
 
-// countNotJSON counts a put that the ledger appends without rows, because its value is not JSON.
-func (s *indexState) countNotJSON(key []byte) {
-	for _, x := range s.table.All() {
-		if x.Covers(key) {
-			s.edit().ByID(x.ID).Outcomes[index.NotJSON]++
+// appendMarkers indexes a put that the ledger itself appends next, and whose value is not JSON.
+func (a *applier) appendMarkers(key []byte, now int64) {
+	var rows []index.Row
+	for _, x := range a.indexes.table.All() {
+		if !x.Covers(key) {
+			continue
 		}
+		counts := a.indexes.edit().ByID(x.ID)
+		counts.Outcomes[index.NotJSON]++
+		for s := range x.Supplements {
+			counts.Rows++
+			rows = append(rows, index.Row{Index: x.ID, Supplement: s, Key: key, Tuple: index.Marker()})
+		}
+	}
+	seq := a.indexes.fences.endOfRows(a.next, len(rows))
+	for _, row := range rows {
+		a.appendRow(row, seq, now)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // an index or a subject. A caller that has read an entry gets a table at least as new as that entry.
 func (l *Ledger) Indexes() *index.Table { return l.indexes.Load() }
 
-// CheckAddIndex returns the reason why d cannot be added now: index.ErrExists, index.ErrTooMany or
+// CheckAddIndex returns the reason why d cannot be added now: an error of Table.CheckAdd or
 // an *index.RootInUseError. If there is no such reason, it reports whether the ledger already has
 // the index.
 func (l *Ledger) CheckAddIndex(d index.Definition) (exists bool, err error) {
@@ -48,18 +48,28 @@ func (v *view) lastReservedKey() (last []byte) {
 	return last
 }
 
-// applyIndexChange adds or drops an index. If that is no longer possible or necessary, it returns
-// ErrStaleLookups, and the proposer finds the reason in its own table.
+// applyIndexChange adds, rebuilds or drops an index. If that is no longer possible or necessary, it
+// returns ErrStaleLookups, and the proposer finds the reason in its own table.
 func (a *applier) applyIndexChange(c *command.Command, now int64) error {
 	d := c.IndexChange.Definition
 	if a.l.access.Load().Protected() && c.IndexChange.Principal == "" {
 		return ErrAnonymous
 	}
-	if c.Kind == command.KindAddIndex {
+	supplement := index.Supplement{Exists: c.Kind == command.KindSupplement, Clear: d.Clear}
+	if d.ID == 0 {
 		if exists, err := a.l.CheckAddIndex(*d); exists || err != nil {
 			return ErrStaleLookups
 		}
-		a.appendDefinition(a.indexes.edit().Add(*d, a.next), now)
+		x := a.indexes.edit().Add(*d, a.next)
+		x.Pending = supplement
+		a.appendDefinition(x, now)
+		return nil
+	}
+	if supplement.Exists {
+		if exists, err := a.indexes.table.CheckRebuild(d); exists || err != nil {
+			return ErrStaleLookups
+		}
+		a.indexes.edit().BeginSupplement(d.ID, supplement, a.next)
 		return nil
 	}
 	x := a.indexes.table.ByID(d.ID)
@@ -71,21 +81,38 @@ func (a *applier) applyIndexChange(c *command.Command, now int64) error {
 	return nil
 }
 
-// applyBackfill appends the rows of earlier documents, and declares the index ready after the last
-// one. It returns ErrStaleLookups unless the command continues exactly where the previous backfill
-// ended.
+// applyBackfill appends the rows of earlier documents, and declares the index and its supplement
+// complete after the last one. It returns ErrStaleLookups unless the command continues exactly where
+// the previous backfill ended.
 func (a *applier) applyBackfill(c *command.Command, now int64) error {
 	f := c.Backfill
-	if x := a.indexes.table.ByID(f.Index); x == nil || x.Ready || x.Backfilled != f.From || f.To > x.Added {
+	if x := a.indexes.table.ByID(f.Index); x == nil || !x.IsBuilding() || f.Rebuild != rebuildOf(x) || x.Backfilled != f.From || f.To > x.Added {
 		return ErrStaleLookups
 	}
 	a.appendRows(c, 0, now)
 	x := a.indexes.edit().ByID(f.Index)
-	if x.Backfilled = f.To; f.To == x.Added {
+	if x.Backfilled = f.To; f.To < x.Added {
+		return nil
+	}
+	if x.Pending.Exists {
+		a.appendFences(now)
+		a.indexes.edit().CompleteSupplement(x.ID, a.next)
+		a.append(&Entry{Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: index.DeclarationKey(x.ID),
+			ContentType: x.Supplement.ContentType(), Principal: system.IndexPrincipal}}, false)
+	}
+	if !x.Ready {
 		x.Ready, x.Completed = true, a.next
 		a.appendDefinition(x, now)
 	}
 	return nil
+}
+
+// rebuildOf returns the supplement that is being built for x, if x itself is ready.
+func rebuildOf(x *index.Index) index.Supplement {
+	if !x.Ready {
+		return index.Supplement{}
+	}
+	return x.Pending
 }
 
 func (a *applier) appendDefinition(x *index.Index, now int64) {

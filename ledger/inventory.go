@@ -36,7 +36,7 @@ func (l *Ledger) Manifest() ManifestInfo {
 	out := ManifestInfo{Version: v.state.Version, AppliedIndex: v.state.AppliedIndex, TreeSize: v.state.TreeSize,
 		Settings: make(map[string]string, len(v.state.Settings))}
 	for _, s := range v.state.Settings {
-		if s.Name != signingSetting && s.Name != index.Setting && s.Name != erasure.Setting {
+		if s.Name != signingSetting && s.Name != index.Setting && s.Name != index.SupplementSetting && s.Name != erasure.Setting {
 			out.Settings[s.Name] = s.Value
 		}
 	}

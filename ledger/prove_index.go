@@ -23,6 +23,8 @@ type IndexProofOptions struct {
 	Limit, Bytes int
 	Reverse      bool
 	Progress     func(EvidenceSize) error // as in EvidenceOptions
+	// Reach, if set, extends the proof to the index's supplement, if the provable entries declare one.
+	Reach *index.Reach
 }
 
 // An IndexProof proves all documents that have a row in a span. See
@@ -31,6 +33,8 @@ type IndexProof struct {
 	Evidence            // without bounds; Versions is in the order of their first rows
 	Span     index.Span // the part of the requested span that is covered
 	Size     uint64     // the documents are as of this many entries
+	// HasSupplement indicates that a row of the supplement names one of the versions.
+	HasSupplement bool
 }
 
 // errPageFull indicates that a page exceeds IndexProofOptions.Bytes.
@@ -58,7 +62,8 @@ func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof,
 	if err != nil {
 		return nil, l.segments.unlessClosed(err)
 	}
-	p := &IndexProof{Evidence{Versions: b.versions(), AsOf: c.size()}, b.Span, b.asOf}
+	versions := b.versions()
+	p := &IndexProof{Evidence{Versions: versions, AsOf: c.size()}, b.Span, b.asOf, b.hasSupplement}
 	p.Segments = make([]RunOfSegment, len(c))
 	if err := l.segments.forEach(len(c), c.hasCold(), func(i int) (err error) {
 		p.Segments[len(c)-1-i], err = b.excerpts[i].prove()
@@ -81,6 +86,10 @@ type indexProver struct {
 	asOf     uint64     // IndexProof.Size
 	excerpts []*excerpt // one per link, oldest first
 
+	supplement    index.Supplement
+	skipsOrdinary bool // only the rows of the supplement are shown
+	hasSupplement bool // IndexProof.HasSupplement; set by versions
+
 	rows       []shownRow       // the rows of Span that are shown and older than asOf
 	gaps       []rowGap         // the rows of Span that are not shown
 	candidates int              // an upper bound for the Limit that would select the same page
@@ -95,17 +104,16 @@ func (b *indexProver) collect(v *view, c chain) error {
 	for i := range c {
 		b.excerpts = append(b.excerpts, newExcerpt(&c[i], &b.size))
 	}
+	if err := b.showDeclaration(c.size()); err != nil {
+		return err
+	}
 	if err := b.showRows(c.hasCold()); err != nil {
 		return err
 	}
 	if err := b.showDefinition(c.size()); err != nil {
 		return err
 	}
-	showDocuments := b.showCurrent
-	if b.History {
-		showDocuments = b.showHistory
-	}
-	if err := showDocuments(); err != nil {
+	if err := b.showDocuments(); err != nil {
 		return err
 	}
 	// The time of the evidence file is that of the first entry that the answer excludes. That entry
@@ -116,7 +124,18 @@ func (b *indexProver) collect(v *view, c chain) error {
 			return err
 		}
 	}
-	return b.report()
+	if err := b.report(); err != nil {
+		return err
+	}
+	return b.showUncovered(c.hasCold())
+}
+
+// showDocuments shows the versions that decide which rows have a result.
+func (b *indexProver) showDocuments() error {
+	if b.History {
+		return b.showHistory()
+	}
+	return b.showCurrent()
 }
 
 // showDefinition shows the index's newest definition among the first asOf entries.
@@ -159,11 +178,11 @@ func (b *indexProver) excerptOf(seq uint64) *excerpt {
 
 // versions returns the results in the order of their first rows.
 func (b *indexProver) versions() []Entry {
-	slices.SortFunc(b.rows, func(x, y shownRow) int { return bytes.Compare(x.key, y.key) })
+	slices.SortFunc(b.rows, func(x, y shownRow) int { return bytes.Compare(x.position, y.position) })
 	versions := make([]Entry, 0, len(b.results))
 	for _, row := range b.rows {
 		if e, ok := b.results[row.Seq]; ok {
-			versions = append(versions, e)
+			versions, b.hasSupplement = append(versions, e), b.hasSupplement || row.Supplement.Exists
 			delete(b.results, row.Seq)
 		}
 	}
@@ -187,7 +206,7 @@ func (b *indexProver) step() error {
 
 func (b *indexProver) report() error {
 	switch {
-	case b.Limit > 1 && b.candidates > 1 && b.size.LeafBytes+b.size.ValueBytes > b.Bytes:
+	case b.Limit > 1 && !b.skipsOrdinary && b.candidates > 1 && b.size.LeafBytes+b.size.ValueBytes > b.Bytes:
 		return errPageFull
 	case b.Progress != nil:
 		return b.Progress(b.size)

@@ -14,7 +14,7 @@ import (
 // A shownRow is a row in the span of an IndexProof.
 type shownRow struct {
 	index.Row
-	key []byte
+	key, position []byte
 }
 
 // A rowGap is a run of rows that a link omits between two rows of one group.
@@ -28,6 +28,8 @@ type rowRange struct {
 	*excerpt
 	lo, hi uint64
 	head   []byte // while a page is measured: the key of the next row, or nil if there is none
+	// position is that of head.
+	position []byte
 }
 
 // showRows narrows Span to a page, and shows its rows and their neighbors.
@@ -62,13 +64,25 @@ func (b *indexProver) showRows(isCold bool) error {
 
 // locateSpan returns the rows of Span in each link, and counts them as candidates.
 func (b *indexProver) locateSpan(isCold bool) ([]*rowRange, error) {
-	ranges := make([]*rowRange, len(b.excerpts))
-	if err := b.segments.forEach(len(ranges), isCold, func(i int) error {
+	var spans []index.Span
+	if !b.skipsOrdinary {
+		spans = append(spans, b.Span)
+	}
+	if b.supplement.Exists {
+		spans = append(spans, b.supplement.Place(b.Definition.ID, b.Span.Intersect(b.Reach.Results)))
+	}
+	ranges := make([]*rowRange, len(b.excerpts)*len(spans))
+	if err := b.segments.forEach(len(b.excerpts), isCold, func(i int) error {
 		x := b.excerpts[i]
-		lo, loErr := x.search(b.Span.Start, math.MaxUint64)
-		hi, hiErr := x.search(b.Span.End, math.MaxUint64)
-		ranges[i] = &rowRange{excerpt: x, lo: lo, hi: max(lo, hi)}
-		return cmp.Or(loErr, hiErr)
+		for j, span := range spans {
+			lo, loErr := x.search(span.Start, math.MaxUint64)
+			hi, hiErr := x.search(span.End, math.MaxUint64)
+			if err := cmp.Or(loErr, hiErr); err != nil {
+				return err
+			}
+			ranges[i*len(spans)+j] = &rowRange{excerpt: x, lo: lo, hi: max(lo, hi)}
+		}
+		return nil
 	}); err != nil {
 		return nil, err
 	}
@@ -107,7 +121,7 @@ func (b *indexProver) showRow(x *excerpt, ordinal uint64) (row shownRow, err err
 	if row.Row, ok = b.Definition.ParseRow(e.Key); !ok {
 		return row, x.corruptError(fmt.Sprintf("entry %d is not a row of index %s", e.Seq, b.Definition.Name))
 	}
-	if row.key = e.Key; row.Seq < b.asOf {
+	if row.key, row.position = e.Key, index.Position(e.Key); row.Seq < b.asOf && len(row.Key) > 0 {
 		b.rows = append(b.rows, row)
 	}
 	return row, b.step()
@@ -148,7 +162,7 @@ func (b *indexProver) narrowSpan(ranges []*rowRange) error {
 		if r == nil {
 			return nil
 		}
-		candidate := r.head
+		candidate := r.position
 		if !b.History {
 			candidate = index.Group(candidate)
 		}
@@ -202,7 +216,7 @@ func (r *rowRange) readHead(reverse bool) error {
 	}
 	e, err := r.read(ordinal)
 	if err == nil {
-		r.head = e.Key
+		r.head, r.position = e.Key, index.Position(e.Key)
 	}
 	return err
 }
@@ -210,7 +224,7 @@ func (r *rowRange) readHead(reverse bool) error {
 // nextRange returns the range whose head comes first in a direction, or nil if all are empty.
 func nextRange(ranges []*rowRange, reverse bool) (next *rowRange) {
 	for _, r := range ranges {
-		if r.head != nil && (next == nil || bytes.Compare(r.head, next.head) < 0 != reverse) {
+		if r.head != nil && (next == nil || bytes.Compare(r.position, next.position) < 0 != reverse) {
 			next = r
 		}
 	}

@@ -72,9 +72,9 @@ func (a *applier) applySigners(s *command.Signers, now int64, res *Result) {
 	}
 	res.Receipt = Receipt{FirstSeq: a.next, Time: now}
 	if replaces {
-		res.Receipt.Count = 1
 		key, value := command.SignersKey(keys.Prefix()), []byte(s.Note)
-		a.indexes.countNotJSON(key)
+		a.appendMarkers(key, now)
+		res.Receipt.FirstSeq, res.Receipt.Count = a.next, 1
 		a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: key,
 			ContentType: signersType, Principal: s.Principal, ValueSize: uint64(len(value))}}, false)
 	}

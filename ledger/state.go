@@ -138,6 +138,9 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
 	}
 	indexes, err := index.DecodeTable(state.Setting(index.Setting))
+	if err == nil {
+		err = indexes.DecodeSupplements(state.Setting(index.SupplementSetting))
+	}
 	if err != nil {
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
 	}

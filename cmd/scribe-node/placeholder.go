@@ -158,6 +158,8 @@ func (a *placeholder) QueryIndex(ledger.IndexQuery) (ledger.IndexIterator, error
 
 func (a *placeholder) AddIndex(context.Context, string, index.Definition) error { return a.err() }
 
+func (a *placeholder) RebuildIndex(context.Context, string, index.Definition) error { return a.err() }
+
 func (a *placeholder) DropIndex(context.Context, string, string) error { return a.err() }
 
 func (a *placeholder) Record(context.Context, string, string, []byte) error { return a.err() }

@@ -73,16 +73,21 @@ func describeAnswer(f *client.EvidenceFile) [][2]string {
 		}
 	}
 	if conditions == nil {
-		conditions = []string{"every document that has these fields"}
+		conditions = []string{"every document that has " + humanize.Line(x.Fields[0].Path)}
 	}
 	asOf := fmt.Sprintf("the first %d entries", x.Size)
 	if !x.CompleteBefore.IsZero() {
 		asOf += ", which include all written before " + formatClaimTime(x.CompleteBefore)
 	}
+	coverage := "complete: the index has evaluated every document"
+	if !x.Coverage.IsComplete() {
+		coverage = "the answer " + describeOmissions(x.Coverage)
+	}
 	return [][2]string{
 		{"index", fmt.Sprintf("%s on %s, over %s", q.Index, strings.Join(fields, ", "), describeKeys(&client.EvidenceOptions{Prefix: x.Prefix}))},
 		{"query", strings.Join(conditions, " and ")},
 		{"as of", asOf},
+		{"coverage", coverage},
 	}
 }
 
@@ -107,13 +112,17 @@ type answerJSON struct {
 	Fields         []client.IndexField `json:"fields"`
 	CompleteBefore string              `json:"complete_before,omitempty"`
 	OtherRows      int                 `json:"other_rows"`
+	Complete       bool                `json:"complete"`
+	Uncovered      uint64              `json:"uncovered"`
+	UncoveredExact bool                `json:"uncovered_exact"`
 }
 
 func toAnswerJSON(x *client.IndexEvidence) *answerJSON {
 	if x == nil {
 		return nil
 	}
-	out := &answerJSON{Prefix: humanize.KeyJSON(x.Prefix), Fields: x.Fields, OtherRows: len(x.OtherRows)}
+	out := &answerJSON{Prefix: humanize.KeyJSON(x.Prefix), Fields: x.Fields, OtherRows: len(x.OtherRows),
+		Complete: x.Coverage.IsComplete(), Uncovered: x.Coverage.Uncovered, UncoveredExact: x.Coverage.Exact}
 	if !x.CompleteBefore.IsZero() {
 		out.CompleteBefore = formatClaimTime(x.CompleteBefore)
 	}

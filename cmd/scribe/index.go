@@ -29,7 +29,7 @@ be proven complete.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newIndexAddCommand(run, out), newIndexListCommand(run, out), newIndexStatusCommand(run, out),
-		newIndexQueryCommand(run, env, out, exit), newIndexDropCommand(run, out))
+		newIndexQueryCommand(run, env, out, exit), newIndexRebuildCommand(run, out), newIndexDropCommand(run, out))
 	return cmd
 }
 
@@ -60,8 +60,9 @@ func newIndexStatusCommand(run *runner, out *printer) *cobra.Command {
 		Use:   "status [NAME]",
 		Short: "Show the progress of an index, and what it has skipped",
 		Long: `Status shows the progress and the counts of one index, or of all. Each version of
-a key counts as a document. A skipped document was written normally, but queries
-do not find it.`,
+a key counts as a document. A skipped document has no ordinary rows. If the index
+has a supplement, a query finds or counts such a document. Otherwise queries omit
+it until you run scribe index rebuild.`,
 		Example: `  scribe index status
   scribe index status by-customer --json`,
 		Args: cobra.MaximumNArgs(1),
@@ -106,6 +107,9 @@ func (pr *printer) printIndexes(indexes []client.Index) error {
 		if n := x.Counts; n != nil {
 			text += fmt.Sprintf("\ndocuments  %d\nrows       %d\nskipped    %s", n.Documents, n.Rows, cmp.Or(describeSkipped(n), "0"))
 		}
+		if text += "\nsupplement " + describeSupplement(x); len(x.Clear) > 0 {
+			text += "\nin clear   " + humanize.Line(strings.Join(x.Clear, ", "))
+		}
 		if i > 0 {
 			text = "\n" + text
 		}
@@ -123,6 +127,16 @@ func describeIndexState(x client.Index) string {
 	return fmt.Sprintf("building (%d%%)", int(100*x.Progress))
 }
 
+func describeSupplement(x client.Index) string {
+	switch x.Supplement {
+	case "":
+		return "none: queries omit the skipped documents; run scribe index rebuild " + x.Name
+	case "building":
+		return fmt.Sprintf("building (%d%%)", int(100*x.Progress))
+	}
+	return "ready: queries find or count the skipped documents"
+}
+
 func describeIndexPrefix(x client.Index) string {
 	if x.Prefix == "" {
 		return "(all keys)"
@@ -138,7 +152,7 @@ func describeIndexFields(x client.Index) string {
 	return strings.Join(fields, ", ")
 }
 
-// describeSkipped lists the causes for which documents have no row, or returns "".
+// describeSkipped lists the causes for which documents have no ordinary row, or returns "".
 func describeSkipped(n *client.IndexCounts) string {
 	var causes []string
 	add := func(count uint64, cause string) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,15 +16,14 @@ import (
 
 // indexAddCmd implements scribe index add.
 type indexAddCmd struct {
-	out *printer
+	indexBuild
 
 	prefix string
 	fields []string
-	noWait bool
 }
 
 func newIndexAddCommand(run *runner, out *printer) *cobra.Command {
-	ic := &indexAddCmd{out: out}
+	ic := &indexAddCmd{indexBuild: indexBuild{out: out}}
 	cmd := &cobra.Command{
 		Use:     "add NAME",
 		Aliases: []string{"create"},
@@ -35,6 +35,8 @@ a field is an array, each element is indexed.
 The ledger indexes existing documents in the background. Add waits for that, but
 the work continues if it is interrupted, and it is safe to repeat the command.
 
+A query does not cover encrypted values unless --clear names its fields.
+
 The indexed values become keys of the ledger, which can never be removed. Upgrade
 the clients that verify reads before you add a ledger's first index.`,
 		Example: `  scribe index add by-customer --prefix transfers/ --field customer.id --field date:time
@@ -44,7 +46,7 @@ the clients that verify reads before you add a ledger's first index.`,
 	cmd.Flags().StringVar(&ic.prefix, "prefix", "", "index only keys with this prefix (default all keys)")
 	cmd.Flags().StringArrayVar(&ic.fields, "field", nil,
 		"index `PATH[:TYPE]`, such as customer.id or date:time; TYPE is text (default), number or time (repeatable)")
-	cmd.Flags().BoolVar(&ic.noWait, "no-wait", false, "do not wait until existing documents are indexed")
+	ic.addFlags(cmd)
 	return run.withClient(cmd, ic.run)
 }
 
@@ -57,25 +59,51 @@ func (ic *indexAddCmd) run(ctx context.Context, c *client.Client, args []string)
 	if err != nil {
 		return err
 	}
-	if !x.Ready && ic.noWait {
-		return ic.out.printResult(x, "added index %s; scribe index status %[1]s shows its progress", x.Name)
-	}
-	if x, err = ic.await(ctx, c, x.Name); err != nil {
-		return fmt.Errorf("index %s was added, but waiting for it failed: %w", d.Name, err)
-	}
-	text := "index " + x.Name + " is ready"
-	if n := x.Counts; n != nil {
-		text += ": " + humanize.Count(int(n.Documents), "document", "documents")
-		if skipped := describeSkipped(n); skipped != "" {
-			text += "; skipped " + skipped
-		}
-	}
-	return ic.out.printResult(x, "%s", text)
+	return ic.finish(ctx, c, x, "added")
 }
 
-func (ic *indexAddCmd) await(ctx context.Context, c *client.Client, name string) (client.Index, error) {
+// indexBuild holds what scribe index add and scribe index rebuild share.
+type indexBuild struct {
+	out *printer
+
+	clear  []string
+	noWait bool
+}
+
+func (b *indexBuild) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&b.clear, "clear", nil,
+		"also index the leading field `PATH` of encrypted values; its values outlive an erasure (repeatable)")
+	cmd.Flags().BoolVar(&b.noWait, "no-wait", false, "do not wait until existing documents are indexed")
+}
+
+// finish waits for a build that has begun, and prints the result. verb describes that beginning.
+func (b *indexBuild) finish(ctx context.Context, c *client.Client, x client.Index, verb string) (err error) {
+	name := x.Name
+	if len(x.Clear) > 0 {
+		fmt.Fprintf(b.out.stderr, "scribe: the values of %s are stored unencrypted in the index, and outlive an erasure\n",
+			humanize.Line(strings.Join(x.Clear, ", ")))
+	}
+	if b.noWait && (!x.Ready || x.Supplement == "building") {
+		return b.out.printResult(x, "%s index %s; scribe index status %[2]s shows its progress", verb, name)
+	}
+	if x, err = b.await(ctx, c, name); err != nil {
+		return fmt.Errorf("the ledger is building index %s, but waiting for it failed: %w", name, err)
+	}
+	text := "index " + name + " is ready"
+	if n := x.Counts; n != nil {
+		text += ": " + humanize.Count(int(n.Documents), "document", "documents")
+		if skipped := describeSkipped(n); skipped != "" && x.Supplement == "" {
+			text += "; skipped " + skipped
+		} else if skipped != "" {
+			text += "; in its supplement: " + skipped
+		}
+	}
+	return b.out.printResult(x, "%s", text)
+}
+
+func (b *indexBuild) await(ctx context.Context, c *client.Client, name string) (client.Index, error) {
 	const steps = 1000
-	move, end := ic.out.startProgressWith("indexing")
+	move, end := b.out.startProgressWith("indexing")
 	defer end()
 	return c.AwaitIndex(ctx, name, func(x client.Index) {
 		if move != nil {
@@ -98,8 +126,8 @@ func (ic *indexAddCmd) parseDefinition(name string) (d client.IndexDefinition, e
 		checked.Fields = append(checked.Fields, f)
 		d.Fields = append(d.Fields, client.IndexField{Path: f.Path, Type: string(f.Type)})
 	}
-	d.Name, d.Prefix = name, ic.prefix
-	return d, checked.Validate()
+	d.Name, d.Prefix, d.Clear = name, ic.prefix, ic.clear
+	return d, cmp.Or(checked.Validate(), checked.SetClear(ic.clear))
 }
 
 // parseIndexField parses PATH[:TYPE]. It accepts the names that other tools have for the types.

@@ -29,6 +29,7 @@ func newIndexQueryCommand(run *runner, env *environment, out *printer, exit *exi
 field values. Each --eq fixes the next field, starting with the first. --from and
 --to bound the field after those. For a time field, a date means midnight UTC.
 
+A warning states if the index cannot evaluate some documents that may match.
 With --key, every document is proven, and so is that the index has no other.`,
 		Example: `  scribe index query by-customer --eq 42
   scribe index query by-customer --eq 42 --from 2026-03-01 --to 2026-04-01 --json
@@ -62,5 +63,6 @@ func (qc *indexQueryCmd) run(ctx context.Context, c *client.Client, args []strin
 		return err
 	}
 	qc.opts.KeysOnly = qc.opts.KeysOnly || !qc.out.json
+	qc.opts.OnCoverage = func(v client.IndexCoverage) { qc.out.noteOmissions(args[0], v) }
 	return qc.out.printEntries(c.Query(ctx, args[0], qc.opts))
 }

@@ -80,12 +80,14 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 	if err := r.printRecords(vc.out.stdout); err != nil {
 		return err
 	}
-	subject := "these keys and this period"
-	if r.file.Index != nil {
+	count, subject := humanize.Count(len(r.file.Records), "such record", "such records"), "these keys and this period"
+	if x := r.file.Index; x != nil && !x.Coverage.IsComplete() {
+		return r.printSummary(vc.out.stdout, "verified: the index has "+count+" for this query, and none is altered; the answer "+
+			describeOmissions(x.Coverage))
+	} else if x != nil {
 		subject = "this query"
 	}
-	return r.printSummary(vc.out.stdout, "verified: the ledger has "+humanize.Count(len(r.file.Records), "such record", "such records")+
-		" for "+subject+"; none is altered or missing")
+	return r.printSummary(vc.out.stdout, "verified: the ledger has "+count+" for "+subject+"; none is altered or missing")
 }
 
 // checkExpectations checks a valid file against the flags and the KEY argument.

@@ -21,7 +21,9 @@ func kindOf(data []byte) Kind {
 // IsWrite reports whether an encoded command is a client write or a backfill. These consume disk
 // space, whereas other commands free it or need very little. An access key can therefore be revoked
 // on a full disk.
-func IsWrite(data []byte) bool { return kindOf(data).IsWrite() || kindOf(data) == KindBackfill }
+func IsWrite(data []byte) bool { return kindOf(data).IsWrite() || kindOf(data).isBackfill() }
+
+func (k Kind) isBackfill() bool { return k == KindBackfill || k == KindRebuild }
 
 // IsWrite reports whether k is one of the kinds that encode a client write.
 func (k Kind) IsWrite() bool { return k == KindWrite || k == KindReconciled || k == KindExtended }
@@ -45,6 +47,8 @@ func NeedsLevel(data []byte) uint16 {
 		return 5
 	case KindLoss:
 		return LevelLoss
+	case KindSupplement, KindRebuild:
+		return LevelSupplements
 	}
 	return 0
 }

@@ -47,6 +47,11 @@ const (
 	KindErasure Kind = 18
 	// KindLoss records the loss of subject keys. It requires feature level 6.
 	KindLoss Kind = 19
+	// KindSupplement adds an index with a supplement, or begins the rebuild of an index. Like the
+	// next kind, it requires feature level 6.
+	KindSupplement Kind = 24
+	// KindRebuild is a KindBackfill for the supplement of an index that is ready.
+	KindRebuild Kind = 25
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -68,9 +73,9 @@ type Command struct {
 
 	// IndexRevision is the revision of the index table from which the Rows of a write were derived.
 	IndexRevision uint64
-	Rows          Rows        // writes and KindBackfill; see Documents
-	Backfill      Backfill    // KindBackfill
-	IndexChange   IndexChange // KindAddIndex, KindDropIndex
+	Rows          Rows        // writes and backfills; see Documents
+	Backfill      Backfill    // KindBackfill, KindRebuild
+	IndexChange   IndexChange // KindAddIndex, KindDropIndex, KindSupplement
 
 	Erasure erasure.Change // KindErasure, KindLoss
 

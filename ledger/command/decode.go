@@ -73,9 +73,9 @@ func (c *Command) Decode(data []byte) error {
 		c.Signers = decodeSigners(&d)
 	case KindTree:
 		c.Size = d.BE64()
-	case KindAddIndex, KindDropIndex:
+	case KindAddIndex, KindDropIndex, KindSupplement:
 		c.IndexChange = decodeIndexChange(&d, c.Kind)
-	case KindBackfill:
+	case KindBackfill, KindRebuild:
 		c.decodeBackfill(&d)
 	case KindErasure:
 		c.Erasure = decodeErasure(&d)

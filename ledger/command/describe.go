@@ -72,9 +72,12 @@ func Describe(data []byte) (Info, error) {
 	case KindAddIndex:
 		d := c.IndexChange.Definition
 		out.Kind, out.Summary = "index", fmt.Sprintf("add %s over the prefix %.64q", d.Name, d.Prefix)
+	case KindSupplement:
+		d := c.IndexChange.Definition
+		out.Kind, out.Summary = "index", fmt.Sprintf("build %s over the prefix %.64q, with %d fields in clear", d.Name, d.Prefix, d.Clear)
 	case KindDropIndex:
 		out.Kind, out.Summary = "index", "drop "+c.IndexChange.Definition.Name
-	case KindBackfill:
+	case KindBackfill, KindRebuild:
 		f := c.Backfill
 		out.Kind = "backfill"
 		out.Summary = fmt.Sprintf("%d rows of index %d, for the documents from seq %d and before seq %d", c.Rows.Count, f.Index, f.From, f.To)

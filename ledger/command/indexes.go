@@ -6,13 +6,15 @@ import (
 	"math"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // LevelIndexes is the feature level that indexes require.
 const LevelIndexes = 5
+
+// LevelSupplements is the feature level that the supplements of indexes require.
+const LevelSupplements = 6
 
 // newWriteCommand starts the encoding of a write of the given kind, with capacity for a body of
 // size bytes. If t has indexes, the command is a KindIndexed that contains the rows of w.
@@ -42,10 +44,10 @@ func (c *Command) unwrapIndexed(d *wire.Decoder) {
 	d.FailIf(c.IndexRevision == 0 || !c.Kind.IsWrite() && c.Kind != KindReserved)
 }
 
-// An IndexChange adds or drops an index.
+// An IndexChange adds, rebuilds or drops an index.
 type IndexChange struct {
 	Principal string // the requester
-	// Definition has the ID 0 in a KindAddIndex, because applying the command assigns the ID.
+	// Definition has the ID 0 if the index is added, because applying the command assigns the ID.
 	Definition *index.Definition
 }
 
@@ -53,6 +55,12 @@ type IndexChange struct {
 func EncodeAddIndex(principal string, d index.Definition) ([]byte, error) {
 	d.ID = 0
 	return encodeIndexChange(KindAddIndex, principal, &d)
+}
+
+// EncodeSupplement returns the command that gives the index with d's ID a supplement with d.Clear.
+// If the ID is 0, the command adds the index too.
+func EncodeSupplement(principal string, d index.Definition) ([]byte, error) {
+	return encodeIndexChange(KindSupplement, principal, &d)
 }
 
 // EncodeDropIndex returns the command that drops the index with d's ID.
@@ -71,14 +79,25 @@ func encodeIndexChange(kind Kind, principal string, d *index.Definition) ([]byte
 	if _, _, err := index.ParseDefinition(value); err != nil { // no member could apply the command
 		return nil, err
 	}
-	b := append(newCommand(kind, 1+len(principal)+len(value)), byte(len(principal)))
-	return append(append(b, principal...), value...), nil
+	b := newCommand(kind, 2+len(principal)+len(value))
+	if kind == KindSupplement {
+		b = append(b, byte(d.Clear))
+	}
+	return append(append(append(b, byte(len(principal))), principal...), value...), nil
 }
 
 func decodeIndexChange(d *wire.Decoder, kind Kind) IndexChange {
+	var clearFields int
+	if kind == KindSupplement {
+		clearFields = int(d.U8())
+	}
 	principal := string(d.Take(uint64(d.U8())))
 	definition, ready, err := index.ParseDefinition(d.Take(uint64(d.Left())))
-	d.FailIf(err != nil || ready || (definition.ID == 0) != (kind == KindAddIndex))
+	if err != nil || ready || clearFields > len(definition.Fields) || kind != KindSupplement && (definition.ID == 0) != (kind == KindAddIndex) {
+		d.Fail()
+		return IndexChange{}
+	}
+	definition.Clear = clearFields
 	return IndexChange{principal, definition}
 }
 
@@ -86,25 +105,38 @@ func decodeIndexChange(d *wire.Decoder, kind Kind) IndexChange {
 type Backfill struct {
 	Index    uint32
 	From, To uint64
+	Rebuild  index.Supplement // if it exists, the index is ready and only this supplement gets rows
 }
 
-// AddVersion indexes an existing version of a document and adds the outcome and any rows to r, for
-// EncodeBackfill.
-func (r *Rows) AddVersion(def *index.Definition, version *tlog.Record, value []byte) {
-	d := Document{Index: def.ID, Position: version.Seq, Key: version.Key}
-	d.Tuples, d.Outcome = def.Tuples(d.Key, &index.Value{Bytes: value, IsEncrypted: erasure.IsEnvelope(version.ContentType)})
-	r.add(&d, d.Key)
+// AddVersion indexes an existing version of a document in the parts of x that are being built, and
+// adds the result to r, for EncodeBackfill.
+func (r *Rows) AddVersion(x *index.Index, version *tlog.Record, value *index.Value) {
+	d := Document{Index: x.ID, Position: version.Seq, Key: version.Key}
+	if d.Tuples, d.Outcome = x.Tuples(d.Key, value); !x.Ready {
+		r.add(&d, d.Key)
+	}
+	if x.Pending.Exists {
+		r.addToSupplement(x, x.Pending, d, value, d.Key)
+	}
 }
 
 // EncodeBackfill returns the command that appends the rows of the documents of f. The rows must be
 // within the limits.
 func EncodeBackfill(f Backfill, rows *Rows) []byte {
-	b := binary.AppendUvarint(newCommand(KindBackfill, 3*binary.MaxVarintLen64+len(rows.encoded)), uint64(f.Index))
+	b := newCommand(KindBackfill, 1+3*binary.MaxVarintLen64+len(rows.encoded))
+	if f.Rebuild.Exists {
+		b[0], b = byte(KindRebuild), append(b, byte(f.Rebuild.Clear))
+	}
+	b = binary.AppendUvarint(b, uint64(f.Index))
 	return append(binary.AppendUvarint(binary.AppendUvarint(b, f.From), f.To), rows.encoded...)
 }
 
 func (c *Command) decodeBackfill(d *wire.Decoder) {
-	c.Backfill = Backfill{Index: decodeIndexID(d), From: d.Uvarint(), To: d.Uvarint()}
+	var rebuild index.Supplement
+	if c.Kind == KindRebuild {
+		rebuild = index.Supplement{Exists: true, Clear: int(d.U8())}
+	}
+	c.Backfill = Backfill{Index: decodeIndexID(d), From: d.Uvarint(), To: d.Uvarint(), Rebuild: rebuild}
 	d.FailIf(c.Backfill.From > c.Backfill.To)
 	c.Rows.encoded = d.Take(uint64(d.Left()))
 }

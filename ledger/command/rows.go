@@ -29,12 +29,23 @@ var ErrTooManyRows = fmt.Errorf("the batch needs more than %d index rows, or mor
 //
 //	index ID uvarint · position uvarint · outcome u8 · and only if the outcome is index.Indexed:
 //	key length uvarint · key (empty in a write) · tuple count uvarint · tuples (length uvarint)
+//
+// The rows in a supplement are a further document. In place of the outcome it has inSupplement, plus
+// encryptedValue if the value is encrypted, plus the number of clear fields. Its key and tuples follow.
 type Rows struct {
 	Count int // of rows
 	Bytes int // of the rows' keys
 
 	encoded []byte
+	slack   int // added to MaxRowBytes
 }
+
+const (
+	inSupplement   = 0x80
+	encryptedValue = 0x40
+	// markerSlack is the size of the markers that a put can have besides its ordinary rows.
+	markerSlack = 2 * index.MaxIndexes * MaxKeyBytes
+)
 
 // A Document is one version of a key, as one index sees it.
 type Document struct {
@@ -43,6 +54,14 @@ type Document struct {
 	Outcome  index.Outcome
 	Key      []byte // unset in a backfill if there are no tuples
 	Tuples   []index.Tuple
+	// If Supplement exists, it has the tuples, and Outcome is either Encrypted or Indexed.
+	Supplement index.Supplement
+}
+
+// Row returns the row for one of the document's tuples, without its seq.
+func (d *Document) Row(t index.Tuple) index.Row {
+	return index.Row{Index: d.Index, Supplement: d.Supplement, Tuple: t, Key: d.Key, HasSiblings: len(d.Tuples) > 1,
+		IsEncrypted: d.Outcome == index.Encrypted}
 }
 
 // DeriveRows returns the rows that the puts among ops have in t's indexes, or ErrTooManyRows.
@@ -50,12 +69,15 @@ func DeriveRows(t *index.Table, ops []Op) (r Rows, err error) {
 	indexes := t.All()
 	for i := 0; i < len(ops) && len(indexes) > 0; i++ {
 		op := &ops[i]
-		value := index.Value{Bytes: op.Value, IsEncrypted: erasure.IsEnvelope(op.ContentType)}
+		value := index.NewValue(erasure.IsEnvelope(op.ContentType), op.Value, op.Plaintext)
 		for j := range indexes {
 			if x := &indexes[j]; op.Op == tlog.OpPut && x.Covers(op.Key) {
 				d := Document{Index: x.ID, Position: uint64(i), Key: op.Key}
 				d.Tuples, d.Outcome = x.Tuples(op.Key, &value)
 				r.add(&d, nil)
+				for s := range x.Supplements {
+					r.addToSupplement(x, s, d, &value, nil)
+				}
 			}
 		}
 		if !r.isWithinLimits() {
@@ -65,7 +87,29 @@ func DeriveRows(t *index.Table, ops []Op) (r Rows, err error) {
 	return r, nil
 }
 
-func (r *Rows) isWithinLimits() bool { return r.Count <= MaxRows && r.Bytes <= MaxRowBytes }
+func (r *Rows) isWithinLimits() bool { return r.Count <= MaxRows && r.Bytes <= MaxRowBytes+r.slack }
+
+// addToSupplement appends any rows that the document d, with its ordinary outcome, has in s.
+func (r *Rows) addToSupplement(x *index.Index, s index.Supplement, d Document, value *index.Value, storedKey []byte) {
+	if d.Supplement, d.Tuples = s, x.SupplementTuples(s, d.Key, value, d.Outcome); len(d.Tuples) > 0 {
+		r.add(&d, storedKey)
+	}
+}
+
+// count adds the rows of a document to the totals, and reports whether their keys are within the limit.
+func (r *Rows) count(d *Document) (fits bool) {
+	if r.Count += len(d.Tuples); d.Supplement.Exists {
+		r.slack = markerSlack
+	}
+	for _, t := range d.Tuples {
+		row := d.Row(t)
+		n := row.KeyBytes()
+		if r.Bytes += n; n > MaxKeyBytes {
+			return false
+		}
+	}
+	return true
+}
 
 // add appends a document. storedKey is its key, or nil if the command has the key elsewhere.
 func (r *Rows) add(d *Document, storedKey []byte) {
@@ -74,17 +118,20 @@ func (r *Rows) add(d *Document, storedKey []byte) {
 		b = make([]byte, 0, 128)
 	}
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(d.Index)), d.Position)
-	if b = append(b, byte(d.Outcome)); d.Outcome == index.Indexed {
+	outcome := byte(d.Outcome)
+	if d.Supplement.Exists {
+		if outcome = inSupplement | byte(d.Supplement.Clear); d.Outcome == index.Encrypted {
+			outcome |= encryptedValue
+		}
+	}
+	if b = append(b, outcome); len(d.Tuples) > 0 {
 		b = binary.AppendUvarint(appendBytes(b, storedKey), uint64(len(d.Tuples)))
 		for _, t := range d.Tuples {
 			b = appendBytes(b, t)
 		}
 	}
 	r.encoded = b
-	r.Count += len(d.Tuples)
-	for _, t := range d.Tuples {
-		r.Bytes += index.RowKeyBytes(t, d.Key)
-	}
+	r.count(d)
 }
 
 func appendBytes(b, field []byte) []byte {
@@ -107,17 +154,24 @@ func (c *Command) Documents() iter.Seq[*Document] {
 func (c *Command) decodeDocument(d *wire.Decoder) bool {
 	doc := &c.document
 	*doc = Document{Index: decodeIndexID(d), Position: d.Uvarint(), Outcome: index.Outcome(d.U8()), Tuples: doc.Tuples[:0]}
-	d.FailIf(doc.Outcome >= index.NumOutcomes)
-	if doc.Outcome == index.Indexed {
+	maxRows := uint64(index.MaxRowsPerDocument)
+	if flags := byte(doc.Outcome); flags&inSupplement != 0 {
+		doc.Supplement = index.Supplement{Exists: true, Clear: int(flags &^ (inSupplement | encryptedValue))}
+		if doc.Outcome, maxRows = index.Indexed, index.MaxSupplementRows; flags&encryptedValue != 0 {
+			doc.Outcome, maxRows = index.Encrypted, 1
+		}
+	}
+	d.FailIf(doc.Outcome >= index.NumOutcomes || doc.Supplement.Clear > index.MaxFields)
+	if doc.Outcome == index.Indexed || doc.Supplement.Exists {
 		doc.Key = d.Take(d.Uvarint())
 		n := d.Uvarint()
-		d.FailIf(n == 0 || n > index.MaxRowsPerDocument || (len(doc.Key) > 0) != (c.Kind == KindBackfill))
+		d.FailIf(n == 0 || n > maxRows || (len(doc.Key) > 0) != c.Kind.isBackfill())
 		for range d.Count(n, 1) {
 			doc.Tuples = append(doc.Tuples, d.Take(d.Uvarint()))
 		}
 	}
 	switch ops := c.Write.Ops; {
-	case c.Kind == KindBackfill:
+	case c.Kind.isBackfill():
 		d.FailIf(doc.Index != c.Backfill.Index || doc.Position < c.Backfill.From || doc.Position >= c.Backfill.To)
 	case doc.Position < uint64(len(ops)) && ops[doc.Position].Op == tlog.OpPut:
 		doc.Key = ops[doc.Position].Key
@@ -130,16 +184,8 @@ func (c *Command) decodeDocument(d *wire.Decoder) bool {
 // validateRows checks the encoded rows of a decoded command, and sets their totals.
 func (c *Command) validateRows() bool {
 	for d := wire.NewDecoder(c.Rows.encoded); d.Left() > 0; {
-		if !c.decodeDocument(&d) {
+		if !c.decodeDocument(&d) || !c.Rows.count(&c.document) {
 			return false
-		}
-		for _, t := range c.document.Tuples {
-			n := index.RowKeyBytes(t, c.document.Key)
-			if n > MaxKeyBytes {
-				return false
-			}
-			c.Rows.Count++
-			c.Rows.Bytes += n
 		}
 	}
 	return c.Rows.isWithinLimits()

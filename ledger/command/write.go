@@ -84,6 +84,9 @@ type Op struct {
 	// Subject is the name of the subject under whose key the node encrypts the value. It is never
 	// encoded: an op that still has one is rejected.
 	Subject string
+	// Plaintext is the value before the node encrypted it. It is read only for the fields that an
+	// index has in clear, and is never encoded.
+	Plaintext []byte
 }
 
 // A Condition must hold for a key's state before the command, or the command appends nothing.

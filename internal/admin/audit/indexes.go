@@ -56,21 +56,28 @@ func (s *indexState) report(r *Report, file string) {
 			continue
 		}
 		r.Indexes++
-		b := &x.Balance
-		f := Finding{Kind: KindIndex, File: file, Seq: b.onlyDocument()}
-		switch {
-		case b.Rows > 0:
-			f.Problem = fmt.Sprintf("lacks rows that its documents need (%d), so queries omit documents", b.Rows)
-		case b.Rows < 0:
-			f.Problem = fmt.Sprintf("has rows that no document needs (%d), so queries may return wrong documents", -b.Rows)
-		case b.Hash != [2]uint64{}:
-			f.Problem = "has rows that do not match their documents, so queries may be wrong"
-		case b.Late > *x.Ready:
-			f.Seq, f.Problem = &b.Late, "got this row after its document, so earlier queries may have omitted the document"
-		default:
-			continue
+		x.Balance.report(r, file, "index "+x.Name, *x.Ready)
+		for _, supplement := range x.Supplements {
+			supplement.Balance.report(r, file, "the supplement of index "+x.Name, supplement.Declared)
 		}
-		f.Problem = "index " + x.Name + " " + f.Problem
-		r.add(f)
 	}
+}
+
+// report adds a finding unless the rows that were declared complete at the seq ready are balanced.
+func (b *rowBalance) report(r *Report, file, subject string, ready uint64) {
+	f := Finding{Kind: KindIndex, File: file, Seq: b.onlyDocument()}
+	switch {
+	case b.Rows > 0:
+		f.Problem = fmt.Sprintf("lacks rows that its documents need (%d), so queries omit documents", b.Rows)
+	case b.Rows < 0:
+		f.Problem = fmt.Sprintf("has rows that no document needs (%d), so queries may return wrong documents", -b.Rows)
+	case b.Hash != [2]uint64{}:
+		f.Problem = "has rows that do not match their documents, so queries may be wrong"
+	case b.Late > ready:
+		f.Seq, f.Problem = &b.Late, "got this row after its document, so earlier queries may have omitted the document"
+	default:
+		return
+	}
+	f.Problem = subject + " " + f.Problem
+	r.add(f)
 }

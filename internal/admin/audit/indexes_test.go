@@ -69,6 +69,16 @@ func TestHonestIndexesPassInSteps(t *testing.T) {
 	l.addIndex("tags")
 	l.addIndex("owner")
 	step(3, true)
+	d := *l.Node.Ledger().Indexes().Find("by-owner").Definition
+	d.Clear = 1
+	testkit.NoError(t, l.Node.RebuildIndex(t.Context(), "", d))
+	l.putDocuments()
+	testkit.Await(t, "the rebuild", func() bool { return l.Node.Ledger().Indexes().Building() == nil })
+	step(3, true)
+	state.indexes.HasSupplements, state.indexes.Indexes[2].Supplements = false, nil // as left by an auditor of level 5
+	if step(3, true); len(state.indexes.Indexes[2].Supplements) != 2 {
+		t.Error("the skipped declarations were not found")
+	}
 	state.indexes = nil // as left by an auditor that does not know indexes
 	step(3, true)
 	step(3, false)
@@ -80,6 +90,7 @@ func TestWrongRowsAreFound(t *testing.T) {
 	l.addIndex("tags")
 	ready := l.Node.Ledger().NextSeq()
 	recent := l.putDocuments()
+	notJSON := l.Put("d/text", []byte("not JSON"))
 	spare := l.Put("spare", nil)
 	testkit.NoError(t, l.Node.DropIndex(t.Context(), "", "by-tags")) // which must not hide a fault
 	honest := l.feed(nil).entries
@@ -101,6 +112,7 @@ func TestWrongRowsAreFound(t *testing.T) {
 	}{
 		"honest":           {},
 		"omitted":          {changes{rowOf(recent).Seq: fence}, "lacks rows", &recent},
+		"marker omitted":   {changes{rowOf(notJSON).Seq: fence}, "supplement of index by-tags lacks rows", &notJSON},
 		"not backfilled":   {changes{rowOf(old).Seq: fence}, "lacks rows", &old},
 		"several omitted":  {changes{rowOf(old).Seq: fence, rowOf(recent).Seq: fence}, "lacks rows", nil},
 		"repeated":         {changes{spare: become(rowOf(recent))}, "no document needs", &recent},

@@ -20,10 +20,14 @@ type indexState struct {
 	// FromStart indicates that no change can have been missed. An earlier version of the auditor
 	// may have skipped some changes.
 	FromStart bool `json:"from_start"`
-	// Outdated indicates that an index was added or dropped, or the key store was recorded, after the
-	// balances were started.
+	// Outdated indicates that an index was added, rebuilt or dropped, or the key store was recorded,
+	// after the balances were started.
 	Outdated bool    `json:"outdated,omitempty"`
 	Invalid  *uint64 `json:"invalid,omitempty"` // the seq of an entry that breaks the rules
+
+	// HasSupplements indicates that an entry of a supplement has been read. The first one restarts the
+	// audit, because an earlier version of the auditor may have skipped a declaration.
+	HasSupplements bool `json:"has_supplements,omitempty"`
 
 	KeyStore *uint64 `json:"key_store,omitempty"` // the seq of the entry that records it
 	// Fence is the seq of a fence that neither an index nor the key store accounts for yet.
@@ -38,6 +42,26 @@ type auditedIndex struct {
 	Ready             *uint64    `json:"ready,omitempty"` // the seqs of these changes
 	Dropped           *uint64    `json:"dropped,omitempty"`
 	Balance           rowBalance `json:"balance"`
+	// Supplements lists the declared supplements, oldest first.
+	Supplements []auditedSupplement `json:"supplements,omitempty"`
+}
+
+type auditedSupplement struct {
+	index.Supplement
+	Declared uint64     `json:"declared"` // the seq of the declaration
+	Balance  rowBalance `json:"balance"`
+}
+
+// balanceOf returns the balance of a supplement, or of the ordinary rows if s does not exist. It
+// returns nil if s has not been declared.
+func (x *auditedIndex) balanceOf(s index.Supplement) *rowBalance {
+	if !s.Exists {
+		return &x.Balance
+	}
+	if i := slices.IndexFunc(x.Supplements, func(a auditedSupplement) bool { return a.Supplement == s }); i >= 0 {
+		return &x.Supplements[i].Balance
+	}
+	return nil
 }
 
 const secretBytes = 16
@@ -76,6 +100,9 @@ func (s *indexState) lastID() uint32 {
 func (s *indexState) clone() *indexState {
 	c := *s
 	c.Indexes = slices.Clone(s.Indexes)
+	for i := range c.Indexes {
+		c.Indexes[i].Supplements = slices.Clone(c.Indexes[i].Supplements)
+	}
 	return &c
 }
 
@@ -88,6 +115,9 @@ func (s *indexState) restarted() *indexState {
 	s.Outdated = false
 	for i := range s.Indexes {
 		s.Indexes[i].Balance = rowBalance{}
+		for j := range s.Indexes[i].Supplements {
+			s.Indexes[i].Supplements[j].Balance = rowBalance{}
+		}
 	}
 	return s
 }
@@ -104,12 +134,17 @@ func (s *indexState) with(t *rowTally, audited uint64, known statusHistory) *ind
 		s = &indexState{Secret: make([]byte, secretBytes), FromStart: t.from == 0}
 		rand.Read(s.Secret) // never fails (crypto/rand)
 	}
-	for i := range t.balances {
-		s.Indexes[i].Balance.merge(&t.balances[i])
+	for part, b := range t.balances {
+		if total := s.Indexes[part.position].balanceOf(part.supplement); total != nil {
+			total.merge(b)
+		}
+	}
+	if t.hasSupplements && !s.HasSupplements {
+		s.HasSupplements, s.Outdated = true, true
 	}
 	slices.SortFunc(t.changes, func(a, b indexChange) int { return cmp.Compare(a.seq, b.seq) })
 	for _, c := range t.changes {
-		if c.seq >= s.Next && !s.apply(c) {
+		if (c.seq >= s.Next || c.supplement.Exists) && !s.apply(c) {
 			s.Invalid = cmp.Or(s.Invalid, &c.seq)
 		}
 		s.Next = max(s.Next, c.seq+1)
@@ -127,15 +162,22 @@ func (s *indexState) with(t *rowTally, audited uint64, known statusHistory) *ind
 	return s
 }
 
-// An indexChange is an entry that adds an index, declares it ready, or drops it.
+// An indexChange is an entry that adds an index, declares it or its supplement ready, or drops it.
 type indexChange struct {
 	seq        uint64
 	name       string
 	definition *index.Definition // nil for a drop
 	ready      bool
+
+	supplement index.Supplement // if it exists, the entry declares it for the index id
+	id         uint32
 }
 
 func parseIndexChange(e *sstable.Entry) (c indexChange, ok bool) {
+	if c.id, ok = index.DeclaredIndex(e.Key); ok {
+		c.seq, c.supplement = e.Seq, index.ParseDeclaration(e.ContentType)
+		return c, c.supplement.Exists && e.Op == tlog.OpPut && e.ValueSize == 0
+	}
 	if c.name, ok = index.DefinitionName(e.Key); !ok {
 		return c, false
 	}
@@ -149,6 +191,9 @@ func parseIndexChange(e *sstable.Entry) (c indexChange, ok bool) {
 
 // apply applies a change, and reports whether it is allowed after the earlier ones.
 func (s *indexState) apply(c indexChange) bool {
+	if c.supplement.Exists {
+		return s.declare(c)
+	}
 	i := slices.IndexFunc(s.Indexes, func(x auditedIndex) bool { return x.Name == c.name && x.Dropped == nil })
 	switch d := c.definition; {
 	case i < 0 && d != nil && !c.ready && d.ID == s.lastID()+1:
@@ -160,5 +205,26 @@ func (s *indexState) apply(c indexChange) bool {
 	default:
 		return false
 	}
+	return true
+}
+
+// declare is apply for the declaration of a supplement, which must have more clear fields than the
+// previous one. It may be known already, or precede one that is known.
+func (s *indexState) declare(c indexChange) bool {
+	i := s.position(c.id)
+	if i < 0 {
+		return false
+	}
+	x := &s.Indexes[i]
+	if slices.ContainsFunc(x.Supplements, func(known auditedSupplement) bool { return known.Declared == c.seq }) {
+		return true
+	}
+	i, isRepeated := slices.BinarySearchFunc(x.Supplements, c.supplement.Clear, func(a auditedSupplement, n int) int { return a.Clear - n })
+	isInOrder := (i == 0 || x.Supplements[i-1].Declared < c.seq) && (i == len(x.Supplements) || c.seq < x.Supplements[i].Declared)
+	if isRepeated || !isInOrder || x.Dropped != nil && *x.Dropped < c.seq || c.supplement.Clear > len(x.Fields) {
+		return false
+	}
+	s.HasSupplements = true
+	x.Supplements, s.Outdated = slices.Insert(x.Supplements, i, auditedSupplement{Supplement: c.supplement, Declared: c.seq}), true
 	return true
 }

@@ -45,12 +45,18 @@ func (b *rowBalance) onlyDocument() *uint64 {
 	return &seq
 }
 
+// An indexPart is the ordinary rows of the known index at a position, or one of its supplements.
+type indexPart struct {
+	position   int
+	supplement index.Supplement
+}
+
 // A rowTally collects what the entries in [from, to) contribute to an indexState.
 type rowTally struct {
 	known    *indexState // may be nil; is not modified
 	from, to uint64
 
-	balances []rowBalance // nil, or one for each known index
+	balances map[indexPart]*rowBalance
 	changes  []indexChange
 	statuses []statusChange
 	lastID   uint32  // the greatest index ID of a row
@@ -58,6 +64,8 @@ type rowTally struct {
 	fence    *uint64 // the seq of the first fence
 	invalid  *uint64 // the seq of an entry that does not belong under system.Root
 	buffer   []byte
+
+	hasSupplements bool // a row of a supplement was added
 }
 
 // startRowTally returns a tally of the entries from the first unaudited one up to end. If the audit
@@ -108,17 +116,25 @@ func (t *rowTally) add(e *sstable.Entry) {
 }
 
 func (t *rowTally) addDocument(e *sstable.Entry) {
-	value := index.Value{Bytes: e.Value, IsEncrypted: erasure.IsEnvelope(e.ContentType)}
+	value := index.NewValue(erasure.IsEnvelope(e.ContentType), e.Value, nil)
 	for i := range t.known.Indexes {
 		x := &t.known.Indexes[i]
 		if !x.Covers(e.Key) || x.Dropped != nil && e.Seq > *x.Dropped {
 			continue
 		}
-		tuples, _ := x.Tuples(e.Key, &value)
-		for _, tuple := range tuples {
-			row := index.Row{Index: x.ID, Tuple: tuple, Key: e.Key, Seq: e.Seq, HasSiblings: len(tuples) > 1}
-			t.buffer = row.AppendKey(append(t.buffer[:0], t.known.Secret...))
-			t.countRow(i, +1, e.Seq, 0)
+		require := func(s index.Supplement, tuples []index.Tuple) {
+			row := index.Row{Index: x.ID, Supplement: s, Key: e.Key, Seq: e.Seq, HasSiblings: len(tuples) > 1, IsEncrypted: value.IsEncrypted}
+			for _, row.Tuple = range tuples {
+				t.buffer = row.AppendKey(append(t.buffer[:0], t.known.Secret...))
+				t.countRow(indexPart{i, s}, +1, e.Seq, 0)
+			}
+		}
+		tuples, outcome := x.Tuples(e.Key, &value)
+		require(index.Supplement{}, tuples)
+		for j, s := range x.Supplements {
+			if j+1 == len(x.Supplements) || e.Seq < x.Supplements[j+1].Declared {
+				require(s.Supplement, x.SupplementTuples(s.Supplement, e.Key, &value, outcome))
+			}
 		}
 	}
 }
@@ -138,38 +154,61 @@ func (t *rowTally) addIndexEntry(e *sstable.Entry) {
 	} else if needed := max(id, 1); needed > t.lastID {
 		t.lastID, t.lastRow = needed, e.Seq
 	}
+	var supplement index.Supplement
+	if isRow && id == 0 {
+		t.hasSupplements = true
+		if id, supplement, isRow = index.SupplementHeader(e.Key); id == 0 {
+			t.invalid = new(e.Seq)
+		}
+	}
 	if i := t.known.position(id); isRow && i >= 0 {
 		var late uint64
 		if e.Seq > document {
 			late = e.Seq
 		}
-		t.buffer = append(append(t.buffer[:0], t.known.Secret...), e.Key...)
-		t.countRow(i, -1, document, late)
+		t.buffer = append(append(t.buffer[:0], t.known.Secret...), withoutClearFields(t.known.Indexes[i].Definition, e.Key)...)
+		t.countRow(indexPart{i, supplement}, -1, document, late)
 	}
 }
 
-// countRow adds the row in t.buffer to the balance of index i. sign is +1 for a row that is needed,
+// withoutClearFields returns the key that a row would have if no field were indexed in clear. An
+// auditor has no plaintext, so it checks only that an encrypted document has exactly one row.
+func withoutClearFields(d *index.Definition, rowKey []byte) []byte {
+	if _, s, _ := index.SupplementHeader(rowKey); s.Clear > 0 {
+		if row, ok := d.ParseRow(rowKey); ok && row.IsEncrypted {
+			row.Tuple = index.Marker()
+			return row.AppendKey(nil)
+		}
+	}
+	return rowKey
+}
+
+// countRow adds the row in t.buffer to the balance of a part. sign is +1 for a row that is needed,
 // and -1 for one that is present.
-func (t *rowTally) countRow(i int, sign int64, document, late uint64) {
+func (t *rowTally) countRow(part indexPart, sign int64, document, late uint64) {
 	sum, n := sha256.Sum256(t.buffer), uint64(sign)
-	t.balance(i).merge(&rowBalance{Hash: [2]uint64{n * binary.BigEndian.Uint64(sum[:]), n * binary.BigEndian.Uint64(sum[8:])},
+	t.balance(part).merge(&rowBalance{Hash: [2]uint64{n * binary.BigEndian.Uint64(sum[:]), n * binary.BigEndian.Uint64(sum[8:])},
 		Rows: sign, Seqs: n * document, Squares: n * document * document, Late: late})
 }
 
-func (t *rowTally) balance(i int) *rowBalance {
+func (t *rowTally) balance(part indexPart) *rowBalance {
 	if t.balances == nil {
-		t.balances = make([]rowBalance, len(t.known.Indexes))
+		t.balances = make(map[indexPart]*rowBalance)
 	}
-	return &t.balances[i]
+	if t.balances[part] == nil {
+		t.balances[part] = new(rowBalance)
+	}
+	return t.balances[part]
 }
 
 func (t *rowTally) merge(o *rowTally) {
-	for i := range o.balances {
-		t.balance(i).merge(&o.balances[i])
+	for part, b := range o.balances {
+		t.balance(part).merge(b)
 	}
 	if o.lastID > t.lastID {
 		t.lastID, t.lastRow = o.lastID, o.lastRow
 	}
+	t.hasSupplements = t.hasSupplements || o.hasSupplements
 	t.changes, t.invalid = append(t.changes, o.changes...), cmp.Or(t.invalid, o.invalid)
 	t.statuses, t.fence = append(t.statuses, o.statuses...), earliest(t.fence, o.fence)
 }

@@ -174,7 +174,11 @@ func (c *checker) checkOpaque(file string) {
 	if _, err := access.Decode(c.state.Access); err != nil {
 		c.addCorruption(KindManifest, file, 0, "the access keys", remedyManifest, "invalid access key table: %v", err)
 	}
-	if _, err := index.DecodeTable(c.state.Setting(index.Setting)); err != nil {
+	indexes, err := index.DecodeTable(c.state.Setting(index.Setting))
+	if err == nil {
+		err = indexes.DecodeSupplements(c.state.Setting(index.SupplementSetting))
+	}
+	if err != nil {
 		c.addCorruption(KindManifest, file, 0, "the indexes", remedyManifest, "%v", err)
 	}
 	if _, err := erasure.DecodeState(c.state.Setting(erasure.Setting)); err != nil {

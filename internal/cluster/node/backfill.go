@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
@@ -19,6 +21,8 @@ const (
 	// backfillTimeout is how long a backfill command may wait to be applied before it is read and
 	// proposed again. A duplicate has no effect.
 	backfillTimeout = 30 * time.Second
+	// backfillKeyTimeout limits the wait for the key of an encrypted document.
+	backfillKeyTimeout = 5 * time.Second
 	// backfillRetry is the pause after a failure.
 	backfillRetry = time.Second
 	// Once a backfill has failed continuously for backfillWarnAfter, a warning is logged every
@@ -36,6 +40,7 @@ type backfiller struct {
 	status    *atomic.Pointer[raft.Status]
 	metrics   *metrics
 	submitter *submitter
+	keys      *subject.Keys // nil without a key store
 
 	wakeup chan struct{} // capacity 1
 
@@ -82,7 +87,7 @@ func (b *backfiller) step() (worked bool) {
 	if b.opts.Now().Before(b.retryAt) {
 		return false
 	}
-	data, err := b.ledger.NextBackfill(x, cmp.Or(b.opts.BackfillEntries, defaultBackfillEntries))
+	data, err := b.ledger.NextBackfill(x, cmp.Or(b.opts.BackfillEntries, defaultBackfillEntries), b.newDecrypter())
 	if err != nil {
 		b.noteOutcome(x, err)
 		return false
@@ -92,6 +97,29 @@ func (b *backfiller) step() (worked bool) {
 	}
 	b.pending = b.submitter.begin(newProposal(data), b.opts.Now().Add(backfillTimeout))
 	return true
+}
+
+// newDecrypter returns the plaintextOf function of Ledger.NextBackfill, for one command. A value that
+// is erased, lost or corrupt has no plaintext, so its document gets a marker.
+func (b *backfiller) newDecrypter() func(*ledger.Entry) ([]byte, error) {
+	if b.keys == nil {
+		return func(*ledger.Entry) ([]byte, error) { return nil, nil }
+	}
+	reader := b.keys.NewReader(true) // A leader applies an erasure before it is acknowledged.
+	return func(e *ledger.Entry) ([]byte, error) {
+		envelope, ok := erasure.ParseEnvelope(e.ContentType)
+		if !ok {
+			return nil, nil
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), backfillKeyTimeout)
+		defer cancel()
+		plain, err := reader.Decrypt(ctx, e.Key, &envelope, e.Value)
+		missing, isMissing := errors.AsType[*subject.MissingKeyError](err)
+		if errors.Is(err, subject.ErrErased) || errors.Is(err, subject.ErrCorrupt) || isMissing && missing.IsLost {
+			return nil, nil
+		}
+		return plain.Value, err
+	}
 }
 
 // noteOutcome delays the next attempt after a failure, and warns if the failures persist.
@@ -108,9 +136,13 @@ func (b *backfiller) noteOutcome(x *index.Index, err error) {
 		b.warnAt = now.Add(backfillWarnAfter)
 	} else if now.After(b.warnAt) {
 		b.warnAt = now.Add(backfillWarnEvery)
+		effect := "answers no queries"
+		if x.Ready {
+			effect = "is not rebuilt"
+		}
 		b.stalled.Store(&condition.Report{Code: condition.IndexStalled,
-			Message: fmt.Sprintf("index %s answers no queries, because the existing documents cannot be indexed: %v", x.Name, err)})
-		b.opts.Logger.Warn("cannot index the existing documents; the index answers no queries until the cause is removed",
+			Message: fmt.Sprintf("index %s %s, because the existing documents cannot be indexed: %v", x.Name, effect, err)})
+		b.opts.Logger.Warn("cannot index the existing documents; the index "+effect+" until the cause is removed",
 			"index", x.Name, "next_seq", x.Backfilled, "error", err, "retry_in", backfillRetry)
 	}
 }

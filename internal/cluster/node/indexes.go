@@ -14,11 +14,19 @@ import (
 
 // AddIndex adds an index, and returns once this node has applied the change. The leader then indexes
 // the existing documents in the background. d's ID is ignored. Adding an index that exists with the
-// same definition does nothing.
+// same definition does nothing. From feature level 6 on, a new index has a supplement.
 //
-// It returns an error from d.Validate, index.ErrExists, index.ErrTooMany, an *index.RootInUseError,
+// It returns an error from d.Validate or Ledger.CheckAddIndex,
 // ledger.ErrAnonymous or a *nodeapi.Unavailable.
 func (n *Node) AddIndex(ctx context.Context, principal string, d index.Definition) error {
+	d.ID = 0
+	return n.indexChanger.change(ctx, indexChange{principal: principal, add: &d, name: d.Name})
+}
+
+// RebuildIndex gives the index with d's ID a supplement with d.Clear, unless it has one. The index
+// keeps answering while the leader builds the supplement. It returns an error from
+// Table.CheckRebuild, ledger.ErrAnonymous or a *nodeapi.Unavailable.
+func (n *Node) RebuildIndex(ctx context.Context, principal string, d index.Definition) error {
 	return n.indexChanger.change(ctx, indexChange{principal: principal, add: &d, name: d.Name})
 }
 
@@ -28,30 +36,50 @@ func (n *Node) DropIndex(ctx context.Context, principal, name string) error {
 	return n.indexChanger.change(ctx, indexChange{principal: principal, name: name})
 }
 
-// BeginIndexChange, for manual mode, makes one non-blocking attempt to add the index d. If d is
-// nil, it drops the named index instead. Its outcome is ledger.ErrStaleLookups if another change
-// was applied first. It writes no audit trail entry. A zero deadline means no deadline.
+// BeginIndexChange, for manual mode, makes one non-blocking attempt to add the index d, or to
+// rebuild it if it has an ID. If d is nil, it drops the named index instead. Its outcome is
+// ledger.ErrStaleLookups if another change was applied first. It writes no audit trail entry. A zero
+// deadline means no deadline.
 func (n *Node) BeginIndexChange(principal, name string, d *index.Definition, deadline time.Time) *Pending {
-	data, err := indexChange{principal: principal, add: d, name: name}.encode(n.ledger)
+	data, err := indexChange{principal: principal, add: d, name: name}.encode(n.ledger, n.status.Load().Members.Level)
 	if data == nil {
 		return &Pending{done: true, err: err}
 	}
 	return n.submitter.begin(newProposal(data), deadline)
 }
 
-// An indexChange adds or drops the named index.
+// An indexChange adds, rebuilds or drops the named index.
 type indexChange struct {
 	principal string
 	name      string
-	add       *index.Definition // nil to drop the index
+	add       *index.Definition // nil to drop the index; has an ID to rebuild it
+}
+
+func (c indexChange) isRebuild() bool { return c.add != nil && c.add.ID != 0 }
+
+// needsLevel returns the feature level that the change requires, and the name of that feature.
+func (c indexChange) needsLevel() (uint16, string) {
+	if c.isRebuild() || c.add != nil && c.add.Clear > 0 {
+		return command.LevelSupplements, "index rebuilds and clear fields"
+	}
+	return command.LevelIndexes, "indexes"
 }
 
 // encode validates the change against the state of l and returns its command, or nil if the change
 // is unnecessary.
-func (c indexChange) encode(l *ledger.Ledger) ([]byte, error) {
+func (c indexChange) encode(l *ledger.Ledger, level uint16) ([]byte, error) {
+	if c.isRebuild() {
+		if exists, err := l.Indexes().CheckRebuild(c.add); exists || err != nil {
+			return nil, err
+		}
+		return command.EncodeSupplement(c.principal, *c.add)
+	}
 	if c.add != nil {
 		if exists, err := l.CheckAddIndex(*c.add); exists || err != nil {
 			return nil, err
+		}
+		if level >= command.LevelSupplements || c.add.Clear > 0 {
+			return command.EncodeSupplement(c.principal, *c.add)
 		}
 		return command.EncodeAddIndex(c.principal, *c.add)
 	}
@@ -63,10 +91,12 @@ func (c indexChange) encode(l *ledger.Ledger) ([]byte, error) {
 }
 
 // auditValue returns the value of the change's entry in the audit trail. The entry at seq has the
-// definition.
+// definition, except after a rebuild, which appends no entry when it begins.
 func (c indexChange) auditValue(seq uint64) []byte {
 	action := "drop"
-	if c.add != nil {
+	if c.isRebuild() {
+		action = "rebuild"
+	} else if c.add != nil {
 		action = "add"
 	}
 	return fmt.Appendf(nil, `{"action":%q,"index":%q,"seq":%d}`, action, c.name, seq)
@@ -88,12 +118,16 @@ func (ic *indexChanger) change(ctx context.Context, c indexChange) error {
 		if err := ic.reads.barrier(ctx); err != nil {
 			return err
 		}
-		data, err := c.encode(ic.ledger)
+		level := ic.keys.status.Load().Members.Level
+		data, err := c.encode(ic.ledger, level)
 		if data == nil {
 			return err
 		}
-		if err := ic.keys.awaitLevel(ctx, command.LevelIndexes, "indexes"); err != nil {
-			return err
+		if needed, feature := c.needsLevel(); level < needed {
+			if err := ic.keys.awaitLevel(ctx, needed, feature); err != nil {
+				return err
+			}
+			continue // The encoding depends on the level.
 		}
 		switch result, err := ic.submitter.submit(ctx, newProposal(data)); {
 		case err != nil:

@@ -124,7 +124,7 @@ func (n *Node) createComponents() {
 	}
 	n.backfiller = &backfiller{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
-		wakeup: make(chan struct{}, 1),
+		keys: n.subjects, wakeup: make(chan struct{}, 1),
 	}
 	n.reporter = &statusReporter{
 		opts: &n.opts, log: n.log, ledger: n.ledger, status: &n.status, applied: &n.applied,

@@ -30,6 +30,9 @@ type Definition struct {
 	Name   string
 	Prefix string // of the documents' keys
 	Fields []Field
+	// Clear is the Supplement.Clear that a request to add or rebuild the index asks for. It is not
+	// part of the definition's entry, and is 0 in a Table.
+	Clear int
 }
 
 // A Field is an indexed field. Create it with NewField.
@@ -84,6 +87,8 @@ func (d *Definition) Validate() error {
 		return fmt.Errorf("an index must have 1 to %d fields, got %d", MaxFields, len(d.Fields))
 	case len(d.Prefix) > MaxPrefixBytes:
 		return fmt.Errorf("the prefix of an index can have at most %d bytes, got %d", MaxPrefixBytes, len(d.Prefix))
+	case d.Clear < 0 || d.Clear > len(d.Fields):
+		return fmt.Errorf("cannot index %d of %d fields in clear", d.Clear, len(d.Fields))
 	case system.IsKey([]byte(d.Prefix)):
 		return errors.New("the prefix is reserved for index entries")
 	}

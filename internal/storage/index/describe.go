@@ -8,12 +8,16 @@ import (
 	"time"
 )
 
-// Values decodes the tuple of a row that ParseRow has accepted, for people to read.
-func (d *Definition) Values(t Tuple) []string {
-	values := make([]string, len(d.Fields))
-	for i, f := range d.Fields {
+// Values decodes the tuple of a row that ParseRow has accepted, for people to read. A tuple of a
+// supplement can have fewer values than d has fields.
+func (d *Definition) Values(r *Row) []string {
+	values, t := []string{}, r.Tuple
+	for _, f := range d.Fields {
+		if r.Supplement.Exists && startsWithSymbol(t) {
+			break
+		}
 		n := f.Type.encodedBytes(t)
-		values[i], t = f.Type.decode(t[:n]), t[n:]
+		values, t = append(values, f.Type.decode(t[:n])), t[n:]
 	}
 	return values
 }

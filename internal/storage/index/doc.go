@@ -15,4 +15,7 @@
 //   - The tuples of a value are part of the stored format: [Definition.Tuples] must not change.
 //
 // The package performs no I/O and reads no clock. Nodes, auditors and clients share it.
+//
+// A [Supplement] holds rows for the documents that the ordinary rows omit, so that a query either
+// finds a document or counts it as uncovered.
 package index

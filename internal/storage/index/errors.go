@@ -7,10 +7,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
-// The reasons why an index cannot be added or dropped.
+// The reasons why an index cannot be added, rebuilt or dropped.
 var (
 	ErrExists   = errors.New("an index with this name and another definition exists: drop it first, or choose another name")
 	ErrNotFound = errors.New("no index has this name")
+	ErrBuilding = errors.New("the index is being built: wait until scribe index status shows that it is ready")
+	ErrClear    = errors.New("the index exists with other fields in clear: scribe index rebuild --clear adds such fields, but none can be removed")
 	ErrTooMany  = fmt.Errorf("a ledger can have at most %d indexes: drop one first", MaxIndexes)
 )
 

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // IsRow reports whether key, which must be that of an index entry, is the key of a row.
@@ -29,12 +30,21 @@ type Tuple []byte
 
 // A Row states that the version Seq of the document Key has the field values Tuple.
 type Row struct {
-	Index       uint32
-	Tuple       Tuple
+	Index      uint32
+	Supplement Supplement // none for an ordinary row
+	Tuple      Tuple
+	// Key is empty in the marker of a document whose key is too long for a row.
 	Key         []byte
 	Seq         uint64
-	HasSiblings bool // the version has other rows in this index
+	HasSiblings bool // the version has other rows in this index or supplement
+	IsEncrypted bool // only in a supplement; excludes HasSiblings
 }
+
+// The values of a row's last byte, other than 0.
+const (
+	flagSiblings  = 1
+	flagEncrypted = 2
+)
 
 const (
 	rowHeaderBytes  = len(system.RowPrefix) + 4
@@ -47,20 +57,46 @@ func appendRowHeader(dst []byte, index uint32) []byte {
 
 // AppendKey appends the key of the row's entry. The entry's value is empty.
 func (r *Row) AppendKey(dst []byte) []byte {
-	dst = appendText(append(appendRowHeader(dst, r.Index), r.Tuple...), r.Key)
-	dst = binary.BigEndian.AppendUint64(dst, r.Seq)
-	if r.HasSiblings {
-		return append(dst, 1)
+	key := r.Key
+	if r.Supplement.Exists {
+		dst, key = r.Supplement.appendHeader(dst, r.Index), r.supplementKey()
+	} else {
+		dst = appendRowHeader(dst, r.Index)
+	}
+	switch dst = binary.BigEndian.AppendUint64(appendText(append(dst, r.Tuple...), key), r.Seq); {
+	case r.IsEncrypted:
+		return append(dst, flagEncrypted)
+	case r.HasSiblings:
+		return append(dst, flagSiblings)
 	}
 	return append(dst, 0)
 }
 
-// RowKeyBytes returns the length of the key of a row.
+const supplementExtraBytes = supplementHeaderBytes - rowHeaderBytes
+
+// supplementKey returns the document's key, or nil if a row of a supplement has no space for it.
+func (r *Row) supplementKey() []byte {
+	if RowKeyBytes(r.Tuple, r.Key)+supplementExtraBytes > tlog.MaxKeyBytes {
+		return nil
+	}
+	return r.Key
+}
+
+// KeyBytes returns the length of the key of the row's entry.
+func (r *Row) KeyBytes() int {
+	if r.Supplement.Exists {
+		return RowKeyBytes(r.Tuple, r.supplementKey()) + supplementExtraBytes
+	}
+	return RowKeyBytes(r.Tuple, r.Key)
+}
+
+// RowKeyBytes returns the length of the key of an ordinary row.
 func RowKeyBytes(tuple Tuple, key []byte) int {
 	return rowHeaderBytes + len(tuple) + textBytes(key) + rowTrailerBytes
 }
 
-// RowHeader returns the index and the document's seq in a row's key, without a definition.
+// RowHeader returns the index and the document's seq in a row's key, without a definition. The index
+// is 0 for the entries of supplements.
 func RowHeader(key []byte) (index uint32, seq uint64, ok bool) {
 	if len(key) < rowHeaderBytes+rowTrailerBytes || string(key[:len(system.RowPrefix)]) != system.RowPrefix {
 		return 0, 0, false
@@ -72,20 +108,33 @@ func RowHeader(key []byte) (index uint32, seq uint64, ok bool) {
 // The rows of a group are adjacent, and ordered by Seq.
 func Group(rowKey []byte) []byte { return rowKey[:len(rowKey)-rowTrailerBytes] }
 
-// ParseRow parses the key of one of d's rows. The result may alias key.
+// ParseRow parses the key of a row of d or of one of its supplements. The result may alias key.
 func (d *Definition) ParseRow(key []byte) (r Row, ok bool) {
-	if r.Index, r.Seq, ok = RowHeader(key); !ok || r.Index != d.ID || key[len(key)-1] > 1 {
+	header, maxFlag := rowHeaderBytes, byte(flagSiblings)
+	if r.Index, r.Seq, ok = RowHeader(key); ok && r.Index == 0 {
+		r.Index, r.Supplement, ok = SupplementHeader(key)
+		header, maxFlag = supplementHeaderBytes, flagEncrypted
+	}
+	if !ok || r.Index != d.ID || key[len(key)-1] > maxFlag {
 		return Row{}, false
 	}
-	body, n := Group(key)[rowHeaderBytes:], 0
+	body, n := Group(key)[header:], 0
 	for _, f := range d.Fields {
+		if r.Supplement.Exists && startsWithSymbol(body[n:]) {
+			n += len(marker)
+			break
+		}
 		size := f.Type.encodedBytes(body[n:])
 		if size == 0 {
 			return Row{}, false
 		}
 		n += size
 	}
-	r.Tuple, r.HasSiblings = body[:n], key[len(key)-1] == 1
+	r.Tuple, r.HasSiblings, r.IsEncrypted = body[:n], key[len(key)-1] == flagSiblings, key[len(key)-1] == flagEncrypted
 	r.Key, ok = parseText(body[n:])
-	return r, ok && len(r.Key) > 0
+	return r, ok && (len(r.Key) > 0 || r.Supplement.Exists && string(r.Tuple) == marker)
+}
+
+func startsWithSymbol(b []byte) bool {
+	return bytes.HasPrefix(b, []byte(absent)) || bytes.HasPrefix(b, []byte(marker))
 }

@@ -22,38 +22,58 @@ type Plan struct {
 }
 
 // NewPlan returns x's plan for the documents that meet all conditions. ok is true only if the
-// conditions constrain the first field, and the index's outcome counts show that no document
-// without rows can meet the conditions.
+// conditions constrain the first field, and no document without rows can meet them. Unless x has a
+// supplement, its outcome counts must show that.
 func NewPlan(x *Index, conditions jsonfilter.Set) (p Plan, ok bool) {
-	if !x.Ready || x.Outcomes[TooLong]+x.Outcomes[Encrypted] > 0 {
+	omitted := x.Outcomes
+	if x.Supplement.Exists {
+		clear(omitted[:])
+	}
+	if !x.Ready || omitted[TooLong]+omitted[Encrypted] > 0 {
 		return Plan{}, false
 	}
 	constraints := make([]constraint, len(x.Fields))
 	for i := range x.Fields {
 		c := &constraints[i]
-		c.field, c.areTypesRight = &x.Fields[i], x.Outcomes[WrongType] == 0
+		c.field, c.areTypesRight = &x.Fields[i], omitted[WrongType] == 0
 		for _, cond := range conditions {
 			c.add(cond.Root)
 		}
-		if !c.isSet() && (i == 0 || x.Outcomes[MissingField]+x.Outcomes[WrongType] > 0) {
+		if !c.isSet() && (i == 0 || omitted[MissingField]+omitted[WrongType] > 0) {
 			return Plan{}, false
 		}
 	}
 	p.Index = x.Definition
 	prefixes := []Tuple{appendRowHeader(nil, x.ID)}
 	var last constraint
+	var markers []Span // those that the spans do not contain
+	addMarkers := func() {
+		for _, prefix := range prefixes {
+			markers = append(markers, markersOf(prefix))
+		}
+	}
 	for _, c := range constraints {
 		if c.oneOf == nil || len(prefixes)*len(c.oneOf) > maxPlanSpans {
 			last = c
 			break
 		}
+		addMarkers()
 		prefixes, p.Score = product(prefixes, c.oneOf), p.Score+2
 	}
 	if last.min != nil || last.max != nil {
 		p.Score++
 	}
+	if last.min != nil {
+		addMarkers()
+	}
 	for _, prefix := range prefixes {
 		p.Spans = append(p.Spans, Span{slices.Concat(prefix, last.min), access.After(string(prefix) + string(last.max))})
+	}
+	if x.Supplement.Exists {
+		for _, span := range slices.Concat(markers, p.Spans) {
+			p.Spans = append(p.Spans, x.Supplement.Place(x.ID, span))
+		}
+		slices.SortFunc(p.Spans, func(a, b Span) int { return bytes.Compare(a.Start, b.Start) })
 	}
 	return p, p.Score > 0
 }

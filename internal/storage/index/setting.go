@@ -81,3 +81,35 @@ func (t *Table) decodeIndex(line string) (err error) {
 	t.indexes = append(t.indexes, x)
 	return nil
 }
+
+// SupplementSetting is the name of the manifest setting that stores the state of the supplements.
+// It is separate from Setting, so that programs from before feature level 6 can read an archive.
+const SupplementSetting = "index_supplements"
+
+const supplementLine = "%d %t %d %d %t %d\n"
+
+// EncodeSupplements returns the value of SupplementSetting: a line for each index with a supplement.
+func (t *Table) EncodeSupplements() string {
+	var b []byte
+	for _, x := range t.All() {
+		if x.NewestSupplement().Exists {
+			b = fmt.Appendf(b, supplementLine, x.ID, x.Supplement.Exists, x.Supplement.Clear, x.Declared, x.Pending.Exists, x.Pending.Clear)
+		}
+	}
+	return string(b)
+}
+
+// DecodeSupplements reverses EncodeSupplements for a table that is not shared.
+func (t *Table) DecodeSupplements(setting string) error {
+	for line := range strings.Lines(setting) {
+		var id uint32
+		var s Index
+		_, err := fmt.Sscanf(line, supplementLine, &id, &s.Supplement.Exists, &s.Supplement.Clear, &s.Declared, &s.Pending.Exists, &s.Pending.Clear)
+		x := t.ByID(id)
+		if err != nil || x == nil || max(uint(s.Supplement.Clear), uint(s.Pending.Clear)) > uint(len(x.Fields)) {
+			return fmt.Errorf("invalid index supplement %.80q", line)
+		}
+		x.Supplement, x.Declared, x.Pending = s.Supplement, s.Declared, s.Pending
+	}
+	return nil
+}

@@ -15,7 +15,7 @@ const MaxRowsPerDocument = 256
 // An Outcome is the result of indexing one version of a document.
 type Outcome uint8
 
-// The outcomes. All but Indexed are reasons why the version has no row.
+// The outcomes. All but Indexed are reasons why the version has no ordinary row.
 const (
 	Indexed      Outcome = iota
 	NotJSON              // the value is not valid JSON
@@ -29,10 +29,29 @@ const (
 // A Value is the value of a put. It is parsed at most once, however many indexes read it.
 type Value struct {
 	Bytes       []byte
-	IsEncrypted bool // Bytes is ciphertext
+	IsEncrypted bool // the ledger stores the value encrypted; Bytes is nil if the plaintext is unknown
 
 	document         jsonfilter.Document
 	isParsed, isJSON bool
+	hasIgnoredValues bool // the last call of Tuples has ignored a value of another type
+}
+
+// NewValue returns the Value of a put that stores value. plaintext is used only if that value is
+// encrypted, and may be nil.
+func NewValue(isEncrypted bool, value, plaintext []byte) Value {
+	if isEncrypted {
+		return Value{Bytes: plaintext, IsEncrypted: true}
+	}
+	return Value{Bytes: value}
+}
+
+// parse reports whether the value is JSON.
+func (v *Value) parse() bool {
+	if !v.isParsed {
+		v.document, v.isJSON = jsonfilter.ParseDocument(v.Bytes)
+		v.isParsed = true
+	}
+	return v.isJSON
 }
 
 // Tuples returns the distinct tuples of a document in ascending order: one for each combination of
@@ -41,16 +60,12 @@ func (d *Definition) Tuples(key []byte, v *Value) ([]Tuple, Outcome) {
 	if v.IsEncrypted {
 		return nil, Encrypted
 	}
-	if !v.isParsed {
-		v.document, v.isJSON = jsonfilter.ParseDocument(v.Bytes)
-		v.isParsed = true
-	}
-	if !v.isJSON {
+	if v.hasIgnoredValues = false; !v.parse() {
 		return nil, NotJSON
 	}
 	var tuples []Tuple
 	for i := range d.Fields {
-		values, outcome := d.Fields[i].valuesIn(v.document)
+		values, outcome := d.Fields[i].valuesIn(v)
 		switch {
 		case outcome != Indexed:
 			return nil, outcome
@@ -80,15 +95,17 @@ func product(heads, tails []Tuple) []Tuple {
 
 // valuesIn returns the field's distinct encoded values in ascending order. It ignores array
 // elements of other types.
-func (f *Field) valuesIn(document jsonfilter.Document) (values []Tuple, outcome Outcome) {
+func (f *Field) valuesIn(value *Value) (values []Tuple, outcome Outcome) {
 	outcome = MissingField
-	document.Visit(f.steps, func(v jsonfilter.Value) bool {
+	value.document.Visit(f.steps, func(v jsonfilter.Value) bool {
 		var fits bool
+		before := len(values)
 		if values, fits = f.Type.appendValues(values, v); fits && len(values) <= MaxRowsPerDocument {
 			outcome = WrongType
 		} else {
 			outcome = TooLong
 		}
+		value.hasIgnoredValues = value.hasIgnoredValues || len(values) == before
 		return outcome != TooLong
 	})
 	if outcome == TooLong || len(values) == 0 {

@@ -369,5 +369,10 @@ func (a *Archive) AddIndex(context.Context, string, index.Definition) error {
 	return readOnlyError(noWrites)
 }
 
+// RebuildIndex is not supported by a reader.
+func (a *Archive) RebuildIndex(context.Context, string, index.Definition) error {
+	return readOnlyError(noWrites)
+}
+
 // DropIndex is not supported by a reader.
 func (a *Archive) DropIndex(context.Context, string, string) error { return readOnlyError(noWrites) }

@@ -21,7 +21,7 @@ func TestIndexRoutes(t *testing.T) {
 	c.want(201, `PUT /v1/kv/t/3 plain`)
 	c.addIndex("i", "t/", "city", "at:TIME")
 	c.want(200, "GET /v1/index", `{"name":"i","id":1,"prefix":"t/","fields":[{"path":"city","type":"text"},{"path":"at","type":"time"}],`+
-		`"state":"ready","progress":1,"documents":2,"rows":2,"skipped":{"not_json":1,"missing_field":0,"wrong_type":0,"too_long":0}}`)
+		`"state":"ready","progress":1,"supplement":"ready","documents":2,"rows":3,"skipped":{"not_json":1,"missing_field":0,"wrong_type":0,"too_long":0}}`)
 	for body, problem := range map[string]string{
 		`{"name":"j"}`:                                      "1 to 8 fields",
 		`{"name":"a b","fields":[{"path":"a"}]}`:            "invalid index name",
@@ -95,8 +95,8 @@ func TestIndexEntriesAreHidden(t *testing.T) {
 	c.wantKeys("/v1/entries?op=put&limit=1", "first k last")
 	c.wantKeys("/v1/entries?where=name:i", "")
 	hidden := c.list("/v1/range?index_rows=1&prefix=%FF")
-	if len(hidden) != 3 {
-		t.Fatalf("got %d index keys, want a definition, a fence and a row", len(hidden))
+	if len(hidden) != 6 {
+		t.Fatalf("got %d index keys, want a definition, a fence, a declaration, two markers and a row", len(hidden))
 	}
 	for _, e := range hidden {
 		c.want(404, "GET /v1/kv/"+escape(e.Key), "reserved for indexes")
@@ -117,7 +117,7 @@ func TestIndexEntriesAreHidden(t *testing.T) {
 			countIndexEntries(t, c.Entries(ctx, client.EntriesOptions{Filter: puts, IndexRows: true})),
 			countIndexEntries(t, c.Entries(ctx, client.EntriesOptions{Prefix: "\xff"})),
 		}
-		if want := []int{0, 4, 4, 0, 4, 0}; !slices.Equal(got, want) {
+		if want := []int{0, 7, 7, 0, 7, 0}; !slices.Equal(got, want) {
 			t.Errorf("verifying=%t: got %v index entries, want %v", c == verifying, got, want)
 		}
 	}

@@ -143,6 +143,7 @@ func TestIndexedFiltersAnswerLikeScans(t *testing.T) {
 	c.want(200, "GET /v1/range?where=v:b%20c", `"key":"l"`, `"index":"i"`)
 	c.wantKeys("/v1/range?where=v:a", "")
 	c.want(400, "GET /v1/entries?where=v:b+c", "v:b%20c")
-	c.want(201, `PUT /v1/kv/m {"v":["d","`+strings.Repeat("x", 600)+`"]}`) // too long to have rows
+	c.want(201, `PUT /v1/kv/m {"v":["d","`+strings.Repeat("x", 600)+`"]}`) // has only a marker
 	c.wantKeys(`/v1/range?filter=`+escape(`"d" in v`), "m")
+	c.want(200, "GET /v1/range?filter="+escape(`"d" in v`), `"index":"i"`)
 }

@@ -71,12 +71,15 @@ type answer struct {
 	page             *index.Span
 	chain            []*segment
 	hidden           []uint64 // the seqs of the leaves that are not shown
+
+	supplement index.Supplement // the one that the proof covers
+	uncovered  string           // the count that a verifier must report, with + if it is not exact
 }
 
 // query returns an answer that shows every leaf.
 func (l *ledger) query(d *index.Definition, eq ...string) answer {
 	return answer{l: l, d: d, Query: index.Query{Eq: eq}, name: d.Name, definition: string(d.Encode(true)), values: true,
-		size: l.asOf(), chain: l.chain}
+		size: l.asOf(), chain: l.chain, uncovered: "0+"}
 }
 
 func (a answer) changed(change func(*answer)) answer {
@@ -135,12 +138,18 @@ func (a answer) leaves() (out []*entry) {
 	return out
 }
 
+// selects reports whether the answer's span has the row with this key.
+func (a answer) selects(key []byte) bool {
+	return a.span().Contains(key) || a.supplement.Exists && a.supplement.Place(a.d.ID, a.span().Intersect(a.d.Reach(a.Query).Results)).Contains(key)
+}
+
 // selectFrom returns the result that follows from some entries.
 func (a answer) selectFrom(entries []*entry) (out []*entry) {
 	entries = slices.SortedFunc(slices.Values(entries), compareInSegment)
-	for _, e := range entries {
+	byPosition := func(x, y *entry) int { return bytes.Compare(index.Position(x.Key), index.Position(y.Key)) }
+	for _, e := range slices.SortedStableFunc(slices.Values(entries), byPosition) {
 		row, ok := a.d.ParseRow(e.Key)
-		if !ok || !a.span().Contains(e.Key) {
+		if !ok || !a.selects(e.Key) {
 			continue
 		}
 		i := slices.IndexFunc(entries, func(v *entry) bool {
@@ -175,6 +184,10 @@ func (a answer) file() object {
 		"records": listOf(a.selectFrom(a.leaves()), statement{values: a.values}.row), "verifier_key": ledgerKey.verifier,
 		"checkpoint": a.l.checkpoint(), "as_of": a.chain[0].last + 1,
 		"segments": listOf(a.chain, func(g *segment) object { return g.multi(a.positions(g)...) })}
+	ordinary := a.changed(func(a *answer) { a.supplement = index.Supplement{} })
+	if len(a.selectFrom(a.leaves())) > len(ordinary.selectFrom(a.leaves())) {
+		file["supplement"] = true
+	}
 	if a.page != nil {
 		file["page"] = object{"start": b64(a.page.Start), "end": b64(a.page.End)}
 	}
@@ -185,12 +198,12 @@ func (a answer) file() object {
 func (a answer) result() object {
 	records, keys, otherRows := a.selectFrom(a.l.entries), map[string]bool{}, 0
 	for _, e := range a.leaves() {
-		if row, ok := a.d.ParseRow(e.Key); ok {
+		if row, ok := a.d.ParseRow(e.Key); ok && len(row.Key) > 0 {
 			keys[string(row.Key)] = true
 		} else if e.Op != tlog.OpSegment && !e.isIndexEntry() {
 			keys[string(e.Key)] = true
 		}
-		if bytes.HasPrefix(e.Key, []byte(system.Root+"\x02")) && !a.span().Contains(e.Key) {
+		if _, isDeclaration := index.DeclaredIndex(e.Key); index.IsRow(e.Key) && !isDeclaration && !a.selects(e.Key) {
 			otherRows++
 		}
 	}
@@ -198,5 +211,5 @@ func (a answer) result() object {
 		delete(keys, string(e.Key))
 	}
 	return a.l.result(object{"id": a.id(), "size": decimal(a.size), "records": listOf(records, (*entry).describe),
-		"neighbor_keys_b64": listOf(slices.Sorted(maps.Keys(keys)), b64), "other_rows": fmt.Sprint(otherRows)})
+		"neighbor_keys_b64": listOf(slices.Sorted(maps.Keys(keys)), b64), "other_rows": fmt.Sprint(otherRows), "uncovered": a.uncovered})
 }

@@ -16,6 +16,7 @@ func indexVectors(s *suite) {
 	forgeDocuments(s)
 	forgePages(s)
 	forgeAnswerDocument(s)
+	supplementVectors(s)
 }
 
 var byColor = define(1, "by-color", "c", "text")

@@ -177,6 +177,7 @@ def run_index(proof: str, keys: list[str], request: Fields) -> Result:
         "records": [describe(record) for record, *_ in statement.rows],
         "neighbor_keys_b64": [encode(to_bytes(key, "a key")) for key in file.neighbor_keys],
         "other_rows": str(file.other_rows),
+        "uncovered": f"{file.claim.coverage.uncovered}{'' if file.claim.coverage.exact else '+'}",
     }
 
 

@@ -9,7 +9,7 @@ import * as words from "./words.js";
 
 const MAX_NEIGHBORS = 50;
 
-type State = "unchecked" | "verified" | "rejected";
+type State = "unchecked" | "verified" | "incomplete" | "rejected";
 
 function showVerdict(state: State, headline: string, ...detail: Content): void {
   byId("verdict").dataset.state = state;
@@ -68,13 +68,21 @@ function showSigner(statement: Statement): void {
   const groups = fingerprint.match(/.{8}/g) ?? [];
   fill("fingerprint", ...groups.flatMap((group) => [element("code", "", group), " "]));
   const input = byId<HTMLInputElement>("expected");
+  const omissions = words.describeOmissions(statement);
+  const accept = (...detail: Content) =>
+    showVerdict(
+      omissions ? "incomplete" : "verified",
+      words.describeResult(statement),
+      omissions,
+      ...detail,
+    );
   const compare = () => {
     const text = input.value.trim().toWellFormed();
     const expected = parseFingerprints(text);
     if (expected.includes(fingerprint)) {
       fill("comparison", "The fingerprints match.");
       const detail = "The proofs hold, and the file is signed with the key that you expected.";
-      showVerdict("verified", words.describeResult(statement), detail);
+      accept(detail);
     } else if (expected.length > 0) {
       fill("comparison", "The fingerprints differ.");
       const detail = "Do not rely on its records. Check your fingerprint, then ask the issuer.";
@@ -86,7 +94,7 @@ function showSigner(statement: Statement): void {
       );
       const step = element("b", "", "One step is left for you: check who signed it.");
       const detail = "The proofs hold under the signing key that this file names. ";
-      showVerdict("verified", words.describeResult(statement), detail, step);
+      accept(detail, step);
     }
   };
   input.oninput = compare;

@@ -12,12 +12,26 @@ export function describeResult(statement: Statement): string {
   const { length } = statement.rows;
   const erased = statement.rows.filter(({ subject }) => subject?.erased).length;
   const note = erased > 0 ? `; ${count(erased, "value")} erased` : "";
+  if ("query" in statement && !statement.coverage.complete) {
+    return `Verified: ${count(length, "record")}, unaltered but possibly incomplete${note}`;
+  }
   if (length > 0) return `Verified: ${count(length, "record")}, complete and unaltered${note}`;
   if ("query" in statement) {
     return `Verified: no ${statement.query.history ? "" : "current "}records match this search`;
   }
   const kind = statement.claim.history ? "records" : "undeleted records";
   return `Verified: no ${kind} for these keys and this period`;
+}
+
+/** Returns a sentence on the records that the answer to a query may omit, or "" if there are none. */
+export function describeOmissions(statement: Statement): string {
+  if (!("query" in statement) || statement.coverage.complete) return "";
+  const { uncovered, exact } = statement.coverage;
+  const records =
+    uncovered > 0 ? (exact ? "" : "at least ") + count(uncovered, "record") : "records";
+  const causes =
+    uncovered > 0 ? "a searched field is unusable" : "an indexed field is missing or unusable";
+  return `The search does not cover ${records} in which the content is encrypted or not JSON, or ${causes}. `;
 }
 
 export function describeKeys({ prefix, start, end }: Partial<Claim>): Content {
@@ -52,7 +66,7 @@ export function describeVersions({ history, values, fromTime }: Claim): string {
   return values ? versions : versions + WITHOUT_VALUES;
 }
 
-/** Returns one line for each field of the index, because a record needs all of them. */
+/** Returns one line for each field of the index. */
 export function describeConditions({ definition, query }: QueryStatement): Content {
   const { eq, from, to } = query;
   return definition.fields.map(({ path, type }, i) => {
@@ -69,7 +83,7 @@ export function describeConditions({ definition, query }: QueryStatement): Conte
       ...(from ? [" and ", atLeast, ...show(from)] : []),
       ...(to ? [" and ", below, ...show(to)] : []),
     ].slice(1);
-    let condition: Content = [`is any ${type}`];
+    let condition: Content = [i > 0 ? "is not searched" : `is any ${type}`];
     if (i < eq.length) condition = ["is ", ...show(eq[i])];
     else if (i === eq.length && bounds.length > 0) condition = bounds;
     return element("div", "", `The ${type} field `, showName(path), " ", ...condition);

@@ -11,7 +11,7 @@ import { selectEntries } from "./filter/selection.js";
 import { type Context, Transport, parseAccessKey } from "./http/transport.js";
 import { type Source, ValueUpload } from "./http/upload.js";
 import { isDotSegment } from "./http/url.js";
-import { type Index, addIndex, dropIndex, listIndexes, toSearch } from "./indexes.js";
+import { type Index, addIndex, dropIndex, listIndexes, rebuildIndex, toSearch } from "./indexes.js";
 import {
   type BatchOp,
   type Operation,
@@ -35,6 +35,7 @@ import {
   type PutOptions,
   type QueryOptions,
   type RangeOptions,
+  type RebuildOptions,
   type Seq,
   type WatchOptions,
   type WriteOptions,
@@ -153,7 +154,7 @@ export class Client {
   async *query(index: string, options: QueryOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.query);
     const { reverse = false, signal } = options;
-    const search = toSearch(index, options);
+    const search = { ...toSearch(index, options), onCoverage: options.onCoverage };
     yield* selectEntries(options, "byKey", this.#verifies, (listing) =>
       this.#reader.query(search, toSelector(options), reverse, listing, { signal }),
     );
@@ -254,6 +255,12 @@ export class Client {
   async addIndex(name: string, options: IndexOptions): Promise<Index> {
     checkOptions(options, KNOWN.addIndex);
     return addIndex(this.#transport, name, options);
+  }
+
+  /** Makes an index account for every document. It keeps answering meanwhile. */
+  async rebuildIndex(name: string, options: RebuildOptions = {}): Promise<Index> {
+    checkOptions(options, KNOWN.rebuildIndex);
+    return rebuildIndex(this.#transport, name, options);
   }
 
   /** Lists the indexes. The list is not verified. */

@@ -60,6 +60,7 @@ export type {
   PutOptions,
   QueryOptions,
   RangeOptions,
+  RebuildOptions,
   Seq,
   SubjectOption,
   WatchOptions,
@@ -71,7 +72,7 @@ export type { ErasureReceipt, Subject, SubjectStatus } from "./subjects.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
-export type { IndexField } from "./verify/definition.js";
+export type { IndexCoverage, IndexField } from "./verify/definition.js";
 export type { PathStep } from "./verify/merkle.js";
 export type { Checkpoint, VerifierKeys } from "./verify/note.js";
 export type { Op } from "./verify/record.js";

@@ -7,8 +7,21 @@ import { JsonNumber } from "./base/json.js";
 import { ProtocolError, ScribeError, checkArgument } from "./errors.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
 import type { Query } from "./http/url.js";
-import { type IndexOptions, type IndexTerms, type IndexValue, checkArray } from "./options.js";
-import { FIELD_TYPES, type IndexField, type Terms, isIndexName } from "./verify/definition.js";
+import {
+  type IndexOptions,
+  type IndexTerms,
+  type IndexValue,
+  type RebuildOptions,
+  checkArray,
+} from "./options.js";
+import {
+  FIELD_TYPES,
+  type IndexCoverage,
+  type IndexField,
+  type Terms,
+  isIndexName,
+  toCoverage,
+} from "./verify/definition.js";
 
 /** An index, as the server describes it. */
 export interface Index {
@@ -20,12 +33,16 @@ export interface Index {
   fields: IndexField[];
   /** An index answers queries once it is ready. */
   state: "building" | "ready";
+  /** Once it is ready, a query finds or counts the skipped versions. See `rebuildIndex`. */
+  supplement?: "building" | "ready";
+  /** The fields that are also indexed for encrypted values, if any. */
+  clear?: string[];
   /** From 0 to 1. */
   progress: number;
   /** The number of indexed versions. An access key with prefixes sees no counts. */
   documents?: number;
   rows?: number;
-  /** The numbers of versions that have no row, by cause. */
+  /** The numbers of versions that have no ordinary row, by cause. */
   skipped?: {
     notJson: number;
     missingField: number;
@@ -39,6 +56,7 @@ export interface Index {
 export interface Search extends Terms {
   index: string;
   history: boolean;
+  onCoverage?: (coverage: IndexCoverage) => void;
 }
 
 export async function listIndexes(transport: Transport, context: Context): Promise<Index[]> {
@@ -49,25 +67,40 @@ export async function listIndexes(transport: Transport, context: Context): Promi
 export async function addIndex(
   transport: Transport,
   name: string,
-  { prefix = "", fields, wait = true, signal }: IndexOptions,
+  { prefix = "", fields, ...options }: IndexOptions,
 ): Promise<Index> {
   checkName(name);
   checkArray("fields", fields);
   const bytes = toByteString(prefix);
   const text = toData(bytes);
   const keys = typeof text === "string" ? { prefix: text } : { prefix_b64: btoa(bytes) };
+  return buildIndex(transport, { name, ...keys, fields: fields.map(toField) }, options);
+}
+
+export function rebuildIndex(transport: Transport, name: string, options: RebuildOptions) {
+  checkName(name);
+  return buildIndex(transport, { name, rebuild: true }, options);
+}
+
+async function buildIndex(
+  transport: Transport,
+  members: object,
+  { clear = [], wait = true, signal }: RebuildOptions,
+): Promise<Index> {
+  checkArray("clear", clear);
   const request = {
     method: "POST" as const,
     path: "/v1/admin/indexes",
     headers: { "content-type": "application/json" },
-    body: toBytes(JSON.stringify({ name, ...keys, fields: fields.map(toField) })),
+    // A server below feature level 6 rejects the member "clear".
+    body: toBytes(JSON.stringify(clear.length > 0 ? { ...members, clear } : members)),
   };
   const body = await transport.send(request, { signal }, (exchange) => exchange.bytes());
   let index = parseIndex(Fields.parse(body));
-  for (let round = 1; wait && index.state !== "ready"; round++) {
+  for (let round = 1; wait && [index.state, index.supplement].includes("building"); round++) {
     await sleep(retryDelay(round), signal);
     const current = (await listIndexes(transport, { signal })).find(({ id }) => id === index.id);
-    if (!current) throw new ScribeError(`index ${name} was dropped before it was ready`);
+    if (!current) throw new ScribeError(`index ${index.name} was dropped before it was ready`);
     index = current;
   }
   return index;
@@ -90,6 +123,12 @@ export function toSearch(index: string, terms: IndexTerms): Search {
 
 export function searchQuery({ eq, from, to, history }: Search): Query {
   return { eq: eq.map(toByteString), from: toByteString(from), to: toByteString(to), history };
+}
+
+/** Parses X-Scribe-Uncovered. A server that does not send it guarantees nothing. */
+export function parseCoverage(header: string): IndexCoverage {
+  const match = /^(\d{1,15})(\+?)$/.exec(header);
+  return match ? toCoverage(Number(match[1]), !match[2]) : toCoverage();
 }
 
 function checkName(name: string): void {
@@ -134,6 +173,9 @@ function parseIndex(json: Fields): Index {
     state: json.string("state") === "ready" ? "ready" : "building",
     progress: progress instanceof JsonNumber ? Number(progress.text) : 0,
   };
+  if (json.has("supplement"))
+    index.supplement = json.string("supplement") === "ready" ? "ready" : "building";
+  if (json.has("clear")) index.clear = json.strings("clear");
   if (!json.has("skipped")) return index;
   const causes = ["not_json", "missing_field", "wrong_type", "too_long"];
   const [notJson, missingField, wrongType, tooLong] = causes.map((cause) =>

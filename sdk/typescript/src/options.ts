@@ -6,7 +6,7 @@ import { type Time, toNanos } from "./base/time.js";
 import { checkArgument } from "./errors.js";
 import type { TransportOptions } from "./http/transport.js";
 import type { TrustStore } from "./proven/store.js";
-import type { IndexField } from "./verify/definition.js";
+import type { IndexCoverage, IndexField } from "./verify/definition.js";
 import type { VerifierKeys } from "./verify/note.js";
 import type { Op, Selector } from "./verify/record.js";
 
@@ -69,11 +69,19 @@ export interface RangeOptions extends ListOptions, AsOfOptions, Bounds {
   reverse?: boolean;
 }
 
-export interface IndexOptions extends CallOptions {
+export interface IndexOptions extends RebuildOptions {
   /** The prefix of the keys to index. The default is all keys. */
   prefix?: Data;
   /** Each is an object, or text such as `"customer.id"` or `"date:time"`. The default type is text. */
   fields: readonly (string | IndexField)[];
+}
+
+export interface RebuildOptions extends CallOptions {
+  /**
+   * The leading fields that are also indexed for encrypted values. Their values are stored
+   * unencrypted, and outlive an erasure.
+   */
+  clear?: readonly string[];
   /** Waits until the existing documents are indexed. The default is true. */
   wait?: boolean;
 }
@@ -96,6 +104,8 @@ export interface IndexTerms {
 export interface QueryOptions extends Omit<ListOptions, "op">, AsOfOptions, IndexTerms {
   /** Lists in descending order of the fields. */
   reverse?: boolean;
+  /** Learns, before the first result, whether the answer may omit documents. */
+  onCoverage?: (coverage: IndexCoverage) => void;
 }
 
 /** Selects entries in seq order, except system entries. Segment records need `op: "segment"`. */
@@ -225,7 +235,7 @@ export const KNOWN = {
   getMany: ["signal", ...AS_OF],
   history: [...LIST, ...AS_OF],
   range: [...LIST, ...AS_OF, ...BOUNDS, "reverse"],
-  query: [...LIST.filter((name) => name !== "op"), ...AS_OF, ...TERMS, "reverse"],
+  query: [...LIST.filter((name) => name !== "op"), ...AS_OF, ...TERMS, "reverse", "onCoverage"],
   entries: [...LIST, ...FEED],
   watch: [...FILTER, ...FEED, "onInterrupt"],
   put: [...WRITE, ...CONDITION, "contentType", "subject"],
@@ -236,7 +246,8 @@ export const KNOWN = {
   prove: ["signal", "value", "erased"],
   evidence: ["signal", ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
   indexEvidence: ["signal", "index", ...TERMS, ...AS_OF, "values"],
-  addIndex: ["signal", "prefix", "fields", "wait"],
+  addIndex: ["signal", "prefix", "fields", "clear", "wait"],
+  rebuildIndex: ["signal", "clear", "wait"],
   indexes: ["signal"],
   dropIndex: ["signal"],
   subjects: ["signal"],

@@ -15,7 +15,7 @@ import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
-import { type Search, searchQuery } from "./indexes.js";
+import { type Search, parseCoverage, searchQuery } from "./indexes.js";
 import { isSubjectId } from "./verify/envelope.js";
 import type { Selector } from "./verify/record.js";
 import { streamOf } from "./base/async.js";
@@ -212,11 +212,19 @@ export class PlainReader implements Reader {
     context: Context,
   ): AsyncGenerator<Listed> {
     const options = { reverse, ...selectorQuery(selector), keys_only: listing.keysOnly };
+    let reported: string | undefined;
+    const report = (headers: Exchange["response"]["headers"]) => {
+      const header = headers.get("x-scribe-uncovered") ?? "";
+      if (reported !== undefined && (!header || header === reported)) return;
+      reported = header;
+      search.onCoverage?.(parseCoverage(header));
+    };
     return this.list(
       `/v1/index/${search.index}`,
       { ...searchQuery(search), ...options },
       listing,
       context,
+      report,
     );
   }
 
@@ -254,6 +262,7 @@ export class PlainReader implements Reader {
     query: Query,
     listing: Listing,
     context: Context,
+    onPage?: (headers: Exchange["response"]["headers"]) => void,
   ): AsyncGenerator<Listed> {
     query = { ...query, ...listing.query, limit: listing.pageSize };
     for (;;) {
@@ -267,6 +276,7 @@ export class PlainReader implements Reader {
       );
       checkApplied("filter", headers);
       const page = Fields.parse(body);
+      onPage?.(headers);
       for (const fields of page.objects("entries")) {
         context.signal?.throwIfAborted();
         yield parseListed(fields);

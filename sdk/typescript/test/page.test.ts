@@ -109,10 +109,14 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     );
     for (const [i, { name, want }] of vectors.entries()) {
       const { state, seqs, compared } = results[i];
-      const records = (want as { records: { seq: string }[] } | undefined)?.records;
-      if (records) expect([state, seqs], name).toEqual(["verified", records.map(({ seq }) => seq)]);
+      const { records, uncovered = "0" } = (want ?? {}) as {
+        records?: { seq: string }[];
+        uncovered?: string;
+      };
+      const verdict = uncovered === "0" ? "verified" : "incomplete";
+      if (records) expect([state, seqs], name).toEqual([verdict, records.map(({ seq }) => seq)]);
       // Only the reader can tell that a key is not the ledger's.
-      else if (state === "verified") expect(compared, name).toBe("rejected");
+      else if (state !== "rejected") expect(compared, name).toBe("rejected");
       else expect([state, seqs], name).toEqual(["rejected", []]);
     }
   });
@@ -143,8 +147,15 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       `The text field who is ${MARKUP}\nThe time field date is before 2026-04-01 (00:00 UTC)`,
     );
     const meaning = await page.innerText("#meaning");
-    expect(meaning).toMatch(/records that the index skips[^]*1 row outside[^]*t\/2/);
+    expect(meaning).toMatch(/records that the search does not cover[^]*1 row outside[^]*t\/2/);
     expect(meaning).not.toContain("period");
+
+    await client.put("t/3", "not JSON");
+    await open((await client.evidence({ index: "by-who", eq: MARKUP })).json);
+    expect(await page.innerText("h1")).toBe(
+      "Verified: 1 record, unaltered but possibly incomplete",
+    );
+    expect(await page.innerText("#detail")).toContain("does not cover 1 record");
     await page.evaluate(axe.source);
     await expectAccessible();
   });

@@ -133,13 +133,18 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
       return toEvidence(proof, toIndexClaim(statement), statement, keys);
     };
     const evidence = await (request.page ? checkPage() : scribe.checkEvidence(proof, keys));
+    const { rows } = await verifyQuery(parseProof(evidence.json));
+    const coverage = "index" in evidence.claim && evidence.claim.coverage;
     return {
       checkpoint: summarize(evidence.checkpoint),
       id: evidence.id,
       size: "index" in evidence.claim && String(evidence.claim.size),
-      records: evidence.records.map(recordOf),
+      records: evidence.records.map((entry, i) =>
+        entry.subjectId ? storedOf(rows[i].record) : recordOf(entry),
+      ),
       neighbor_keys_b64: evidence.neighborKeys.map((key) => btoa(toByteString(key))),
       other_rows: String(evidence.otherRows),
+      uncovered: coverage && `${coverage.uncovered}${coverage.exact ? "" : "+"}`,
     };
   },
   async evidence({ proof, keys }) {

@@ -87,7 +87,7 @@ func prepare(s *e2e.Sample, command string) {
 		s.MustRun("scribe context add local")
 	case "key list", "key rotate", "key revoke":
 		s.MustRun("scribe key add alice --role admin --to alice.key; scribe login --key-from alice.key; scribe key add orders --role writer")
-	case "index list", "index status", "index query", "index drop":
+	case "index list", "index status", "index query", "index rebuild", "index drop":
 		s.MustRun(`scribe put transfers/1 '{"customer":{"id":42}}'; scribe index add by-customer --field customer.id`)
 	case "trust", "trust show", "trust forget":
 		s.MustRun("scribe put greeting hello; scribe verify greeting")

@@ -20,19 +20,22 @@ import (
 
 // A version is a put or delete of a document.
 type version struct {
-	seq    uint64
-	key    string
-	isPut  bool
-	fields map[string][]int // the distinct ranks; nil unless the value is JSON
+	seq         uint64
+	key         string
+	isPut       bool
+	fields      map[string][]int // the distinct ranks; nil unless the value is JSON
+	isEncrypted bool
+	isLong      bool // the field text has a long string
 }
 
 func newVersion(e *ledger.Entry) version {
 	v := version{seq: e.Seq, key: string(e.Key), isPut: e.Op == tlog.OpPut}
 	var members map[string]json.RawMessage
-	if json.Unmarshal(e.Value, &members) != nil {
+	plaintext, isEncrypted := bytes.CutPrefix(e.Value, []byte(ciphertextMark))
+	if v.isEncrypted = isEncrypted; json.Unmarshal(plaintext, &members) != nil {
 		return v
 	}
-	v.fields = map[string][]int{}
+	v.fields, v.isLong = map[string][]int{}, len(members["text"]) > index.MaxValueBytes
 	for name, raw := range members {
 		for rank, literal := range literals[name] {
 			if slices.Contains(strings.Split(strings.Trim(string(raw), "[]"), ","), literal) {
@@ -43,9 +46,10 @@ func newVersion(e *ledger.Entry) version {
 	return v
 }
 
-// tuples returns the combinations of the version's ranks in d, in ascending order.
+// tuples returns the combinations of the version's ranks in d, in ascending order. There are none
+// unless the version is a regular document, which has ordinary rows.
 func (v *version) tuples(d *index.Definition) [][]int {
-	if !strings.HasPrefix(v.key, d.Prefix) {
+	if !strings.HasPrefix(v.key, d.Prefix) || v.isEncrypted || v.isLong && slices.ContainsFunc(d.Fields, func(f index.Field) bool { return f.Type == index.Text }) {
 		return nil
 	}
 	tuples := [][]int{nil}
@@ -74,7 +78,63 @@ func (q *rankQuery) matches(tuple []int) bool {
 	return slices.Equal(tuple[:n], q.eq) && (n == len(tuple) || q.from <= tuple[n] && tuple[n] < q.to)
 }
 
-// scan returns the seqs of the versions that q selects, in the order of the answer.
+// oracle returns the versions that a reader would say match q. It knows nothing of rows.
+func (q *rankQuery) oracle(d *index.Definition, versions []version) map[uint64]*version {
+	current, matching := map[string]uint64{}, map[uint64]*version{}
+	for _, v := range versions {
+		if v.seq > q.asOf || !strings.HasPrefix(v.key, d.Prefix) {
+			continue
+		}
+		if old, ok := current[v.key]; ok && !q.history {
+			delete(matching, old)
+		}
+		current[v.key] = v.seq
+		isMatch := v.isPut
+		for i, f := range d.Fields {
+			if ranks := v.fields[f.Path]; i < len(q.eq) {
+				isMatch = isMatch && slices.Contains(ranks, q.eq[i])
+			} else if i == 0 || i == len(q.eq) && q.isBounded(f) {
+				isMatch = isMatch && slices.ContainsFunc(ranks, func(rank int) bool { return q.from <= rank && rank < q.to })
+			}
+		}
+		if isMatch {
+			matching[v.seq] = &v
+		}
+	}
+	return matching
+}
+
+func (q *rankQuery) isBounded(f index.Field) bool { return q.from >= 0 || q.to < len(literals[f.Path]) }
+
+// check compares the answer of an index with the oracle, and the order of its regular documents with
+// a scan.
+func (q *rankQuery) check(x *index.Index, l *ledger.Ledger, versions []version, seen counts) error {
+	got, uncovered, err := q.run(x, l)
+	if err != nil {
+		return err
+	}
+	omitted, want := q.oracle(x.Definition, versions), q.scan(x.Definition, versions)
+	for _, seq := range got {
+		if omitted[seq] == nil {
+			return fmt.Errorf("the answer %v has seq %d twice, or although it does not match", got, seq)
+		}
+		delete(omitted, seq)
+	}
+	for seq := range omitted {
+		if seen.add(countedOmitted); !slices.Contains(uncovered, seq) {
+			return fmt.Errorf("the answer %v omits seq %d, and counts only %v as uncovered", got, seq, uncovered)
+		}
+	}
+	if regular := slices.DeleteFunc(got, func(seq uint64) bool { return !slices.Contains(want, seq) }); !slices.Equal(regular, want) {
+		return fmt.Errorf("the answer has the regular documents %v, want %v", regular, want)
+	}
+	if seen.add(queried); len(uncovered) == 0 {
+		seen.add(calledComplete)
+	}
+	return nil
+}
+
+// scan returns the seqs of the regular versions that q selects, in the order of the answer.
 func (q *rankQuery) scan(d *index.Definition, versions []version) (seqs []uint64) {
 	type row struct {
 		tuple []int
@@ -107,8 +167,9 @@ func (q *rankQuery) scan(d *index.Definition, versions []version) (seqs []uint64
 	return seqs
 }
 
-// run returns the seqs that the index answers.
-func (q *rankQuery) run(d *index.Definition, l *ledger.Ledger) (seqs []uint64, err error) {
+// run returns the seqs that the index answers, and those that it counts as uncovered.
+func (q *rankQuery) run(x *index.Index, l *ledger.Ledger) (seqs, uncovered []uint64, err error) {
+	d := x.Definition
 	textOf := func(field, rank int) (text string) {
 		if all := literals[d.Fields[field].Path]; rank >= 0 && rank < len(all) && json.Unmarshal([]byte(all[rank]), &text) != nil {
 			return all[rank] // a number
@@ -124,9 +185,22 @@ func (q *rankQuery) run(d *index.Definition, l *ledger.Ledger) (seqs []uint64, e
 	}
 	span, err := d.Span(query)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	it, err := l.QueryIndex(ledger.IndexQuery{Index: d, Span: span, Size: l.NextSeq(), AsOf: q.asOf, History: q.history, Reverse: q.reverse})
+	reach := d.Reach(query)
+	for _, markers := range reach.Uncovered {
+		found, err := q.list(x, l, markers, markers)
+		if uncovered = append(uncovered, found...); err != nil {
+			return nil, nil, err
+		}
+	}
+	seqs, err = q.list(x, l, span, reach.Results)
+	return seqs, uncovered, err
+}
+
+func (q *rankQuery) list(x *index.Index, l *ledger.Ledger, span, reach index.Span) (seqs []uint64, err error) {
+	it, err := l.QueryIndex(ledger.IndexQuery{Index: x.Definition, Span: span, Supplement: x.Supplement, Reach: reach, Size: l.NextSeq(),
+		AsOf: q.asOf, History: q.history, Reverse: q.reverse})
 	if err != nil {
 		return nil, err
 	}
@@ -176,21 +250,18 @@ func (w *world) compareIndexes(l *ledger.Ledger, isFinal bool) error {
 				continue
 			}
 			q := w.drawQuery(x.Definition, v.seq)
-			got, err := q.run(x.Definition, l)
-			if err != nil {
-				return err
+			if err := q.check(&x, l, versions, w.supervisor.counts); err != nil {
+				return fmt.Errorf("the query %+v of %s: %w", *q, x.Encode(true), err)
 			}
-			if want := q.scan(x.Definition, versions); !slices.Equal(got, want) {
-				return fmt.Errorf("the query %+v of %s returns the seqs %v, want %v", *q, x.Encode(true), got, want)
-			}
-			w.supervisor.counts.add(queried)
 		}
 	}
 	return nil
 }
 
-// checkCounts checks that an index has one row for each tuple, and has counted each document once.
-func checkCounts(x *index.Index, versions []version, rows uint64) error {
+type rowCounts struct{ ordinary, supplement uint64 }
+
+// checkCounts checks that an index has one ordinary row for each tuple, and has counted each document once.
+func checkCounts(x *index.Index, versions []version, rows rowCounts) error {
 	var wantRows, documents, counted uint64
 	for _, v := range versions {
 		if wantRows += uint64(len(v.tuples(x.Definition))); v.isPut && strings.HasPrefix(v.key, x.Prefix) {
@@ -200,8 +271,8 @@ func checkCounts(x *index.Index, versions []version, rows uint64) error {
 	for _, n := range x.Outcomes {
 		counted += n
 	}
-	if rows != wantRows || x.Rows != wantRows || counted != documents {
-		return fmt.Errorf("index %s has %d rows and counts %d, of %d documents; want %d rows of %d documents",
+	if rows.ordinary != wantRows || x.Rows != wantRows+rows.supplement || counted != documents {
+		return fmt.Errorf("index %s has the rows %+v and counts %d, of %d documents; want %d rows of %d documents",
 			x.Name, rows, x.Rows, counted, wantRows, documents)
 	}
 	return nil
@@ -209,14 +280,14 @@ func checkCounts(x *index.Index, versions []version, rows uint64) error {
 
 // readDocuments returns the versions of the documents, and the number of rows by index. It checks
 // that each segment and tree that has a row also has a fence.
-func readDocuments(l *ledger.Ledger) (versions []version, rows map[uint32]uint64, err error) {
+func readDocuments(l *ledger.Ledger) (versions []version, rows map[uint32]rowCounts, err error) {
 	it, err := l.Entries(ledger.EntriesOptions{})
 	if err != nil {
 		return nil, nil, err
 	}
 	defer it.Close()
 	var rowSeqs, fenceSeqs []uint64
-	for rows = map[uint32]uint64{}; it.Next(); {
+	for rows = map[uint32]rowCounts{}; it.Next(); {
 		e := it.Entry()
 		switch id, _, isRow := index.RowHeader(e.Key); {
 		case e.Op == tlog.OpSegment:
@@ -226,7 +297,11 @@ func readDocuments(l *ledger.Ledger) (versions []version, rows map[uint32]uint64
 				return nil, nil, cmp.Or(err, fmt.Errorf("%s has rows but no fence", d.ID()))
 			}
 		case isRow:
-			rows[id]++
+			if owner, _, ok := index.SupplementHeader(e.Key); ok {
+				rows[owner] = rowCounts{rows[owner].ordinary, rows[owner].supplement + 1}
+			} else {
+				rows[id] = rowCounts{rows[id].ordinary + 1, rows[id].supplement}
+			}
 			rowSeqs = append(rowSeqs, e.Seq)
 		case string(e.Key) == system.FenceKey:
 			fenceSeqs = append(fenceSeqs, e.Seq)

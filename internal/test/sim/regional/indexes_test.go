@@ -26,10 +26,13 @@ const (
 	failedOverIndex  event = "index kept by a failover"
 	recreated        event = "index dropped and added again"
 	queried          event = "query compared with a scan"
+	calledComplete   event = "answer called complete"
+	countedOmitted   event = "omitted document counted as uncovered"
 )
 
-// TestIndexes runs the incidents of TestOperator while clients write documents and add and drop
-// indexes through every machine. Every query must equal a scan (indexcheck_test.go).
+// TestIndexes runs the incidents of TestOperator while clients write documents and add, rebuild and
+// drop indexes through every machine. Every answer must account for the documents that a scan finds
+// (indexcheck_test.go).
 func TestIndexes(t *testing.T) {
 	from, n := *firstSeed, max(*seeds/indexShare, 4) // at least one seed for each incident
 	if *onlySeed != 0 {
@@ -37,7 +40,8 @@ func TestIndexes(t *testing.T) {
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the goroutines take turns anyway
 	total := counts{}
-	required := []event{killedInBackfill, changedLeader, compacted, evicted, restoredIndex, failedOverIndex, recreated, queried}
+	required := []event{killedInBackfill, changedLeader, compacted, evicted, restoredIndex, failedOverIndex, recreated, queried,
+		calledComplete, countedOmitted}
 	isMissing := func(e event) bool { return total[e] == 0 && n >= defaultSeeds/indexShare && !t.Failed() }
 	for i := 0; i < n || i < 2*defaultSeeds && slices.ContainsFunc(required, isMissing); i++ {
 		t.Run(fmt.Sprint(from+i), func(t *testing.T) {
@@ -120,6 +124,9 @@ func (l *indexLoad) writeDocuments(p *process) {
 			op := ledger.WriteOp{Op: tlog.OpDelete, Key: fmt.Appendf(nil, "doc/%c/%d", 'a'+l.rand.IntN(2), l.rand.IntN(5))}
 			if l.rand.IntN(8) > 0 {
 				op.Op, op.Value = tlog.OpPut, l.drawDocument()
+				if l.rand.IntN(12) == 0 {
+					op.ContentType, op.Plaintext, op.Value = envelope, op.Value, append([]byte(ciphertextMark), op.Value...)
+				}
 			}
 			cmd.Ops = append(cmd.Ops, op)
 		}
@@ -128,14 +135,24 @@ func (l *indexLoad) writeDocuments(p *process) {
 	p.Begin(&cmd, l.deadline())
 }
 
+// An encrypted document has a valid envelope. Its ciphertext is not JSON, but the oracle can read it.
+const ciphertextMark = "#"
+
+var envelope = "scribe/encrypted-v1;" + strings.Repeat("B", 120) + ";"
+
 func (l *indexLoad) drawDocument() []byte {
-	if l.rand.IntN(12) == 0 {
+	isOdd := l.rand.IntN(8) == 0 // rarely, so that many answers are complete
+	if isOdd && l.rand.IntN(4) == 0 {
 		return []byte("not JSON")
 	}
 	var members []string
 	for _, name := range []string{"text", "number", "time"} {
 		a, b := pick(l.rand, literals[name]), pick(l.rand, literals[name])
-		members = append(members, fmt.Sprintf("%q:%s", name, pick(l.rand, []string{a, a, a, a, "[" + a + "," + b + "]", "null", "{}"})))
+		values := []string{a, a, a, a, "[" + a + "," + b + "]", "null"}
+		if isOdd {
+			values = []string{a, "{}", "[" + a + ",{}]", "[" + a + `,"` + strings.Repeat("x", index.MaxValueBytes+1) + `"]`}
+		}
+		members = append(members, fmt.Sprintf("%q:%s", name, pick(l.rand, values)))
 	}
 	return []byte("{" + strings.Join(members, ",") + "}")
 }
@@ -155,13 +172,18 @@ func (l *indexLoad) drawDefinition(name string) *index.Definition {
 		l.must(err)
 		d.Fields = append(d.Fields, f)
 	}
+	d.Clear = l.rand.IntN(2)
 	return d
 }
 
-// changeIndex adds an index, or drops it if it exists.
+// changeIndex adds an index, or rebuilds or drops it if it exists.
 func (l *indexLoad) changeIndex(p *process) {
 	name := pick(l.rand, []string{"second", "third"})
-	if p.Ledger().Indexes().Find(name) != nil {
+	if x := p.Ledger().Indexes().Find(name); x != nil && x.Supplement.Clear < len(x.Fields) && l.rand.IntN(2) == 0 {
+		d := *x.Definition
+		d.Clear = x.Supplement.Clear + 1
+		p.BeginIndexChange("", name, &d, l.deadline())
+	} else if x != nil {
 		p.BeginIndexChange("", name, nil, l.deadline())
 	} else {
 		p.BeginIndexChange("", name, l.drawDefinition(name), l.deadline())

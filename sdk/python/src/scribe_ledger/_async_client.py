@@ -22,7 +22,16 @@ from ._encoding import (
     to_bytes,
 )
 from ._evidence_request import request_evidence, request_index_evidence
-from ._indexes import Equal, IndexValue, add_index, drop_index, list_indexes, to_search
+from ._indexes import (
+    Equal,
+    IndexValue,
+    OnCoverage,
+    add_index,
+    drop_index,
+    list_indexes,
+    rebuild_index,
+    to_search,
+)
 from ._io import IO, AsyncIO
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._proven_reads import ProvenReads
@@ -241,14 +250,32 @@ class AsyncClient:
         return await request_evidence(self._transport, self._prover, asked)
 
     async def add_index(
-        self, name: str, *, prefix: Key = "", fields: Iterable[str | IndexField], wait: bool = True
+        self,
+        name: str,
+        *,
+        prefix: Key = "",
+        fields: Iterable[str | IndexField],
+        clear: Iterable[str] = (),
+        wait: bool = True,
     ) -> Index:
         """Add an index over fields of the JSON values under a prefix, unless it exists already.
 
         A field is a path such as "customer.id", which may end in ":text" (the default), ":number"
         or ":time". `wait` waits until the existing documents are indexed.
+
+        `clear` names the leading fields that are also indexed for encrypted values. Their values
+        are stored unencrypted, and outlive an erasure.
         """
-        return await add_index(self._transport, name, prefix, fields, wait)
+        return await add_index(self._transport, name, prefix, fields, clear, wait)
+
+    async def rebuild_index(
+        self, name: str, *, clear: Iterable[str] = (), wait: bool = True
+    ) -> Index:
+        """Make an index account for every document. It keeps answering meanwhile.
+
+        The arguments are those of `add_index`. Fields that are in clear remain so.
+        """
+        return await rebuild_index(self._transport, name, clear, wait)
 
     async def indexes(self) -> list[Index]:
         """Return the indexes. The list is not verified."""
@@ -400,17 +427,20 @@ class AsyncClient:
         keys_only: bool = False,
         limit: int | None = None,
         page_size: int = 1000,
+        on_coverage: OnCoverage = None,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate over the documents that an index selects, ordered by their fields.
 
         `eq` is the value of the first field, or a list for the leading fields. The next field is
         from `from_` to before `to`. `history` also selects replaced and deleted versions. The other
         arguments are those of `range`.
+
+        Before the first result, `on_coverage` learns whether the answer may omit documents.
         """
         check_as_of(as_of)
         search = to_search(index, eq, from_, to, history)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        return take(self._reads.query(search, as_of, listing, reverse), limit)
+        return take(self._reads.query(search, as_of, listing, reverse, on_coverage), limit)
 
     def entries(
         self,

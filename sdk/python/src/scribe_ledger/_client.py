@@ -192,6 +192,7 @@ class Client:
     get_many = _blocking(AsyncClient.get_many)
     evidence = _blocking(AsyncClient.evidence)
     add_index = _blocking(AsyncClient.add_index)
+    rebuild_index = _blocking(AsyncClient.rebuild_index)
     indexes = _blocking(AsyncClient.indexes)
     drop_index = _blocking(AsyncClient.drop_index)
     erase = _blocking(AsyncClient.erase)

@@ -90,6 +90,7 @@ def _to_claim(statement: QueryStatement) -> IndexClaim:
         values=statement.values,
         size=statement.size,
         complete_before=None if micros is None else from_micros(micros),
+        coverage=statement.coverage,
     )
 
 

@@ -1,8 +1,9 @@
 """Manages indexes, and converts the terms of their queries."""
 
 import json
+import re
 from base64 import b64decode, b64encode
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import date, datetime
 from decimal import Decimal
 from itertools import count
@@ -12,12 +13,13 @@ from ._encoding import Key, check_time, decode_key, format_time, to_bytes
 from ._errors import ScribeError
 from ._proofs.definition import INDEX_NAME
 from ._proofs.query import Search
-from ._results import Index, IndexField
+from ._results import Index, IndexCoverage, IndexField
 from ._transport import Transport, backoff
 from ._wire import Params, Request, parse_uint, parsing
 
 IndexValue = str | int | float | Decimal | date
 Equal = IndexValue | Sequence[IndexValue]
+OnCoverage = Callable[[IndexCoverage], object] | None
 
 
 async def list_indexes(transport: Transport) -> list[Index]:
@@ -27,7 +29,12 @@ async def list_indexes(transport: Transport) -> list[Index]:
 
 
 async def add_index(
-    transport: Transport, name: str, prefix: Key, fields: Iterable[str | IndexField], wait: bool
+    transport: Transport,
+    name: str,
+    prefix: Key,
+    fields: Iterable[str | IndexField],
+    clear: Iterable[str],
+    wait: bool,
 ) -> Index:
     _check_name(name)
     if isinstance(fields, str | IndexField):
@@ -38,16 +45,31 @@ async def add_index(
         definition["prefix"] = data.decode()
     except UnicodeDecodeError:
         definition["prefix_b64"] = b64encode(data).decode()
-    headers, body = {"Content-Type": "application/json"}, json.dumps(definition).encode()
+    return await _build_index(transport, definition, clear, wait)
+
+
+async def rebuild_index(transport: Transport, name: str, clear: Iterable[str], wait: bool) -> Index:
+    _check_name(name)
+    return await _build_index(transport, {"name": name, "rebuild": True}, clear, wait)
+
+
+async def _build_index(
+    transport: Transport, request: dict[str, object], clear: Iterable[str], wait: bool
+) -> Index:
+    if isinstance(clear, str):
+        raise TypeError('clear must be a list, such as ["customer.id"]')
+    if paths := list(clear):  # A server below feature level 6 rejects the field.
+        request["clear"] = paths
+    headers, body = {"Content-Type": "application/json"}, json.dumps(request).encode()
     response = await transport.send(Request("POST", "/v1/admin/indexes", headers, body))
     with parsing("index"):
         index = _parse_index(json.loads(response.body))
     attempts = count()
-    while wait and index.state != "ready":
+    while wait and "building" in (index.state, index.supplement):
         await transport.io.sleep(backoff(next(attempts)))
         current = {listed.id: listed for listed in await list_indexes(transport)}
         if index.id not in current:
-            raise ScribeError(f"index {name} was dropped before it was ready")
+            raise ScribeError(f"index {index.name} was dropped before it was ready")
         index = current[index.id]
     return index
 
@@ -70,6 +92,12 @@ def to_search(
 
 def search_params(search: Search) -> Params:
     return {"eq": search.eq, "from": search.from_, "to": search.to, "history": search.history}
+
+
+def parse_coverage(header: str) -> IndexCoverage:
+    """Parse X-Scribe-Uncovered. A server that does not send it guarantees nothing."""
+    match = re.fullmatch(r"([0-9]{1,18})(\+?)", header)
+    return IndexCoverage(int(match[1]), not match[2]) if match else IndexCoverage()
 
 
 def _check_name(name: str) -> None:
@@ -120,4 +148,6 @@ def _parse_index(fields: dict[str, Any]) -> Index:
         documents=fields.get("documents"),
         rows=fields.get("rows"),
         skipped=fields.get("skipped"),
+        supplement=fields.get("supplement"),
+        clear=tuple(fields.get("clear", ())),
     )

@@ -4,9 +4,9 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from ._encoding import AsOf
-from ._errors import require
+from ._errors import ScribeError, require
 from ._evidence import MAX_EVIDENCE_BYTES
-from ._indexes import search_params
+from ._indexes import OnCoverage, search_params
 from ._proofs.chain import Page
 from ._proofs.definition import definition_key
 from ._proofs.document import parse_document
@@ -15,7 +15,7 @@ from ._proofs.record import Record
 from ._proofs.statement import Head
 from ._prover import Prover
 from ._reads import Entries, Listing
-from ._results import Proven
+from ._results import IndexCoverage, Proven
 from ._wire import Params
 
 
@@ -30,7 +30,7 @@ class ProofRequest:
 
     def params(self, at_least: int) -> Params:
         state: Params = {"values": self.values, "as_of_seq": self.as_of, "as_of": at_least or None}
-        return search_params(self.search) | state | self.paging
+        return search_params(self.search) | state | {"supplement": True} | self.paging
 
     def check(self, data: bytes | str, at_least: int) -> QueryStatement:
         """Check that a proof answers the request. The caller must decide whether to trust it."""
@@ -53,7 +53,12 @@ class QueryPage(Page):
 
 
 async def prove_query(
-    prover: Prover, search: Search, as_of: AsOf, listing: Listing, reverse: bool
+    prover: Prover,
+    search: Search,
+    as_of: AsOf,
+    listing: Listing,
+    reverse: bool,
+    on_coverage: OnCoverage,
 ) -> Entries:
     is_empty = False
     if isinstance(as_of, datetime):
@@ -66,11 +71,13 @@ async def prove_query(
     )
     page, proven = await prove_current(prover, request)
     first = proof = page.proof
+    if on_coverage:
+        on_coverage(IndexCoverage(0, True) if is_empty else first.coverage)
     near, far = ("end", "start") if reverse else ("start", "end")
     edge, returned = getattr(first.span, near), set()
     while not is_empty:
         require(getattr(proof.covered, near) == edge, "a page does not continue the previous one")
-        by_seq = {record.seq: record.to_entry(value, proven) for record, value, _ in proof.rows}
+        by_seq = {r.seq: r.to_entry(value, proven, claim) for r, value, claim in proof.rows}
         for row in reversed(proof.matches) if reverse else proof.matches:
             if row.seq not in returned:
                 yield by_seq[row.seq]
@@ -85,6 +92,8 @@ async def prove_query(
         rest = replace(request, as_of=first.size - 1, paging=paging)
         proof = (await _fetch_page(prover, rest, first.as_of)).proof
         require(proof.definition == first.definition, "the index was replaced during the query")
+        if first.clear not in (None, proof.clear):
+            raise ScribeError("the index was rebuilt during the query; repeat it")
 
 
 async def prove_current(

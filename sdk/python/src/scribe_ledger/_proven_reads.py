@@ -10,6 +10,7 @@ from ._encoding import AsOf, KeyRange, to_micros
 from ._errors import ServerError, VerificationError, require
 from ._feed import Feed
 from ._filter import apply_filter, without_filter
+from ._indexes import OnCoverage
 from ._proofs.query import Search
 from ._proofs.record import PUT, Record
 from ._proven_queries import prove_query
@@ -63,8 +64,12 @@ class ProvenReads(Reads):
         entries = self._list_range(keys, as_of, without_filter(listing), reverse)
         return apply_filter(entries, listing)
 
-    def query(self, search: Search, as_of: AsOf, listing: Listing, reverse: bool) -> Entries:
-        entries = prove_query(self._prover, search, as_of, without_filter(listing), reverse)
+    def query(
+        self, search: Search, as_of: AsOf, listing: Listing, reverse: bool, on_coverage: OnCoverage
+    ) -> Entries:
+        entries = prove_query(
+            self._prover, search, as_of, without_filter(listing), reverse, on_coverage
+        )
         return apply_filter(entries, listing)
 
     def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:

@@ -2,7 +2,7 @@
 
 import json
 from base64 import b64decode, b64encode
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable, Mapping
 from contextlib import aclosing
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
 from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
-from ._indexes import search_params
+from ._indexes import OnCoverage, parse_coverage, search_params
 from ._proofs.query import Search
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
@@ -172,10 +172,21 @@ class Reads:
         async for entry in self._list("/v1/range", b"", params, listing, position):
             yield entry
 
-    def query(self, search: Search, as_of: AsOf, listing: Listing, reverse: bool) -> Entries:
+    def query(
+        self, search: Search, as_of: AsOf, listing: Listing, reverse: bool, on_coverage: OnCoverage
+    ) -> Entries:
+        reported = None
+
+        def report(headers: Mapping[str, str]) -> None:
+            nonlocal reported
+            header = headers.get("X-Scribe-Uncovered", "")
+            if on_coverage and (reported is None or header not in ("", reported)):
+                reported = header
+                on_coverage(parse_coverage(header))
+
         params = search_params(search) | as_of_param(as_of)
         params |= {"reverse": reverse, "keys_only": listing.keys_only}
-        return self._list("/v1/index/", search.index.encode(), params, listing)
+        return self._list("/v1/index/", search.index.encode(), params, listing, on_page=report)
 
     def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
         params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
@@ -189,7 +200,13 @@ class Reads:
         return watch(self._transport, params | listing.conditions, from_seq, after)
 
     async def _list(
-        self, path: str, key: bytes, params: Params, listing: Listing, position: str | None = None
+        self,
+        path: str,
+        key: bytes,
+        params: Params,
+        listing: Listing,
+        position: str | None = None,
+        on_page: Callable[[Mapping[str, str]], None] | None = None,
     ) -> Entries:
         """Yield the entries of successive pages. No connection is held between two entries."""
         params = params | listing.conditions | {"limit": listing.first_page_size}
@@ -211,6 +228,8 @@ class Reads:
             may_be_empty = is_filtered or path == "/v1/index/"  # Both limit the work for a page.
             if cursor and (cursor == params.get("cursor") or not (entries or may_be_empty)):
                 raise ProtocolError(f"a page of {path} makes no progress")
+            if on_page:
+                on_page(response.headers)
             for entry in filter(None, entries):
                 yield entry
             if not cursor:

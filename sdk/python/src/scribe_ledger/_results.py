@@ -215,6 +215,9 @@ class Index:
     `progress` is from 0 to 1. `documents` counts indexed versions, and `skipped` the others by
     cause: not_json, missing_field, wrong_type, too_long and encrypted. An access key with prefixes
     sees no counts.
+
+    With a ready `supplement`, a query finds or counts the skipped versions. Without one, it omits
+    them; see `rebuild_index`. `clear` has the fields that are indexed for encrypted values.
     """
 
     name: str
@@ -226,13 +229,32 @@ class Index:
     documents: int | None
     rows: int | None
     skipped: dict[str, int] | None
+    supplement: Literal["building", "ready"] | None = None
+    clear: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class IndexCoverage:
+    """States whether the answer to a query may omit documents.
+
+    `uncovered` counts the documents that may match, but that the index cannot evaluate: they are
+    encrypted or not JSON, or a queried field has another type or is too long. Unless `exact` is
+    set, there may be more. That is always so for an index without a supplement.
+    """
+
+    uncovered: int = 0
+    exact: bool = False
+
+    @property
+    def complete(self) -> bool:
+        return self.exact and self.uncovered == 0
 
 
 @dataclass(frozen=True, slots=True)
 class IndexClaim:
-    """The query for which an evidence file is complete.
+    """The query that an evidence file answers. `coverage` states whether the answer is complete.
 
-    The index covers the JSON values under `index_prefix` that have all `fields`. `eq` has the
+    The index covers `fields` of the JSON values under `index_prefix`. `eq` has the
     values of the leading fields, and `from_` and `to` bound the next unless they are empty. The
     records are the matching current versions, or with `history` all matching puts, among the
     ledger's first `size` entries. Those include every entry from before `complete_before`.
@@ -248,6 +270,7 @@ class IndexClaim:
     values: bool
     size: int
     complete_before: datetime | None
+    coverage: IndexCoverage = field(default_factory=IndexCoverage)
 
 
 @dataclass(frozen=True, slots=True)

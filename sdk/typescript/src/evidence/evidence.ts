@@ -5,7 +5,7 @@ import { formatNanos } from "../base/time.js";
 import { checkArgument } from "../errors.js";
 import { ProvenEntry } from "../offline.js";
 import type { Claim } from "../verify/claim.js";
-import type { IndexField } from "../verify/definition.js";
+import type { IndexCoverage, IndexField } from "../verify/definition.js";
 import { type Signed, cosignersOf, fingerprintOf } from "../verify/document.js";
 import {
   type Checkpoint,
@@ -35,10 +35,10 @@ export interface EvidenceClaim {
 
 type RangeOnly = Exclude<keyof EvidenceClaim, "history" | "values">;
 
-/** The query for which evidence is complete. It has no key range and no period. */
+/** The query that evidence answers. It has no key range and no period. */
 export interface IndexClaim extends Partial<Record<RangeOnly, never>> {
   index: string;
-  /** The index covers the JSON values with this key prefix that have all of these fields. */
+  /** The index covers these fields of the JSON values with this key prefix. */
   definition: { prefix: Data; fields: IndexField[] };
   /** The values of the leading fields. */
   eq: string[];
@@ -52,6 +52,8 @@ export interface IndexClaim extends Partial<Record<RangeOnly, never>> {
   size: bigint;
   /** Every entry with an earlier time is among those. */
   completeBefore?: string;
+  /** States whether the records are all matching documents. */
+  coverage: IndexCoverage;
 }
 
 /** A verified evidence file. That of a query has `index` in its claim. */
@@ -126,11 +128,17 @@ export function toRangeClaim(claim: Claim): EvidenceClaim {
   };
 }
 
-export function toIndexClaim({ query, definition, completeBefore }: QueryStatement): IndexClaim {
+export function toIndexClaim({
+  query,
+  definition,
+  completeBefore,
+  coverage,
+}: QueryStatement): IndexClaim {
   return {
     ...query,
     definition: { prefix: toData(definition.prefix), fields: definition.fields },
     completeBefore: formatTime(completeBefore),
+    coverage,
   };
 }
 

@@ -2,12 +2,12 @@
 
 import { toExactText } from "../base/bytes.js";
 import type { Listed } from "../entry.js";
-import { check } from "../errors.js";
+import { ScribeError, check } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { type Search, searchQuery } from "../indexes.js";
 import type { Listing } from "../reader.js";
-import { type Span, definitionKey } from "../verify/definition.js";
+import { type Span, definitionKey, toCoverage } from "../verify/definition.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
 import { parseProof } from "../verify/inclusion.js";
 import { type QueryStatement, verifyQuery } from "../verify/query.js";
@@ -42,8 +42,9 @@ export async function* proveQuery(
   // Even a state without entries needs a proof, which shows that the index exists.
   const request = { ...search, values: !keysOnly, atMost: atMost === 0n ? 1n : atMost, paging };
   let proof = await proveCurrentQuery(prover, request, context);
+  search.onCoverage?.(atMost === 0n ? toCoverage(0, true) : proof.coverage);
   if (atMost === 0n) return;
-  const { span, definition, query } = proof;
+  const { span, definition, query, clear } = proof;
   const [near, far] = reverse ? (["end", "start"] as const) : (["start", "end"] as const);
   const returned = new Set<bigint>();
   for (let edge = span[near]; ;) {
@@ -64,6 +65,9 @@ export async function* proveQuery(
     await prover.trust.accept(proof.checkpoint, context);
     check(proof.query.size === query.size, "a page covers fewer entries than the first");
     check(proof.definition.id === definition.id, "the index was replaced during the query");
+    if (clear !== undefined && proof.clear !== clear) {
+      throw new ScribeError("the index was rebuilt during the query; repeat it");
+    }
   }
 }
 
@@ -101,7 +105,7 @@ export async function fetchQuery(
 ): Promise<QueryProof> {
   const { index, eq, values, atMost, paging } = request;
   const bounds = { as_of: atLeast, as_of_seq: atMost && atMost - 1n };
-  const parameters = { ...searchQuery(request), values, ...bounds, ...paging };
+  const parameters = { ...searchQuery(request), values, supplement: true, ...bounds, ...paging };
   const path = withQuery(`/v1/proof/index/${index}`, parameters);
   const json = toExactText(await transport.get(path, context, MAX_EVIDENCE_BYTES)) ?? "";
   const proof = await verifyQuery(parseProof(json));

@@ -39,16 +39,41 @@ export interface Span {
 
 /** States that the version `seq` of the document `key` has certain field values. */
 export interface IndexRow {
-  rowKey: ByteString;
-  /** The prefix of `rowKey` that all rows with these values and this document share. */
+  /** The row's key without its header. It orders the rows of an index and its supplement. */
+  position: ByteString;
+  /** The prefix of `position` that all rows with these values and this document share. */
   group: string;
+  /** Empty in the marker of a document whose key is too long for a row. */
   key: ByteString;
   seq: bigint;
   /** Whether the version has other rows in the index. */
   hasSiblings: boolean;
+  isEncrypted: boolean;
+}
+
+/** States whether the answer to a query may omit documents. */
+export interface IndexCoverage {
+  /** Whether the answer has every matching document. */
+  complete: boolean;
+  /**
+   * The number of documents that may match, but that the index cannot evaluate: they are encrypted
+   * or not JSON, or a queried field has another type or is too long.
+   */
+  uncovered: number;
+  /** If false, there may be more. That is always so for an index without a supplement. */
+  exact: boolean;
+}
+
+export function toCoverage(uncovered = 0, exact = false): IndexCoverage {
+  return { complete: exact && uncovered === 0, uncovered, exact };
 }
 
 const ROWS = SYSTEM_ROOT + "\x02";
+const SUPPLEMENTS = ROWS + "\0\0\0\0";
+const DECLARATIONS = SUPPLEMENTS + "\0\0\0\0";
+// In a supplement, a tuple can end with a symbol in place of a value. Symbols sort before values.
+const [ABSENT, MARKER, LEAST_VALUE] = ["\0\0\0", "\0\0\x01", "\0\x01"];
+const [SIBLINGS, ENCRYPTED] = [1, 2];
 const TRAILER_BYTES = 9;
 const MAX_VALUE_BYTES = 512;
 const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,9})?$/i;
@@ -101,27 +126,80 @@ export function spanOf({ id, fields }: Definition, { eq, from, to }: Terms): Spa
   return { start: from ? bound(from) : prefix, end: to ? bound(to) : afterPrefix(prefix) };
 }
 
-/** Reports whether a record is a row of any index. */
+/** Returns the keys that a span selects in a supplement, and those of the uncovered documents. */
+export function reachOf(definition: Definition, clear: number, terms: Terms, span: Span) {
+  const ordinary = ROWS + bigEndian(definition.id, 4);
+  const header = SUPPLEMENTS + bigEndian(definition.id, 4) + String.fromCharCode(clear);
+  const place = (key: ByteString) =>
+    key.startsWith(ordinary)
+      ? header + key.slice(ordinary.length)
+      : afterPrefix(header as ByteString);
+  const prefixOf = (count: number) =>
+    place(spanOf(definition, { eq: terms.eq.slice(0, count), from: "", to: "" }).start);
+  const symbols = (count: number, first: string) =>
+    ({ start: prefixOf(count) + first, end: prefixOf(count) + LEAST_VALUE }) as Span;
+  const uncovered = terms.eq.map((_, count) => symbols(count, MARKER));
+  let start = place(span.start);
+  const isBounded = terms.from + terms.to !== "";
+  if (isBounded || terms.eq.length === 0) {
+    const last = symbols(terms.eq.length, isBounded ? MARKER : ABSENT);
+    uncovered.push(last);
+    if (start < last.end) start = last.end;
+  }
+  return { selected: { start, end: place(span.end) } as Span, uncovered };
+}
+
+export function declarationKey({ id }: Definition): ByteString {
+  return `${DECLARATIONS}${bigEndian(id, 4)}\0` as ByteString;
+}
+
+/** Returns the number of clear fields of the supplement that a record declares. */
+export function parseDeclaration(record?: LedgerRecord): number {
+  const isPut = record?.op === "put" && isIndexRecord(record);
+  const match = isPut && /^scribe\/supplement;clear=([0-8])$/.exec(record.contentType);
+  check(match, "the index has no supplement");
+  return Number(match[1]);
+}
+
+/** Reports whether a record is a row of any index or supplement. */
 export function isRow(record: LedgerRecord): boolean {
-  return isIndexRecord(record) && record.key.startsWith(ROWS);
+  return (
+    isIndexRecord(record) && record.key.startsWith(ROWS) && !record.key.startsWith(DECLARATIONS)
+  );
 }
 
 /** Returns the row that a record states, or undefined if it is not a row of this index. */
 export function parseRow({ id, fields }: Definition, record: LedgerRecord): IndexRow | undefined {
-  const [rowKey, header] = [record.key, ROWS + bigEndian(id, 4)];
-  if (!isIndexRecord(record) || record.op !== "put" || !rowKey.startsWith(header)) return undefined;
-  const group = rowKey.slice(0, -TRAILER_BYTES);
-  let rest = group.slice(header.length);
+  const inSupplement = record.key.startsWith(SUPPLEMENTS);
+  const header = (inSupplement ? SUPPLEMENTS : ROWS) + bigEndian(id, 4);
+  if (!isIndexRecord(record) || record.op !== "put" || !record.key.startsWith(header))
+    return undefined;
+  const position = record.key.slice(header.length + Number(inSupplement)) as ByteString;
+  const group = position.slice(0, -TRAILER_BYTES);
+  let rest = group;
   for (const { type } of fields) {
+    if (inSupplement && (rest.startsWith(ABSENT) || rest.startsWith(MARKER))) {
+      rest = rest.slice(MARKER.length);
+      break;
+    }
     const value = ENCODED[type].exec(rest);
     if (!value) return undefined;
     rest = rest.slice(value[0].length);
   }
   const key = rest.slice(0, -2).replaceAll("\0\xff", "\0") as ByteString;
-  const trailer = new ByteReader(rowKey.slice(-TRAILER_BYTES) as ByteString);
+  const trailer = new ByteReader(position.slice(-TRAILER_BYTES) as ByteString);
   const [seq, flag] = [trailer.uint64(), trailer.uint(1)];
-  if (!key || terminate(key) !== rest || flag > 1) return undefined;
-  return { rowKey, group, key, seq, hasSiblings: flag === 1 };
+  const hasKey = key || (inSupplement && group.startsWith(MARKER));
+  if (!hasKey || terminate(key) !== rest || flag > (inSupplement ? ENCRYPTED : SIBLINGS))
+    return undefined;
+  return {
+    position,
+    group,
+    key,
+    seq,
+    hasSiblings: flag === SIBLINGS,
+    isEncrypted: flag === ENCRYPTED,
+  };
 }
 
 // Each encoding sorts like its values. An encoder returns undefined if the text is invalid.

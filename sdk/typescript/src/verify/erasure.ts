@@ -4,10 +4,12 @@ import { type ByteString, toByteString, toHex, toText } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
 import { sha256 } from "../base/sha256.js";
 import { check } from "../errors.js";
+import type { Row } from "./document.js";
 import { verifyOpening, verifySubjectId } from "./envelope.js";
 import { verifyPortable } from "./inclusion.js";
+import { type Tree, verifyIncluded } from "./merkle.js";
 import { type Checkpoint, isSigned, isVerifier } from "./note.js";
-import { type LedgerRecord, SYSTEM_ROOT, verifyValue } from "./record.js";
+import { type LedgerRecord, SYSTEM_ROOT, parseRecord, verifyValue } from "./record.js";
 
 export interface Status {
   subjectId: string;
@@ -76,4 +78,32 @@ function verifyName(receipt: Fields, subjectId: string): string {
   const hash = sha256(`scribe-subject-v1\n${salt}${name}` as ByteString);
   check(hash.startsWith(subjectId), "the name and salt do not give the subject's id");
   return toText(name);
+}
+
+/** Verifies one status for each subject that has an erased row, in the order of their ids. */
+export function verifyErasures(document: Fields, rows: Row[], tree: Tree): void {
+  const erased = rows.flatMap(({ record, subject }) =>
+    subject?.erased ? { record, ...subject } : [],
+  );
+  const ids = [...new Set(erased.map(({ id }) => id))].sort();
+  const statuses = (document.has("erasures") ? document.objects("erasures") : []).map((fields) =>
+    verifyStatus(verifyEntry(fields, tree, "status"), fields.string("status")),
+  );
+  const isExact = statuses.map(({ subjectId }) => subjectId).join() === ids.join();
+  check(
+    isExact && document.has("erasures") === ids.length > 0,
+    "the proofs of erasure do not match the erased records",
+  );
+  const byId = new Map(statuses.map((status) => [status.subjectId, status]));
+  for (const { record, id } of erased) verifyErased(record, byId.get(id) as Status);
+}
+
+/** Verifies a record with its inclusion proof. */
+export function verifyEntry(fields: Fields, tree: Tree, ...ownFields: string[]): LedgerRecord {
+  const record = parseRecord(
+    fields.only("record", "index", "proof", ...ownFields).base64("record"),
+  );
+  check(record.seq === fields.uint("index"), "a proof's index is not its record's seq");
+  verifyIncluded(record.leaf, record.seq, fields.hashes("proof"), tree);
+  return record;
 }

@@ -7,15 +7,13 @@ import { type Claim, endOf, keysOf, linesOf, parseClaim } from "./claim.js";
 import {
   QUERY_FORMAT,
   RANGE_FORMAT,
-  type Row,
   type Signed,
   namedKeyOf,
   verifyHead,
   verifyRows,
 } from "./document.js";
-import { type Status, verifyErased, verifyStatus } from "./erasure.js";
+import { verifyEntry, verifyErasures } from "./erasure.js";
 import { parseProof } from "./inclusion.js";
-import { type Tree, verifyIncluded } from "./merkle.js";
 import { type QueryStatement, verifyQuery } from "./query.js";
 import { keepNewest } from "./range.js";
 import {
@@ -24,7 +22,6 @@ import {
   isClientRecord,
   isSystemRecord,
   isVersionIn,
-  parseRecord,
 } from "./record.js";
 import { type Run, type SegmentChain, verifyCompact } from "./segments.js";
 
@@ -109,34 +106,6 @@ function verifyPeriod(document: Fields, chain: SegmentChain, scope: Scope): Ledg
     chain.rest === 0n || (before && before.seq + 1n >= chain.rest && scope.isEarly(before));
   check(isOpened, "records may be omitted at the start of the period");
   return before ? [after, before] : [after];
-}
-
-/** Verifies one status for each subject that has an erased row, in the order of their ids. */
-function verifyErasures(document: Fields, rows: Row[], tree: Tree): void {
-  const erased = rows.flatMap(({ record, subject }) =>
-    subject?.erased ? { record, ...subject } : [],
-  );
-  const ids = [...new Set(erased.map(({ id }) => id))].sort();
-  const statuses = (document.has("erasures") ? document.objects("erasures") : []).map((fields) =>
-    verifyStatus(verifyEntry(fields, tree, "status"), fields.string("status")),
-  );
-  const isExact = statuses.map(({ subjectId }) => subjectId).join() === ids.join();
-  check(
-    isExact && document.has("erasures") === ids.length > 0,
-    "the proofs of erasure do not match the erased records",
-  );
-  const byId = new Map(statuses.map((status) => [status.subjectId, status]));
-  for (const { record, id } of erased) verifyErased(record, byId.get(id) as Status);
-}
-
-/** Verifies a record with its inclusion proof. */
-function verifyEntry(fields: Fields, tree: Tree, ...ownFields: string[]): LedgerRecord {
-  const record = parseRecord(
-    fields.only("record", "index", "proof", ...ownFields).base64("record"),
-  );
-  check(record.seq === fields.uint("index"), "a proof's index is not its record's seq");
-  verifyIncluded(record.leaf, record.seq, fields.hashes("proof"), tree);
-  return record;
 }
 
 function verifyNothingOmitted({ records, ordinals }: Run, size: bigint, scope: Scope): void {

@@ -5,21 +5,27 @@ import { type ByteString, toByteString } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
 import { compare, contains } from "../base/keyrange.js";
 import { sha256 } from "../base/sha256.js";
-import { check } from "../errors.js";
+import { VerificationError, check } from "../errors.js";
 import {
   type Definition,
+  type IndexCoverage,
   type IndexRow,
   type Span,
   type Terms,
+  declarationKey,
   definitionKey,
   isIndexName,
   isRow,
+  parseDeclaration,
   parseDefinition,
   parseRow,
+  reachOf,
   spanOf,
+  toCoverage,
 } from "./definition.js";
 import { QUERY_FORMAT, type Signed, verifyHead, verifyRows } from "./document.js";
 import { envelopeOf } from "./envelope.js";
+import { verifyErasures } from "./erasure.js";
 import { type LedgerRecord, isClientRecord, isIndexRecord, verifyValue } from "./record.js";
 import { ShownLeaves } from "./shown.js";
 
@@ -46,6 +52,9 @@ export interface QueryStatement extends Signed {
   completeBefore?: bigint;
   /** The number of revealed rows outside the query. */
   otherRows: number;
+  /** Identifies the supplement, if the proof covers one. */
+  clear?: number;
+  coverage: IndexCoverage;
 }
 
 /** A row and the version that it names. */
@@ -61,6 +70,8 @@ export async function verifyQuery(document: Fields): Promise<QueryStatement> {
   const { chain, ...head } = await verifyHead(document, QUERY_FORMAT, linesOf(query, page), [
     "page",
     "definition",
+    "supplement",
+    "erasures",
   ]);
   const shown = new ShownLeaves(document.objects("segments"), chain);
   const { size } = query;
@@ -79,23 +90,26 @@ export async function verifyQuery(document: Fields): Promise<QueryStatement> {
   }
 
   const covered = page ?? span;
-  const gaps = findGaps(shown, definition, covered);
-  const rows = shown.records
-    .filter((record) => record.op !== "segment" && contains(covered, record.key))
-    .map((record) => {
-      const row = parseRow(definition, record);
-      check(row, "a record among the rows is not a row of the index");
-      return row;
-    })
-    .filter((row) => row.seq < size)
-    .sort((a, b) => compare(a.rowKey, b.rowKey));
-  const matches = (query.history ? matchVersions : matchNewest)(rows, gaps, shown, size);
+  const rows = new Rows(shown, definition, query);
+  const isRequired = document.has("supplement");
+  check(!isRequired || document.boolean("supplement"), "supplement is false");
+  const ordinary = rows.matchAll(covered);
+  const matchSupplement = () => rows.matchSupplement(covered, chain.asOf, isRequired);
+  const extra = isRequired ? matchSupplement() : ifProven(matchSupplement);
+  const matches = [...ordinary, ...(extra?.matches ?? [])];
+  matches.sort(([a], [b]) => compare(a.position, b.position));
   const results = [...new Set(matches.map(([, version]) => version))];
-  check(!results.some(envelopeOf), "a row of the index names an encrypted value");
+  const listed = await verifyRows(document.objects("records"), results, query.values);
+  verifyErasures(document, listed, chain.checkpoint);
 
+  const isSelected = (key: ByteString) =>
+    contains(covered, key) || (extra && contains(extra.selected, key));
   const keys = new Set(results.map(({ key }) => key));
   const versions = shown.records.filter(isClientRecord);
-  const named = [...versions, ...shown.records.flatMap((r) => parseRow(definition, r) ?? [])];
+  const named = [
+    ...versions,
+    ...shown.records.flatMap((r) => parseRow(definition, r) ?? []),
+  ].filter(({ key }) => key);
   const times = [...shown.records, ...shown.entries].filter(({ seq }) => seq <= size);
   return {
     ...head,
@@ -105,12 +119,75 @@ export async function verifyQuery(document: Fields): Promise<QueryStatement> {
     span,
     page,
     matches: matches.map(([row]) => row),
-    rows: await verifyRows(document.objects("records"), results, query.values),
+    rows: listed,
     completeBefore: times.sort((a, b) => compare(a.time, b.time)).at(-1)?.time,
     neighborKeys: [...new Set(named.map(({ key }) => key))].filter((key) => !keys.has(key)).sort(),
     otherRecords: versions.filter(({ key }) => keys.has(key)).length - results.length,
-    otherRows: shown.records.filter((r) => isRow(r) && !contains(covered, r.key)).length,
+    otherRows: shown.records.filter((r) => isRow(r) && !isSelected(r.key)).length,
+    clear: extra?.clear,
+    coverage: extra ? rows.countUncovered(extra.uncovered) : toCoverage(),
   };
+}
+
+/** Finds the versions that the shown rows of an index name. */
+class Rows {
+  constructor(
+    private readonly shown: ShownLeaves,
+    private readonly definition: Definition,
+    private readonly query: QueryClaim,
+  ) {}
+
+  /** Verifies that the proof omits no row of a span that matters, and returns its results. */
+  matchAll(span: Span): Match[] {
+    return this.match(this.shownIn(span), findGaps(this.shown, this.definition, span));
+  }
+
+  /** Returns what the supplement adds. `hasResults` is what the proof states about it. */
+  matchSupplement(span: Span, asOf: bigint, hasResults: boolean) {
+    const clear = parseDeclaration(this.shown.findNewest(declarationKey(this.definition), asOf));
+    const reach = reachOf(this.definition, clear, this.query, span);
+    const matches = this.matchAll(reach.selected);
+    check(matches.length > 0 === hasResults, "no row of the supplement has a result");
+    return { ...reach, clear, matches };
+  }
+
+  /** Counts the documents that have a row in one of the spans, as far as the proof shows them. */
+  countUncovered(spans: Span[]): IndexCoverage {
+    const rows = spans.flatMap((span) => ifProven(() => this.shownIn(span)) ?? []);
+    const current = rows.filter((row) => ifProven(() => this.match([row], []))?.length);
+    const hasAll = spans.every((span) => ifProven(() => this.matchAll(span)));
+    return toCoverage(current.length, hasAll && rows.every(({ key }) => key));
+  }
+
+  private shownIn(span: Span): IndexRow[] {
+    return this.shown.records
+      .filter((record) => record.op !== "segment" && contains(span, record.key))
+      .map((record) => {
+        const row = parseRow(this.definition, record);
+        check(row, "a record among the rows is not a row of the index");
+        return row;
+      })
+      .filter((row) => row.seq < this.query.size);
+  }
+
+  private match(rows: IndexRow[], gaps: RowGap[]): Match[] {
+    const { history, size } = this.query;
+    const [named, namedGaps] = [rows.filter(({ key }) => key), gaps.filter(([{ key }]) => key)];
+    const matches = (history ? matchVersions : matchNewest)(named, namedGaps, this.shown, size);
+    const agree = matches.every(([row, version]) => row.isEncrypted === !!envelopeOf(version));
+    check(agree, "a row and its version disagree on whether the value is encrypted");
+    return matches;
+  }
+}
+
+/** Returns the result of `prove`, or undefined if the proof does not show it. */
+function ifProven<T>(prove: () => T): T | undefined {
+  try {
+    return prove();
+  } catch (error) {
+    if (error instanceof VerificationError) return undefined;
+    throw error;
+  }
 }
 
 function parseQueryClaim(fields: Fields): QueryClaim {
@@ -172,9 +249,8 @@ function findGaps(shown: ShownLeaves, definition: Definition, { start, end }: Sp
 function matchVersions(rows: IndexRow[], gaps: RowGap[], shown: ShownLeaves, size: bigint) {
   const areTooNew = gaps.every(([a]) => a.seq >= size);
   check(areTooNew, "versions of a document may be omitted");
-  const bySeq = new Map(shown.records.map((record) => [record.seq, record]));
   return rows.map<Match>((row) => {
-    const version = bySeq.get(row.seq);
+    const version = shown.bySeq.get(row.seq);
     check(version?.op === "put" && version.key === row.key, "the version of a row is omitted");
     return [row, version];
   });

@@ -10,6 +10,7 @@ export type Gap = [LedgerRecord | undefined, LedgerRecord | undefined];
 /** The leaves that a proof shows of a complete chain of segments, and the gaps between them. */
 export class ShownLeaves {
   readonly records: LedgerRecord[];
+  readonly bySeq: Map<bigint, LedgerRecord>;
   /** The entries that record the segments. */
   readonly entries: LedgerRecord[];
   private readonly runs: (Run & Segment)[];
@@ -21,6 +22,7 @@ export class ShownLeaves {
     });
     check(chain.rest === 0n, "the proof does not cover the oldest entries");
     this.records = this.runs.flatMap((run) => run.records);
+    this.bySeq = new Map(this.records.map((record) => [record.seq, record]));
     this.entries = this.runs.map((run) => run.entry);
   }
 

@@ -35,7 +35,8 @@ test("an index is added, queried, saved as evidence and dropped", async () => {
   await field(page, "date before").fill("2026-04-01 00:00");
   await page.keyboard.press("Enter");
   await expect.poll(() => names(page)).toEqual(["transfers/b", "transfers/a"]);
-  await seeText(page, "no match is omitted");
+  await seeText(page, "no indexed match is omitted");
+  await seeText(page, "does not cover 1 value");
   await checkView(page, "browse-index");
 
   await button(page, "Download").click();

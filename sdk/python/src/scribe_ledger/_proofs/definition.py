@@ -16,6 +16,12 @@ from .record import PUT, SYSTEM_ROOT, Record
 INDEX_NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}")
 ROW_PREFIX = SYSTEM_ROOT + b"\x02"
 
+_SUPPLEMENTS = ROW_PREFIX + bytes(4)
+_DECLARATIONS = _SUPPLEMENTS + bytes(4)
+_DECLARATION_TYPE = re.compile(rb"scribe/supplement;clear=([0-8])")
+# In a supplement, a tuple can end with a symbol in place of a value. Symbols sort before values.
+_ABSENT, _MARKER, _LEAST_VALUE = b"\x00\x00\x00", b"\x00\x00\x01", b"\x00\x01"
+_SIBLINGS, _ENCRYPTED = 1, 2
 _MAX_VALUE_BYTES = 512
 _TRAILER = struct.Struct(">QB")
 _NUMBER = re.compile(r"([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,9}))?", re.ASCII)
@@ -36,8 +42,9 @@ class Row(NamedTuple):
 
     group: bytes  # the part of the row's key that holds the values and the document's key
     seq: int
-    key: bytes
+    key: bytes  # empty in the marker of a document whose key is too long for a row
     has_siblings: bool  # the version has other rows in the index
+    is_encrypted: bool
 
 
 class Definition(NamedTuple):
@@ -54,19 +61,56 @@ class Definition(NamedTuple):
         start, end = (text and prefix + _encode(self.fields[len(eq)], text) for text in (from_, to))
         return KeyRange.of(prefix, start, end)
 
+    def compute_reach(
+        self, clear: int, eq: tuple[str, ...], is_bounded: bool, span: KeyRange
+    ) -> tuple[KeyRange, list[KeyRange]]:
+        """Return the keys that a span selects in a supplement, and those of uncovered documents."""
+        header = prefix = self._supplement_header + bytes([clear])
+        uncovered = []
+        for value in map(_encode, self.fields, eq):
+            uncovered.append(KeyRange(prefix + _MARKER, prefix + _LEAST_VALUE))
+            prefix += value
+        if is_bounded or not eq:
+            first = _MARKER if is_bounded else _ABSENT
+            uncovered.append(KeyRange(prefix + first, prefix + _LEAST_VALUE))
+            prefix += _LEAST_VALUE
+        start, end = (
+            header + key[len(self._header) :]
+            if key.startswith(self._header)
+            else KeyRange.of(header, b"", b"").end
+            for key in (span.start, span.end)
+        )
+        return KeyRange(max(start, prefix), end), uncovered
+
+    @property
+    def declaration_key(self) -> bytes:
+        return _DECLARATIONS + self.id.to_bytes(4, "big") + b"\x00"
+
     def parse_row(self, record: Record) -> Row | None:
         """Return the row that a record states, or None if it is not a row of this index."""
-        if not record.is_index or record.op != PUT or not record.key.startswith(self._header):
+        in_supplement = record.key.startswith(self._supplement_header)
+        is_own = in_supplement or record.key.startswith(self._header)
+        if not record.is_index or record.op != PUT or not is_own:
             return None
-        group, at = record.key[: -_TRAILER.size], len(self._header)
+        start = len(self._supplement_header) + 1 if in_supplement else len(self._header)
+        group, at = record.key[start : -_TRAILER.size], 0
         for field in self.fields:
+            if in_supplement and group.startswith((_ABSENT, _MARKER), at):
+                at += len(_MARKER)
+                break
             if not (value := _ENCODED[field.type].match(group, at)):
                 return None
             at = value.end()
         key = group[at:-2].replace(b"\x00\xff", b"\x00")
-        seq, flag = _TRAILER.unpack_from(record.key, len(group))
-        is_valid = key and _terminate(key) == group[at:] and flag <= 1
-        return Row(group, seq, key, flag == 1) if is_valid else None
+        seq, flag = _TRAILER.unpack(record.key[-_TRAILER.size :])
+        has_key = key or (in_supplement and group.startswith(_MARKER))
+        max_flag = _ENCRYPTED if in_supplement else _SIBLINGS
+        is_valid = has_key and _terminate(key) == group[at:] and flag <= max_flag
+        return Row(group, seq, key, flag == _SIBLINGS, flag == _ENCRYPTED) if is_valid else None
+
+    @property
+    def _supplement_header(self) -> bytes:
+        return _SUPPLEMENTS + self.id.to_bytes(4, "big")
 
     @property
     def _header(self) -> bytes:
@@ -75,6 +119,20 @@ class Definition(NamedTuple):
 
 def definition_key(name: str) -> bytes:
     return SYSTEM_ROOT + b"\x00" + name.encode()
+
+
+def is_row(record: Record) -> bool:
+    """Report whether a record is a row of any index or supplement."""
+    key = record.key
+    return record.is_index and key.startswith(ROW_PREFIX) and not key.startswith(_DECLARATIONS)
+
+
+def parse_declaration(record: Record | None) -> int:
+    """Return the number of clear fields of the supplement that a record declares."""
+    is_put = record and record.is_index and record.op == PUT
+    if not record or not is_put or not (match := _DECLARATION_TYPE.fullmatch(record.content_type)):
+        raise VerificationError("invalid proof: the index has no supplement")
+    return int(match[1])
 
 
 def parse_definition(text: str) -> Definition:

@@ -5,13 +5,14 @@ from hashlib import sha256
 from typing import NamedTuple
 
 from .._errors import VerificationError, require
-from .._results import ErasureReceipt
-from .document import parse_document
+from .._results import Checkpoint, ErasureReceipt
+from . import merkle
+from .document import Document, parse_document
 from .envelope import SubjectClaim
 from .inclusion import check_portable
 from .note import check_signature
 from .record import ERASURE_PRINCIPAL, SYSTEM_ROOT, Record
-from .statement import take_verifier
+from .statement import Rows, take_verifier
 
 _FORMAT = "scribe-erasure-receipt-v1"
 _STATUS_KEY = re.compile(SYSTEM_ROOT + rb"\x03(.{16})", re.DOTALL)
@@ -62,3 +63,27 @@ def check_receipt(text: str) -> ErasureReceipt:
     check_signature(checkpoint, [take_verifier(document)])
     document.finish()
     return ErasureReceipt(*status, claim.name, record.seq, record.time, checkpoint, text)
+
+
+def check_erasures(document: Document, rows: Rows, checkpoint: Checkpoint) -> None:
+    """Check one status for each subject that has an erased record, in the order of their ids."""
+    erased = [(record, claim.id) for record, _, claim in rows if claim.erased and claim.id]
+    if not erased:
+        return
+    statuses = []
+    for fields in document.take_list("erasures", Document):
+        value = fields.take("status", str)
+        statuses.append(check_status(take_included(fields, checkpoint), value))
+    is_exact = [status.subject_id for status in statuses] == sorted({id_ for _, id_ in erased})
+    require(is_exact, "the proofs of erasure do not match the erased records")
+    erased_through = {status.subject_id: status.erased_through for status in statuses}
+    for record, subject_id in erased:
+        check_erased(record, subject_id, erased_through[subject_id])
+
+
+def take_included(fields: Document, checkpoint: Checkpoint) -> Record:
+    record, path = fields.take_record(), fields.take_hashes("proof")
+    require(fields.take("index", int) == record.seq, "a proof's index is not its record's seq")
+    fields.finish()
+    merkle.check_inclusion(record.leaf, record.seq, checkpoint.size, path, checkpoint.root)
+    return record

@@ -6,16 +6,15 @@ from dataclasses import dataclass
 
 from .._encoding import KeyRange, to_micros
 from .._errors import require
-from .._results import Checkpoint, EvidenceClaim
-from . import merkle
+from .._results import EvidenceClaim
 from .chain import Chain
 from .claim import describe_claim, end_of, take_claim
 from .document import Document, parse_document
-from .erasure import check_erased, check_status
+from .erasure import check_erasures, take_included
 from .query import QueryStatement, check_query
 from .ranges import select_newest
 from .record import PUT, Record
-from .statement import QUERY_FORMAT, Head, Rows, Statement, take_rows
+from .statement import QUERY_FORMAT, Head, Statement, take_rows
 
 
 @dataclass(slots=True)
@@ -68,7 +67,7 @@ def check_document(text: str) -> RangeStatement | QueryStatement:
         leaves += records
     bounds = _take_bounds(document, chain, scope)
     rows = take_rows(document, scope.select(leaves), claim.values)
-    _check_erasures(document, rows, chain.checkpoint)
+    check_erasures(document, rows, chain.checkpoint)
     document.finish()
 
     revealed = [record for record in leaves + bounds if record.is_client]
@@ -83,7 +82,7 @@ def _take_bounds(document: Document, chain: Chain, scope: _Scope) -> list[Record
     This follows from one entry at each end, because times never decrease. Return these entries,
     the later one first.
     """
-    after = _take_included(document.take("after", Document), chain.checkpoint)
+    after = take_included(document.take("after", Document), chain.checkpoint)
     is_closed = after.seq <= chain.as_of and scope.is_late(after)
     require(is_closed, "records may be missing at the end of the period")
     if chain.rest == 0:
@@ -91,33 +90,9 @@ def _take_bounds(document: Document, chain: Chain, scope: _Scope) -> list[Record
         return [after]
     problem = "records may be missing at the start of the period"
     require("before" in document, problem)
-    before = _take_included(document.take("before", Document), chain.checkpoint)
+    before = take_included(document.take("before", Document), chain.checkpoint)
     require(before.seq + 1 >= chain.rest and scope.is_early(before), problem)
     return [after, before]
-
-
-def _check_erasures(document: Document, rows: Rows, checkpoint: Checkpoint) -> None:
-    """Check one status for each subject that has an erased record, in the order of their ids."""
-    erased = [(record, claim.id) for record, _, claim in rows if claim.erased and claim.id]
-    if not erased:
-        return
-    statuses = []
-    for fields in document.take_list("erasures", Document):
-        value = fields.take("status", str)
-        statuses.append(check_status(_take_included(fields, checkpoint), value))
-    is_exact = [status.subject_id for status in statuses] == sorted({id_ for _, id_ in erased})
-    require(is_exact, "the proofs of erasure do not match the erased records")
-    erased_through = {status.subject_id: status.erased_through for status in statuses}
-    for record, subject_id in erased:
-        check_erased(record, subject_id, erased_through[subject_id])
-
-
-def _take_included(fields: Document, checkpoint: Checkpoint) -> Record:
-    record, path = fields.take_record(), fields.take_hashes("proof")
-    require(fields.take("index", int) == record.seq, "a proof's index is not its record's seq")
-    fields.finish()
-    merkle.check_inclusion(record.leaf, record.seq, checkpoint.size, path, checkpoint.root)
-    return record
 
 
 def _check_nothing_missing(

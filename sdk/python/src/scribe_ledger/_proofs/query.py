@@ -4,12 +4,24 @@ The evidence file of a query is a proof that has no page.
 """
 
 from base64 import b64encode
+from contextlib import suppress
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from .._encoding import KeyRange
 from .._errors import VerificationError, require
-from .definition import INDEX_NAME, ROW_PREFIX, Definition, Row, definition_key, parse_definition
+from .._results import IndexCoverage
+from .definition import (
+    INDEX_NAME,
+    Definition,
+    Row,
+    definition_key,
+    is_row,
+    parse_declaration,
+    parse_definition,
+)
 from .document import Document
+from .erasure import check_erasures
 from .record import PUT, SEGMENT, Record
 from .shown import ShownLeaves
 from .statement import QUERY_FORMAT, Head, Statement, take_rows
@@ -41,6 +53,51 @@ class QueryStatement(Statement):
     matches: list[Row]  # the rows of the results in ascending order; a version can have several
     complete_before: int | None  # every entry with an earlier time is among the first size
     other_rows: int
+    clear: int | None  # identifies the supplement, if the proof covers one
+    coverage: IndexCoverage
+
+
+@dataclass(frozen=True, slots=True)
+class _Rows:
+    """Finds the versions that the shown rows of an index name."""
+
+    shown: ShownLeaves
+    definition: Definition
+    size: int
+    history: bool
+
+    def shown_in(self, span: KeyRange) -> list[Row]:
+        """Return the shown rows of a span whose versions are among the first size entries."""
+        inside = (r for r in self.shown.records if r.op != SEGMENT and r.key in span)
+        rows = (_parse_row(self.definition, record) for record in inside)
+        return [] if span.is_empty else sorted(row for row in rows if row.seq < self.size)
+
+    def match_all(self, span: KeyRange) -> list[_Match]:
+        """Check that the proof omits no row of a span that matters, and return its results."""
+        return self.match(self.shown_in(span), _find_gaps(self.shown, self.definition, span))
+
+    def match(self, rows: list[Row], gaps: list[_Gap]) -> list[_Match]:
+        rows, gaps = [row for row in rows if row.key], [gap for gap in gaps if gap[0].key]
+        find = _match_versions if self.history else _match_newest
+        matches = find(rows, gaps, self.shown, self.size)
+        is_agreed = all(row.is_encrypted == bool(version.envelope) for row, version in matches)
+        require(is_agreed, "a row and its version disagree on whether the value is encrypted")
+        return matches
+
+    def count_uncovered(self, spans: list[KeyRange]) -> IndexCoverage:
+        """Count the documents that have a row in one of the spans, as far as the proof shows."""
+        count, is_exact = 0, True
+        for span in spans:
+            try:
+                count += len(self.match_all(span))
+                is_exact &= all(row.key for row in self.shown_in(span))
+            except VerificationError:
+                is_exact = False
+                for record in self.shown.records:
+                    if record.key in span and (row := self.definition.parse_row(record)):
+                        with suppress(VerificationError):
+                            count += len(self.match([row] if row.seq < self.size else [], []))
+        return IndexCoverage(count, is_exact)
 
 
 def check_query(document: Document, head: Head) -> QueryStatement:
@@ -57,19 +114,21 @@ def check_query(document: Document, head: Head) -> QueryStatement:
     require(is_part, "the page is not a part of the query")
 
     covered = page or span
-    gaps = _find_gaps(shown, definition, covered)
-    inside = (record for record in shown.records if record.op != SEGMENT and record.key in covered)
-    rows = sorted(row for record in inside if (row := _parse_row(definition, record)).seq < size)
-    matches = (_match_versions if search.history else _match_newest)(rows, gaps, shown, size)
+    rows = _Rows(shown, definition, size, search.history)
+    is_required = "supplement" in document
+    require(not is_required or document.take("supplement", bool), "supplement is false")
+    matches = rows.match_all(covered)
+    extra = _check_supplement(rows, search, covered, as_of, is_required)
+    matches = sorted(matches + extra.matches, key=lambda match: match[0])
     results = list(dict.fromkeys(version for _, version in matches))
-    require(not any(r.envelope for r in results), "a row of the index names an encrypted value")
     listed = take_rows(document, results, values)
+    check_erasures(document, listed, head.chain.checkpoint)
     document.finish()
 
     keys = {record.key for record in results}
     versions = [record.key for record in shown.records if record.is_client]
-    named = {row.key for row in map(definition.parse_row, shown.records) if row}
-    all_rows = (r.key for r in shown.records if r.is_index and r.key.startswith(ROW_PREFIX))
+    named = {row.key for row in map(definition.parse_row, shown.records) if row and row.key}
+    all_rows = (r.key for r in shown.records if is_row(r) and not extra.selects(r.key))
     times = (record.micros for record in shown.records + shown.entries if record.seq <= size)
     return QueryStatement(
         head=head,
@@ -86,7 +145,36 @@ def check_query(document: Document, head: Head) -> QueryStatement:
         matches=[row for row, _ in matches],
         complete_before=max(times, default=None),
         other_rows=sum(key not in covered for key in all_rows),
+        clear=extra.clear,
+        coverage=extra.coverage,
     )
+
+
+class _Supplement(NamedTuple):
+    clear: int | None
+    selected: KeyRange | None
+    matches: list[_Match]
+    coverage: IndexCoverage
+
+    def selects(self, key: bytes) -> bool:
+        return self.selected is not None and key in self.selected
+
+
+def _check_supplement(
+    rows: _Rows, search: Search, covered: KeyRange, as_of: int, is_required: bool
+) -> _Supplement:
+    """Return what the supplement adds. Unless it is required, a proof need not cover it."""
+    definition, is_bounded = rows.definition, bool(search.from_ or search.to)
+    try:
+        clear = parse_declaration(rows.shown.find_newest(definition.declaration_key, as_of))
+        selected, uncovered = definition.compute_reach(clear, search.eq, is_bounded, covered)
+        matches = rows.match_all(selected)
+        require(bool(matches) == is_required, "no row of the supplement has a result")
+    except VerificationError:
+        if is_required:
+            raise
+        return _Supplement(None, None, [], IndexCoverage())
+    return _Supplement(clear, selected, matches, rows.count_uncovered(uncovered))
 
 
 def _take_claim(fields: Document) -> tuple[Search, bool, int]:
@@ -162,7 +250,7 @@ def _match_versions(
     rows: list[Row], gaps: list[_Gap], shown: ShownLeaves, size: int
 ) -> list[_Match]:
     require(all(a.seq >= size for a, _ in gaps), "versions of a document may be missing in a gap")
-    puts = {(record.key, record.seq): record for record in shown.records if record.op == PUT}
+    puts = shown.puts
     require(all((row.key, row.seq) in puts for row in rows), "the version of a row is missing")
     return [(row, puts[row.key, row.seq]) for row in rows]
 

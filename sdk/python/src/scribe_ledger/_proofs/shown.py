@@ -2,11 +2,12 @@
 
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import NamedTuple
 
 from .._errors import require
 from .chain import Chain, Segment
-from .record import SEGMENT, Record
+from .record import PUT, SEGMENT, Record
 
 
 class _Run(NamedTuple):
@@ -30,6 +31,11 @@ class ShownLeaves:
         chain.check_complete()
         self.records = [record for run in self._runs for record in run.records]
         self.entries = [run.segment.entry for run in self._runs]
+
+    @cached_property
+    def puts(self) -> dict[tuple[bytes, int], Record]:
+        """The shown puts by their keys and seqs."""
+        return {(record.key, record.seq): record for record in self.records if record.op == PUT}
 
     def gaps(self) -> Iterator[tuple[Record | None, Record | None]]:
         """Yield the shown records before and after each gap. None is an end of the segment."""

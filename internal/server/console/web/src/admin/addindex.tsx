@@ -12,6 +12,7 @@ export function AddIndex({ onAdd, onClose }: { onAdd(): void; onClose(): void })
   const { request } = useSession();
   const [name, setName] = useState("");
   const [prefix, setPrefix] = useState("");
+  const [clear, setClear] = useState("");
   const [fields, setFields] = useState([NO_FIELD]);
   const change = (i: number, changes: Partial<typeof NO_FIELD>) =>
     setFields(fields.with(i, { ...fields[i], ...changes }));
@@ -19,7 +20,10 @@ export function AddIndex({ onAdd, onClose }: { onAdd(): void; onClose(): void })
   async function add(): Promise<void> {
     const filled = fields.map(({ path, type }) => ({ path: path.trim(), type }));
     const body = { name: name.trim(), prefix, fields: filled.filter(({ path }) => path) };
-    await request(INDEXES_PATH, { method: "POST", body });
+    await request(INDEXES_PATH, {
+      method: "POST",
+      body: { ...body, clear: clear.match(/[^\s,]+/g) ?? undefined },
+    });
     onAdd();
   }
 
@@ -75,6 +79,18 @@ export function AddIndex({ onAdd, onClose }: { onAdd(): void; onClose(): void })
           </Button>
         </div>
       )}
+      <Field
+        label="In clear"
+        hint="The leading paths to index for encrypted values too. Their values outlive an erasure."
+      >
+        <input
+          class="mono"
+          placeholder="None"
+          {...VERBATIM}
+          value={clear}
+          onInput={(event) => setClear(event.currentTarget.value)}
+        />
+      </Field>
       <Notice tone="warning" title="The values of these fields become permanent keys">
         Every version adds a row to the ledger, and dropping the index removes none.
       </Notice>

@@ -34,6 +34,7 @@ interface Index {
   prefix_b64?: string;
   fields: IndexField[];
   state: "building" | "ready";
+  supplement?: "building" | "ready";
   progress: number;
   documents: number;
   skipped: Record<string, number>;
@@ -43,6 +44,7 @@ export function Indexes() {
   const { request } = useSession();
   const [isAdding, setIsAdding] = useState(false);
   const [dropping, setDropping] = useState<string>();
+  const [rebuilding, setRebuilding] = useState<string>();
   const { value, error, reload } = useLoad(
     (signal) => request<{ indexes: Index[] }>("/v1/index", { signal }),
     [],
@@ -64,11 +66,32 @@ export function Indexes() {
       )}
       {value?.indexes.length === 0 && (
         <EmptyState icon="search" title="No indexes">
-          <p>An index finds JSON values by their fields, and proves that it omits none.</p>
+          <p>
+            An index finds JSON values by their fields, and proves whether an answer is complete.
+          </p>
         </EmptyState>
       )}
-      {!!value?.indexes.length && <IndexTable indexes={value.indexes} onDrop={setDropping} />}
+      {!!value?.indexes.length && (
+        <IndexTable indexes={value.indexes} onRebuild={setRebuilding} onDrop={setDropping} />
+      )}
       {isAdding && <AddIndex onAdd={reload} onClose={() => setIsAdding(false)} />}
+      {rebuilding && (
+        <ConfirmDialog
+          title={`Rebuild ${rebuilding}?`}
+          action="Rebuild"
+          onConfirm={() =>
+            request(INDEXES_PATH, {
+              method: "POST",
+              body: { name: rebuilding, rebuild: true },
+            }).then(reload)
+          }
+          onClose={() => setRebuilding(undefined)}
+        >
+          <p>
+            Queries will find or count the skipped versions. The index keeps answering meanwhile.
+          </p>
+        </ConfirmDialog>
+      )}
       {dropping && (
         <ConfirmDialog
           title={`Drop ${dropping}?`}
@@ -89,7 +112,15 @@ export function Indexes() {
   );
 }
 
-function IndexTable({ indexes, onDrop }: { indexes: Index[]; onDrop(name: string): void }) {
+function IndexTable({
+  indexes,
+  onRebuild,
+  onDrop,
+}: {
+  indexes: Index[];
+  onRebuild(name: string): void;
+  onDrop(name: string): void;
+}) {
   return (
     <Table
       label="Indexes"
@@ -116,8 +147,12 @@ function IndexTable({ indexes, onDrop }: { indexes: Index[]; onDrop(name: string
         },
         {
           title: "State",
-          cell: ({ state, progress }) =>
-            state === "ready" ? (
+          cell: ({ state, supplement, progress }) =>
+            state === "ready" && supplement === "building" ? (
+              <Badge tone="info">Rebuilding: {Math.floor(progress * 100)}%</Badge>
+            ) : state === "ready" && !supplement ? (
+              <Badge tone="warning">Ready, omits skipped versions</Badge>
+            ) : state === "ready" ? (
               <Badge tone="ok">Ready</Badge>
             ) : (
               <Badge tone="info">Building: {Math.floor(progress * 100)}%</Badge>
@@ -133,10 +168,21 @@ function IndexTable({ indexes, onDrop }: { indexes: Index[]; onDrop(name: string
         {
           title: "Actions",
           kind: "actions",
-          cell: ({ name }) => (
-            <Button variant="quiet" aria-label={`Drop ${name}`} onClick={() => onDrop(name)}>
-              Drop
-            </Button>
+          cell: ({ name, state, supplement }) => (
+            <>
+              {state === "ready" && !supplement && (
+                <Button
+                  variant="quiet"
+                  aria-label={`Rebuild ${name}`}
+                  onClick={() => onRebuild(name)}
+                >
+                  Rebuild
+                </Button>
+              )}
+              <Button variant="quiet" aria-label={`Drop ${name}`} onClick={() => onDrop(name)}>
+                Drop
+              </Button>
+            </>
           ),
         },
       ]}

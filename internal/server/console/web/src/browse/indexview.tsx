@@ -13,6 +13,7 @@ import {
   plural,
 } from "../ui/index.js";
 import { describeKeys } from "../verify/claim.js";
+import { describeOmissions } from "../verify/coverage.js";
 import { useLedger, useRead } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
 import { DETAIL_COLUMNS, Name } from "./cells.js";
@@ -106,7 +107,8 @@ function Matches({ query, search }: { query: Query; search: Search }) {
   } = useRead((ledger, signal) => listMatches(ledger, query, search, LIMITS[step], signal), [step]);
   if (error) return <Failure title="The query has failed" error={error} retry={reload} />;
   if (!page) return <Loading label="Reading and verifying" />;
-  const { rows, proven, hasMore } = page;
+  const { rows, proven, hasMore, coverage } = page;
+  const omissions = coverage && describeOmissions(coverage);
   const key: Column<Row> = {
     title: "Key",
     cell: ({ keyBytes: key, seq }) => (
@@ -122,11 +124,16 @@ function Matches({ query, search }: { query: Query; search: Search }) {
     <>
       <p class="coverage">
         <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} />{" "}
-        {describe(search, page)}
+        {describe(search, page, !omissions)}
       </p>
+      {omissions && (
+        <Notice tone="warning" title="Some values are not covered">
+          {omissions}
+        </Notice>
+      )}
       {rows.length === 0 ? (
         <EmptyState icon="search" title="No values match">
-          <p>Text is case-sensitive. The index skips a value that lacks one of its fields.</p>
+          <p>Text is case-sensitive.</p>
         </EmptyState>
       ) : (
         <Table
@@ -148,13 +155,13 @@ function Matches({ query, search }: { query: Query; search: Search }) {
   );
 }
 
-function describe({ history }: Search, { proven, rows }: Page): string {
+function describe({ history }: Search, { proven, rows }: Page, isComplete: boolean): string {
   if (!proven) return "Nothing on this page is proven.";
   if (proven === "current") {
     const versions = history
       ? "Replaced versions are included"
       : "Each key is at its newest version";
-    return `${versions}, and no match is omitted. Only evidence proves which fields the index has.`;
+    return `${versions}, and no ${isComplete ? "" : "indexed "}match is omitted. Only evidence proves which fields the index has.`;
   }
   if (rows.length === 0) return "Not proven: that nothing matches.";
   return "Each row is in the ledger. Not proven, because the node gives no proof of the query: that the list has exactly the matching versions.";
@@ -180,7 +187,7 @@ function NoIndexes() {
   const { may } = useSession();
   return (
     <EmptyState icon="search" title="No indexes">
-      <p>An index finds JSON values by their fields, and proves that it omits none.</p>
+      <p>An index finds JSON values by their fields, and proves whether an answer is complete.</p>
       {may("administer") && (
         <p>
           <a href={href("admin")}>Add one on the Admin page</a>

@@ -1,6 +1,6 @@
 // Reads the documents that a query of an index selects.
 
-import type { QueryOptions } from "scribe-ledger";
+import type { IndexCoverage, QueryOptions } from "scribe-ledger";
 import { type Ledger, lacksListProof } from "../verify/ledger.js";
 import type { Page } from "./listing.js";
 import { type Query, type Search, momentOf } from "./query.js";
@@ -18,10 +18,12 @@ export async function listMatches(
   search: Search,
   limit: number,
   signal: AbortSignal,
-): Promise<Page & { hasMore: boolean }> {
+): Promise<Page & { hasMore: boolean; coverage?: IndexCoverage }> {
   const { plain, verified } = ledger;
   const options = { ...optionsOf(query, search), reverse: search.reverse, signal };
-  const plan = { keysOnly: true, limit: limit + 1 };
+  let coverage: IndexCoverage | undefined;
+  const onCoverage = (reported: IndexCoverage) => (coverage = reported);
+  const plan = { keysOnly: true, limit: limit + 1, onCoverage };
   if (verified && ledger.mayProveFeeds) {
     // Both requests read one state.
     const { size } = await verified.checkpoint({ signal });
@@ -34,7 +36,7 @@ export async function listMatches(
       // The state of a time that the ledger has not reached can have changed.
       if (!haveSameEntries(loaded, listed)) loaded = await proveRows(ledger, listed, signal);
       const rows = loaded.map((row) => toRow(row, { proven: row.proven && "current" }));
-      return { rows, proven: "current", hasMore };
+      return { rows, proven: "current", hasMore, coverage };
     } catch (error) {
       if (!lacksListProof(ledger, error)) throw error;
     }
@@ -45,5 +47,6 @@ export async function listMatches(
     rows: await proveRows(ledger, listed, signal),
     proven: verified && "inclusion",
     hasMore,
+    coverage,
   };
 }

@@ -4,6 +4,7 @@ import type { Bounds, Data, Evidence, EvidenceClaim, IndexClaim } from "scribe-l
 import { afterKey, encodeText, isSameKey } from "../browse/keys.js";
 import { Facts, Notice, UserText, formatCount, plural } from "../ui/index.js";
 import { Fingerprint } from "./verdict.js";
+import { describeOmissions } from "./coverage.js";
 
 export function Claim({ evidence }: { evidence: Evidence }) {
   const { claim, records, checkpoint, cosigners } = evidence;
@@ -41,7 +42,16 @@ function rangeFacts(claim: EvidenceClaim) {
   };
 }
 
-function queryFacts({ index, definition, eq, from, to, size, completeBefore }: IndexClaim) {
+function queryFacts({
+  index,
+  definition,
+  eq,
+  from,
+  to,
+  size,
+  completeBefore,
+  coverage,
+}: IndexClaim) {
   const code = (text: string) => (
     <code>
       <UserText text={text || '""'} />
@@ -49,7 +59,7 @@ function queryFacts({ index, definition, eq, from, to, size, completeBefore }: I
   );
   const describe = (type: string, i: number) => {
     if (i < eq.length) return code(eq[i]);
-    if (i > eq.length || !(from || to)) return `any ${type}`;
+    if (i > eq.length || !(from || to)) return i > 0 ? "not searched" : `any ${type}`;
     return (
       <>
         {from && <>at least {code(from)}</>} {from && to && "and "}
@@ -69,8 +79,7 @@ function queryFacts({ index, definition, eq, from, to, size, completeBefore }: I
         {code(path)} is {describe(type, i)}
       </div>
     )),
-    "Not covered":
-      "values that are not JSON, or whose field is missing, of another type or too long",
+    "Not covered": describeOmissions(coverage) || "nothing: the index has evaluated every value",
     "As of": `entry ${size - 1n}${covered ?? ""}`,
   };
 }

@@ -22,6 +22,7 @@ import {
   usePaging,
 } from "../ui/index.js";
 import { Claim } from "./claim.js";
+import { describeOmissions } from "./coverage.js";
 import { type CheckedFile, checkFile } from "./files.js";
 import type { Pin } from "./pin.js";
 import { describeFailure } from "./verdict.js";
@@ -114,15 +115,20 @@ function useDrop(onFile: (file: File) => void): boolean {
 
 function Result({ checked }: { checked: CheckedFile }) {
   const { signer, records, checkpoint, evidence, receipt } = checked;
+  const query = evidence && "index" in evidence.claim ? evidence.claim : undefined;
+  const omissions = query ? describeOmissions(query.coverage) : "";
+  const completeness = omissions
+    ? `. ${omissions}`
+    : `, and complete for ${query ? "the query" : "the keys and the period"} below.`;
   const claim = evidence
-    ? `The records are unaltered, and complete for ${"index" in evidence.claim ? "the query" : "the keys and the period"} below.`
+    ? `The records are unaltered${completeness}`
     : receipt
       ? "The ledger has recorded this erasure. The receipt does not prove that nobody kept a copy."
       : "The entry is in the ledger. The file does not prove that it is the newest version.";
   return (
     <>
       {signer === "pinned" ? (
-        <Notice tone="ok" title="Verified, and signed by the pinned key">
+        <Notice tone={omissions ? "warning" : "ok"} title="Verified, and signed by the pinned key">
           {claim}
         </Notice>
       ) : signer === "retired" ? (

@@ -1,0 +1,12 @@
+import type { IndexCoverage } from "scribe-ledger";
+import { plural } from "../ui/index.js";
+
+/** Returns a sentence on the values that the answer to a query may omit, or "" if there are none. */
+export function describeOmissions({ complete, uncovered, exact }: IndexCoverage): string {
+  if (complete) return "";
+  if (uncovered === 0) {
+    return "The answer may be incomplete: it does not account for values that are encrypted or not JSON, or in which an indexed field is missing, of another type or too long.";
+  }
+  const count = (exact ? "" : "at least ") + plural(uncovered, "value");
+  return `The answer may be incomplete: it does not cover ${count} that the index cannot evaluate (encrypted, not JSON, or without a usable value in a queried field).`;
+}

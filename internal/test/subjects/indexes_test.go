@@ -1,0 +1,212 @@
+package subjects
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+func (c *caller) awaitIndex(_ client.Index, err error) {
+	c.t.Helper()
+	testkit.NoError(c.t, err)
+	_, err = c.connect(client.Options{}, nil).AwaitIndex(c.t.Context(), "i", nil)
+	testkit.NoError(c.t, err)
+}
+
+func byCustomer() client.IndexDefinition {
+	return client.IndexDefinition{Name: "i", Prefix: "t/", Fields: []client.IndexField{{Path: "customer"}, {Path: "n", Type: "number"}}}
+}
+
+// An answerer answers a query in three ways, which must agree: plainly, with proofs, and as evidence.
+type answerer struct {
+	*caller
+	plain, verifying *client.Client
+}
+
+func (c *caller) newAnswerer() answerer {
+	return answerer{c, c.connect(client.Options{}, nil), c.connect(client.Options{Verifiers: c.verifiers()}, nil)}
+}
+
+func (a answerer) answer(o client.QueryOptions) (entries []*client.Entry, coverage client.IndexCoverage) {
+	a.t.Helper()
+	var lists []string
+	for _, c := range []*client.Client{a.plain, a.verifying} {
+		entries = nil
+		o.OnCoverage = func(v client.IndexCoverage) { coverage = v }
+		var list []string
+		for e, err := range c.Query(a.t.Context(), "i", o) {
+			testkit.NoError(a.t, err)
+			entries, list = append(entries, e), append(list, describeEntry(e))
+		}
+		lists = append(lists, fmt.Sprint(list, coverage))
+	}
+	made, err := a.verifying.MakeEvidence(a.t.Context(), client.EvidenceOptions{History: o.History,
+		Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To}})
+	testkit.NoError(a.t, err)
+	if lists[0] != lists[1] || len(made.Records) != len(entries) || made.Index.Coverage != coverage {
+		a.t.Fatalf("%+v:\n   plain %.900s\nverified %.900s\nevidence %d records, %v", o, lists[0], lists[1], len(made.Records), made.Index.Coverage)
+	}
+	return entries, coverage
+}
+
+func (a answerer) wantAnswer(o client.QueryOptions, want string, uncovered uint64, isExact bool) {
+	a.t.Helper()
+	entries, coverage := a.answer(o)
+	var keys []string
+	for _, e := range entries {
+		keys = append(keys, e.Key+map[bool]string{true: "!"}[e.Erased])
+	}
+	if got := strings.Join(keys, " "); got != want || coverage != (client.IndexCoverage{Uncovered: uncovered, Exact: isExact}) {
+		a.t.Fatalf("%+v: got %q and %+v, want %q and {%d %t}", o, got, coverage, want, uncovered, isExact)
+	}
+}
+
+func TestClearFieldsOutliveErasure(t *testing.T) {
+	c := startNode(t)
+	a := c.newAnswerer()
+	c.awaitIndex(a.plain.AddIndex(t.Context(), byCustomer()))
+	c.want(201, `PUT /v1/kv/t/1 {"customer":42,"n":1}`)
+	c.put("t/2", `{"customer":42,"n":7777}`, "ann")
+	c.put("t/3", `{"customer":43,"n":7777}`, "ben")
+	customer, bounded := client.QueryOptions{Eq: []string{"42"}}, client.QueryOptions{Eq: []string{"42"}, To: "5"}
+	a.wantAnswer(customer, "t/1", 2, true)
+
+	c.want(400, `POST /v1/admin/indexes {"name":"i","rebuild":true,"clear":["n"]}`).has("leading fields")
+	c.awaitIndex(a.plain.RebuildIndex(t.Context(), "i", "customer"))
+	c.put("t/4", `{"customer":42,"n":7777}`, "ann")
+	a.wantAnswer(customer, "t/2 t/4 t/1", 0, true)
+	a.wantAnswer(bounded, "t/1", 2, true)
+	c.want(200, "GET /v1/range?prefix=t/&where=customer:43").has(`"index":"i"`, "t/3")
+	c.want(200, "GET /v1/entries?stored=1&index_rows=1").lacks(`"n\":7777`)
+	c.admin(200, "erase", "ann")
+	a.wantAnswer(customer, "t/2! t/4! t/1", 0, true)
+
+	// A rebuild cannot read an erased value.
+	c.awaitIndex(a.plain.RebuildIndex(t.Context(), "i", "customer", "n"))
+	a.wantAnswer(customer, "t/1", 2, true)
+	a.wantAnswer(client.QueryOptions{Eq: []string{"43", "7777"}}, "t/3", 2, true)
+	c.want(409, `POST /v1/admin/indexes {"name":"i","rebuild":true,"clear":["customer"]}`).has("none can be removed")
+	c.as("root", "admin", "").as("tenant", "reader", `,"prefixes":["t/1","t/2"]`).want(200, "GET /v1/index/i?eq=42").
+		hasHeader("X-Scribe-Uncovered", "1").has(`"complete":false`)
+}
+
+func TestUncoveredDocumentsAreCountedUpToALimit(t *testing.T) {
+	c := startNode(t)
+	a, customer := c.newAnswerer(), client.QueryOptions{Eq: []string{"42"}}
+	c.awaitIndex(a.plain.AddIndex(t.Context(), byCustomer()))
+	writeAll := func(op client.Op, value []byte) {
+		var ops []client.BatchOp
+		for i := range 250 {
+			ops = append(ops, client.BatchOp{Op: op, Key: fmt.Sprint("t/", i), Value: value})
+		}
+		_, err := a.plain.Batch(t.Context(), ops, "")
+		testkit.NoError(t, err)
+	}
+	writeAll(client.OpPut, []byte("not JSON"))
+	c.want(200, "GET /v1/index/i?eq=42").hasHeader("X-Scribe-Uncovered", "100+")
+	f, err := a.verifying.MakeEvidence(t.Context(), client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", Eq: customer.Eq}})
+	testkit.NoError(t, err)
+	if v := f.Index.Coverage; v.Exact || v.Uncovered < 100 || v.Uncovered > 102 { // The proof shows the neighbors too.
+		t.Errorf("the evidence has the coverage %+v", v)
+	}
+	writeAll(client.OpDelete, nil)
+	a.wantAnswer(customer, "", 0, true)
+	c.want(201, "PUT /v1/kv/t/"+strings.Repeat("k", 4090)+` {"customer":42,"n":1}`) // No row has space for this key.
+	a.wantAnswer(customer, "", 0, false)
+}
+
+// A transfer is the oracle's view of a document. It has the values that a reader would see in it.
+type transfer struct {
+	customer string
+	numbers  []int
+}
+
+func drawTransfer(r *rand.Rand, isOdd bool) (v transfer, text string) {
+	v = transfer{fmt.Sprint(r.IntN(2)), []int{r.IntN(4)}}
+	customer, n := v.customer, fmt.Sprint(v.numbers[0])
+	switch choice := r.IntN(10); {
+	case choice == 0:
+		v.numbers, n = nil, "null"
+	case choice == 1:
+		v.customer, customer = "", "null"
+	case choice == 2:
+		v.numbers, n = []int{1, 3}, "[3,1]"
+	case choice == 3:
+		v.numbers = nil
+		for i := range 257 {
+			v.numbers = append(v.numbers, 2+i)
+		}
+		n = strings.ReplaceAll(fmt.Sprint(v.numbers), " ", ",")
+	case choice == 4 && isOdd:
+		n = `"` + n + `"`
+	case choice == 5 && isOdd:
+		v.numbers, n = append(v.numbers, 2), "["+n+`,"2"]`
+	case choice == 6 && isOdd:
+		customer = "[" + customer + `,"` + strings.Repeat("x", 600) + `"]`
+	case choice == 7 && isOdd:
+		n += "," // not JSON
+	}
+	return v, `{"customer":` + customer + `,"n":` + n + "}"
+}
+
+// Every answer has only matching documents, and counts at least those that it omits.
+func TestAnswersAccountForEveryDocument(t *testing.T) {
+	c, r := startNode(t), rand.New(rand.NewPCG(7, 1))
+	a, oracle, seen := c.newAnswerer(), map[string]transfer{}, map[bool]int{}
+	for round := range 12 {
+		for range 10 {
+			key := fmt.Sprint("t/", r.IntN(8))
+			v, text := drawTransfer(r, round%3 == 0)
+			if oracle[key] = v; r.IntN(4) == 0 {
+				c.put(key, text, "ann")
+			} else {
+				c.want(201, "PUT /v1/kv/"+key+" "+text)
+			}
+		}
+		switch round {
+		case 0:
+			c.awaitIndex(a.plain.AddIndex(t.Context(), byCustomer()))
+		case 3:
+			c.awaitIndex(a.plain.RebuildIndex(t.Context(), "i", "customer"))
+		case 7:
+			c.awaitIndex(a.plain.RebuildIndex(t.Context(), "i", "customer", "n"))
+		case 2, 5, 9:
+			c.want(200, "POST /v1/admin/seal")
+		}
+		for range 4 {
+			from, to := r.IntN(3), 2+r.IntN(3)
+			o := client.QueryOptions{Eq: []string{fmt.Sprint(r.IntN(2))}, Reverse: r.IntN(2) == 0, PageSize: []uint64{3, 200}[r.IntN(2)]}
+			if r.IntN(2) == 0 {
+				o.From, o.To = fmt.Sprint(from), fmt.Sprint(to)
+			} else {
+				o.PageSize *= 30
+			}
+			missing := maps.Clone(oracle)
+			maps.DeleteFunc(missing, func(_ string, v transfer) bool {
+				return v.customer != o.Eq[0] || o.From != "" && !slices.ContainsFunc(v.numbers, func(n int) bool { return from <= n && n < to })
+			})
+			entries, coverage := a.answer(o)
+			for _, e := range entries {
+				if _, ok := missing[e.Key]; !ok {
+					t.Fatalf("round %d, %+v: %s does not match, or is repeated", round, o, e.Key)
+				}
+				delete(missing, e.Key)
+			}
+			if seen[coverage.IsComplete()]++; !coverage.Exact || uint64(len(missing)) > coverage.Uncovered {
+				t.Fatalf("round %d, %+v: the answer has the coverage %+v, but omits %v", round, o, coverage, missing)
+			}
+		}
+	}
+	a.answer(client.QueryOptions{History: true, Eq: []string{"1"}, From: "1", To: "3", PageSize: 7})
+	a.answer(client.QueryOptions{To: "1"})
+	a.answer(client.QueryOptions{})
+	if seen[true] == 0 || seen[false] == 0 {
+		t.Errorf("%d answers were complete, and %d were not", seen[true], seen[false])
+	}
+}
