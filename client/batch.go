@@ -21,6 +21,7 @@ type BatchOp struct {
 	ContentType string
 	If          Condition // evaluated against the state before the batch
 	Subject     string    // of a put; as in PutOptions
+	NoSubject   bool      // likewise
 }
 
 // A BatchReceipt describes the entries that a batch appended: Count entries starting at FirstSeq,
@@ -47,6 +48,7 @@ type wireOp struct {
 	ValueB64    *string `json:"value_b64,omitempty"`
 	ContentType string  `json:"content_type,omitempty"`
 	Subject     string  `json:"subject,omitempty"`
+	NoSubject   bool    `json:"no_subject,omitempty"`
 	IfMatch     *uint64 `json:"if_match,omitempty"`
 	IfNoneMatch string  `json:"if_none_match,omitempty"`
 	IfUnchanged *uint64 `json:"if_unchanged_since,omitempty"`
@@ -59,7 +61,7 @@ type byteForm func(string) (text, b64 *string)
 func (o *BatchOp) toWire() wireOp { return o.toWireAs(shorterForm) }
 
 func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
-	w.Op, w.ContentType, w.Subject = o.Op, o.ContentType, o.Subject
+	w.Op, w.ContentType, w.Subject, w.NoSubject = o.Op, o.ContentType, o.Subject, o.NoSubject
 	if o.Op == OpCheck && o.If.isRange {
 		w.Start, w.StartB64 = splitBytes(o.Key)
 		w.End, w.EndB64 = splitBytes(o.If.end)
@@ -187,7 +189,7 @@ func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey st
 	}
 	const path = "/v1/batch"
 	r := &call{method: http.MethodPost, target: path, body: body, limit: 1 << 20,
-		header: map[string]string{"Content-Type": "application/json"}, key: idempotencyKey, hasGeneratedKeys: isGenerated}
+		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1"}, key: idempotencyKey, hasGeneratedKeys: isGenerated}
 	a, err := c.do(ctx, r)
 	if err != nil {
 		return BatchReceipt{}, err

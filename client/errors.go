@@ -49,6 +49,8 @@ const (
 	CodeErased               Code = "erased" // 410: the value's subject was erased
 	CodeSubjectNotFound      Code = "subject_not_found"
 	CodeLegalHold            Code = "legal_hold"
+	CodeSubjectRequired      Code = "subject_required" // a put cannot inherit the subject of its key
+	CodeValueErased          Code = "value_erased"     // a condition depends on a value that was erased
 	CodeErasureNotConfigured Code = "erasure_not_configured"
 	CodeKeyStoreUnavailable  Code = "key_store_unavailable" // 503; nothing is known to be lost
 	CodeSubjectKeyMissing    Code = "subject_key_missing"   // 500: a key is gone, but was not erased

@@ -70,12 +70,14 @@ func checkFiltered(asked bool, h http.Header) error {
 	return checkExprApplied(h)
 }
 
-// checkExprApplied returns an error if the node predates Filter.Expr or Filter.SubjectID. Such a
-// node still applies the other conditions.
+// checkExprApplied returns an error if the node predates Filter.Expr, Filter.SubjectID or
+// WatchOptions.Erased. Such a node still applies the other conditions.
 func checkExprApplied(h http.Header) error {
 	switch ignored := strings.Split(h.Get("X-Scribe-Ignored"), ", "); {
 	case slices.Contains(ignored, "filter"):
 		return errors.New("the filter expression was not applied; the node runs an older version")
+	case slices.Contains(ignored, "erasures"):
+		return errors.New("the watch would not report erasures; the node runs an older version")
 	case slices.Contains(ignored, "subject_id"):
 		return errors.New("the subject was not applied as a filter; the node runs an older version")
 	}

@@ -62,8 +62,11 @@ type PutOptions struct {
 	Prove          bool   // wait up to about a second for a signed checkpoint, and fill Receipt.Proof
 	// Subject, if set, names the person whom the value is about. The node encrypts the value under
 	// that subject's key, and [Client.Erase] destroys the key. The name has at most 255 bytes of
-	// UTF-8, and ContentType then has at most 114 bytes.
+	// UTF-8, and ContentType then has at most 114 bytes. Without a Subject, the value inherits the
+	// subject of its key, or the write fails with CodeSubjectRequired.
 	Subject string
+	// NoSubject stores the value unencrypted, even if its key has a subject. It cannot be erased.
+	NoSubject bool
 }
 
 // DeleteOptions holds the optional parameters of [Client.Delete].
@@ -92,6 +95,8 @@ type Receipt struct {
 	// the write. The server claims that an earlier write with the caller's idempotency key appended
 	// the entry. No proof covers that claim, because a record does not contain the idempotency key.
 	Repeated bool
+	// Encrypted indicates that the value has a subject, which it may have inherited from its key.
+	Encrypted bool
 }
 
 // Put appends a version of a key and returns once it is durable. It returns an *Error if the ledger
@@ -107,11 +112,14 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions
 	}
 	r := c.putCall(key, o)
 	r.body = value
-	return c.writes.writeOne(ctx, r, BatchOp{OpPut, key, value, o.ContentType, o.If, o.Subject}, o.IdempotencyKey != "", o.Prove)
+	return c.writes.writeOne(ctx, r, BatchOp{OpPut, key, value, o.ContentType, o.If, o.Subject, o.NoSubject}, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) putCall(key string, o PutOptions) *call {
-	header := make(map[string]string)
+	header := map[string]string{inheritHeader: "1"}
+	if o.NoSubject {
+		header["X-Scribe-No-Subject"] = "1"
+	}
 	if o.ContentType != "" {
 		header["Content-Type"] = o.ContentType
 	}
@@ -159,20 +167,21 @@ func (c *Client) sendWrite(ctx context.Context, r *call) (Receipt, error) {
 }
 
 type wireReceipt struct {
-	Seq      *uint64 `json:"seq"`
-	Time     string  `json:"time"`
-	LeafHash string  `json:"leaf_hash"`
-	Size     uint64  `json:"size"`
-	By       string  `json:"principal"`
-	Proof    string  `json:"proof"`
-	Unproven string  `json:"proof_missing"`
+	Seq       *uint64 `json:"seq"`
+	Time      string  `json:"time"`
+	LeafHash  string  `json:"leaf_hash"`
+	Size      uint64  `json:"size"`
+	By        string  `json:"principal"`
+	Proof     string  `json:"proof"`
+	Unproven  string  `json:"proof_missing"`
+	Encrypted bool    `json:"encrypted"`
 }
 
 func (w *wireReceipt) toReceipt(path string) (_ Receipt, err error) {
 	if w.Seq == nil {
 		return Receipt{}, &ProtocolError{Path: path, Problem: "invalid receipt"}
 	}
-	out := Receipt{Seq: *w.Seq, Size: w.Size, Principal: w.By, Proof: w.Proof, Unproven: w.Unproven}
+	out := Receipt{Seq: *w.Seq, Size: w.Size, Principal: w.By, Proof: w.Proof, Unproven: w.Unproven, Encrypted: w.Encrypted}
 	if out.Time, err = parseTime(w.Time); err != nil {
 		return Receipt{}, &ProtocolError{Path: path, Problem: "receipt has no time"}
 	}

@@ -26,20 +26,7 @@ type feedChecker struct {
 // check verifies that e is the next selected entry. After an error that is not a verification
 // failure, it may be called again with the same entry.
 func (f *feedChecker) check(ctx context.Context, e *Entry) error {
-	if e.Seq < f.next || e.Seq+1 == 0 {
-		return invalidProof("ledger", "got entry %d, want %d or later", e.Seq, f.next)
-	}
-	if e.Seq >= f.under.Size {
-		under, err := f.c.awaitCheckpoint(ctx, e.Seq+1)
-		if err != nil {
-			return err
-		}
-		f.under = under
-	}
-	if err := f.skipTo(ctx, e.Seq); err != nil {
-		return err
-	}
-	r, err := f.peek(ctx)
+	r, err := f.seek(ctx, e.Seq)
 	if err != nil {
 		return err
 	}
@@ -57,6 +44,24 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 	f.advance()
 	e.Proven = Proven{Guarantee: Current, AsOf: f.next, Checkpoint: f.under}
 	return nil
+}
+
+// seek returns the proven record of entry seq, and verifies that no entry before it was omitted.
+func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error) {
+	if seq < f.next || seq+1 == 0 {
+		return nil, invalidProof("ledger", "got entry %d, want %d or later", seq, f.next)
+	}
+	if seq >= f.under.Size {
+		under, err := f.c.awaitCheckpoint(ctx, seq+1)
+		if err != nil {
+			return nil, err
+		}
+		f.under = under
+	}
+	if err := f.skipTo(ctx, seq); err != nil {
+		return nil, err
+	}
+	return f.peek(ctx)
 }
 
 // skipTo verifies that no entry from f.next up to seq is selected. The checkpoint f.under must

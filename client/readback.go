@@ -11,6 +11,9 @@ import (
 // The node chooses the envelope of a put with a subject, so the client cannot predict its record. A
 // client with verifier keys proves the record instead, and reads the value back to obtain its salt.
 
+// inheritHeader declares that the client can check a put that has inherited the subject of its key.
+const inheritHeader = "X-Scribe-Inherit-Subject"
+
 // An appendedOp is a requested operation and the seq that the server has reported for it.
 type appendedOp struct {
 	*requestedOp
@@ -30,19 +33,28 @@ func appendedFrom(first uint64, ops []requestedOp) (out []appendedOp) {
 // readBack proves that each put with a subject was stored encrypted, with the requested value and
 // subject. It sets the stored record of each such put. It modifies the slice.
 func (wc *writeChecker) readBack(ctx context.Context, ops []appendedOp) error {
-	ops = slices.DeleteFunc(ops, func(op appendedOp) bool { return op.subject == "" })
+	ops = slices.DeleteFunc(ops, func(op appendedOp) bool { return !op.isEncrypted() })
 	if len(ops) == 0 {
 		return nil
 	}
-	keys, size := make([]string, len(ops)), uint64(0)
-	for i, op := range ops {
-		keys[i], size = string(op.record.Key), max(size, op.seq+1)
+	size := uint64(0)
+	for _, op := range ops {
+		size = max(size, op.seq+1)
 	}
 	if err := wc.proveStored(ctx, ops, size); err != nil {
 		return err
 	}
+	return wc.checkStoredValues(ctx, ops, size)
+}
+
+// checkStoredValues compares puts with their stored records, which are among the first size entries.
+func (wc *writeChecker) checkStoredValues(ctx context.Context, ops []appendedOp, size uint64) error {
 	if len(ops) == 1 {
 		return wc.checkStoredValue(ctx, ops[0], nil)
+	}
+	keys := make([]string, len(ops))
+	for i, op := range ops {
+		keys[i] = string(op.record.Key)
 	}
 	for len(ops) > 0 { // One response at a time bounds the memory.
 		page, err := wc.c.fetchValues(ctx, keys, GetOptions{Version: AsOfSeq(size - 1)})
@@ -104,7 +116,7 @@ func (wc *writeChecker) checkStoredValue(ctx context.Context, op appendedOp, v *
 	} else {
 		err = wc.c.checkContent(ctx, v.toContent(), r)
 	}
-	if err == nil && !v.Erased && (v.Subject != op.subject || sha256.Sum256(v.Data) != want.ValueHash) {
+	if err == nil && !v.Erased && (v.Subject != op.subject && !op.isInherited || sha256.Sum256(v.Data) != want.ValueHash) {
 		return invalidProof("value", "entry %d has another value or subject than the request", r.Seq)
 	}
 	return err

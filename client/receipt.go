@@ -23,7 +23,12 @@ type requestedOp struct {
 	// With a subject, record describes the plaintext, and readBack sets stored.
 	subject string
 	stored  *tlog.Record
+	// canInherit is set for a put that leaves its subject to the key, and isInherited once the server
+	// reports that the key has one. The put is then checked like one with a subject of any name.
+	canInherit, isInherited bool
 }
+
+func (op *requestedOp) isEncrypted() bool { return op.subject != "" || op.isInherited }
 
 // newRequestedOp returns the operation that the ledger must record for op.
 func newRequestedOp(op *BatchOp) requestedOp {
@@ -36,13 +41,13 @@ func newRequestedOp(op *BatchOp) requestedOp {
 		r.Op, r.ContentType = tlog.OpPut, string([]rune(op.ContentType))
 		r.ValueSize, r.ValueHash = uint64(len(op.Value)), sha256.Sum256(op.Value)
 	}
-	return requestedOp{record: r, condition: op.If, subject: op.Subject}
+	return requestedOp{record: r, condition: op.If, subject: op.Subject, canInherit: op.Op == OpPut && op.Subject == "" && !op.NoSubject}
 }
 
 // checkLeaf checks that leaf belongs to the record of this operation, written as entry seq.
 func (op *requestedOp) checkLeaf(leaf merkle.Hash, seq uint64, at time.Time, principal string) error {
 	r := op.record
-	if op.subject != "" {
+	if op.isEncrypted() {
 		r = *op.stored
 	}
 	r.Seq, r.Time, r.Principal = seq, at.UnixMicro(), principal
@@ -122,6 +127,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 			return Receipt{}, wc.c.own.unknownOutcome(w, invalidProof("value", "the receipt arrived before the whole value was sent"))
 		}
 	}
+	ops[0].isInherited = ops[0].canInherit && out.Encrypted
 	if err = wc.readBack(ctx, appendedFrom(out.Seq, ops)); err == nil {
 		err = wc.checkReceipt(ctx, w, &ops[0], &out)
 	}
@@ -210,6 +216,7 @@ func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp,
 	ops, end := withoutChecks(requested), r.FirstSeq+r.Count
 	under, err := wc.c.awaitCheckpoint(ctx, end)
 	var records []tlog.Record // the proven records of the next operations
+	var inherited []appendedOp
 	bundles := true
 	for i := 0; i < len(ops) && err == nil; i++ {
 		seq := r.FirstSeq + uint64(i)
@@ -224,10 +231,17 @@ func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp,
 			}
 		}
 		if err == nil {
+			if _, subjectID := describeValue(&records[0]); ops[i].canInherit && subjectID != "" {
+				ops[i].isInherited, ops[i].stored = true, new(records[0])
+				inherited = append(inherited, appendedOp{&ops[i], seq})
+			}
 			err = errors.Join(ops[i].checkLeaf(records[0].LeafHash(), seq, r.Time, records[0].Principal),
 				wc.c.own.checkPrincipal(records[0].Principal, !r.Repeated))
 			records = records[1:]
 		}
+	}
+	if err == nil {
+		err = wc.checkStoredValues(ctx, inherited, end)
 	}
 	if err != nil {
 		return fmt.Errorf("proving the batch: %w", err)

@@ -76,6 +76,59 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 	return r, nil
 }
 
+// PlaintextVersions iterates over the puts that no erasure of a subject affects, because they have
+// no subject, although another version of their key has this one. It omits their values. It scans
+// the keys of the whole ledger, or of the prefixes of the access key.
+func (c *Client) PlaintextVersions(ctx context.Context, subjectID string) iter.Seq2[*Entry, error] {
+	return listOf(func(yield func(*Entry) bool) error {
+		seen := make(map[string]bool)
+		for e, err := range c.Entries(ctx, EntriesOptions{KeysOnly: true, Filter: &Filter{SubjectID: subjectID}}) {
+			if err != nil {
+				return err
+			}
+			if seen[e.Key] {
+				continue
+			}
+			seen[e.Key] = true
+			for version, err := range c.History(ctx, e.Key, HistoryOptions{}) {
+				if err != nil || version.Op == OpPut && version.SubjectID == "" && !yield(version) {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// MaxErasedSubjects is the most names that FindErasedSubjects takes.
+const MaxErasedSubjects = 256
+
+// FindErasedSubjects returns those of the named subjects that were erased, and have had no write
+// since. It requires the writer role. The result is not proven.
+func (c *Client) FindErasedSubjects(ctx context.Context, names []string) (erased []string, err error) {
+	const path = "/v1/subjects/erased"
+	body, err := json.Marshal(map[string][]string{"subjects": names})
+	if err != nil {
+		return nil, err
+	}
+	var w struct {
+		Erased []bool `json:"erased"`
+	}
+	r := &call{method: http.MethodPost, target: path, body: body, header: map[string]string{"Content-Type": "application/json"}}
+	if err := c.doJSON(ctx, r, &w); err != nil {
+		return nil, err
+	}
+	if len(w.Erased) != len(names) {
+		return nil, &ProtocolError{Path: path, Problem: "the response does not match the request"}
+	}
+	for i, name := range names {
+		if w.Erased[i] {
+			erased = append(erased, name)
+		}
+	}
+	return erased, nil
+}
+
 // DescribeSubject returns the status of a subject, or an *Error with CodeSubjectNotFound. It
 // requires the admin role.
 func (c *Client) DescribeSubject(ctx context.Context, s Subject) (out SubjectStatus, err error) {

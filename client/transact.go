@@ -45,8 +45,8 @@ type TxResult struct {
 
 // Transact runs fn as a serializable transaction. All reads of the [Tx] see one state of the
 // ledger, which includes every write acknowledged before the first read. If fn returns nil, its
-// writes are appended as one batch, provided that nothing it has read has changed. Otherwise
-// Transact waits briefly and runs fn again, so fn must have no other effects.
+// writes are appended as one batch, provided that nothing it has read has changed or been
+// erased. Otherwise Transact waits briefly and runs fn again, so fn must have no other effects.
 //
 // If fn returns an error or panics, or a call of the Tx has failed, nothing is appended. An
 // *OutcomeUnknownError means that the batch may have been appended; pass its IdempotencyKey to
@@ -110,7 +110,8 @@ func (t *transaction) attempt(ctx context.Context) (_ TxResult, isConflict bool,
 			return result, false, lookupErr
 		}
 	}
-	isConflict = IsCode(err, CodePreconditionFailed, CodeKeyNotFound, CodeHistoryChanged) && !errors.As(err, new(*OutcomeUnknownError))
+	isConflict = IsCode(err, CodePreconditionFailed, CodeKeyNotFound, CodeHistoryChanged, CodeValueErased) &&
+		!errors.As(err, new(*OutcomeUnknownError))
 	return TxResult{Receipt: receipt, Repeated: receipt.Repeated}, isConflict, err
 }
 

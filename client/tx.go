@@ -103,12 +103,14 @@ func (tx *Tx) PutTyped(key string, value []byte, contentType string) error {
 // TxPutOptions holds the optional parameters of [Tx.PutWith]. They are as in [PutOptions].
 type TxPutOptions struct {
 	ContentType string
-	Subject     string // A new version does not inherit the subject of the old one.
+	Subject     string
+	NoSubject   bool
 }
 
 // PutWith is like Put, but takes options.
 func (tx *Tx) PutWith(key string, value []byte, o TxPutOptions) error {
-	return tx.buffer(BatchOp{Op: OpPut, Key: key, Value: append([]byte{}, value...), ContentType: o.ContentType, Subject: o.Subject})
+	return tx.buffer(BatchOp{Op: OpPut, Key: key, Value: append([]byte{}, value...), ContentType: o.ContentType, Subject: o.Subject,
+		NoSubject: o.NoSubject})
 }
 
 // Delete buffers the removal of a key, replacing any buffered write of that key. If the key has no

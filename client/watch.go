@@ -41,6 +41,10 @@ type WatchOptions struct {
 	// skips the entries below From.
 	BeyondEnd func(size uint64)
 	IndexRows bool // include the entries that store indexes
+	// Erased, if set, is called for each erasure, in seq order with the entries. Its error ends the
+	// watch. An access key with prefixes is told only of erasures that affect its keys under Prefix.
+	// With Options.Verifiers, each erasure is proven, but not that none is omitted.
+	Erased func(Erasure) error
 }
 
 // Watch yields each entry once, in seq order: first existing entries, then new ones as they are
@@ -62,16 +66,17 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, er
 // A watch is one iteration over Client.Watch. o.From and o.After advance with each entry.
 // An older server that does not support [Entry.Position] ignores o.After.
 type watch struct {
-	c          *Client
-	o          WatchOptions
-	yield      func(*Entry) bool
-	yieldBatch func([]*Entry) bool // replaces yield in WatchBatches
-	batchEnd   uint64              // the seq after the batch that was yielded last
-	feed       *feedChecker        // nil without verifier keys
-	begun      bool                // a node has accepted the watch
-	failures   int                 // attempts since the last entry or heartbeat
-	generation uint64              // of the cluster that was watched last
-	cluster    string
+	c           *Client
+	o           WatchOptions
+	yield       func(*Entry) bool
+	yieldBatch  func([]*Entry) bool // replaces yield in WatchBatches
+	batchEnd    uint64              // the seq after the batch that was yielded last
+	feed        *feedChecker        // nil without verifier keys
+	begun       bool                // a node has accepted the watch
+	failures    int                 // attempts since the last entry or heartbeat
+	generation  uint64              // of the cluster that was watched last
+	cluster     string
+	callbackErr error // of o.Erased
 }
 
 // start validates the options and runs the watch.
@@ -89,6 +94,9 @@ func (w *watch) start(ctx context.Context) (err error) {
 	if w.feed, err = w.c.startProvenWatch(ctx, &w.o); err == nil {
 		err = w.run(ctx)
 	}
+	if w.callbackErr != nil {
+		return err
+	}
 	return proofRequestError("watching the ledger's entries", err)
 }
 
@@ -103,7 +111,7 @@ func (w *watch) run(ctx context.Context) error {
 			order = c.nextRound(ctx, w.newCall(), order)
 		}
 		err := w.followNode(ctx, order.endpointAt(attempt))
-		if err == nil || errors.Is(err, ErrWatchedLostTail) || Refused(err) || errors.Is(err, ErrUnprovable) {
+		if err == nil || w.callbackErr != nil || errors.Is(err, ErrWatchedLostTail) || Refused(err) || errors.Is(err, ErrUnprovable) {
 			return err
 		}
 		w.failures++
@@ -138,6 +146,7 @@ func (w *watch) newCall() *call {
 	}
 	q.addFlag("keys_only", w.o.KeysOnly)
 	q.addFlag("index_rows", w.o.IndexRows)
+	q.addFlag("erasures", w.o.Erased != nil)
 	q.addFlag("whole_batches", w.yieldBatch != nil)
 	w.o.Filter.addTo(&q)
 	r := &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
@@ -270,6 +279,10 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h http.Header) (more bool, err error) {
 	if len(line) == 0 {
 		return true, nil
+	}
+	if w.o.Erased != nil && isErasureEvent(line) {
+		err := w.handleErasure(ctx, line)
+		return err == nil, err
 	}
 	e := new(Entry)
 	if w.yieldBatch == nil {

@@ -113,7 +113,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	}
 	var outcomes []Written
 	_, err := w.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: w.body.Bytes(), change: true,
-		header: map[string]string{"Content-Type": mediaNDJSON}, hasGeneratedKeys: true,
+		header: map[string]string{"Content-Type": mediaNDJSON, inheritHeader: "1"}, hasGeneratedKeys: true,
 		check: func(a *response) (err error) {
 			w.unknown = true
 			outcomes, err = w.parseOutcomes(a)
@@ -152,6 +152,7 @@ func (w *Writer) checkOutcomes(ctx context.Context, outcomes []Written) error {
 	var appended []appendedOp
 	for i := range outcomes {
 		if outcomes[i].Err == nil {
+			w.requested[i].isInherited = w.requested[i].canInherit && outcomes[i].Receipt.Encrypted
 			appended = append(appended, appendedOp{&w.requested[i], outcomes[i].Receipt.Seq})
 		}
 	}

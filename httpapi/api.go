@@ -174,6 +174,8 @@ func (a *API) registerRoutes() {
 	get("/v1/proof/evidence", classEvidence, proofs(proofHandler.proveEvidence))
 	get("/v1/proof/index/:name", classRangeProof, proofs(proofHandler.proveIndex))
 	get("/v1/proof/erasure/:id", classVerify, subjects(subjectHandler.proveErasure))
+	a.addRoute("/v1/subjects/erased",
+		&route{class: classGetMany, method: http.MethodPost, handler: subjects(subjectHandler.findErasedSubjects)})
 	get("/v1/admin/subjects", classAdmin, subjects(subjectHandler.listSubjects))
 	a.addRoute("/v1/admin/subjects/describe",
 		&route{class: classAdmin, method: http.MethodPost, handler: subjects(subjectHandler.describeSubject)})

@@ -88,7 +88,8 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/batch":        notAudited,
 		"POST /v1/stream":       notAudited,
 
-		"POST /v1/get": notAudited, // a read
+		"POST /v1/get":             notAudited, // a read
+		"POST /v1/subjects/erased": notAudited,
 
 		// these change nothing and return no values
 		"GET /v1/admin/tier":         notAudited,

@@ -35,7 +35,7 @@ func (h kvHandler) writeBatch(c *call) error {
 	if err != nil {
 		return err
 	}
-	subject, err := parseSubjectHeader(header)
+	subject, err := parseSubjectHeaders(header)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (h kvHandler) writeBatch(c *call) error {
 	} else {
 		batch.Ops, err = request.DecodeBinary(body, limits)
 	}
-	if err == nil && subject != "" {
+	if err == nil && subject != (request.DefaultSubject{}) {
 		err = setDefaultSubject(&batch, subject, limits)
 	}
 	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; err == nil {

@@ -288,6 +288,8 @@ func (c *call) sendProblem(p *problem) {
 	if p.hasSeq {
 		if p.status == http.StatusPreconditionFailed {
 			c.resp.head.addETag(p.seq)
+		} else if p.code == codeErased {
+			c.resp.head.add("Etag", `"`+strconv.FormatUint(p.seq, 10)+erasedTagSuffix+`"`)
 		}
 		c.resp.head.addUint("X-Scribe-Seq", p.seq)
 	}

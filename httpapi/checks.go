@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"errors"
 	"net/http"
 	"strconv"
 
@@ -65,22 +64,16 @@ func (az *authorization) checkReadable(check *ledger.Check) error {
 
 // batchProblem converts the error of a batch, so that op_index counts its checks too.
 func batchProblem(err error, b *request.Batch) error {
-	if len(b.Checks) == 0 {
+	i, isCheck, ok := failedOp(err)
+	if len(b.Checks) == 0 || !ok {
 		return err
-	}
-	failed, isFailed := errors.AsType[*ledger.PreconditionError](err)
-	missing, isMissing := errors.AsType[*ledger.NotFoundError](err)
-	switch {
-	case isMissing:
-		return classifyError(err, true).atOp(b.IndexOfOp(missing.OpIndex))
-	case !isFailed:
-		return err
-	case !failed.IsCheck:
-		return classifyError(err, true).atOp(b.IndexOfOp(failed.OpIndex))
 	}
 	p := classifyError(err, true)
-	if b.Checks[failed.OpIndex].IsRange {
-		p.detail = "the range was changed by entry " + strconv.FormatUint(failed.Seq, 10)
+	if !isCheck {
+		return p.atOp(b.IndexOfOp(i))
 	}
-	return p.atOp(b.IndexOfCheck(failed.OpIndex))
+	if b.Checks[i].IsRange && p.code == codePrecondition {
+		p.detail = "the range was changed by entry " + strconv.FormatUint(p.seq, 10)
+	}
+	return p.atOp(b.IndexOfCheck(i))
 }

@@ -11,7 +11,7 @@ import (
 
 // appendReceipt appends the receipt for one put or delete. It includes every input to the leaf hash
 // that the client does not already know.
-func appendReceipt(dst []byte, rc *ledger.Receipt, principal string, key []byte, size int) []byte {
+func appendReceipt(dst []byte, rc *ledger.Receipt, principal string, key []byte, size int, isEncrypted bool) []byte {
 	dst = append(dst, `{"seq":`...)
 	dst = strconv.AppendUint(dst, rc.FirstSeq, 10)
 	dst = append(dst, `,"time":"`...)
@@ -22,7 +22,9 @@ func appendReceipt(dst []byte, rc *ledger.Receipt, principal string, key []byte,
 	dst = appendBytesField(dst, "key", key)
 	dst = append(dst, `,"size":`...)
 	dst = strconv.AppendInt(dst, int64(size), 10)
-	dst = appendPrincipal(dst, principal)
+	if dst = appendPrincipal(dst, principal); isEncrypted {
+		dst = append(dst, `,"encrypted":true`...)
+	}
 	return append(dst, "}\n"...)
 }
 

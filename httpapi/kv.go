@@ -171,7 +171,8 @@ func (h kvHandler) putKey(c *call) error {
 	c.resp.head.buf = appendEscapedKey(c.resp.head.buf, op.Key)
 	c.resp.head.buf = append(c.resp.head.buf, "?seq="...)
 	c.resp.head.addUint("Location", rc.FirstSeq)
-	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value))
+	isEncrypted := rc.Inherited || op.Subject != "" && c.req.acceptsInheritance()
+	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value), isEncrypted)
 	if s.withProof {
 		c.resp.out = h.appendEntryProof(c, c.resp.out, op.Key, rc.FirstSeq)
 	}
@@ -191,7 +192,7 @@ func (h kvHandler) deleteKey(c *call) error {
 		return err
 	}
 	c.resp.addReceiptHeaders(&rc)
-	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, s.ops[0].Key, 0)
+	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, s.ops[0].Key, 0, false)
 	if s.withProof {
 		c.resp.out = h.appendEntryProof(c, c.resp.out, s.ops[0].Key, rc.FirstSeq)
 	}
@@ -231,7 +232,7 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 	}
 	s := &singleWrite{withProof: proven}
 	s.ops[0] = ledger.WriteOp{Op: op, Key: key, Conditions: conds}
-	s.cmd.Ops = s.ops[:]
+	s.cmd.Ops, s.cmd.IgnoresErasures = s.ops[:], c.req.hasReadErasure()
 	if err := h.addUnchangedCondition(c, s.cmd.Ops); err != nil {
 		return nil, err
 	}
@@ -271,6 +272,7 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 			return ledger.Receipt{}, err
 		}
 	}
+	c.req.setSubjectRules(cmd)
 	c.auth.setPrincipal(cmd)
 	return h.backend.Write(c.req.deadlineContext(), cmd)
 }

@@ -88,6 +88,8 @@ paths:
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Subject'
+        - $ref: '#/components/parameters/X-Scribe-No-Subject'
+        - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
       requestBody:
         content:
           "*/*": {schema: {type: string, format: binary}}
@@ -159,6 +161,8 @@ paths:
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Subject'
+        - $ref: '#/components/parameters/X-Scribe-No-Subject'
+        - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
       requestBody:
         required: true
         content:
@@ -183,6 +187,8 @@ paths:
         - $ref: '#/components/parameters/stop_on_error'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Subject'
+        - $ref: '#/components/parameters/X-Scribe-No-Subject'
+        - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
       requestBody:
         content:
           application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamOperation'}}
@@ -413,6 +419,7 @@ paths:
         - $ref: '#/components/parameters/index_rows'
         - $ref: '#/components/parameters/stored'
         - $ref: '#/components/parameters/whole_batches'
+        - {name: erasures, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: "Also send an `erasure` event when a subject is erased. The default is 1 for Server-Sent Events without index_rows."}
         - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
@@ -887,6 +894,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
       requestBody:
         required: true
         content:
@@ -961,6 +969,30 @@ paths:
           description: The operation has completed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Revoked'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/subjects/erased:
+    post:
+      operationId: findErasedSubjects
+      summary: Find the subjects that were erased and have had no write since
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [subjects]
+              properties:
+                subjects: {type: array, minItems: 1, maxItems: 256, items: {$ref: '#/components/schemas/Subject'}}
+      responses:
+        '200':
+          description: One result for each name.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [erased]
+                properties:
+                  erased: {type: array, items: {type: boolean}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/subjects:
     get:
@@ -1511,6 +1543,8 @@ paths:
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Subject'
+        - $ref: '#/components/parameters/X-Scribe-No-Subject'
+        - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
       requestBody:
         content:
           "*/*": {schema: {type: string, format: binary}}
@@ -1727,6 +1761,12 @@ components:
     X-Scribe-Subject:
       {name: X-Scribe-Subject, in: header, schema: {$ref: '#/components/schemas/Subject'},
        description: Encrypt the value under this subject's key. In a batch or stream it applies to each put that names no subject.}
+    X-Scribe-No-Subject:
+      {name: X-Scribe-No-Subject, in: header, schema: {type: string, enum: ['1']},
+       description: Do not inherit the subject of the key. In a batch or stream it applies to each put that names no subject.}
+    X-Scribe-Inherit-Subject:
+      {name: X-Scribe-Inherit-Subject, in: header, schema: {type: string, enum: ['1']},
+       description: Lets a put with an idempotency key inherit the subject of its key.}
     Range:
       {name: Range, in: header, schema: {type: string},
        description: A single byte range.}
@@ -1750,7 +1790,7 @@ components:
         evidence_too_large, period_not_provable, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
-        subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found]
+        subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased]
     BinaryOperations:
       type: string
       format: binary
@@ -1761,7 +1801,21 @@ components:
       oneOf: [{$ref: '#/components/schemas/Receipt'}, {$ref: '#/components/schemas/Failure'}]
     WatchEvent:
       oneOf: [{$ref: '#/components/schemas/Entry'}, {$ref: '#/components/schemas/Failure'}, {$ref: '#/components/schemas/Notice'},
-        {$ref: '#/components/schemas/BatchEvent'}]
+        {$ref: '#/components/schemas/BatchEvent'}, {$ref: '#/components/schemas/ErasureEvent'}]
+    ErasureEvent:
+      type: object
+      required: [erasure]
+      properties:
+        erasure:
+          type: object
+          required: [subject_id, erased_through, seq, time, position, status]
+          properties:
+            subject_id: {$ref: '#/components/schemas/SubjectID'}
+            erased_through: {type: integer, minimum: 1}
+            seq: {type: integer, format: int64, minimum: 0}
+            time: {$ref: '#/components/schemas/Time'}
+            position: {type: string}
+            status: {type: string, description: The value of the status entry with this seq.}
     BatchEvent:
       type: object
       required: [entries, position]
@@ -1804,6 +1858,7 @@ components:
         key: {type: string}
         key_b64: {type: string, format: byte}
         size: {type: integer, format: int64, minimum: 0}
+        encrypted: {type: boolean, description: 'The value has a subject, which it may have inherited.'}
         principal: {type: string}
         proof: {type: string, nullable: true}
         proof_missing: {type: string}
@@ -1820,6 +1875,7 @@ components:
         json: {nullable: true, description: "Any JSON value, stored byte for byte. The default content type is then application/json."}
         content_type: {type: string}
         subject: {$ref: '#/components/schemas/Subject'}
+        no_subject: {type: boolean, description: Do not inherit the subject of the key.}
         if_match: {type: integer, format: int64, minimum: 0, nullable: true}
         if_none_match: {type: string, enum: ['*', null], nullable: true}
         if_unchanged_since: {type: integer, format: int64, minimum: 0}
@@ -1842,6 +1898,7 @@ components:
         json: {nullable: true, description: "As in a batch."}
         content_type: {type: string}
         subject: {$ref: '#/components/schemas/Subject'}
+        no_subject: {type: boolean, description: Do not inherit the subject of the key.}
         if_match: {type: integer, format: int64, minimum: 0, nullable: true}
         if_none_match: {type: string, enum: ['*', null], nullable: true}
         idempotency_key: {type: string}

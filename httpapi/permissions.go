@@ -29,6 +29,7 @@ func routePermissions() map[string][]access.Permission {
 		"DELETE /v1/admin/indexes/:name": {access.Administer},
 
 		"PUT /v1/erasable/*key":            {access.Write},
+		"POST /v1/subjects/erased":         {access.Write},
 		"GET /v1/proof/erasure/:id":        {access.Inspect},
 		"GET /v1/admin/subjects":           {access.Administer},
 		"POST /v1/admin/subjects/describe": {access.Administer},

@@ -23,7 +23,12 @@ type etags struct {
 type etag struct {
 	seq  uint64
 	weak bool
+	// isErased marks the tag of a version whose value is erased. Only a write can match it.
+	isErased bool
 }
+
+// erasedTagSuffix follows the seq in the entity tag of an erased value.
+const erasedTagSuffix = "-erased"
 
 // parseETags parses the named header, which may span several lines. It rejects anything other than
 // a list of entity tags, so that a client's condition is never silently ignored.
@@ -68,8 +73,9 @@ func parseETags(h http.Header, name string) (etags, error) {
 			return etags{}, bad
 		}
 		found = true
+		opaque, isErased := strings.CutSuffix(opaque, erasedTagSuffix)
 		if seq, err := strconv.ParseUint(opaque, 10, 64); err == nil && strconv.FormatUint(seq, 10) == opaque {
-			t.tags = append(t.tags, etag{seq: seq, weak: weak})
+			t.tags = append(t.tags, etag{seq: seq, weak: weak, isErased: isErased})
 		}
 	}
 }
@@ -78,7 +84,7 @@ func parseETags(h http.Header, name string) (etags, error) {
 // §8.8.3.2).
 func (t *etags) matchStrong(seq uint64) bool {
 	for _, tag := range t.tags {
-		if tag.seq == seq && !tag.weak {
+		if tag.seq == seq && !tag.weak && !tag.isErased {
 			return true
 		}
 	}
@@ -88,7 +94,7 @@ func (t *etags) matchStrong(seq uint64) bool {
 // matchWeak implements the If-None-Match comparison.
 func (t *etags) matchWeak(seq uint64) bool {
 	for _, tag := range t.tags {
-		if tag.seq == seq {
+		if tag.seq == seq && !tag.isErased {
 			return true
 		}
 	}
@@ -135,6 +141,15 @@ func (ri *requestInfo) parseConditions() ([]ledger.Condition, error) {
 		}
 	}
 	return conds, nil
+}
+
+// hasReadErasure reports whether a write's If-Match has only the tag of an erased value.
+func (ri *requestInfo) hasReadErasure() bool {
+	if len(ri.Header["If-Match"]) == 0 {
+		return false
+	}
+	match, _ := parseETags(ri.Header, "If-Match")
+	return len(match.tags) == 1 && match.tags[0].isErased
 }
 
 // evaluatePreconditions evaluates the preconditions of a read against the selected version, in the

@@ -47,6 +47,8 @@ const (
 	codeSubjectKeyLost    = "subject_key_lost"
 	codeNoErasure         = "erasure_not_configured"
 	codeLegalHold         = "legal_hold"
+	codeSubjectRequired   = "subject_required"
+	codeValueErased       = "value_erased"
 	codeSubjectNotFound   = "subject_not_found"
 	codeCorrupt           = "corrupt"
 	codeInternal          = "internal"
@@ -78,7 +80,7 @@ type problem struct {
 	hasOp   bool
 	opIndex int
 	// hasSeq and seq identify the newest version involved. It is sent in X-Scribe-Seq, and also in
-	// ETag for a 412.
+	// ETag for a 412 or an erased value.
 	hasSeq    bool
 	seq       uint64
 	subjectID string // X-Scribe-Subject-Id of an erased value, or of one whose key is missing
@@ -114,16 +116,24 @@ func (p *problem) atOp(i int) *problem {
 // appended entries. batch indicates that the problem should identify the failed operation.
 func problemOf(err error, write, batch bool) *problem {
 	p := classifyError(err, write)
-	var notFound *ledger.NotFoundError
-	var failed *ledger.PreconditionError
-	switch {
-	case !batch || p.hasOp:
-	case errors.As(err, &notFound):
-		p.atOp(notFound.OpIndex)
-	case errors.As(err, &failed):
-		p.atOp(failed.OpIndex)
+	if i, _, ok := failedOp(err); ok && batch && !p.hasOp {
+		p.atOp(i)
 	}
 	return p
+}
+
+// failedOp returns the index of the op or check that err is about, if there is one.
+func failedOp(err error) (index int, isCheck, ok bool) {
+	if e, ok := errors.AsType[*ledger.NotFoundError](err); ok {
+		return e.OpIndex, false, true
+	} else if e, ok := errors.AsType[*ledger.PreconditionError](err); ok {
+		return e.OpIndex, e.IsCheck, true
+	} else if e, ok := errors.AsType[*ledger.ErasedError](err); ok {
+		return e.OpIndex, e.IsCheck, true
+	} else if e, ok := errors.AsType[*ledger.SubjectError](err); ok {
+		return e.OpIndex, false, true
+	}
+	return 0, false, false
 }
 
 func classifyError(err error, write bool) *problem {
@@ -312,6 +322,10 @@ func (p *problem) title() string {
 		return "The key of the subject is lost"
 	case codeNoErasure:
 		return "Erasure is not configured"
+	case codeSubjectRequired:
+		return "The subject of the key cannot be inherited"
+	case codeValueErased:
+		return "A condition depends on an erased value"
 	case codeLegalHold:
 		return "The subject is under a legal hold"
 	case codeSubjectNotFound:

@@ -78,7 +78,7 @@ func (h kvHandler) writeReconciled(c *call) error {
 		return err
 	}
 	c.body.unread = false
-	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true}
+	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true, IgnoresErasures: true} // its values come from a tail
 	c.req.setRequestHash(cmd, nil, body)
 	if err := decodeReconciled(cmd, body, limits); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -44,7 +45,7 @@ type writeStream struct {
 	conn        *http.ResponseController
 	splitter    request.Splitter
 	stopOnError bool
-	subject     string        // of the puts that name none
+	subject     request.DefaultSubject
 	retention   time.Duration // of the operations' idempotency keys
 
 	intake  context.Context   // done once no more operations are accepted
@@ -92,7 +93,7 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 	if s.retention, err = h.opt.keyRetention(c.req.Header); err != nil {
 		return nil, err
 	}
-	if s.subject, err = parseSubjectHeader(c.req.Header); err != nil {
+	if s.subject, err = parseSubjectHeaders(c.req.Header); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", ifUnchanged, "Idempotency-Key"} {
@@ -233,7 +234,7 @@ func (s *writeStream) appendReceipts(r streamResult) (n uint64, err error) {
 		}
 		e := it.Entry()
 		c.resp.out = appendReceipt(c.resp.out, &ledger.Receipt{FirstSeq: e.Seq, Time: e.Time, LeafHash: e.Leaf},
-			e.Principal, e.Key, int(e.ValueSize))
+			e.Principal, e.Key, int(e.ValueSize), erasure.IsEnvelope(e.ContentType) && c.req.acceptsInheritance())
 	}
 	return n, nil
 }

@@ -110,7 +110,7 @@ func (s *writeStream) commitChunks(chunks []*streamChunk) error {
 			}
 			if err == nil {
 				done = at + n
-			} else if !errors.Is(err, errKeyInUse) && !errors.Is(err, command.ErrTooManyRows) {
+			} else if !errors.Is(err, errRunRejected) && !errors.Is(err, command.ErrTooManyRows) {
 				return err
 			}
 		}
@@ -150,7 +150,7 @@ func (s *writeStream) proposeOrSplit(g *commitGroup, ops []*request.StreamOp) er
 	return s.commitOps(ops[len(ops)/2:])
 }
 
-// proposeGroup writes a group and queues its results. If it returns errKeyInUse or
+// proposeGroup writes a group and queues its results. If it returns errRunRejected or
 // command.ErrTooManyRows, it has queued no results, and the caller may regroup the operations and
 // retry. Any other error ends the stream after the queued results.
 func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
@@ -159,14 +159,14 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 	if err != nil {
 		return err
 	}
-	if len(outcomes) == 1 && isKeyInUse(g.commands[0], outcomes[0].Err) {
-		return errKeyInUse
+	if len(outcomes) == 1 && isRunRejected(g.commands[0], outcomes[0].Err) {
+		return errRunRejected
 	}
 	if len(outcomes) > 0 && errors.Is(outcomes[0].Err, command.ErrTooManyRows) {
 		return command.ErrTooManyRows
 	}
 	done := make([]streamResult, 0, len(g.steps))
-	for _, step := range g.steps {
+	for i, step := range g.steps {
 		outcome, ops := ledger.Result{Err: step.rejected}, 1
 		if step.command != nil {
 			outcome, outcomes, ops = outcomes[0], outcomes[1:], len(step.command.Ops)
@@ -174,6 +174,12 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 		if outcome.Err == nil {
 			done = append(done, streamResult{first: outcome.Receipt.FirstSeq, count: uint64(ops)})
 			continue
+		}
+		if ops > 1 && end == nil && errors.As(outcome.Err, new(*ledger.SubjectError)) {
+			if err := s.results.add(s.intake, done); err != nil {
+				return err
+			}
+			return s.proposeSingly(g.steps[i:])
 		}
 		p := problemOf(outcome.Err, true, false)
 		if p.status >= http.StatusInternalServerError && end == nil {
@@ -189,4 +195,41 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 		done = append(done, slices.Repeat([]streamResult{{failure: appendFailure(nil, p)}}, ops)...)
 	}
 	return cmp.Or(end, s.results.add(s.intake, done))
+}
+
+// proposeSingly proposes steps again with a command for each operation, so that an operation which
+// cannot inherit a subject does not fail its neighbors.
+func (s *writeStream) proposeSingly(steps []commitStep) error {
+	var singles []commitStep
+	for _, step := range steps {
+		if step.command == nil {
+			singles = append(singles, step)
+			continue
+		}
+		for i := range step.command.Ops {
+			singles = append(singles, commitStep{command: &ledger.Command{Ops: step.command.Ops[i : i+1],
+				IdempotencyKey: step.command.SentKey(), RequestHash: step.command.RequestHash}})
+		}
+	}
+	return s.proposeSteps(singles)
+}
+
+// proposeSteps proposes steps in groups that are small enough.
+func (s *writeStream) proposeSteps(steps []commitStep) error {
+	if n := len(steps); n == 1 || n <= maxGroupCommands && !s.stopOnError {
+		g := commitGroup{steps: steps}
+		for _, step := range steps {
+			if step.command != nil {
+				step.command.IdempotencyKey = step.command.SentKey()
+				g.commands = append(g.commands, step.command)
+			}
+		}
+		if err := s.proposeGroup(&g); n == 1 || !errors.Is(err, command.ErrTooManyRows) {
+			return err
+		}
+	}
+	if err := s.proposeSteps(steps[:len(steps)/2]); err != nil {
+		return err
+	}
+	return s.proposeSteps(steps[len(steps)/2:])
 }

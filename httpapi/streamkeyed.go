@@ -17,8 +17,8 @@ import (
 // spends waiting for an extra commit.
 const minKeyedRun = 32
 
-// errKeyInUse indicates that a run appended nothing, and that no result was queued for it.
-var errKeyInUse = errors.New("an idempotency key of the run is in use")
+// errRunRejected indicates that a run appended nothing, and that no result was queued for it.
+var errRunRejected = errors.New("an operation of the run needs a command of its own")
 
 // keyedRunLength returns the number of unconditional puts with an idempotency key at the start of
 // ops that fit in one group.
@@ -44,8 +44,9 @@ func keyedRunGroup(run []*request.StreamOp) *commitGroup {
 	return &commitGroup{steps: []commitStep{{command: cmd}}, commands: []*ledger.Command{cmd}}
 }
 
-// isKeyInUse reports whether a command was rejected because of its claims. A run that repeats one
-// of its own keys has invalid claims.
-func isKeyInUse(cmd *ledger.Command, err error) bool {
-	return len(cmd.Claims) > 0 && (errors.Is(err, ledger.ErrIdempotencyMismatch) || errors.Is(err, command.ErrClaims))
+// isRunRejected reports whether a run was rejected because of its claims, or of the subject of one
+// key. A run that repeats one of its own idempotency keys has invalid claims.
+func isRunRejected(cmd *ledger.Command, err error) bool {
+	return len(cmd.Claims) > 0 && (errors.Is(err, ledger.ErrIdempotencyMismatch) || errors.Is(err, command.ErrClaims) ||
+		errors.As(err, new(*ledger.SubjectError)))
 }

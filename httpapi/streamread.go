@@ -203,7 +203,7 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 // admitOp gives op the stream's default subject and validates it. It returns an error for an op
 // that would otherwise fail the command that it shares with its neighbors.
 func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits) error {
-	request.SetDefaultSubject(op, s.subject)
+	s.subject.ApplyTo(op)
 	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key))
 	if _, isMember := s.h.backend.(ledgerOwner); err == nil && op.Subject != "" && isMember {
 		_, err = subjectKeys(s.h.backend)

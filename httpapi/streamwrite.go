@@ -53,6 +53,7 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	}
 	for _, cmd := range commands {
 		cmd.Retention = s.retention
+		c.req.setSubjectRules(cmd)
 		c.auth.setPrincipal(cmd)
 		if cmd.Principal != "" {
 			for _, claim := range cmd.Claims {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"net/http"
+	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -15,6 +16,16 @@ import (
 func subjectProblem(err error) *problem {
 	answer := func(status int, code string) *problem {
 		return &problem{status: status, code: code, detail: err.Error(), cause: err}
+	}
+	if e, ok := errors.AsType[*ledger.SubjectError](err); ok {
+		return &problem{status: http.StatusConflict, code: codeSubjectRequired, detail: "the key has a subject, but " + e.Reason +
+			"; name a subject, or opt out (--no-subject, " + noSubjectHeader + ": 1) to store a value that cannot be erased"}
+	}
+	if e, ok := errors.AsType[*ledger.ErasedError](err); ok {
+		// Not 412, which a verifying client accepts only if the key has another version.
+		return &problem{status: http.StatusConflict, code: codeValueErased, hasSeq: true, seq: e.Seq,
+			detail: "the value of entry " + strconv.FormatUint(e.Seq, 10) + " was erased, and the condition does not show that " +
+				"you have read the key since; read it again and send the ETag of that response, or use a transaction"}
 	}
 	if store, ok := errors.AsType[*subject.StoreError](err); ok {
 		return &problem{status: http.StatusServiceUnavailable, code: codeKeyStore, cause: err,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -14,23 +15,58 @@ import (
 const (
 	subjectHeader   = "X-Scribe-Subject"
 	subjectIDHeader = "X-Scribe-Subject-Id"
+	noSubjectHeader = "X-Scribe-No-Subject"
+	inheritHeader   = "X-Scribe-Inherit-Subject"
 
 	// erasablePrefix starts the path of a put that requires a subject. If an older server or a proxy
 	// ignores the header, such a put fails instead of storing the plaintext.
 	erasablePrefix = "/v1/erasable/"
 )
 
-// parseSubjectHeader returns the subject that a write names, or "".
-func parseSubjectHeader(h http.Header) (string, error) {
-	switch v := h[subjectHeader]; {
-	case len(v) == 1:
-		return v[0], request.CheckSubject(v[0])
-	case len(v) > 1:
-		return "", badRequest("the request has more than one " + subjectHeader + " header, but a value has only one subject")
-	case h[subjectIDHeader] != nil:
-		return "", badRequest("a write does not support " + subjectIDHeader + "; send the subject's name in " + subjectHeader)
+// parseSubjectHeaders returns the subject that a write names, or whether it opts out.
+func parseSubjectHeaders(h http.Header) (d request.DefaultSubject, err error) {
+	if d.NoSubject, err = parseFlagHeader(h, noSubjectHeader); err != nil {
+		return d, err
 	}
-	return "", nil
+	if _, err := parseFlagHeader(h, inheritHeader); err != nil {
+		return d, err
+	}
+	switch v := h[subjectHeader]; {
+	case len(v) > 0 && d.NoSubject:
+		return d, badRequest(subjectHeader + " and " + noSubjectHeader + " exclude each other")
+	case len(v) == 1:
+		return request.DefaultSubject{Name: v[0]}, request.CheckSubject(v[0])
+	case len(v) > 1:
+		return d, badRequest("the request has more than one " + subjectHeader + " header, but a value has only one subject")
+	case h[subjectIDHeader] != nil:
+		return d, badRequest("a write does not support " + subjectIDHeader + "; send the subject's name in " + subjectHeader)
+	}
+	return d, nil
+}
+
+// parseFlagHeader reports whether a request has a header whose only valid value is 1.
+func parseFlagHeader(h http.Header, name string) (bool, error) {
+	v := h[name]
+	if len(v) > 1 || len(v) == 1 && v[0] != "1" {
+		return false, badRequest(name + " must be 1, or absent")
+	}
+	return len(v) == 1, nil
+}
+
+// acceptsInheritance reports whether the client has declared that it can check an inherited subject.
+func (ri *requestInfo) acceptsInheritance() bool { return ri.Header[inheritHeader] != nil }
+
+// setSubjectRules tells the node what the sender of cmd has read and can check. The request's
+// position must have been validated.
+//
+// A client that predates inheritance takes an inherited subject for tampering. Every such client
+// sends idempotency keys, so a write that has one inherits only with the inheritHeader.
+func (ri *requestInfo) setSubjectRules(cmd *ledger.Command) {
+	cmd.CannotInherit = (cmd.IdempotencyKey != "" || len(cmd.Claims) > 0) && !ri.acceptsInheritance()
+	if lines := ri.Header[ifPosition]; lines != nil {
+		at, _ := position.Parse(lines[0])
+		cmd.ReadSize = at.Size
+	}
 }
 
 // putErasable serves PUT /v1/erasable/<key>.
@@ -43,20 +79,21 @@ func (h kvHandler) putErasable(c *call) error {
 }
 
 // setSubject gives a single put the subject in its request's header.
-func (h kvHandler) setSubject(op *ledger.WriteOp, header http.Header) (err error) {
-	if op.Subject, err = parseSubjectHeader(header); err != nil {
+func (h kvHandler) setSubject(op *ledger.WriteOp, header http.Header) error {
+	subject, err := parseSubjectHeaders(header)
+	if err != nil {
 		return err
 	}
-	if op.Subject != "" && op.Op == tlog.OpDelete {
+	if subject.ApplyTo(op); subject.Name != "" && op.Op == tlog.OpDelete {
 		return badRequest("a delete must not have a subject, and erases nothing; use scribe erase")
 	}
 	return h.opt.requestLimits().Check(op)
 }
 
-// setDefaultSubject gives name to each put of b that has no subject.
-func setDefaultSubject(b *request.Batch, name string, limits request.Limits) error {
+// setDefaultSubject applies subject to each op of b.
+func setDefaultSubject(b *request.Batch, subject request.DefaultSubject, limits request.Limits) error {
 	for i := range b.Ops {
-		request.SetDefaultSubject(&b.Ops[i], name)
+		subject.ApplyTo(&b.Ops[i])
 		if err := limits.Check(&b.Ops[i]); err != nil {
 			return classifyError(err, false).atOp(b.IndexOfOp(i))
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -24,6 +25,7 @@ type watchStream struct {
 
 	start     resumePoint // where the watch began
 	beyondEnd bool        // the start is past the end of the ledger
+	erasures  bool        // erasures are sent as events
 	positions bool        // entry events are followed by their positions
 
 	next           uint64 // all matching entries below this seq have been sent or are in out
@@ -98,6 +100,15 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 	if err != nil {
 		return nil, err
 	}
+	if w.erasures, err = q.getBool("erasures"); err != nil {
+		return nil, err
+	}
+	if w.erasures && w.filter.showsIndexEntries {
+		return nil, badRequest("erasures cannot be combined with index_rows, which sends the same records as entries")
+	}
+	if len(q.getAll("erasures")) == 0 { // a reader of Server-Sent Events ignores unknown types
+		w.erasures = w.sse && !w.filter.showsIndexEntries
+	}
 	from, given, err := q.getUint("from")
 	if err != nil {
 		return nil, err
@@ -163,17 +174,19 @@ func (w *watchStream) sendEnd(err error) {
 
 // followEntries sends entries as they are committed, and returns the reason why it stopped.
 func (w *watchStream) followEntries() error {
-	watcher := w.h.hub.Watch(string(w.filter.Prefix), w.next)
+	var alsoWatched []string
+	if w.erasures {
+		alsoWatched = []string{system.StatusPrefix}
+	}
+	watcher := w.h.hub.Watch(string(w.filter.Prefix), w.next, alsoWatched...)
 	defer watcher.Close()
 	w.heartbeat = time.NewTicker(w.h.opt.Heartbeat)
 	defer w.heartbeat.Stop()
 	ctx := w.c.req.Context()
 	for {
 		spans, through := watcher.Take()
-		for _, s := range spans {
-			if err := w.sendWholeSpan(s); err != nil {
-				return err
-			}
+		if err := w.sendSpans(spans); err != nil {
+			return err
 		}
 		w.c.subjects.expire() // hold no key while waiting
 		w.next = max(w.next, through)
@@ -213,18 +226,23 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 		if err != nil {
 			return err
 		}
-		select {
-		case <-w.heartbeat.C: // a long span may have no matching entries
-			err = w.sendHeartbeat()
-		case <-w.h.closing.Done():
-			err = ledger.ErrClosed
-		default:
-		}
-		if err != nil {
+		if err := w.pollHeartbeat(); err != nil { // a long span may have no matching entries
 			return err
 		}
 	}
 	return nil
+}
+
+// pollHeartbeat sends a heartbeat if one is due. It fails if the server is closing.
+func (w *watchStream) pollHeartbeat() error {
+	select {
+	case <-w.heartbeat.C:
+		return w.sendHeartbeat()
+	case <-w.h.closing.Done():
+		return ledger.ErrClosed
+	default:
+		return nil
+	}
 }
 
 // sendHeartbeat keeps proxies from closing an idle watch. A heartbeat promises that nothing was

@@ -70,9 +70,11 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 
 func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, res *Result) error {
 	w, found := &c.Write, c.Lookups
-	if w.ErasureRevision != 0 && !a.erasures.admit(w, a.l.Erasure().Revision) {
-		res.Err = ErrStaleLookups
-		return nil
+	if w.DependsOnSubjects() {
+		if isAdmitted, err := a.admitGuarded(w); !isAdmitted {
+			res.Err = ErrStaleLookups
+			return err
+		}
 	}
 	if res.Err = a.admitToIndexes(c); res.Err != nil {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -18,17 +19,28 @@ const maxLookupLag = 1 << 18
 // Evaluate evaluates checks against the current state, without the log. It returns the ledger size
 // at which they all hold, a *PreconditionError, or one of the errors of Check.
 func (l *Ledger) Evaluate(ctx context.Context, checks []Check) (size uint64, err error) {
-	w := &Command{Checks: checks}
-	if err := w.ValidateChecks(); err != nil {
-		return 0, err
-	}
-	found, err := l.Check(ctx, w)
+	return l.EvaluateWrite(ctx, &Command{Checks: checks})
+}
+
+// EvaluateWrite is like Evaluate, but then also evaluates the conditions of the ops of w.
+func (l *Ledger) EvaluateWrite(ctx context.Context, w *Command) (size uint64, err error) {
+	found, err := l.lookUpVersions(ctx, w)
 	if err != nil {
 		return 0, err
 	}
-	for i := range checks {
-		if newest := lookupAt(found.Newest, i); !checks[i].Condition.Holds(newest) {
+	ofOps := command.Dependent(w.Ops)
+	for i := range w.Checks {
+		if newest := lookupAt(found.Newest, ofOps+i); !w.Checks[i].Condition.Holds(newest) {
 			return 0, failedCheck(i, newest)
+		}
+	}
+	n := 0
+	for i := range w.Ops {
+		if op := &w.Ops[i]; op.DependsOnKey() {
+			if err := evaluateOp(op, i, lookupAt(found.Newest, n)); err != nil {
+				return 0, err
+			}
+			n++
 		}
 	}
 	return found.Size, nil
@@ -66,7 +78,7 @@ func (a *applier) evaluateChecks(checks []Check, size uint64, older []Lookup) er
 		if c.IsRange {
 			ranges.add(c, i)
 		} else if x := newestIn(a.active, c.Key, ^uint64(0)); x.Exists {
-			newest = x
+			newest = x.Lookup
 		}
 		if !c.Condition.Holds(newest) {
 			return failedCheck(i, newest)

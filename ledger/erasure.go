@@ -12,16 +12,26 @@ import (
 )
 
 // Erasure returns the erasure state as of the last applied command. It is never nil. The status
-// entries of all changes in that state are visible to readers.
-func (l *Ledger) Erasure() *erasure.State { return l.erasure.Load() }
+// entries of all changes in that state are visible to readers, and it includes every change whose
+// entry was visible before the call.
+func (l *Ledger) Erasure() *erasure.State {
+	if published := l.erasing.Load(); published != nil {
+		<-*published
+	}
+	return l.erasure.Load()
+}
 
 // SubjectStatus returns the newest status of a subject, which is zero if the subject has none. It
 // returns the errors of Get for an unreadable segment.
 func (l *Ledger) SubjectStatus(id erasure.SubjectID) (erasure.Status, error) {
+	return l.selectStatus(id, Selector{})
+}
+
+func (l *Ledger) selectStatus(id erasure.SubjectID, sel Selector) (erasure.Status, error) {
 	if !l.Erasure().HasStatuses() { // the key may still be a client's
 		return erasure.Status{}, nil
 	}
-	e, err := l.findVersion(erasure.StatusKey(id), Selector{}, false)
+	e, err := l.findVersion(erasure.StatusKey(id), sel, false)
 	if e == nil || err != nil {
 		l.corruption.report(err)
 		return erasure.Status{}, err
@@ -89,14 +99,27 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 			ContentType: erasure.ContentType, Principal: system.ErasurePrincipal, ValueSize: uint64(len(value))}}, false)
 	}
 	res.Receipt = Receipt{FirstSeq: first, Count: a.next - first, Time: now}
-	if err := a.publish(); err != nil {
+	if err := a.publishErasure(next); err != nil {
 		return err
 	}
-	a.l.erasure.Store(next) // after the entry, so that no write pairs this revision with the old status
 	if a.l.opts.OnSubjectChange != nil && c.Loss == nil {
 		a.l.opts.OnSubjectChange(c.Subject)
 	}
 	return nil
+}
+
+// publishErasure makes the pending entries and the state after them visible together. No write then
+// pairs the new revision with an old status, and no read that follows the entries uses an erased key.
+func (a *applier) publishErasure(next *erasure.State) error {
+	published := make(chan struct{})
+	a.l.erasing.Store(&published)
+	defer close(published)
+	defer a.l.erasing.Store(nil)
+	err := a.publish()
+	if err == nil {
+		a.l.erasure.Store(next)
+	}
+	return err
 }
 
 // recentErasures lets the applier reject exactly the writes whose encryption key was erased between
@@ -105,7 +128,7 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 type recentErasures struct {
 	since    uint64                       // the revision at the seal point, or after the last loss
 	erased   map[erasure.SubjectID]uint32 // last erased generation, for subjects changed since the seal
-	wasStale bool                         // admit rejected the last write
+	wasStale bool                         // admitGuarded rejected the last write
 }
 
 func (r *recentErasures) add(c *erasure.Change) {
@@ -119,11 +142,10 @@ func (r *recentErasures) add(c *erasure.Change) {
 	r.erased[c.Subject] = c.Status.Erased
 }
 
-// admit reports whether an encrypted write can be applied at the given revision.
-func (r *recentErasures) admit(w *Command, revision uint64) bool {
-	r.wasStale = w.Follows && r.wasStale || w.ErasureRevision < r.since ||
-		w.ErasureRevision != revision && slices.ContainsFunc(w.Ops, r.hasErased)
-	return !r.wasStale
+// isStale reports whether a write that depends on subjects is stale at the given revision.
+func (r *recentErasures) isStale(w *Command, revision uint64) bool {
+	return w.Follows && r.wasStale || w.ErasureRevision < r.since ||
+		w.ErasureRevision != revision && (w.Guard.HasErasures || slices.ContainsFunc(w.Ops, r.hasErased))
 }
 
 func (r *recentErasures) hasErased(op WriteOp) bool {

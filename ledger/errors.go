@@ -38,8 +38,8 @@ var (
 	// key table and must be validated again.
 	ErrKeysChanged = errors.New("ledger: the access keys changed after this change was validated")
 	// ErrStaleLookups means that a command appended nothing because it was out of date: the lookups
-	// for its checks were too old, the indexes changed after it was encoded, or one of its
-	// encryption keys was erased after it was encoded. The command must be encoded again.
+	// for its checks were too old, the indexes changed after it was encoded, one of its
+	// encryption keys was erased, or its guard no longer holds. The command must be encoded again.
 	ErrStaleLookups = errors.New("ledger: the lookups for the command's checks are too old")
 	// ErrCheckBeyondEnd means that a check refers to entries that the ledger does not have.
 	ErrCheckBeyondEnd = errors.New("ledger: the seq of a check is beyond the end of the ledger")
@@ -89,4 +89,27 @@ func (e *PreconditionError) Error() string {
 		return fmt.Sprintf("ledger: precondition of op %d failed: the key was never written", e.OpIndex)
 	}
 	return fmt.Sprintf("ledger: precondition of op %d failed: the newest version is %d", e.OpIndex, e.Seq)
+}
+
+// A SubjectError indicates that a put has no subject, and cannot inherit the subject of its key.
+// Nothing was proposed.
+type SubjectError struct {
+	OpIndex int
+	Reason  string
+}
+
+func (e *SubjectError) Error() string {
+	return fmt.Sprintf("ledger: the key of op %d has a subject, but %s", e.OpIndex, e.Reason)
+}
+
+// An ErasedError identifies a condition that refers to a value which was erased after the caller
+// may have read it. Nothing was proposed.
+type ErasedError struct {
+	OpIndex int // as in PreconditionError
+	IsCheck bool
+	Seq     uint64 // of the erased value
+}
+
+func (e *ErasedError) Error() string {
+	return fmt.Sprintf("ledger: a condition depends on entry %d, whose value was erased", e.Seq)
 }

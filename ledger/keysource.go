@@ -78,10 +78,10 @@ func entryOf(m *memtable.Table, r memtable.Ref) *Entry {
 }
 
 // newestIn returns the newest version of a key in a memtable with seq <= maxSeq.
-func newestIn(m *memtable.Table, key []byte, maxSeq uint64) Lookup {
+func newestIn(m *memtable.Table, key []byte, maxSeq uint64) typedVersion {
 	r := m.Find(key, maxSeq)
 	if r == 0 {
-		return Lookup{}
+		return typedVersion{}
 	}
-	return Lookup{Exists: true, Live: m.Op(r) == tlog.OpPut, Seq: m.Seq(r)}
+	return typedVersion{Lookup{Exists: true, Live: m.Op(r) == tlog.OpPut, Seq: m.Seq(r)}, m.ContentType(r)}
 }

@@ -29,6 +29,7 @@ type Ledger struct {
 	signing   atomic.Pointer[sign.State]    // signing state; set by the applier
 	indexes   atomic.Pointer[index.Table]   // index table; set by the applier
 	erasure   atomic.Pointer[erasure.State] // erasure state; set by the applier
+	erasing   atomic.Pointer[chan struct{}] // set while an erasure change is published, and then closed
 	applied   atomic.Uint64                 // Raft index of the last applied command
 	published atomic.Uint64                 // number of entries visible to readers
 	resized   atomic.Pointer[chan struct{}] // closed when published changes; nil if unobserved

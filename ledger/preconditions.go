@@ -29,16 +29,24 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 			}
 			older = older[1:]
 		}
-		for _, c := range op.Conditions {
-			if !c.Holds(newest) {
-				return &PreconditionError{OpIndex: i, Exists: newest.Exists, Seq: newest.Seq}, nil
-			}
-		}
-		if op.Op == tlog.OpDelete && !newest.Live {
-			return &NotFoundError{OpIndex: i, Tombstone: newest.Exists, Seq: newest.Seq}, nil
+		if outcome := evaluateOp(op, i, newest); outcome != nil {
+			return outcome, nil
 		}
 	}
 	return nil, nil
+}
+
+// evaluateOp returns the reason that op i fails, given the newest version of its key, or nil.
+func evaluateOp(op *WriteOp, i int, newest Lookup) error {
+	for _, c := range op.Conditions {
+		if !c.Holds(newest) {
+			return &PreconditionError{OpIndex: i, Exists: newest.Exists, Seq: newest.Seq}
+		}
+	}
+	if op.Op == tlog.OpDelete && !newest.Live {
+		return &NotFoundError{OpIndex: i, Tombstone: newest.Exists, Seq: newest.Seq}
+	}
+	return nil
 }
 
 // checkPreconditionsWithRetry evaluates the checks and then calls checkPreconditions, retrying

@@ -43,13 +43,13 @@ func (t *table) get(key []byte, hash, maxSeq uint64, peek bool) (*Entry, error) 
 
 // newestVersion returns the newest version of key with seq <= maxSeq. It may report no version if
 // that version's seq is below from.
-func (t *table) newestVersion(key []byte, hash, from, maxSeq uint64) (Lookup, error) {
+func (t *table) newestVersion(key []byte, hash, from, maxSeq uint64) (typedVersion, error) {
 	found, ok, err := t.Get(key, maxSeq, sstable.GetOptions{Hash: hash, From: from, LeaveLarge: true})
 	if err != nil || !ok {
-		return Lookup{}, err
+		return typedVersion{}, err
 	}
 	t.countRead()
-	return Lookup{Exists: true, Live: found.Op == tlog.OpPut, Seq: found.Seq}, nil
+	return typedVersion{Lookup{Exists: true, Live: found.Op == tlog.OpPut, Seq: found.Seq}, found.ContentType}, nil
 }
 
 // mayOverlap reports whether the segment may contain keys in [start, end).

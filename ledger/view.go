@@ -51,6 +51,18 @@ func (v *view) get(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
 // and segments that end before from. With the maximum maxSeq it also finds pending entries, which
 // the applier needs.
 func (v *view) newestVersion(key []byte, from, maxSeq uint64) (Lookup, error) {
+	x, err := v.newestTypedVersion(key, from, maxSeq)
+	return x.Lookup, err
+}
+
+// A typedVersion is a version of a key with its stored content type.
+type typedVersion struct {
+	Lookup
+	contentType string
+}
+
+// newestTypedVersion is like newestVersion, but also returns the content type.
+func (v *view) newestTypedVersion(key []byte, from, maxSeq uint64) (typedVersion, error) {
 	if v.active.First() <= maxSeq {
 		if x := newestIn(v.active, key, maxSeq); x.Exists {
 			return ifAtLeast(x, from), nil
@@ -58,7 +70,7 @@ func (v *view) newestVersion(key []byte, from, maxSeq uint64) (Lookup, error) {
 	}
 	for _, s := range v.sealed {
 		if s.last < from {
-			return Lookup{}, nil
+			return typedVersion{}, nil
 		}
 		if s.mem.First() <= maxSeq {
 			if x := newestIn(s.mem, key, maxSeq); x.Exists {
@@ -67,7 +79,7 @@ func (v *view) newestVersion(key []byte, from, maxSeq uint64) (Lookup, error) {
 		}
 	}
 	if n := len(v.tables); n == 0 || v.tables[n-1].last < from {
-		return Lookup{}, nil
+		return typedVersion{}, nil
 	}
 	hash := sstable.HashKey(key)
 	for i := len(v.tables) - 1; i >= 0 && v.tables[i].last >= from; i-- {
@@ -77,13 +89,13 @@ func (v *view) newestVersion(key []byte, from, maxSeq uint64) (Lookup, error) {
 			}
 		}
 	}
-	return Lookup{}, nil
+	return typedVersion{}, nil
 }
 
 // ifAtLeast returns x if its seq is at least from, and otherwise the zero value.
-func ifAtLeast(x Lookup, from uint64) Lookup {
+func ifAtLeast(x typedVersion, from uint64) typedVersion {
 	if x.Seq < from {
-		return Lookup{}
+		return typedVersion{}
 	}
 	return x
 }

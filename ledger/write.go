@@ -56,4 +56,7 @@ type Receipt struct {
 	Time     int64       // microseconds since the epoch
 	LeafHash merkle.Hash // leaf hash of the first entry
 	Replayed bool        // the entries were appended by an earlier command with the same idempotency key
+	// Inherited indicates that a put has inherited the subject of its key. The node that received
+	// the write sets it.
+	Inherited bool
 }

@@ -41,8 +41,8 @@ either all of them or none. The operations are JSON objects, given one after
 another, in an array, or as {"ops":[…]}. Error messages number them from 0.
 
 Fields: op (put or delete), key or key_b64, value, value_b64 or json (any JSON
-value, stored byte for byte), content_type, subject, if_match (a seq),
-if_none_match ("*"). A condition that is null is ignored.
+value, stored byte for byte), content_type, subject, no_subject (true), if_match
+(a seq), if_none_match ("*"). A condition that is null is ignored.
 
 An operation with op "check" writes nothing, and fails the batch unless its
 condition holds. It has a key with if_match or if_none_match; or it has a key, a
@@ -169,6 +169,7 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		ValueB64    []byte           `json:"value_b64"`
 		ContentType string           `json:"content_type"`
 		Subject     nullable[string] `json:"subject"`
+		NoSubject   bool             `json:"no_subject"`
 		JSON        json.RawMessage  `json:"json"`
 		IfMatch     *uint64          `json:"if_match"`
 		IfNoneMatch string           `json:"if_none_match"`
@@ -196,11 +197,13 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	case w.Subject.present && w.Op != client.OpPut:
 		return op, errors.New("only a put can have a subject")
 	case w.Subject.present && (w.Subject.value == nil || *w.Subject.value == ""):
-		return op, errors.New("the subject is empty or null; omit it to store a value that cannot be erased")
+		return op, errors.New("the subject is empty or null; omit it, or set no_subject to store a value that cannot be erased")
+	case w.NoSubject && (w.Subject.present || w.Op != client.OpPut):
+		return op, errors.New("only a put without a subject can have no_subject")
 	case w.IfNoneMatch != "" && (w.IfNoneMatch != "*" || w.IfMatch != nil):
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
-	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType}
+	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType, NoSubject: w.NoSubject}
 	if w.Subject.present {
 		op.Subject = *w.Subject.value
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// maxCountTime limits the scan that shows what an erasure affects.
+// maxCountTime limits each scan that shows what an erasure affects, or leaves.
 const maxCountTime = 10 * time.Second
 
 var errHeld = errors.New("the subject is under a legal hold; release it with scribe subject release")
@@ -41,8 +41,8 @@ It counts the affected entries and asks for confirmation. A protected ledger
 requires the admin role.
 
 The entries remain, with their keys, sizes, times and writers, so all proofs stay
-valid. Values that were written without a subject are not affected. A later write
-for SUBJECT gets a new key.
+valid. Values that were written without a subject are not affected; erase reports
+those under the subject's keys. A later write for SUBJECT gets a new key.
 
 --output FILE saves the receipt, which anyone can check with scribe verify
 --proof. With --key, the command succeeds only if that key has signed the receipt.
@@ -94,7 +94,7 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
-	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased")
+	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, r.SubjectID))
 }
 
 // confirm shows what an erasure affects, and asks whether to continue.

@@ -46,7 +46,7 @@ func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.P
 	if err != nil {
 		return err
 	}
-	return vc.out.printErasure(r, true, "verified")
+	return vc.out.printErasure(r, true, "verified", nil)
 }
 
 // saveReceipt writes a receipt to a file, unless name is empty.
@@ -58,25 +58,26 @@ func saveReceipt(r *client.ErasureReceipt, name string) error {
 }
 
 // printErasure prints what a receipt states, and a conclusion that starts with verdict. signed
-// indicates that a trusted key has signed the receipt.
-func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict string) error {
+// indicates that a trusted key has signed the receipt. plaintext may be nil.
+func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict string, plaintext *plaintextReport) error {
 	time, fingerprint := r.Time().Format(humanize.TimeLayout), client.Fingerprint(r.VerifierKey)
 	if pr.json {
 		return json.NewEncoder(pr.stdout).Encode(struct {
-			Verified      bool            `json:"verified"`
-			Signed        bool            `json:"signed"`
-			Subject       string          `json:"subject,omitempty"`
-			SubjectID     string          `json:"subject_id"`
-			ErasedThrough uint32          `json:"erased_through"`
-			Complete      bool            `json:"complete"`
-			Hold          bool            `json:"hold"`
-			Seq           uint64          `json:"seq"`
-			Time          string          `json:"time"`
-			Origin        string          `json:"origin"`
-			Fingerprint   string          `json:"fingerprint"`
-			Receipt       json.RawMessage `json:"receipt"`
+			Verified      bool             `json:"verified"`
+			Signed        bool             `json:"signed"`
+			Subject       string           `json:"subject,omitempty"`
+			SubjectID     string           `json:"subject_id"`
+			ErasedThrough uint32           `json:"erased_through"`
+			Complete      bool             `json:"complete"`
+			Hold          bool             `json:"hold"`
+			Seq           uint64           `json:"seq"`
+			Time          string           `json:"time"`
+			Origin        string           `json:"origin"`
+			Fingerprint   string           `json:"fingerprint"`
+			Receipt       json.RawMessage  `json:"receipt"`
+			Plaintext     *plaintextReport `json:"plaintext,omitempty"`
 		}{true, signed, r.Subject, r.SubjectID, r.ErasedThrough, r.Complete, r.Hold, r.Record.Seq, time, r.Checkpoint.Origin,
-			fingerprint, bytes.TrimSpace(r.JSON())})
+			fingerprint, bytes.TrimSpace(r.JSON()), plaintext})
 	}
 	p := humanize.Printer{W: pr.stdout}
 	if r.Subject != "" {
@@ -94,6 +95,9 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 		state = "are to be destroyed, but not yet that this is complete"
 	}
 	p.Printf("%s: the ledger records that the subject's keys through generation %d %s\n", verdict, r.ErasedThrough, state)
+	if plaintext != nil {
+		plaintext.print(&p, r.SubjectID)
+	}
 	return p.Err
 }
 

@@ -86,7 +86,8 @@ func detailedExitCode(err error) int {
 		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, "member_not_found",
 			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound
-	case errors.Is(err, errHeld), client.IsCode(err, client.CodeLegalHold, client.CodePreconditionFailed, client.CodeIdempotencyMismatch,
+	case errors.Is(err, errHeld), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
+		client.CodePreconditionFailed, client.CodeIdempotencyMismatch,
 		client.CodeAccessKeyConflict, client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict
 	case client.IsCode(err, client.CodeIndexBuilding):

@@ -45,7 +45,8 @@ therefore resumes without creating duplicates. If the input is ambiguous, nothin
 is written, and the error names the line and the flags that decide it.
 
 With --subject or --subject-column, each value is encrypted for its subject, so
-that scribe erase can make it unreadable. A row without a subject is an error.`,
+that scribe erase can make it unreadable. A row without a subject is an error.
+Records of erased subjects are skipped, unless --include-erased is set.`,
 		Example: `  printf 'id,item\n1,book\n2,pen\n' | scribe import - --key 'orders/{id}'
   scribe export orders/ | scribe import - --prefix copy/ --dry-run`,
 		Args: cobra.MinimumNArgs(1),
@@ -69,6 +70,7 @@ that scribe erase can make it unreadable. A row without a subject is an error.`,
 	f.StringVar((*string)(&ic.opts.Duplicates), "duplicates", "",
 		"`WHICH` record to keep if several have the same key: first or last (default fail)")
 	f.BoolVar(&ic.opts.KeepExisting, "keep-existing", false, "do not overwrite keys that have a different value")
+	f.BoolVar(&ic.opts.IncludeErased, "include-erased", false, "also write the records of erased subjects")
 	f.BoolVar(&ic.opts.DryRun, "dry-run", false, "validate and count records without writing")
 	f.Func("encoding", "`NAME` of the text encoding, such as windows-1252 (default from the byte-order mark, or UTF-8)", func(name string) error {
 		ic.opts.File.Encoding = name
@@ -119,6 +121,9 @@ func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
 	}
 	if r.Kept > 0 {
 		p.Printf(", %d kept with another value", r.Kept)
+	}
+	if r.Erased > 0 {
+		p.Printf(", %d skipped as erased", r.Erased)
 	}
 	if r.Duplicates > 0 {
 		p.Printf(", %s left out", humanize.Count(int(r.Duplicates), "duplicate", "duplicates"))

@@ -43,7 +43,8 @@ use standard input. Put -- before a value that looks like a flag; negative
 numbers such as -5 do not need it.
 
 With --subject, the node encrypts the value, so that scribe erase can make it
-unreadable. KEY is not encrypted, so keep personal data out of it.
+unreadable. KEY is not encrypted, so keep personal data out of it. Later values
+of KEY inherit the subject, unless they name another or have --no-subject.
 
 ` + provenWriteHelp,
 		Example: `  scribe put greeting 'hello, world'
@@ -58,6 +59,8 @@ unreadable. KEY is not encrypted, so keep personal data out of it.
 	}
 	cmd.Flags().StringVar(&pc.opts.ContentType, "content-type", "", "content type to store with the value")
 	addSubjectFlag(cmd, &pc.opts.Subject, "encrypt the value for the subject with this `NAME`, so that it can be erased")
+	cmd.Flags().BoolVar(&pc.opts.NoSubject, "no-subject", false, "store the value unencrypted, even if KEY has a subject")
+	cmd.MarkFlagsMutuallyExclusive("subject", "no-subject")
 	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "",
 		"idempotency key, for safely retrying a write whose outcome is unknown")
 	addConditionFlags(cmd, &pc.ifMatch, &pc.ifNoneMatch)

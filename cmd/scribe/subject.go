@@ -44,7 +44,7 @@ hold. Pass the id to --subject-id of range, entries or export to see its values.
 			Use:   "release SUBJECT",
 			Short: "Release a legal hold",
 			Long:  `Release ends the legal hold on SUBJECT. It does not erase anything.`}),
-		newSubjectListCommand(run, out), newSubjectReceiptCommand(run, env, out, exit),
+		newSubjectListCommand(run, out), newSubjectPlaintextCommand(run, out), newSubjectReceiptCommand(run, env, out, exit),
 		newKeyStoreBackupCommand(run, out), newKeyStoreRestoreCommand(run, env, out), newRotateMasterCommand(run, out),
 		newRecordLossCommand(run, prompt, out))
 	return cmd
@@ -185,6 +185,6 @@ can fetch proofs may run it.`,
 		if err := saveReceipt(r, *output); err != nil {
 			return err
 		}
-		return out.printErasure(r, len(c.Verifiers()) > 0, "erased")
+		return out.printErasure(r, len(c.Verifiers()) > 0, "erased", nil)
 	})
 }

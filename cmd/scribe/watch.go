@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/position"
 )
 
@@ -26,6 +27,7 @@ type watchCmd struct {
 	from       string
 	limit      uint64
 	whole      bool
+	erasures   bool
 	conditions filterFlags
 	trust      trustFlags
 }
@@ -44,7 +46,10 @@ earlier one is omitted.
 
 With --whole-batches, a batch is printed only once all of it has arrived. A
 --from inside a batch starts with its first entry, and --limit stops only at the
-end of a batch. With --json, each line is {"entries":[…],"position":"…"}.`,
+end of a batch. With --json, each line is {"entries":[…],"position":"…"}.
+
+With --erasures, it also prints the id of each subject that is erased, so that
+a follower can drop its values. With --json, that line is {"erasure":{…}}.`,
 		Example: `  scribe watch --from 0 --limit 1
   scribe watch orders/ --json
   scribe watch --from-time 2026-03-01 --where user.id:42`,
@@ -56,7 +61,9 @@ end of a batch. With --json, each line is {"entries":[…],"position":"…"}.`,
 	cmd.Flags().Uint64Var(&wc.limit, "limit", 0, "stop after this many entries; 0 means never")
 	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	cmd.Flags().BoolVar(&wc.whole, "whole-batches", false, "print the entries of a batch together; with --json, on one line")
+	cmd.Flags().BoolVar(&wc.erasures, "erasures", false, "also print the erasures of subjects")
 	addIndexRowsFlag(cmd, &wc.opts.IndexRows)
+	cmd.MarkFlagsMutuallyExclusive("erasures", "index-rows")
 	wc.conditions.addFlags(cmd)
 	wc.trust.addFlags(cmd)
 	return run.withClient(cmd, wc.run)
@@ -110,6 +117,9 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 		}
 	}
 	wc.opts.BeyondEnd = wc.env.warnBeyondEnd
+	if wc.erasures {
+		wc.opts.Erased = wc.printErasure
+	}
 	if wc.whole {
 		err = wc.printBatches(c.WatchBatches(ctx, wc.opts))
 	} else {
@@ -119,6 +129,15 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 		return err
 	}
 	return nil // an interrupt is the normal way to end a watch
+}
+
+func (wc *watchCmd) printErasure(e client.Erasure) error {
+	if wc.out.json {
+		return json.NewEncoder(wc.out.stdout).Encode(map[string]client.Erasure{"erasure": e})
+	}
+	_, err := fmt.Fprintf(wc.out.stdout, "%10d  %s  %-7s  %12s  subject %s\n", e.Seq, e.Time.Format(humanize.TimeLayout), "erasure", "-",
+		humanize.Line(e.SubjectID))
+	return err
 }
 
 // printBatches prints batches until one reaches the limit.

@@ -8,6 +8,9 @@ func kindOf(data []byte) Kind {
 		return 0
 	}
 	kind, body := Kind(data[0]), HeaderBytes
+	if kind == KindGuarded {
+		kind, body = KindEncrypted, body+guardBytes
+	}
 	if kind == KindEncrypted && len(data) >= body+encryptedBytes {
 		body += encryptedBytes
 		kind = Kind(data[body-1])
@@ -47,6 +50,8 @@ func NeedsLevel(data []byte) uint16 {
 		return 5
 	case KindLoss:
 		return LevelLoss
+	case KindGuarded:
+		return LevelGuard
 	case KindSupplement, KindRebuild:
 		return LevelSupplements
 	}

@@ -47,6 +47,9 @@ const (
 	KindErasure Kind = 18
 	// KindLoss records the loss of subject keys. It requires feature level 6.
 	KindLoss Kind = 19
+	// KindGuarded is a KindEncrypted with a Guard, whose erasure revision may be 0. It requires
+	// feature level 6.
+	KindGuarded Kind = 20
 	// KindSupplement adds an index with a supplement, or begins the rebuild of an index. Like the
 	// next kind, it requires feature level 6.
 	KindSupplement Kind = 24

@@ -45,6 +45,7 @@ import (
 //	body of a supplement:  clear fields u8 · body of an added index, which has its ID in a rebuild
 //	body of a rebuild:   clear fields u8 · body of a backfill
 //	body of an encrypted write:  erasure revision u64 · follows u8 · kind u8 · body of that kind
+//	body of a guarded write:     ledger size u64 · flags u8 · body of an encrypted write
 //	body of an erasure change:   revision u64 · if it is 0, key store ID 16; otherwise subject ID 16
 //	                   · erased through u32 · destroyed through u32 · hold u8
 //

@@ -18,26 +18,35 @@ const LevelLoss = 6
 const encryptedBytes = 8 + 1 + 1
 
 // newWriteHeader starts a command of the given kind, with capacity for a body of size bytes. It is
-// wrapped in a KindEncrypted if w has an erasure revision.
+// wrapped in a KindGuarded if w has a guard, or else in a KindEncrypted if w has an erasure revision.
 func newWriteHeader(kind Kind, size int, w *Write) []byte {
-	if w.ErasureRevision == 0 {
+	var b []byte
+	switch {
+	case w.Guard.IsSet():
+		b = w.Guard.append(newCommand(KindGuarded, guardBytes+encryptedBytes+size))
+	case w.ErasureRevision != 0:
+		b = newCommand(KindEncrypted, encryptedBytes+size)
+	default:
 		return newCommand(kind, size)
 	}
-	b := binary.BigEndian.AppendUint64(newCommand(KindEncrypted, encryptedBytes+size), w.ErasureRevision)
+	b = binary.BigEndian.AppendUint64(b, w.ErasureRevision)
 	return append(wire.AppendBool(b, w.Follows), byte(kind))
 }
 
-// unwrap decodes the fields that precede a write in a KindEncrypted and in a KindIndexed, and sets
-// c.Kind to the kind of that write.
+// unwrap decodes the fields that precede a write in a KindGuarded, a KindEncrypted and a
+// KindIndexed, and sets c.Kind to the kind of that write.
 func (c *Command) unwrap(d *wire.Decoder) {
-	isEncrypted := c.Kind == KindEncrypted
+	isEncrypted := c.Kind == KindEncrypted || c.Kind == KindGuarded
+	if c.Kind == KindGuarded {
+		c.Write.Guard = decodeGuard(d)
+	}
 	if isEncrypted {
 		c.Write.ErasureRevision, c.Write.Follows, c.Kind = d.BE64(), d.Bool(), Kind(d.U8())
 	}
 	if c.Kind == KindIndexed {
 		c.unwrapIndexed(d)
 	}
-	d.FailIf(isEncrypted && (c.Write.ErasureRevision == 0 || !c.Kind.IsWrite()))
+	d.FailIf(isEncrypted && (!c.Write.DependsOnSubjects() || !c.Kind.IsWrite()))
 }
 
 // EncodeErasure returns the command that applies c.

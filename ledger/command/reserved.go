@@ -30,7 +30,7 @@ func (r *Reserved) validate(w *Write) error {
 	if w.IdempotencyKey != "" {
 		return errors.New("a reserved write must not have an idempotency key")
 	}
-	if w.flags() != 0 || w.ErasureRevision != 0 {
+	if w.flags() != 0 || w.DependsOnSubjects() {
 		return errors.New("a reserved write must not have checks, claims, subjects or the batch mark")
 	}
 	for i := range w.Ops {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -37,7 +38,7 @@ type Write struct {
 	RequestHash    merkle.Hash // identifies the request that used IdempotencyKey
 	Claims         []*Claim    // the idempotency keys of individual ops
 
-	// The remaining fields require LevelExtended; see AtLevel.
+	// The next three fields require LevelExtended; see AtLevel.
 	Checks []Check // evaluated before the conditions of Ops
 	// Retention is how long the ledger remembers IdempotencyKey and the keys of Claims. If it is
 	// zero, only the idempotency window remembers them. Retention is not encoded if the write has
@@ -49,10 +50,24 @@ type Write struct {
 	// The node sets it. The write is stale if one of its encryption keys has been erased since that
 	// revision.
 	ErasureRevision uint64
-	// Follows makes a write with an ErasureRevision stale if the previous encrypted write in the
-	// log was stale.
+	// Follows makes a write that depends on subjects stale if the previous such write in the log was
+	// stale.
 	Follows bool
+	Guard   Guard // the node sets it; requires LevelGuard
+
+	// The remaining fields instruct the node that receives the write, and are not encoded.
+
+	// CannotInherit rejects the write if a put would inherit a subject.
+	CannotInherit bool
+	// ReadSize is the ledger size at which the caller read the versions in its IfMatch conditions,
+	// or 0 if that is unknown. The caller knows of the erasures among those entries.
+	ReadSize uint64
+	// IgnoresErasures indicates that the conditions do not stand for reads of plaintext.
+	IgnoresErasures bool
 }
+
+// DependsOnSubjects reports whether the write has an erasure revision or a guard.
+func (w *Write) DependsOnSubjects() bool { return w.ErasureRevision != 0 || w.Guard.IsSet() }
 
 // OwnedKey scopes an idempotency key to a principal, so that the keys of different principals never
 // collide. It requires feature level 2.
@@ -87,6 +102,16 @@ type Op struct {
 	// Plaintext is the value before the node encrypted it. It is read only for the fields that an
 	// index has in clear, and is never encoded.
 	Plaintext []byte
+	// NoSubject stores a put unencrypted, even if its key has a subject. It is not encoded.
+	NoSubject bool
+}
+
+// IsPut reports whether the op is a put.
+func (op *Op) IsPut() bool { return op.Op == tlog.OpPut }
+
+// CanInherit reports whether the op is a put that gets the subject of its key, if that has one.
+func (op *Op) CanInherit() bool {
+	return op.IsPut() && op.Subject == "" && !op.NoSubject && !erasure.IsEnvelope(op.ContentType)
 }
 
 // A Condition must hold for a key's state before the command, or the command appends nothing.

@@ -40,8 +40,17 @@ func (m *importer) compareWithLedger(ctx context.Context) error {
 	if err == nil {
 		err = m.planWrite(ctx, live, chosen)
 	}
+	if err == nil {
+		err = m.checkSubjects(ctx)
+	}
 	if err == nil && m.revived > 0 {
-		m.notef("keys whose values were erased get new values (%d); --keep-existing leaves them erased", m.revived)
+		m.notef("keys whose values were erased get new values (%d)", m.revived)
+	}
+	if err == nil && m.result.Erased > 0 {
+		m.notef("records of erased subjects are skipped (%d); --include-erased writes them again", m.result.Erased)
+	}
+	if err == nil && m.isServerOld {
+		m.notef("this server cannot tell which subjects are erased, so only keys with an erased value are skipped")
 	}
 	if err == nil && m.encrypted > 0 {
 		m.notef("keys that get a subject already have versions without one (%d), which cannot be erased", m.encrypted)
@@ -65,18 +74,15 @@ func (m *importer) planWrite(ctx context.Context, live *cursor, it *item) error 
 	switch {
 	case e == nil || it.Delete:
 	case e.SubjectID != "" && it.Subject == "":
-		return fmt.Errorf("%s would replace the encrypted value of the key %q with one that cannot be erased; "+
-			"use --subject or --subject-column, or delete the key first", m.describeOrigin(it), it.Key)
+		return fmt.Errorf("%s would replace the encrypted value of the key %q, but has no subject; "+
+			"use --subject or --subject-column", m.describeOrigin(it), it.Key)
 	case e.Erased:
 		m.revived++
+		it.replaces = replacesErased
 	case e.SubjectID == "" && it.Subject != "":
 		m.encrypted++
 	}
-	if m.DryRun {
-		m.result.countWrite(it)
-		return nil
-	}
-	return m.missing.add(it)
+	return m.queueWrite(ctx, it)
 }
 
 // skipIfSettled reports whether a record needs no write, and counts the record if so. It takes the
@@ -87,6 +93,8 @@ func (m *importer) skipIfSettled(it *item, e *client.Entry) bool {
 		m.result.Unchanged++
 	case e != nil && m.KeepExisting:
 		m.result.Kept++
+	case e != nil && e.Erased && !it.Delete && !m.IncludeErased:
+		m.result.Erased++
 	default:
 		return false
 	}

@@ -55,7 +55,9 @@ type ImportOptions struct {
 	Prefix       string    // prepended to every key
 	Duplicates   Duplicates
 	KeepExisting bool // do not overwrite a key that has a different value
-	DryRun       bool // write nothing, but report what would be written
+	// IncludeErased also writes the records of erased subjects, and replaces erased values.
+	IncludeErased bool
+	DryRun        bool // write nothing, but report what would be written
 }
 
 // Result counts the records by outcome. After a successful import, the other fields add up to
@@ -69,6 +71,7 @@ type Result struct {
 	Kept       int64 `json:"kept"`       // by KeepExisting
 	Duplicates int64 `json:"duplicates"` // skipped in favor of another record with the same key
 	Refused    int64 `json:"refused"`
+	Erased     int64 `json:"erased,omitempty"` // skipped, because the subject or the key's value was erased
 }
 
 func (r *Result) countWrite(it *item) {
@@ -96,6 +99,10 @@ type importer struct {
 	// The number of planned writes that replace an erased value, and the number that encrypt a
 	// value which was stored unencrypted.
 	revived, encrypted int
+
+	unchecked      []*item // planned writes whose subjects may be erased
+	uncheckedBytes int
+	isServerOld    bool // it cannot tell which subjects are erased
 }
 
 // Import writes the records in the named files and directories, skipping those that the ledger
@@ -154,7 +161,7 @@ func (m *importer) writeMissing(ctx context.Context) error {
 // handleRejection counts a write that was not applied. It is not a failure if another run made the
 // same write concurrently.
 func (m *importer) handleRejection(ctx context.Context, it *item, why error) error {
-	if client.IsCode(why, client.CodePreconditionFailed, client.CodeKeyNotFound) {
+	if client.IsCode(why, client.CodePreconditionFailed, client.CodeKeyNotFound, client.CodeValueErased) {
 		now, err := (&cursor{c: m.c, prefix: it.Key, values: it.Subject != ""}).seekKey(ctx, it.Key)
 		if err != nil || m.skipIfSettled(it, now) {
 			return err

@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"math"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -21,8 +22,12 @@ type item struct {
 	Record
 	order    uint64 // position in the input, or seq in an export
 	source   uint64 // index of its file or directory
-	replaces uint64 // 1 + the seq of its key's live version; 0 for none
+	replaces uint64 // 1 + the seq of its key's live version; 0 for none; or replacesErased
 }
+
+// replacesErased marks a write over an erased value. It has no condition, because one on that
+// version would fail.
+const replacesErased = math.MaxUint64
 
 // isSatisfiedBy reports whether the item needs no write. It takes the live version of the item's
 // key, which is nil if the key has no value. A record without a content type matches any type. The
@@ -45,7 +50,9 @@ func (it *item) batchOp() client.BatchOp {
 	if it.Delete {
 		op.Op = client.OpDelete
 	}
-	if it.replaces > 0 {
+	if it.replaces == replacesErased {
+		op.If = client.Condition{}
+	} else if it.replaces > 0 {
 		op.If = client.IfSeq(it.replaces - 1)
 	}
 	return op

@@ -2,45 +2,90 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
-// resolveRetry returns the result that applying cmd would have, if cmd has a subject and one of its
-// idempotency keys is in use. Otherwise it returns nil. Such a retry must not be encrypted. If the
-// subject was erased after the first attempt, encrypting the retry would create a new key with the
-// subject's name, and would put the erased value in the log under that key.
+// resolveRetry returns the result that applying cmd would have, if cmd has or may inherit a subject
+// and one of its idempotency keys is in use. Otherwise it returns nil. Such a retry must not be
+// encrypted. If the subject was erased after the first attempt, encrypting the retry would create a
+// new key with the subject's name, and would put the erased value in the log under that key. The
+// subjects of its keys may also have changed, so it is compared under those of the first attempt.
 func (e *encrypter) resolveRetry(ctx context.Context, cmd *ledger.Command) *ledger.Result {
-	if e.keys == nil || !e.ledger.Erasure().HasStatuses() || !hasSubject(cmd.Ops) {
+	state := e.ledger.Erasure()
+	if e.keys == nil || !(state.HasStatuses() && hasSubject(cmd.Ops) || state.Revision > 0 && canInherit(cmd.Ops)) {
 		return nil
-	}
-	mismatch := ledger.Result{Err: ledger.ErrIdempotencyMismatch}
-	for _, c := range cmd.Claims {
-		if e.findOutcome(c.Key) != nil {
-			return new(mismatch)
-		}
 	}
 	first := e.findOutcome(cmd.IdempotencyKey)
 	if first == nil {
+		if slices.ContainsFunc(cmd.Claims, func(c *command.Claim) bool { return e.findOutcome(c.Key) != nil }) {
+			return &ledger.Result{Err: ledger.ErrIdempotencyMismatch}
+		}
 		return nil
 	}
-	names, err := subjectsOf([]*ledger.Command{cmd})
-	if err != nil {
-		return &ledger.Result{Err: err}
-	}
-	keys, err := e.keys.Placeholders(ctx, names)
-	if err != nil {
-		return &ledger.Result{Err: err}
-	}
-	if hashed, _ := encryptCommand(cmd, keys); !bytes.HasPrefix(hashed.RequestHash[:], first.Request[:]) {
-		return new(mismatch)
+	if hasSubject(cmd.Ops) || !bytes.HasPrefix(cmd.RequestHash[:], first.Request[:]) {
+		if err := e.compareEncrypted(ctx, cmd, first); err != nil {
+			return &ledger.Result{Err: err}
+		}
 	}
 	first.Replayed = true
 	return &ledger.Result{Receipt: first.Receipt}
+}
+
+// compareEncrypted returns ErrIdempotencyMismatch unless cmd has the request hash of first, a write
+// with encrypted values. It sets first.Inherited.
+func (e *encrypter) compareEncrypted(ctx context.Context, cmd *ledger.Command, first *ledger.Outcome) error {
+	names, err := subjectsOf([]*ledger.Command{cmd})
+	if err != nil {
+		return err
+	}
+	keys, err := e.keys.Placeholders(ctx, names)
+	if err != nil {
+		return err
+	}
+	encrypted, _ := encryptCommand(cmd, keys)
+	ops := slices.Clone(encrypted.Ops)
+	for i := range ops {
+		if !ops[i].CanInherit() || cmd.CannotInherit {
+			continue
+		}
+		stored, err := e.ledger.Peek(ops[i].Key, ledger.Selector{Kind: ledger.BySeq, Seq: first.FirstSeq + uint64(i)})
+		if errors.Is(err, ledger.ErrVersionNotFound) {
+			return ledger.ErrIdempotencyMismatch
+		} else if err != nil {
+			return err
+		}
+		if envelope, ok := erasure.ParseEnvelope(stored.ContentType); ok {
+			envelope.ContentType = ops[i].ContentType
+			ops[i].ContentType, first.Inherited = envelope.Encode(), true
+		}
+	}
+	if hash := hashEncrypted(ops, cmd.Checks); !bytes.HasPrefix(hash[:], first.Request[:]) {
+		return ledger.ErrIdempotencyMismatch
+	}
+	return nil
+}
+
+// settleRetry completes the result of cmd, if that is about an earlier use of its idempotency key.
+func (e *encrypter) settleRetry(ctx context.Context, cmd *ledger.Command, r ledger.Result) ledger.Result {
+	// This member may have chosen the subjects before it applied the first attempt.
+	if errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && e.keys != nil && cmd.IdempotencyKey != "" && canInherit(cmd.Ops) {
+		if err := e.barrier(ctx); err != nil {
+			return ledger.Result{Err: err}
+		}
+		r = *cmp.Or(e.resolveRetry(ctx, cmd), new(r))
+	}
+	if err := e.checkReplay(ctx, cmd, &r.Receipt); err != nil {
+		return ledger.Result{Err: err}
+	}
+	return r
 }
 
 // findOutcome returns the write that has used an idempotency key, or nil. It ignores errors,
@@ -57,7 +102,7 @@ func (e *encrypter) findOutcome(key string) *ledger.Outcome {
 // subject differ from those in cmd. The request hash cannot reveal such a difference, because it
 // does not cover the plaintext. An erased value matches any value.
 func (e *encrypter) checkReplay(ctx context.Context, cmd *ledger.Command, r *ledger.Receipt) error {
-	if !r.Replayed || !hasSubject(cmd.Ops) {
+	if !r.Replayed || !r.Inherited && !hasSubject(cmd.Ops) {
 		return nil
 	}
 	if err := e.barrier(ctx); err != nil {
@@ -66,7 +111,7 @@ func (e *encrypter) checkReplay(ctx context.Context, cmd *ledger.Command, r *led
 	reader := e.keys.NewReader(true)
 	for i := range cmd.Ops {
 		op := &cmd.Ops[i]
-		if op.Subject == "" {
+		if op.Subject == "" && !(r.Inherited && op.CanInherit()) {
 			continue
 		}
 		first, err := e.ledger.Get(op.Key, ledger.Selector{Kind: ledger.BySeq, Seq: r.FirstSeq + uint64(i)})
@@ -74,7 +119,9 @@ func (e *encrypter) checkReplay(ctx context.Context, cmd *ledger.Command, r *led
 			return err
 		}
 		envelope, ok := erasure.ParseEnvelope(first.ContentType)
-		if !ok {
+		if !ok && op.Subject == "" {
+			continue // the request hash covers this value
+		} else if !ok {
 			return ledger.ErrIdempotencyMismatch
 		}
 		switch plain, err := reader.Decrypt(ctx, first.Key, &envelope, first.Value); {

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -14,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -23,6 +25,7 @@ type encrypter struct {
 	ledger  *ledger.Ledger
 	keys    *subject.Keys // nil without a key store
 	barrier func(context.Context) error
+	status  *atomic.Pointer[raft.Status]
 }
 
 func hasSubject(ops []ledger.WriteOp) bool {
@@ -34,29 +37,60 @@ func hasSubject(ops []ledger.WriteOp) bool {
 	return false
 }
 
-// encrypt returns cmds if no op has a subject, and otherwise encrypted copies. Each copy after the
-// first has Follows set, so it is stale whenever the previous copy is. A command of a chain
-// therefore never overtakes an earlier command that must be encrypted again.
-func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command) ([]*ledger.Command, error) {
+// level returns the cluster's feature level.
+func (e *encrypter) level() uint16 { return e.status.Load().Members.Level }
+
+// encrypt returns cmds if no op has a subject and plan, which may be nil, has no guard. Otherwise it
+// returns encrypted copies. Each copy after the first has Follows set, so it is stale whenever the
+// previous copy is. A command of a chain therefore never overtakes an earlier command that must be
+// encrypted again.
+func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command, plan *subjectPlan) ([]*ledger.Command, error) {
+	if plan == nil {
+		plan = &subjectPlan{}
+	}
+	var keys []*subject.Key
 	names, err := subjectsOf(cmds)
+	revision := plan.revision
 	switch {
 	case err != nil:
-		return nil, err
 	case names == nil:
-		return cmds, e.adoptStoreForEnvelopes(ctx, cmds)
+		err = e.adoptStoreForEnvelopes(ctx, cmds)
 	case e.keys == nil:
-		return nil, nodeapi.ErrNoErasure
+		err = nodeapi.ErrNoErasure
+	default:
+		keys, revision, err = e.chooseKeys(ctx, names, plan)
 	}
-	keys, revision, err := e.keys.ForWrite(ctx, names)
-	if err != nil {
-		return nil, err
+	if err != nil || names == nil && !plan.guard.IsSet() {
+		return cmds, err
 	}
 	encrypted := make([]*ledger.Command, len(cmds))
 	for i, cmd := range cmds {
 		encrypted[i], keys = encryptCommand(cmd, keys)
-		encrypted[i].ErasureRevision, encrypted[i].Follows = revision, i > 0
+		encrypted[i].ErasureRevision, encrypted[i].Follows, encrypted[i].Guard = revision, i > 0, plan.guard
 	}
 	return encrypted, nil
+}
+
+// chooseKeys returns the key for each name, and a revision at which none of them was erased and
+// the plan held.
+func (e *encrypter) chooseKeys(ctx context.Context, names []string, plan *subjectPlan) ([]*subject.Key, uint64, error) {
+	if plan.inherited == nil && !plan.guard.HasErasures {
+		return e.keys.ForWrite(ctx, names)
+	}
+	var named []*subject.Key
+	if rest := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return plan.inherited[name] != nil }); len(rest) > 0 {
+		var err error
+		if named, _, err = e.keys.ForWrite(ctx, rest); err != nil {
+			return nil, 0, err
+		}
+	}
+	keys := make([]*subject.Key, len(names))
+	for i, name := range names {
+		if keys[i] = plan.inherited[name]; keys[i] == nil {
+			keys[i], named = named[0], named[1:]
+		}
+	}
+	return keys, plan.revision, nil
 }
 
 // subjectsOf validates the ops that have a subject, and returns their subjects in order.

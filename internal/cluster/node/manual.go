@@ -50,7 +50,8 @@ func (p *Pending) poll() {
 	}
 }
 
-// Begin is the non-blocking form of Write, for manual mode. A zero deadline means no deadline.
+// Begin is the non-blocking form of Write, for manual mode. It does not support subjects. A zero
+// deadline means no deadline.
 func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
 	p, err := n.submitter.prepareWrite(context.Background(), cmd, n.ledger.Indexes())
 	if err != nil {

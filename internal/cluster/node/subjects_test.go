@@ -158,7 +158,10 @@ func TestRetriesOfEncryptedWrites(t *testing.T) {
 	check(keyed("alice", "no!"), ledger.ErrIdempotencyMismatch)
 	check(keyed("alice", "longer"), ledger.ErrIdempotencyMismatch)
 	check(keyed("bob", "yes"), ledger.ErrIdempotencyMismatch)
-	check(keyed("", "yes"), ledger.ErrIdempotencyMismatch)
+	optedOut := keyed("", "yes")
+	optedOut.Ops[0].NoSubject = true
+	check(optedOut, ledger.ErrIdempotencyMismatch)
+	check(keyed("", "no!"), ledger.ErrIdempotencyMismatch)
 	testkit.NoError(t, eraseSubject(t.Context(), n, "alice"))
 	check(keyed("alice", "yes"), nil)
 	if _, err := decrypt(t.Context(), n, "k"); err != subject.ErrErased {
@@ -286,7 +289,7 @@ func TestNoJoinWithPrivateKeyStore(t *testing.T) {
 func TestErasureRejectsOnlyTheWritesThatItOvertakes(t *testing.T) {
 	n := openWithKeys(t, vfs.NewMem(), keyStoreOn(t, newObjects(), "a"))
 	chain, err := n.submitter.encrypter.encrypt(t.Context(),
-		[]*ledger.Command{putFor("bob", "b", "v"), putFor("alice", "a", "v"), put("plain", "v")})
+		[]*ledger.Command{putFor("bob", "b", "v"), putFor("alice", "a", "v"), put("plain", "v")}, nil)
 	testkit.NoError(t, err)
 	testkit.NoError(t, eraseSubject(t.Context(), n, "alice"))
 	apply := func(i int, want error) {

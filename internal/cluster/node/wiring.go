@@ -62,7 +62,7 @@ func (n *Node) createComponents() {
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
-		encrypter:    &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier},
+		encrypter:    &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier, status: &n.status},
 		initialLevel: &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
 	}
 	n.responses = &responseBuffer{net: n.net, metrics: n.metrics}

@@ -28,7 +28,7 @@ import (
 //     command was rejected when it was applied. Nothing was appended.
 //   - *vfs.CorruptError or *ledger.ColdError if a precondition depends on a segment that is corrupt
 //     or cannot be read from the object store. Nothing was proposed.
-//   - command.ErrTooManyRows. Nothing was proposed.
+//   - command.ErrTooManyRows, *ledger.SubjectError or *ledger.ErasedError. Nothing was proposed.
 //   - nodeapi.ErrNoErasure, ledger.ErrRootInUse or an error of package subject, if an op has a
 //     subject. Nothing was appended.
 //   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied.
@@ -40,6 +40,9 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 		return ledger.Receipt{}, err
 	}
 	size, err := n.ledger.Evaluate(ctx, cmd.Checks)
+	if err == nil {
+		_, err = n.ledger.CheckErasures(ctx, cmd, size)
+	}
 	if err != nil {
 		return ledger.Receipt{}, lookupError(ctx, err)
 	}
@@ -56,7 +59,9 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 // rejected instead of being retried with the next leader.
 //
 // If the commands have too many index rows together, none is proposed, and every result is
-// command.ErrTooManyRows. That never happens to a single op.
+// command.ErrTooManyRows. That never happens to a single op. If a command with several ops has a
+// *ledger.SubjectError, all later commands have it too, so that the caller can split that command
+// and keep the order.
 func (n *Node) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	return n.submitter.writeAll(ctx, cmds)
 }
@@ -81,29 +86,31 @@ type submitter struct {
 }
 
 // errResolved ends submitFresh for a command that needs no proposal.
-var errResolved = errors.New("node: the write is a retry")
+var errResolved = errors.New("node: the write is a retry, or is rejected")
+
+var errChainBroken = &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+	Detail: "the write was not proposed because an earlier write in the chain was rejected"}
 
 // write implements [Node.Write].
 func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	s.awaitInitialLevel(ctx, cmd)
-	var retry *ledger.Result
-	receipt, err := s.submitFresh(ctx, func() (*proposal, error) {
-		if retry = s.encrypter.resolveRetry(ctx, cmd); retry != nil {
-			return nil, errResolved
-		}
-		encrypted, err := s.encrypter.encrypt(ctx, []*ledger.Command{cmd})
+	w := plannedWrite{cmd: cmd}
+	var r ledger.Result
+	r.Receipt, r.Err = s.submitFresh(ctx, func() (*proposal, error) {
+		planned, err := s.encrypter.prepare(ctx, []*ledger.Command{cmd})
 		if err != nil {
 			return nil, err
 		}
-		return s.prepareWrite(ctx, encrypted[0], s.ledger.Indexes())
+		if planned != nil {
+			w = planned[0]
+		}
+		if w.result != nil {
+			return nil, errResolved
+		}
+		return s.prepareWrite(ctx, w.cmd, s.ledger.Indexes())
 	})
-	if retry != nil {
-		receipt, err = retry.Receipt, retry.Err
-	}
-	if err := s.encrypter.checkReplay(ctx, cmd, &receipt); err != nil {
-		return ledger.Receipt{}, err
-	}
-	return receipt, err
+	r = s.encrypter.settleRetry(ctx, cmd, w.resultOf(r))
+	return r.Receipt, r.Err
 }
 
 // submitFresh submits the proposal that prepare returns, and prepares and submits it again as long
@@ -140,6 +147,9 @@ func (s *submitter) awaitInitialLevel(ctx context.Context, cmds ...*ledger.Comma
 
 // writeAll implements [Node.WriteAll].
 func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+	if len(cmds) == 0 {
+		return nil
+	}
 	s.awaitInitialLevel(ctx, cmds...)
 	out := s.submitUnresolved(ctx, cmds)
 	// The commands are adjacent in the log. If one is stale because of an index or an erasure, so are
@@ -156,47 +166,53 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 		copy(out[i:], s.submitUnresolved(ctx, cmds[i:]))
 	}
 	for i, cmd := range cmds {
-		if err := s.encrypter.checkReplay(ctx, cmd, &out[i].Receipt); err != nil {
-			out[i] = ledger.Result{Err: err}
-		}
+		out[i] = s.encrypter.settleRetry(ctx, cmd, out[i])
 	}
 	return out
 }
 
-// submitUnresolved makes one attempt at writeAll. It proposes the commands that resolveRetry does
-// not resolve as retries.
+// submitUnresolved makes one attempt at writeAll. It proposes the commands that the encrypter
+// prepares and does not resolve. Those that it leaves for another attempt are stale.
 func (s *submitter) submitUnresolved(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
-	var retries map[*ledger.Command]*ledger.Result
-	for _, cmd := range cmds {
-		if r := s.encrypter.resolveRetry(ctx, cmd); r != nil {
-			if retries == nil {
-				retries = make(map[*ledger.Command]*ledger.Result)
-			}
-			retries[cmd] = r
+	writes, err := s.encrypter.prepare(ctx, cmds)
+	if err != nil {
+		out := slices.Repeat([]ledger.Result{{Err: errChainBroken}}, len(cmds))
+		out[0].Err = err
+		return out
+	}
+	if writes == nil {
+		out, _ := s.submitChain(ctx, cmds)
+		return out
+	}
+	proposed, isComplete := s.submitChain(ctx, commandsOf(writes))
+	if len(proposed) > 0 && errors.Is(proposed[0].Err, command.ErrTooManyRows) {
+		return slices.Repeat(proposed[:1], len(cmds))
+	}
+	rest := ledger.Result{Err: ledger.ErrStaleLookups}
+	if last := writes[len(writes)-1]; len(last.cmd.Ops) > 1 && last.isRejected() {
+		rest, writes = *last.result, writes[:len(writes)-1]
+	}
+	if !isComplete {
+		rest.Err = errChainBroken
+	}
+	out := slices.Repeat([]ledger.Result{rest}, len(cmds))
+	for i, w := range writes {
+		if w.result == nil {
+			out[i], proposed = proposed[0], proposed[1:]
 		}
-	}
-	if retries == nil {
-		return s.submitChain(ctx, cmds)
-	}
-	out := s.submitChain(ctx, slices.DeleteFunc(slices.Clone(cmds), func(cmd *ledger.Command) bool { return retries[cmd] != nil }))
-	if len(out) > 0 && errors.Is(out[0].Err, command.ErrTooManyRows) {
-		return slices.Repeat(out[:1], len(cmds))
-	}
-	for i, cmd := range cmds {
-		if r := retries[cmd]; r != nil {
-			out = slices.Insert(out, i, *r)
-		}
+		out[i] = w.resultOf(out[i])
 	}
 	return out
 }
 
-// submitChain proposes cmds as one chain, and waits for their outcomes.
-func (s *submitter) submitChain(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+// submitChain proposes cmds as one chain, and waits for their outcomes. It reports whether all of
+// them were applied, with or without an effect.
+func (s *submitter) submitChain(ctx context.Context, cmds []*ledger.Command) (_ []ledger.Result, isComplete bool) {
 	chain, rejection := s.enqueueChain(ctx, cmds)
 	if errors.Is(rejection, command.ErrTooManyRows) {
-		return slices.Repeat([]ledger.Result{{Err: rejection}}, len(cmds))
+		return slices.Repeat([]ledger.Result{{Err: rejection}}, len(cmds)), false
 	}
-	out := make([]ledger.Result, len(cmds))
+	out, isComplete := make([]ledger.Result, len(cmds)), true
 	for i := range out {
 		var err error
 		switch {
@@ -205,20 +221,16 @@ func (s *submitter) submitChain(ctx context.Context, cmds []*ledger.Command) []l
 		case i == len(chain):
 			err = rejection
 		default:
-			err = &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-				Detail: "the write was not proposed because an earlier write in the chain was rejected"}
+			err = errChainBroken
 		}
-		out[i].Err = cmp.Or(err, out[i].Err)
+		out[i].Err, isComplete = cmp.Or(err, out[i].Err), isComplete && err == nil
 	}
-	return out
+	return out, isComplete
 }
 
 // enqueueChain enqueues the longest prefix of cmds that can be accepted. It also returns the error
 // that rejected the next command, if any.
 func (s *submitter) enqueueChain(ctx context.Context, cmds []*ledger.Command) (chain []*proposal, rejection error) {
-	if cmds, rejection = s.encrypter.encrypt(ctx, cmds); rejection != nil {
-		return nil, rejection
-	}
 	indexes := s.ledger.Indexes()
 	var size chainSize
 	for _, cmd := range cmds {

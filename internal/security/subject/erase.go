@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -28,6 +30,30 @@ func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Descriptio
 		d.LiveKeys = len(slices.DeleteFunc(slices.DeleteFunc(v.keys, d.IsErased), k.ledger.Erasure().IsOfLostStore))
 	}
 	return d, err
+}
+
+// FindErased reports for each name whether its subject was erased, and has no newer key.
+func (k *Keys) FindErased(ctx context.Context, names []string) ([]bool, error) {
+	r, err := k.keyring(ctx)
+	if err != nil {
+		return nil, err
+	}
+	erased := make([]bool, len(names))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(maxRequests)
+	for i, name := range names {
+		group.Go(func() error {
+			id, _ := r.identify(name)
+			status, err := k.status(id)
+			if err != nil || status.Erased == 0 {
+				return err
+			}
+			v, err := k.store.inventory(ctx, id)
+			erased[i] = err == nil && len(slices.DeleteFunc(v.keys, status.IsErased)) == 0
+			return err
+		})
+	}
+	return erased, group.Wait()
 }
 
 // knownInventory is like tracedInventory, but accepts any ID that may be from a lost key store.

@@ -36,7 +36,7 @@ func (k *Keys) NewReader(isCurrent bool) Reader {
 // Decrypt returns the plaintext of an entry. Its errors include ErrErased, ErrCorrupt,
 // *MissingKeyError and *StoreError.
 func (r *Reader) Decrypt(ctx context.Context, entryKey []byte, e *erasure.Envelope, ciphertext []byte) (Plaintext, error) {
-	key, err := r.key(ctx, e.Key)
+	key, err := r.Key(ctx, e.Key)
 	if err != nil {
 		return Plaintext{}, err
 	}
@@ -79,7 +79,8 @@ func (r *Reader) Prefetch(ctx context.Context, ids []erasure.KeyID) {
 	}
 }
 
-func (r *Reader) key(ctx context.Context, id erasure.KeyID) (*Key, error) {
+// Key returns a key that is not erased. Its errors are those of Decrypt.
+func (r *Reader) Key(ctx context.Context, id erasure.KeyID) (*Key, error) {
 	if key := r.Held(ctx, id); key != nil {
 		return key, nil
 	}

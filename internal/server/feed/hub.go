@@ -51,9 +51,9 @@ func NewHub(current func() Ledger) *Hub {
 	return &Hub{ledger: current, byPrefix: make(map[string][]*Watcher), lengths: make(map[int]int)}
 }
 
-// Watch registers a watcher for keys with the given prefix, starting at seq from. The caller must
-// close it.
-func (h *Hub) Watch(prefix string, from uint64) *Watcher {
+// Watch registers a watcher for keys with the given prefix or one of the others, starting at seq
+// from. The caller must close it.
+func (h *Hub) Watch(prefix string, from uint64, others ...string) *Watcher {
 	h.lifecycleMu.Lock()
 	defer h.lifecycleMu.Unlock()
 	h.mu.Lock()
@@ -61,9 +61,11 @@ func (h *Hub) Watch(prefix string, from uint64) *Watcher {
 	if h.stop == nil {
 		h.startPolling()
 	}
-	w := &Watcher{hub: h, prefix: prefix, from: from, woken: make(chan struct{}, 1)}
-	h.byPrefix[prefix] = append(h.byPrefix[prefix], w)
-	h.lengths[len(prefix)]++
+	w := &Watcher{hub: h, prefixes: append([]string{prefix}, others...), from: from, woken: make(chan struct{}, 1)}
+	for _, prefix := range w.prefixes {
+		h.byPrefix[prefix] = append(h.byPrefix[prefix], w)
+		h.lengths[len(prefix)]++
+	}
 	w.addSpan(Span{from, h.next})
 	return w
 }
@@ -110,12 +112,14 @@ func (h *Hub) awaitEntries(quit <-chan struct{}) {
 func (h *Hub) removeWatcher(w *Watcher) (last bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.byPrefix[w.prefix] = slices.DeleteFunc(h.byPrefix[w.prefix], func(other *Watcher) bool { return other == w })
-	if len(h.byPrefix[w.prefix]) == 0 {
-		delete(h.byPrefix, w.prefix)
-	}
-	if h.lengths[len(w.prefix)]--; h.lengths[len(w.prefix)] == 0 {
-		delete(h.lengths, len(w.prefix))
+	for _, prefix := range w.prefixes {
+		h.byPrefix[prefix] = slices.DeleteFunc(h.byPrefix[prefix], func(other *Watcher) bool { return other == w })
+		if len(h.byPrefix[prefix]) == 0 {
+			delete(h.byPrefix, prefix)
+		}
+		if h.lengths[len(prefix)]--; h.lengths[len(prefix)] == 0 {
+			delete(h.lengths, len(prefix))
+		}
 	}
 	return len(h.byPrefix) == 0
 }

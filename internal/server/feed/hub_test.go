@@ -125,8 +125,8 @@ func TestNoGapNoRepeat(t *testing.T) {
 					t.Fatalf("got %v through %d, after %d", spans, through, next[w])
 				}
 				for seq := next[w]; seq < s.First; seq++ {
-					if strings.HasPrefix(l.all[seq], w.prefix) {
-						t.Fatalf("the watcher of %q misses entry %d", w.prefix, seq)
+					if strings.HasPrefix(l.all[seq], w.prefixes[0]) {
+						t.Fatalf("the watcher of %q misses entry %d", w.prefixes[0], seq)
 					}
 				}
 				next[w] = s.End

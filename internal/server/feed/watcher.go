@@ -9,12 +9,12 @@ type Span struct{ First, End uint64 }
 
 // Watcher is a subscription to a Hub. It is not safe for concurrent use.
 type Watcher struct {
-	hub    *Hub
-	prefix string
-	from   uint64
-	woken  chan struct{} // capacity 1
-	spans  []Span        // pending; guarded by hub.mu
-	taken  []Span        // last result of Take, reused as a buffer
+	hub      *Hub
+	prefixes []string
+	from     uint64
+	woken    chan struct{} // capacity 1
+	spans    []Span        // pending; guarded by hub.mu
+	taken    []Span        // last result of Take, reused as a buffer
 }
 
 // Woken returns a channel that receives a value when spans are pending.
@@ -45,7 +45,7 @@ func (w *Watcher) addSpan(s Span) {
 	if s.First = max(s.First, w.from); s.First >= s.End {
 		return
 	}
-	if n := len(w.spans); n == maxSpans || n > 0 && w.spans[n-1].End == s.First {
+	if n := len(w.spans); n == maxSpans || n > 0 && w.spans[n-1].End >= s.First { // several prefixes may match
 		w.spans[n-1].End = s.End
 		return
 	}

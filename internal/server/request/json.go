@@ -90,6 +90,7 @@ const (
 	fieldIfUnchanged
 	fieldJSON
 	fieldSubject
+	fieldNoSubject
 )
 
 func opField(name []byte) int {
@@ -110,6 +111,8 @@ func opField(name []byte) int {
 		return fieldContentType
 	case "subject":
 		return fieldSubject
+	case "no_subject":
+		return fieldNoSubject
 	case "if_match":
 		return fieldIfMatch
 	case "if_none_match":
@@ -157,6 +160,8 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 			seq, err = s.Number("a seq")
 		case fieldStart, fieldStartB64, fieldEnd, fieldEndB64, fieldPrefix, fieldPrefixB64:
 			err = decodeBound(s, check, field)
+		case fieldNoSubject:
+			op.NoSubject, err = s.Boolean()
 		case fieldJSON:
 			op.Value, err = s.scanRawValue()
 		case fieldIdempotency:
@@ -196,8 +201,10 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		err = s.Errorf("a delete must not have a value or a content type")
 	case op.Op == tlog.OpDelete && set&fieldSubject != 0:
 		err = s.Errorf("a delete must not have a subject")
+	case op.NoSubject && (op.Op != tlog.OpPut || op.Subject != ""):
+		err = s.Errorf(`only a put without a subject can have "no_subject"`)
 	case op.Op == tlog.OpPut && (seen&^set)&fieldSubject != 0:
-		err = s.Errorf("the subject is null; omit it to store a value that cannot be erased")
+		err = s.Errorf(`the subject is null; omit it, or set "no_subject" to store a value that cannot be erased`)
 	}
 	op.Conditions = opConditions(set, seq)
 	return op, err

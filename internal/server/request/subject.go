@@ -5,7 +5,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger/command"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // CheckSubject validates the name of a subject.
@@ -16,10 +15,16 @@ func CheckSubject(name string) error {
 	return nil
 }
 
-// SetDefaultSubject gives op the named subject, if op is a put that has none.
-func SetDefaultSubject(op *command.Op, name string) {
-	if op.Op == tlog.OpPut && op.Subject == "" {
-		op.Subject = name
+// A DefaultSubject applies to the puts of a request that neither name a subject nor opt out.
+type DefaultSubject struct {
+	Name      string
+	NoSubject bool // excludes Name
+}
+
+// ApplyTo gives op the default, if op is such a put.
+func (d DefaultSubject) ApplyTo(op *command.Op) {
+	if op.IsPut() && op.Subject == "" && !op.NoSubject {
+		op.Subject, op.NoSubject = d.Name, d.NoSubject
 	}
 }
 

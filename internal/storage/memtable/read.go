@@ -71,6 +71,9 @@ func (t *Table) Seq(r Ref) uint64 { return t.first + uint64(r-1) }
 // Op returns an entry's operation.
 func (t *Table) Op(r Ref) tlog.Op { return t.version(r).op }
 
+// ContentType returns the content type of an entry.
+func (t *Table) ContentType(r Ref) string { return t.names.name(t.version(r).contentType) }
+
 // Key returns an entry's key.
 func (t *Table) Key(r Ref) []byte { return t.order.keyBytesOf(t.version(r).key, &t.data) }
 

@@ -26,7 +26,7 @@ func TestImportAndExport(t *testing.T) {
 	}
 	wantResult := func(input string, o bulk.ImportOptions, want bulk.Result, note string) {
 		t.Helper()
-		want.Records = want.Added + want.Updated + want.Unchanged + want.Kept
+		want.Records = want.Added + want.Updated + want.Unchanged + want.Kept + want.Erased
 		if got, err := run(input, o); got != want || err != nil {
 			t.Fatalf("got %+v, %v, want %+v", got, err, want)
 		}
@@ -92,5 +92,16 @@ func TestImportAndExport(t *testing.T) {
 	keeping := rows
 	keeping.KeepExisting = true
 	wantResult(table, keeping, bulk.Result{Unchanged: 1, Kept: 1}, "")
-	wantResult(table, rows, bulk.Result{Unchanged: 1, Updated: 1}, "get new values (1)")
+	wantResult(table, rows, bulk.Result{Unchanged: 1, Erased: 1}, "erased subjects are skipped (1)")
+	reviving := rows
+	reviving.IncludeErased = true
+	wantResult(table, reviving, bulk.Result{Unchanged: 1, Updated: 1}, "get new values (1)")
+	wantResult(table+"8,alice\n", rows, bulk.Result{Unchanged: 2, Added: 1}, "")
+
+	// Neither a deleted key nor a new one brings the subject back.
+	_, err = c.Erase(ctx, client.Subject{Name: "alice"})
+	testkit.NoError(t, err)
+	_, err = c.Delete(ctx, "p/8", client.DeleteOptions{})
+	testkit.NoError(t, err)
+	wantResult(table+"8,alice\n4,alice\n5,eve\n", rows, bulk.Result{Unchanged: 1, Added: 1, Erased: 3}, "erased subjects are skipped (3)")
 }

@@ -24,7 +24,7 @@ func TestEveryWriteTakesASubject(t *testing.T) {
 				c.want(status, "POST /v1/stream "+strings.Join(ops, "\n"), append(headers, sendsLines)...).lacks("code")
 			}
 		}
-		send([]string{`{"op":"put","key":"b/1","value":"x","subject":"ann"}`, `{"op":"put","key":"b/2","value":"y"}`})
+		send([]string{`{"op":"put","key":"b/1","value":"x","subject":"ann"}`, `{"op":"put","key":"b/2","value":"y","no_subject":true}`})
 		c.wantList("GET /v1/range?prefix=b/&end=b/3", "b/1=x@ann b/2=y")
 		send([]string{`{"op":"delete","key":"b/1"}`, `{"op":"put","key":"b/2","json":[1]}`,
 			`{"op":"put","key":"b/3","value":"z","subject":"ann"}`}, of("ben"))
@@ -127,7 +127,8 @@ func TestErasedKeyStaysLive(t *testing.T) {
 	c.admin(200, "erase", "ann")
 	seq := c.want(410, "GET /v1/kv/k").has(`"code":"erased"`, id).hasHeader("X-Scribe-Subject-Id", id).Get("X-Scribe-Seq")
 	c.want(412, "PUT /v1/kv/k new", "If-None-Match: *")
-	c.want(201, "PUT /v1/kv/k new", of("ann"), `If-Match: "`+seq+`"`)
+	c.want(409, "PUT /v1/kv/k new", of("ann"), `If-Match: "`+seq+`"`).has("value_erased")
+	c.want(201, "PUT /v1/kv/k new", of("ann"), "If-Match: "+c.want(410, "GET /v1/kv/k").Get("ETag"))
 	c.wantList("GET /v1/history/k?values=1", "k=new@ann k!")
 	c.want(410, "GET /v1/kv/k?seq="+seq, `If-None-Match: "`+seq+`"`)
 	c.want(200, "DELETE /v1/kv/gone")

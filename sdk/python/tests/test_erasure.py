@@ -289,3 +289,51 @@ def test_missing_key_fails_only_its_entry(flags: list[str], tmp_path: Path, veri
                         first.json()
                 with pytest.raises(scribe.ServerError, match=code):
                     client.get("u/1")
+
+
+def test_subject_is_inherited_and_erasure_is_a_change(node: Node) -> None:
+    with Client(node.url, verify=node.verifier_key) as client:
+        client.batch([Put(f"heir/{name}", "0", subject="heir") for name in "abc"])
+        client.put("heir/a", "1")
+        client.put("heir/a", "2", prove=True)
+        client.batch([Put("heir/a", "3"), Put("heir/b", "3"), Put("heir/d", "3")], prove=True)
+        with client.writer() as writer:
+            writer.put("heir/b", "4")
+            writer.put("heir/c", "4", no_subject=True)
+        want = ["heir: 3", "heir: 4", "None: 4", "None: 3"]
+        assert [summarize(entry) for entry in client.range("heir/")] == want
+
+        seen: list[str | None] = []
+
+        def replace(tx: scribe.Transaction) -> None:
+            seen.append(summarize(tx.get_many(["heir/a"])[0]))
+            if len(seen) == 1:
+                with Client(node.url) as admin:
+                    admin.erase("heir")
+            tx.put("heir/a", f"was {seen[-1]}", no_subject=True)
+
+        client.transact(replace)
+        assert summarize(client.get("heir/a")) == "None: was erased"
+        with pytest.raises(scribe.ServerError, match="subject_required"):
+            client.put("heir/b", "5")
+        client.put("heir/b", "5", no_subject=True)
+
+
+@pytest.mark.parametrize("verify", [False, True])
+def test_watch_reports_erasures(node: Node, verify: bool) -> None:
+    prefix = f"watched {verify}/"
+    with Client(node.url, verify=node.verifier_key if verify else None) as client:
+        first = client.put(prefix + "a", "v", subject=prefix).seq
+        receipt = client.erase(prefix)
+        client.put(prefix + "b", "v")
+        erasures: list[scribe.Erasure] = []
+        entries = client.watch(prefix, from_seq=first, limit=2, on_erasure=erasures.append)
+        assert [len(erasures) for _ in entries] == [0, 1]
+        assert (erasures[0].subject_id, erasures[0].erased_through) == (receipt.subject_id, 1)
+        [entry] = client.watch(
+            prefix, after=erasures[0].position, limit=1, on_erasure=erasures.append
+        )
+        assert (entry.key, len(erasures)) == (prefix + "b", 1)
+        assert list(client.plaintext_versions(receipt.subject_id)) == []
+        plain = client.put(prefix + "a", "v", no_subject=True).seq
+        assert [entry.seq for entry in client.plaintext_versions(receipt.subject_id)] == [plain]

@@ -176,7 +176,7 @@ export class Client {
    */
   async *watch(options: WatchOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.watch);
-    const { prefix = "", after, fromTime, onInterrupt, signal } = options;
+    const { prefix = "", after, fromTime, onInterrupt, onErasure, signal } = options;
     const from = toFirstSeq(options) ?? (this.#verifies && fromTime !== undefined ? 0n : undefined);
     yield* selectEntries(options, "oldestFirst", this.#verifies, ({ query, keysOnly }) => {
       const request = {
@@ -184,12 +184,31 @@ export class Client {
         from,
         after,
         onInterrupt,
+        onErasure,
         query: { ...query, keys_only: keysOnly },
       };
       return this.#reader instanceof ProvenReader
         ? this.#reader.watch(request, keysOnly, { signal })
         : watch(this.#transport, request, { signal });
     });
+  }
+
+  /**
+   * Yields the puts that have no subject, of the keys that ever had this one. No erasure affects them.
+   * It lists the keys of the whole ledger, and omits the values.
+   */
+  async *plaintextVersions(
+    subjectId: string,
+    options: CallOptions = {},
+  ): AsyncGenerator<Entry, void> {
+    const [listing, seen] = [{ ...options, keysOnly: true }, new Set<string>()];
+    for await (const entry of this.entries(listing)) {
+      const key = entry.subjectId === subjectId && toByteString(entry.keyBytes);
+      if (!key || seen.has(key)) continue;
+      seen.add(key);
+      for await (const version of this.history(entry.keyBytes, listing))
+        if (version.op === "put" && !version.subjectId) yield version;
+    }
   }
 
   /** Appends a version of a key. */

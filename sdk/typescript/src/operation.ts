@@ -37,6 +37,7 @@ export interface Operation {
   value: Data;
   contentType: ByteString;
   subject?: ByteString;
+  noSubject: boolean;
   ifSeq?: bigint;
   ifAbsent: boolean;
   ifUnchangedSince?: bigint;
@@ -45,7 +46,7 @@ export interface Operation {
 export const JSON_TYPE = "application/json";
 
 const FIELDS = {
-  put: ["op", "key", "value", "json", "contentType", "subject", ...CONDITION],
+  put: ["op", "key", "value", "json", "contentType", "subject", "noSubject", ...CONDITION],
   delete: ["op", "key", ...CONDITION],
   check: ["op", "key", "prefix", "start", "end", ...CONDITION],
 };
@@ -56,7 +57,7 @@ export function newOperation(
   value: Data,
   options: Condition & SubjectOption & { contentType?: string },
 ): Operation {
-  const { contentType, ifAbsent = false } = options;
+  const { contentType, ifAbsent = false, noSubject = false } = options;
   const [ifSeq, ifUnchangedSince] = [toSeq(options.ifSeq), toSeq(options.ifUnchangedSince)];
   checkData(value);
   // `ifSeq: found?.seq` must not turn into an unconditional write when nothing was found.
@@ -71,9 +72,20 @@ export function newOperation(
   checkArgument(count > 0 || op !== "check", "a check needs a condition");
   // An unset variable must not store a value that can never be erased.
   const subject = "subject" in options ? toByteString(checkSubject(options.subject)) : undefined;
+  checkArgument(!subject || !noSubject, "set either subject or noSubject");
   const maxTypeBytes = subject ? 114 : 255;
   const type = contentType ? toHeaderValue("contentType", contentType, maxTypeBytes) : EMPTY;
-  return { op, key, value, contentType: type, subject, ifSeq, ifAbsent, ifUnchangedSince };
+  return {
+    op,
+    key,
+    value,
+    contentType: type,
+    subject,
+    noSubject,
+    ifSeq,
+    ifAbsent,
+    ifUnchangedSince,
+  };
 }
 
 /** Returns a valid name. The error does not quote the name, because it may be logged. */
@@ -116,6 +128,14 @@ export function withJsonType<T extends object>(options: T & { contentType?: stri
   return { ...options, contentType: options.contentType ?? JSON_TYPE };
 }
 
+/** Declares that the client can check a put that has inherited the subject of its key. */
+export const INHERIT_HEADER = { "x-scribe-inherit-subject": "1" };
+
+/** Reports whether a put has a subject, given whether the server claims that it is encrypted. */
+export function isEncrypted(op: Operation, isClaimed = false): boolean {
+  return !!op.subject || (isClaimed && op.op === "put" && !op.noSubject);
+}
+
 export function hasCondition(op: Operation): boolean {
   return op.ifAbsent || op.ifSeq !== undefined || op.ifUnchangedSince !== undefined;
 }
@@ -129,6 +149,7 @@ export function encodeOperation(op: Operation, idempotencyKey?: string): string 
   if (op.op === "put") json += encodeValue(op.value);
   if (op.contentType) json += `,"content_type":${JSON.stringify(toText(op.contentType))}`;
   if (op.subject) json += `,"subject":${JSON.stringify(toText(op.subject))}`;
+  if (op.noSubject) json += `,"no_subject":true`;
   if (op.ifSeq !== undefined) json += `,"if_match":${op.ifSeq}`;
   if (op.ifAbsent) json += `,"if_none_match":"*"`;
   if (op.ifUnchangedSince !== undefined) json += `,"if_unchanged_since":${op.ifUnchangedSince}`;

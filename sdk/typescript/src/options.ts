@@ -122,6 +122,18 @@ export interface EntriesOptions extends ListOptions, FeedOptions {}
 export interface WatchOptions extends Omit<FilterOptions, "toTime">, FeedOptions {
   /** Called with the reason whenever the watch has to reconnect. */
   onInterrupt?: (error: unknown) => void;
+  /** Receives each erasure, in order with the entries. Its error ends the watch. */
+  onErasure?: (erasure: Erasure) => void | Promise<void>;
+}
+
+/** Tells a watcher to drop the values with this `subjectId` that it has received so far. */
+export interface Erasure {
+  subjectId: string;
+  erasedThrough: number;
+  /** The entry that records the erasure. */
+  seq: bigint;
+  /** A watch can resume after it. */
+  position: string;
 }
 
 /** Selects the keys and the period of evidence. A period without an end ends now. */
@@ -165,8 +177,13 @@ export interface WriteOptions extends CallOptions {
 export interface DeleteOptions extends WriteOptions, Condition {}
 
 export interface SubjectOption {
-  /** Encrypts the value under this subject's key, so that `erase` can make it unreadable. */
+  /**
+   * Encrypts the value under this subject's key, so that `erase` can make it unreadable. By default,
+   * the value inherits the subject of its key.
+   */
   subject?: string;
+  /** Stores the value unencrypted, even if its key has a subject. It cannot be erased. */
+  noSubject?: boolean;
 }
 
 export interface PutOptions extends DeleteOptions, SubjectOption {
@@ -237,8 +254,8 @@ export const KNOWN = {
   range: [...LIST, ...AS_OF, ...BOUNDS, "reverse"],
   query: [...LIST.filter((name) => name !== "op"), ...AS_OF, ...TERMS, "reverse", "onCoverage"],
   entries: [...LIST, ...FEED],
-  watch: [...FILTER, ...FEED, "onInterrupt"],
-  put: [...WRITE, ...CONDITION, "contentType", "subject"],
+  watch: [...FILTER, ...FEED, "onInterrupt", "onErasure"],
+  put: [...WRITE, ...CONDITION, "contentType", "subject", "noSubject"],
   delete: [...WRITE, ...CONDITION],
   batch: WRITE,
   transact: ["signal", "idempotencyKey", "attempts"],

@@ -60,7 +60,7 @@ export async function transact<T>(
     } catch (error) {
       const isConflict =
         hasCode(error, "history_changed") ||
-        (isCommitting && hasCode(error, "precondition_failed", "key_not_found"));
+        (isCommitting && hasCode(error, "precondition_failed", "key_not_found", "value_erased"));
       if (!isConflict) {
         // The function may have seen the effect of a concurrent call with the same key. Its verdict,
         // such as "insufficient funds", would then hide that the transaction was applied.

@@ -109,7 +109,7 @@ export class Transaction {
 
   put(key: Data, value: Data, options: SubjectOption & { contentType?: string } = {}): void {
     this.#guard(() => {
-      checkOptions(options, ["contentType", "subject"]);
+      checkOptions(options, ["contentType", "subject", "noSubject"]);
       const op = newOperation("put", toKey(key), new Uint8Array(toBytes(value)), options);
       this.#writes.set(op.key, op);
     });

@@ -7,7 +7,7 @@ import type { Exchange } from "./http/exchange.js";
 import { checkApplied, errorOfProblem, isTemporary } from "./http/problem.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
 import { type Query, withQuery } from "./http/url.js";
-import { seqAfter } from "./options.js";
+import { type Erasure, type WatchOptions, seqAfter } from "./options.js";
 import { checkOrder } from "./reader.js";
 
 /** How long a node may be silent before it is abandoned: three heartbeats. */
@@ -21,7 +21,10 @@ export interface WatchRequest {
   query: Query;
   /** Verifies an entry. After a temporary failure, it is called again with the same entry. */
   verify?: (listed: Listed) => Promise<Listed>;
+  /** Is like `verify` for the erasure that an entry records with this status. */
+  verifyErasure?: (seq: bigint, status: string) => Promise<Erasure>;
   onInterrupt?: (error: unknown) => void;
+  onErasure?: WatchOptions["onErasure"];
 }
 
 /** Yields each entry once. Once a node has accepted the watch, it outlasts any outage. */
@@ -30,19 +33,26 @@ export async function* watch(
   request: WatchRequest,
   context: Context,
 ): AsyncGenerator<Listed> {
-  const { prefix, query, verify, onInterrupt } = request;
+  const { prefix, query, verify, verifyErasure, onInterrupt, onErasure } = request;
   let { from, after } = request;
   const adopt = (position: string | null) => {
     if (position && seqAfter(position) === from) after = position;
   };
-  for (let failures = 0, hasBegun = false; ;) {
+  for (let failures = 0, hasBegun = false, isInCallback = false; ;) {
     let exchange: Exchange | undefined;
     try {
-      const path = withQuery("/v1/watch", { ...query, prefix, from, cursor: after });
+      const path = withQuery("/v1/watch", {
+        ...query,
+        prefix,
+        from,
+        cursor: after,
+        erasures: !!onErasure,
+      });
       const headers = { accept: "application/x-ndjson" };
       exchange = await transport.send({ path, headers, staysOpen: true }, context, (open) => open);
       const received = exchange.response.headers;
       checkApplied("filter", received);
+      checkApplied("erasures", received);
       from ??= parseUint(received.get("x-scribe-from") ?? "");
       if (from === undefined) throw new ProtocolError("a watch lacks X-Scribe-From");
       adopt(received.get("x-scribe-position"));
@@ -58,6 +68,16 @@ export async function* watch(
               adopt(fields.string("position", ""));
             }
             throw errorOfProblem(fields);
+          }
+          if (onErasure && fields.has("erasure")) {
+            const event = fields.object("erasure");
+            let erasure = parseErasure(event);
+            checkOrder(erasure.seq >= from && seqAfter(erasure.position) === erasure.seq + 1n);
+            if (verifyErasure) erasure = await verifyErasure(erasure.seq, event.string("status"));
+            [from, after, isInCallback] = [erasure.seq + 1n, erasure.position, true];
+            await onErasure(erasure);
+            [isInCallback, failures] = [false, 0];
+            continue;
           }
           const claimed = parseListed(fields);
           checkOrder(claimed.record.seq >= from);
@@ -78,7 +98,7 @@ export async function* watch(
         error instanceof ServerError
           ? isTemporary(error) || (error.status === 500 && hasSpare)
           : error instanceof UnavailableError || !(error instanceof ScribeError);
-      if (!hasBegun || !canResume) throw error;
+      if (!hasBegun || isInCallback || !canResume) throw error;
       if (exchange) transport.avoid(exchange.endpoint);
       onInterrupt?.(error);
       await sleep(retryDelay(failures), context.signal);
@@ -86,4 +106,13 @@ export async function* watch(
       exchange?.close();
     }
   }
+}
+
+function parseErasure(event: Fields): Erasure {
+  return {
+    subjectId: event.string("subject_id"),
+    erasedThrough: Number(event.uint("erased_through")),
+    seq: event.uint("seq"),
+    position: event.string("position"),
+  };
 }

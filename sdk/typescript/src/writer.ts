@@ -7,9 +7,11 @@ import type { Exchange } from "./http/exchange.js";
 import { errorOfProblem } from "./http/problem.js";
 import type { Request, Transport } from "./http/transport.js";
 import {
+  INHERIT_HEADER,
   type Operation,
   encodeOperation,
   hasCondition,
+  isEncrypted,
   newOperation,
   stringify,
   withJsonType,
@@ -158,7 +160,7 @@ export class Writer {
     const request: Request = {
       method: "POST",
       path: "/v1/stream",
-      headers: { "content-type": "application/x-ndjson" },
+      headers: { "content-type": "application/x-ndjson", ...INHERIT_HEADER },
       body: toBytes(chunk.lines.join("\n") + "\n"),
       write: { isBrief: true },
     };
@@ -198,7 +200,7 @@ export class Writer {
   }
 }
 
-const PUT_OPTIONS = ["contentType", "subject", "ifSeq", "ifAbsent"];
+const PUT_OPTIONS = ["contentType", "subject", "noSubject", "ifSeq", "ifAbsent"];
 
 /** Reads the final outcome of every operation, or throws so that the chunk is sent again. */
 async function readOutcomes(exchange: Exchange, chunk: Chunk): Promise<(Claim | ServerError)[]> {
@@ -243,7 +245,8 @@ async function verifyOutcomes(
     }
     verifyReceipt(prover, pending, [op], chunk.digests[i], outcome);
     prover.own.record(pending, [op.key], outcome.seq);
-    if (op.subject) encrypted.push({ ...outcome, op, digest: chunk.digests[i] });
+    if (isEncrypted(op, outcome.encrypted))
+      encrypted.push({ ...outcome, op, digest: chunk.digests[i], encrypted: true });
   }
   await proveAppended(prover, encrypted, context);
 }

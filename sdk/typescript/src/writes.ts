@@ -6,7 +6,13 @@ import { ProtocolError, checkArgument } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
 import type { Context, Request, Transport, Upload } from "./http/transport.js";
 import { keyPath, toHeaderValue, withQuery } from "./http/url.js";
-import { JSON_TYPE, type Operation, conditionHeaders, encodeOperation } from "./operation.js";
+import {
+  INHERIT_HEADER,
+  JSON_TYPE,
+  type Operation,
+  conditionHeaders,
+  encodeOperation,
+} from "./operation.js";
 
 const MAX_RECEIPT_BYTES = 1 << 20;
 const PLAIN_RECEIPT =
@@ -35,6 +41,8 @@ export interface Claim {
   seq: bigint;
   time: bigint;
   entry?: { size: bigint; principal: ByteString; leaf: Hash };
+  /** Set if the value of a single write has a subject, which it may have inherited. */
+  encrypted?: boolean;
   proof?: string;
 }
 
@@ -66,6 +74,7 @@ export function parseReceipt(fields: Fields): Claim {
     seq: fields.uint("seq"),
     time: fields.time("time"),
     entry: { size: fields.optionalUint("size") ?? 0n, principal, leaf: fields.hash("leaf_hash") },
+    encrypted: fields.has("encrypted") && fields.boolean("encrypted"),
     proof: fields.has("proof") ? fields.string("proof") : undefined,
   };
 }
@@ -106,6 +115,8 @@ export function prepareOne(
       ...conditionHeaders(op),
       ...(op.contentType && { "content-type": op.contentType }),
       ...(op.subject && { "x-scribe-subject": op.subject }),
+      ...(op.noSubject && { "x-scribe-no-subject": "1" }),
+      ...INHERIT_HEADER,
     },
     body: isPut && !upload ? toBytes(op.value) : undefined,
     upload,
@@ -129,7 +140,7 @@ export function prepareBatch(
   const request: Request = {
     method: "POST",
     path: "/v1/batch",
-    headers: { "content-type": JSON_TYPE },
+    headers: { "content-type": JSON_TYPE, ...INHERIT_HEADER },
     body: toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`),
     write: count > 0n ? write : undefined,
   };

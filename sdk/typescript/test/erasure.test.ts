@@ -3,6 +3,7 @@ import { join } from "node:path";
 import {
   Client,
   ErasedError,
+  type Erasure,
   type ErasureReceipt,
   type Fetch,
   InvalidArgumentError,
@@ -323,4 +324,49 @@ test("a missing key fails only its entry", async () => {
   } finally {
     await node.remove();
   }
+});
+
+test("a subject is inherited, and an erasure is a change", async () => {
+  const c = verifying();
+  const put = (name: string, value: string) => ({ op: "put", key: `heir/${name}`, value }) as const;
+  await c.batch(["a", "b", "c"].map((name) => ({ ...put(name, "0"), subject: "heir" })));
+  await c.put("heir/a", "1");
+  await c.put("heir/a", "2", { prove: true });
+  await c.batch([put("a", "3"), put("b", "3"), put("d", "3")], { prove: true });
+  const writer = c.writer();
+  await writer.put("heir/b", "4");
+  await writer.put("heir/c", "4", { noSubject: true });
+  await writer.flush();
+  const want = ["heir: 3", "heir: 4", "nobody: 4", "nobody: 3"];
+  expect((await collect(c.range({ prefix: "heir/" }))).map(summarize)).toEqual(want);
+
+  let attempts = 0;
+  await c.transact(async (tx) => {
+    const [read] = await tx.getMany(["heir/a"]);
+    if (++attempts === 1) await c.erase("heir");
+    tx.put("heir/a", `was ${summarize(read)}`, { noSubject: true });
+  });
+  expect(summarize(await c.get("heir/a"))).toBe("nobody: was erased");
+  await expect(c.put("heir/b", "5")).rejects.toMatchObject({ code: "subject_required" });
+  await c.put("heir/b", "5", { noSubject: true });
+});
+
+test.each([false, true])("a watch reports erasures (verified: %s)", async (verify) => {
+  const [c, prefix] = [verify ? verifying() : new Client(ledger.url), `watched ${verify}/`];
+  const { seq } = await c.put(prefix + "a", "v", { subject: prefix });
+  const { subjectId } = await c.erase(prefix);
+  await c.put(prefix + "b", "v");
+  const seen: string[] = [];
+  let after = "";
+  const onErasure = (erasure: Erasure) => {
+    seen.push(`${erasure.subjectId} ${erasure.erasedThrough}`);
+    after = erasure.position;
+  };
+  for await (const { key } of c.watch({ prefix, from: seq, limit: 2, onErasure })) seen.push(key);
+  for await (const { key } of c.watch({ prefix, after, limit: 1, onErasure })) seen.push(key);
+  expect(seen).toEqual([prefix + "a", `${subjectId} 1`, prefix + "b", prefix + "b"]);
+
+  expect(await collect(c.plaintextVersions(subjectId))).toEqual([]);
+  const plain = await c.put(prefix + "a", "v", { noSubject: true });
+  expect((await collect(c.plaintextVersions(subjectId))).map((e) => e.seq)).toEqual([plain.seq]);
 });

@@ -57,4 +57,12 @@ func TestCLIErasure(t *testing.T) {
 	check(`scribe evidence --prefix p/ -o after.html; scribe verify --proof after.html --key ledger.key`, 0, "except for 2 proven to be erased")
 	check(`scribe export p/`, 0, `"subject":"bob"`)
 	check(`scribe audit --key ledger.key; scribe backup ./backup; scribe audit --key ledger.key --bucket ./backup`, 0, "")
+
+	check(`scribe put p/3 again`, 4, "subject_required")
+	check(`scribe put p/2 inherited --key ledger.key; scribe get p/2 --json`, 0, `"subject":"bob"`)
+	check(`scribe put p/2 public --no-subject; scribe erase bob --yes`, 0, "not erased: the subject's keys have 1 version in plaintext")
+	check(`scribe erase bob --yes --json --key ledger.key`, 0, `"plaintext":{"count":1,"complete":true`)
+	check(`scribe subject plaintext bob`, 0, "p/2")
+	check(`printf 'id,who\n1,ada\n' | scribe import - --key 'q/{id}' --subject-column who`, 0, "1 skipped as erased")
+	check(`scribe put r/1 v; scribe watch r/ --from 0 --limit 1 --erasures --key ledger.key | grep -c 'erasure .* subject '`, 0, "3")
 }

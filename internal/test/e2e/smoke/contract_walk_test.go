@@ -224,6 +224,14 @@ func (c *contract) walkSubjects() string {
 	c.send(200, `POST /v1/admin/subjects/release {"subject":"ben"}`)
 	c.send(200, `POST /v1/admin/subjects/erase {"subject":"ann"}`)
 	c.send(410, "GET /v1/kv/p/1")
+	c.send(200, `POST /v1/subjects/erased {"subjects":["ann","ben"]}`)
+	c.send(200, "GET /v1/watch?from=0&erasures=1&prefix=none/")
+	c.send(409, "PUT /v1/kv/p/1 again")
+	for _, header := range []string{"X-Scribe-Inherit-Subject", "X-Scribe-No-Subject"} {
+		c.send(201, "PUT /v1/kv/p/2 v", header, "1")
+		c.send(201, "PUT /p2 v", header, "1")
+		c.send(201, `POST /v1/batch {"ops":[{"op":"put","key":"p/2","value":"v"}]}`, header, "1")
+	}
 	read()
 	c.send(200, "GET /v1/proof/erasure/"+id+"?"+walkFresh)
 	c.walkPages("/v1/admin/subjects?" + walkFresh)

@@ -42,6 +42,7 @@ from ._operations import Check, Delete, Operation, Put
 from ._results import (
     Checkpoint,
     Entry,
+    Erasure,
     ErasureReceipt,
     Evidence,
     EvidenceClaim,
@@ -71,6 +72,7 @@ __all__ = [
     "Delete",
     "Entry",
     "ErasedError",
+    "Erasure",
     "ErasureReceipt",
     "Evidence",
     "EvidenceClaim",

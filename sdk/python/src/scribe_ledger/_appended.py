@@ -23,6 +23,12 @@ class Appended(NamedTuple):
     seq: int
     time: datetime
     spool: Spool | None = None
+    is_claimed_encrypted: bool = False
+
+    @property
+    def is_encrypted(self) -> bool:
+        """Whether the put has a subject, or has inherited one according to its receipt."""
+        return bool(self.op.subject) or (self.is_claimed_encrypted and self.op.can_inherit)
 
     @property
     def size(self) -> int:
@@ -49,7 +55,7 @@ async def prove_appended(
     """Return the proven records of writes. `under` is a checkpoint that covers them."""
     if not writes:
         return []
-    if len(writes) == 1 and writes[0].op.subject:
+    if len(writes) == 1 and writes[0].is_encrypted:
         record, proven = await prover.prove_included(writes[0].op.key, writes[0].seq)
         await check_appended(prover, writes, [record], proven.checkpoint)
         return [record]
@@ -57,7 +63,7 @@ async def prove_appended(
     under = under or await prover.trust.fetch_current(end)
     run: dict[int, Record] = {}
     records = []
-    for op, seq, _, _ in writes:
+    for op, seq, *_ in writes:
         if seq not in run and has_bundles:
             try:
                 run = {record.seq: record for record in await prover.records.read(under, seq, end)}
@@ -77,13 +83,14 @@ async def check_appended(
     """
     encrypted = []
     for write, record in zip(writes, records, strict=True):
-        if write.op.subject:
+        is_encrypted = write.is_encrypted or (write.op.can_inherit and bool(record.envelope))
+        if is_encrypted:
             require(
                 record.envelope, "the value was stored without its subject, and cannot be erased"
             )
             require(record.plain_type == write.op.content_type.encode(), _MISMATCH)
             encrypted.append((write, record))
-        leaf = write.compute_leaf(record.principal, record if write.op.subject else None)
+        leaf = write.compute_leaf(record.principal, record if is_encrypted else None)
         require(leaf == record.leaf, _MISMATCH)
     newest: list[Entry | None] = [None] * len(encrypted)
     if len(encrypted) > 1:
@@ -97,5 +104,5 @@ async def check_appended(
             raise VerificationError(f"the server withholds the value of entry {record.seq}")
         entry = await check_read(prover, read, None, record, Proven("inclusion", under))
         if entry.value is not None:  # Otherwise it is proven to be erased already.
-            is_same = entry.subject == write.op.subject
+            is_same = write.op.subject in (None, entry.subject)
             require(is_same and sha256(entry.value).digest() == write.digest, _MISMATCH)

@@ -55,6 +55,7 @@ from ._subjects import Subjects
 from ._transaction import AsyncTransaction, transact
 from ._transport import Transport
 from ._trust import Trust
+from ._watch import OnErasure
 from ._write_checks import WriteChecks
 from ._writer import AsyncWriter, OnResult
 from ._writes import Writes
@@ -138,6 +139,7 @@ class AsyncClient:
         json: Any = NO_JSON,
         content_type: str | None = None,
         subject: str | None = None,
+        no_subject: bool = False,
         if_seq: int | None = None,
         if_absent: bool = False,
         idempotency_key: str | None = None,
@@ -149,7 +151,8 @@ class AsyncClient:
         live; otherwise ConditionFailedError is raised. Calls with one `idempotency_key` are applied
         once. `prove` waits for a signed checkpoint and returns a proof in the receipt.
 
-        With `subject`, the value is encrypted, so that `erase` can make it unreadable.
+        With `subject`, the value is encrypted, so that `erase` can make it unreadable. Without,
+        it inherits the subject of its key, unless `no_subject` is set.
         """
         op = Put(
             key,
@@ -157,6 +160,7 @@ class AsyncClient:
             json=json,
             content_type=content_type,
             subject=subject,
+            no_subject=no_subject,
             if_seq=if_seq,
             if_absent=if_absent,
         )
@@ -169,6 +173,7 @@ class AsyncClient:
         *,
         content_type: str | None = None,
         subject: str | None = None,
+        no_subject: bool = False,
         if_seq: int | None = None,
         if_absent: bool = False,
         idempotency_key: str | None = None,
@@ -176,7 +181,13 @@ class AsyncClient:
     ) -> Receipt:
         """Like `put`, but read the value from a binary file or an iterable of bytes."""
         op = Put(
-            key, b"", content_type=content_type, subject=subject, if_seq=if_seq, if_absent=if_absent
+            key,
+            b"",
+            content_type=content_type,
+            subject=subject,
+            no_subject=no_subject,
+            if_seq=if_seq,
+            if_absent=if_absent,
         )
         spool = Spool()
         with spool.file:
@@ -469,13 +480,29 @@ class AsyncClient:
         filter: str | None = None,
         keys_only: bool = False,
         limit: int | None = None,
+        on_erasure: OnErasure | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Like `entries`, but wait for new entries, and resume on any endpoint after a failure.
 
         By default, the watch starts with the first entry that is written after iteration begins.
+        `on_erasure` receives each `Erasure`, in order with the entries. Its error ends the watch.
         """
         listing, first = Listing(filter, None, None, keys_only, limit), _first_seq(from_seq, after)
-        return take(self._reads.watch(to_bytes(prefix, "prefix"), first, after, listing), limit)
+        entries = self._reads.watch(to_bytes(prefix, "prefix"), first, after, listing, on_erasure)
+        return take(entries, limit)
+
+    async def plaintext_versions(self, subject_id: str) -> AsyncGenerator[Entry, None]:
+        """Iterate over the puts that have no subject, of the keys that ever had this one.
+
+        No erasure affects them. This lists the keys of the whole ledger, and omits the values.
+        """
+        seen: set[str] = set()
+        async for entry in self.entries(keys_only=True):
+            if entry.subject_id == subject_id and entry.key not in seen:
+                seen.add(entry.key)
+                async for version in self.history(entry.key, keys_only=True):
+                    if not version.deleted and not version.subject_id:
+                        yield version
 
 
 def _to_seconds(duration: float | timedelta, name: str) -> float:

@@ -205,3 +205,4 @@ class Client:
     range = _iterating(AsyncClient.range)
     entries = _iterating(AsyncClient.entries)
     watch = _iterating(AsyncClient.watch)
+    plaintext_versions = _iterating(AsyncClient.plaintext_versions)

@@ -3,10 +3,11 @@
 from collections import deque
 
 from ._errors import require
+from ._proofs.erasure import check_status
 from ._proofs.record import Record
 from ._prover import Prover
 from ._reads import Listing
-from ._results import Checkpoint, Entry, Proven
+from ._results import Checkpoint, Entry, Erasure, Proven
 from ._values import check_entry
 
 
@@ -25,15 +26,28 @@ class Feed:
         self._records: deque[Record] = deque()  # proven, starting at _next
 
     async def check(self, entry: Entry) -> Entry:
-        require(entry.seq >= self._next, "the entries are out of order")
-        if entry.seq >= self._under.size:
-            self._under = await self._prover.trust.fetch_current(entry.seq + 1)
-        await self.skip_to(entry.seq)
-        record, proven = await self._peek(), Proven("current", self._under, entry.seq + 1)
+        record = await self._seek(entry.seq)
+        proven = Proven("current", self._under, entry.seq + 1)
         require(self._selects(record), "a listed entry was not requested")
         checked = await check_entry(self._prover, entry, record, proven, self._listing)
         self._advance()
         return checked
+
+    async def check_erasure(self, seq: int, status: str) -> Erasure:
+        """Return the erasure that an entry proves with this status."""
+        record = await self._seek(seq)
+        proven = check_status(record, status)
+        require(proven.erased_through > 0, "the status erases nothing")
+        self._advance()
+        position = f"{seq}-{record.leaf.hex()[:16]}"
+        return Erasure(proven.subject_id, proven.erased_through, seq, position)
+
+    async def _seek(self, seq: int) -> Record:
+        require(seq >= self._next, "the entries are out of order")
+        if seq >= self._under.size:
+            self._under = await self._prover.trust.fetch_current(seq + 1)
+        await self.skip_to(seq)
+        return await self._peek()
 
     async def skip_to(self, seq: int) -> None:
         while self._next < seq:

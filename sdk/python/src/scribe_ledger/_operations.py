@@ -26,7 +26,7 @@ _PLAIN_TEXT = re.compile(rb"[ !#-\[\]-~]*")
 class Operation:
     """The base class of `Put`, `Delete` and `Check`."""
 
-    __slots__ = ("content_type", "if_absent", "if_seq", "key", "subject", "value")
+    __slots__ = ("content_type", "if_absent", "if_seq", "key", "no_subject", "subject", "value")
     kind = "check"
 
     def __init__(self, key: Key, *, if_seq: int | None = None, if_absent: bool = False) -> None:
@@ -39,6 +39,12 @@ class Operation:
         self.value = b""
         self.content_type = ""
         self.subject: str | None = None
+        self.no_subject = False
+
+    @property
+    def can_inherit(self) -> bool:
+        """Whether this is a put that gets the subject of its key, if the key has one."""
+        return self.kind == "put" and not self.subject and not self.no_subject
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.key!r}>"
@@ -48,7 +54,8 @@ class Put(Operation):
     """Append a version of a key: either `value`, or `json` encoded as JSON.
 
     With `if_seq`, the key must be live at that version. With `if_absent`, it must not be live.
-    With `subject`, the value is encrypted, so that `erase` can make it unreadable.
+    With `subject`, the value is encrypted, so that `erase` can make it unreadable. Without, it
+    inherits the subject of its key, unless `no_subject` is set.
     """
 
     __slots__ = ()
@@ -62,6 +69,7 @@ class Put(Operation):
         json: Any = NO_JSON,
         content_type: str | None = None,
         subject: str | None = None,
+        no_subject: bool = False,
         if_seq: int | None = None,
         if_absent: bool = False,
     ) -> None:
@@ -73,6 +81,9 @@ class Put(Operation):
         self.value = to_bytes(value, "a value without json=")
         if subject is not None:
             self.subject = check_subject(subject)
+        if subject and no_subject:
+            raise ValueError("pass either subject or no_subject, not both")
+        self.no_subject = no_subject
         if content_type:
             self.content_type = clean_header(content_type, "content_type", 114 if subject else 255)
 
@@ -123,6 +134,8 @@ def encode_fields(op: Operation) -> bytes:
         fields += b',"content_type":' + _encode_json(op.content_type)
     if op.subject:
         fields += b',"subject":' + _encode_json(op.subject)
+    if op.no_subject:
+        fields += b',"no_subject":true'
     if op.if_seq is not None:
         fields += b',"if_match":%d' % op.if_seq
     if op.if_absent:

@@ -20,7 +20,7 @@ from ._results import Entry, Proven, check_readable
 from ._streams import Spool
 from ._transport import Transport
 from ._values import check_entry, check_read, to_value
-from ._watch import watch
+from ._watch import OnErasure, watch
 from ._wire import ANY_BYTES, Params
 
 _MAX_UNPROVEN_BYTES = 16 << 20  # of the values that wait for their proof in a reverse range
@@ -77,9 +77,15 @@ class ProvenReads(Reads):
         return apply_filter(entries, listing, order="oldest first")
 
     def watch(
-        self, prefix: bytes, from_seq: int | None, after: str | None, listing: Listing
+        self,
+        prefix: bytes,
+        from_seq: int | None,
+        after: str | None,
+        listing: Listing,
+        on_erasure: OnErasure | None,
     ) -> Entries:
-        return apply_filter(self._follow(prefix, from_seq, after, without_filter(listing)), listing)
+        entries = self._follow(prefix, from_seq, after, without_filter(listing), on_erasure)
+        return apply_filter(entries, listing)
 
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         """Values are checked against their records instead."""
@@ -240,14 +246,20 @@ class ProvenReads(Reads):
         await feed.skip_to(size)
 
     async def _follow(
-        self, prefix: bytes, from_seq: int | None, after: str | None, listing: Listing
+        self,
+        prefix: bytes,
+        from_seq: int | None,
+        after: str | None,
+        listing: Listing,
+        on_erasure: OnErasure | None,
     ) -> Entries:
         pin = await self._prover.trust.fetch_current()
         if from_seq is None:  # A start that the server names could skip entries.
             from_seq = pin.size
         feed = Feed(self._prover, pin, prefix, from_seq, listing)
         params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
-        async with aclosing(watch(self._transport, params, from_seq, after, feed.check)) as entries:
+        entries = watch(self._transport, params, from_seq, after, on_erasure, feed)
+        async with aclosing(entries):
             async for entry in entries:
                 yield entry
 

@@ -16,7 +16,7 @@ from ._proofs.query import Search
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport
-from ._watch import watch
+from ._watch import OnErasure, watch
 from ._wire import (
     ANY_BYTES,
     MAX_RESPONSE_BYTES,
@@ -194,10 +194,15 @@ class Reads:
         return self._list("/v1/entries", b"", params, listing)
 
     def watch(
-        self, prefix: bytes, from_seq: int | None, after: str | None, listing: Listing
+        self,
+        prefix: bytes,
+        from_seq: int | None,
+        after: str | None,
+        listing: Listing,
+        on_erasure: OnErasure | None,
     ) -> Entries:
         params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
-        return watch(self._transport, params | listing.conditions, from_seq, after)
+        return watch(self._transport, params | listing.conditions, from_seq, after, on_erasure)
 
     async def _list(
         self,

@@ -144,6 +144,19 @@ class SubjectStatus:
 
 
 @dataclass(frozen=True, slots=True)
+class Erasure:
+    """Tells a watcher to drop the values with this `subject_id` that it has received so far.
+
+    Entry `seq` records the erasure. A watch can resume after its `position`.
+    """
+
+    subject_id: str
+    erased_through: int
+    seq: int
+    position: str
+
+
+@dataclass(frozen=True, slots=True)
 class ErasureReceipt:
     """A verified receipt. It proves that entry `seq` recorded an erasure, not that no copy remains.
 

@@ -15,7 +15,7 @@ from ._writes import Writes, clean_idempotency_key, generate_idempotency_key
 
 T = TypeVar("T")
 
-_CONFLICTS = ("precondition_failed", "key_not_found", "history_changed")
+_CONFLICTS = ("precondition_failed", "key_not_found", "history_changed", "value_erased")
 
 
 class AsyncTransaction:
@@ -69,10 +69,18 @@ class AsyncTransaction:
         json: Any = NO_JSON,
         content_type: str | None = None,
         subject: str | None = None,
+        no_subject: bool = False,
     ) -> None:
         """Buffer a value. The last write of a key wins."""
         with self._guard():
-            op = Put(key, value, json=json, content_type=content_type, subject=subject)
+            op = Put(
+                key,
+                value,
+                json=json,
+                content_type=content_type,
+                subject=subject,
+                no_subject=no_subject,
+            )
             self._writes[op.key] = op
 
     def delete(self, key: Key) -> None:

@@ -1,13 +1,15 @@
 """A watch that resumes by itself."""
 
+import inspect
 import json
-from collections.abc import AsyncGenerator, Awaitable, Callable
+from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing, suppress
+from typing import Any, Protocol
 
 from ._encoding import seq_after
 from ._errors import ProtocolError, ServerError, UnavailableError
 from ._io import Exchange
-from ._results import Entry
+from ._results import Entry, Erasure
 from ._transport import LinkError, Transport, backoff, is_transient
 from ._wire import (
     MAX_RESPONSE_BYTES,
@@ -20,17 +22,29 @@ from ._wire import (
     parsing,
 )
 
+# Receives the erasures of a watch. An asynchronous client awaits its result, if that is awaitable.
+OnErasure = Callable[[Erasure], object]
+
+
+class Checker(Protocol):
+    """Proves the events of a watch."""
+
+    async def check(self, entry: Entry) -> Entry: ...
+    async def check_erasure(self, seq: int, status: str) -> Erasure: ...
+
 
 async def watch(
     transport: Transport,
     params: Params,
     from_seq: int | None,
     after: str | None,
-    prove: Callable[[Entry], Awaitable[Entry]] | None = None,
+    on_erasure: OnErasure | None,
+    checker: Checker | None = None,
 ) -> AsyncGenerator[Entry, None]:
     """Yield each entry once. Once a node has accepted the watch, transient errors never end it."""
     cursor = _Cursor(from_seq, after)
-    failures, has_begun = 0, False
+    failures, has_begun, is_in_callback = 0, False, False
+    params = params | {"erasures": on_erasure is not None}
     while True:
         target = build_target("/v1/watch", params=params | cursor.params)
         request = Request("GET", target, {"Accept": "application/x-ndjson"}, is_watch=True)
@@ -39,12 +53,23 @@ async def watch(
             if exchange is None:
                 raise ProtocolError("the response is not a watch")
             try:
+                if "erasures" in exchange.headers.get("X-Scribe-Ignored", "").split(", "):
+                    raise ProtocolError("the node cannot report erasures; upgrade the node")
                 cursor.start(exchange)
                 has_begun = True
                 async with aclosing(_read_lines(transport, exchange)) as lines:
                     async for line in lines:
-                        if line and (entry := cursor.parse_line(line)):
-                            entry = await prove(entry) if prove else entry
+                        if on_erasure and line.startswith(b'{"erasure":'):
+                            erasure, status = cursor.parse_erasure(line)
+                            if checker:
+                                erasure = await checker.check_erasure(erasure.seq, status)
+                            is_in_callback = True
+                            if inspect.isawaitable(result := on_erasure(erasure)):
+                                await result
+                            is_in_callback = False
+                            cursor.advance(erasure.seq + 1, erasure.position)
+                        elif line and (entry := cursor.parse_line(line)):
+                            entry = await checker.check(entry) if checker else entry
                             cursor.advance(entry.seq + 1, entry.position)
                             yield entry
                         failures = 0
@@ -54,7 +79,8 @@ async def watch(
             # Data that is corrupt on one node may be intact on another.
             is_local = isinstance(error, ServerError) and error.status == 500
             has_spare = failures + 1 < len(transport.endpoints)
-            if not has_begun or not (is_transient(error) or (is_local and has_spare)):
+            can_resume = is_transient(error) or (is_local and has_spare)
+            if not has_begun or is_in_callback or not can_resume:
                 raise
         transport.prefer_next_endpoint()
         await transport.io.sleep(backoff(failures))
@@ -83,6 +109,16 @@ class _Cursor:
         with suppress(ValueError):
             if position and seq_after(position) == seq:
                 self._position = position
+
+    def parse_erasure(self, line: bytes) -> tuple[Erasure, str]:
+        """Return the erasure on a line, and the status that its entry records."""
+        with parsing("erasure of a watch"):
+            fields: dict[str, Any] = json.loads(line)["erasure"]
+            seq, position = parse_uint(fields["seq"]), fields["position"]
+            if seq < (self._seq or 0) or seq_after(position) != seq + 1:
+                raise ValueError(f"got entry {seq}, want {self._seq} or later")
+            through = parse_uint(fields["erased_through"])
+            return Erasure(str(fields["subject_id"]), through, seq, position), str(fields["status"])
 
     def parse_line(self, line: bytes) -> Entry | None:
         """Return the entry on a line, or raise the error with which the node ends the watch."""

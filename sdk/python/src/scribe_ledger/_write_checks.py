@@ -36,6 +36,10 @@ class Claim(NamedTuple):
     principal: bytes
     leaf: bytes
     proof: str | None
+    is_encrypted: bool
+
+    def appended(self, op: Operation, spool: Spool | None = None) -> Appended:
+        return Appended(op, self.seq, self.time, spool, self.is_encrypted)
 
 
 def parse_claim(fields: dict[str, Any]) -> Claim:
@@ -43,7 +47,8 @@ def parse_claim(fields: dict[str, Any]) -> Claim:
     if len(principal) > 255 or not (proof is None or isinstance(proof, str)):
         raise ValueError("invalid principal or proof")
     seq, time, leaf = fields["seq"], fields["time"], bytes.fromhex(fields["leaf_hash"])
-    return Claim(parse_uint(seq), parse_time(time), fields.get("size", 0), principal, leaf, proof)
+    size, is_encrypted = fields.get("size", 0), fields.get("encrypted") is True
+    return Claim(parse_uint(seq), parse_time(time), size, principal, leaf, proof, is_encrypted)
 
 
 class WriteChecks:
@@ -59,9 +64,9 @@ class WriteChecks:
 
         Unless the receipt has a proof, the caller must also call `prove_encrypted`.
         """
-        appended = Appended(op, claim.seq, claim.time, spool)
+        appended = claim.appended(op, spool)
         is_same = claim.size == appended.size
-        if not op.subject:  # The leaf of an encrypted value cannot be predicted.
+        if not appended.is_encrypted:  # The leaf of an encrypted value cannot be predicted.
             is_same &= claim.leaf == appended.compute_leaf(claim.principal)
         require(is_same, "the receipt does not match the request")
         self.own.check_principal(claim.principal, is_proven=False)
@@ -84,7 +89,7 @@ class WriteChecks:
 
     async def prove_encrypted(self, writes: Iterable[Appended]) -> None:
         """Prove the writes that have a subject, because their receipts cannot be recomputed."""
-        await prove_appended(self._prover, [write for write in writes if write.op.subject])
+        await prove_appended(self._prover, [write for write in writes if write.is_encrypted])
 
     def accept_in_bulk(
         self, ops: list[Operation], keys: list[str], claims: list[Claim], known_size: int
@@ -93,10 +98,11 @@ class WriteChecks:
         principal = claims[0].principal
         self.own.check_principal(principal, is_proven=False)
         micros = {time: to_micros(time) for time in {claim.time for claim in claims}}
-        for op, (seq, time, size, _, leaf, _) in zip(ops, claims, strict=True):
+        for op, (seq, time, size, _, leaf, _, is_encrypted) in zip(ops, claims, strict=True):
             fields = op.key, op.content_type.encode(), principal, len(op.value)
             computed = compute_leaf(PUT, seq, micros[time], *fields, sha256(op.value).digest())
-            if (computed != leaf and not op.subject) or size != len(op.value):
+            is_unpredictable = op.subject or (is_encrypted and op.can_inherit)
+            if (computed != leaf and not is_unpredictable) or size != len(op.value):
                 return False
         seqs = [claim.seq for claim in claims]
         return self.own.record_if_newest(keys, [op.key for op in ops], seqs, known_size)

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from types import TracebackType
 from typing import Any
 
-from ._appended import Appended
 from ._encoding import Key, Value, decode_key
 from ._errors import (
     ConditionFailedError,
@@ -23,7 +22,7 @@ from ._own_writes import Pending
 from ._results import Receipt
 from ._wire import Request, Response, parse_failure, parsing
 from ._write_checks import Claim, parse_claim
-from ._writes import Writes, generate_idempotency_key, unjustified
+from ._writes import INHERIT_HEADER, Writes, generate_idempotency_key, unjustified
 
 OnResult = Callable[[str, Receipt | ServerError], object]
 
@@ -72,6 +71,7 @@ class AsyncWriter:
         json: Any = NO_JSON,
         content_type: str | None = None,
         subject: str | None = None,
+        no_subject: bool = False,
         if_seq: int | None = None,
         if_absent: bool = False,
     ) -> None:
@@ -83,6 +83,7 @@ class AsyncWriter:
                 json=json,
                 content_type=content_type,
                 subject=subject,
+                no_subject=no_subject,
                 if_seq=if_seq,
                 if_absent=if_absent,
             )
@@ -150,6 +151,7 @@ class AsyncWriter:
             outcomes[:] = _parse_outcomes(response.body, len(self._ops))
 
         headers = transport.retention_header() | {"Content-Type": "application/x-ndjson"}
+        headers |= INHERIT_HEADER
         body = bytes(self._body)
         request = Request(
             "POST", "/v1/stream", headers, body, is_write=True, is_stream=True, check=parse
@@ -168,9 +170,9 @@ class AsyncWriter:
         if not (checks := self._writes.checks):
             return
         await checks.prove_encrypted(
-            Appended(op, outcome.seq, outcome.time)
+            outcome.appended(op)
             for op, outcome in zip(self._ops, outcomes, strict=True)
-            if op.subject and isinstance(outcome, Claim)
+            if isinstance(outcome, Claim) and (op.subject or outcome.is_encrypted)
         )
         claims = [outcome for outcome in outcomes if isinstance(outcome, Claim)]
         is_plain = len(claims) == len(outcomes) and not self._guarded

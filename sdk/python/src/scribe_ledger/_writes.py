@@ -4,7 +4,6 @@ import json
 import secrets
 from collections.abc import Sequence
 
-from ._appended import Appended
 from ._encoding import clean_header, parse_time
 from ._errors import (
     OutcomeUnknownError,
@@ -23,6 +22,8 @@ from ._wire import Request, Response, build_target, parse_uint, parsing, positio
 from ._write_checks import WriteChecks, parse_claim
 
 _MAX_RECEIPT_BYTES = 1 << 20
+# Declares that the client can check a put that has inherited the subject of its key.
+INHERIT_HEADER = {"X-Scribe-Inherit-Subject": "1"}
 
 
 def generate_idempotency_key() -> str:
@@ -51,6 +52,8 @@ class Writes:
             request.headers["Content-Type"] = op.content_type
         if op.subject:
             request.headers["X-Scribe-Subject"] = op.subject
+        if op.no_subject:
+            request.headers["X-Scribe-No-Subject"] = "1"
         if op.if_seq is not None:
             request.headers["If-Match"] = f'"{op.if_seq}"'
         if op.if_absent:
@@ -65,8 +68,8 @@ class Writes:
                 cause = fields.get("proof_missing", "no reason was given")
                 raise ProtocolError(f"the receipt has no proof: {cause!r:.200}")
             if self.checks:
-                if op.subject and not claim.proof:
-                    await self.checks.prove_encrypted([Appended(op, claim.seq, claim.time, spool)])
+                if not claim.proof:
+                    await self.checks.prove_encrypted([claim.appended(op, spool)])
                 return await self.checks.check_receipt(write, op, claim, spool)
             return Receipt(claim.seq, claim.time, proof=claim.proof)
         except ScribeError as error:
@@ -118,6 +121,7 @@ class Writes:
             key, is_new_key = generate_idempotency_key(), True
             request.headers |= self.transport.retention_header()
         request.headers["Idempotency-Key"] = key = clean_idempotency_key(key)
+        request.headers |= INHERIT_HEADER
         request.is_write, request.limit = True, _MAX_RECEIPT_BYTES
         if self.checks:
             return self.checks.own.begin(key, may_repeat=not is_new_key)

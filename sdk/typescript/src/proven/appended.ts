@@ -5,7 +5,7 @@ import { type Hash, hashValue } from "../base/sha256.js";
 import type { Listed } from "../entry.js";
 import { check, hasCode } from "../errors.js";
 import type { Context } from "../http/transport.js";
-import type { Operation } from "../operation.js";
+import { type Operation, isEncrypted } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
 import { type LedgerRecord, leafOf } from "../verify/record.js";
 import { readBack } from "./inclusion.js";
@@ -25,6 +25,8 @@ export interface Appended {
   digest: Digest;
   seq: bigint;
   time: bigint;
+  /** Set if the write is known to have a subject. */
+  encrypted?: boolean;
 }
 
 const MISMATCH = "the proven entry does not match the request";
@@ -38,7 +40,7 @@ export async function proveAppended(
 ): Promise<LedgerRecord[]> {
   const end = writes.reduce((end, { seq }) => max(end, seq + 1n), 0n);
   const records: LedgerRecord[] = [];
-  let [run, readsBundles] = [first ? [first] : [], writes.length > 1 || !writes[0]?.op.subject];
+  let [run, readsBundles] = [first ? [first] : [], writes.length > 1 || !writes[0]?.encrypted];
   for (const write of writes) {
     const { op, seq } = write;
     const find = () =>
@@ -57,7 +59,7 @@ export async function proveAppended(
     records.push(record);
   }
   const encrypted = writes.flatMap((write, i) =>
-    write.op.subject ? { ...write, record: records[i] } : [],
+    isEncrypted(write.op, !!envelopeOf(records[i])) ? { ...write, record: records[i] } : [],
   );
   await provePlaintexts(prover, encrypted, end, context);
   return records;
@@ -82,13 +84,13 @@ export function expectedLeaf(
 }
 
 function verifyRecord(write: Appended, record: LedgerRecord): void {
-  const { subject, contentType } = write.op;
-  if (subject) {
-    const envelope = envelopeOf(record);
+  const envelope = envelopeOf(record);
+  const hasSubject = isEncrypted(write.op, !!envelope);
+  if (hasSubject) {
     check(envelope, "the value was stored without its subject, and cannot be erased");
-    check(envelope.contentType === contentType, MISMATCH);
+    check(envelope.contentType === write.op.contentType, MISMATCH);
   }
-  const leaf = expectedLeaf(write, record.principal, subject ? record : undefined);
+  const leaf = expectedLeaf(write, record.principal, hasSubject ? record : undefined);
   check(record.leaf === leaf, MISMATCH);
 }
 
@@ -110,6 +112,7 @@ async function provePlaintexts(
       ? verifyListed(prover, listed, record, false, context)
       : readBack(prover, record, context));
     if (!value) continue; // It is proven to be erased already.
-    check(subject?.name === op.subject && (await hashValue(value)) === digest.hash, MISMATCH);
+    const isSameSubject = !op.subject || subject?.name === op.subject;
+    check(isSameSubject && (await hashValue(value)) === digest.hash, MISMATCH);
   }
 }

@@ -2,12 +2,14 @@
 
 import { type ByteString, EMPTY, toText } from "../base/bytes.js";
 import { type KeyRange, isEmpty } from "../base/keyrange.js";
-import type { Listed } from "../entry.js";
+import { type Listed, positionOf } from "../entry.js";
 import { UnprovableError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
+import type { Erasure } from "../options.js";
 import type { Listing } from "../reader.js";
 import { envelopeOf, plainTypeOf, verifySubjectId } from "../verify/envelope.js";
+import { verifyStatus } from "../verify/erasure.js";
 import { type RangeClaim, keepNewest, verifyRange } from "../verify/range.js";
 import {
   type LedgerRecord,
@@ -124,14 +126,31 @@ export class FeedChecker {
 
   /** Verifies that an entry is the next one with the prefix. */
   async verify(listed: Listed): Promise<Listed> {
-    const { seq } = listed.record;
-    await this.prover.trust.cover(seq + 1n, this.context);
-    await this.skipTo(seq);
-    const record = this.ahead.at(-1) ?? (await this.readAhead());
+    const record = await this.seek(listed.record.seq);
     check(this.isSelected(record), "an entry does not have the requested prefix");
     const proven = await verifyListed(this.prover, listed, record, this.keysOnly, this.context);
     this.advance();
     return proven;
+  }
+
+  /** Returns the erasure that an entry proves with this status. */
+  async verifyErasure(seq: bigint, status: string): Promise<Erasure> {
+    const record = await this.seek(seq);
+    const { subjectId, erasedThrough } = verifyStatus(record, status);
+    check(erasedThrough > 0, "the status erases nothing");
+    this.advance();
+    return {
+      subjectId,
+      erasedThrough,
+      seq: record.seq,
+      position: positionOf(record.seq, record.leaf),
+    };
+  }
+
+  private async seek(seq: bigint): Promise<LedgerRecord> {
+    await this.prover.trust.cover(seq + 1n, this.context);
+    await this.skipTo(seq);
+    return this.ahead.at(-1) ?? this.readAhead();
   }
 
   /** Verifies that no entry before `seq` has been omitted, other than system entries. */

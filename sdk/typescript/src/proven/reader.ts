@@ -158,7 +158,8 @@ export class ProvenReader implements Reader {
     const from = request.from ?? (await this.prover.currentCheckpoint(context)).size;
     const checker = new FeedChecker(this.prover, request.prefix, keysOnly, from, context);
     const verify = (listed: Listed) => checker.verify(listed);
-    yield* watch(this.prover.transport, { ...request, from, verify }, context);
+    const verifyErasure = (seq: bigint, status: string) => checker.verifyErasure(seq, status);
+    yield* watch(this.prover.transport, { ...request, from, verify, verifyErasure }, context);
   }
 
   /** Proves the live version that a target selects, and calls `fetch` if it needs the value. */

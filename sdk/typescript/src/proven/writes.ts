@@ -3,7 +3,7 @@ import { hashValue, sha256 } from "../base/sha256.js";
 import { OutcomeUnknownError, VerificationError, check, isRejection } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { ValueUpload } from "../http/upload.js";
-import type { Operation } from "../operation.js";
+import { type Operation, isEncrypted } from "../operation.js";
 import { verifyPortable } from "../verify/inclusion.js";
 import type { Claim, WriteKey } from "../writes.js";
 import { type Digest, expectedLeaf, proveAppended } from "./appended.js";
@@ -81,7 +81,7 @@ export async function sendChecked(
     else if (!prover.own.canClaim(pending, claim.seq))
       await forgiveFailover(prover, pending, context);
     verifyReceipt(prover, pending, ops, digests[0], claim);
-    if (isProven)
+    if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted)))
       await proveEntries(prover, write, digests, claim, claim.seq >= pending.known, context);
     if (prove) await proveConditions(prover, ops, claim.seq, context);
   } catch (error) {
@@ -108,7 +108,7 @@ export function verifyReceipt(
   const { own } = prover;
   if (entry) {
     // The leaf of an encrypted value cannot be predicted, so its entry is proven instead.
-    const leaf = ops[0].subject
+    const leaf = isEncrypted(ops[0], claim.encrypted)
       ? entry.leaf
       : expectedLeaf({ op: ops[0], digest, seq, time }, entry.principal);
     const isSame = entry.size === BigInt(digest.size) && entry.leaf === leaf;
@@ -156,9 +156,12 @@ async function proveEntries(
   const { seq, time, proof } = claim;
   const writes = ops
     .filter((op) => op.op !== "check")
-    .flatMap((op, i) =>
-      prove || op.subject ? { op, digest: digests[i], seq: seq + BigInt(i), time } : [],
-    );
+    .flatMap((op, i) => {
+      const encrypted = isEncrypted(op, claim.encrypted);
+      return prove || encrypted
+        ? { op, digest: digests[i], seq: seq + BigInt(i), time, encrypted }
+        : [];
+    });
   const first = proof ? verifyPortable(proof) : undefined;
   if (first) await prover.trust.accept(first.checkpoint, context);
   if (prove) await prover.trust.cover(seq + BigInt(writes.length), context);

@@ -1,4 +1,4 @@
-import{$a as l,Ab as b,Bb as w,Cb as k,L as p,Va as m,ab as g,bb as y,k as h,u as o,ub as v,v as u,y as f,z as d}from"./chunk-ER6G6U2N.js";var x=["0eb6a4f87601375d7e487abfd6db4709fc2160b78478e5d178b7a8e704ff14c1","e0324c53d5e07218981a7c01564ba0a8bf7a56eb3f55f52de5f5ef85ef132cc3","adfde7eba1b9147b803382c4c643c43d9b4c6938f88eb1e712c69fb9ed66e2f7","6efe4099612af69b2cc28af9eaa630f1b1c3f0e9f550e86ebeb05ecbd5e3296d"],a=`<!doctype html>
+import{$a as l,Bb as b,Cb as w,Db as k,L as p,Va as m,ab as g,bb as y,k as h,u as o,v as u,vb as v,y as f,z as d}from"./chunk-2JVZQ4ZI.js";var x=["0eb6a4f87601375d7e487abfd6db4709fc2160b78478e5d178b7a8e704ff14c1","e0324c53d5e07218981a7c01564ba0a8bf7a56eb3f55f52de5f5ef85ef132cc3","adfde7eba1b9147b803382c4c643c43d9b4c6938f88eb1e712c69fb9ed66e2f7","6efe4099612af69b2cc28af9eaa630f1b1c3f0e9f550e86ebeb05ecbd5e3296d"],a=`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8" />

@@ -1,0 +1,61 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/position"
+)
+
+// An Erasure tells a watcher to drop the values with this Entry.SubjectID that it has received so far.
+type Erasure struct {
+	SubjectID     string    `json:"subject_id"`
+	ErasedThrough uint32    `json:"erased_through"` // as in SubjectStatus
+	Seq           uint64    `json:"seq"`            // of the entry that records the erasure
+	Time          time.Time `json:"time"`
+	Position      string    `json:"position"` // for WatchOptions.After
+}
+
+// isErasureEvent reports whether a line of a watch is an erasure.
+func isErasureEvent(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"erasure":`)) }
+
+// handleErasure verifies an erasure, and passes it to the caller.
+func (w *watch) handleErasure(ctx context.Context, line []byte) error {
+	var event struct {
+		Erasure struct {
+			Erasure
+			Status string `json:"status"`
+		} `json:"erasure"`
+	}
+	err := json.Unmarshal(line, &event)
+	e := event.Erasure.Erasure
+	if next, invalid := seqAfter(e.Position); err != nil || invalid != nil || next != e.Seq+1 || e.Seq < *w.o.From {
+		return &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("got an invalid erasure, want one in entry %d or later", *w.o.From)}
+	}
+	if w.feed != nil {
+		if e, err = w.feed.checkErasure(ctx, e.Seq, event.Erasure.Status); err != nil {
+			return err
+		}
+	}
+	w.o.From, w.o.After = new(e.Seq+1), e.Position
+	w.callbackErr = w.o.Erased(e)
+	return w.callbackErr
+}
+
+// checkErasure returns the erasure that entry seq proves with this status, and verifies that no
+// selected entry before it was omitted. It can be repeated like check.
+func (f *feedChecker) checkErasure(ctx context.Context, seq uint64, status string) (Erasure, error) {
+	r, err := f.seek(ctx, seq)
+	if err != nil {
+		return Erasure{}, err
+	}
+	id, s, err := checkStatus(r, status)
+	if err != nil {
+		return Erasure{}, err
+	}
+	f.advance()
+	return Erasure{id.String(), s.Erased, seq, time.UnixMicro(r.Time).UTC(), position.After(seq, r.LeafHash()).String()}, nil
+}

@@ -1,0 +1,168 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+const (
+	// maxWatchedStatuses limits the status entries that a watch examines together.
+	maxWatchedStatuses = 1024
+	// maxVisitedEntries limits the entries that keepVisible reads between two chances of a heartbeat.
+	maxVisitedEntries = 1 << 14
+)
+
+// An erasureEvent reports the status entry that ordered an erasure.
+type erasureEvent struct {
+	SubjectID     erasure.SubjectID `json:"subject_id"`
+	ErasedThrough uint32            `json:"erased_through"`
+	Seq           uint64            `json:"seq"`
+	Time          string            `json:"time"`
+	Position      string            `json:"position"`
+	Status        string            `json:"status"` // the entry's value, which its record proves
+
+	after     position.Position
+	previous  erasure.Status
+	isVisible bool // it erases a value that the caller is allowed to see
+}
+
+// sendSpans sends the matching entries of spans, and the erasures between them if those are requested.
+func (w *watchStream) sendSpans(spans []feed.Span) error {
+	if w.erasures && len(spans) > 0 && w.h.backend.Erasure().HasStatuses() {
+		return w.sendWithErasures(spans[0].First, spans[len(spans)-1].End)
+	}
+	for _, s := range spans {
+		if err := w.sendWholeSpan(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *watchStream) sendWithErasures(first, end uint64) error {
+	for w.next = max(w.next, first); w.next < end; {
+		events, through, err := w.findErasures(w.next, min(end, w.next+watchWalkSeqs))
+		if err == nil && len(events) > 0 && w.c.auth.hasPrefixes() {
+			events, err = w.keepVisible(events)
+		}
+		for i := 0; i < len(events) && err == nil; i++ {
+			if err = w.sendWholeSpan(feed.Span{First: w.next, End: events[i].Seq}); err == nil {
+				err = w.sendErasure(events[i])
+			}
+		}
+		if err == nil {
+			err = w.sendWholeSpan(feed.Span{First: w.next, End: through})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findErasures returns the erasures with from <= seq < through, where through is at most end.
+func (w *watchStream) findErasures(from, end uint64) (events []*erasureEvent, through uint64, _ error) {
+	statuses := ledger.KeySpan{Start: []byte(system.StatusPrefix), End: access.After(system.StatusPrefix)}
+	walk := feed.Selected(w.h.backend, &ledger.Selection{Spans: []ledger.KeySpan{statuses}}, from, end, false)
+	defer walk.Close()
+	for n := 0; walk.Next(); n++ {
+		if n == maxWatchedStatuses {
+			return events, walk.Entry().Seq, nil
+		}
+		id, isStatus := erasure.ParseStatusKey(walk.Entry().Key)
+		if !isStatus {
+			continue
+		}
+		if err := walk.Load(); err != nil {
+			return nil, 0, err
+		}
+		e := ledger.WithLeaf(walk.Entry())
+		status, err := erasure.ParseStatus(e.Value)
+		previous, previousErr := w.statusBefore(e)
+		if err := cmp.Or(err, previousErr); err != nil {
+			return nil, 0, err
+		}
+		if after := position.After(e.Seq, e.Leaf); status.Erased > previous.Erased {
+			events = append(events, &erasureEvent{SubjectID: id, ErasedThrough: status.Erased, Seq: e.Seq,
+				Time: string(appendTime(nil, e.Time)), Position: after.String(), Status: string(e.Value), after: after, previous: previous})
+		}
+	}
+	return events, end, walk.Err()
+}
+
+// statusBefore returns the status that the status entry e has replaced.
+func (w *watchStream) statusBefore(e *ledger.Entry) (erasure.Status, error) {
+	previous, err := w.h.backend.Get(e.Key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: e.Seq - 1})
+	if errors.As(err, new(*ledger.NotFoundError)) {
+		return erasure.Status{}, nil
+	} else if err != nil {
+		return erasure.Status{}, err
+	}
+	return erasure.ParseStatus(previous.Value)
+}
+
+// keepVisible returns the events that erase a value under the watch's prefix which the caller is
+// allowed to see. The ledger has no index by subject, so it scans the records of those keys, once
+// for all events.
+func (w *watchStream) keepVisible(events []*erasureEvent) ([]*erasureEvent, error) {
+	bySubject := make(map[erasure.SubjectID][]*erasureEvent)
+	for _, event := range events {
+		bySubject[event.SubjectID] = append(bySubject[event.SubjectID], event)
+	}
+	hidden := len(events)
+	for from, end := uint64(0), events[len(events)-1].Seq; from < end && hidden > 0; {
+		var err error
+		if from, err = w.visitEncrypted(from, min(end, from+watchWalkSeqs), func(key erasure.KeyID) {
+			for _, event := range bySubject[key.Subject] {
+				if !event.isVisible && key.Generation <= event.ErasedThrough && !event.previous.IsErased(key) {
+					event.isVisible, hidden = true, hidden-1
+				}
+			}
+		}); err != nil {
+			return nil, err
+		}
+		if err := cmp.Or(w.c.turn.yield(), w.pollHeartbeat()); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(events, func(event *erasureEvent) bool { return !event.isVisible }), nil
+}
+
+// visitEncrypted calls visit with the encryption keys of the watched entries from seq from. It stops
+// at end or after a limited number of entries, and returns the seq at which to continue.
+func (w *watchStream) visitEncrypted(from, end uint64, visit func(erasure.KeyID)) (next uint64, _ error) {
+	walk := feed.Selected(w.h.backend, w.filter.selectKeys(w.c), from, end, true)
+	defer walk.Close()
+	for n := 0; walk.Next(); n++ {
+		e := walk.Entry()
+		if n == maxVisitedEntries {
+			return e.Seq, nil
+		}
+		if envelope, ok := erasure.ParseEnvelope(e.ContentType); ok && w.c.auth.checkKey(e.Key) == nil {
+			visit(envelope.Key)
+		}
+	}
+	return end, walk.Err()
+}
+
+// sendErasure sends an event. All matching entries before it must have been sent.
+func (w *watchStream) sendErasure(event *erasureEvent) error {
+	line, err := json.Marshal(map[string]*erasureEvent{"erasure": event})
+	if err := cmp.Or(err, w.c.auth.reauthorize()); err != nil {
+		return err
+	}
+	w.addFraming("event: erasure\ndata: ")
+	w.out.buf = append(append(w.out.buf, line...), '\n')
+	w.addResumeID(resumePoint{Position: event.after, tagged: true}) // also ends a Server-Sent Event
+	w.next, w.unsent = event.Seq+1, true
+	return w.flushChunk()
+}

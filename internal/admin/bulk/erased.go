@@ -1,0 +1,61 @@
+package bulk
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// maxUncheckedBytes limits the values that wait for the check of their subjects.
+const maxUncheckedBytes = 4 << 20
+
+// queueWrite queues a record for writing, unless its subject turns out to be erased. The subjects
+// are checked in groups, so the caller must finally call checkSubjects.
+func (m *importer) queueWrite(ctx context.Context, it *item) error {
+	if it.Subject == "" || m.IncludeErased {
+		return m.acceptWrite(it)
+	}
+	m.unchecked, m.uncheckedBytes = append(m.unchecked, it), m.uncheckedBytes+len(it.Value)
+	if len(m.unchecked) < client.MaxErasedSubjects && m.uncheckedBytes < maxUncheckedBytes {
+		return nil
+	}
+	return m.checkSubjects(ctx)
+}
+
+// checkSubjects skips the unchecked records whose subject is erased, and accepts the others. That
+// also covers a key which was deleted after the erasure, or was never written.
+func (m *importer) checkSubjects(ctx context.Context) error {
+	if len(m.unchecked) == 0 {
+		return nil
+	}
+	names := make([]string, len(m.unchecked))
+	for i, it := range m.unchecked {
+		names[i] = it.Subject
+	}
+	slices.Sort(names)
+	erased, err := m.c.FindErasedSubjects(ctx, slices.Compact(names))
+	if client.IsCode(err, client.CodeNoRoute) {
+		m.isServerOld = true
+	} else if err != nil {
+		return fmt.Errorf("looking for erased subjects: %w", err)
+	}
+	for _, it := range m.unchecked {
+		if slices.Contains(erased, it.Subject) {
+			m.result.Erased++
+		} else if err := m.acceptWrite(it); err != nil {
+			return err
+		}
+	}
+	m.unchecked, m.uncheckedBytes = nil, 0
+	return nil
+}
+
+func (m *importer) acceptWrite(it *item) error {
+	if m.DryRun {
+		m.result.countWrite(it)
+		return nil
+	}
+	return m.missing.add(it)
+}

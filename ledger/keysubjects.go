@@ -1,0 +1,127 @@
+package ledger
+
+import (
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// A KeySubject describes the subject of a key, which is that of its newest put. A delete does not
+// change it.
+type KeySubject struct {
+	Newest Lookup        // the key's newest version, which may be a tombstone
+	Key    erasure.KeyID // that encrypts the newest put; zero if the key has no subject
+	hasPut bool
+}
+
+// HasSubject reports whether the key's newest put is encrypted.
+func (s *KeySubject) HasSubject() bool { return s.Key.Generation > 0 }
+
+// FindSubjects returns the subject of each key among the first size entries, which the ledger must
+// have. It returns the errors of Check.
+func (l *Ledger) FindSubjects(ctx context.Context, keys [][]byte, size uint64) ([]KeySubject, error) {
+	found := make([]KeySubject, len(keys))
+	if size == 0 || len(keys) == 0 {
+		return found, nil
+	}
+	v, err := l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	find := func(i int) (err error) {
+		if err = ctx.Err(); err == nil {
+			found[i], err = v.findSubject(keys[i], 0, size-1)
+		}
+		return err
+	}
+	if !l.opts.Manual && len(keys) > 1 && slices.ContainsFunc(v.tables, (*table).isCold) {
+		var group *errgroup.Group
+		group, ctx = errgroup.WithContext(ctx)
+		group.SetLimit(maxColdLookups)
+		for i := range keys {
+			group.Go(func() error { return find(i) })
+		}
+		err = group.Wait()
+	} else {
+		for i := 0; i < len(keys) && err == nil; i++ {
+			err = find(i)
+		}
+	}
+	l.corruption.report(err)
+	return found, err
+}
+
+// findSubject returns the subject of key according to its versions with from <= seq <= maxSeq.
+func (v *view) findSubject(key []byte, from, maxSeq uint64) (s KeySubject, _ error) {
+	for {
+		x, err := v.newestTypedVersion(key, from, maxSeq)
+		if !s.Newest.Exists {
+			s.Newest = x.Lookup
+		}
+		if err != nil || !x.Exists || x.Live || x.Seq == 0 {
+			s.Key, s.hasPut = encryptionKeyOf(x.contentType), x.Live
+			return s, err
+		}
+		maxSeq = x.Seq - 1
+	}
+}
+
+// encryptionKeyOf returns the key in a stored content type, or zero if that is not an envelope.
+func encryptionKeyOf(contentType string) erasure.KeyID {
+	if e, ok := erasure.ParseEnvelope(contentType); ok {
+		return e.Key
+	}
+	return erasure.KeyID{}
+}
+
+// admitGuarded reports whether a write that is encrypted or has a guard can be applied. Otherwise
+// the write is stale.
+func (a *applier) admitGuarded(w *Command) (isAdmitted bool, err error) {
+	revision := a.l.Erasure().Revision
+	isStale := a.erasures.isStale(w, revision)
+	if !isStale && w.Guard.HasSubjects && revision > 0 && w.Guard.Size < a.next {
+		if err := a.retryColdReads(func() (err error) {
+			isStale, err = a.hasOtherSubjects(w)
+			return err
+		}); err != nil {
+			return false, err
+		}
+	}
+	a.erasures.wasStale = isStale
+	return !isStale, nil
+}
+
+// hasOtherSubjects reports whether a key that w puts has, since w's lookups, been given another
+// subject than that of w's first put of the key.
+func (a *applier) hasOtherSubjects(w *Command) (bool, error) {
+	v, err := a.l.acquire()
+	if err != nil {
+		return false, err
+	}
+	defer v.release()
+	if w.Guard.Size < a.active.First() {
+		a.l.mayWait.Store(true)
+	}
+	var matched map[string]bool // the keys that were put since the lookups
+	for i := range w.Ops {
+		op := &w.Ops[i]
+		if !op.IsPut() || matched[string(op.Key)] {
+			continue
+		}
+		s, err := v.findSubject(op.Key, w.Guard.Size, ^uint64(0))
+		if err != nil || s.hasPut && s.Key.Subject != encryptionKeyOf(op.ContentType).Subject {
+			return err == nil, err
+		}
+		if s.hasPut && i+1 < len(w.Ops) {
+			if matched == nil {
+				matched = make(map[string]bool)
+			}
+			matched[string(op.Key)] = true
+		}
+	}
+	return false, nil
+}
