@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -29,6 +30,31 @@ func isNotFound(err error) bool { return IsCode(err, CodeKeyNotFound, CodeVersio
 // isAboutKey reports whether err is a statement about a key: "not found" or a failed condition.
 func isAboutKey(err error) bool { return isNotFound(err) || IsCode(err, CodePreconditionFailed) }
 
+// rejectStrayStatement returns the error of a response, unless that states something about which
+// the call did not ask: that something is missing or erased, or that a condition failed. The caller
+// of a verified read would otherwise mistake the response to any of its requests for the result.
+func (r *call) rejectStrayStatement(e *Error) error {
+	isUnder := func(prefix string) bool { return strings.HasPrefix(r.target, prefix) }
+	isStray := false
+	switch {
+	case e.Code == CodeErased:
+		isStray = !r.readsValue
+	case !strings.HasSuffix(string(e.Code), "_not_found") && e.Code != CodePreconditionFailed:
+	case isUnder("/v1/kv/"), isUnder("/verify/"):
+		isStray = !isAboutKey(e)
+	case isUnder("/v1/proof/index/"):
+		isStray = e.Code != CodeIndexNotFound
+	case isUnder("/v1/proof/erasure/"):
+		isStray = e.Code != CodeSubjectNotFound
+	default:
+		isStray = isUnder("/v1/proof/") || isUnder("/checkpoint") || isUnder("/tile/")
+	}
+	if isStray {
+		return invalidProof("document", "the response does not answer the request: %v", e)
+	}
+	return e
+}
+
 // proofRequestError converts the error of a request for a proof. A statement about a key is never a
 // valid response to such a request. It must not reach the caller, who would mistake it for a proven
 // one.
@@ -36,7 +62,7 @@ func proofRequestError(what string, err error) error {
 	switch {
 	case isAboutKey(err):
 		return invalidProof("document", "%s: %v", what, err)
-	case IsCode(err, CodeForbidden) && !Refused(err) && !errors.Is(err, ErrUnprovable):
+	case IsCode(err, CodeForbidden) && !isVerdict(err) && !errors.Is(err, ErrUnprovable):
 		return fmt.Errorf("%w: %s: %w", ErrUnprovable, what, err)
 	}
 	return err

@@ -128,7 +128,7 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 	}
 	if (a.status < 200 || a.status > 299) && a.status != r.status {
 		a.body = d.withoutKey(a.body, resp.Request)
-		return nil, r.rejectStrayErasure(problemOf(a))
+		return nil, r.rejectStrayStatement(problemOf(a))
 	}
 	return a, nil
 }

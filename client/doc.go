@@ -84,12 +84,11 @@
 //     keys;
 //   - that checkpoint is consistent with the pin, which is the newest checkpoint accepted so far.
 //
-// [Refused] distinguishes verification failures from an unavailable server. Each kind of failure
-// has a type: [ProofError], [UnsignedError], [SignatureError], [ForkError] for a different history,
-// [RollbackError] for a ledger that has shrunk, [StaleError] for a ledger that may be too old, and
-// [UnwitnessedError] for a checkpoint that does not meet the witness policy. The ledger signs at
-// most once per second or on demand, so many reads share a checkpoint, whose signature and
-// consistency are verified only once.
+// [Refused] reports whether an error is evidence of misbehavior, such as a [ProofError], a
+// [SignatureError], or a [ForkError] for a different history. An error that an honest ledger can
+// cause matches [ErrInconclusive] instead, such as a [RollbackError] for a server that is behind or
+// a [StaleError] for a ledger that may be too old. The ledger signs at most once per second or on
+// demand, so many reads share a checkpoint, whose signature and consistency are verified only once.
 //
 // To bind a later client to the same history, set Options.StateFile. The file keeps the pin, the
 // verifier keys and their expiry.

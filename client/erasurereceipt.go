@@ -44,7 +44,8 @@ type wireErasureReceipt struct {
 
 // CheckErasureReceipt verifies a receipt of erasure offline. One of the verifier keys must have
 // signed it, so an old receipt needs the key that was current when it was made. The caller must
-// check that it is for the expected subject. [Refused] reports true for all errors.
+// check that it is for the expected subject. [Refused] reports true for all errors except
+// ErrClientTooOld.
 func CheckErasureReceipt(data []byte, verifiers ...string) (*ErasureReceipt, error) {
 	r, err := checkErasureReceipt(data)
 	if err != nil {
@@ -92,7 +93,7 @@ func decodeErasureReceipt(document string) (*wireErasureReceipt, error) {
 	var w wireErasureReceipt
 	switch err := decodeExact(document, &w); {
 	case w.Format != nil && *w.Format != evidence.ReceiptFormat:
-		return nil, invalidProof("document", "the file has the format %.40q, but a receipt of erasure has %s", *w.Format, evidence.ReceiptFormat)
+		return nil, formatError(*w.Format, "a receipt of erasure has "+evidence.ReceiptFormat)
 	case err != nil:
 		return nil, invalidProof("document", "%w", err)
 	case w.Format == nil || w.SubjectID == nil || w.Status == nil || w.Proof == nil || w.VerifierKey == nil:

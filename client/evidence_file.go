@@ -6,7 +6,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
@@ -27,6 +29,9 @@ var (
 	//go:embed evidence_pages.txt
 	knownPages string // the SHA-256 of every released page, one per line
 )
+
+// pageVersion finds the position that a page claims to have in knownPages, counted from 1.
+var pageVersion = regexp.MustCompile(`<meta name="scribe-page" content="([0-9]{1,4})"`)
 
 // An EvidenceFile is a verified statement of the records that a key range has in a period, or of
 // the answer to an index query. Its fields describe the file; changing them does not affect the
@@ -118,7 +123,7 @@ type EvidenceRecord struct {
 // CheckEvidence verifies an evidence file offline, in the JSON or the HTML form. One of the verifier
 // keys must have signed it, so an old file needs the key that was current when it was made. The
 // caller must check that the file's Claim is the one that it expects. [Refused] reports true for
-// all errors.
+// all errors except ErrClientTooOld.
 func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	document, err := documentOf(data)
 	if err != nil {
@@ -171,11 +176,16 @@ func documentOf(data []byte) (string, error) {
 		return "", invalidProof("document", "the file is not evidence in the JSON or the HTML form")
 	}
 	sum := sha256.Sum256([]byte(head + documentOpen + documentClose + strings.TrimRight(tail, space) + "\n"))
-	if strings.Contains(document, "<") || !slices.Contains(strings.Fields(knownPages), hex.EncodeToString(sum[:])) {
-		return "", invalidProof("page", "the page was altered, was saved again by a browser, or was made by a newer version of Scribe; "+
-			"use the original file, upgrade, or ask for the JSON form")
+	known := strings.Fields(knownPages)
+	if !strings.Contains(document, "<") && slices.Contains(known, hex.EncodeToString(sum[:])) {
+		return document, nil
 	}
-	return document, nil
+	if version := pageVersion.FindStringSubmatch(head); version != nil {
+		if n, _ := strconv.Atoi(version[1]); n > len(known) {
+			return "", fmt.Errorf("%w for this page; upgrade it, or ask for the JSON form", ErrClientTooOld)
+		}
+	}
+	return "", invalidProof("page", "the page was altered, or was saved again by a browser; use the original file")
 }
 
 // JSON returns the file in the JSON form.

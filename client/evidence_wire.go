@@ -72,8 +72,7 @@ func decodeEvidence(document string) (*wireEvidence, error) {
 	err := decodeExact(document, &w)
 	switch {
 	case w.Format != nil && *w.Format != evidence.Format:
-		return nil, invalidProof("document", "the file has the format %.40q, but this version of Scribe reads only %s and %s",
-			*w.Format, evidence.Format, evidence.IndexFormat)
+		return nil, formatError(*w.Format, "this version of Scribe reads only "+evidence.Format+" and "+evidence.IndexFormat)
 	case err != nil:
 		return nil, invalidProof("document", "%w", err)
 	case w.Claim == nil || w.After == nil:

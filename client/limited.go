@@ -80,7 +80,7 @@ func (l *accessLimit) unlessLimited(ctx context.Context, strong func() error) (l
 	if forbidden == nil {
 		l.recordAllowed(size)
 	}
-	if !IsCode(forbidden, CodeForbidden) || Refused(forbidden) {
+	if !IsCode(forbidden, CodeForbidden) || isVerdict(forbidden) {
 		return false, forbidden
 	}
 	err := l.proveLimit(ctx)

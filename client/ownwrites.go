@@ -149,6 +149,12 @@ func (own *ownWrites) claimSeq(w pendingWrite, first uint64) (repeated bool, err
 	return repeated, err
 }
 
+// hasReceipt reports whether the client remembers a receipt that names the seq first.
+func (own *ownWrites) hasReceipt(first uint64) (ok bool) {
+	own.locked(func() { _, ok = own.bySeq.get(first) })
+	return ok
+}
+
 // forgetReceipt undoes claimSeq for a receipt whose proof has failed, because its seq may belong to
 // a later write.
 func (own *ownWrites) forgetReceipt(first uint64, repeated bool) {
@@ -203,7 +209,7 @@ func (c *Client) coveringOwnWrites(ctx context.Context, asOf uint64, prove func(
 		return prove(asOf)
 	}
 	err := prove(known)
-	if !IsCode(err, CodeBadRequest) || Refused(err) {
+	if !IsCode(err, CodeBadRequest) || isVerdict(err) {
 		return err
 	}
 	// The ledger has fewer entries. That is legitimate only after a failover.

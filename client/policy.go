@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/sign"
@@ -20,6 +21,8 @@ type Policy interface {
 type UnwitnessedError struct {
 	Checkpoint tlog.Checkpoint
 	Err        error
+
+	isInconclusive bool // the witnesses may still cosign
 }
 
 func (e *UnwitnessedError) Error() string {
@@ -27,6 +30,11 @@ func (e *UnwitnessedError) Error() string {
 }
 
 func (e *UnwitnessedError) Unwrap() error { return e.Err }
+
+// Is reports whether target is ErrInconclusive, and an honest ledger can have caused e.
+func (e *UnwitnessedError) Is(target error) bool {
+	return target == ErrInconclusive && e.isInconclusive
+}
 
 // SetPolicy replaces Options.Policy.
 func (c *Client) SetPolicy(p Policy) {
@@ -51,7 +59,7 @@ func (t *trustedKeys) checkPolicy(note string, seen tlog.Checkpoint) error {
 		return nil
 	}
 	if _, err := policy.Open(note, t.verifiersOf(seen.Origin)...); err != nil {
-		return &UnwitnessedError{Checkpoint: seen, Err: err}
+		return &UnwitnessedError{Checkpoint: seen, Err: err, isInconclusive: !errors.Is(err, sign.ErrUnsigned)}
 	}
 	return nil
 }

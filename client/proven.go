@@ -63,7 +63,7 @@ func (c *Client) coverUnsigned(ctx context.Context, e *Evidence, unsigned *Unsig
 	if signed.Size <= e.Record.Seq {
 		s, err := c.Checkpoint(ctx)
 		if err != nil {
-			unsigned.Err = err
+			unsigned.Err, unsigned.isInconclusive = err, IsCode(err, CodeNoSigner)
 			return unsigned
 		}
 		signed = s.Checkpoint

@@ -346,7 +346,7 @@ func TestPolicyIsMet(t *testing.T) {
 	ctx := context.Background()
 	f, c, k := signedFake(t, Options{Policy: quorum(21)})
 	var lacks *UnwitnessedError
-	if _, err := c.Get(ctx, "k1", GetOptions{}); !errors.As(err, &lacks) || !Refused(err) || c.Pin().Origin != "" {
+	if _, err := c.Get(ctx, "k1", GetOptions{}); !errors.As(err, &lacks) || !isInconclusive(err) || c.Pin().Origin != "" {
 		t.Error(err)
 	}
 	f.add(OpPut, "more", "x", "")

@@ -110,12 +110,3 @@ func (d *dispatcher) missingKeyError(seq uint64, subjectID string, isLost bool) 
 	return &Error{Endpoint: d.describe(), Status: http.StatusInternalServerError, Code: code, Seq: seq, HasSeq: true,
 		SubjectID: subjectID, Detail: fmt.Sprintf("the key store lacks the key of entry %d", seq)}
 }
-
-// rejectStrayErasure replaces an "erased" error if the call reads no value. The caller of a
-// verified read would otherwise mistake that error for a proven erasure.
-func (r *call) rejectStrayErasure(err error) error {
-	if !r.readsValue && IsCode(err, CodeErased) {
-		return invalidProof("document", "the response to a request that reads no value is %v", err)
-	}
-	return err
-}

@@ -80,7 +80,7 @@ func (kp *keyProver) proveValues(ctx context.Context, keys []string, size uint64
 		workers.Go(func() {
 			for i := int(next.Add(1) - 1); i < len(keys) && ctx.Err() == nil; i = int(next.Add(1) - 1) {
 				v, err := kp.getProven(ctx, keys[i], o)
-				if values[i] = v; err != nil && (!isNotFound(err) || Refused(err)) {
+				if values[i] = v; err != nil && (!isNotFound(err) || isVerdict(err)) {
 					fail(err)
 				}
 			}

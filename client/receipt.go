@@ -85,16 +85,36 @@ func (wc *writeChecker) checkNew(ctx context.Context, w pendingWrite, ops []requ
 			return false, invalidProof("record", "entry %d cannot succeed version %d", first, condition.seq)
 		}
 	}
-	if repeated, err = wc.c.own.claimSeq(w, first); err == nil || first < wc.c.Pin().Size {
-		return repeated, err
+	if first < w.known && w.mayRepeat && !wc.c.own.hasReceipt(first) {
+		if err := wc.proveRepeated(ctx, &withoutChecks(ops)[0].record, first); err != nil {
+			return false, err
+		}
+		w.known = min(w.known, wc.c.own.knownSize()) // A failover voids receipts.
 	}
-	// Only the client's own receipts contradict this one, and a failover may have voided them.
-	if _, fetchErr := wc.c.Checkpoint(ctx); fetchErr != nil || wc.c.own.receiptSize() > 0 {
+	if repeated, err = wc.c.own.claimSeq(w, first); err == nil {
+		return repeated, nil
+	}
+	// A failover or a restore may have reassigned the seq, which the ledger's checkpoint then shows.
+	pinned := wc.c.Pin().Size
+	if _, fetchErr := wc.c.Checkpoint(ctx); fetchErr != nil && !IsCode(fetchErr, CodeNoRoute) {
+		return false, fmt.Errorf("checking the receipt of entry %d: %w", first, fetchErr)
+	}
+	if first < pinned || wc.c.own.receiptSize() > 0 {
 		return repeated, err
 	}
 	w.known = 0
 	_, err = wc.c.own.claimSeq(w, first)
 	return false, err
+}
+
+// proveRepeated proves that entry seq, which existed before the write, is the requested one. The
+// ciphertext of an encrypted value cannot be predicted, so only its key is compared.
+func (wc *writeChecker) proveRepeated(ctx context.Context, want *tlog.Record, seq uint64) error {
+	e, err := wc.c.proveClaim(ctx, Claim{Key: string(want.Key), Seq: &seq}, Consistency{})
+	if err == nil && (e.Record.Op != want.Op || !isEncrypted(&e.Record) && e.Record.ValueHash != want.ValueHash) {
+		return invalidProof("record", "entry %d does not match the request", seq)
+	}
+	return err
 }
 
 // writeOne sends a put or delete. If prove is set, it asks for a proof with the receipt. A client

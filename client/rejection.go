@@ -53,7 +53,7 @@ func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []r
 		since = wc.c.own.knownSize()
 		err = wc.checkRejection(ctx, send(), ops, since)
 	}
-	if err != nil && (unknown || Refused(err) || errors.As(err, new(*OutcomeUnknownError))) {
+	if err != nil && (unknown || isVerdict(err) || errors.As(err, new(*OutcomeUnknownError))) {
 		return wc.c.own.unknownOutcome(w, err)
 	}
 	return err

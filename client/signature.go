@@ -117,12 +117,20 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 	}
 	err = openSigned(text, seen, c.verifiersOf(seen.Origin))
 	if unsigned, ok := err.(*UnsignedError); ok && len(unsigned.By) > 0 {
-		unsigned.Err = c.followKeys(ctx)
+		changes, fetchErr := c.FetchKeyChanges(ctx)
+		if unsigned.Err = fetchErr; fetchErr == nil {
+			unsigned.Err = c.applyKeyChanges(changes)
+		}
+		isUnfetched := fetchErr != nil && !IsCode(fetchErr, CodeNoRoute) && !Refused(fetchErr)
+		isExplained := isUnfetched || c.currentKeys().IsReplacedIn(changes, seen.Origin)
 		// A concurrent call may already have applied the changes.
 		if again := openSigned(text, seen, c.verifiersOf(seen.Origin)); again == nil || unsigned.Err == nil {
 			err = again
 		} else if sign.Precedes(seen.Origin, c.Verifiers()) {
-			unsigned.Err = errFormerOrigin
+			unsigned.Err, unsigned.isInconclusive = errFormerOrigin, true
+		}
+		if final, ok := err.(*UnsignedError); ok && isExplained {
+			final.isInconclusive = true
 		}
 	}
 	if err == nil && c.refreshKeys(ctx, text) {

@@ -47,8 +47,8 @@ func (c *Client) startBoundedRead(ctx context.Context, want Consistency) (contex
 	header := a.header.Get("X-Scribe-Signed-Time")
 	if header == "" {
 		if required || a.header.Get("X-Scribe-Staleness") != "" {
-			return ctx, invalidProof("time", "%s returned no signed time, so the age of its state is not proven; only a ledger with "+
-				"regions (node.region) signs times", a.endpoint)
+			return ctx, fmt.Errorf("%w: %s returned no signed time, so the age of its state is not proven; only a ledger with "+
+				"regions (node.region) signs times", ErrInconclusive, a.endpoint)
 		}
 		return ctx, nil
 	}

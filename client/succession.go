@@ -25,6 +25,9 @@ func (e *LostTailError) Error() string {
 		"with scribe reconcile, and pin again", e.End.Size, e.End.Origin, e.Pinned.Size)
 }
 
+// Is reports whether target is ErrInconclusive.
+func (e *LostTailError) Is(target error) bool { return target == ErrInconclusive }
+
 // An EndedError indicates that a checkpoint extends past the size at which a failover ended its
 // origin.
 type EndedError struct {
@@ -74,7 +77,7 @@ func (c *Client) consistentAcross(ctx context.Context, pin, seen tlog.Checkpoint
 	case c.leadsTo(seen.Origin, pin.Origin):
 		older, newer = seen, pin
 	case sign.Descends(seen.Origin, pin.Origin):
-		return &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "%w", errFormerOrigin)}
+		return fmt.Errorf("%w: the pinned checkpoint is of %s, but the server shows %s; %w", ErrInconclusive, pin.Origin, seen.Origin, errFormerOrigin)
 	case sign.Descends(pin.Origin, seen.Origin), c.verifiesReads() && isSibling(pin.Origin, seen.Origin) && pin.Size > 0:
 		return c.checkRestored(ctx, pin, seen)
 	default:

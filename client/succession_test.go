@@ -75,7 +75,7 @@ func TestSuccession(t *testing.T) {
 				if pinned > p.end {
 					_ = verifyK1(t, c) // The rejection persists.
 					lost, ok := errors.AsType[*LostTailError](verifyK1(t, c))
-					if !ok || !Refused(lost) || lost.End != p.lost.pinAt(p.end) || c.Pin().Size != pinned {
+					if !ok || !isInconclusive(lost) || lost.End != p.lost.pinAt(p.end) || c.Pin().Size != pinned {
 						t.Fatalf("%s: %v", name, verifyK1(t, c))
 					}
 					c.SetPin(lost.End)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -24,6 +25,7 @@ type vector struct {
 	Name, Proof, Reason string
 	Keys                []string
 	Reject              bool
+	TooOld              bool `json:"too_old"`
 	Want                any
 	Request             struct {
 		Key       []byte  `json:"key_b64"`
@@ -69,6 +71,9 @@ func TestVectors(t *testing.T) {
 			switch got, err := verify(v); {
 			case v.Reject && (err == nil || !strings.Contains(err.Error(), v.Reason)):
 				t.Errorf("%s: %s: got %v, want an error with %q", kind, v.Name, err, v.Reason)
+			case errors.Is(err, ErrClientTooOld) != v.TooOld:
+				t.Errorf("%s: %s: got %v, but too_old is %t", kind, v.Name, err, v.TooOld)
+			case v.TooOld, v.Reject && kind == "trust" && errors.Is(err, ErrInconclusive):
 			case v.Reject && !Refused(err) && v.Request.State == nil:
 				t.Errorf("%s: %s: %v is not a verification error", kind, v.Name, err)
 			case !v.Reject && (err != nil || !reflect.DeepEqual(got, v.Want)):

@@ -3,19 +3,44 @@ package client
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Refused reports whether err is, or wraps, a verification failure: a *ProofError, *UnsignedError,
-// *SignatureError, *UnwitnessedError, *ForkError, *RollbackError, *LostTailError, *EndedError or
-// *StaleError.
+// ErrInconclusive indicates that the client rejected a response that an honest ledger could have
+// sent. It matches a *StaleError, a *RollbackError, a *LostTailError and ErrClientTooOld. It also
+// matches an *UnsignedError after a restore or the loss of the signing key, and an
+// *UnwitnessedError while witnesses have not cosigned.
+var ErrInconclusive = errors.New("cannot verify")
+
+// ErrClientTooOld indicates that a file was made by a newer version of Scribe. It wraps
+// ErrInconclusive.
+var ErrClientTooOld = fmt.Errorf("%w: this version of Scribe is too old", ErrInconclusive)
+
+// Refused reports whether err is, or wraps, evidence that a server or a file is not what the trusted
+// keys vouch for: a *ProofError, *UnsignedError, *SignatureError, *UnwitnessedError, *ForkError or
+// *EndedError. It reports false for an error that matches [ErrInconclusive].
 func Refused(err error) bool {
-	return errors.As(err, new(*ProofError)) || errors.As(err, new(*UnsignedError)) || errors.As(err, new(*SignatureError)) ||
-		errors.As(err, new(*LostTailError)) || errors.As(err, new(*EndedError)) ||
-		errors.As(err, new(*UnwitnessedError)) || errors.As(err, new(*ForkError)) || errors.As(err, new(*RollbackError)) || errors.As(err, new(*StaleError))
+	return !errors.Is(err, ErrInconclusive) && (errors.As(err, new(*ProofError)) || errors.As(err, new(*UnsignedError)) ||
+		errors.As(err, new(*SignatureError)) || errors.As(err, new(*UnwitnessedError)) || errors.As(err, new(*ForkError)) ||
+		errors.As(err, new(*EndedError)))
+}
+
+// isVerdict reports whether err is the result of a verification, rather than of a failed request.
+func isVerdict(err error) bool { return Refused(err) || errors.Is(err, ErrInconclusive) }
+
+// laterFormat matches the name of a later version of a file format.
+var laterFormat = regexp.MustCompile(`^scribe-[a-z-]{1,40}-v([2-9]|[1-9][0-9])$`)
+
+// formatError returns the error for a file whose format is not the expected one.
+func formatError(format, expected string) error {
+	if laterFormat.MatchString(format) {
+		return fmt.Errorf("%w for the format %s; upgrade it", ErrClientTooOld, format)
+	}
+	return invalidProof("document", "the file has the format %.40q, but %s", format, expected)
 }
 
 // A ProofError indicates an invalid proof.
@@ -37,6 +62,8 @@ type UnsignedError struct {
 	Checkpoint tlog.Checkpoint
 	By         []string // the keys that did sign, as name+hash; empty if unsigned
 	Err        error    // why following a key change, or fetching a signed checkpoint, failed; or nil
+
+	isInconclusive bool // the ledger may have a key that the client cannot learn by itself
 }
 
 func (e *UnsignedError) Error() string {
@@ -52,6 +79,9 @@ func (e *UnsignedError) Error() string {
 }
 
 func (e *UnsignedError) Unwrap() error { return e.Err }
+
+// Is reports whether target is ErrInconclusive, and an honest ledger can have caused e.
+func (e *UnsignedError) Is(target error) bool { return target == ErrInconclusive && e.isInconclusive }
 
 // A SignatureError indicates that a checkpoint has an invalid signature in the name of a trusted
 // key. The checkpoint was altered or forged.
@@ -84,7 +114,7 @@ func (e *ForkError) Error() string {
 func (e *ForkError) Unwrap() error { return e.Err }
 
 // A RollbackError indicates that the ledger has fewer entries than the pin. Either it was restored
-// from an older copy, or the responding node lags.
+// from an older copy, or the responding node or archive lags.
 type RollbackError struct {
 	Pinned, Seen tlog.Checkpoint
 	Err          error // the server's error
@@ -96,6 +126,9 @@ func (e *RollbackError) Error() string {
 }
 
 func (e *RollbackError) Unwrap() error { return e.Err }
+
+// Is reports whether target is ErrInconclusive.
+func (e *RollbackError) Is(target error) bool { return target == ErrInconclusive }
 
 // A StaleError indicates that a response may be too old. Usually, the newest entry known to be in
 // the checkpoint is older than Options.MaxAge, or the signed time is older than MaxStaleness. It is
@@ -125,3 +158,6 @@ func (e *StaleError) Error() string {
 }
 
 func (e *StaleError) Unwrap() error { return e.Err }
+
+// Is reports whether target is ErrInconclusive.
+func (e *StaleError) Is(target error) bool { return target == ErrInconclusive }

@@ -60,7 +60,7 @@ func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err err
 // signed checkpoint. An archive never can, and neither can a cluster in which no member can sign.
 func isUnsealable(err error) bool {
 	unsigned, ok := errors.AsType[*UnsignedError](err)
-	return ok && len(unsigned.By) == 0 || IsCode(err, CodeNotReady, CodeNoSigner) && !Refused(err)
+	return ok && len(unsigned.By) == 0 || IsCode(err, CodeNotReady, CodeNoSigner) && !isVerdict(err)
 }
 
 // startWithoutSealing starts the walk at the published checkpoint, whose last entries it reads from

@@ -111,7 +111,7 @@ func (w *watch) run(ctx context.Context) error {
 			order = c.nextRound(ctx, w.newCall(), order)
 		}
 		err := w.followNode(ctx, order.endpointAt(attempt))
-		if err == nil || w.callbackErr != nil || errors.Is(err, ErrWatchedLostTail) || Refused(err) || errors.Is(err, ErrUnprovable) {
+		if err == nil || w.callbackErr != nil || errors.Is(err, ErrWatchedLostTail) || isVerdict(err) || errors.Is(err, ErrUnprovable) {
 			return err
 		}
 		w.failures++

@@ -79,7 +79,7 @@ func pinAll(c *client.Client, n *node.Node) error {
 	if signed.Origin == pinned.Origin && signed.Size < pinned.Size {
 		return olderCopyError{&client.RollbackError{Pinned: pinned, Seen: signed.Checkpoint}}
 	}
-	if _, err = c.Accept(context.Background(), signed.Note); client.Refused(err) {
+	if _, err = c.Accept(context.Background(), signed.Note); client.Refused(err) || errors.Is(err, client.ErrInconclusive) {
 		return fmt.Errorf("the trust file or the verifier keys do not match this ledger: %w; check the paths, or "+
 			"delete the trust file and omit the old keys if you replaced or restored the ledger", err)
 	}

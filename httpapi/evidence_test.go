@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -165,7 +166,8 @@ func TestEvidenceAnswersTheRequest(t *testing.T) {
 	for _, change := range [][2]string{{"prefix=", "start=a/2&prefix="}, {"history=1", ""}, {"values=1", ""},
 		{"to_time", "from_time=" + first + "&to_time"}, {"to_time", "as_of_time"}, {"T01", "T00%3A00%3A00.002Z&x="}} {
 		c := x.evidenceClient(func(query string) string { return strings.Replace(query, change[0], change[1], 1) })
-		if _, err := c.MakeEvidence(t.Context(), o); !client.Refused(err) {
+		_, err := c.MakeEvidence(t.Context(), o)
+		if isStale := errors.As(err, new(*client.StaleError)); isStale != (change[0] == "T01") || !isStale && !client.Refused(err) {
 			t.Errorf("%q for %q: %v", change[1], change[0], err)
 		}
 	}
@@ -177,7 +179,7 @@ func TestEvidenceAnswersTheRequest(t *testing.T) {
 		t.Errorf("a recent bound: %v", err)
 	}
 	x.all[len(x.all)-1].Time += (6 * time.Minute).Microseconds() // the client's clock
-	if _, err := c.MakeEvidence(t.Context(), o); !client.Refused(err) || !strings.Contains(err.Error(), "ends earlier than requested") {
+	if _, err := c.MakeEvidence(t.Context(), o); !errors.Is(err, client.ErrInconclusive) || !strings.Contains(err.Error(), "ends earlier than requested") {
 		t.Errorf("an old bound: %v", err)
 	}
 }

@@ -139,8 +139,8 @@ func TestPolicyOfWitnesses(t *testing.T) {
 	id := sha256.Sum256(append([]byte("w.example\n"), public...))
 	witness := fmt.Sprintf("w.example+%x+%s", id[:4], base64.StdEncoding.EncodeToString(public))
 	one := write("one", "log "+l.key.Verifier()+"\nwitness w "+witness+"\nquorum w\n")
-	for _, args := range [][]string{{"a"}, {"--proof", file("proof")}} {
-		if code, _, stderr := c.run(append([]string{"verify", "--policy", one}, args...)...); code != exitCorrupt || !strings.Contains(stderr, "w has not signed") {
+	for want, args := range map[int][]string{exitFailure: {"a"}, exitCorrupt: {"--proof", file("proof")}} {
+		if code, _, stderr := c.run(append([]string{"verify", "--policy", one}, args...)...); code != want || !strings.Contains(stderr, "w has not signed") {
 			t.Errorf("%v: exit %d, %q", args, code, stderr)
 		}
 	}

@@ -31,17 +31,17 @@ func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.P
 		return &usageError{"--value cannot be checked against a receipt of erasure"}
 	}
 	var r *client.ErasureReceipt
-	err := vc.checkSignedFile(data, keys, func(keys []string) (_ string, err error) {
+	err := vc.checkSignedFile(data, keys, func(keys []string) (_, _ string, err error) {
 		if r, err = client.CheckErasureReceipt(data, keys...); err != nil {
-			return "", err
+			return "", "", err
 		}
 		if len(args) > 0 && (r.Subject == "" || args[0] != r.Subject) && !strings.EqualFold(args[0], r.SubjectID) {
-			return "", &client.ProofError{Step: "subject", Err: errors.New("the receipt does not name the subject " + humanize.Key(args[0]))}
+			return "", "", &client.ProofError{Step: "subject", Err: errors.New("the receipt does not name the subject " + humanize.Key(args[0]))}
 		}
 		if policy != nil {
 			err = r.CheckPolicy(policy)
 		}
-		return r.VerifierKey, err
+		return r.VerifierKey, r.Checkpoint.Note, err
 	})
 	if err != nil {
 		return err

@@ -23,6 +23,8 @@ const (
 	exitConflict       = 4
 	exitUnavailable    = 6
 	exitOutcomeUnknown = 7
+	exitBehind         = 8
+	exitClientTooOld   = 9
 )
 
 const detailedExitEnv = "SCRIBE_DETAILED_EXIT_CODES"
@@ -80,6 +82,10 @@ func detailedExitCode(err error) int {
 	switch {
 	case errors.As(err, new(*client.OutcomeUnknownError)):
 		return exitOutcomeUnknown
+	case errors.As(err, new(*client.RollbackError)), errors.As(err, new(*client.StaleError)):
+		return exitBehind
+	case errors.Is(err, client.ErrClientTooOld):
+		return exitClientTooOld
 	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):
 		return exitFailure
 	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex),

@@ -14,9 +14,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
@@ -86,8 +88,8 @@ func (k knownLedgers) findFile(files, keys, changes []string) (string, error) {
 		stored := s.Keys.Follow(changes...)
 		known := slices.Concat(stored.Given, sign.VerifiersOf(stored.Current))
 		for _, text := range stored.Changes {
-			change, _, _ := sign.ParseChange(text) // Follow keeps only valid changes.
-			known = append(known, sign.VerifiersOf(change.Keys)...)
+			change, signers, _ := sign.ParseChange(text, keys...) // Follow keeps only valid changes.
+			known = slices.Concat(known, sign.VerifiersOf(change.Keys), signers)
 		}
 		offered := slices.Concat(keys, trust.Keys{}.WithGiven(keys).Follow(changes...).Permanent())
 		if slices.ContainsFunc(offered, func(key string) bool { return slices.Contains(known, key) }) {
@@ -105,6 +107,57 @@ func (k knownLedgers) hasKey(key string) bool {
 		s, err := trust.Load(k.path(file))
 		return err == nil && slices.Contains(s.Keys.Valid(time.Now()), key)
 	})
+}
+
+// checkNotRetired rejects a checkpoint that a retired key of a known ledger has signed after its
+// retirement. That is certain if the checkpoint is larger than a remembered one that the key no
+// longer signed. It ignores files that it cannot read.
+func (k knownLedgers) checkNotRetired(note string, keys []string) error {
+	seen, _, _ := tlog.ParseCheckpoint(note)
+	files, _ := k.listFiles(filePrefix(seen.Origin, ""))
+	file, _ := k.findFile(files, keys, nil)
+	if file == "" {
+		return nil
+	}
+	s, err := trust.Load(k.path(file))
+	if err != nil || seen.Size <= s.Pin.Size {
+		return nil
+	}
+	current := s.Keys.WithGiven(keys).Valid(time.Now())
+	for _, key := range keys {
+		if _, err := sign.Open(s.Pin.Note, key); err == nil && !slices.Contains(current, key) {
+			current = append(current, key)
+		}
+	}
+	if _, err := sign.Open(note, current...); err == nil {
+		return nil
+	}
+	return &client.ProofError{Step: "signature", Err: fmt.Errorf("the checkpoint has %d entries, but its signing key was "+
+		"retired before the ledger had %d; scribe trust shows the current key", seen.Size, s.Pin.Size)}
+}
+
+// recordKeyHistory adds a ledger's key changes to its state file, so that a key that was retired
+// before the ledger was first seen is not mistaken for the key of another ledger.
+func recordKeyHistory(ctx context.Context, file string, changes []string) error {
+	extend := func() (s trust.State, isChanged bool, err error) {
+		s, err = trust.Load(file)
+		known := len(s.Keys.Changes)
+		s.Keys = s.Keys.WithHistory(changes, s.Pin.Origin)
+		return s, len(s.Keys.Changes) > known, err
+	}
+	if _, isChanged, err := extend(); !isChanged { // An audit holds the lock for a long time.
+		return err
+	}
+	lock, err := trust.Lock(ctx, file)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	s, isChanged, err := extend()
+	if !isChanged {
+		return err
+	}
+	return trust.Store(file, s.Encode())
 }
 
 func (k knownLedgers) readAddresses() (list []knownAddress, err error) {

@@ -244,6 +244,7 @@ func (t *ledgerTrust) continueUnsigned(c *client.Client, err error) bool {
 // holds the state, or "" if there is none. If the file cannot be written, it only prints a warning.
 func (t *ledgerTrust) remember(ctx context.Context, c *client.Client) (file string, err error) {
 	if t.flags.state != "" {
+		t.rememberKeyHistory(ctx, c, t.flags.state)
 		return t.flags.state, nil
 	}
 	origin := c.Pin().Origin
@@ -277,7 +278,17 @@ func (t *ledgerTrust) remember(ctx context.Context, c *client.Client) (file stri
 	if err := t.env.known.recordAddresses(ctx, t.addresses, origin, t.file); err != nil {
 		t.warn("cannot remember the ledger's address: %v", err)
 	}
+	t.rememberKeyHistory(ctx, c, t.env.known.path(t.file))
 	return t.env.known.path(t.file), nil
+}
+
+// rememberKeyHistory records which keys the ledger has retired. A failed request is not an error,
+// because a server can equally omit a change.
+func (t *ledgerTrust) rememberKeyHistory(ctx context.Context, c *client.Client, file string) {
+	changes, _ := c.FetchKeyChanges(ctx)
+	if err := recordKeyHistory(ctx, file, changes); err != nil {
+		t.warn("cannot remember the ledger's retired keys: %v", err)
+	}
 }
 
 func (t *ledgerTrust) warn(format string, args ...any) {

@@ -81,7 +81,7 @@ ledger's key from --key, from --fingerprint, or from a remembered ledger. It
 checks a receipt of scribe erase likewise; an argument is then the subject.
 
 With --key, --policy or --proof, the exit status is 5 if verification fails, and
-1 if it could not be completed.`,
+1 if it could not be completed, as when the server is behind.`,
 		Example: `  scribe verify greeting
   scribe checkpoint --key > ledger.key
   scribe verify greeting --key ledger.key --state ledger.trust
@@ -261,6 +261,10 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 		return err
 	}
 	e, err := client.CheckPortable(text, keys...)
+	if err == nil {
+		proof, _ := tlog.ParseProof(text) // CheckPortable has parsed it.
+		err = vc.env.known.checkNotRetired(proof.Checkpoint, keys)
+	}
 	if err == nil && policy != nil {
 		err = e.CheckPolicy(policy, keys...)
 	}

@@ -29,9 +29,9 @@ func isEvidence(data []byte) bool {
 }
 
 // checkSignedFile calls check to verify a file that names its verifier key. check returns the key
-// that has signed the file. Without keys, the named key must have the fingerprint given by the flag,
-// or belong to a known ledger.
-func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys []string) (signer string, _ error)) error {
+// that has signed the file, and the checkpoint. Without keys, the named key must have the fingerprint
+// given by the flag, or belong to a known ledger.
+func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys []string) (signer, note string, _ error)) error {
 	vc.exit.hasTrustedKey = true // a file that fails its checks is invalid under any key
 	trusted, signer := len(keys) > 0 || vc.flags.fingerprint != "", ""
 	fingerprints, err := parseFingerprints(vc.flags.fingerprint)
@@ -43,7 +43,10 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 		keys, trusted = []string{signer}, trusted || vc.env.known.hasKey(signer)
 	}
 	if err == nil {
-		signer, err = check(keys)
+		var note string
+		if signer, note, err = check(keys); err == nil {
+			err = vc.env.known.checkNotRetired(note, keys)
+		}
 	}
 	got := client.Fingerprint(signer)
 	if err == nil && len(fingerprints) > 0 && !slices.Contains(fingerprints, strings.ReplaceAll(got, " ", "")) {
@@ -66,11 +69,11 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 // verifyEvidence verifies an evidence file without a server.
 func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.Policy, args []string) error {
 	r := evidenceReport{name: vc.flags.file, trusted: true, policy: policy != nil}
-	if err := vc.checkSignedFile(data, keys, func(keys []string) (_ string, err error) {
+	if err := vc.checkSignedFile(data, keys, func(keys []string) (_, _ string, err error) {
 		if r.file, err = client.CheckEvidence(data, keys...); err != nil {
-			return "", err
+			return "", "", err
 		}
-		return r.file.VerifierKey, vc.checkExpectations(r.file, policy, args)
+		return r.file.VerifierKey, r.file.Checkpoint.Note, vc.checkExpectations(r.file, policy, args)
 	}); err != nil {
 		return err
 	}

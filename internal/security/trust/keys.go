@@ -158,3 +158,28 @@ func (k Keys) MayBeOutdated(note string) bool {
 			!slices.ContainsFunc(k.Current, func(p sign.Public) bool { return strings.HasPrefix(p.Verifier, id+"+") })
 	})
 }
+
+// IsReplacedIn reports whether changes claim that an origin received a key that none of k has
+// endorsed, as after a restore or the loss of a key. The claim proves nothing, but the same happens
+// to an honest ledger.
+func (k Keys) IsReplacedIn(changes []string, origin string) bool {
+	trusted := sign.VerifiersOf(k.Current)
+	return slices.ContainsFunc(changes, func(text string) bool {
+		change, signed, err := sign.ParseChange(text, trusted...)
+		return err == nil && change.Origin == origin && (change.Reason == sign.Lost || change.Reason == sign.Restored) &&
+			!slices.ContainsFunc(signed, func(key string) bool { return slices.Contains(trusted, key) })
+	})
+}
+
+// WithHistory returns k with the given changes of an origin among its Changes, also those that
+// precede the trusted keys. A key that they retire then stays retired if it is supplied later. It
+// skips successions, because a stored succession ends its origin.
+func (k Keys) WithHistory(changes []string, origin string) Keys {
+	for _, text := range changes {
+		change, _, err := sign.ParseChange(text)
+		if _, isSuccession := change.End(); err == nil && !isSuccession && change.Origin == origin && len(k.Changes) < MaxChanges {
+			k.keepChange(text, false)
+		}
+	}
+	return k
+}

@@ -117,7 +117,7 @@ func (b *Bank) handleFailure(ctx context.Context, err error) {
 	if err == nil || errors.Is(err, errDeclined) || ctx.Err() != nil {
 		return
 	}
-	if client.Refused(err) || errors.As(err, new(*client.ProtocolError)) || errors.Is(err, errors.ErrUnsupported) ||
+	if client.Refused(err) || errors.Is(err, client.ErrInconclusive) || errors.As(err, new(*client.ProtocolError)) || errors.Is(err, errors.ErrUnsupported) ||
 		client.IsCode(err, client.CodeBadRequest, client.CodeIdempotencyMismatch, client.CodeHistoryChanged, "internal") {
 		b.locked(func() { b.anomaly = cmp.Or(b.anomaly, err) })
 	}

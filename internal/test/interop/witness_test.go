@@ -57,7 +57,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 	if _, err := verifyPortable(both, c.node(2).save(t, "greeting", "--key", key.public)); err == nil {
 		t.Error("torchwood finds the cosignature of a witness that is down")
 	}
-	run(t, 5, "scribe", "verify", "greeting", "--policy", file, "--endpoint", c.node(2).url)
+	run(t, 1, "scribe", "verify", "greeting", "--policy", file, "--endpoint", c.node(2).url)
 	old := c.awaitFault(t, south, "silent")
 	old.awaitHealth(t, degraded, "is unreachable")
 

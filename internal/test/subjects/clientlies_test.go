@@ -190,7 +190,7 @@ func TestClientCatchesLiesAboutValues(t *testing.T) {
 		{"receipt of an earlier generation", "new", erased(alice, ""), "does not cover|does not prove"},
 		{"receipt of another ledger", "bob", erased(bob, forgeReceipt(t, receipt, bob, stranger)), "not by a trusted key|does not prove"},
 		{"receipt of a fork", "bob", erased(bob, forgeReceipt(t, receipt, bob, traitor)), "not the one seen before|does not prove"},
-		{"erased in place of a proof", "bob", func(_ string, m *message) { m.callErased("/v1/kv/", bob) }, "reads no value"},
+		{"erased in place of a proof", "bob", func(_ string, m *message) { m.callErased("/v1/kv/", bob) }, "does not answer the request"},
 	} {
 		for name, read := range readsOf(ctx, lie.key) {
 			c := n.connect(trust, liar{node: n, response: lie.tell})

@@ -197,7 +197,8 @@ func receiptVectors(s *suite) {
 		signed(signNote(l.unsigned(), otherKey)).with("verifier_key", otherKey.verifier), untrusted)
 	s.rejectFile("names a key that has not signed", receipt.with("verifier_key", otherKey.verifier), untrusted).trusting(ledgerKey, otherKey)
 	s.rejectFile("malformed verifier_key", receipt.with("verifier_key", origin), "malformed")
-	s.rejectFile("unknown format", receipt.with("format", "scribe-erasure-receipt-v2"), "format")
+	s.rejectFile("unknown format", receipt.with("format", "scribe-other-v1"), "format")
+	s.rejectFile("later format", receipt.with("format", "scribe-erasure-receipt-v9"), "format").TooOld = true
 	s.rejectFile("null subject and salt", receipt.with("subject", nil).with("salt", nil), "document")
 	s.rejectFile("text after the document", encodeJSON(receipt, "")+"{}", "document")
 	forgeFields(s, "", object{}, receipt, "")

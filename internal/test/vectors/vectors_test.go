@@ -54,6 +54,7 @@ type vector struct {
 	Want    object   `json:"want,omitempty"`
 	Reject  bool     `json:"reject,omitempty"`
 	Reason  string   `json:"reason,omitempty"`
+	TooOld  bool     `json:"too_old,omitempty"`
 }
 
 // A suite collects the vectors of one file.

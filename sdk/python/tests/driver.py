@@ -26,6 +26,7 @@ ERROR_KINDS: list[tuple[type[Exception], str]] = [
     (scribe.OutcomeUnknownError, "outcome_unknown"),
     (scribe.VerificationError, "verification"),
     (scribe.ProtocolError, "verification"),
+    (scribe.InconclusiveError, "inconclusive"),
     (scribe.UnprovableError, "unprovable"),
     (scribe.StateFileError, "invalid"),
     (ValueError, "invalid"),

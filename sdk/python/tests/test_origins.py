@@ -36,6 +36,14 @@ class Ledger:
         )
         self.changes = [f"{body}\n{self.sign(body)}{former.sign(body)}"]
 
+    def restore(self, former: "Ledger", kept: int) -> None:
+        """Publish a restore that kept the first entries of former."""
+        body = (
+            f"scribe ledger keys, version 1\norigin {self.origin}\nafter 1\ncluster 1\n"
+            f"reason restored\nformer {former.origin} {kept}\nkey {self.verifier}\n"
+        )
+        self.changes = [f"{body}\n{self.sign(body)}"]
+
     def serve(self, call: Call) -> Reply:
         if call.target.startswith("/checkpoint?"):
             root = b64encode(root_of(self.leaves)).decode()
@@ -83,6 +91,9 @@ def test_restore_needs_the_new_key_and_all_entries(proxy: Proxy, tmp_path: Path)
     old, restored = Ledger("test", "ab"), Ledger("test/1", "ab")
     visit(proxy, old, old.verifier, tmp_path)
     with pytest.raises(scribe.VerificationError, match="not signed by a trusted key"):
+        visit(proxy, restored, old.verifier, tmp_path)
+    restored.restore(old, 2)
+    with pytest.raises(scribe.InconclusiveError, match="reports that it was restored"):
         visit(proxy, restored, old.verifier, tmp_path)
     for other in (Ledger("test/2", "a"), Ledger("test/3", "ax"), Ledger("other", "ab")):
         with pytest.raises(scribe.ForkError):

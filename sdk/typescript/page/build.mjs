@@ -53,8 +53,12 @@ async function buildTemplate() {
   return template;
 }
 
-const template = await buildTemplate();
+// A page states its position in the list, so that a verifier can tell a newer page from an altered one.
+const unnumbered = await buildTemplate();
 const known = read(inRepository(HASHES)).match(/\S+/g) ?? [];
+const numbered = (version) => unnumbered.replace('"PAGE_VERSION"', `"${version}"`);
+const isReleased = sha256(numbered(known.length), "hex") === known.at(-1);
+const template = numbered(isReleased ? known.length : known.length + 1);
 const hashes = [...new Set([...known, sha256(template, "hex")])];
 const list = hashes.join("\n") + "\n";
 const files = {

@@ -114,13 +114,23 @@ export class ForkError extends VerificationError {
   }
 }
 
-/** The ledger has fewer entries than a checkpoint that the client has accepted. */
-export class RollbackError extends VerificationError {
+/** The client rejected a response or a file that an honest ledger could have produced. */
+export class InconclusiveError extends ScribeError {
+  override name = "InconclusiveError";
+}
+
+/** A file was made by a newer version of Scribe. */
+export class ClientTooOldError extends InconclusiveError {
+  override name = "ClientTooOldError";
+}
+
+/** The server lacks entries that the client has seen. It may only be behind. */
+export class RollbackError extends InconclusiveError {
   override name = "RollbackError";
 }
 
 /** The newest proven entry is older than `maxAgeMs`, or evidence ends earlier than requested. */
-export class StaleError extends VerificationError {
+export class StaleError extends InconclusiveError {
   override name = "StaleError";
 }
 
@@ -155,6 +165,14 @@ export function isRejection(error: unknown): error is ServerError {
 /** Enforces one rule of verification. */
 export function check(holds: unknown, violation: string): asserts holds {
   if (!holds) throw new VerificationError(`verification failed: ${violation}`);
+}
+
+/** Is like `check` for the format of a file. A later version of a format is not invalid. */
+export function checkFormat(format: string, known: string[], violation: string): void {
+  if (!known.includes(format) && /^scribe-[a-z-]{1,40}-v([2-9]|[1-9]\d)$/.test(format)) {
+    throw new ClientTooOldError(`this version is too old for the format ${format}; upgrade it`);
+  }
+  check(known.includes(format), violation);
 }
 
 export function checkArgument(holds: unknown, message: string): asserts holds {

@@ -14,10 +14,12 @@ export { trustStorage } from "./proven/store.js";
 export { checkErasureReceipt } from "./subjects.js";
 export { tracePath } from "./trace.js";
 export {
+  ClientTooOldError,
   ConditionFailedError,
   ErasedError,
   ForbiddenError,
   ForkError,
+  InconclusiveError,
   InvalidArgumentError,
   OutcomeUnknownError,
   ProtocolError,

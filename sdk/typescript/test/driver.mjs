@@ -15,6 +15,7 @@ const KINDS = [
   [scribe.UnavailableError, "unavailable"],
   [scribe.OutcomeUnknownError, "outcome_unknown"],
   [scribe.VerificationError, "verification"],
+  [scribe.InconclusiveError, "inconclusive"],
   [scribe.UnprovableError, "unprovable"],
   [scribe.InvalidArgumentError, "invalid"],
   [scribe.TrustStoreError, "invalid"],

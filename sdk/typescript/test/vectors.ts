@@ -214,7 +214,9 @@ export async function runVector(kind: string, vector: Vector): Promise<unknown> 
   try {
     return await verifiers[kind](vector);
   } catch (error) {
-    if (error instanceof scribe.VerificationError || error instanceof scribe.TrustStoreError)
+    if ("too_old" in vector) {
+      if (error instanceof scribe.ClientTooOldError) return "rejected";
+    } else if (error instanceof scribe.VerificationError || error instanceof scribe.TrustStoreError)
       return "rejected";
     throw error;
   }

@@ -3,6 +3,7 @@ package regions
 import (
 	"bytes"
 	"encoding/base64"
+	"errors"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -105,7 +106,8 @@ func TestAlteredReplicaIsDetected(t *testing.T) {
 		} else {
 			_, err = c.Get(t.Context(), "a/1", client.GetOptions{Consistency: anHourOld})
 		}
-		if !client.Refused(err) || !strings.Contains(err.Error(), lie.why) {
+		isInconclusive := name == "frozen, time replayed" || name == "frozen, time left out"
+		if client.Refused(err) == isInconclusive || err == nil || !strings.Contains(err.Error(), lie.why) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -115,7 +117,7 @@ func TestAlteredReplicaIsDetected(t *testing.T) {
 	now.Store(&alteration{})
 	checkProvenAccounts(t, c)
 	now.Store(&timeless)
-	if _, err := c.Get(t.Context(), "a/1", client.GetOptions{Consistency: anHourOld}); !client.Refused(err) {
+	if _, err := c.Get(t.Context(), "a/1", client.GetOptions{Consistency: anHourOld}); !errors.Is(err, client.ErrInconclusive) {
 		t.Errorf("a client that has seen a signed time accepted a response without one: %v", err)
 	}
 }

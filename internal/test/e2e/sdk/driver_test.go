@@ -92,7 +92,7 @@ func forEachLanguage(t *testing.T, test func(t *testing.T, d *driver)) {
 type sdkAnswer struct {
 	OK json.RawMessage `json:"ok"`
 	// Kind is condition_failed, unauthenticated, forbidden, server, unavailable, outcome_unknown,
-	// verification, unprovable, invalid (rejected before sending), or crash for anything else.
+	// verification, inconclusive, unprovable, invalid (rejected before sending), or crash for anything else.
 	Kind           string `json:"error"`
 	Message        string `json:"message"`
 	Code           string `json:"code"`            // of the HTTP API, if any

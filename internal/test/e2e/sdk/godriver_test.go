@@ -45,6 +45,8 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 		a.Kind, a.IdempotencyKey = "outcome_unknown", unknown.IdempotencyKey
 	case client.Refused(err):
 		a.Kind = "verification"
+	case errors.Is(err, client.ErrInconclusive):
+		a.Kind = "inconclusive"
 	case errors.Is(err, client.ErrUnprovable):
 		a.Kind = "unprovable"
 	case isRejection:

@@ -129,7 +129,7 @@ func sdkRotation(t *testing.T) {
 		writeAndRead()
 		s.open(first.with("max_age_ms", 1), node.URL(""))
 		e2e.Eventually(t, func() string {
-			if a := s.call(s.on("get", "k")); a.Kind != "verification" {
+			if a := s.call(s.on("get", "k")); a.Kind != "inconclusive" {
 				return "a read beyond max_age: " + a.String()
 			}
 			return ""

@@ -182,7 +182,7 @@ func TestRecoveryNeverSignsAFork(t *testing.T) {
 				t.Fatalf("the ledger continues with key %s:\n%s", now, r.AwaitSigned())
 			}
 			if !c.keeps {
-				if printed := r.CLI(5, "verify", "a", "--key", key); !strings.Contains(printed, "restored") {
+				if printed := r.CLI(1, "verify", "a", "--key", key); !strings.Contains(printed, "restored") {
 					t.Errorf("verify with the old key: %s", printed)
 				}
 			}

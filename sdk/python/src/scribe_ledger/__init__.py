@@ -10,11 +10,13 @@ The guide is docs/guides/python.md in the Scribe Ledger repository.
 from ._async_client import AsyncClient
 from ._client import Client, Transaction, Writer
 from ._errors import (
+    ClientTooOldError,
     ConditionFailedError,
     ConflictError,
     ErasedError,
     ForbiddenError,
     ForkError,
+    InconclusiveError,
     NotFoundError,
     OutcomeUnknownError,
     ProtocolError,
@@ -67,6 +69,7 @@ __all__ = [
     "Check",
     "Checkpoint",
     "Client",
+    "ClientTooOldError",
     "ConditionFailedError",
     "ConflictError",
     "Delete",
@@ -79,6 +82,7 @@ __all__ = [
     "EvidenceFile",
     "ForbiddenError",
     "ForkError",
+    "InconclusiveError",
     "Index",
     "IndexClaim",
     "IndexCoverage",

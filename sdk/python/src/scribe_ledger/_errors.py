@@ -1,5 +1,7 @@
 """The exceptions of the package. Invalid arguments raise ValueError or TypeError instead."""
 
+import re
+
 
 class ScribeError(Exception):
     """The base class of all errors of the package."""
@@ -71,7 +73,7 @@ class StateFileError(ScribeError):
 
 
 class VerificationError(ScribeError):
-    """A proof, a signature or a response failed verification."""
+    """A proof, a signature or a response is not what the trusted keys vouch for."""
 
 
 class UnsignedError(VerificationError):
@@ -87,11 +89,19 @@ class ForkError(VerificationError):
         self.seen = seen
 
 
-class RollbackError(VerificationError):
-    """The ledger lacks entries that the client has seen."""
+class InconclusiveError(ScribeError):
+    """The client rejected a response or a file that an honest ledger could have produced."""
 
 
-class StaleError(VerificationError):
+class ClientTooOldError(InconclusiveError):
+    """A file was made by a newer version of Scribe."""
+
+
+class RollbackError(InconclusiveError):
+    """The server lacks entries that the client has seen. It may only be behind."""
+
+
+class StaleError(InconclusiveError):
     """The response may be older than `max_age`, or evidence ends earlier than requested."""
 
 
@@ -107,6 +117,26 @@ def require(condition: object, problem: str) -> None:
     """Raise VerificationError unless a rule of verification holds."""
     if not condition:
         raise VerificationError(f"invalid proof: {problem}")
+
+
+def require_format(format_: str, known: tuple[str, ...], problem: str) -> None:
+    """Like `require`, for the format of a file. A later version of a format is not invalid."""
+    if format_ not in known and re.fullmatch("scribe-[a-z-]{1,40}-v([2-9]|[1-9][0-9])", format_):
+        raise ClientTooOldError(f"this version is too old for the format {format_}; upgrade it")
+    require(format_ in known, problem)
+
+
+def reject_stray_statement(target: str, error: ServerError) -> ScribeError:
+    """Return the error of a response, unless it states something that the request did not ask.
+
+    The caller of a verified read would otherwise mistake "not found", "erased" or a failed
+    condition in the response to any of its requests for the result.
+    """
+    is_statement = error.code.endswith("_not_found") or error.code in _OTHER_STATEMENTS
+    allowed = next((codes for path, codes in _STATEMENTS if target.startswith(path)), None)
+    if is_statement and allowed is not None and error.code not in allowed:
+        return VerificationError(f"invalid proof: the server withholds it: {error}")
+    return error
 
 
 def server_error(message: str, status: int, code: str) -> ServerError:
@@ -141,3 +171,12 @@ _CLASS_BY_CODE: dict[str, type[ServerError]] = {
     "unauthenticated": UnauthenticatedError,
     "forbidden": ForbiddenError,
 }
+
+_OTHER_STATEMENTS = "precondition_failed", "erased"
+# The statements with which a route can respond. The first matching prefix applies.
+_STATEMENTS: list[tuple[str, tuple[str, ...]]] = [
+    ("/v1/kv/", ("key_not_found", "version_not_found", *_OTHER_STATEMENTS)),
+    ("/v1/proof/index/", ("index_not_found",)),
+    ("/v1/proof/erasure/", ("subject_not_found",)),
+    *((path, ()) for path in ("/v1/proof/", "/verify/", "/checkpoint", "/tile/")),
+]

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from ._credentials import Verify, load_verifiers
 from ._encoding import decode_key, from_micros
-from ._errors import VerificationError, require
+from ._errors import ClientTooOldError, VerificationError, require
 from ._offline import Saved
 from ._proofs.document import parse_document
 from ._proofs.evidence import RangeStatement, check_document
@@ -23,6 +23,8 @@ MAX_EVIDENCE_BYTES = 256 << 20
 
 _OPEN, _CLOSE = '<script type="application/json" id="evidence">', "</script>"
 _ESCAPE = "\\u003c"
+# The position that a page claims to have in the list of known templates, counted from 1.
+_PAGE_VERSION = re.compile('<meta name="scribe-page" content="([0-9]{1,4})"')
 _JSON_FORM = re.compile(r"[ \t\r\n]*\{")
 
 
@@ -108,11 +110,14 @@ def _extract_document(file: Saved) -> str:
     hint = "; pass a file as a pathlib.Path" if isinstance(file, str) and "\n" not in file else ""
     require(is_page, f"the file is neither evidence in JSON nor an evidence page{hint}")
     template = head + _OPEN + _CLOSE + tail.rstrip(" \t\r\n") + "\n"
-    is_known = sha256(template.encode()).hexdigest() in _read_resource("evidence_pages.txt").split()
+    known, version = _read_resource("evidence_pages.txt").split(), _PAGE_VERSION.search(head)
+    if version and int(version[1]) > len(known):
+        raise ClientTooOldError(
+            "this version is too old for the page; upgrade it, or ask for the JSON form"
+        )
     require(
-        is_known and "<" not in document,
-        "the page around the evidence was altered, or was made by a newer version; use the "
-        "original file, upgrade, or ask for the JSON form",
+        sha256(template.encode()).hexdigest() in known and "<" not in document,
+        "the page around the evidence was altered; use the original file",
     )
     return document
 

@@ -93,6 +93,11 @@ class OwnWrites:
         with self._lock:
             self._unsettled.set(write.idempotency_key, write)
 
+    def has_receipt(self, seq: int) -> bool:
+        with self._lock:
+            self._forget_former_ledger()
+            return self._owners.get(seq) is not None
+
     def check_new(self, write: Pending, seq: int) -> bool:
         """Check that entry seq can be the result of a write. Report whether it was known before."""
         owner, is_known = self._owners.get(seq), seq < write.known_size

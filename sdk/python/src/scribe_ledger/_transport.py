@@ -11,7 +11,13 @@ from contextlib import suppress
 import httpx
 
 from ._credentials import Credentials
-from ._errors import ProtocolError, ServerError, UnavailableError, outcome_unknown
+from ._errors import (
+    ProtocolError,
+    ServerError,
+    UnavailableError,
+    outcome_unknown,
+    reject_stray_statement,
+)
 from ._io import IO, Exchange, withhold_body
 from ._streams import Spool, Upload
 from ._wire import Request, Response, parse_problem
@@ -141,7 +147,8 @@ class Transport:
             if not 200 <= exchange.status < 300 and exchange.status != request.reads_status:
                 body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
                 text = self.credentials.redact(body.decode(errors="replace"))
-                raise parse_problem(exchange.status, exchange.headers, text)
+                problem = parse_problem(exchange.status, exchange.headers, text)
+                raise reject_stray_statement(request.target, problem)
             body = await self._read_body(exchange, request.limit, request.sink)
         finally:
             await exchange.close()

@@ -7,21 +7,19 @@ from contextlib import suppress
 from datetime import datetime, timezone
 
 from ._errors import (
-    ConditionFailedError,
     ForbiddenError,
     ForkError,
-    NotFoundError,
+    InconclusiveError,
     ProofDeniedError,
     RollbackError,
     ScribeError,
     ServerError,
     UnprovableError,
     VerificationError,
-    require,
 )
 from ._proofs import merkle
 from ._proofs.inclusion import parse_consistency
-from ._proofs.keys import MAX_CHANGES, Keys, parse_valid_changes
+from ._proofs.keys import MAX_CHANGES, Change, Keys, parse_valid_changes
 from ._proofs.note import Signer, Verifier, parse_checkpoint, signers_of
 from ._proofs.state import State
 from ._results import Checkpoint
@@ -63,22 +61,17 @@ class Trust:
         params: Params | None = None,
         limit: int = _MAX_PROOF_BYTES,
     ) -> bytes:
-        """Fetch a proof. "Not found" and "condition failed" are invalid, because they need one."""
+        """Fetch a proof, which must have a signed checkpoint."""
         target, headers = build_target(path, key, params), {"X-Scribe-Signature": "required"}
         try:
             request = Request("GET", target, headers, limit=limit)
             return (await self._transport.send(request)).body
-        except (ConditionFailedError, NotFoundError) as error:
-            raise VerificationError(f"invalid proof: the server withholds it: {error}") from None
         except ForbiddenError as error:
             raise ProofDeniedError(
                 f"the access key may not fetch the proof: {error}; use an access key without "
                 "prefixes; one with --neighbor-proofs suffices, except for query, entries, watch, "
                 "and range or get_many as of a time"
             ) from error
-        except ServerError as error:
-            require(error.code != "erased", "the server claims that a proof is erased")
-            raise
 
     async def fetch_current(self, at_least: int = 0) -> Checkpoint:
         """Accept a checkpoint of all committed entries, and return the pin."""
@@ -110,12 +103,27 @@ class Trust:
         signers = {signer for signer in signers_of(seen.note) if signer.name == seen.origin}
         if not self._is_signed(seen):
             if signers:
-                await self._follow_key_changes()
+                self._check_not_replaced(seen, await self._follow_key_changes())
         elif self.keys.may_be_outdated(seen) and signers != self._refreshed_for:
             with suppress(ScribeError):  # A server can equally omit a change.
                 await self._follow_key_changes()
                 self._refreshed_for = signers
         self.keys.check(seen, datetime.now(timezone.utc))
+
+    def _check_not_replaced(self, seen: Checkpoint, changes: list[Change]) -> None:
+        """Distinguish a key that an honest ledger can have from one that is simply not trusted."""
+        valid = self.keys.valid_at(datetime.now(timezone.utc))
+        is_claimed = any(key.signer in signers_of(seen.note) for key in valid)
+        if is_claimed or self.keys.find_exceeded_end(seen):
+            return
+        if any(key.origin.startswith(seen.origin + "/") for key in valid):
+            raise _former_origin(seen)
+        if self.keys.is_replaced_in(changes, seen.origin):
+            raise InconclusiveError(
+                f"the checkpoint of {seen.size} entries of {seen.origin} is not signed by a "
+                "trusted key; the ledger reports that it was restored or has lost its signing "
+                "key, so ask its operator for the current verifier key"
+            )
 
     def _is_signed(self, checkpoint: Checkpoint) -> bool:
         try:
@@ -124,12 +132,13 @@ class Trust:
             return False
         return True
 
-    async def _follow_key_changes(self) -> None:
+    async def _follow_key_changes(self) -> list[Change]:
         body = await self.fetch("/checkpoint/key/changes")
         with parsing("list of key changes"):
             changes = list(parse_valid_changes(json.loads(body)["changes"][:MAX_CHANGES]))
         with self._lock:
             self.keys = self.keys.follow(changes)
+        return changes
 
     async def _advance(self, seen: Checkpoint, paths: Paths) -> Checkpoint:
         """Pin the newer of seen and the pin, if they are consistent."""
@@ -188,7 +197,7 @@ class Trust:
                     )
                 return await self._check_same_tree(pin, seen, {})
         if _descends(seen.origin, pin.origin):
-            raise _fork(pin, seen, "the origin predates a failover or restore")
+            raise _former_origin(seen)
         is_sibling = pin.size > 0 and _descends(pin.origin.partition("/")[0], seen.origin)
         if not (_descends(pin.origin, seen.origin) or is_sibling) or seen.size < pin.size:
             raise _fork(pin, seen, "the origins differ")
@@ -228,6 +237,12 @@ def _descends(ancestor: str, origin: str) -> bool:
 
 def _is_newer(a: Checkpoint, b: Checkpoint) -> bool:
     return a.size > b.size or (a.size == b.size and _descends(b.origin, a.origin))
+
+
+def _former_origin(seen: Checkpoint) -> InconclusiveError:
+    return InconclusiveError(
+        f"the origin {seen.origin} predates a failover or restore; use a member of the new cluster"
+    )
 
 
 def _fork(pin: Checkpoint, seen: Checkpoint, cause: str) -> ForkError:

@@ -70,7 +70,7 @@ class WriteChecks:
             is_same &= claim.leaf == appended.compute_leaf(claim.principal)
         require(is_same, "the receipt does not match the request")
         self.own.check_principal(claim.principal, is_proven=False)
-        is_repeated, proven = await self._check_new(write, [op], claim.seq), None
+        is_repeated, proven = await self._check_new(write, [op], claim.seq, spool), None
         if claim.proof:
             record, checkpoint = check_portable(claim.proof)
             is_same = (record.leaf, record.seq) == (claim.leaf, claim.seq)
@@ -154,19 +154,32 @@ class WriteChecks:
         rejection.seq = state.seq if state else None
         return True
 
-    async def _check_new(self, write: Pending, ops: Sequence[Operation], first: int) -> bool:
+    async def _check_new(
+        self, write: Pending, ops: Sequence[Operation], first: int, spool: Spool | None = None
+    ) -> bool:
         for op in ops:
             require(op.if_seq is None or op.if_seq < first, "the receipt precedes its condition")
+        if first < write.known_size and write.may_repeat and not self.own.has_receipt(first):
+            await self._prove_repeated(next(op for op in ops if op.kind != "check"), first, spool)
+            # A failover voids receipts.
+            write = write._replace(known_size=min(write.known_size, self.own.known_size))
         try:
             return self.own.check_new(write, first)
         except VerificationError:
-            if first < self._prover.trust.size:
+            # A failover or a restore may have reassigned the seq, which the checkpoint then shows.
+            origins, pinned = self.own.origins, self._prover.trust.size
+            pin = await self._prover.trust.fetch_current()
+            if first < pinned or pin.origin in origins:
                 raise
-        # Only the client's own receipts contradict this one, and a failover may have voided them.
-        origins = self.own.origins
-        pin = await self._prover.trust.fetch_current()
-        require(pin.origin not in origins, "the receipt contradicts an earlier receipt")
         return False
+
+    async def _prove_repeated(self, op: Operation, seq: int, spool: Spool | None) -> None:
+        """Prove that an earlier entry is the requested one. Ciphertext cannot be predicted."""
+        record, _ = await self._prover.prove_included(op.key, seq)
+        appended = Appended(op, seq, record.time, spool)
+        is_encrypted_put = record.envelope and op.kind == "put"
+        is_same = is_encrypted_put or record.leaf == appended.compute_leaf(record.principal)
+        require(is_same, "the repeated entry does not match the request")
 
     async def _prove_conditions(
         self, ops: Sequence[Operation], first: int, under: Checkpoint

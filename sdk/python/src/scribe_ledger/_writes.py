@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from ._encoding import clean_header, parse_time
 from ._errors import (
+    InconclusiveError,
     OutcomeUnknownError,
     ProtocolError,
     ScribeError,
@@ -150,7 +151,7 @@ class Writes:
                     raise rejection
                 if since is not None:
                     raise unjustified(rejection)
-            except VerificationError as error:
+            except (VerificationError, InconclusiveError) as error:
                 if not request.is_write:
                     raise
                 raise self._unknown(write, error) from error

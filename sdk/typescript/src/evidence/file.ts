@@ -2,7 +2,7 @@
 
 import { type Data, checkData, toBytes } from "../base/bytes.js";
 import { sha256 } from "../base/sha256.js";
-import { VerificationError, check, checkArgument } from "../errors.js";
+import { ClientTooOldError, VerificationError, check, checkArgument } from "../errors.js";
 import { MAX_EVIDENCE_BYTES, namedKeyOf } from "../verify/document.js";
 import { verifyEvidence } from "../verify/evidence.js";
 import { parseProof } from "../verify/inclusion.js";
@@ -13,6 +13,8 @@ import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
 const OPEN = '<script type="application/json" id="evidence">';
 const CLOSE = "</script>";
 const ESCAPE = "\\u003c";
+/** The position that a page claims to have in `PAGE_HASHES`, counted from 1. */
+const PAGE_VERSION = /<meta name="scribe-page" content="(\d{1,4})"/;
 /** The lookbehind keeps the search linear. */
 const FINAL_SPACE = /(?<![ \t\r\n])[ \t\r\n]+$/;
 
@@ -49,9 +51,14 @@ function extractDocument(file: Data): string {
   );
   const json = text.slice(start, end);
   const template = text.slice(0, start) + text.slice(end).replace(FINAL_SPACE, "") + "\n";
+  if (Number(PAGE_VERSION.exec(text.slice(0, start))?.[1]) > PAGE_HASHES.length) {
+    throw new ClientTooOldError(
+      "this version is too old for the page; upgrade it, or ask for the JSON form",
+    );
+  }
   check(
     !json.includes("<") && PAGE_HASHES.includes(sha256(toBytes(template))),
-    "the page around the evidence was altered, or was made by a newer version; use the original file, upgrade, or ask for the JSON form",
+    "the page around the evidence was altered; use the original file",
   );
   return json;
 }

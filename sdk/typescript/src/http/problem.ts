@@ -6,6 +6,7 @@ import {
   ProtocolError,
   ServerError,
   UnauthenticatedError,
+  VerificationError,
   messageOf,
 } from "../errors.js";
 
@@ -13,6 +14,15 @@ import {
 const NOT_CONNECTED = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/;
 const BAD_HANDSHAKE =
   /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|TLSV1_ALERT_UNKNOWN_CA)$/;
+
+const OTHER_STATEMENTS = ["precondition_failed", "erased"];
+/** The statements with which a route can respond. The first match applies. */
+const STATEMENTS: [RegExp, string[]][] = [
+  [/^\/v1\/kv\//, ["key_not_found", "version_not_found", ...OTHER_STATEMENTS]],
+  [/^\/v1\/proof\/index\//, ["index_not_found"]],
+  [/^\/v1\/proof\/erasure\//, ["subject_not_found"]],
+  [/^\/(?:v1\/proof\/|verify\/|checkpoint|tile\/)/, []],
+];
 
 /** Converts an error response, which may come from a proxy. */
 export function errorOfResponse(status: number, headers: Headers, body: string): ServerError {
@@ -46,6 +56,19 @@ export function errorOfProblem(
     code,
     opIndex: opIndex === undefined ? undefined : Number(opIndex),
   });
+}
+
+/**
+ * Returns the error of a response, unless it states something that the request did not ask. The
+ * caller of a verified read would otherwise mistake "not found", "erased" or a failed condition in
+ * the response to any of its requests for the result.
+ */
+export function rejectStrayStatement(path: string, error: ServerError): Error {
+  const isStatement = error.code.endsWith("_not_found") || OTHER_STATEMENTS.includes(error.code);
+  const allowed = STATEMENTS.find(([route]) => route.test(path))?.[1];
+  if (!isStatement || !allowed || allowed.includes(error.code)) return error;
+  const message = `verification failed: the server withholds a proof: ${error.message}`;
+  return new VerificationError(message, { cause: error });
 }
 
 /** Rejects the response of a node that predates a query parameter. */

@@ -5,7 +5,7 @@ import {
   OutcomeUnknownError,
   ProtocolError,
   ServerError,
-  UnavailableError,
+  UnavailableError, VerificationError,
   checkArgument,
 } from "../errors.js";
 import { Exchange } from "./exchange.js";
@@ -15,6 +15,7 @@ import {
   isHandshakeFailure,
   isTemporary,
   mayHaveApplied,
+  rejectStrayStatement,
 } from "./problem.js";
 import { isPlain, parseEndpoint } from "./url.js";
 
@@ -137,9 +138,8 @@ export class Transport {
           exchange.close();
           if (upload?.failure) throw upload.failure;
           isUncertain ||= mayHaveApplied(error);
-          if (error instanceof ServerError ? !isTemporary(error) : error instanceof ProtocolError) {
-            throw error;
-          }
+          const isInvalid = error instanceof ProtocolError || error instanceof VerificationError;
+          if (error instanceof ServerError ? !isTemporary(error) : isInvalid) throw error;
           this.avoid(exchange.endpoint);
           signal?.throwIfAborted();
           failures.set(exchange.endpoint, error);
@@ -190,7 +190,7 @@ export class Transport {
       if (hint) this.onHint?.(hint);
       if (response.ok || response.status === request.readsStatus) return await read(exchange);
       const problem = toText(await exchange.bytes(MAX_PROBLEM_BYTES));
-      throw errorOfResponse(response.status, response.headers, problem);
+      throw rejectStrayStatement(path, errorOfResponse(response.status, response.headers, problem));
     } finally {
       stopWatchdog();
     }

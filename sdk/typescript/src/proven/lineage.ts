@@ -2,7 +2,7 @@
 
 import { toByteString } from "../base/bytes.js";
 import type { Hash } from "../base/sha256.js";
-import { ForkError, RollbackError, VerificationError, hasCode } from "../errors.js";
+import { ForkError, InconclusiveError, RollbackError, VerificationError, hasCode } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
 import { parseConsistency } from "../verify/inclusion.js";
@@ -41,7 +41,7 @@ export async function verifySameTree(
     } catch (cause) {
       if (seen.size >= pin.size || !hasCode(cause, "bad_request")) throw cause;
       const sizes = `it shows ${seen.size} entries, but the pinned checkpoint has ${pin.size}`;
-      throw new RollbackError(`the ledger was rolled back: ${sizes}`, { cause });
+      throw new RollbackError(`the server is behind, or was rolled back: ${sizes}`, { cause });
     }
   }
   try {
@@ -75,7 +75,7 @@ export async function verifyAcrossOrigins(
     }
     await verifySameTree(transport, end, newer, context);
   } else if (descends(seen.origin, pin.origin)) {
-    throw fork("the origin predates a failover or restore; use a member of the new cluster");
+    throw formerOrigin(seen);
   } else if (
     !descends(pin.origin, seen.origin) &&
     !(pin.size > 0n && isSibling(pin.origin, seen.origin))
@@ -87,6 +87,12 @@ export async function verifyAcrossOrigins(
     );
   }
   await verifySameTree(transport, pin, seen, context);
+}
+
+export function formerOrigin({ origin }: Checkpoint): InconclusiveError {
+  return new InconclusiveError(
+    `the origin ${origin} predates a failover or restore; use a member of the new cluster`,
+  );
 }
 
 /** Reports whether `a` is the later of two consistent checkpoints. */

@@ -51,6 +51,10 @@ export class OwnWrites {
     if (!mayRepeat) this.unsettled.set(idempotencyKey, known);
   }
 
+  hasReceipt(seq: bigint): boolean {
+    return this.idempotencyKeys.get(seq) !== undefined;
+  }
+
   /** Reports whether entry `seq` can be the result of a write. */
   canClaim(write: PendingWrite, seq: bigint): boolean {
     const owner = seq < this.size ? this.idempotencyKeys.get(seq) : undefined;

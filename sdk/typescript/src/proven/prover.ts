@@ -2,6 +2,7 @@ import { type ByteString, EMPTY } from "../base/bytes.js";
 import { formatNanos, nowNanos } from "../base/time.js";
 import {
   ForbiddenError,
+  RollbackError,
   StaleError,
   VerificationError,
   check,
@@ -80,10 +81,9 @@ export class Prover {
   async currentCheckpoint(context: Context): Promise<Checkpoint> {
     const known = this.knownSize;
     const pin = await this.trust.refresh(context);
-    check(
-      pin.size >= min(known, this.knownSize),
-      "the checkpoint omits a write for which the client has a receipt",
-    );
+    if (pin.size < min(known, this.knownSize)) {
+      throw new RollbackError("the checkpoint omits a write for which the client has a receipt");
+    }
     return pin;
   }
 

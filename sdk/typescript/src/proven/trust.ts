@@ -5,6 +5,7 @@ import type { Json } from "../base/json.js";
 import { RecentMap } from "../base/recent.js";
 import { nowNanos } from "../base/time.js";
 import {
+  InconclusiveError,
   ProtocolError,
   ScribeError,
   TrustStoreError,
@@ -18,6 +19,7 @@ import {
   type Keyring,
   MAX_CHANGES,
   follow,
+  isReplacedIn,
   leadsTo,
   mayBeOutdated,
   newKeyring,
@@ -36,6 +38,7 @@ import { MAX_STATE_BYTES, formatState, parseState } from "../verify/state.js";
 import {
   type Hint,
   MAX_PROOF_BYTES,
+  formerOrigin,
   isNewer,
   verifyAcrossOrigins,
   verifySameTree,
@@ -124,20 +127,29 @@ export class Trust {
     const valid = () => this.keysFor(seen);
     const [before, signers] = [this.keys, signersOf(seen.note).join()];
     const isTrusted = await isSigned(seen, valid());
+    let changes: string[] = [];
     if (signers && (!isTrusted || (signers !== this.askedFor && mayBeOutdated(this.keys, seen)))) {
       try {
-        await this.followChanges(context);
+        changes = await this.followChanges(context);
         this.askedFor = signers;
       } catch (error) {
         // A trusted signature stands without the changes, which a server could equally omit.
         if (!isTrusted || !(error instanceof ScribeError)) throw error;
       }
     }
-    if (!isTrusted || this.keys !== before) await verifySigned(seen, valid());
     verifyNotEnded(this.keys, seen);
+    if (signers && !isTrusted && !(await isSigned(seen, valid()))) {
+      if (valid().some((key) => key.startsWith(seen.origin + "/"))) throw formerOrigin(seen);
+      if (await isReplacedIn(this.keys, changes, seen.origin)) {
+        throw new InconclusiveError(
+          "no trusted key signed the checkpoint; the ledger reports that it was restored or has lost its signing key, so ask its operator for the current verifier key",
+        );
+      }
+    }
+    if (!isTrusted || this.keys !== before) await verifySigned(seen, valid());
   }
 
-  private async followChanges(context: Context): Promise<void> {
+  private async followChanges(context: Context): Promise<string[]> {
     let notes: string[] = [];
     try {
       const body = await this.transport.get("/checkpoint/key/changes", context, MAX_STATE_BYTES);
@@ -147,6 +159,7 @@ export class Trust {
     }
     if (notes.length > MAX_CHANGES) throw new ProtocolError("the server sent too many key changes");
     this.setKeys(await follow(this.keys, notes));
+    return notes;
   }
 
   private setKeys(keys: Keyring): void {

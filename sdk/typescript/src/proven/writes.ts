@@ -1,9 +1,10 @@
 import { toByteString, toBytes, toText } from "../base/bytes.js";
 import { hashValue, sha256 } from "../base/sha256.js";
-import { OutcomeUnknownError, VerificationError, check, isRejection } from "../errors.js";
+import { InconclusiveError, OutcomeUnknownError, VerificationError, check, isRejection } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { ValueUpload } from "../http/upload.js";
 import { type Operation, isEncrypted } from "../operation.js";
+import { envelopeOf } from "../verify/envelope.js";
 import { verifyPortable } from "../verify/inclusion.js";
 import type { Claim, WriteKey } from "../writes.js";
 import { type Digest, expectedLeaf, proveAppended } from "./appended.js";
@@ -65,7 +66,8 @@ export async function sendChecked(
           throw unjustified();
         }
       } catch (failure) {
-        throw failure instanceof VerificationError ? unknown(failure) : proofFailure(failure);
+        const isVerdict = failure instanceof VerificationError || failure instanceof InconclusiveError;
+        throw isVerdict ? unknown(failure) : proofFailure(failure);
       }
       throw error;
     }
@@ -80,6 +82,8 @@ export async function sendChecked(
       check(claim.seq >= pending.known, "the checks were evaluated on an old state");
     else if (!prover.own.canClaim(pending, claim.seq))
       await forgiveFailover(prover, pending, context);
+    else if (claim.seq < pending.known && !prover.own.hasReceipt(claim.seq))
+      await proveRepeated(prover, writes[0], digests.at(0) ?? digestOf(writes[0]), claim.seq, context);
     verifyReceipt(prover, pending, ops, digests[0], claim);
     if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted)))
       await proveEntries(prover, write, digests, claim, claim.seq >= pending.known, context);
@@ -142,6 +146,13 @@ export function unjustified(): VerificationError {
   return new VerificationError(
     "verification failed: the server rejected the write, but the key's proven state allows it",
   );
+}
+
+/** Proves that an earlier entry is the requested one. Ciphertext cannot be predicted. */
+async function proveRepeated(prover: Prover, op: Operation, digest: Digest, seq: bigint, context: Context): Promise<void> {
+  const record = await prover.proveIncluded(op.key, seq, context);
+  const isSame = record.op === op.op && (envelopeOf(record) ?? record.valueHash === digest.hash);
+  check(isSame, "the repeated entry does not match the request");
 }
 
 /** Proves the entries of a write: all of them with `prove`, and otherwise the encrypted ones. */

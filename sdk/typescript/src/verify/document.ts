@@ -3,7 +3,7 @@
 import { type ByteString, type Bytes, fromByteString, toByteString } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
 import { type Hash, sha256 } from "../base/sha256.js";
-import { check } from "../errors.js";
+import { check, checkFormat } from "../errors.js";
 import { exactBytes, exactTime, optionalBytes, withBase64 } from "./claim.js";
 import {
   SUBJECT_FIELDS,
@@ -70,8 +70,8 @@ export async function verifyHead(
 
 /** Returns the verifier key that a document names. */
 export function namedKeyOf(document: Fields): string {
-  const isKnown = [RANGE_FORMAT, QUERY_FORMAT].includes(document.string("format", ""));
-  check(isKnown, `the file is not evidence in the format ${RANGE_FORMAT} or ${QUERY_FORMAT}`);
+  const violation = `the file is not evidence in the format ${RANGE_FORMAT} or ${QUERY_FORMAT}`;
+  checkFormat(document.string("format", ""), [RANGE_FORMAT, QUERY_FORMAT], violation);
   const key = document.string("verifier_key");
   check(isVerifier(key), "the file's verifier key is malformed");
   return key;

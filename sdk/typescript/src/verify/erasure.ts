@@ -3,7 +3,7 @@
 import { type ByteString, toByteString, toHex, toText } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
 import { sha256 } from "../base/sha256.js";
-import { check } from "../errors.js";
+import { check, checkFormat } from "../errors.js";
 import type { Row } from "./document.js";
 import { verifyOpening, verifySubjectId } from "./envelope.js";
 import { verifyPortable } from "./inclusion.js";
@@ -55,8 +55,8 @@ export function verifyErased(record: LedgerRecord, { subjectId, erasedThrough }:
 
 /** Verifies a receipt under the key that it names. The caller must decide whether to trust it. */
 export async function verifyErasure(receipt: Fields): Promise<Erasure> {
-  const isReceipt = receipt.string("format", "") === RECEIPT_FORMAT;
-  check(isReceipt, `the file is not a receipt in the format ${RECEIPT_FORMAT}`);
+  const violation = `the file is not a receipt in the format ${RECEIPT_FORMAT}`;
+  checkFormat(receipt.string("format", ""), [RECEIPT_FORMAT], violation);
   receipt.only("format", "subject_id", "subject", "salt", "status", "proof", "verifier_key");
   const { record, checkpoint } = verifyPortable(receipt.string("proof"));
   const status = verifyStatus(record, receipt.string("status"));

@@ -17,6 +17,7 @@ export interface KeyChange {
   origin: string;
   /** The number of earlier changes. */
   after: bigint;
+  reason: string;
   keys: TrustedKey[];
   /** Where a failover has ended the former origin. Its note is this change. */
   end?: Checkpoint;
@@ -41,10 +42,10 @@ export async function parseChange(note: string): Promise<KeyChange | undefined> 
     keys.push({ key, until });
   }
   if (after === undefined || (await filterSigners(note, keys)).length === 0) return undefined;
-  if (!root) return { note, body, origin, after, keys };
+  if (!root) return { note, body, origin, after, reason, keys };
   const size = parseUint(formerSize);
   if (size === undefined || reason !== "restored" || former === origin) return undefined;
-  return { note, body, origin, after, keys, end: { origin: former, size, root, note } };
+  return { note, body, origin, after, reason, keys, end: { origin: former, size, root, note } };
 }
 
 /** Parses a time in UTC with six fractional digits, or returns undefined. */

@@ -89,6 +89,16 @@ export function mayBeOutdated({ current }: Keyring, { origin, note }: Checkpoint
   return permanent.length > 1 || signersOf(note).some(isUnknown);
 }
 
+/** Reports whether changes claim a restore or a lost key that no trusted key has endorsed. */
+export async function isReplacedIn(ring: Keyring, notes: readonly string[], origin: string) {
+  for (const note of notes) {
+    const change = await parseChange(note);
+    const isReplaced = change?.origin === origin && ["lost", "restored"].includes(change.reason);
+    if (isReplaced && (await filterSigners(note, ring.current)).length === 0) return true;
+  }
+  return false;
+}
+
 /** Reports whether failovers lead from one origin to another. */
 export function leadsTo(ring: Keyring, from: string, to: string): boolean {
   let end = ring.ends.get(from);

@@ -4,7 +4,7 @@ import re
 from hashlib import sha256
 from typing import NamedTuple
 
-from .._errors import VerificationError, require
+from .._errors import VerificationError, require, require_format
 from .._results import Checkpoint, ErasureReceipt
 from . import merkle
 from .document import Document, parse_document
@@ -50,8 +50,8 @@ def check_erased(record: Record, subject_id: str, erased_through: int) -> None:
 def check_receipt(text: str) -> ErasureReceipt:
     """Check a receipt under the key that it names. The caller must decide whether to trust that."""
     document = parse_document(text)
-    is_receipt = "format" in document and document.take("format", str) == _FORMAT
-    require(is_receipt, f"the file is not a receipt in the format {_FORMAT}")
+    format_ = document.take("format", str) if "format" in document else ""
+    require_format(format_, (_FORMAT,), f"the file is not a receipt in the format {_FORMAT}")
     record, checkpoint = check_portable(document.take("proof", str))
     status, claim = check_status(record, document.take("status", str)), document.take_subject()
     require(claim.id == status.subject_id, "the status is that of another subject")

@@ -34,6 +34,7 @@ class Change(NamedTuple):
     note: str
     origin: str
     after: int
+    reason: str
     keys: tuple[TrustedKey, ...]
     end: Checkpoint | None  # where a failover ended the former origin
 
@@ -61,7 +62,7 @@ def parse_change(note: str) -> Change:
         end = Checkpoint(match["former"], int(match["size"]), bytes.fromhex(match["root"]), note)
     if not any(is_signed_by(note, key.verifier) for key in keys):
         raise ValueError("no key of a key change has signed it")
-    return Change(note, origin, int(match["after"]), keys, end)
+    return Change(note, origin, int(match["after"]), match["reason"], keys, end)
 
 
 def parse_valid_changes(notes: Iterable[str]) -> Iterator[Change]:
@@ -124,6 +125,15 @@ class Keys:
                 return True
         return False
 
+    def is_replaced_in(self, changes: Iterable[Change], origin: str) -> bool:
+        """Report whether changes claim a restore or a lost key that no trusted key has endorsed."""
+        return any(
+            change.origin == origin
+            and change.reason in ("lost", "restored")
+            and not any(is_signed_by(change.note, key.verifier) for key in self.current)
+            for change in changes
+        )
+
     def may_be_outdated(self, checkpoint: Checkpoint) -> bool:
         """Report whether to fetch the key changes before checking a checkpoint."""
         own = [key for key in self.current if key.verifier.origin == checkpoint.origin]
@@ -131,14 +141,18 @@ class Keys:
         is_ambiguous = sum(key.until is None for key in own) > 1
         return is_ambiguous or any(signer.name == checkpoint.origin for signer in unknown)
 
+    def find_exceeded_end(self, checkpoint: Checkpoint) -> Checkpoint | None:
+        """Return where a failover ended a checkpoint's origin, if the checkpoint is beyond that."""
+        succession = self.succession_of(checkpoint.origin)
+        end = succession.end if succession else None
+        return end if end and checkpoint.size > end.size else None
+
     def check(self, checkpoint: Checkpoint, now: datetime) -> None:
         """Check that a key that is valid now has signed a checkpoint within its origin."""
-        succession = self.succession_of(checkpoint.origin)
-        if succession and succession.end and checkpoint.size > succession.end.size:
+        if end := self.find_exceeded_end(checkpoint):
             raise VerificationError(
                 f"the checkpoint has {checkpoint.size} entries of {checkpoint.origin}, but a "
-                f"failover ended that origin at {succession.end.size}; use a member of the new "
-                "cluster"
+                f"failover ended that origin at {end.size}; use a member of the new cluster"
             )
         check_signature(checkpoint, self.valid_at(now))
 

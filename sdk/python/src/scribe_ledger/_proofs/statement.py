@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from hashlib import sha256
 
 from .._encoding import to_micros
-from .._errors import VerificationError, require
+from .._errors import VerificationError, require, require_format
 from .chain import Chain
 from .claim import take_exact, take_optional, take_time
 from .document import Document
@@ -45,7 +45,7 @@ class Statement:
 def take_format_and_key(document: Document) -> tuple[str, Verifier]:
     format_ = document.take("format", str) if "format" in document else ""
     problem = f"the file is not evidence in the format {RANGE_FORMAT} or {QUERY_FORMAT}"
-    require(format_ in (RANGE_FORMAT, QUERY_FORMAT), problem)
+    require_format(format_, (RANGE_FORMAT, QUERY_FORMAT), problem)
     return format_, take_verifier(document)
 
 

@@ -3,7 +3,7 @@
 import {
   ForkError,
   type Guarantee,
-  RollbackError,
+  InconclusiveError,
   TrustStoreError,
   VerificationError,
 } from "scribe-ledger";
@@ -28,10 +28,20 @@ export function Verdict({ proven }: { proven: Guarantee | undefined }) {
 /** Shows why a read failed. A failed check gets a stronger message than an outage. */
 export function Failure(props: { title: string; error: unknown; retry?: () => void }) {
   const { error, retry } = props;
+  if (error instanceof InconclusiveError) {
+    return (
+      <Notice tone="warning" title="The response cannot be verified">
+        <p>
+          <UserText text={describeFailure(error)} />
+        </p>
+        <Remedies retry={retry} />
+      </Notice>
+    );
+  }
   if (!(error instanceof VerificationError || error instanceof TrustStoreError)) {
     return <ErrorState {...props} />;
   }
-  const isRewritten = error instanceof ForkError || error instanceof RollbackError;
+  const isRewritten = error instanceof ForkError;
   return (
     <Notice tone="danger" title={isRewritten ? "The history has changed" : "Verification failed"}>
       <p>
@@ -43,11 +53,17 @@ export function Failure(props: { title: string; error: unknown; retry?: () => vo
           ? "The ledger has lost or replaced entries that this browser has already verified."
           : "Either the node or the network is sending false data, or this is another ledger than the pinned one."}
       </p>
-      <div class="row">
-        {retry && <Button onClick={retry}>Try again</Button>}
-        <a href={href("verify")}>Review the pinned key</a>
-      </div>
+      <Remedies retry={retry} />
     </Notice>
+  );
+}
+
+function Remedies({ retry }: { retry?: () => void }) {
+  return (
+    <div class="row">
+      {retry && <Button onClick={retry}>Try again</Button>}
+      <a href={href("verify")}>Review the pinned key</a>
+    </div>
   );
 }
 
