@@ -182,7 +182,8 @@
 // After a failover, a survivor that holds the old signing key signs the size and root at which the
 // old origin ends. The client follows that statement if it is consistent with the pin, and then
 // rejects checkpoints of the old origin past that size ([EndedError]). If the pin itself is past
-// that size, the client returns a [LostTailError].
+// that size, the client returns a [LostTailError]. It does the same after a restore that lacks pinned
+// entries. [Client.AcceptLoss] continues without them.
 //
 // # Concurrency
 //

@@ -138,7 +138,8 @@ func (c *Client) mergePin(ctx context.Context, stored sign.Signed, rekeyed bool)
 			continue
 		}
 		older, newer := stored, pin
-		if isNewer(stored.Checkpoint, pin.Checkpoint) && stored.Origin != pin.Origin {
+		isLater := sign.Descends(pin.Origin, stored.Origin) || isNewer(stored.Checkpoint, pin.Checkpoint) && !sign.Descends(stored.Origin, pin.Origin)
+		if isLater && stored.Origin != pin.Origin {
 			older, newer = pin, stored // The origins must be compared in the order of succession.
 		}
 		if err := c.checkConsistent(ctx, older.Checkpoint, newer.Checkpoint); err != nil {

@@ -4,29 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
-
-// A LostTailError indicates that the ledger has failed over, and that the pin covers entries that
-// only the lost region had. The client rejects all checkpoints of the new origin until the caller
-// accepts the loss with SetPin(End).
-type LostTailError struct {
-	Pinned    tlog.Checkpoint
-	End       tlog.Checkpoint // the last checkpoint of the pinned origin
-	Statement string          // the signed note that declares End
-}
-
-func (e *LostTailError) Error() string {
-	return fmt.Sprintf("the ledger has failed over and kept the first %d entries of %s, but the pinned "+
-		"checkpoint has %d: keep that checkpoint, ask the operator to recover the lost entries "+
-		"with scribe reconcile, and pin again", e.End.Size, e.End.Origin, e.Pinned.Size)
-}
-
-// Is reports whether target is ErrInconclusive.
-func (e *LostTailError) Is(target error) bool { return target == ErrInconclusive }
 
 // An EndedError indicates that a checkpoint extends past the size at which a failover ended its
 // origin.
@@ -64,9 +48,11 @@ func (t *trustedKeys) leadsTo(from, to string) bool {
 // consistentAcross implements checkConsistent for two origins. If a failover separates them, both
 // checkpoints must be consistent with the failover point. Otherwise seen must be from a restore.
 func (c *Client) consistentAcross(ctx context.Context, pin, seen tlog.Checkpoint) error {
+	var changes []string
 	if !c.leadsTo(pin.Origin, seen.Origin) && !c.leadsTo(seen.Origin, pin.Origin) {
-		changes, err := c.FetchKeyChanges(ctx)
-		if err != nil && sign.Descends(pin.Origin, seen.Origin) && !IsCode(err, CodeNoRoute) {
+		var err error
+		changes, err = c.FetchKeyChanges(ctx)
+		if err != nil && (sign.Descends(pin.Origin, seen.Origin) || isSibling(pin.Origin, seen.Origin)) && !IsCode(err, CodeNoRoute) {
 			return err // This is not evidence of a fork.
 		}
 		_ = c.applyKeyChanges(changes) // The checks below use any successions that it finds.
@@ -79,7 +65,7 @@ func (c *Client) consistentAcross(ctx context.Context, pin, seen tlog.Checkpoint
 	case sign.Descends(seen.Origin, pin.Origin):
 		return fmt.Errorf("%w: the pinned checkpoint is of %s, but the server shows %s; %w", ErrInconclusive, pin.Origin, seen.Origin, errFormerOrigin)
 	case sign.Descends(pin.Origin, seen.Origin), c.verifiesReads() && isSibling(pin.Origin, seen.Origin) && pin.Size > 0:
-		return c.checkRestored(ctx, pin, seen)
+		return c.checkRestored(ctx, pin, seen, changes)
 	default:
 		return &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "the origins differ")}
 	}
@@ -113,10 +99,31 @@ func isSibling(pinned, seen string) bool {
 	return false
 }
 
-// checkRestored checks that a ledger that continues under a new origin has every pinned entry.
-func (c *Client) checkRestored(ctx context.Context, pin, seen tlog.Checkpoint) error {
-	if seen.Size < pin.Size {
-		return &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "the origins differ, and pinned entries are missing")}
+// checkRestored checks that a ledger that continues under a new origin has every pinned entry. Only
+// a loss that the ledger declares in its key changes is not a fork.
+func (c *Client) checkRestored(ctx context.Context, pin, seen tlog.Checkpoint, changes []string) error {
+	var err error = &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "the origins differ, and pinned entries are missing")}
+	if seen.Size >= pin.Size {
+		err = c.checkSameTree(ctx, pin, seen)
 	}
-	return c.checkSameTree(ctx, pin, seen)
+	kept, isDeclared := keptEntries(slices.Concat(changes, c.currentKeys().Changes), pin.Origin, seen.Origin)
+	if errors.As(err, new(*ForkError)) && isDeclared && kept < pin.Size {
+		return &LostTailError{Pinned: pin, End: tlog.Checkpoint{Origin: pin.Origin, Size: kept}}
+	}
+	return err
+}
+
+// keptEntries returns the number of entries that two origins share according to the restores that
+// separate them. It reports whether a restore leads from the history of pinned to seen.
+func keptEntries(changes []string, pinned, seen string) (kept uint64, isDeclared bool) {
+	kept = math.MaxUint64
+	for _, text := range changes {
+		change, _, err := sign.ParseChange(text)
+		leadsToSeen := sign.Descends(change.Origin, seen)
+		if err == nil && change.Former.Origin != "" && leadsToSeen != sign.Descends(change.Origin, pinned) {
+			kept = min(kept, change.Former.Size)
+			isDeclared = isDeclared || leadsToSeen && sign.Descends(change.Former.Origin, pinned)
+		}
+	}
+	return kept, isDeclared
 }

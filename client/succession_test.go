@@ -78,7 +78,11 @@ func TestSuccession(t *testing.T) {
 					if !ok || !isInconclusive(lost) || lost.End != p.lost.pinAt(p.end) || c.Pin().Size != pinned {
 						t.Fatalf("%s: %v", name, verifyK1(t, c))
 					}
-					c.SetPin(lost.End)
+					if keys == nil || pinned == p.end+1 {
+						c.SetPin(lost.End)
+					} else if loss, err := c.AcceptLoss(t.Context()); err != nil || *loss != (Loss{p.end, pinned - 1}) {
+						t.Fatalf("%s: accepted %v, %v", name, loss, err)
+					}
 				}
 				if err := verifyK1(t, c); err != nil || c.Pin().Origin != p.next.Origin() || slices.Contains(c.Verifiers(), p.old.Verifier()) {
 					t.Fatalf("%s: %v, pin %v, keys %v", name, err, c.Pin(), c.Verifiers())

@@ -336,3 +336,26 @@ func TestBackupWithAnotherKeyringChangesNothing(t *testing.T) {
 		t.Errorf("the owner changed to %s, %v", now, err)
 	}
 }
+
+func TestLossOfARestoreIsAccepted(t *testing.T) {
+	dest, restored := t.TempDir(), t.TempDir()
+	state := WithStateFile(filepath.Join(t.TempDir(), "ledger.trust"))
+	c := openSmall(t, t.TempDir(), state)
+	put(t, c, "kept", "v")
+	_, err := Backup(t.Context(), c, dest, BackupOptions{})
+	testkit.NoError(t, err)
+	for range 5 {
+		put(t, c, "lost", "v")
+	}
+	testkit.NoError(t, c.Close())
+	_, err = Restore(t.Context(), dest, restored, RestoreOptions{})
+	testkit.NoError(t, err)
+	c = openSmall(t, restored)
+	key := WithVerifiers(c.Verifiers()...)
+	testkit.NoError(t, c.Close())
+
+	_, err = open(disk, restored, []Option{state, key}, useSmallLogFiles)
+	wantError(t, err, "embedded.WithAcceptLoss")
+	testkit.NoError(t, openSmall(t, restored, state, key, WithAcceptLoss()).Close())
+	testkit.NoError(t, openSmall(t, restored, state).Close())
+}

@@ -79,7 +79,10 @@ func pinAll(c *client.Client, n *node.Node) error {
 	if signed.Origin == pinned.Origin && signed.Size < pinned.Size {
 		return olderCopyError{&client.RollbackError{Pinned: pinned, Seen: signed.Checkpoint}}
 	}
-	if _, err = c.Accept(context.Background(), signed.Note); client.Refused(err) || errors.Is(err, client.ErrInconclusive) {
+	switch _, err = c.Accept(context.Background(), signed.Note); {
+	case errors.As(err, new(*client.LostTailError)):
+		return fmt.Errorf("%w (embedded.WithAcceptLoss)", err)
+	case client.Refused(err):
 		return fmt.Errorf("the trust file or the verifier keys do not match this ledger: %w; check the paths, or "+
 			"delete the trust file and omit the old keys if you replaced or restored the ledger", err)
 	}

@@ -132,7 +132,12 @@ func connect(l *localLedger, s settings) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := pinAll(c, l.node); err != nil {
+	if err = pinAll(c, l.node); s.acceptsLoss && errors.As(err, new(*client.LostTailError)) {
+		if _, err = c.AcceptLoss(context.Background()); err == nil {
+			err = pinAll(c, l.node)
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	// This request rejects an unknown access key. A valid access key may not be allowed to make the

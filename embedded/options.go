@@ -20,6 +20,7 @@ type settings struct {
 	stateFile     string
 	masterKeyFile string
 	verifiers     []string
+	acceptsLoss   bool
 	isPinned      bool // verifiers or stateFile identify an existing ledger
 }
 
@@ -57,6 +58,15 @@ func WithVerifiers(keys ...string) Option {
 			}
 			s.verifiers, s.isPinned = append(s.verifiers, parsed...), true
 		}
+		return nil
+	}
+}
+
+// WithAcceptLoss lets Open continue if a restore has lost entries that the trust file covers; see
+// [client.Client.AcceptLoss]. Use it once, together with the new key in WithVerifiers.
+func WithAcceptLoss() Option {
+	return func(s *settings) error {
+		s.acceptsLoss = true
 		return nil
 	}
 }

@@ -25,6 +25,7 @@ const (
 	exitOutcomeUnknown = 7
 	exitBehind         = 8
 	exitClientTooOld   = 9
+	exitEntriesLost    = 10
 )
 
 const detailedExitEnv = "SCRIBE_DETAILED_EXIT_CODES"
@@ -84,6 +85,8 @@ func detailedExitCode(err error) int {
 		return exitOutcomeUnknown
 	case errors.As(err, new(*client.RollbackError)), errors.As(err, new(*client.StaleError)):
 		return exitBehind
+	case errors.As(err, new(*client.LostTailError)):
+		return exitEntriesLost
 	case errors.Is(err, client.ErrClientTooOld):
 		return exitClientTooOld
 	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):

@@ -30,10 +30,7 @@ func (ep *exitPolicy) hintFor(err error) string {
 		return storeHint
 	case tls != "":
 		return tls
-	case errors.As(err, new(*client.LostTailError)) && !ep.usesKnownLedgers:
-		return ": move the --state file aside"
-	case ep.usesKnownLedgers && (errors.As(err, new(*client.ForkError)) || errors.As(err, new(*client.RollbackError)) ||
-		errors.As(err, new(*client.LostTailError))):
+	case ep.usesKnownLedgers && (errors.As(err, new(*client.ForkError)) || errors.As(err, new(*client.RollbackError))):
 		return "; scribe trust shows the remembered checkpoint, and scribe trust forget accepts the change"
 	case errors.Is(err, archive.ErrNothingPublished):
 		return "; specify another bucket, or run scribe tier to publish the sealed segments"

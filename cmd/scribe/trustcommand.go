@@ -57,7 +57,7 @@ signed checkpoint is the evidence.`,
 		Args:    cobra.MaximumNArgs(1),
 	}
 	forget.Flags().BoolVar(&tc.all, "all", false, "forget all ledgers")
-	cmd.AddCommand(show, run.withoutClient(forget, func(args []string) error { return tc.forget(forget, args) }))
+	cmd.AddCommand(show, newAcceptLossCommand(run, out), run.withoutClient(forget, func(args []string) error { return tc.forget(forget, args) }))
 	return cmd
 }
 

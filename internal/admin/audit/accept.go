@@ -131,7 +131,7 @@ func findInconsistency(ctx context.Context, p *treeCursor, was tlog.Checkpoint) 
 	return "", err
 }
 
-// checkFailover refines the result of findInconsistency after a failover. It uses a trusted
+// checkFailover refines the result of findInconsistency after a failover or restore. It uses a trusted
 // statement of the size at which the earlier checkpoint's origin ended, if there is one.
 func checkFailover(ctx context.Context, s Source, p *treeCursor, was tlog.Checkpoint, trusted []string, problem string) (string, error) {
 	changes, err := s.KeyChanges(ctx)
@@ -141,7 +141,13 @@ func checkFailover(ctx context.Context, s Source, p *treeCursor, was tlog.Checkp
 	for _, text := range changes {
 		change, signed, err := sign.ParseChange(text, trusted...)
 		end, ok := change.End()
-		if err != nil || !ok || end.Origin != was.Origin || !slices.ContainsFunc(signed, func(k string) bool { return slices.Contains(trusted, k) }) {
+		if err != nil || end.Origin != was.Origin || !slices.ContainsFunc(signed, func(k string) bool { return slices.Contains(trusted, k) }) {
+			continue
+		}
+		if !ok && problem != "" && was.Size > end.Size {
+			return fmt.Sprintf("it was restored and has lost some or all of the entries %d to %d of %s, which were seen before: keep a copy of the "+
+				"state file, then run scribe trust accept-loss", end.Size, was.Size-1, end.Origin), nil
+		} else if !ok {
 			continue
 		}
 		switch wrong, err := findInconsistency(ctx, p, end); {
@@ -151,7 +157,7 @@ func checkFailover(ctx context.Context, s Source, p *treeCursor, was tlog.Checkp
 			return fmt.Sprintf("it does not continue the %d entries with root %s at which a failover ended %s", end.Size, end.Root, end.Origin), nil
 		case problem != "" && was.Size > end.Size:
 			return fmt.Sprintf("it failed over with the first %d entries of %s, but %d were seen before: run scribe "+
-				"reconcile to recover the lost region's writes, then audit with a new state", end.Size, end.Origin, was.Size), nil
+				"reconcile to recover the lost region's writes, then run scribe trust accept-loss", end.Size, end.Origin, was.Size), nil
 		}
 	}
 	return problem, nil

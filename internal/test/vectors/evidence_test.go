@@ -239,7 +239,7 @@ func forgeEvidenceDocument(s *suite) {
 	s.rule = "Evidence: document"
 	s.accept("indented", object{}, encodeJSON(file, " "), st.result())
 	s.rejectFile("unknown format", file.with("format", "scribe-other-v1"), "format")
-	s.rejectFile("later format", file.with("format", "scribe-evidence-v9").with("added", 1), "format").TooOld = true
+	s.rejectFile("later format", file.with("format", "scribe-evidence-v9").with("later_field", 1), "format").TooOld = true
 	s.rejectFile("null prefix", file.with("claim.prefix", nil), "document")
 	s.rejectFile("null before", tiny().file().with("before", nil), "document")
 	s.rejectFile("text after the document", encodeJSON(file, "")+"{}", "document")

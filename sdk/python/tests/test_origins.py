@@ -99,3 +99,29 @@ def test_restore_needs_the_new_key_and_all_entries(proxy: Proxy, tmp_path: Path)
         with pytest.raises(scribe.ForkError):
             visit(proxy, other, other.verifier, tmp_path)
     assert visit(proxy, restored, restored.verifier, tmp_path) == "test/1"
+
+
+@pytest.mark.parametrize("entries", ["a", "ax"])
+def test_loss_of_a_restore_is_named_and_accepted(
+    proxy: Proxy, tmp_path: Path, entries: str
+) -> None:
+    old, restored, file = Ledger("test", "ab"), Ledger("test/1", entries), tmp_path / "trust"
+    visit(proxy, old, old.verifier, tmp_path)
+    file.write_text(json.dumps(json.loads(file.read_bytes()) | {"audit": {"source": "old"}}))
+    proxy.handle = restored.serve
+    with (
+        scribe.Client(proxy.url, verify=restored.verifier, state_file=file) as first,
+        scribe.Client(proxy.url, verify=restored.verifier, state_file=file) as second,
+    ):
+        with pytest.raises(scribe.ForkError):
+            first.accept_loss()
+        restored.restore(old, 1)
+        for client in first, second:
+            with pytest.raises(
+                scribe.LostTailError, match=r"restored.*entries 1 to 1.*accept_loss"
+            ):
+                list(client.entries(from_seq=2))
+            assert client.accept_loss() == range(1, 2)
+            assert not client.accept_loss()
+    assert "audit" not in json.loads(file.read_bytes())
+    assert visit(proxy, restored, restored.verifier, tmp_path) == "test/1"

@@ -218,7 +218,9 @@ def test_every_kind_has_vectors() -> None:
 def test_vector(kind: str, vector: Fields) -> None:
     arguments = vector["proof"], vector["keys"], vector["request"]
     if vector.get("reject"):
-        kind_of_error = scribe.ClientTooOldError if vector.get("too_old") else scribe.VerificationError
+        kind_of_error = (
+            scribe.ClientTooOldError if vector.get("too_old") else scribe.VerificationError
+        )
         with pytest.raises(kind_of_error):
             RUNNERS[kind](*arguments)
     else:

@@ -4,7 +4,7 @@ import { requireEd25519 } from "./base/ed25519.js";
 import { rangeOf, toKey } from "./base/keyrange.js";
 import { formatNanos } from "./base/time.js";
 import type { Entry, Version } from "./entry.js";
-import { checkArgument } from "./errors.js";
+import { type Loss, checkArgument } from "./errors.js";
 import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
 import { requestEvidence, requestIndexEvidence } from "./evidence/request.js";
 import { selectEntries } from "./filter/selection.js";
@@ -332,6 +332,17 @@ export class Client {
     checkArgument(this.#prover, "checkpoint requires the option verify");
     await this.#prover.trust.load({ signal });
     return { ...(await this.#prover.currentCheckpoint({ signal })) };
+  }
+
+  /**
+   * Continues after a `LostTailError`, and returns the lost entries, or null if there are none. It
+   * replaces the pin, also in the trust store, and keeps the keys. It accepts no fork. After a
+   * restore, the client needs the ledger's new key.
+   */
+  async acceptLoss(options: CallOptions = {}): Promise<Loss | null> {
+    checkOptions(options, KNOWN.checkpoint);
+    checkArgument(this.#prover, "acceptLoss requires the option verify");
+    return this.#prover.trust.acceptLoss({ signal: options.signal });
   }
 
   /** Returns the evidence of an index's query. */

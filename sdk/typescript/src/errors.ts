@@ -129,6 +129,29 @@ export class RollbackError extends InconclusiveError {
   override name = "RollbackError";
 }
 
+/** A range of entries that the client had verified, and that the ledger no longer has. */
+export interface Loss {
+  firstSeq: bigint;
+  lastSeq: bigint;
+}
+
+/**
+ * A restore or a failover has lost verified entries. `acceptLoss` continues without them.
+ * `pinnedNote` is the evidence of the loss.
+ */
+export class LostTailError extends RollbackError {
+  override name = "LostTailError";
+
+  constructor(
+    message: string,
+    readonly loss: Loss,
+    readonly pinnedNote: string,
+    readonly seenNote: string,
+  ) {
+    super(message);
+  }
+}
+
 /** The newest proven entry is older than `maxAgeMs`, or evidence ends earlier than requested. */
 export class StaleError extends InconclusiveError {
   override name = "StaleError";

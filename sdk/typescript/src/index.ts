@@ -21,6 +21,8 @@ export {
   ForkError,
   InconclusiveError,
   InvalidArgumentError,
+  type Loss,
+  LostTailError,
   OutcomeUnknownError,
   ProtocolError,
   RollbackError,

@@ -5,6 +5,8 @@ import { join } from "node:path";
 import {
   Client,
   ForkError,
+  InconclusiveError,
+  LostTailError,
   RollbackError,
   StaleError,
   TrustStoreError,
@@ -74,6 +76,28 @@ test("the trust file of a replaced ledger names the remedy", async () => {
   rmSync(path("data"), { recursive: true });
   await ledger.start();
   await expect(connect().checkpoint()).rejects.toThrow(/replaced.*a new trust state/);
+});
+
+test("the loss of a restore is named, and can be accepted", async () => {
+  await ledger.start();
+  await connect().put("a", "1", { prove: true });
+  await ledger.scribe("backup", "backup");
+  await Promise.all(Array.from({ length: 9 }, () => connect().put("b", "lost")));
+  const [{ size }, old] = [await connect().checkpoint(), connect()];
+  await ledger.kill();
+  rmSync(path("data"), { recursive: true });
+  await ledger.scribe("restore", "backup", "data");
+  await ledger.start();
+  await expect(old.acceptLoss()).rejects.toThrow(InconclusiveError);
+
+  const clients = [connect(), connect()];
+  for (const client of clients) await expect(client.get("a")).rejects.toThrow(LostTailError);
+  const write = clients[0].put("c", "1", { idempotencyKey: "new" });
+  await expect(write).rejects.toThrow(/was restored and has lost/);
+  expect((await clients[0].acceptLoss())?.lastSeq).toBe(size - 1n);
+  await clients[1].acceptLoss();
+  for (const client of clients) expect((await client.get("a"))?.proven).toBe("current");
+  expect(await connect().acceptLoss()).toBeNull();
 });
 
 test.runIf(process.platform === "linux")("an update waits for flock", async () => {

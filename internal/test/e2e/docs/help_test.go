@@ -89,7 +89,7 @@ func prepare(s *e2e.Sample, command string) {
 		s.MustRun("scribe key add alice --role admin --to alice.key; scribe login --key-from alice.key; scribe key add orders --role writer")
 	case "index list", "index status", "index query", "index rebuild", "index drop":
 		s.MustRun(`scribe put transfers/1 '{"customer":{"id":42}}'; scribe index add by-customer --field customer.id`)
-	case "trust", "trust show", "trust forget":
+	case "trust", "trust show", "trust forget", "trust accept-loss":
 		s.MustRun("scribe put greeting hello; scribe verify greeting")
 	case "fsck", "region tail":
 		s.Stop()

@@ -126,7 +126,7 @@ func TestLostSigningKey(t *testing.T) {
 	second := other.CLI(0, "signing", "rotate", "--lost")
 	other.AwaitSigned()
 	other.CLI(0, "verify", "a", "--key", second)
-	other.CLI(5, "verify", "a", "--key", first)
+	other.CLI(1, "verify", "a", "--key", first)
 	if changes := other.Get("/checkpoint/key/changes").WantStatus(200).Body; !bytes.Contains(changes, []byte("reason lost")) {
 		t.Errorf("the ledger does not record the lost key: %s", changes)
 	}

@@ -1,9 +1,12 @@
 package security
 
 import (
+	"errors"
+	"fmt"
 	"path/filepath"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
@@ -51,4 +54,42 @@ func TestRetiredKeyVerifiesNoNewHistory(t *testing.T) {
 	run(5, "verify", "--proof", forged, "--key", retired)
 	run(0, "verify", "--proof", old, "--key", retired)
 	wantText(t, other.CLI(5, "verify", "a", "--key", retired, "--state", state), "not by a trusted key")
+}
+
+func TestLossIsNamedAndAccepted(t *testing.T) {
+	t.Parallel()
+	s, dir := e2e.Start(t, e2e.Options{}), t.TempDir()
+	backup, restored, state := filepath.Join(dir, "backup"), filepath.Join(dir, "restored"), filepath.Join(dir, "state")
+	s.Put("a", "1")
+	s.CLI(0, "backup", backup)
+	var last uint64
+	for range 9 {
+		last = s.Put("b", "lost").Seq
+	}
+	old := s.VerifierKey()
+	s.CLI(0, "verify", "b", "--key", old, "--state", state)
+	s.CLI(0, "audit", "--state", state)
+	s.CLI(0, "restore", backup, restored)
+	s.Kill()
+
+	s = e2e.Start(t, e2e.Options{Dir: restored})
+	s.AwaitSigned()
+	key, lost := s.VerifierKey(), fmt.Sprintf(" to %d", last)
+	wantText(t, s.CLI(1, "trust", "accept-loss", "--key", old, "--state", state), "restored")
+	wantText(t, s.CLI(10, "get", "a", "--key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
+	e2e.WantOutput(t, nil, 5, fmt.Sprint("audit --key ", key, " --state ", state, " --endpoint ", s.URL("")), "scribe trust accept-loss")
+	c, err := client.New([]string{s.URL("")}, client.Options{Verifiers: []string{key}, StateFile: state})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.CloseIdleConnections()
+	for _, idempotencyKey := range []string{"", "order-1"} {
+		if r, err := c.Put(t.Context(), "c", nil, client.PutOptions{IdempotencyKey: idempotencyKey}); !errors.As(err, new(*client.LostTailError)) {
+			t.Errorf("a write with the key %q: %+v, %v", idempotencyKey, r, err)
+		}
+	}
+	wantText(t, s.CLI(0, "trust", "accept-loss", "--key", key, "--state", state), lost)
+	wantText(t, s.CLI(0, "trust", "accept-loss", "--state", state), "no verified entry was lost")
+	s.CLI(0, "get", "a", "--state", state)
+	s.CLI(0, "audit", "--state", state)
 }

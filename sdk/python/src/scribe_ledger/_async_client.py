@@ -131,6 +131,16 @@ class AsyncClient:
         """The newest checkpoint that the client has accepted."""
         return self._trust.pin if self._trust else None
 
+    async def accept_loss(self) -> range:
+        """Continue after a `LostTailError`, and return the seqs that were lost, if any.
+
+        It replaces the pin, also in the state file, and keeps the keys. It accepts no fork. After a
+        restore, the client needs the ledger's new key.
+        """
+        if not self._trust:
+            raise ValueError("accept_loss requires verify")
+        return await self._trust.accept_loss()
+
     async def put(
         self,
         key: Key,

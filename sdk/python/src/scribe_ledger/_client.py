@@ -195,6 +195,7 @@ class Client:
     rebuild_index = _blocking(AsyncClient.rebuild_index)
     indexes = _blocking(AsyncClient.indexes)
     drop_index = _blocking(AsyncClient.drop_index)
+    accept_loss = _blocking(AsyncClient.accept_loss)
     erase = _blocking(AsyncClient.erase)
     erasure_receipt = _blocking(AsyncClient.erasure_receipt)
     hold = _blocking(AsyncClient.hold)

@@ -101,6 +101,21 @@ class RollbackError(InconclusiveError):
     """The server lacks entries that the client has seen. It may only be behind."""
 
 
+class LostTailError(RollbackError):
+    """A restore or a failover has lost the entries `seqs`, which the client had verified.
+
+    `accept_loss` continues without them. The signed note `pinned` is the evidence of the loss.
+    """
+
+    def __init__(
+        self, message: str, seqs: range = range(0), pinned: str = "", seen: str = ""
+    ) -> None:
+        super().__init__(message)
+        self.seqs = seqs
+        self.pinned = pinned
+        self.seen = seen
+
+
 class StaleError(InconclusiveError):
     """The response may be older than `max_age`, or evidence ends earlier than requested."""
 

@@ -59,12 +59,16 @@ class StateFile:
                 "trust the ledger's current state"
             ) from None
 
-    async def swap(self, expected: State | None, state: State, layer: IO) -> State:
+    async def swap(
+        self, expected: State | None, state: State, layer: IO, *, keeps_audit: bool = True
+    ) -> State:
         """Store state if the file is missing or holds expected. Return what it holds afterwards."""
         attempt, waited = 0, 0.0
         while waited < _LOCK_TIMEOUT:
             try:
-                return await layer.call_blocking(lambda: self._try_swap(expected, state))
+                return await layer.call_blocking(
+                    lambda: self._try_swap(expected, state, keeps_audit)
+                )
             except BlockingIOError:
                 wait = backoff(attempt, 0.002, 0.05)
                 await layer.sleep(wait)
@@ -76,7 +80,7 @@ class StateFile:
             f"{_LOCK_TIMEOUT} s; give a long audit its own file"
         )
 
-    def _try_swap(self, expected: State | None, state: State) -> State:
+    def _try_swap(self, expected: State | None, state: State, keeps_audit: bool) -> State:
         with open(f"{self.path}.lock", "ab", buffering=0, opener=_open_private) as lock:
             _lock(lock.fileno())
             found = self.load()
@@ -85,7 +89,11 @@ class StateFile:
             temporary = Path(f"{self.path}.tmp")
             temporary.unlink(missing_ok=True)
             with open(temporary, "xb", opener=_open_private) as file:
-                file.write(encode_state(replace(state, audit=found and found.audit)))
+                file.write(
+                    encode_state(
+                        replace(state, audit=found.audit if found and keeps_audit else None)
+                    )
+                )
                 file.flush()
                 os.fsync(file.fileno())
             temporary.replace(self.path)

@@ -10,6 +10,7 @@ from ._errors import (
     ForbiddenError,
     ForkError,
     InconclusiveError,
+    LostTailError,
     ProofDeniedError,
     RollbackError,
     ScribeError,
@@ -33,6 +34,7 @@ Paths = Mapping[tuple[int, int], list[bytes]]
 _MAX_PROOF_BYTES = 64 << 20
 _MAX_PREFIXES = 64
 _CHECKPOINT_ATTEMPTS = 5
+_MAX_LOST_PINS = 3  # The client and its state file can each have one.
 
 
 class Trust:
@@ -98,6 +100,32 @@ class Trust:
             await self._save()
             if self.keys == keys:  # Otherwise the signer may have been retired.
                 return pin
+
+    async def accept_loss(self) -> range:
+        """Replace a pin whose entries were lost, and return their seqs."""
+        lost = range(0)
+        for _ in range(_MAX_LOST_PINS):
+            try:
+                await self.fetch_current()
+                return lost
+            except LostTailError as error:
+                lost = max(lost, error.seqs, key=len)
+                await self._replace_pin(
+                    parse_checkpoint(error.pinned), parse_checkpoint(error.seen)
+                )
+        await self.fetch_current()
+        return lost
+
+    async def _replace_pin(self, lost: Checkpoint, seen: Checkpoint) -> None:
+        if self._file and (found := self._file.load()) and found.pin == lost:
+            self._merge_keys(found)
+            self.keys.check(seen, datetime.now(timezone.utc))
+            state = State(self.keys, seen)
+            await self._file.swap(found, state, self._transport.io, keeps_audit=False)
+        with self._lock:
+            if self.pin == lost:
+                self.pin = seen
+                self._prefixes.clear()
 
     async def _check_signature(self, seen: Checkpoint) -> None:
         signers = {signer for signer in signers_of(seen.note) if signer.name == seen.origin}
@@ -183,25 +211,30 @@ class Trust:
     async def _check_across_origins(self, pin: Checkpoint, seen: Checkpoint) -> None:
         """Check checkpoints that a failover or a restore separates."""
         pairs = (pin, seen), (seen, pin)
+        changes: list[Change] = []
         if not any(self.keys.leads_to(a.origin, b.origin) for a, b in pairs):
-            await self._follow_key_changes()
+            changes = await self._follow_key_changes()
         for older, newer in pairs:
             succession = self.keys.succession_of(older.origin)
             if succession and succession.end and self.keys.leads_to(older.origin, newer.origin):
                 await self._check_same_tree(succession.end, newer, {})
                 if older.size > succession.end.size:
-                    raise RollbackError(
-                        f"a failover kept {succession.end.size} entries of {older.origin}, but the "
-                        f"client has seen {older.size}; keep its checkpoint, ask the operator to "
-                        "run scribe reconcile, and start with a new trust state"
-                    )
+                    raise _lost_tail(older, newer, succession.end.size, is_failover=True)
                 return await self._check_same_tree(pin, seen, {})
         if _descends(seen.origin, pin.origin):
             raise _former_origin(seen)
         is_sibling = pin.size > 0 and _descends(pin.origin.partition("/")[0], seen.origin)
-        if not (_descends(pin.origin, seen.origin) or is_sibling) or seen.size < pin.size:
+        if not (_descends(pin.origin, seen.origin) or is_sibling):
             raise _fork(pin, seen, "the origins differ")
-        return await self._check_same_tree(pin, seen, {})
+        try:
+            if seen.size < pin.size:
+                raise _fork(pin, seen, "the origins differ, and pinned entries are missing")
+            return await self._check_same_tree(pin, seen, {})
+        except ForkError:
+            kept = _count_kept([*changes, *self.keys.changes], pin.origin, seen.origin)
+            if kept is None or kept >= pin.size:
+                raise
+            raise _lost_tail(pin, seen, kept, is_failover=False) from None
 
     async def _save(self) -> None:
         """Bring the state file up to date, after merging what other processes have stored."""
@@ -213,7 +246,10 @@ class Trust:
             found = await self._file.swap(expected, state, self._transport.io)
             if found != state:
                 self._merge_keys(found)
-                await self._advance(found.pin, {})
+                if (pin := self.pin) and _descends(found.pin.origin, pin.origin):
+                    await self._check_across_origins(found.pin, pin)
+                else:
+                    await self._advance(found.pin, {})
             self._saved = found
             if found == state:
                 return
@@ -237,6 +273,36 @@ def _descends(ancestor: str, origin: str) -> bool:
 
 def _is_newer(a: Checkpoint, b: Checkpoint) -> bool:
     return a.size > b.size or (a.size == b.size and _descends(b.origin, a.origin))
+
+
+def _count_kept(changes: list[Change], pinned: str, seen: str) -> int | None:
+    """Return how many entries two origins share, if a restore leads from pinned to seen."""
+
+    def leads(ancestor: str, origin: str) -> bool:
+        return ancestor == origin or _descends(ancestor, origin)
+
+    restores = [
+        (change.origin, *change.former)
+        for change in changes
+        if change.former and leads(change.origin, seen) != leads(change.origin, pinned)
+    ]
+    is_declared = any(leads(new, seen) and leads(former, pinned) for new, former, _ in restores)
+    return min(size for _, _, size in restores) if is_declared else None
+
+
+def _lost_tail(pin: Checkpoint, seen: Checkpoint, kept: int, *, is_failover: bool) -> LostTailError:
+    cause = "was restored and has lost some or all of the"
+    recovery = "write them again if you need them"
+    if is_failover:
+        cause = "has failed over and has lost"
+        recovery = "ask the operator to recover them with scribe reconcile"
+    return LostTailError(
+        f"the ledger {cause} entries {kept} to {pin.size - 1} of {pin.origin}, which "
+        f"the pinned checkpoint covers; {recovery}, and accept the loss with accept_loss()",
+        range(kept, pin.size),
+        pin.note,
+        seen.note,
+    )
 
 
 def _former_origin(seen: Checkpoint) -> InconclusiveError:

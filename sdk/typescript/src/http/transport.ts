@@ -5,7 +5,8 @@ import {
   OutcomeUnknownError,
   ProtocolError,
   ServerError,
-  UnavailableError, VerificationError,
+  UnavailableError,
+  VerificationError,
   checkArgument,
 } from "../errors.js";
 import { Exchange } from "./exchange.js";

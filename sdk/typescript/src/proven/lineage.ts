@@ -2,10 +2,18 @@
 
 import { toByteString } from "../base/bytes.js";
 import type { Hash } from "../base/sha256.js";
-import { ForkError, InconclusiveError, RollbackError, VerificationError, hasCode } from "../errors.js";
+import {
+  ForkError,
+  InconclusiveError,
+  LostTailError,
+  RollbackError,
+  VerificationError,
+  hasCode,
+} from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
 import { parseConsistency } from "../verify/inclusion.js";
+import { parseChange } from "../verify/keychange.js";
 import { type Keyring, leadsTo } from "../verify/keyring.js";
 import { verifyPrefix } from "../verify/merkle.js";
 import type { Checkpoint } from "../verify/note.js";
@@ -60,6 +68,7 @@ export async function verifySameTree(
 export async function verifyAcrossOrigins(
   transport: Transport,
   keys: Keyring,
+  changes: readonly string[],
   pin: Checkpoint,
   seen: Checkpoint,
   context: Context,
@@ -68,25 +77,56 @@ export async function verifyAcrossOrigins(
   const [older, newer] = leadsTo(keys, seen.origin, pin.origin) ? [seen, pin] : [pin, seen];
   const end = leadsTo(keys, older.origin, newer.origin) && keys.ends.get(older.origin)?.checkpoint;
   if (end) {
-    if (older.size > end.size) {
-      throw fork(
-        `a failover kept ${end.size} of the ${older.size} entries of ${end.origin}; ask the operator to run scribe reconcile, and start with a new trust state`,
-      );
-    }
+    if (older.size > end.size) throw lostTail(older, newer, end.size, true);
     await verifySameTree(transport, end, newer, context);
-  } else if (descends(seen.origin, pin.origin)) {
-    throw formerOrigin(seen);
-  } else if (
+    return verifySameTree(transport, pin, seen, context);
+  }
+  if (descends(seen.origin, pin.origin)) throw formerOrigin(seen);
+  if (
     !descends(pin.origin, seen.origin) &&
     !(pin.size > 0n && isSibling(pin.origin, seen.origin))
   ) {
     throw fork(`the origin is ${seen.origin}, not ${pin.origin}`);
-  } else if (seen.size < pin.size) {
-    throw fork(
-      "the ledger was restored or replaced, and pinned entries are missing; if that was intended, start with a new trust state",
-    );
   }
-  await verifySameTree(transport, pin, seen, context);
+  try {
+    if (seen.size < pin.size) {
+      throw fork(
+        "the ledger was replaced, and pinned entries are missing; if that was intended, start with a new trust state",
+      );
+    }
+    await verifySameTree(transport, pin, seen, context);
+  } catch (error) {
+    const notes = [...changes, ...keys.changes.map(({ note }) => note)];
+    const kept =
+      error instanceof ForkError ? await countKept(notes, pin.origin, seen.origin) : undefined;
+    throw kept !== undefined && kept < pin.size ? lostTail(pin, seen, kept, false) : error;
+  }
+}
+
+/** Returns how many entries two origins share, if a restore leads from `pinned` to `seen`. */
+async function countKept(notes: string[], pinned: string, seen: string) {
+  let kept: bigint | undefined;
+  let isDeclared = false;
+  for (const note of notes) {
+    const { origin = "", former } = (await parseChange(note)) ?? {};
+    if (!former || descends(origin, seen) === descends(origin, pinned)) continue;
+    if (kept === undefined || former.size < kept) kept = former.size;
+    isDeclared ||= descends(origin, seen) && descends(former.origin, pinned);
+  }
+  return isDeclared ? kept : undefined;
+}
+
+function lostTail(pin: Checkpoint, seen: Checkpoint, kept: bigint, isFailover: boolean) {
+  const [cause, recovery] = isFailover
+    ? ["has failed over and has lost", "ask the operator to recover them with scribe reconcile"]
+    : ["was restored and has lost some or all of the", "write them again if you need them"];
+  const loss = { firstSeq: kept, lastSeq: pin.size - 1n };
+  return new LostTailError(
+    `the ledger ${cause} entries ${kept} to ${loss.lastSeq} of ${pin.origin}, which the pinned checkpoint covers; ${recovery}, and accept the loss with acceptLoss()`,
+    loss,
+    pin.note,
+    seen.note,
+  );
 }
 
 export function formerOrigin({ origin }: Checkpoint): InconclusiveError {
@@ -100,6 +140,13 @@ export function isNewer(a: Checkpoint, b: Checkpoint): boolean {
   return (
     a.size > b.size || (a.size === b.size && a.origin !== b.origin && descends(b.origin, a.origin))
   );
+}
+
+/** Returns two checkpoints in the order of their origins, and otherwise of their sizes. */
+export function inOrder(a: Checkpoint, b: Checkpoint): [Checkpoint, Checkpoint] {
+  const isRelated =
+    a.origin !== b.origin && (descends(a.origin, b.origin) || descends(b.origin, a.origin));
+  return (isRelated ? descends(b.origin, a.origin) : isNewer(a, b)) ? [b, a] : [a, b];
 }
 
 function descends(first: string, origin: string): boolean {

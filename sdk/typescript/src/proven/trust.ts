@@ -6,6 +6,8 @@ import { RecentMap } from "../base/recent.js";
 import { nowNanos } from "../base/time.js";
 import {
   InconclusiveError,
+  type Loss,
+  LostTailError,
   ProtocolError,
   ScribeError,
   TrustStoreError,
@@ -39,11 +41,15 @@ import {
   type Hint,
   MAX_PROOF_BYTES,
   formerOrigin,
+  inOrder,
   isNewer,
   verifyAcrossOrigins,
   verifySameTree,
 } from "./lineage.js";
 import type { TrustStore } from "./store.js";
+
+/** The client and its store can each have a lost pin. */
+const MAX_LOST_PINS = 3;
 
 /**
  * The trusted keys and the pin, which is the newest accepted checkpoint. All accepted checkpoints
@@ -109,6 +115,30 @@ export class Trust {
       await verifySameTree(this.transport, earlier, seen, context);
     }
     return this.pin ?? seen;
+  }
+
+  /** Replaces a pin whose entries were lost, and returns their range. */
+  async acceptLoss(context: Context): Promise<Loss | null> {
+    let loss: Loss | null = null;
+    for (let replaced = 0; ; replaced++) {
+      try {
+        await this.load(context);
+        await this.refresh(context);
+        return loss;
+      } catch (error) {
+        if (!(error instanceof LostTailError) || replaced === MAX_LOST_PINS) throw error;
+        if (!loss || error.loss.lastSeq > loss.lastSeq) loss = error.loss;
+        await this.mutex.run(() => this.replacePin(error), context.signal);
+      }
+    }
+  }
+
+  /** The next accepted checkpoint overwrites a lost one in the store, with its audit progress. */
+  private async replacePin({ pinnedNote, seenNote }: LostTailError): Promise<void> {
+    if (this.pin?.note === pinnedNote) this.pin = parseCheckpoint(seenNote);
+    this.accepted.clear();
+    const text = textOf(await this.store?.load());
+    if (text && (await parseState(text)).pin.note === pinnedNote) this.merged = { text };
   }
 
   /** Returns an accepted checkpoint of at least `size` entries. */
@@ -177,8 +207,8 @@ export class Trust {
     if (pin.origin === seen.origin) return verifySameTree(this.transport, pin, seen, context, hint);
     const isLinked =
       leadsTo(this.keys, pin.origin, seen.origin) || leadsTo(this.keys, seen.origin, pin.origin);
-    if (!isLinked) await this.followChanges(context);
-    await verifyAcrossOrigins(this.transport, this.keys, pin, seen, context);
+    const changes = isLinked ? [] : await this.followChanges(context);
+    await verifyAcrossOrigins(this.transport, this.keys, changes, pin, seen, context);
   }
 
   /** Adopts what other clients have written to the store. */
@@ -209,7 +239,7 @@ export class Trust {
       // A pin whose signer turns out to be retired proves nothing.
       const isVoid = pin && pin.size > state.pin.size && !(await isSigned(pin, this.keysFor(pin)));
       if (pin && !isVoid) {
-        const [older, newer] = isNewer(state.pin, pin) ? [pin, state.pin] : [state.pin, pin];
+        const [older, newer] = inOrder(state.pin, pin);
         await this.verifyConsistent(older, newer, context);
         this.pin = newer;
       } else {

@@ -1,6 +1,12 @@
 import { toByteString, toBytes, toText } from "../base/bytes.js";
 import { hashValue, sha256 } from "../base/sha256.js";
-import { InconclusiveError, OutcomeUnknownError, VerificationError, check, isRejection } from "../errors.js";
+import {
+  InconclusiveError,
+  OutcomeUnknownError,
+  VerificationError,
+  check,
+  isRejection,
+} from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { ValueUpload } from "../http/upload.js";
 import { type Operation, isEncrypted } from "../operation.js";
@@ -66,7 +72,8 @@ export async function sendChecked(
           throw unjustified();
         }
       } catch (failure) {
-        const isVerdict = failure instanceof VerificationError || failure instanceof InconclusiveError;
+        const isVerdict =
+          failure instanceof VerificationError || failure instanceof InconclusiveError;
         throw isVerdict ? unknown(failure) : proofFailure(failure);
       }
       throw error;
@@ -83,7 +90,13 @@ export async function sendChecked(
     else if (!prover.own.canClaim(pending, claim.seq))
       await forgiveFailover(prover, pending, context);
     else if (claim.seq < pending.known && !prover.own.hasReceipt(claim.seq))
-      await proveRepeated(prover, writes[0], digests.at(0) ?? digestOf(writes[0]), claim.seq, context);
+      await proveRepeated(
+        prover,
+        writes[0],
+        digests.at(0) ?? digestOf(writes[0]),
+        claim.seq,
+        context,
+      );
     verifyReceipt(prover, pending, ops, digests[0], claim);
     if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted)))
       await proveEntries(prover, write, digests, claim, claim.seq >= pending.known, context);
@@ -149,7 +162,13 @@ export function unjustified(): VerificationError {
 }
 
 /** Proves that an earlier entry is the requested one. Ciphertext cannot be predicted. */
-async function proveRepeated(prover: Prover, op: Operation, digest: Digest, seq: bigint, context: Context): Promise<void> {
+async function proveRepeated(
+  prover: Prover,
+  op: Operation,
+  digest: Digest,
+  seq: bigint,
+  context: Context,
+): Promise<void> {
   const record = await prover.proveIncluded(op.key, seq, context);
   const isSame = record.op === op.op && (envelopeOf(record) ?? record.valueHash === digest.hash);
   check(isSame, "the repeated entry does not match the request");

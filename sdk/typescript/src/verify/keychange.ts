@@ -21,6 +21,8 @@ export interface KeyChange {
   keys: TrustedKey[];
   /** Where a failover has ended the former origin. Its note is this change. */
   end?: Checkpoint;
+  /** The origin before a restore or a failover, and how many of its entries were kept. */
+  former?: { origin: string; size: bigint };
 }
 
 const MAX_CHANGE_BYTES = 16 << 10;
@@ -42,10 +44,13 @@ export async function parseChange(note: string): Promise<KeyChange | undefined> 
     keys.push({ key, until });
   }
   if (after === undefined || (await filterSigners(note, keys)).length === 0) return undefined;
-  if (!root) return { note, body, origin, after, reason, keys };
+  const change = { note, body, origin, after, reason, keys };
+  if (!former) return change;
   const size = parseUint(formerSize);
-  if (size === undefined || reason !== "restored" || former === origin) return undefined;
-  return { note, body, origin, after, reason, keys, end: { origin: former, size, root, note } };
+  if (size === undefined || (root && (reason !== "restored" || former === origin)))
+    return undefined;
+  const end = root ? { origin: former, size, root, note } : undefined;
+  return { ...change, former: { origin: former, size }, end };
 }
 
 /** Parses a time in UTC with six fractional digits, or returns undefined. */

@@ -37,6 +37,7 @@ class Change(NamedTuple):
     reason: str
     keys: tuple[TrustedKey, ...]
     end: Checkpoint | None  # where a failover ended the former origin
+    former: tuple[str, int] | None  # the origin before a restore, and how many entries were kept
 
     @property
     def body(self) -> str:
@@ -62,7 +63,8 @@ def parse_change(note: str) -> Change:
         end = Checkpoint(match["former"], int(match["size"]), bytes.fromhex(match["root"]), note)
     if not any(is_signed_by(note, key.verifier) for key in keys):
         raise ValueError("no key of a key change has signed it")
-    return Change(note, origin, int(match["after"]), match["reason"], keys, end)
+    former = (match["former"], int(match["size"])) if match["former"] else None
+    return Change(note, origin, int(match["after"]), match["reason"], keys, end, former)
 
 
 def parse_valid_changes(notes: Iterable[str]) -> Iterator[Change]:
