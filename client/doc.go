@@ -177,7 +177,7 @@
 // A lost signing key cannot sign its replacement. A restored ledger may lack entries that it had
 // signed, so it continues under a new origin. The client follows neither change automatically: the
 // ledger's operator must provide the new verifier key. Old proofs verify with the key that was
-// current when they were made.
+// current when they were made, or with an earlier one if they carry a key chain.
 //
 // After a failover, a survivor that holds the old signing key signs the size and root at which the
 // old origin ends. The client follows that statement if it is consistent with the pin, and then

@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -43,7 +44,7 @@ type wireErasureReceipt struct {
 }
 
 // CheckErasureReceipt verifies a receipt of erasure offline. One of the verifier keys must have
-// signed it, so an old receipt needs the key that was current when it was made. The caller must
+// signed it, or have endorsed its signer through the receipt's key chain. The caller must
 // check that it is for the expected subject. [Refused] reports true for all errors except
 // ErrClientTooOld.
 func CheckErasureReceipt(data []byte, verifiers ...string) (*ErasureReceipt, error) {
@@ -51,7 +52,8 @@ func CheckErasureReceipt(data []byte, verifiers ...string) (*ErasureReceipt, err
 	if err != nil {
 		return nil, err
 	}
-	if r.VerifierKey, err = trustedSigner(r.Checkpoint, r.VerifierKey, strings.Fields(strings.Join(verifiers, " "))); err != nil {
+	verifiers = trust.FollowChain(r.Checkpoint.Note, strings.Fields(strings.Join(verifiers, " ")))
+	if r.VerifierKey, err = trustedSigner(r.Checkpoint, r.VerifierKey, verifiers); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -67,7 +69,7 @@ func checkErasureReceipt(data []byte) (*ErasureReceipt, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, err := CheckPortable(*w.Proof, *w.VerifierKey)
+	e, err := checkPortable(*w.Proof, []string{*w.VerifierKey})
 	if err != nil {
 		return nil, err
 	}

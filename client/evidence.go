@@ -68,15 +68,20 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 			return nil, err
 		}
 	}
-	return c.trustFile(&s.attestation)
+	return c.trustFile(ctx, &s.attestation)
 }
 
-// trustFile verifies a file with the client's verifier keys, if it has any.
-func (c *Client) trustFile(a *attestation) (*EvidenceFile, error) {
-	if !c.verifiesReads() {
-		return a.toFile(), nil
+// trustFile verifies a file with the client's verifier keys, if it has any, and adds its key chain.
+func (c *Client) trustFile(ctx context.Context, a *attestation) (*EvidenceFile, error) {
+	verifiers := []string{a.file.VerifierKey}
+	if c.verifiesReads() {
+		verifiers = c.verifiersOf(a.chain.checkpoint.Origin)
 	}
-	return a.trust(c.verifiersOf(a.chain.checkpoint.Origin))
+	f, err := a.trust(verifiers)
+	if err == nil {
+		c.embedKeyChain(ctx, &f.Checkpoint, &f.document)
+	}
+	return f, err
 }
 
 // checkChosenEnd checks a period whose end the server has chosen. began is when the request was

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -121,7 +122,7 @@ type EvidenceRecord struct {
 }
 
 // CheckEvidence verifies an evidence file offline, in the JSON or the HTML form. One of the verifier
-// keys must have signed it, so an old file needs the key that was current when it was made. The
+// keys must have signed it, or have endorsed its signer through the file's key chain. The
 // caller must check that the file's Claim is the one that it expects. [Refused] reports true for
 // all errors except ErrClientTooOld.
 func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
@@ -133,7 +134,7 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.trust(strings.Fields(strings.Join(verifiers, " ")))
+	return a.trust(trust.FollowChain(a.chain.note, strings.Fields(strings.Join(verifiers, " "))))
 }
 
 // EvidenceKey returns the verifier key that an evidence file or a receipt of erasure names, without

@@ -23,7 +23,8 @@ var errKeysLost = errors.New("the ledger's signing keys have changed, and no tru
 // FetchKeyChanges returns the ledger's signing key changes as signed notes, oldest first. It does
 // not verify them; see sign.ParseChange and sign.HandOver.
 func (c *Client) FetchKeyChanges(ctx context.Context) ([]string, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint/key/changes", limit: maxChanges * 2 * sign.MaxChangeBytes})
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint/key/changes", limit: maxChanges * 2 * sign.MaxChangeBytes,
+		lastsLong: CodeColdUnavailable})
 	if err != nil {
 		return nil, fmt.Errorf("fetching signing key changes: %w", err)
 	}

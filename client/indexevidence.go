@@ -77,7 +77,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	if err != nil {
 		return nil, err
 	}
-	return c.trustFile(a)
+	return c.trustFile(ctx, a)
 }
 
 // coverOwnWrites returns a current checkpoint that covers the client's receipts.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -69,7 +70,8 @@ func (e *Evidence) CheckPolicy(p Policy, verifiers ...string) error {
 	if e.proof == nil {
 		return errNothingProven
 	}
-	if _, err := p.Open(e.proof.Ledger.Checkpoint, verifiers...); err != nil {
+	note := e.proof.Ledger.Checkpoint
+	if _, err := p.Open(note, trust.FollowChain(note, verifiers)...); err != nil {
 		return &UnwitnessedError{Checkpoint: e.Checkpoint, Err: err}
 	}
 	e.addStep("policy", "the checkpoint meets it")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -28,11 +29,17 @@ func (e *Evidence) Portable() (string, error) {
 }
 
 // CheckPortable verifies a portable proof offline: one of the verifier keys must have signed a
-// checkpoint that includes the entry. An old proof needs the verifier key that was current when it
-// was made. The proof does not show that the entry is still its key's newest version. [Refused]
+// checkpoint that includes the entry, or have endorsed its signer; see [Client.AddKeyChain]. The
+// proof does not show that the entry is still its key's newest version. [Refused]
 // reports true for verification errors. With an error, the returned Evidence lists the steps that
 // passed.
 func CheckPortable(text string, verifiers ...string) (*Evidence, error) {
+	_, note, _ := strings.Cut(text, "\n\n")
+	return checkPortable(text, trust.FollowChain(note, verifiers))
+}
+
+// checkPortable is like CheckPortable, but follows no key chain.
+func checkPortable(text string, verifiers []string) (*Evidence, error) {
 	p, c, err := parsePortable(text)
 	if err != nil {
 		return &Evidence{}, err

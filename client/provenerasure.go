@@ -46,7 +46,7 @@ func (c *Client) checkContent(ctx context.Context, claimed content, r *tlog.Reco
 		return nil
 	}
 	// A node that serves stale reads may lag behind the node that reported the value as erased.
-	receipt, err := c.ErasureReceipt((*localRead)(nil).attachTo(ctx), claimed.subjectID)
+	receipt, err := c.fetchErasureReceipt((*localRead)(nil).attachTo(ctx), claimed.subjectID)
 	switch {
 	case IsCode(err, CodeSubjectNotFound, CodeNoRoute):
 		return invalidProof("status", "the server calls entry %d erased, but has no receipt: %v", r.Seq, err)
@@ -64,6 +64,14 @@ func (c *Client) checkContent(ctx context.Context, claimed content, r *tlog.Reco
 // It verifies the receipt, and accepts its checkpoint as Verify does. Without Options.Verifiers, it
 // verifies the receipt with the key that the receipt names.
 func (c *Client) ErasureReceipt(ctx context.Context, subjectID string) (*ErasureReceipt, error) {
+	r, err := c.fetchErasureReceipt(ctx, subjectID)
+	if err == nil {
+		c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
+	}
+	return r, err
+}
+
+func (c *Client) fetchErasureReceipt(ctx context.Context, subjectID string) (*ErasureReceipt, error) {
 	id, err := erasure.ParseSubjectID(subjectID)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)

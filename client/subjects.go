@@ -73,6 +73,7 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 	if err != nil {
 		return nil, &OutcomeUnknownError{Err: fmt.Errorf("verifying the receipt: %w", err)}
 	}
+	c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
 	return r, nil
 }
 

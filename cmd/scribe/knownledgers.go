@@ -129,7 +129,7 @@ func (k knownLedgers) checkNotRetired(note string, keys []string) error {
 			current = append(current, key)
 		}
 	}
-	if _, err := sign.Open(note, current...); err == nil {
+	if _, err := sign.Open(note, trust.FollowChain(note, current)...); err == nil {
 		return nil
 	}
 	return &client.ProofError{Step: "signature", Err: fmt.Errorf("the checkpoint has %d entries, but its signing key was "+

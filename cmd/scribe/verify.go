@@ -69,7 +69,7 @@ scribe audit checks. A proven absence has exit status 0.
 
 --save FILE writes a portable proof (C2SP tlog-proof) of who wrote what and
 when. Anyone can check it at any later time with --proof FILE and --key, without
-a server. An old proof requires the key that was in use at the time. The proof
+a server. It takes the key that signed the proof, or an earlier one. The proof
 does not contain the value: --save-value FILE writes it, and --value @FILE
 checks it. An encrypted value also needs the --subject and --salt that get --json
 prints.
@@ -178,7 +178,7 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 		}
 	}
 	if err == nil {
-		err = vc.flags.saveEvidence(e)
+		err = vc.flags.saveEvidence(ctx, c, e)
 	}
 	printed := vc.printEvidence(key, e, err)
 	if err != nil {
@@ -205,13 +205,13 @@ func (vc *verifyCmd) verifyVersion(ctx context.Context, c *client.Client, key st
 }
 
 // saveEvidence writes the files requested by --save and --save-value.
-func (v *verifyFlags) saveEvidence(e *client.Evidence) error {
+func (v *verifyFlags) saveEvidence(ctx context.Context, c *client.Client, e *client.Evidence) error {
 	if v.save != "" {
 		text, err := e.Portable()
 		if err != nil {
 			return fmt.Errorf("cannot save the proof: %w", err)
 		}
-		if err := writeOutput(v.save, []byte(text)); err != nil {
+		if err := writeOutput(v.save, []byte(c.AddKeyChain(ctx, text))); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -29,8 +31,8 @@ func isEvidence(data []byte) bool {
 }
 
 // checkSignedFile calls check to verify a file that names its verifier key. check returns the key
-// that has signed the file, and the checkpoint. Without keys, the named key must have the fingerprint
-// given by the flag, or belong to a known ledger.
+// that has signed the file, and the checkpoint. Without keys, the named key or one that has
+// endorsed it must have the fingerprint given by the flag, or belong to a known ledger.
 func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys []string) (signer, note string, _ error)) error {
 	vc.exit.hasTrustedKey = true // a file that fails its checks is invalid under any key
 	trusted, signer := len(keys) > 0 || vc.flags.fingerprint != "", ""
@@ -38,19 +40,30 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 	if err != nil {
 		return err
 	}
-	if len(keys) == 0 {
+	isNamed := len(keys) == 0
+	if isNamed {
 		signer, err = client.EvidenceKey(data)
-		keys, trusted = []string{signer}, trusted || vc.env.known.hasKey(signer)
+		keys = []string{signer}
 	}
+	var note string
 	if err == nil {
-		var note string
-		if signer, note, err = check(keys); err == nil {
-			err = vc.env.known.checkNotRetired(note, keys)
-		}
+		signer, note, err = check(keys)
 	}
 	got := client.Fingerprint(signer)
-	if err == nil && len(fingerprints) > 0 && !slices.Contains(fingerprints, strings.ReplaceAll(got, " ", "")) {
-		err = &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got)}
+	switch {
+	case err != nil:
+	case len(fingerprints) > 0:
+		if keys = findEndorsers(note, signer, func(key string) bool {
+			return slices.Contains(fingerprints, strings.ReplaceAll(client.Fingerprint(key), " ", ""))
+		}); keys == nil {
+			err = &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got)}
+		}
+	case isNamed:
+		keys = findEndorsers(note, signer, vc.env.known.hasKey)
+		trusted = keys != nil
+	}
+	if err == nil {
+		err = vc.env.known.checkNotRetired(note, keys)
 	}
 	if client.Refused(err) {
 		_ = vc.out.printResult(map[string]bool{"verified": false}, "FAIL") // the error matters more
@@ -64,6 +77,16 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 			vc.flags.file, got)}
 	}
 	return nil
+}
+
+// findEndorsers returns the trusted keys among a checkpoint's signer and the keys of its key chain.
+// It returns nil unless one of them has signed the checkpoint, or has endorsed its signer.
+func findEndorsers(note, signer string, isTrusted func(key string) bool) []string {
+	keys := slices.DeleteFunc(append(trust.ChainKeys(note), signer), func(key string) bool { return !isTrusted(key) })
+	if _, err := sign.Open(note, trust.FollowChain(note, keys)...); err != nil {
+		return nil
+	}
+	return keys
 }
 
 // verifyEvidence verifies an evidence file without a server.

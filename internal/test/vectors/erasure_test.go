@@ -152,6 +152,9 @@ func receiptVectors(s *suite) {
 	receipt, result := l.receipt(alice, done), want(alice, done, 1, true, false)
 	named := receipt.with("subject", string(alice)).with("salt", b64(alice.nameSalt()))
 
+	keyChainVectors(s, object{}, l, result, func(note string, by *signer) any {
+		return receipt.with("proof", replaceOnce(l.portable(done), l.checkpoint(), note)).with("verifier_key", by.verifier)
+	})
 	s.rule = "Receipt"
 	s.accept("complete", object{}, receipt, result)
 	s.accept("ordered", object{}, l.receipt(alice, ordered), want(alice, ordered, 1, false, false))

@@ -20,6 +20,8 @@ func evidenceVectors(s *suite) {
 		return object{}, st.file(), st.result()
 	})
 	erasedEvidenceVectors(s)
+	st := tiny()
+	keyChainVectors(s, object{}, st.l, st.result(), withSigner(st.file()))
 }
 
 func (s *suite) acceptStatement(name string, st statement) *vector {

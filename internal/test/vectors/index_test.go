@@ -17,6 +17,9 @@ func indexVectors(s *suite) {
 	forgePages(s)
 	forgeAnswerDocument(s)
 	supplementVectors(s)
+	l := single()
+	a := l.query(byColor)
+	keyChainVectors(s, a.request(), l, a.result(), withSigner(a.file()))
 }
 
 var byColor = define(1, "by-color", "c", "text")

@@ -63,5 +63,6 @@ func portableVectors(s *suite) {
 		s.reject(fmt.Sprintf("signed path with a hash of %d bytes", n), nil,
 			replaceOnce(one.portable(only), "\n"+one.checkpoint(), b64(sibling)+"\n\n"+note), "invalid hash")
 	}
+	keyChainVectors(s, nil, l, want, func(note string, _ *signer) any { return replaceOnce(text, l.checkpoint(), note) })
 	forgeSignature(s, nil, l, func(note string) any { return replaceOnce(text, l.checkpoint(), note) })
 }

@@ -1,13 +1,16 @@
 // The script of an evidence page. It shows nothing of the document until all of it is verified.
 
-import { ScribeError, VerificationError, messageOf } from "../src/errors.js";
+import { ClientTooOldError, ScribeError, VerificationError, messageOf } from "../src/errors.js";
 import { cosignersOf, fingerprintOf } from "../src/verify/document.js";
 import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
+import { chainKeysOf, followChain } from "../src/verify/keychain.js";
+import { type Checkpoint, isSigned } from "../src/verify/note.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
 import { showTable } from "./table.js";
 import * as words from "./words.js";
 
 const MAX_NEIGHBORS = 50;
+const VERIFIER_KEY = /\S+?\+[0-9a-f]{8}\+\S{44}/g;
 
 type State = "unchecked" | "verified" | "incomplete" | "rejected";
 
@@ -76,10 +79,22 @@ function showSigner(statement: Statement): void {
       omissions,
       ...detail,
     );
-  const compare = () => {
-    const text = input.value.trim().toWellFormed();
+  const chainKeys = chainKeysOf(statement.checkpoint);
+  const compare = async () => {
+    const { value } = input;
+    const text = value.trim().toWellFormed();
     const expected = parseFingerprints(text);
-    if (expected.includes(fingerprint)) {
+    const candidates = [...chainKeys, ...(text.match(VERIFIER_KEY) ?? [])];
+    const earlier = candidates.filter((key) => expected.includes(fingerprintOf(key)));
+    const needsChain =
+      chainKeys.length > 0 && earlier.length > 0 && !expected.includes(fingerprint);
+    if (needsChain) showVerdict("unchecked", "Checking the key\u2026");
+    const isEndorsed = needsChain && (await isEndorsedBy(statement.checkpoint, earlier));
+    if (input.value !== value) return;
+    if (isEndorsed) {
+      fill("comparison", "Your key was replaced, and has endorsed this one.");
+      accept("The proofs hold, and the file is signed with a successor of your key.");
+    } else if (expected.includes(fingerprint)) {
       fill("comparison", "The fingerprints match.");
       const detail = "The proofs hold, and the file is signed with the key that you expected.";
       accept(detail);
@@ -98,12 +113,17 @@ function showSigner(statement: Statement): void {
     }
   };
   input.oninput = compare;
-  compare();
+  void compare();
+}
+
+/** Reports whether the key chain leads from one of the keys to the checkpoint's signer. */
+async function isEndorsedBy(checkpoint: Checkpoint, keys: string[]): Promise<boolean> {
+  return isSigned(checkpoint, await followChain(checkpoint, keys)).catch(() => false);
 }
 
 /** Accepts fingerprints or verifier keys. A ledger has two during a key rotation. */
 function parseFingerprints(text: string): string[] {
-  const keys = text.match(/\S+?\+[0-9a-f]{8}\+\S{44}/g);
+  const keys = text.match(VERIFIER_KEY);
   if (keys) return keys.map(fingerprintOf);
   const digits = text.replace(/[\s:-]/g, "").toLowerCase();
   return /^([0-9a-f]{64})+$/.test(digits) ? (digits.match(/.{64}/g) ?? []) : [];
@@ -114,7 +134,8 @@ function showFailure(error: unknown): void {
     part.remove();
   const message = messageOf(error).replace("verification failed: ", "");
   const reason = element("span", "reason", "Reason: ", showName(message));
-  if (error instanceof VerificationError) {
+  // A page is made for its document, so it cannot be too old for it.
+  if (error instanceof VerificationError || error instanceof ClientTooOldError) {
     const detail = "It was altered or damaged, so its records are not shown. Ask for a new file.";
     showVerdict("rejected", "Rejected: do not rely on this file", detail, reason);
     return;

@@ -6,6 +6,7 @@ import { formatNanos } from "./base/time.js";
 import type { Entry, Version } from "./entry.js";
 import { type Loss, checkArgument } from "./errors.js";
 import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
+import { addKeyChain } from "./evidence/keychain.js";
 import { requestEvidence, requestIndexEvidence } from "./evidence/request.js";
 import { selectEntries } from "./filter/selection.js";
 import { type Context, Transport, parseAccessKey } from "./http/transport.js";
@@ -354,12 +355,11 @@ export class Client {
   evidence(options?: EvidenceOptions): Promise<Evidence<EvidenceClaim>>;
   async evidence(options: EvidenceOptions | IndexEvidenceOptions = {}): Promise<Evidence> {
     checkOptions(options, [...new Set([...KNOWN.evidence, ...KNOWN.indexEvidence])]);
-    if ("index" in options) {
-      checkOptions(options, KNOWN.indexEvidence);
-      return requestIndexEvidence(this.#transport, this.#prover, this.#reader, options);
-    }
-    checkOptions(options, KNOWN.evidence);
-    return requestEvidence(this.#transport, this.#prover, options);
+    checkOptions(options, "index" in options ? KNOWN.indexEvidence : KNOWN.evidence);
+    const file: Evidence = await ("index" in options
+      ? requestIndexEvidence(this.#transport, this.#prover, this.#reader, options)
+      : requestEvidence(this.#transport, this.#prover, options));
+    return addKeyChain(this.#transport, file, { signal: options.signal });
   }
 
   /**

@@ -5,6 +5,7 @@ import { Fields } from "./base/fields.js";
 import { formatJson } from "./base/json.js";
 import { formatNanos } from "./base/time.js";
 import { UnprovableError, check, checkArgument } from "./errors.js";
+import { addKeyChain } from "./evidence/keychain.js";
 import type { Context, Transport } from "./http/transport.js";
 import { JSON_TYPE, checkSubject } from "./operation.js";
 import { MAX_PROOF_BYTES } from "./proven/lineage.js";
@@ -12,6 +13,7 @@ import type { Prover } from "./proven/prover.js";
 import { isSubjectId } from "./verify/envelope.js";
 import { type Erasure, verifyErasure } from "./verify/erasure.js";
 import { parseProof } from "./verify/inclusion.js";
+import { followChain } from "./verify/keychain.js";
 import { type Checkpoint, type VerifierKeys, parseVerifiers, verifySigned } from "./verify/note.js";
 
 /** The name of a subject, or the id by which the ledger knows it. */
@@ -46,7 +48,7 @@ export interface ErasureReceipt extends SubjectStatus {
 export async function checkErasureReceipt(file: Data, keys: VerifierKeys): Promise<ErasureReceipt> {
   const [verifiers, json] = [parseVerifiers(keys), decodeFile(file)];
   const erasure = await verifyErasure(parseProof(json));
-  await verifySigned(erasure.checkpoint, verifiers);
+  await verifySigned(erasure.checkpoint, await followChain(erasure.checkpoint, verifiers));
   return toReceipt(erasure, json);
 }
 
@@ -97,7 +99,7 @@ export class Subjects {
   private async accept(json: string, context: Context): Promise<ErasureReceipt> {
     const erasure = await verifyErasure(parseProof(json));
     await this.prover?.trust.accept(erasure.checkpoint, context);
-    return toReceipt(erasure, json);
+    return addKeyChain(this.transport, toReceipt(erasure, json), context);
   }
 
   private async post(action: string, subject: Subject, context: Context): Promise<Fields> {

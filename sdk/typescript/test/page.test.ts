@@ -101,6 +101,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
           const seqs = [...document.querySelectorAll("td.entry")].map((cell) => cell.textContent);
           const input = document.querySelector<HTMLInputElement>("#expected");
           if (input) Object.assign(input, { value: trusted }).dispatchEvent(new Event("input"));
+          while (verdict.dataset.state === "unchecked") await new Promise((r) => setTimeout(r));
           results.push({ state, seqs, compared: verdict.dataset.state });
         }
         return results;
@@ -109,6 +110,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     );
     for (const [i, { name, want }] of vectors.entries()) {
       const { state, seqs, compared } = results[i];
+      if (want && name.startsWith("chain")) expect(compared, name).toBe(state);
       const { records, uncovered = "0" } = (want ?? {}) as {
         records?: { seq: string }[];
         uncovered?: string;

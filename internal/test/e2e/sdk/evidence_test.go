@@ -57,7 +57,11 @@ func sdkEvidence(t *testing.T) {
 			if got, a := d.read(check); !slices.Equal(got, want) || len(want) == 0 {
 				t.Errorf("%v: %v\ngot  %q\nwant %q", check, a, got, want)
 			}
-			d.wantError(check.with("verify", []string{first}), "verification")
+			if got, a := d.read(check.with("verify", []string{first})); !slices.Equal(got, want) {
+				t.Errorf("%v with the first key: %v\ngot  %q\nwant %q", check, a, got, want)
+			}
+			_, foreign := e2e.Keygen(t, "example.com/other")
+			d.wantError(check.with("verify", []string{foreign}), "verification")
 			page, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)

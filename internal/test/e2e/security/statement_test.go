@@ -162,11 +162,17 @@ func TestEvidenceAcrossStorage(t *testing.T) {
 	old, _ := makeStatement(s, "cold.json", "--key", first)
 	wantStatement(t, old, all, "--key", first)
 
+	s.CLI(0, "signing", "rotate", "--overlap", "1h")
 	s.CLI(0, "signing", "rotate", "--overlap", "0s")
 	file, _ := makeStatement(s, "rotated.json", "--key", first, "--as-of-time", second.Time)
 	key := s.VerifierKeys()[0]
 	wantStatement(t, file, "a="+large+" b=two", "--key", key)
-	s.CLI(5, "verify", "--proof", file, "--key", first)
+	wantStatement(t, file, "a="+large+" b=two", "--key", first)
+	wantStatement(t, file, "a="+large+" b=two", "--fingerprint", client.Fingerprint(first))
+	s.CLI(5, "verify", "--proof", old, "--key", key)
+	proof := filepath.Join(t.TempDir(), "proof")
+	s.CLI(0, "verify", "c/42/b", "--key", first, "--save", proof)
+	s.CLI(0, "verify", "--proof", proof, "--key", first)
 	s.Put("c/42/d", "four") // in the last segment, which the archive cannot prove
 	s.Seal()
 	s.Publish()

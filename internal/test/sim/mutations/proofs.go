@@ -145,7 +145,7 @@ func proofMutations() []Mutation {
 				Old: "case r.Time != v.Time.UnixMicro():", New: "case r.Time == 0:"}},
 			Tests: []string{"./client"}, SkipSim: storageOnly},
 		{Bug: 47, Name: "portable-by-itself", What: "a portable proof is accepted without a valid signature",
-			Edits: []Edit{{File: "client/portable.go", In: "func CheckPortable(",
+			Edits: []Edit{{File: "client/portable.go", In: "func checkPortable(",
 				Old: "if err := openSigned(p.Ledger.Checkpoint, c, verifiers); err != nil {",
 				New: "if err := openSigned(p.Ledger.Checkpoint, c, verifiers); err != nil && len(verifiers) == 0 {"}},
 			Tests: []string{"./client"}, SkipSim: storageOnly},

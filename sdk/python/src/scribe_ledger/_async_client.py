@@ -33,6 +33,7 @@ from ._indexes import (
     to_search,
 )
 from ._io import IO, AsyncIO
+from ._key_chain import add_key_chain
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._proven_reads import ProvenReads
 from ._prover import Prover
@@ -261,14 +262,16 @@ class AsyncClient:
                 raise ValueError("with index, pass only eq, from_, to, history, values and as_of")
             search, as_of = to_search(index, eq, from_, to, history), as_of_time or as_of
             check_as_of(as_of)
-            return await request_index_evidence(
+            file = await request_index_evidence(
                 self._transport, self._prover, search, values, as_of
             )
+            return await add_key_chain(self._transport, file)
         if (eq, from_, to, as_of) != ((), None, None, None):
             raise ValueError("eq, from_, to and as_of require index")
         prefix, start, end = (decode_key(to_bytes(key, "a key")) for key in (prefix, start, end))
         asked = EvidenceClaim(prefix, start, end, history, values, from_time, to_time, as_of_time)
-        return await request_evidence(self._transport, self._prover, asked)
+        file = await request_evidence(self._transport, self._prover, asked)
+        return await add_key_chain(self._transport, file)
 
     async def add_index(
         self,
@@ -315,11 +318,12 @@ class AsyncClient:
         that the server names.
         """
         known_size = self._prover.own.known_size if self._prover else 0
-        return await self._subjects.erase(subject, subject_id, known_size)
+        receipt = await self._subjects.erase(subject, subject_id, known_size)
+        return await add_key_chain(self._transport, receipt)
 
     async def erasure_receipt(self, subject_id: str) -> ErasureReceipt:
         """Return the receipt of an earlier erasure, which does not have the subject's name."""
-        return await self._subjects.fetch_receipt(subject_id)
+        return await add_key_chain(self._transport, await self._subjects.fetch_receipt(subject_id))
 
     async def hold(
         self, subject: str | None = None, *, subject_id: str | None = None

@@ -14,6 +14,7 @@ from ._errors import ClientTooOldError, VerificationError, require
 from ._offline import Saved
 from ._proofs.document import parse_document
 from ._proofs.evidence import RangeStatement, check_document
+from ._proofs.keychain import follow_chain
 from ._proofs.note import Verifier, check_signature, parse_signatures
 from ._proofs.query import QueryStatement
 from ._proofs.statement import take_format_and_key
@@ -31,10 +32,12 @@ _JSON_FORM = re.compile(r"[ \t\r\n]*\{")
 def check_evidence(file: Saved, verify: Verify) -> EvidenceFile:
     """Check an evidence file in its JSON or HTML form. Compare `claim` with what you expect.
 
-    `file` is a `Path` or the content. `verify` must name the key that signed the file.
+    `file` is a `Path` or the content. `verify` must name the file's key, or an earlier one.
     """
     verifiers, text = load_verifiers(verify), _extract_document(file)
-    return accept_statement(text, check_document(text), verifiers)
+    statement = check_document(text)
+    trusted = follow_chain(statement.head.chain.checkpoint, verifiers)
+    return accept_statement(text, statement, trusted)
 
 
 def evidence_html(evidence: EvidenceFile) -> str:

@@ -24,6 +24,7 @@ from ._errors import UnprovableError, VerificationError, require
 from ._proofs import erasure, inclusion, merkle, ranges, versions
 from ._proofs.chain import Page
 from ._proofs.envelope import NO_SUBJECT, SubjectClaim
+from ._proofs.keychain import follow_chain
 from ._proofs.note import check_signature, parse_checkpoint
 from ._results import Checkpoint, Entry, ErasureReceipt, Evidence, Proven
 
@@ -49,7 +50,7 @@ def check_proof(
     text = _load(proof)
     check = inclusion.check_inclusion if text.lstrip().startswith("{") else inclusion.check_portable
     record, checkpoint = check(text)
-    check_signature(checkpoint, load_verifiers(verify))
+    check_signature(checkpoint, follow_chain(checkpoint, load_verifiers(verify)))
     inclusion.check_requested(record, None if key is None else encode_key(key), seq)
     if value is not None:
         if record.envelope:
@@ -64,7 +65,7 @@ def check_proof(
 def check_erasure_receipt(receipt: Saved, verify: Verify) -> ErasureReceipt:
     """Check a receipt of erasure. Compare its subject with the one that you expect."""
     checked = erasure.check_receipt(_load(receipt))
-    check_signature(checked.checkpoint, load_verifiers(verify))
+    check_signature(checked.checkpoint, follow_chain(checked.checkpoint, load_verifiers(verify)))
     return checked
 
 

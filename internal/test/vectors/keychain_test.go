@@ -1,0 +1,37 @@
+package vectors
+
+import "strings"
+
+// keyChainVectors adds files whose checkpoint a successor of ledgerKey has signed. file returns the
+// file of l with the given note, which names the key by.
+func keyChainVectors(s *suite, request object, l *ledger, want object, file func(note string, by *signer) any) {
+	s.rule = "Key chain"
+	first, second, third := ledgerKey, secondKey, thirdKey
+	chained := func(by *signer, changes ...string) any {
+		return file(l.signedBy(by)+"— "+origin+" "+b64("keys"+strings.Join(changes, "\x00"))+"\n", by)
+	}
+	founding := signNote(keyChange(0, "founded", first.verifier), first)
+	replace := keyChange(1, "replaced", second.verifier, first.until(past))
+	rotation, again := signNote(replace, first, second), signNote(keyChange(2, "replaced", third.verifier), second, third)
+	s.accept("chain of one rotation", request, chained(second, founding, rotation), want)
+	s.accept("chain of two rotations", request, chained(third, founding, rotation, again), want)
+	s.accept("chain from a key in its middle", request, chained(third, founding, rotation, again), want).trusting(second)
+	s.accept("chain and the key of the signer", request, chained(second, founding, rotation), want).trusting(second)
+	s.accept("chain with malformed changes", request, chained(second, "", "\xff", rotation), want)
+	s.reject("chain from another key", request, chained(second, founding, rotation), untrusted).trusting(otherKey)
+	s.reject("chain backwards", request, chained(first, founding, rotation), untrusted).trusting(second)
+	s.reject("chain with a gap", request, chained(third, founding, again), untrusted)
+	s.reject("chain that only lists the trusted key", request, chained(second, founding, signNote(replace, second)), untrusted)
+	s.reject("chain that retires the signer", request, chained(second, founding, rotation, again), untrusted)
+	s.reject("chain that lets the signer expire", request, chained(second, rotation,
+		signNote(keyChange(2, "replaced", third.verifier, second.until("9999-01-01T00:00:00.000000Z")), second, third)), untrusted)
+	s.reject("chain that continues from a retired key", request, chained(third, rotation,
+		signNote(keyChange(2, "replaced", third.verifier), first, third)), untrusted)
+}
+
+// withSigner returns a function for keyChainVectors that replaces the checkpoint of a document.
+func withSigner(document object) func(string, *signer) any {
+	return func(note string, by *signer) any {
+		return document.with("checkpoint", note).with("verifier_key", by.verifier)
+	}
+}

@@ -1,0 +1,65 @@
+// The key changes that travel with a saved checkpoint: see docs/reference/format/trust.md.
+
+import { fromBase64, toByteString, toText, type ByteString } from "../base/bytes.js";
+import { MAX_CHANGES, follow, newKeyring } from "./keyring.js";
+import { type Checkpoint, signersOf } from "./note.js";
+
+const [ID, SEPARATOR] = ["keys", "\0"];
+const MAX_BYTES = 96 << 10;
+
+/** Returns the given keys if one claims to have signed, or else those that the chain leads to. */
+export async function followChain(checkpoint: Checkpoint, given: readonly string[]) {
+  const hasSigned = (signer: string) => given.some((key) => key.startsWith(signer + "+"));
+  if (signersOf(checkpoint.note).some(hasSigned)) return given;
+  const { current } = await follow(newKeyring(given), chainOf(checkpoint));
+  return current.filter(({ until }) => !until).map(({ key }) => key);
+}
+
+/** Returns the keys that a checkpoint's chain lists. Listing a key proves nothing. */
+export function chainKeysOf(checkpoint: Checkpoint): string[] {
+  return chainOf(checkpoint).flatMap((change) => change.match(/(?<=\nkey )\S+/g) ?? []);
+}
+
+/**
+ * Appends the key chain to a file's checkpoint and to its copy in the document, if it needs one. No
+ * value in the document can contain the last signature, because the checkpoint covers them.
+ */
+export function embedChain<File extends { json: string; checkpoint: Checkpoint }>(
+  file: File,
+  changes: string[],
+): File {
+  const { origin, note } = file.checkpoint;
+  const chain = selectChain(note, changes);
+  const end = note.slice(note.lastIndexOf(" ") + 1, -1) + "\\n";
+  if (chain.length === 0 || !file.json.includes(end + '"')) return file;
+  const line = `— ${origin} ${btoa(toByteString(ID + chain.join(SEPARATOR)))}\n`;
+  const json = file.json.replace(end + '"', () => end + JSON.stringify(line).slice(1));
+  return { ...file, json, checkpoint: { ...file.checkpoint, note: note + line } };
+}
+
+/** Returns the changes that lead to the signer, or none if no earlier key has endorsed it. */
+function selectChain(note: string, changes: string[]): string[] {
+  const signers = signersOf(note);
+  const isSigner = (line: string) =>
+    !line.includes(" until ") && signers.some((signer) => line.startsWith(`key ${signer}+`));
+  const isHandover = (change = "") => /\nreason replaced\n|\nends /.test(change);
+  const chain: string[] = [];
+  let size = 0;
+  for (const change of changes.toReversed()) {
+    if (chain.length === 0 && !change.split("\n").some(isSigner)) continue;
+    size += toByteString(change.toWellFormed()).length + SEPARATOR.length;
+    if (size > MAX_BYTES || (chain.length > 0 && !isHandover(chain[0]))) break;
+    chain.unshift(change.toWellFormed());
+  }
+  return isHandover(chain.at(-1)) ? chain : [];
+}
+
+function chainOf({ origin, note }: Checkpoint): string[] {
+  const prefix = `— ${origin} `;
+  for (const line of note.split("\n")) {
+    const data = line.startsWith(prefix) ? fromBase64(line.slice(prefix.length)) : undefined;
+    if (!data?.startsWith(ID)) continue;
+    return toText(data.slice(ID.length) as ByteString).split(SEPARATOR, MAX_CHANGES);
+  }
+  return [];
+}
