@@ -88,6 +88,16 @@ type VersionTrimmer interface {
 	DeleteOldVersions(ctx context.Context, key string) error
 }
 
+// A HiddenLister can find the objects that a store still keeps although List omits them.
+type HiddenLister interface {
+	// ListHidden returns the keys under prefix that a delete marker hides. It fails if the prefix
+	// has more than 10,000 versions.
+	ListHidden(ctx context.Context, prefix string) ([]string, error)
+	// DeleteHidden deletes every version of such a key. Delete may miss them, because some servers
+	// report a hidden object like a missing one.
+	DeleteHidden(ctx context.Context, key string) error
+}
+
 // Limits common to all stores.
 const (
 	MaxReplaceBytes = 4 << 20 // largest object that Replace accepts

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -16,7 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A versionedStore is a bucket whose versioning can be turned on.
+// A versionedStore is a bucket whose versioning can be turned on, and that denies the deletion of
+// versions.
 type versionedStore struct {
 	objstore.Store
 	isVersioned atomic.Bool
@@ -26,12 +26,19 @@ func (s *versionedStore) IsVersioned(context.Context, string) (bool, error) {
 	return s.isVersioned.Load(), nil
 }
 
-func TestErasureStaysPendingInVersionedBucket(t *testing.T) {
+func (s *versionedStore) Delete(ctx context.Context, key string) error {
+	if s.isVersioned.Load() {
+		return objstore.ErrAccessDenied
+	}
+	return s.Store.Delete(ctx, key)
+}
+
+func TestErasureStaysPendingIfVersionsCannotBeDeleted(t *testing.T) {
 	bucket := &versionedStore{Store: newObjects()}
 	n := openWithKeys(t, vfs.NewMem(), keyStoreOn(t, bucket, "a"))
 	writeFor(t, n, "alice", "k")
 	bucket.isVersioned.Store(true)
-	if err := eraseSubject(t.Context(), n, "alice"); err == nil || !strings.Contains(err.Error(), "it retains deleted objects") {
+	if err := eraseSubject(t.Context(), n, "alice"); !errors.Is(err, objstore.ErrAccessDenied) {
 		t.Fatalf("got %v", err)
 	}
 	wantValue(t, n, "k", subject.ErrErased)

@@ -50,9 +50,9 @@ func (d destroyer) putTombstone(ctx context.Context, id erasure.SubjectID, throu
 	return d.store.put(ctx, tombstoneObject(id, through), nil)
 }
 
-// destroy deletes a subject's keys up to and including a generation. It writes the tombstone last,
-// because in a folder store that write also makes the removals durable. It needs no permission if
-// the keys are gone and have a tombstone.
+// destroy deletes every version of a subject's keys up to and including a generation. It writes the
+// tombstone last, because in a folder store that write also makes the removals durable. It needs no
+// permission if the keys are gone and have a tombstone.
 func (d destroyer) destroy(ctx context.Context, id erasure.SubjectID, through uint32) error {
 	uploads, err := d.store.abandonedPuts(ctx, id, through)
 	if err != nil {
@@ -70,20 +70,61 @@ func (d destroyer) destroy(ctx context.Context, id erasure.SubjectID, through ui
 	if err != nil {
 		return err
 	}
+	if err := d.deleteHidden(ctx, id, through); err != nil {
+		return err
+	}
 	keys := slices.DeleteFunc(v.keys, func(k erasure.KeyID) bool { return k.Generation > through })
 	if len(uploads)+len(keys) == 0 && v.destroyed >= through {
 		return d.store.sync(ctx, tombstoneObject(id, v.destroyed)) // its writer may have crashed
 	}
 	for _, key := range keys {
-		// A key keeps its version after the bucket's versioning is suspended.
-		if err := d.store.checkUnversioned(ctx, keyObject(key)); err != nil && !errors.Is(err, objstore.ErrNotFound) {
-			return err
-		}
 		if err := d.delete(ctx, keyObject(key)); err != nil {
 			return err
 		}
 	}
 	return d.putTombstone(ctx, id, through)
+}
+
+// deleteHidden deletes a subject's hidden keys up to and including a generation.
+func (d destroyer) deleteHidden(ctx context.Context, id erasure.SubjectID, through uint32) error {
+	keys, err := d.store.hiddenKeys(ctx, id)
+	for _, key := range keys {
+		if key.Generation > through {
+			continue
+		}
+		if err := d.permit(); err != nil {
+			return err
+		}
+		if err := d.store.do(ctx, func(ctx context.Context) error {
+			return d.store.objects.(objstore.HiddenLister).DeleteHidden(ctx, keyObject(key))
+		}); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// hiddenKeys returns the keys of a subject that a versioned bucket keeps under a delete marker. A
+// bucket without versioning need not allow the query. In one with versioning, the probe that precedes
+// an erasure fails without that permission.
+func (s *store) hiddenKeys(ctx context.Context, id erasure.SubjectID) (keys []erasure.KeyID, _ error) {
+	lister, ok := s.objects.(objstore.HiddenLister)
+	if !ok {
+		return nil, nil
+	}
+	objects, err := request(ctx, s, readTimeout, func(ctx context.Context) ([]string, error) {
+		objects, err := lister.ListHidden(ctx, subjectPrefix(id))
+		if errors.Is(err, objstore.ErrAccessDenied) {
+			return nil, nil
+		}
+		return objects, err
+	})
+	for _, object := range objects {
+		if key, isTombstone, ok := parseObject(object); ok && !isTombstone {
+			keys = append(keys, key)
+		}
+	}
+	return keys, err
 }
 
 // abandonedPuts returns the copies of keys that a crash has left in a folder's temporary files.

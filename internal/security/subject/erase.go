@@ -74,6 +74,9 @@ func (k *Keys) tracedInventory(ctx context.Context, id erasure.SubjectID, s eras
 	if hasLostKey, err := k.ledger.HasLossMarker(id.LossMarker()); err != nil || hasLostKey {
 		return v, err
 	}
+	if hidden, err := k.store.hiddenKeys(ctx, id); err != nil || len(hidden) > 0 {
+		return v, err
+	}
 	return nil, ErrUnknown
 }
 
@@ -164,7 +167,7 @@ func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Stat
 	if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
 		return ordered, err
 	}
-	if _, canVersion := k.store.objects.(objstore.Versioning); canVersion { // it can be turned on at any time
+	if _, canVersion := k.store.objects.(objstore.Versioning); canVersion { // its versions must be deletable
 		if err := k.WithProbe(ctx, func(*Probe) error { return nil }); err != nil {
 			return ordered, k.store.wrapError(err)
 		}

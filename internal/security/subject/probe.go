@@ -23,8 +23,8 @@ type Probe struct {
 
 var errRetains = errors.New("it retains deleted objects, so no key could be destroyed; use a bucket without versioning and Object Lock")
 
-// WithProbe stores a probe, calls use, and deletes the probe. It fails if the store retains deleted
-// objects, or does not allow deletion. Its errors do not name the store.
+// WithProbe stores a probe, calls use, and deletes the probe. It fails if the store has Object Lock,
+// or does not allow the deletion of every version. Its errors do not name the store.
 func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error) {
 	defer func() {
 		if failure, ok := err.(*StoreError); ok {
@@ -33,7 +33,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	}()
 	if locking, ok := k.store.objects.(objstore.Locking); ok {
 		// Querying the object lock needs its own permission, so an error is ignored. In that case,
-		// the version check of the probe below still detects the lock.
+		// a default retention still makes the deletion of the probe fail.
 		switch isLocked, err := request(ctx, &k.store, readTimeout, locking.LockAvailable); {
 		case isLocked:
 			return errRetains
@@ -51,9 +51,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	if err := k.store.putUnchecked(ctx, object, content); err != nil {
 		return err
 	}
-	if err = k.store.checkUnversioned(ctx, object); err == nil {
-		err = use(p)
-	}
+	err = use(p)
 	cleanup, cancel := objstore.Cleanup(ctx)
 	defer cancel()
 	if failure := k.store.deleteUnchecked(cleanup, object); err == nil {

@@ -43,7 +43,7 @@ func erasureFields(c *Erasure) []field {
 	for _, f := range storeFields(&c.S3) {
 		if name := lastPart(f.key); !slices.Contains(onlyForTier, name) {
 			if f.key = "erasure.s3." + name; name == "bucket" {
-				f.help += "; must have neither versioning nor Object Lock"
+				f.help += "; must have neither Object Lock nor soft deletion"
 			}
 			fields = append(fields, f)
 		}

@@ -107,6 +107,37 @@ func (s *Store) listVersions(ctx context.Context, key string, skip int) ([]strin
 	}
 }
 
+// ListHidden implements [objstore.HiddenLister]. A server that does not implement versions hides
+// nothing.
+func (s *Store) ListHidden(ctx context.Context, prefix string) (keys []string, _ error) {
+	in := &s3.ListObjectVersionsInput{Bucket: s.bucket(), Prefix: s.fullKey(prefix)}
+	for range maxVersions / objstore.MaxListed {
+		rctx, cancel := s.requestContext(ctx, 0)
+		out, err := s.client.ListObjectVersions(rctx, in)
+		cancel()
+		if status := statusOf(err); status == http.StatusNotImplemented || status == http.StatusMethodNotAllowed {
+			return nil, nil
+		} else if err != nil {
+			return nil, s.classifyError(ctx, "list versions", prefix, err)
+		}
+		for _, m := range out.DeleteMarkers {
+			if rest, ok := strings.CutPrefix(aws.ToString(m.Key), *in.Prefix); ok && aws.ToBool(m.IsLatest) {
+				keys = append(keys, prefix+rest)
+			}
+		}
+		if !aws.ToBool(out.IsTruncated) {
+			return keys, nil
+		}
+		in.KeyMarker, in.VersionIdMarker = out.NextKeyMarker, out.NextVersionIdMarker
+	}
+	return nil, permanentError("list versions", prefix, errors.New("too many versions"))
+}
+
+// DeleteHidden implements [objstore.HiddenLister].
+func (s *Store) DeleteHidden(ctx context.Context, key string) error {
+	return s.deleteVersions(ctx, key, 0)
+}
+
 // deleteOne deletes one version, or the object in an unversioned bucket if version is empty.
 func (s *Store) deleteOne(ctx context.Context, key, version string) error {
 	rctx, cancel := s.requestContext(ctx, 0)
