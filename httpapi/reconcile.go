@@ -80,7 +80,11 @@ func (h kvHandler) writeReconciled(c *call) error {
 	c.body.unread = false
 	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true, IgnoresErasures: true} // its values come from a tail
 	c.req.setRequestHash(cmd, nil, body)
-	if err := decodeReconciled(cmd, body, limits); err != nil {
+	batch, err := decodeReconciled(cmd, body, limits)
+	if err == nil {
+		err = h.admitChecks(c, &batch)
+	}
+	if err != nil {
 		return err
 	}
 	if err := c.requireLevel(h.backend, command.LevelClaims, "this route"); err != nil {
@@ -88,7 +92,7 @@ func (h kvHandler) writeReconciled(c *call) error {
 	}
 	rc, err := h.commitCommand(c, cmd)
 	if err != nil {
-		return err
+		return batchProblem(err, &batch)
 	}
 	return c.resp.encodeJSON(http.StatusCreated, struct {
 		FirstSeq uint64 `json:"first_seq"`
@@ -96,27 +100,30 @@ func (h kvHandler) writeReconciled(c *call) error {
 	}{rc.FirstSeq, rc.Count})
 }
 
-func decodeReconciled(cmd *ledger.Command, body []byte, limits request.Limits) (err error) {
+func decodeReconciled(cmd *ledger.Command, body []byte, limits request.Limits) (batch request.Batch, err error) {
 	var in struct {
 		Claims []byte          `json:"claims"`
 		Batch  json.RawMessage `json:"batch"`
 	}
 	if json.Unmarshal(body, &in) != nil || in.Batch == nil {
-		return badRequest("invalid reconcile request; use scribe reconcile")
+		return batch, badRequest("invalid reconcile request; use scribe reconcile")
 	}
 	limits.Ops, limits.AllowsEnvelopes = ledger.MaxBatchOps, true
-	if cmd.Ops, err = request.DecodeJSON(in.Batch, limits); err != nil {
-		return err
+	if batch, err = request.DecodeBatch(in.Batch, limits); err != nil {
+		return batch, err
+	}
+	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; len(cmd.Ops) == 0 {
+		return batch, badRequest("a reconcile request must have a put or a delete")
 	}
 	size := 0
 	for _, op := range cmd.Ops {
 		size += len(op.Key) + len(op.Value)
 	}
 	if len(cmd.Ops) > 1 && size > limits.Bytes {
-		return limits.BatchTooLarge()
+		return batch, limits.BatchTooLarge()
 	}
 	if cmd.Claims, err = command.ParseClaims(in.Claims); err != nil || cmd.ValidateClaims() != nil {
-		return badRequest("the claims must have distinct idempotency keys and cover disjoint operations in order")
+		return batch, badRequest("the claims must have distinct idempotency keys and cover disjoint operations in order")
 	}
-	return nil
+	return batch, nil
 }

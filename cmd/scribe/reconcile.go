@@ -21,12 +21,13 @@ import (
 // reconcileCmd implements scribe reconcile.
 type reconcileCmd struct {
 	fencedDialer
-	prompt          *prompter
-	out             *printer
-	from            []string
-	choice          reconcile.Choice
-	limit           uint
-	yes, incomplete bool
+	prompt              *prompter
+	out                 *printer
+	from                []string
+	choice              reconcile.Choice
+	limit               uint
+	yes, incomplete     bool
+	ignoresUnknownReads bool
 }
 
 func newReconcileCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
@@ -38,7 +39,8 @@ func newReconcileCommand(run *runner, env *environment, conn *connector, prompt 
 failover left behind, and shows the most recent tail next to what has been
 written since. It changes nothing unless --append is given:
   all        append every write, even over newer versions, which stay in history
-  unchanged  append only the writes whose key has no newer version
+  unchanged  append only the writes whose key has no newer version, and a
+             transaction only if what it read is unchanged too
   none       append nothing, but record the decision
 
 Each appended write is followed by entries that record its origin. A batch is
@@ -61,6 +63,8 @@ role.`,
 	flags.StringVar((*string)(&r.choice), "append", "", "`CHOICE` of writes to append: all, unchanged or none")
 	flags.UintVar(&r.limit, "limit", 50, "show at most `N` writes per state; 0 and --json show all")
 	flags.BoolVar(&r.incomplete, "incomplete", false, "append even if too few members were read to have every acknowledged write")
+	flags.BoolVar(&r.ignoresUnknownReads, "ignore-unknown-reads", false,
+		"treat uncertain writes, which may be transactions, as if they had read nothing")
 	flags.BoolVar(&r.yes, "yes", false, "do not ask for confirmation")
 	return run.withClient(cmd, r.run)
 }
@@ -101,6 +105,7 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 		return err
 	}
 	return reconcile.ForEach(ctx, survey.Client(), failback.NewestTails(clusters), survey.Reserved, func(t *reconcile.Tail) error {
+		t.IgnoresUnknownReads = r.ignoresUnknownReads
 		return r.reconcileTail(ctx, survey, t)
 	})
 }

@@ -150,7 +150,9 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.Superseded, "not appended, because a later write that replaced them, or part of their batch, was repeated"},
 		{reconcile.Void, "deletes of keys that are already deleted here"},
 		{reconcile.Missing, "not appended, with no newer version"},
-		{reconcile.Conflict, "not appended, with a newer version, or in or after a batch that has one"},
+		{reconcile.Conflict, "not appended, with a newer version, or in or after a batch that wrote or read one"},
+		{reconcile.Uncertain, "not appended, because they may be transactions whose reads are unknown; " +
+			"review them, and include them with --ignore-unknown-reads"},
 		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
 		{reconcile.IndexChange, "indexes that were added or dropped, which is never repeated"},
 		{reconcile.SubjectChange, "ERASURES OR LEGAL HOLDS, which are never repeated"},

@@ -15,7 +15,7 @@ type Choice string
 // The choices.
 const (
 	All       Choice = "all"
-	Unchanged Choice = "unchanged" // writes whose key has no newer version
+	Unchanged Choice = "unchanged" // writes whose keys and reads have no newer version
 	None      Choice = "none"
 )
 
@@ -66,7 +66,7 @@ func (t *Tail) Append(ctx context.Context, choice Choice, visit func(*Row) error
 	}
 	d := Decision{Choice: choice, Origin: t.Origin, NodeID: t.NodeID, From: t.Common, Size: t.Size, Root: t.Root}
 	switch same := before != nil && before.Choice == choice && before.Root == t.Root; {
-	case same && before.Done:
+	case same && before.Done && (!t.IgnoresUnknownReads || before.Counts[Uncertain] == 0):
 		return t.Show(ctx, visit)
 	case !same && choice != None:
 		if err := t.storeJSON(ctx, t.names.choiceKey(), d, client.Condition{}); err != nil {
@@ -76,7 +76,7 @@ func (t *Tail) Append(ctx context.Context, choice Choice, visit func(*Row) error
 	if err := t.resumeLarge(ctx); err != nil {
 		return nil, err
 	}
-	p, err := t.newPass(ctx)
+	p, err := t.newPass(ctx, choice)
 	if err != nil {
 		return nil, err
 	}
@@ -127,6 +127,9 @@ func (p *pass) writeBatch(ctx context.Context, steps []step) error {
 			ops = append(ops, putIfAbsent(p.names.companionKey(&c.Origin), c))
 		}
 		ops = append(ops, s.carried...)
+	}
+	for _, s := range steps { // last, because claims count only the writes
+		ops = append(ops, s.checks...)
 	}
 	receipt, err := p.send(ctx, ops, claims, "")
 	if err != nil {

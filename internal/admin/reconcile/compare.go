@@ -22,7 +22,8 @@ type State string
 // The states.
 const (
 	Missing    State = "missing"    // not in the ledger, and its key has not been written since
-	Conflict   State = "conflict"   // not in the ledger, which has a newer version of a key of its batch
+	Conflict   State = "conflict"   // not in the ledger, which has a newer version of a key that its batch wrote or read
+	Uncertain  State = "uncertain"  // like Missing, but the tail does not record what its write has read
 	Appended   State = "appended"   // appended by this run
 	Reconciled State = "reconciled" // appended by an earlier run
 	Retried    State = "retried"    // its client repeated it after the failover; never appended
@@ -49,7 +50,9 @@ type Row struct {
 	Since *client.Entry `json:"since,omitempty"`
 }
 
-func (r *Row) isPending() bool { return r.State == Missing || r.State == Conflict }
+func (r *Row) isPending() bool {
+	return r.State == Missing || r.State == Conflict || r.State == Uncertain
+}
 
 // Counts holds the number of rows in each state.
 type Counts map[State]uint64
@@ -62,10 +65,13 @@ type pass struct {
 	linked  []*retryFinder // for the tails of other failovers
 }
 
-func (t *Tail) newPass(ctx context.Context) (p *pass, err error) {
-	p = &pass{Tail: t, planner: newPlanner()}
+func (t *Tail) newPass(ctx context.Context, choice Choice) (p *pass, err error) {
+	p = &pass{Tail: t, planner: newPlanner(t.newReadSet(t.IgnoresUnknownReads || choice == All))}
 	for _, e := range t.earlier {
 		maps.Copy(p.planner.held, e.held)
+	}
+	for key, position := range p.planner.held {
+		p.planner.reads.markStale(key, position+1)
 	}
 	t.held = p.planner.held
 	if p.retries, err = t.newRetryFinder(ctx, p.planner, nil); err != nil {
@@ -83,7 +89,7 @@ func (t *Tail) newPass(ctx context.Context) (p *pass, err error) {
 
 // Show visits every row without modifying the ledger.
 func (t *Tail) Show(ctx context.Context, visit func(*Row) error) (Counts, error) {
-	p, err := t.newPass(ctx)
+	p, err := t.newPass(ctx, None)
 	if err != nil {
 		return nil, err
 	}
@@ -132,6 +138,9 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 	}); err != nil {
 		return nil, err
 	}
+	if err := p.scanReads(ctx); err != nil {
+		return nil, err
+	}
 	// Refresh after the key lookups, so that a client's retry is either found here or makes a
 	// condition of the append fail.
 	for _, f := range append([]*retryFinder{p.retries}, p.linked...) {
@@ -142,7 +151,9 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 	for _, w := range window {
 		w.setState(p.planner.classify(w, keys))
 		for _, r := range w.rows {
-			r.Since = keys[r.Key()].since
+			if r.Since = keys[r.Key()].since; r.State != Missing {
+				p.planner.reads.markStale(r.Key(), w.position+1)
+			}
 		}
 	}
 	return keys, nil

@@ -27,16 +27,17 @@ type planner struct {
 	// For each key, the highest firstPosition of a repeated write in any linked tail. The following
 	// maps hold positions too.
 	lastLinkedRetry map[string]uint64
-	// For each key, the first write to that key that is in conflict only because of its other keys.
+	// For each key, the first write to that key that is not appended although the key is unchanged.
 	// Later writes of the key must not overtake that write.
 	held map[string]uint64
 	// For each key, the last write to that key whose retry could still be recognized.
 	lastKeyed map[string]uint64
 	changes   map[string]int // how often clients have changed each key between plan and append
+	reads     *readSet
 }
 
-func newPlanner() *planner {
-	return &planner{retried: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
+func newPlanner(reads *readSet) *planner {
+	return &planner{reads: reads, retried: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
 		lastKeyed: map[string]uint64{}, changes: map[string]int{}, lastLinkedRetry: map[string]uint64{}}
 }
 
@@ -87,18 +88,22 @@ func (p *planner) classify(w *write, keys map[string]*keyState) State {
 	}) {
 		return Superseded
 	}
-	if !slices.ContainsFunc(w.rows, func(r *Row) bool {
+	state := Conflict
+	if !p.reads.isStale(w) && !slices.ContainsFunc(w.rows, func(r *Row) bool {
 		at, isHeld := p.held[r.Key()]
 		return keys[r.Key()].since != nil || isHeld && at < w.position
 	}) {
-		return Missing
+		if w.seq() >= p.reads.known {
+			return Missing
+		}
+		state = Uncertain
 	}
 	for _, r := range w.rows {
 		if at, isHeld := p.held[r.Key()]; keys[r.Key()].since == nil && (!isHeld || at > w.position) {
 			p.held[r.Key()] = w.position
 		}
 	}
-	return Conflict
+	return state
 }
 
 // A step appends one write.
@@ -107,6 +112,7 @@ type step struct {
 	keys       []*keyState      // one for each row
 	companions []companion      // one for each row
 	versions   []client.BatchOp // one for each row whose companion is not void
+	checks     []client.BatchOp // of the reads of a transaction
 }
 
 // planBatch returns the next batch, of at most limit writes. It performs no I/O.
@@ -141,6 +147,9 @@ func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, l
 		}
 	}
 	s := step{write: w}
+	if choice == Unchanged {
+		s.checks = p.reads.checksOf(w)
+	}
 	for i, r := range w.rows {
 		key := keys[r.Key()]
 		if _, known := live[key]; !known {

@@ -27,7 +27,8 @@ import (
 )
 
 // Histories are written as words: "k=v" is a put, "k" a delete. A value that begins with L is too
-// large for a batch. Commas join the operations of a batch, and "#key" is an idempotency key.
+// large for a batch. Commas join the operations of a batch, and "#key" is an idempotency key. In a
+// lost write, a final "?key" or "?start-end" is a check, and a final "?" makes the reads unknown.
 const largePadding = 9000
 
 func valueOf(short string) []byte {
@@ -123,7 +124,15 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 		add(e.Key, e.Value, e.Op == client.OpPut, e.Time.UnixMicro())
 	}
 	var keyed []*manifest.KeyedWrite
+	h.Reads = new(recovery.TailReads)
 	for i, word := range strings.Fields(lost) {
+		word, read, hasRead := strings.Cut(word, "?")
+		if start, end, isRange := strings.Cut(read, "-"); read != "" {
+			h.Reads.Transactions = append(h.Reads.Transactions, recovery.Transaction{Time: int64(i + 1), Key: []byte(opsOf(word)[0].Key),
+				Spans: []recovery.Span{{Start: []byte(start), End: []byte(end), IsRange: isRange}}})
+		} else if hasRead {
+			h.Reads.From = tree.Size() + 1
+		}
 		ops, key, _ := strings.Cut(word, "#")
 		if key != "" {
 			keyed = append(keyed, &manifest.KeyedWrite{Key: key, Request: requestHash(f.T, word), FirstSeq: tree.Size(),

@@ -20,6 +20,8 @@ type Tail struct {
 	*recovery.TailHeader
 	// Common is the length of the common prefix of the two histories.
 	Common uint64
+	// IgnoresUnknownReads treats the writes that would be Uncertain as if they had read nothing.
+	IgnoresUnknownReads bool
 
 	client     *client.Client
 	names      keyspace

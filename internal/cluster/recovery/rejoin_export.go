@@ -25,6 +25,8 @@ const tailSuffix = ".tail"
 type history struct {
 	*Survivor
 	ledger *ledger.Ledger
+	fs     vfs.FS
+	dir    string
 }
 
 func (h history) buildHeader(from uint64) (*TailHeader, error) {
@@ -48,6 +50,9 @@ func (h history) buildHeader(from uint64) (*TailHeader, error) {
 	}
 	if h.Members.Level >= command.LevelClaims {
 		out.Keyed = NewKeyedSection(l.Idempotency().Since(from))
+	}
+	if h.Members.Level >= command.LevelExtended {
+		out.Reads, _ = h.collectReads(from) // an unreadable log must not withhold the entries
 	}
 	// The proof of a tree's last leaf is the frontier before that leaf, in reverse order.
 	proof, err := l.Inclusion(from, from+1)

@@ -158,7 +158,7 @@ func (s *RejoinService) loadHistory() (history, error) {
 	if id == nil {
 		return history{}, cmp.Or(err, fmt.Errorf("%s: %w", identity.FileName, fs.ErrNotExist))
 	}
-	h := history{&Survivor{Identity: *id}, s.opts.Ledger}
+	h := history{&Survivor{Identity: *id}, s.opts.Ledger, s.opts.FS, s.opts.Dir}
 	h.Entries, h.Root = h.ledger.Root()
 	h.Last, h.LastTerm, h.Members, err = s.opts.LogEnd()
 	return h, err

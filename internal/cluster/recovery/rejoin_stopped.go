@@ -59,7 +59,7 @@ func openStopped(fsys vfs.FS, dir string, id *identity.Record) (*StoredLedger, e
 	if err != nil {
 		return nil, err
 	}
-	var h history
+	h := history{fs: fsys, dir: dir}
 	if h.Survivor, h.ledger, err = Replay(fsys, dir); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}

@@ -52,6 +52,8 @@ type TailHeader struct {
 	Committed uint64 `json:"committed"`
 	// Keyed is nil if the tail does not record which writes had an idempotency key.
 	Keyed *KeyedSection `json:"keyed,omitempty"`
+	// Reads is nil if the tail does not record what its transactions have read.
+	Reads *TailReads `json:"reads,omitempty"`
 }
 
 // A KeyedSection describes the list of writes with an idempotency key that follows the header.

@@ -145,3 +145,12 @@ func appendBytesField(dst []byte, name string, b []byte) []byte {
 	text, _ := json.Marshal(value)
 	return fmt.Appendf(dst, "%q:%s", name, text)
 }
+
+// DecodeJSON is DecodeBatch for a body that must have no checks.
+func DecodeJSON(body []byte, limits Limits) ([]command.Op, error) {
+	b, err := DecodeBatch(body, limits)
+	if len(b.Checks) > 0 {
+		return nil, atOp(errMalformed(checkNotAllowed), b.IndexOfCheck(0))
+	}
+	return b.Ops, err
+}

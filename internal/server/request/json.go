@@ -10,24 +10,16 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// DecodeJSON decodes {"ops":[{"op":"put","key":"a","value":"b",…},…]}. Unlike encoding/json, it
+const checkNotAllowed = "a check is allowed only in POST /v1/batch"
+
+// DecodeBatch decodes {"ops":[{"op":"put","key":"a","value":"b",…},…]}. Unlike encoding/json, it
 // rejects field names in the wrong case, duplicate fields and invalid UTF-8, because a key or
 // precondition must never be ambiguous.
 //
-// Strings alias body, and escapes are decoded in place, so DecodeJSON modifies body and the
+// Strings alias body, and escapes are decoded in place, so DecodeBatch modifies body and the
 // operations retain it. Only base64 fields need an allocation, which is smaller than their encoded
 // size.
-func DecodeJSON(body []byte, limits Limits) ([]command.Op, error) {
-	b, err := DecodeBatch(body, limits)
-	if len(b.Checks) > 0 {
-		return nil, atOp(errMalformed(checkNotAllowed), b.IndexOfCheck(0))
-	}
-	return b.Ops, err
-}
-
-const checkNotAllowed = "a check is allowed only in POST /v1/batch"
-
-// DecodeBatch is like DecodeJSON, but also accepts checks. They count as operations in limits.
+// Checks count as operations in limits.
 func DecodeBatch(body []byte, limits Limits) (Batch, error) {
 	s := &Scanner{b: body}
 	// Every operation has an opening brace. Braces in strings only cause over-allocation.
