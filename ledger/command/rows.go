@@ -69,7 +69,11 @@ func DeriveRows(t *index.Table, ops []Op) (r Rows, err error) {
 	indexes := t.All()
 	for i := 0; i < len(ops) && len(indexes) > 0; i++ {
 		op := &ops[i]
-		value := index.NewValue(erasure.IsEnvelope(op.ContentType), op.Value, op.Plaintext)
+		var plaintext []byte
+		if op.Plaintext != nil {
+			plaintext = *op.Plaintext
+		}
+		value := index.NewValue(erasure.IsEnvelope(op.ContentType), op.Value, plaintext)
 		for j := range indexes {
 			if x := &indexes[j]; op.Op == tlog.OpPut && x.Covers(op.Key) {
 				d := Document{Index: x.ID, Position: uint64(i), Key: op.Key}

@@ -91,7 +91,9 @@ func (w *Write) isKeyEncodable() bool {
 
 // Op is one put or delete of a Write.
 type Op struct {
-	Op          tlog.Op // OpPut or OpDelete
+	Op tlog.Op // OpPut or OpDelete
+	// NoSubject stores a put unencrypted, even if its key has a subject. It is not encoded.
+	NoSubject   bool
 	Key         []byte
 	ContentType string
 	Value       []byte
@@ -100,10 +102,8 @@ type Op struct {
 	// encoded: an op that still has one is rejected.
 	Subject string
 	// Plaintext is the value before the node encrypted it. It is read only for the fields that an
-	// index has in clear, and is never encoded.
-	Plaintext []byte
-	// NoSubject stores a put unencrypted, even if its key has a subject. It is not encoded.
-	NoSubject bool
+	// index has in clear, and is never encoded. It is a pointer to keep a large batch small.
+	Plaintext *[]byte
 }
 
 // IsPut reports whether the op is a put.

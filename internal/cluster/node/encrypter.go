@@ -140,7 +140,7 @@ func encryptCommand(cmd *ledger.Command, keys []*subject.Key) (*ledger.Command, 
 	out.Ops = slices.Clone(cmd.Ops)
 	for i := range out.Ops {
 		if op := &out.Ops[i]; op.Subject != "" {
-			op.Plaintext = op.Value
+			op.Plaintext = new(op.Value)
 			op.ContentType, op.Value = keys[0].Encrypt(op.Key, op.ContentType, op.Value)
 			op.Subject, keys = "", keys[1:]
 		}

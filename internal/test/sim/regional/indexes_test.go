@@ -125,7 +125,7 @@ func (l *indexLoad) writeDocuments(p *process) {
 			if l.rand.IntN(8) > 0 {
 				op.Op, op.Value = tlog.OpPut, l.drawDocument()
 				if l.rand.IntN(12) == 0 {
-					op.ContentType, op.Plaintext, op.Value = envelope, op.Value, append([]byte(ciphertextMark), op.Value...)
+					op.ContentType, op.Plaintext, op.Value = envelope, new(op.Value), append([]byte(ciphertextMark), op.Value...)
 				}
 			}
 			cmd.Ops = append(cmd.Ops, op)
