@@ -198,14 +198,19 @@ type KeyManager interface {
 	ReplaceKey(ctx context.Context, principal string, r nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error)
 }
 
-// IndexManager adds, rebuilds and drops indexes. Its methods return the errors of package index, or
+// IndexManager adds and drops indexes. Its methods return the errors of package index, or
 // *nodeapi.Unavailable.
 type IndexManager interface {
 	// AddIndex returns once the definition is committed. It succeeds if the same index exists.
 	AddIndex(ctx context.Context, principal string, d index.Definition) error
-	// RebuildIndex begins to build a supplement with d.Clear for the index with d's ID.
-	RebuildIndex(ctx context.Context, principal string, d index.Definition) error
 	DropIndex(ctx context.Context, principal, name string) error
+}
+
+// IndexRebuilder is implemented by a Backend that can rebuild indexes.
+type IndexRebuilder interface {
+	// RebuildIndex begins to build a supplement with d.Clear for the index with d's ID. It returns the
+	// same errors as IndexManager.
+	RebuildIndex(ctx context.Context, principal string, d index.Definition) error
 }
 
 // StatusReporter reports the node's state. Its methods never block.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // indexJSON describes an index.
@@ -134,6 +135,10 @@ func (h indexHandler) addIndex(c *call) error {
 
 // rebuildIndex begins a rebuild. If r names no clear fields, the index keeps those that it has.
 func (h indexHandler) rebuildIndex(wait context.Context, c *call, r *indexRequest) error {
+	rebuilder, ok := h.backend.(IndexRebuilder)
+	if !ok {
+		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server cannot rebuild indexes; ask a member of the cluster"}
+	}
 	if err := c.read.awaitConsistency(new(query)); err != nil {
 		return err
 	}
@@ -146,7 +151,7 @@ func (h indexHandler) rebuildIndex(wait context.Context, c *call, r *indexReques
 		return badRequest(access.Redact(err.Error()))
 	}
 	d.Clear = cmp.Or(d.Clear, x.NewestSupplement().Clear)
-	if err := h.backend.RebuildIndex(wait, c.auth.principalName(), d); !errors.Is(err, index.ErrNotFound) {
+	if err := rebuilder.RebuildIndex(wait, c.auth.principalName(), d); !errors.Is(err, index.ErrNotFound) {
 		return err
 	}
 	return indexNotFound(r.Name)

@@ -18,10 +18,6 @@ func (m *model) QueryIndex(ledger.IndexQuery) (ledger.IndexIterator, error) {
 
 func (m *model) AddIndex(context.Context, string, index.Definition) error { return index.ErrTooMany }
 
-func (m *model) RebuildIndex(context.Context, string, index.Definition) error {
-	return index.ErrNotFound
-}
-
 func (m *model) DropIndex(context.Context, string, string) error { return index.ErrNotFound }
 
 func (m *model) Erasure() *erasure.State { return new(erasure.State) }

@@ -42,7 +42,7 @@ func (x provenIndex) create(path string) {
 	second, _ := index.NewField("n", index.Number)
 	x.apply(command.EncodeAddIndex("", index.Definition{Name: "i", Prefix: "d/", Fields: []index.Field{first, second}}))
 	for !x.l.Indexes().Find("i").Ready {
-		x.apply(x.l.NextBackfill(x.l.Indexes().Find("i"), 20, nil))
+		x.apply(x.l.NextBackfill(x.l.Indexes().Find("i"), 20))
 	}
 }
 

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"fmt"
+
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -18,11 +20,21 @@ const (
 )
 
 // NextBackfill reads the next documents of an index that is being built, at most limit entries, and
-// returns the command that appends their rows. It may wait for the object store.
-//
-// plaintextOf is called for each document if the index has fields in clear. It returns nil if the
-// value is not encrypted, or cannot ever be decrypted.
-func (l *Ledger) NextBackfill(x *index.Index, limit int, plaintextOf func(*Entry) ([]byte, error)) ([]byte, error) {
+// returns the command that appends their rows. It may wait for the object store. It fails at an
+// encrypted document if the index has fields in clear; see NextDecryptedBackfill.
+func (l *Ledger) NextBackfill(x *index.Index, limit int) ([]byte, error) {
+	return l.NextDecryptedBackfill(x, limit, func(e *Entry) ([]byte, error) {
+		if erasure.IsEnvelope(e.ContentType) {
+			return nil, fmt.Errorf("ledger: cannot backfill index %s: entry %d is encrypted; use NextDecryptedBackfill", x.Name, e.Seq)
+		}
+		return nil, nil
+	})
+}
+
+// NextDecryptedBackfill is NextBackfill for any index. It calls plaintextOf for each document if the
+// index has fields in clear. plaintextOf returns nil if the value is not encrypted, or cannot ever
+// be decrypted.
+func (l *Ledger) NextDecryptedBackfill(x *index.Index, limit int, plaintextOf func(*Entry) ([]byte, error)) ([]byte, error) {
 	f := command.Backfill{Index: x.ID, From: x.Backfilled, To: x.Added, Rebuild: rebuildOf(x)}
 	var rows command.Rows
 	if f.From == f.To {
@@ -46,7 +58,7 @@ func (l *Ledger) NextBackfill(x *index.Index, limit int, plaintextOf func(*Entry
 					return nil, err
 				}
 			}
-			rows.AddVersion(x, &e.Record, new(index.NewValue(erasure.IsEnvelope(e.ContentType), e.Value, plaintext)))
+			rows.AddPendingVersion(x, &e.Record, new(index.NewValue(erasure.IsEnvelope(e.ContentType), e.Value, plaintext)))
 		}
 		if entries >= limit || bytes >= backfillReadBytes || rows.Count >= backfillRows || rows.Bytes >= backfillRowBytes {
 			f.To = e.Seq + 1

@@ -48,7 +48,7 @@ func TestIndexesClaimRoot(t *testing.T) {
 	apply(add, nil)
 	apply(add, ErrStaleLookups)
 	apply(putCommand(t, "k", nil), ErrStaleLookups) // it has no rows
-	backfill, _ := l.NextBackfill(l.Indexes().Building(), 1, nil)
+	backfill, _ := l.NextBackfill(l.Indexes().Building(), 1)
 	apply(backfill, nil)
 	apply(backfill, ErrStaleLookups)
 	drop, _ := command.EncodeDropIndex("", *l.Indexes().Find(d.Name).Definition)
@@ -100,7 +100,7 @@ func TestRebuildKeepsAnswering(t *testing.T) {
 	put("k", `{"a":1}`)
 	put("z", `{"a":1,"b":2}`)
 	testkit.NoError(t, apply(command.EncodeAddIndex("", index.Definition{Name: "i", Fields: []index.Field{a, b}})))
-	first, err := l.NextBackfill(l.Indexes().Building(), 10, nil)
+	first, err := l.NextBackfill(l.Indexes().Building(), 10)
 	testkit.NoError(t, apply(first, err))
 	testkit.NoError(t, apply(command.EncodeSupplement("", *l.Indexes().Find("i").Definition)))
 	if err := apply(first, nil); !errors.Is(err, ErrStaleLookups) {
@@ -112,7 +112,7 @@ func TestRebuildKeepsAnswering(t *testing.T) {
 		restored, err := index.DecodeTable(l.Indexes().Encode())
 		testkit.NoError(t, err)
 		testkit.NoError(t, restored.DecodeSupplements(l.Indexes().EncodeSupplements()))
-		testkit.NoError(t, apply(l.NextBackfill(restored.Building(), 1, nil)))
+		testkit.NoError(t, apply(l.NextBackfill(restored.Building(), 1)))
 	}
 	wantKeys("klz")
 }

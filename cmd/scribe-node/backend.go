@@ -20,6 +20,8 @@ type nodeBackend struct {
 	rejoin    *recovery.RejoinService
 }
 
+var _ httpapi.IndexRebuilder = nodeBackend{}
+
 // A backendSlot holds the current HTTP backend for the lifetime of the process: a node, or a
 // placeholder while the node joins, opens or is rebuilt. A request loads the backend once and uses
 // it throughout.

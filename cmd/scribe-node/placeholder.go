@@ -33,7 +33,10 @@ type placeholder struct {
 	keys      *access.Table // the last known access keys; nil if there are none
 }
 
-var _ httpapi.Backend = (*placeholder)(nil)
+var (
+	_ httpapi.Backend        = (*placeholder)(nil)
+	_ httpapi.IndexRebuilder = (*placeholder)(nil)
+)
 
 // startingPlaceholder returns the backend of a node that is still starting, for the given reason.
 func startingPlaceholder(why string) *placeholder {

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -108,9 +109,14 @@ type Backfill struct {
 	Rebuild  index.Supplement // if it exists, the index is ready and only this supplement gets rows
 }
 
-// AddVersion indexes an existing version of a document in the parts of x that are being built, and
-// adds the result to r, for EncodeBackfill.
-func (r *Rows) AddVersion(x *index.Index, version *tlog.Record, value *index.Value) {
+// AddVersion is AddPendingVersion for a new index without a supplement.
+func (r *Rows) AddVersion(def *index.Definition, version *tlog.Record, value []byte) {
+	r.AddPendingVersion(&index.Index{Definition: def}, version, new(index.NewValue(erasure.IsEnvelope(version.ContentType), value, nil)))
+}
+
+// AddPendingVersion indexes an existing version of a document in the parts of x that are being
+// built, and adds the result to r, for EncodeBackfill.
+func (r *Rows) AddPendingVersion(x *index.Index, version *tlog.Record, value *index.Value) {
 	d := Document{Index: x.ID, Position: version.Seq, Key: version.Key}
 	if d.Tuples, d.Outcome = x.Tuples(d.Key, value); !x.Ready {
 		r.add(&d, d.Key)

@@ -25,7 +25,7 @@ func indexCommands(t testing.TB) (all [][]byte) {
 	add(EncodeAddIndex("root", *d))
 	add(EncodeDropIndex("root", *d))
 	var rows Rows
-	rows.AddVersion(&index.Index{Definition: d}, &tlog.Record{Seq: 7, Key: w.Ops[1].Key}, &index.Value{Bytes: w.Ops[1].Value})
+	rows.AddVersion(d, &tlog.Record{Seq: 7, Key: w.Ops[1].Key}, w.Ops[1].Value)
 	return append(all, EncodeBackfill(Backfill{Index: d.ID, From: 3, To: 9}, &rows))
 }
 

@@ -87,7 +87,7 @@ func (b *backfiller) step() (worked bool) {
 	if b.opts.Now().Before(b.retryAt) {
 		return false
 	}
-	data, err := b.ledger.NextBackfill(x, cmp.Or(b.opts.BackfillEntries, defaultBackfillEntries), b.newDecrypter())
+	data, err := b.ledger.NextDecryptedBackfill(x, cmp.Or(b.opts.BackfillEntries, defaultBackfillEntries), b.newDecrypter())
 	if err != nil {
 		b.noteOutcome(x, err)
 		return false
@@ -99,8 +99,8 @@ func (b *backfiller) step() (worked bool) {
 	return true
 }
 
-// newDecrypter returns the plaintextOf function of Ledger.NextBackfill, for one command. A value that
-// is erased, lost or corrupt has no plaintext, so its document gets a marker.
+// newDecrypter returns the plaintextOf function of Ledger.NextDecryptedBackfill, for one command.
+// A value that is erased, lost or corrupt has no plaintext, so its document gets a marker.
 func (b *backfiller) newDecrypter() func(*ledger.Entry) ([]byte, error) {
 	if b.keys == nil {
 		return func(*ledger.Entry) ([]byte, error) { return nil, nil }
