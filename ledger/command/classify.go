@@ -7,7 +7,8 @@ func kindOf(data []byte) Kind {
 	if len(data) == 0 {
 		return 0
 	}
-	kind, body := Kind(data[0]), HeaderBytes
+	kind, _ := Kind(data[0]).cutNoSubjects()
+	body := HeaderBytes
 	if kind == KindGuarded {
 		kind, body = KindEncrypted, body+guardBytes
 	}
@@ -40,6 +41,9 @@ func IsReserved(data []byte) bool { return kindOf(data) == KindReserved }
 func NeedsLevel(data []byte) uint16 {
 	if len(data) == 0 {
 		return 0
+	}
+	if _, ok := Kind(data[0]).cutNoSubjects(); ok {
+		return LevelGuard
 	}
 	switch Kind(data[0]) {
 	case KindReserved:

@@ -84,7 +84,9 @@ func Describe(data []byte) (Info, error) {
 	case KindErasure, KindLoss:
 		out.Kind, out.Summary = "erasure", describeErasure(&c.Erasure)
 	}
-	if c.Write.Guard.IsSet() {
+	if c.Write.Guard.AssumesNoSubjects {
+		out.Summary += ", unless the ledger has subjects"
+	} else if c.Write.Guard.IsSet() {
 		out.Summary += fmt.Sprintf(", with subjects as of %d entries and revision %d", c.Write.Guard.Size, c.Write.ErasureRevision)
 	} else if c.Write.ErasureRevision != 0 {
 		out.Summary += fmt.Sprintf(", encrypted as of revision %d", c.Write.ErasureRevision)

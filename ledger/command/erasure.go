@@ -18,10 +18,13 @@ const LevelLoss = 6
 const encryptedBytes = 8 + 1 + 1
 
 // newWriteHeader starts a command of the given kind, with capacity for a body of size bytes. It is
-// wrapped in a KindGuarded if w has a guard, or else in a KindEncrypted if w has an erasure revision.
+// wrapped in a KindGuarded if w's guard needs one, or else in a KindEncrypted if w has an erasure
+// revision.
 func newWriteHeader(kind Kind, size int, w *Write) []byte {
 	var b []byte
 	switch {
+	case w.Guard.AssumesNoSubjects:
+		return newCommand(kind|noSubjectsBit, size)
 	case w.Guard.IsSet():
 		b = w.Guard.append(newCommand(KindGuarded, guardBytes+encryptedBytes+size))
 	case w.ErasureRevision != 0:
@@ -37,7 +40,9 @@ func newWriteHeader(kind Kind, size int, w *Write) []byte {
 // KindIndexed, and sets c.Kind to the kind of that write.
 func (c *Command) unwrap(d *wire.Decoder) {
 	isEncrypted := c.Kind == KindEncrypted || c.Kind == KindGuarded
-	if c.Kind == KindGuarded {
+	if kind, ok := c.Kind.cutNoSubjects(); ok {
+		c.Kind, c.Write.Guard.AssumesNoSubjects = kind, true
+	} else if c.Kind == KindGuarded {
 		c.Write.Guard = decodeGuard(d)
 	}
 	if isEncrypted {
@@ -46,7 +51,7 @@ func (c *Command) unwrap(d *wire.Decoder) {
 	if c.Kind == KindIndexed {
 		c.unwrapIndexed(d)
 	}
-	d.FailIf(isEncrypted && (!c.Write.DependsOnSubjects() || !c.Kind.IsWrite()))
+	d.FailIf(isEncrypted && !c.Write.DependsOnSubjects() || c.Write.DependsOnSubjects() && !c.Kind.IsWrite())
 }
 
 // EncodeErasure returns the command that applies c.

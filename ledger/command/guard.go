@@ -12,6 +12,17 @@ const LevelGuard = 6
 // guardBytes is the size of a Guard in a KindGuarded.
 const guardBytes = 8 + 1
 
+// noSubjectsBit is set in the first byte of a write whose Guard has AssumesNoSubjects.
+const noSubjectsBit Kind = 0x80
+
+// cutNoSubjects removes noSubjectsBit from the first byte of a write, and reports whether it was set.
+func (k Kind) cutNoSubjects() (Kind, bool) {
+	if cut := k &^ noSubjectsBit; cut != k && (cut.IsWrite() || cut == KindIndexed) {
+		return cut, true
+	}
+	return k, false
+}
+
 // The flags of a Guard.
 const (
 	guardsSubjects byte = 1 << iota
@@ -28,10 +39,13 @@ type Guard struct {
 	// HasErasures indicates that a condition may depend on an encrypted value. The write is stale
 	// if the ledger's erasure revision differs from the write's.
 	HasErasures bool
+	// AssumesNoSubjects makes the write stale unless the ledger's erasure revision is 0. It adds no
+	// bytes to the command: the other fields, and the write's revision and Follows, are not encoded.
+	AssumesNoSubjects bool
 }
 
 // IsSet reports whether g assumes anything.
-func (g Guard) IsSet() bool { return g.HasSubjects || g.HasErasures }
+func (g Guard) IsSet() bool { return g.HasSubjects || g.HasErasures || g.AssumesNoSubjects }
 
 func (g Guard) append(b []byte) []byte {
 	var flags byte

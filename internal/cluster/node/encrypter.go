@@ -63,10 +63,14 @@ func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command, plan *s
 	if err != nil || names == nil && !plan.guard.IsSet() {
 		return cmds, err
 	}
+	guard := plan.guard
+	if names == nil && e.ledger.Erasure().Revision == 0 {
+		guard = command.Guard{AssumesNoSubjects: true}
+	}
 	encrypted := make([]*ledger.Command, len(cmds))
 	for i, cmd := range cmds {
 		encrypted[i], keys = encryptCommand(cmd, keys)
-		encrypted[i].ErasureRevision, encrypted[i].Follows, encrypted[i].Guard = revision, i > 0, plan.guard
+		encrypted[i].ErasureRevision, encrypted[i].Follows, encrypted[i].Guard = revision, i > 0, guard
 	}
 	return encrypted, nil
 }

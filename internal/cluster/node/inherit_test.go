@@ -41,6 +41,14 @@ func TestGuardRejectsOvertakenWrites(t *testing.T) {
 	}
 	write(&ledger.Command{Ops: put("first", "v").Ops, IsBatch: true}) // waits for the feature level
 
+	planned, err := n.submitter.encrypter.prepare(t.Context(), []*ledger.Command{put("k", "v")})
+	testkit.NoError(t, err)
+	guarded, _ := command.EncodeWrite(planned[0].cmd)
+	if plain, _ := command.EncodeWrite(put("k", "v")); len(guarded) != len(plain) {
+		t.Errorf("before the first subject, a put has %d bytes instead of %d", len(guarded), len(plain))
+	}
+
+	overtake(put("k", "v"), nil, seal)
 	overtake(put("k", "v"), ledger.ErrStaleLookups, func() { writeFor(t, n, "alice", "k") }) // the ledger's first subject
 	overtake(put("k", "v"), nil, func() { writeFor(t, n, "alice", "k"); seal() })
 	overtake(put("k", "v"), ledger.ErrStaleLookups, func() { writeFor(t, n, "bob", "k") })
