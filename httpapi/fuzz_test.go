@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"net/http/httptest"
 	"net/url"
-	runtimemetrics "runtime/metrics"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,15 +14,15 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// bytesAllocated runs f and returns the bytes that it allocated, accurate to about one span per
-// size class.
+// bytesAllocated runs f and returns the bytes that the process allocated meanwhile. ReadMemStats
+// first flushes the allocator's caches. With runtime/metrics, a garbage collection during f would
+// flush them instead, and add megabytes of earlier allocations to the result.
 func bytesAllocated(f func()) uint64 {
-	sample := []runtimemetrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	runtimemetrics.Read(sample)
-	before := sample[0].Value.Uint64()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
 	f()
-	runtimemetrics.Read(sample)
-	return sample[0].Value.Uint64() - before
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
 }
 
 // checkAllocated runs f on a copy of input and checks that it allocates no more than the size of
