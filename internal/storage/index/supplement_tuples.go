@@ -3,6 +3,7 @@ package index
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -21,9 +22,9 @@ func (d *Definition) SupplementTuples(s Supplement, key []byte, v *Value, outcom
 	heads, fields, maxRows := []Tuple{nil}, d.Fields, MaxSupplementRows
 	end := func(symbol string) []Tuple { return product(heads, []Tuple{Tuple(symbol)}) }
 	switch {
-	case outcome == Indexed && !v.hasIgnoredValues:
+	case outcome == Indexed && !v.hasIgnoredValues && !d.hasAmbiguousField(v.document):
 		return nil
-	case outcome == Indexed: // Its ordinary rows omit an array element of another type.
+	case outcome == Indexed: // Its ordinary rows omit a value, or a spelling of one.
 		return end(marker)
 	case v.IsEncrypted:
 		fields, maxRows = fields[:s.Clear], 1
@@ -49,6 +50,23 @@ func (d *Definition) SupplementTuples(s Supplement, key []byte, v *Value, outcom
 	return heads
 }
 
+func (d *Definition) hasAmbiguousField(document jsonfilter.Document) bool {
+	return slices.ContainsFunc(d.Fields, func(f Field) bool { return document.IsAmbiguous(f.steps) })
+}
+
+// lacksPlainSpelling reports whether v is a number that a field of type t does not index by its
+// shortest spelling without an exponent, such as 1.50 or 15e-1 in a text field.
+func (t Type) lacksPlainSpelling(v jsonfilter.Value) bool {
+	if t != Text || v.Kind != jsonfilter.Number {
+		return false
+	}
+	if !strings.ContainsAny(v.Text, "eE") && !(strings.Contains(v.Text, ".") && strings.HasSuffix(v.Text, "0")) {
+		return false
+	}
+	_, isInteger := IntegerText(v.Number)
+	return !isInteger
+}
+
 func longest(tuples []Tuple) (n int) {
 	for _, t := range tuples {
 		n = max(n, len(t))
@@ -57,8 +75,11 @@ func longest(tuples []Tuple) (n int) {
 }
 
 // allValuesIn returns the field's distinct encoded values in ascending order. ok is false if there
-// are more than limit, or if one has another type or is too long.
+// are more than limit, if one cannot be fully indexed, or if the field is ambiguous.
 func (f *Field) allValuesIn(document jsonfilter.Document, limit int) (values []Tuple, ok bool) {
+	if document.IsAmbiguous(f.steps) {
+		return nil, false
+	}
 	ok = true
 	var encodings []Tuple
 	document.Visit(f.steps, func(v jsonfilter.Value) bool {
@@ -68,7 +89,7 @@ func (f *Field) allValuesIn(document jsonfilter.Document, limit int) (values []T
 				values = slices.Insert(values, i, e)
 			}
 		}
-		ok = ok && len(encodings) > 0 && len(values) <= limit
+		ok = ok && len(encodings) > 0 && len(values) <= limit && !f.Type.lacksPlainSpelling(v)
 		return ok
 	})
 	return values, ok

@@ -33,7 +33,7 @@ type Value struct {
 
 	document         jsonfilter.Document
 	isParsed, isJSON bool
-	hasIgnoredValues bool // the last call of Tuples has ignored a value of another type
+	hasIgnoredValues bool // the last call of Tuples has ignored a value, or a spelling of one
 }
 
 // NewValue returns the Value of a put that stores value. plaintext is used only if that value is
@@ -105,7 +105,7 @@ func (f *Field) valuesIn(value *Value) (values []Tuple, outcome Outcome) {
 		} else {
 			outcome = TooLong
 		}
-		value.hasIgnoredValues = value.hasIgnoredValues || len(values) == before
+		value.hasIgnoredValues = value.hasIgnoredValues || len(values) == before || f.Type.lacksPlainSpelling(v)
 		return outcome != TooLong
 	})
 	if outcome == TooLong || len(values) == 0 {
