@@ -161,7 +161,7 @@ func (c *Command) decodeDocument(d *wire.Decoder) bool {
 	maxRows := uint64(index.MaxRowsPerDocument)
 	if flags := byte(doc.Outcome); flags&inSupplement != 0 {
 		doc.Supplement = index.Supplement{Exists: true, Clear: int(flags &^ (inSupplement | encryptedValue))}
-		if doc.Outcome, maxRows = index.Indexed, index.MaxSupplementRows; flags&encryptedValue != 0 {
+		if doc.Outcome = index.Indexed; flags&encryptedValue != 0 {
 			doc.Outcome, maxRows = index.Encrypted, 1
 		}
 	}

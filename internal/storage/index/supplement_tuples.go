@@ -9,17 +9,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Limits of the rows of one version in one supplement.
-const (
-	MaxSupplementRows  = 1024
-	maxSupplementBytes = 256 << 10 // of the rows' keys
-)
+// maxSupplementBytes limits the keys of the rows of one version in one supplement.
+const maxSupplementBytes = 256 << 10
 
 // SupplementTuples returns the tuples of a document in s, in ascending order. outcome is the one
 // that Tuples has returned for v. A document has at least one tuple in the index or in s, and an
 // encrypted document has exactly one.
 func (d *Definition) SupplementTuples(s Supplement, key []byte, v *Value, outcome Outcome) []Tuple {
-	heads, fields, maxRows := []Tuple{nil}, d.Fields, MaxSupplementRows
+	heads, fields, maxRows := []Tuple{nil}, d.Fields, MaxRowsPerDocument
 	end := func(symbol string) []Tuple { return product(heads, []Tuple{Tuple(symbol)}) }
 	switch {
 	case outcome == Indexed && !v.hasIgnoredValues && !d.hasAmbiguousField(v.document):

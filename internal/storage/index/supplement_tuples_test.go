@@ -2,6 +2,7 @@ package index
 
 import (
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -45,5 +46,18 @@ func TestSupplementMarksAmbiguousFields(t *testing.T) {
 				t.Errorf("%s of %s (encrypted: %t): got %q, want %q", c.fields, c.value, isEncrypted, got, want)
 			}
 		}
+	}
+}
+
+// Otherwise a batch of such documents, which an index without a supplement accepts, has too many rows.
+func TestSupplementMarksDocumentWithTooManyValues(t *testing.T) {
+	d, key, elements := define(t, "t"), []byte("k"), make([]string, MaxRowsPerDocument+1)
+	for i := range elements {
+		elements[i] = strconv.Itoa(i)
+	}
+	v := Value{Bytes: []byte(`{"t":[` + strings.Join(elements, ",") + "]}")}
+	_, outcome := d.Tuples(key, &v)
+	if got := d.SupplementTuples(Supplement{Exists: true}, key, &v, outcome); !reflect.DeepEqual(got, []Tuple{Marker()}) {
+		t.Errorf("got %d tuples, want the marker alone", len(got))
 	}
 }
