@@ -104,8 +104,8 @@ func (c *Client) PlaintextVersions(ctx context.Context, subjectID string) iter.S
 // MaxErasedSubjects is the most names that FindErasedSubjects takes.
 const MaxErasedSubjects = 256
 
-// FindErasedSubjects returns those of the named subjects that were erased, and have had no write
-// since. It requires the writer role. The result is not proven.
+// FindErasedSubjects returns those of the named subjects that were ever erased, even if they have
+// had writes since. It requires the writer role. The result is not proven.
 func (c *Client) FindErasedSubjects(ctx context.Context, names []string) (erased []string, err error) {
 	const path = "/v1/subjects/erased"
 	body, err := json.Marshal(map[string][]string{"subjects": names})

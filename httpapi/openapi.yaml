@@ -973,7 +973,7 @@ paths:
   /v1/subjects/erased:
     post:
       operationId: findErasedSubjects
-      summary: Find the subjects that were erased and have had no write since
+      summary: Find the subjects that were ever erased
       requestBody:
         required: true
         content:

@@ -9,7 +9,7 @@ import (
 )
 
 // maxAskedSubjects limits the names in one request to /v1/subjects/erased. Each can take a request to
-// the key store.
+// the archive.
 const maxAskedSubjects = maxKeysPerTimeout
 
 // findErasedSubjects serves POST /v1/subjects/erased. It tells a writer no more than a write for each

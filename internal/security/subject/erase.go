@@ -32,24 +32,20 @@ func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Descriptio
 	return d, err
 }
 
-// FindErased reports for each name whether its subject was erased, and has no newer key.
+// FindErased reports for each name whether its subject was ever erased.
 func (k *Keys) FindErased(ctx context.Context, names []string) ([]bool, error) {
 	r, err := k.keyring(ctx)
 	if err != nil {
 		return nil, err
 	}
 	erased := make([]bool, len(names))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxRequests)
+	var group errgroup.Group
+	group.SetLimit(maxRequests) // A status can be in a cold segment.
 	for i, name := range names {
 		group.Go(func() error {
 			id, _ := r.identify(name)
 			status, err := k.status(id)
-			if err != nil || status.Erased == 0 {
-				return err
-			}
-			v, err := k.store.inventory(ctx, id)
-			erased[i] = err == nil && len(slices.DeleteFunc(v.keys, status.IsErased)) == 0
+			erased[i] = status.Erased > 0
 			return err
 		})
 	}

@@ -96,7 +96,8 @@ func TestImportAndExport(t *testing.T) {
 	reviving := rows
 	reviving.IncludeErased = true
 	wantResult(table, reviving, bulk.Result{Unchanged: 1, Updated: 1}, "get new values (1)")
-	wantResult(table+"8,alice\n", rows, bulk.Result{Unchanged: 2, Added: 1}, "")
+	wantResult(table+"8,alice\n", rows, bulk.Result{Unchanged: 2, Erased: 1}, "erased subjects are skipped (1)") // despite a later write
+	wantResult(table+"8,alice\n", reviving, bulk.Result{Unchanged: 2, Added: 1}, "")
 
 	// Neither a deleted key nor a new one brings the subject back.
 	_, err = c.Erase(ctx, client.Subject{Name: "alice"})
