@@ -42,7 +42,8 @@ requires the admin role.
 
 The entries remain, with their keys, sizes, times and writers, so all proofs stay
 valid. Values that were written without a subject are not affected; erase reports
-those under the subject's keys. A later write for SUBJECT gets a new key.
+those under the subject's keys, and the fields that indexes keep in clear. A later
+write for SUBJECT gets a new key.
 
 --output FILE saves the receipt, which anyone can check with scribe verify
 --proof. With --key, the command succeeds only if that key has signed the receipt.

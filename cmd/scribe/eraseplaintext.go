@@ -1,8 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,11 +17,14 @@ import (
 // maxPlaintextExamples limits the versions that scribe erase names.
 const maxPlaintextExamples = 10
 
-// A plaintextReport describes the unencrypted versions of a subject's keys, which no erasure affects.
+// A plaintextReport describes the unencrypted data that no erasure affects: the versions of a
+// subject's keys that have no subject, and the fields that indexes keep in clear.
 type plaintextReport struct {
 	Count    int             `json:"count"`
 	Complete bool            `json:"complete"` // otherwise Count is a lower bound
 	Examples []*client.Entry `json:"examples"`
+	// ClearFields has the paths of the fields in clear, by the name of their index.
+	ClearFields map[string][]string `json:"clear_fields,omitempty"`
 
 	failure error // why the search is incomplete
 }
@@ -27,24 +34,45 @@ type plaintextReport struct {
 func findPlaintext(ctx context.Context, c *client.Client, subjectID string) *plaintextReport {
 	scan, cancel := context.WithTimeoutCause(ctx, maxCountTime, fmt.Errorf("it takes longer than %s", maxCountTime))
 	defer cancel()
-	r := &plaintextReport{Examples: []*client.Entry{}}
-	for e, err := range c.PlaintextVersions(scan, subjectID) {
-		if r.failure = err; err != nil {
-			if scan.Err() != nil {
-				r.failure = context.Cause(scan)
-			}
-			return r
+	r := &plaintextReport{Examples: []*client.Entry{}, ClearFields: make(map[string][]string)}
+	if r.failure = cmp.Or(r.addClearFields(scan, c), r.addVersions(scan, c, subjectID)); r.failure != nil && scan.Err() != nil {
+		r.failure = context.Cause(scan)
+	}
+	r.Complete = r.failure == nil
+	return r
+}
+
+func (r *plaintextReport) addClearFields(ctx context.Context, c *client.Client) error {
+	indexes, err := c.Indexes(ctx)
+	if err != nil {
+		return fmt.Errorf("listing the indexes: %w", err)
+	}
+	for _, x := range indexes {
+		if len(x.Clear) > 0 {
+			r.ClearFields[x.Name] = x.Clear
+		}
+	}
+	return nil
+}
+
+func (r *plaintextReport) addVersions(ctx context.Context, c *client.Client, subjectID string) error {
+	for e, err := range c.PlaintextVersions(ctx, subjectID) {
+		if err != nil {
+			return err
 		}
 		if r.Count++; len(r.Examples) < maxPlaintextExamples {
 			r.Examples = append(r.Examples, e)
 		}
 	}
-	r.Complete = true
-	return r
+	return nil
 }
 
-// print prints nothing if it is certain that there is no such version.
+// print prints nothing if it is certain that there is no such data.
 func (r *plaintextReport) print(p *humanize.Printer, subjectID string) {
+	for _, name := range slices.Sorted(maps.Keys(r.ClearFields)) {
+		p.Printf("not erased: index %s keeps in clear any values that the subject's documents had in %s\n",
+			humanize.Line(name), humanize.Line(strings.Join(r.ClearFields[name], ", ")))
+	}
 	if r.Count > 0 {
 		p.Printf("not erased: the subject's keys have %s in plaintext, written without a subject\n", humanize.Count(r.Count, "version", "versions"))
 	}

@@ -65,4 +65,8 @@ func TestCLIErasure(t *testing.T) {
 	check(`scribe subject plaintext bob`, 0, "p/2")
 	check(`printf 'id,who\n1,ada\n' | scribe import - --key 'q/{id}' --subject-column who`, 0, "1 skipped as erased")
 	check(`scribe put r/1 v; scribe watch r/ --from 0 --limit 1 --erasures --key ledger.key | grep -c 'erasure .* subject '`, 0, "3")
+
+	s.MustRun(`scribe index add own --prefix o/ --field owner --clear owner; scribe put o/1 '{"owner":"o1"}' --subject cy`)
+	check(`scribe erase cy --yes`, 0, "not erased: index own keeps in clear any values that the subject's documents had in owner")
+	check(`scribe erase cy --yes --json`, 0, `"clear_fields":{"own":["owner"]}`)
 }
