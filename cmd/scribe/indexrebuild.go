@@ -39,8 +39,8 @@ index answers queries throughout, and it is safe to repeat the command.`,
 // describeOmissions completes the sentence "the answer ..." for a query that is not complete.
 func describeOmissions(v client.IndexCoverage) string {
 	if v.Uncovered == 0 {
-		return "may be incomplete: it does not account for documents that are encrypted or not JSON, " +
-			"or in which an indexed field is missing, of another type or too long"
+		return "may be incomplete: it does not account for documents whose key is too long for an index row (about 4,060 bytes) " +
+			"or, without a supplement, that are encrypted, not JSON, or lack a usable value in an indexed field"
 	}
 	count := humanize.Count(int(v.Uncovered), "document", "documents")
 	if !v.Exact {
