@@ -5,7 +5,7 @@ import { plural } from "../ui/index.js";
 export function describeOmissions({ complete, uncovered, exact }: IndexCoverage): string {
   if (complete) return "";
   if (uncovered === 0) {
-    return "The answer may be incomplete: it does not account for values that are encrypted or not JSON, or in which an indexed field is missing, of another type or too long.";
+    return "The answer may be incomplete: it does not account for values whose key is too long for an index row (about 4,060 bytes) or, without a supplement, that are encrypted, not JSON, or lack a usable value in an indexed field.";
   }
   const count = (exact ? "" : "at least ") + plural(uncovered, "value");
   return `The answer may be incomplete: it does not cover ${count} that the index cannot evaluate (encrypted, not JSON, or without a usable value in a queried field).`;
