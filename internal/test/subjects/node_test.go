@@ -64,8 +64,9 @@ func startNode(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) *
 
 func (s *server) newKeyStore(t *testing.T) *subject.Store {
 	s.loadMasterKeys(t, "A")
-	s.store = objstore.NewMem(objstore.MemOptions{Faults: func(objstore.Request) (f objstore.Fault) {
-		if s.isStoreDown.Load() {
+	s.store = objstore.NewMem(objstore.MemOptions{Faults: func(r objstore.Request) (f objstore.Fault) {
+		// A renewal of the owner record that failed by chance would outlast the outage.
+		if s.isStoreDown.Load() && r.Key != objstore.OwnerName {
 			f.Kind = objstore.Refused
 		}
 		return f
