@@ -88,10 +88,9 @@ func (a *applier) appendRowsOfWrite(c *command.Command, now int64) {
 func (a *applier) appendRows(c *command.Command, base uint64, now int64) {
 	s := &a.indexes
 	for d := range c.Documents() {
-		if x := s.edit().ByID(d.Index); x != nil {
-			if x.Rows += uint64(len(d.Tuples)); !d.Supplement.Exists {
-				x.Outcomes[d.Outcome]++
-			}
+		if x := s.edit().ByID(d.Index); x != nil && !d.Supplement.Exists {
+			x.Rows += uint64(len(d.Tuples))
+			x.Outcomes[d.Outcome]++
 		}
 		for _, t := range d.Tuples {
 			a.appendRow(d.Row(t), base+d.Position, now)
@@ -126,10 +125,8 @@ func (a *applier) appendMarkers(key []byte, now int64) {
 		if !x.Covers(key) {
 			continue
 		}
-		counts := a.indexes.edit().ByID(x.ID)
-		counts.Outcomes[index.NotJSON]++
+		a.indexes.edit().ByID(x.ID).Outcomes[index.NotJSON]++
 		for s := range x.Supplements {
-			counts.Rows++
 			rows = append(rows, index.Row{Index: x.ID, Supplement: s, Key: key, Tuple: index.Marker()})
 		}
 	}

@@ -187,8 +187,8 @@ func TestEncryptedValuesAreNotIndexed(t *testing.T) {
 	testkit.NoError(t, err)
 	testkit.NoError(t, n.Close())
 	x := openWithKeys(t, disk, keys).Ledger().Indexes().Find("by-a")
-	if want := [index.NumOutcomes]uint64{index.Indexed: 1, index.Encrypted: 2}; x.Outcomes != want || x.Rows != 3 {
-		t.Errorf("%d rows and the outcomes %v, want 3 with the markers, and %v", x.Rows, x.Outcomes, want)
+	if want := [index.NumOutcomes]uint64{index.Indexed: 1, index.Encrypted: 2}; x.Outcomes != want || x.Rows != 1 {
+		t.Errorf("%d rows and the outcomes %v, want 1 and %v", x.Rows, x.Outcomes, want)
 	}
 }
 

@@ -19,7 +19,7 @@ type Index struct {
 	Ready      bool
 	// Completed is the seq of the entry that declared the index ready. All backfilled rows precede it.
 	Completed uint64
-	Rows      uint64
+	Rows      uint64              // without those of supplements
 	Outcomes  [NumOutcomes]uint64 // counts versions of documents
 
 	// Supplement is complete as of the entry Declared. Pending is the supplement that is being

@@ -21,7 +21,7 @@ func TestIndexRoutes(t *testing.T) {
 	c.want(201, `PUT /v1/kv/t/3 plain`)
 	c.addIndex("i", "t/", "city", "at:TIME")
 	c.want(200, "GET /v1/index", `{"name":"i","id":1,"prefix":"t/","fields":[{"path":"city","type":"text"},{"path":"at","type":"time"}],`+
-		`"state":"ready","progress":1,"supplement":"ready","documents":2,"rows":3,"skipped":{"not_json":1,"missing_field":0,"wrong_type":0,"too_long":0}}`)
+		`"state":"ready","progress":1,"supplement":"ready","documents":2,"rows":2,"skipped":{"not_json":1,"missing_field":0,"wrong_type":0,"too_long":0}}`)
 	for body, problem := range map[string]string{
 		`{"name":"j"}`:                                      "1 to 8 fields",
 		`{"name":"a b","fields":[{"path":"a"}]}`:            "invalid index name",

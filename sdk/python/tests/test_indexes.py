@@ -228,7 +228,7 @@ def test_manage(node: Node) -> None:
         index = client.add_index("by-customer", prefix="t/", fields=fields)
         skipped = {"not_json": 1, "missing_field": 0, "wrong_type": 0, "too_long": 0}
         assert index == scribe.Index(
-            "by-customer", 1, "t/", fields, "ready", 1, 7, 8, skipped, "ready"
+            "by-customer", 1, "t/", fields, "ready", 1, 7, 7, skipped, "ready"
         )
         assert index in client.indexes()
         assert (

@@ -207,7 +207,7 @@ test("indexes are listed, and the same one can be added twice", async () => {
     state: "ready",
     progress: 1,
     documents: 7,
-    rows: 8,
+    rows: 7,
     supplement: "ready",
     skipped: { notJson: 1, missingField: 0, wrongType: 0, tooLong: 0, encrypted: 0 },
   });

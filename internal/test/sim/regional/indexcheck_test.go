@@ -258,10 +258,8 @@ func (w *world) compareIndexes(l *ledger.Ledger, isFinal bool) error {
 	return nil
 }
 
-type rowCounts struct{ ordinary, supplement uint64 }
-
 // checkCounts checks that an index has one ordinary row for each tuple, and has counted each document once.
-func checkCounts(x *index.Index, versions []version, rows rowCounts) error {
+func checkCounts(x *index.Index, versions []version, rows uint64) error {
 	var wantRows, documents, counted uint64
 	for _, v := range versions {
 		if wantRows += uint64(len(v.tuples(x.Definition))); v.isPut && strings.HasPrefix(v.key, x.Prefix) {
@@ -271,8 +269,8 @@ func checkCounts(x *index.Index, versions []version, rows rowCounts) error {
 	for _, n := range x.Outcomes {
 		counted += n
 	}
-	if rows.ordinary != wantRows || x.Rows != wantRows+rows.supplement || counted != documents {
-		return fmt.Errorf("index %s has the rows %+v and counts %d, of %d documents; want %d rows of %d documents",
+	if rows != wantRows || x.Rows != wantRows || counted != documents {
+		return fmt.Errorf("index %s has %d rows and counts %d, of %d documents; want %d rows of %d documents",
 			x.Name, rows, x.Rows, counted, wantRows, documents)
 	}
 	return nil
@@ -280,14 +278,14 @@ func checkCounts(x *index.Index, versions []version, rows rowCounts) error {
 
 // readDocuments returns the versions of the documents, and the number of rows by index. It checks
 // that each segment and tree that has a row also has a fence.
-func readDocuments(l *ledger.Ledger) (versions []version, rows map[uint32]rowCounts, err error) {
+func readDocuments(l *ledger.Ledger) (versions []version, rows map[uint32]uint64, err error) {
 	it, err := l.Entries(ledger.EntriesOptions{})
 	if err != nil {
 		return nil, nil, err
 	}
 	defer it.Close()
 	var rowSeqs, fenceSeqs []uint64
-	for rows = map[uint32]rowCounts{}; it.Next(); {
+	for rows = map[uint32]uint64{}; it.Next(); {
 		e := it.Entry()
 		switch id, _, isRow := index.RowHeader(e.Key); {
 		case e.Op == tlog.OpSegment:
@@ -297,11 +295,7 @@ func readDocuments(l *ledger.Ledger) (versions []version, rows map[uint32]rowCou
 				return nil, nil, cmp.Or(err, fmt.Errorf("%s has rows but no fence", d.ID()))
 			}
 		case isRow:
-			if owner, _, ok := index.SupplementHeader(e.Key); ok {
-				rows[owner] = rowCounts{rows[owner].ordinary, rows[owner].supplement + 1}
-			} else {
-				rows[id] = rowCounts{rows[id].ordinary + 1, rows[id].supplement}
-			}
+			rows[id]++ // the rows of supplements have the ID 0
 			rowSeqs = append(rowSeqs, e.Seq)
 		case string(e.Key) == system.FenceKey:
 			fenceSeqs = append(fenceSeqs, e.Seq)
