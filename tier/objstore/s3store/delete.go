@@ -55,7 +55,20 @@ func (s *Store) DeleteOldVersions(ctx context.Context, key string) error {
 }
 
 // deleteVersions deletes the versions and delete markers of a key, except its keep newest versions.
-func (s *Store) deleteVersions(ctx context.Context, key string, keep int) error {
+// Some servers reject the ID of a version that a concurrent call has just deleted, so it lists the
+// versions again after a failure.
+func (s *Store) deleteVersions(ctx context.Context, key string, keep int) (err error) {
+	const maxPasses = 4
+	for range maxPasses {
+		err = s.deleteListedVersions(ctx, key, keep)
+		if err == nil || ctx.Err() != nil || errors.Is(err, objstore.ErrLocked) || errors.Is(err, objstore.ErrAccessDenied) {
+			break
+		}
+	}
+	return err
+}
+
+func (s *Store) deleteListedVersions(ctx context.Context, key string, keep int) error {
 	versions, err := s.listVersions(ctx, key, keep)
 	if err != nil {
 		return s.classifyError(ctx, "delete", key, err)
