@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A runbook runs the marked commands of docs/runbook.md against a cluster. Node n stands in for the
+// A runbook runs the marked commands of docs/runbook.md against a cluster. Node n represents the
 // documented address 10.NET.0.n. Commands on a data directory run once for each node in on.
 type runbook struct {
 	c     *Cluster
