@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/fsck"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -210,6 +211,55 @@ func TestBackupChangesOwner(t *testing.T) {
 	s.wantBackupError(BackupOptions{}, "TakeOver")
 	s.backUp(BackupOptions{TakeOver: true})
 	s.restore("ada", "bob", "zoe")
+}
+
+// A copy has the cluster id of its original, and may extend its history.
+func TestCopyRemovesNothingFromBackup(t *testing.T) {
+	s := newBackupSite(t)
+	s.write("ada", "bob")
+	s.backUp(BackupOptions{})
+	testkit.NoError(t, s.Close())
+	staging := &backupSite{t: t, dir: t.TempDir(), dest: s.dest}
+	testkit.NoError(t, os.CopyFS(staging.dir, os.DirFS(s.dir)))
+	testkit.NoError(t, os.Chmod(filepath.Join(staging.dir, "signing-key"), 0o600))
+	staging.Client = mustOpen(t, staging.dir, WithMasterKeyFile(s.master))
+	staging.write("eve")
+	staging.wantBackupError(BackupOptions{}, "may be a copy of its disks")
+	staging.erase("ada")
+	staging.wantBackupError(BackupOptions{}, "may be a copy of its disks")
+	s.restore("ada", "bob")
+
+	s.Client = mustOpen(t, s.dir, WithMasterKeyFile(s.master))
+	s.erase("bob")
+	s.backUp(BackupOptions{})
+	s.wantKeyFiles(s.keysDir(), 1)
+}
+
+// An image of the machine differs from its original only in the boot id, as after a reboot.
+func TestImageRemovesNothingFromBackup(t *testing.T) {
+	s := newBackupSite(t)
+	s.write("ada", "bob")
+	s.backUp(BackupOptions{})
+	store, err := openFolder(t.Context(), s.dest, false)
+	testkit.NoError(t, err)
+	was, err := ownership.Read(t.Context(), store)
+	testkit.NoError(t, err)
+	next := was
+	next.Marks = []ownership.Mark{"of another boot"}
+	_, err = ownership.Write(t.Context(), store, was, next)
+	testkit.NoError(t, err)
+
+	s.write("eve")
+	s.backUp(BackupOptions{})
+	s.wantBackupError(BackupOptions{SubjectKeysDir: t.TempDir()}, "may not move its subject keys")
+	s.erase("ada")
+	s.wantBackupError(BackupOptions{}, "may not remove erased subject keys")
+	s.restore("ada", "bob", "eve")
+
+	s.backUp(BackupOptions{TakeOver: true})
+	s.erase("bob")
+	s.backUp(BackupOptions{})
+	s.wantKeyFiles(s.keysDir(), 1)
 }
 
 // A backup proves all its writes even if others are in flight, and its segments can be extended.

@@ -2,13 +2,8 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
@@ -18,41 +13,13 @@ import (
 // originalTimeout limits the search for a moved directory's original.
 const originalTimeout = 2 * time.Second
 
-// locationOptions describes where the data directory runs. A copy differs from its original in the
-// host name, the path or the inode, even if it advertises the same address.
+// locationOptions describes where the data directory runs.
 func (p *process) locationOptions(opts *node.Options) node.LocationOptions {
 	l := node.LocationOptions{ClusterName: p.config.Cluster.Name, FormerName: p.config.Cluster.FormerName,
 		Seeds: slices.Concat(p.config.Discovery.Seeds, p.config.Discovery.DNS), InstanceAt: p.instanceAt}
-	l.Host, _ = os.Hostname()      // if it is unknown, the inode remains
 	_ = opts.FS.MkdirAll(opts.Dir) // opening the node reports a failure
-	data := statFile(opts.Dir)
-	if data == nil {
-		return l
-	}
-	dir, _ := filepath.Abs(opts.Dir)
-	l.Host = fmt.Sprintf("%s:%s:%d", l.Host, dir, data.Ino)
-	if id := bootID(); id != "" {
-		l.Boot = fmt.Sprintf("%s:%d:%d", id, data.Dev, data.Ino)
-	}
-	l.IsOnDataDisk = func(store string) bool {
-		folder, isFolder := strings.CutPrefix(store, "dir:")
-		if !isFolder {
-			return false
-		}
-		at := statFile(folder)
-		return at != nil && at.Dev == data.Dev
-	}
+	l.Locate(opts.Dir)
 	return l
-}
-
-// statFile returns the status of a file, or nil if it is unknown.
-func statFile(name string) *syscall.Stat_t {
-	info, err := os.Stat(name)
-	if err != nil {
-		return nil
-	}
-	stat, _ := info.Sys().(*syscall.Stat_t)
-	return stat
 }
 
 // instanceAt returns the instance of the member at a raft address, or 0 if none responds. This

@@ -16,8 +16,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// maxArchives keeps an owner record small.
-const maxArchives = 32
+// These limits keep an owner record small.
+const (
+	maxMembers = 32
+	maxMarks   = 64
+)
 
 // A HistoryError reports a problem that Options.TakeOver overrides.
 type HistoryError struct{ error }
@@ -68,7 +71,12 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 			return err
 		}
 	}
+	// A new place for the keys has no record, so only the backup's own one proves anything.
+	t.keys.isProven = claims[0].isProven
 	if hasKeys {
+		if was := &t.keys.was; !t.keys.isProven && was.Format != 0 && was.Place != t.keys.next.Place {
+			return t.keys.unprovenError("move its subject keys")
+		}
 		if err := t.keys.checkDeletion(ctx); err != nil {
 			return err
 		}
@@ -86,6 +94,7 @@ type claim struct {
 	store      objstore.Store
 	was, next  ownership.Record
 	isInferred bool // the store has no record, and was describes the cluster of its publication
+	isProven   bool // the cluster is no copy of the owner, so it may remove keys
 }
 
 // readClaim returns an error if store has another use than a backup's.
@@ -162,14 +171,11 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 	if isOther {
 		c.next.Previous = was.Cluster
 	}
-	c.next.Archives = map[uint64]string{}
-	if !isOther && !takeOver && len(was.Archives) < maxArchives {
-		maps.Copy(c.next.Archives, was.Archives)
-	}
+	c.isProven = takeOver || len(was.Marks) == 0 ||
+		slices.ContainsFunc(from.Marks, func(m ownership.Mark) bool { return slices.Contains(was.Marks, m) })
 	archive := fmt.Sprintf("%.300s", from.Archive)
-	if from.IsArchiveShared {
-		c.next.Archives[from.NodeID] = archive
-	}
+	c.recordMember(from, archive, isOther || takeOver, takeOver)
+	formerPlace := was.Places[from.NodeID]
 	formerArchive, hadArchive := was.Archives[from.NodeID]
 	switch {
 	case was.Cluster != "" && was.Ledger != from.LedgerID:
@@ -182,16 +188,42 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this cluster is not the only owner of its stores: %.500s", name, was.Cluster, from.NotOwner)}
 	case !isOther && hadArchive && formerArchive != archive:
 		return &HistoryError{fmt.Errorf("%s belongs to a cluster with the archive %s, so this one may be a copy of its disks", name, formerArchive)}
+	case !isOther && !c.isProven && formerPlace != "" && from.Place != "" && formerPlace != from.Place:
+		return &HistoryError{fmt.Errorf("%s belongs to a cluster on another host or in another directory, so this one may be a copy of its disks", name)}
 	case was.KeepsFormer && !slices.Contains(from.Replaced, was.Previous): // only earlier versions set it
 		return &HistoryError{fmt.Errorf("%s was taken from cluster %.64s without an operator's command", name, was.Previous)}
 	}
 	return nil
 }
 
+// recordMember adds to the next record what later backups are compared with.
+func (c *claim) recordMember(from *sourceInfo, archive string, forgetMembers, forgetMarks bool) {
+	was, next := &c.was, &c.next
+	next.Archives, next.Places = map[uint64]string{}, map[uint64]ownership.Mark{}
+	if !forgetMembers && len(was.Archives)+len(was.Places) < maxMembers {
+		maps.Copy(next.Archives, was.Archives)
+		maps.Copy(next.Places, was.Places)
+	}
+	if from.IsArchiveShared {
+		next.Archives[from.NodeID] = archive
+		delete(next.Places, from.NodeID)
+	} else if from.Place != "" {
+		next.Places[from.NodeID] = from.Place
+	}
+	if !forgetMarks {
+		next.Marks = slices.Clone(was.Marks)
+	}
+	if c.isProven {
+		next.Marks = slices.DeleteFunc(next.Marks, func(m ownership.Mark) bool { return slices.Contains(from.Marks, m) })
+		next.Marks = append(next.Marks, from.Marks...)
+		next.Marks = next.Marks[max(0, len(next.Marks)-maxMarks):]
+	}
+}
+
 // write stores the record if it has changed.
 func (c *claim) write(ctx context.Context) error {
 	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader &&
-		maps.Equal(c.was.Archives, c.next.Archives) {
+		maps.Equal(c.was.Archives, c.next.Archives) && maps.Equal(c.was.Places, c.next.Places) && slices.Equal(c.was.Marks, c.next.Marks) {
 		return nil
 	}
 	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -41,11 +42,13 @@ type sourceInfo struct {
 	// Archive and KeyStore are the names of the node's stores.
 	Archive  string `json:"archive,omitempty"`
 	KeyStore string `json:"key_store,omitempty"`
-	// The next four fields are as in node.Stores.
-	NodeID          uint64 `json:"node_id,omitempty"`
-	IsArchiveShared bool   `json:"archive_shared,omitempty"`
-	NotOwner        string `json:"not_owner,omitempty"`
-	IsReader        bool   `json:"may_be_copy,omitempty"`
+	// The next six fields are as in node.Stores.
+	NodeID          uint64           `json:"node_id,omitempty"`
+	IsArchiveShared bool             `json:"archive_shared,omitempty"`
+	NotOwner        string           `json:"not_owner,omitempty"`
+	IsReader        bool             `json:"may_be_copy,omitempty"`
+	Place           ownership.Mark   `json:"place,omitempty"`
+	Marks           []ownership.Mark `json:"marks,omitempty"`
 	// Replaced lists the clusters that Cluster has succeeded by failovers.
 	Replaced []string `json:"replaced,omitempty"`
 	HasKeys  bool     `json:"has_keys,omitempty"` // the snapshot has the subject keys
@@ -62,7 +65,8 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(), canSplit: n.FeatureLevel() >= identity.LevelStores}
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
-		IsReader: stores.IsReader, NodeID: stores.NodeID, IsArchiveShared: stores.IsArchiveShared, Replaced: n.ReplacedClusters()}
+		IsReader: stores.IsReader, NodeID: stores.NodeID, IsArchiveShared: stores.IsArchiveShared,
+		Place: stores.Place, Marks: stores.Marks, Replaced: n.ReplacedClusters()}
 	if s.state.TreeSize > 0 {
 		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
 	}

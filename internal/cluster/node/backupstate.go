@@ -82,6 +82,9 @@ type Stores struct {
 	// indicates that one of them has another owner, which may be a copy of this cluster.
 	NotOwner string
 	IsReader bool
+	// Place and Marks tell this cluster from its copies. See ownership.Host.
+	Place ownership.Mark
+	Marks []ownership.Mark
 }
 
 // DescribeStores returns the node's stores. It waits while their owner is undecided.
@@ -93,7 +96,9 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 	if k := n.opts.KeyStore; k != nil {
 		s.KeyStore = k.Objects.Name()
 	}
+	var names []string
 	for _, k := range n.owners.all {
+		names = append(names, k.StoreName())
 		if err := ownership.Await(ctx, k.CheckRecent); err != nil {
 			owner := k.State().Record.Cluster
 			s.NotOwner = err.Error()
@@ -102,6 +107,10 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 			s.NotOwner = fmt.Sprintf("the %s %s keeps the data of a former owner; %s", k.Kind().Noun(), k.StoreName(), ownership.DiscardAdvice)
 		}
 	}
+	if s.NotOwner != "" {
+		names = nil
+	}
+	s.Place, s.Marks = n.owners.host.PlaceMark(), n.owners.host.Marks(names)
 	return s
 }
 

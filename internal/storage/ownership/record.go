@@ -62,6 +62,10 @@ type Record struct {
 	// Archives names the archive of each member that has backed up to a backup location. A copy of a
 	// member's disk has its ids, but must have another archive to own one.
 	Archives map[uint64]string `json:"archives,omitempty"`
+	// Places has the PlaceMark of each such member without a shared archive.
+	Places map[uint64]Mark `json:"places,omitempty"`
+	// Marks are those of the members that were proven to be the owner, oldest first.
+	Marks []Mark `json:"marks,omitempty"`
 
 	// The remaining fields describe a running owner, so a backup location has none of them.
 
@@ -81,16 +85,6 @@ type Record struct {
 
 	etag     string    // of the object that was read; empty if there was none
 	modified time.Time // of that object, by the store's clock
-}
-
-// Machine identifies where a member runs. An empty field matches nothing.
-type Machine struct {
-	// Place identifies the host and the data directory. It survives a reboot, so an image of the
-	// whole machine may have it too. It counts only for a store that such an image would include.
-	Place string `json:"place,omitempty"`
-	// Boot identifies the data directory within one run of the kernel. Only one process at a time
-	// can lock that directory, so an equal Boot proves that the record's writer has ended.
-	Boot string `json:"boot,omitempty"`
 }
 
 // ErrNoRecord indicates that a store has no owner.

@@ -1,0 +1,72 @@
+package ownership
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Machine identifies where a member runs. An empty field matches nothing.
+type Machine struct {
+	// Place identifies the host and the data directory. It survives a reboot, so an image of the
+	// whole machine may have it too. It counts only for a store that such an image would include.
+	Place string `json:"place,omitempty"`
+	// Boot identifies the data directory within one run of the kernel. Only one process at a time
+	// can lock that directory, so an equal Boot proves that the record's writer has ended.
+	Boot string `json:"boot,omitempty"`
+}
+
+// Locate describes where the existing data directory dir is. A copy differs from its original in the
+// host name, the path or the inode. isOnDataDisk is as in Host.
+func Locate(dir string) (m Machine, isOnDataDisk func(store string) bool) {
+	host, _ := os.Hostname() // if it is unknown, the inode remains
+	path, _ := filepath.Abs(dir)
+	device, inode, isKnown := fileID(dir)
+	m.Place = fmt.Sprintf("%s:%s:%d", host, path, inode)
+	if id := bootID(); id != "" && isKnown {
+		m.Boot = fmt.Sprintf("%s:%d:%d", id, device, inode)
+	}
+	return m, func(store string) bool {
+		folder, isFolder := strings.CutPrefix(store, "dir:")
+		if !isFolder || !isKnown {
+			return false
+		}
+		at, _, ok := fileID(folder)
+		return ok && at == device
+	}
+}
+
+// A Mark is the digest of something that identifies a cluster. A backup location is not renewed, so
+// it records its owner's marks instead.
+type Mark string
+
+func markOf(parts ...string) Mark {
+	sum := sha256.Sum256([]byte(strings.Join(parts, "\n")))
+	return Mark(fmt.Sprintf("%x", sum[:12]))
+}
+
+// PlaceMark returns the mark of Machine.Place, or "" if that is unknown.
+func (h *Host) PlaceMark() Mark {
+	if h.Machine.Place == "" {
+		return ""
+	}
+	return markOf("place", h.Machine.Place)
+}
+
+// Marks returns marks that no copy of this cluster can have. soleOwnerOf names the stores that the
+// cluster owns without keeping a former owner's data.
+func (h *Host) Marks(soleOwnerOf []string) (marks []Mark) {
+	if h.Machine.Boot != "" {
+		marks = append(marks, markOf("boot", h.ClusterID, h.Machine.Boot))
+	}
+	for _, store := range soleOwnerOf {
+		kernel := ""
+		if h.IsOnDataDisk(store) { // an image of the machine has a store of the same name
+			kernel, _, _ = strings.Cut(h.Machine.Boot, ":")
+		}
+		marks = append(marks, markOf("store", store, kernel))
+	}
+	return marks
+}
