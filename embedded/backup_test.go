@@ -253,7 +253,8 @@ func TestImageRemovesNothingFromBackup(t *testing.T) {
 	s.backUp(BackupOptions{})
 	s.wantBackupError(BackupOptions{SubjectKeysDir: t.TempDir()}, "may not move its subject keys")
 	s.erase("ada")
-	s.wantBackupError(BackupOptions{}, "may not remove erased subject keys")
+	s.wantBackupError(BackupOptions{}, "may not add an erasure")
+	s.wantBackupError(BackupOptions{NoSubjectKeys: true}, "may not add an erasure")
 	s.restore("ada", "bob", "eve")
 
 	s.backUp(BackupOptions{TakeOver: true})

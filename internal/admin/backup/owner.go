@@ -73,6 +73,9 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 	}
 	// A new place for the keys has no record, so only the backup's own one proves anything.
 	t.keys.isProven = claims[0].isProven
+	if !t.keys.isProven && from.Erased > t.publishedSize() { // a restore would carry it out, even if the keys are declined
+		return t.keys.unprovenError("add an erasure")
+	}
 	if hasKeys {
 		if was := &t.keys.was; !t.keys.isProven && was.Format != 0 && was.Place != t.keys.next.Place {
 			return t.keys.unprovenError("move its subject keys")

@@ -92,14 +92,14 @@ func (s *Snapshot) keyObjects(ctx context.Context, r client.BackupRequest) iter.
 				return
 			}
 		}
-		if err := eachErasure(s.ledger, func(o subject.Object) bool { return has.Contains(o.Name) || yield(o, nil) }); err != nil {
+		if err := eachErasure(s.ledger, func(_ uint64, o subject.Object) bool { return has.Contains(o.Name) || yield(o, nil) }); err != nil {
 			yield(subject.Object{}, err)
 		}
 	}
 }
 
-// eachErasure passes a tombstone for each erased subject to yield.
-func eachErasure(l *ledger.Ledger, yield func(subject.Object) bool) error {
+// eachErasure passes the seq of each erased subject's status, and its tombstone, to yield.
+func eachErasure(l *ledger.Ledger, yield func(uint64, subject.Object) bool) error {
 	statuses, err := l.Scan(ledger.ScanOptions{Prefix: []byte(system.StatusPrefix), AsOf: l.NextSeq() - 1})
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func eachErasure(l *ledger.Ledger, yield func(subject.Object) bool) error {
 			continue // erasure.StoreKey
 		}
 		status, err := erasure.ParseStatus(statuses.Entry().Value)
-		if err != nil || status.Erased > 0 && !yield(subject.Tombstone(id, status.Erased)) {
+		if err != nil || status.Erased > 0 && !yield(statuses.Entry().Seq, subject.Tombstone(id, status.Erased)) {
 			return err
 		}
 	}

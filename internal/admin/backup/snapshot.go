@@ -51,7 +51,9 @@ type sourceInfo struct {
 	Marks           []ownership.Mark `json:"marks,omitempty"`
 	// Replaced lists the clusters that Cluster has succeeded by failovers.
 	Replaced []string `json:"replaced,omitempty"`
-	HasKeys  bool     `json:"has_keys,omitempty"` // the snapshot has the subject keys
+	// Erased is the size of the ledger after the newest change of an erased subject, or 0.
+	Erased  uint64 `json:"erased,omitempty"`
+	HasKeys bool   `json:"has_keys,omitempty"` // the snapshot has the subject keys
 }
 
 // Open seals pending client writes and returns a snapshot of everything the node had applied. It
@@ -69,6 +71,12 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 		Place: stores.Place, Marks: stores.Marks, Replaced: n.ReplacedClusters()}
 	if s.state.TreeSize > 0 {
 		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
+	}
+	if err == nil && keybackup.HasSubjects(s.state) {
+		err = eachErasure(s.ledger, func(seq uint64, _ subject.Object) bool {
+			s.info.Erased = max(s.info.Erased, seq+1)
+			return true
+		})
 	}
 	if err == nil {
 		s.state, err = tier.WithKeyChanges(s.ledger, s.state)

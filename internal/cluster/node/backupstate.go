@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,10 +97,8 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 	if k := n.opts.KeyStore; k != nil {
 		s.KeyStore = k.Objects.Name()
 	}
-	var names []string
 	for _, k := range n.owners.all {
-		names = append(names, k.StoreName())
-		if err := ownership.Await(ctx, k.CheckRecent); err != nil {
+		if err := ownership.Await(ctx, k.Check); err != nil {
 			owner := k.State().Record.Cluster
 			s.NotOwner = err.Error()
 			s.IsReader = s.IsReader || owner != "" && (owner != n.ClusterID() || errors.As(err, new(*ownership.Error)))
@@ -107,10 +106,12 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 			s.NotOwner = fmt.Sprintf("the %s %s keeps the data of a former owner; %s", k.Kind().Noun(), k.StoreName(), ownership.DiscardAdvice)
 		}
 	}
-	if s.NotOwner != "" {
-		names = nil
+	// Whoever erases in a shared key store is the owner, whatever has become of the archive.
+	ownedStore := ""
+	if k := cmp.Or(n.owners.keys, n.owners.archive); k != nil && s.NotOwner == "" {
+		ownedStore = k.StoreName()
 	}
-	s.Place, s.Marks = n.owners.host.PlaceMark(), n.owners.host.Marks(names)
+	s.Place, s.Marks = n.owners.host.PlaceMark(), n.owners.host.Marks(ownedStore)
 	return s
 }
 

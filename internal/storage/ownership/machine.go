@@ -55,13 +55,13 @@ func (h *Host) PlaceMark() Mark {
 	return markOf("place", h.Machine.Place)
 }
 
-// Marks returns marks that no copy of this cluster can have. soleOwnerOf names the stores that the
-// cluster owns without keeping a former owner's data.
-func (h *Host) Marks(soleOwnerOf []string) (marks []Mark) {
+// Marks returns marks that no copy of this cluster can have. store, unless it is empty, names a store
+// that the cluster owns without keeping a former owner's data.
+func (h *Host) Marks(store string) (marks []Mark) {
 	if h.Machine.Boot != "" {
 		marks = append(marks, markOf("boot", h.ClusterID, h.Machine.Boot))
 	}
-	for _, store := range soleOwnerOf {
+	if store != "" {
 		kernel := ""
 		if h.IsOnDataDisk(store) { // an image of the machine has a store of the same name
 			kernel, _, _ = strings.Cut(h.Machine.Boot, ":")

@@ -29,20 +29,20 @@ func TestStoreOnDataDisk(t *testing.T) {
 }
 
 func TestMarks(t *testing.T) {
-	marks := func(cluster, boot string, stores ...string) []Mark {
+	marks := func(cluster, boot, store string) []Mark {
 		h := Host{ClusterID: cluster, Machine: Machine{Boot: boot}, IsOnDataDisk: func(s string) bool { return strings.HasPrefix(s, "dir:") }}
-		return h.Marks(stores)
+		return h.Marks(store)
 	}
-	owner := marks("a", "k:1:1", "s3://archive", "dir:/keys")
+	owner := append(marks("a", "k:1:1", "s3://archive"), marks("a", "k:1:1", "dir:/keys")...)
 	for name, c := range map[string]struct {
 		marks    []Mark
 		isShared bool
 	}{
-		"restarted process":            {marks("a", "k:1:1"), true},
+		"restarted process":            {marks("a", "k:1:1", ""), true},
 		"member on another machine":    {marks("a", "l:1:1", "s3://archive"), true},
 		"member on the same machine":   {marks("a", "k:1:2", "dir:/keys"), true},
 		"successor with the archive":   {marks("b", "l:1:1", "s3://archive"), true},
-		"successor without the stores": {marks("b", "k:1:1"), false},
+		"successor without the stores": {marks("b", "k:1:1", ""), false},
 		"copy with its own archive":    {marks("a", "k:1:2", "s3://staging"), false},
 		"image of the machine":         {marks("a", "l:1:1", "dir:/keys"), false},
 	} {
