@@ -192,7 +192,8 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 	case !isOther && hadArchive && formerArchive != archive:
 		return &HistoryError{fmt.Errorf("%s belongs to a cluster with the archive %s, so this one may be a copy of its disks", name, formerArchive)}
 	case !isOther && !c.isProven && formerPlace != "" && from.Place != "" && formerPlace != from.Place:
-		return &HistoryError{fmt.Errorf("%s belongs to a cluster on another host or in another directory, so this one may be a copy of its disks", name)}
+		return &HistoryError{fmt.Errorf("%s belongs to a cluster on another host or in another directory, so this one may be a copy of its disks%.500s",
+			name, strings.TrimSuffix("; "+from.NotOwner, "; "))}
 	case was.KeepsFormer && !slices.Contains(from.Replaced, was.Previous): // only earlier versions set it
 		return &HistoryError{fmt.Errorf("%s was taken from cluster %.64s without an operator's command", name, was.Previous)}
 	}
@@ -203,14 +204,14 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 func (c *claim) recordMember(from *sourceInfo, archive string, forgetMembers, forgetMarks bool) {
 	was, next := &c.was, &c.next
 	next.Archives, next.Places = map[uint64]string{}, map[uint64]ownership.Mark{}
-	if !forgetMembers && len(was.Archives)+len(was.Places) < maxMembers {
+	if !forgetMembers && max(len(was.Archives), len(was.Places)) < maxMembers {
 		maps.Copy(next.Archives, was.Archives)
 		maps.Copy(next.Places, was.Places)
 	}
 	if from.IsArchiveShared {
 		next.Archives[from.NodeID] = archive
-		delete(next.Places, from.NodeID)
-	} else if from.Place != "" {
+	}
+	if from.Place != "" {
 		next.Places[from.NodeID] = from.Place
 	}
 	if !forgetMarks {

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 func TestWhoMayBackUp(t *testing.T) {
 	const earlier = `,"previous":"z","keeps_former":true,"endpoints":["https://10.0.0.1:8001"],"place":"host"`
 	const archives = `,"archives":{"1":"s3://production"}`
+	const marks = `,"places":{"1":"here"},"marks":["boot","keys"]`
 	for name, c := range map[string]struct {
 		fields    string // of cluster a's record
 		from      sourceInfo
@@ -23,6 +25,9 @@ func TestWhoMayBackUp(t *testing.T) {
 		"member with another mount":       {archives, sourceInfo{Cluster: "a", NodeID: 2, Archive: "dir:/mnt", IsArchiveShared: true}, true},
 		"copy with its own archive":       {archives, sourceInfo{Cluster: "a", NodeID: 1, Archive: "s3://staging", IsArchiveShared: true}, false},
 		"copy without an archive":         {archives, sourceInfo{Cluster: "a", NodeID: 1}, false},
+		"owner after a reboot":            {marks, sourceInfo{Cluster: "a", NodeID: 1, Place: "here", Marks: []ownership.Mark{"later"}}, true},
+		"moved owner with its key store":  {marks, sourceInfo{Cluster: "a", NodeID: 1, Place: "there", Marks: []ownership.Mark{"later", "keys"}}, true},
+		"copy on another host":            {marks, sourceInfo{Cluster: "a", NodeID: 1, Place: "there", Marks: []ownership.Mark{"later"}}, false},
 		"restore":                         {"", sourceInfo{Cluster: "b"}, false},
 		"predecessor":                     {`,"previous":"z"`, sourceInfo{Cluster: "z"}, false},
 		"successor":                       {"", sourceInfo{Cluster: "c", Replaced: []string{"b", "a"}}, true},

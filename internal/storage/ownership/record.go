@@ -62,7 +62,7 @@ type Record struct {
 	// Archives names the archive of each member that has backed up to a backup location. A copy of a
 	// member's disk has its ids, but must have another archive to own one.
 	Archives map[uint64]string `json:"archives,omitempty"`
-	// Places has the PlaceMark of each such member without a shared archive.
+	// Places has the PlaceMark of each such member.
 	Places map[uint64]Mark `json:"places,omitempty"`
 	// Marks are those of the members that were proven to be the owner, oldest first.
 	Marks []Mark `json:"marks,omitempty"`
