@@ -21,16 +21,9 @@ var (
 	Quiet      = flag.Bool("quiet", false, "the machine is otherwise idle: enforce latency limits too")
 )
 
-// busyFactor is how much slower than an idle machine a busy one may be.
-const busyFactor = 10
-
-// WantWithin checks a measured duration against its limit on an idle machine, except under the race
-// detector. Without -quiet, it detects only a wait that no load explains.
+// WantWithin checks a measured duration against its limit, except under the race detector.
 func WantWithin(t testing.TB, what string, got, limit time.Duration) {
 	t.Helper()
-	if !*Quiet {
-		limit *= busyFactor
-	}
 	if got > limit && !RaceEnabled {
 		t.Errorf("%s: %v, want at most %v", what, got.Round(time.Millisecond), limit)
 	}

@@ -59,6 +59,7 @@ type Traffic struct {
 	size    int
 	Stop    chan struct{}
 	Running sync.WaitGroup
+	stalls  machineStalls
 
 	Mu     sync.Mutex
 	nodes  []*Peer       // targets of the writes
@@ -85,6 +86,7 @@ func (c *Cluster) StartTraffic(name string, writers, size int, nodes ...*Peer) *
 		client := NewHTTPClient(c.T)
 		f.Running.Go(func() { f.write(client, id) })
 	}
+	f.Running.Go(func() { f.stalls.watch(c.T, f.Stop) })
 	c.T.Cleanup(func() { f.End() })
 	return f
 }
@@ -212,11 +214,11 @@ func (f *Traffic) AwaitAck(from time.Time) (first Ack) {
 }
 
 // LongestGap returns the longest time without an acknowledgement between from and to, and its
-// offset from from.
+// offset from from. It does not count the time in which the whole machine was stalled.
 func (f *Traffic) LongestGap(from, to time.Time) (longest time.Duration, at time.Duration) {
 	last := from
 	look := func(next time.Time) {
-		if d := next.Sub(last); d > longest {
+		if d := next.Sub(last) - f.stalls.within(last, next); d > longest {
 			longest, at = d, last.Sub(from)
 		}
 		last = next
