@@ -2,17 +2,8 @@ package bulk
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-)
-
-var (
-	// innerQuote matches a quoted word within a cell, as in JSON. Such quotes were doubled in the
-	// file, which shows that its writer escapes quotes and leaves no stray ones.
-	innerQuote = regexp.MustCompile(`"\pL[^"\r\n]*"`)
-	// endsInInches matches a line that starts with a word and a separator, and ends like 12".
-	endsInInches = regexp.MustCompile(`^[^ ,;]+[,;](\S.*)?\d"$`)
 )
 
 // delimitedRows is the rowSource of a CSV or TSV file. It handles the ambiguities that only text
@@ -104,75 +95,34 @@ func (d *delimitedRows) unescapeFormulas(r row) {
 	}
 }
 
-// checkQuotes fails if a cell of r may have begun with a stray quote and continued to another stray
-// quote on a later line.
+// checkQuotes fails if the lines of a quoted cell are also well-formed rows, so that its quotes may be
+// stray. If only some lines resemble rows, checkQuotes reports them.
 func (d *delimitedRows) checkQuotes(r row) error {
-	if r.breaks == 0 || d.Multiline {
+	column := slices.IndexFunc(r.cells, func(cell string) bool { return strings.ContainsAny(cell, "\r\n") })
+	if column < 0 || d.Multiline {
 		return nil
 	}
-	if d.width == 1 { // without separators, nothing suggests that the lines are rows
+	separator, cells := string(rune(d.detected)), slices.Clone(r.cells)
+	cells[column] = `"` + cells[column] + `"`
+	lines := strings.FieldsFunc(strings.Join(cells, separator), func(c rune) bool { return c == '\r' || c == '\n' })
+	isRow := func(line string) bool {
+		n := strings.Count(line, separator) + 1
+		isProse := !d.scanner.spaced && strings.Contains(",;", separator) && strings.Contains(line, separator+" ")
+		return !isProse && (n == d.width || d.Pad && 1 < n && n < d.width)
+	}
+	// Below a numeric id, a line that starts with a word is prose.
+	hasID := kindOf(cells[0]) == figureCell
+	isText := func(line string) bool {
+		id, _, _ := strings.Cut(line, separator)
+		return !isRow(line) || isBlank(id) && column > 0 || hasID && kindOf(id) != figureCell
+	}
+	// A quote within the cell was doubled in the file, so its writer leaves no stray quotes.
+	if d.width > 1 && !strings.Contains(r.cells[column], `"`) && !slices.ContainsFunc(lines, isText) {
+		return fmt.Errorf("line %d: the quote that opens cell %d encloses lines that look like rows, up to line %d: %s; "+
+			"--no-quotes reads them as rows, --multiline as one cell", r.line, column+1, r.lines().last, quoteExcerpt(r.cells[column]))
+	}
+	if slices.ContainsFunc(lines[1:], isRow) {
 		d.notef("lines %s are one quoted cell; if they are rows, use --no-quotes", r.lines())
-		return nil
-	}
-	for i, cell := range r.cells {
-		if strings.ContainsAny(cell, "\r\n") && d.enclosesRows(r, i) {
-			return fmt.Errorf("line %d: the quote that opens cell %d encloses lines that look like rows, up to line %d: %s; "+
-				"--no-quotes reads them as rows, --multiline as one cell", r.line, i+1, r.lines().last, quoteExcerpt(cell))
-		}
 	}
 	return nil
-}
-
-// enclosesRows reports whether the lines of a cell would be rows if its quotes were literal text.
-func (d *delimitedRows) enclosesRows(r row, column int) bool {
-	if innerQuote.MatchString(r.cells[column]) {
-		return false
-	}
-	// With the quotes restored, the first and last lines are never empty.
-	lines := strings.FieldsFunc(`"`+r.cells[column]+`"`, func(c rune) bool { return c == '\r' || c == '\n' })
-	first, middle, last := lines[0], lines[1:len(lines)-1], lines[len(lines)-1]
-	all, tight := d.countSeparators(first)
-	// If the first column holds numeric ids, a line that starts with a word is prose and not a row,
-	// unless the quotes also look stray.
-	isSuspect := tight > 0 && all == d.width-1-column || endsInInches.MatchString(last)
-	hasIDs := column > 0 && kindOf(r.cells[0]) == figureCell && (!isSuspect || d.startsWithID(last))
-	// fits reports whether a line has the given number of separators and could start a row.
-	fits := func(line string, want int) bool {
-		if hasIDs && !d.startsWithID(line) {
-			return false
-		}
-		all, tight := d.countSeparators(line)
-		return (tight > 0 || want == 0) && (all == want || tight == want || d.Pad && all < want)
-	}
-	if slices.ContainsFunc(middle, func(line string) bool { return fits(line, d.width-1) }) {
-		return true
-	}
-	completesRow := d.Pad || all >= d.width-1-column
-	closing := max(column, d.width-len(r.cells)+column) // the column of the closing quote in a full row
-	if closing == 0 {
-		return completesRow && tight > 0
-	}
-	return fits(last, closing) && (completesRow || hasIDs)
-}
-
-// startsWithID reports whether the first cell of a line could belong to a column of numeric ids.
-// Tabs and bars are so rare in prose that any text before one counts as an id.
-func (d *delimitedRows) startsWithID(line string) bool {
-	id, _, _ := strings.Cut(line, string(rune(d.detected)))
-	if d.detected == '\t' || d.detected == '|' {
-		return id != ""
-	}
-	kind := kindOf(id)
-	return kind != wordCell && (kind != codeCell || !strings.Contains(id, " "))
-}
-
-// countSeparators returns the number of separators in a line, and how many of them do not look like
-// punctuation. A separator looks like punctuation if a space or the end of the line follows it.
-func (d *delimitedRows) countSeparators(line string) (all, tight int) {
-	separator := string(rune(d.detected))
-	all = strings.Count(line, separator)
-	if d.scanner.spaced || d.detected != ',' && d.detected != ';' {
-		return all, all
-	}
-	return all, strings.Count(strings.TrimSuffix(line, separator), separator) - strings.Count(line, separator+" ")
 }

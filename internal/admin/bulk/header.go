@@ -19,13 +19,11 @@ var numericName = regexp.MustCompile(`^((19|20)\d\d|\d\pL+)$`)
 // Columns and its line is 0.
 type header struct {
 	row
-	titles []row           // the first rows above it
-	wanted []string        // the columns of the key, by which it was found
-	anchor string          // the name of the first of them, or else the first name
-	names  map[string]bool // in lower case
+	titles []row    // the first rows above it
+	wanted []string // the columns of the key, by which it was found
+	anchor string   // the name of the first of them, or else the first name
+	named  int      // how many columns have a name
 }
-
-func (h *header) hasName(cell string) bool { return h.names[strings.ToLower(cleanName(cell))] }
 
 // isLabelAndValue reports whether the header looks like a line of a preamble, such as
 // "Date;2026-04-01".
@@ -48,7 +46,7 @@ func (r *reader) wantedColumns() []string {
 
 // findHeader consumes the rows up to the header, if the table has one.
 func (r *reader) findHeader(rows rowSource) (h header, err error) {
-	h = header{row: row{cells: r.Columns}, wanted: r.wantedColumns(), names: make(map[string]bool)}
+	h = header{row: row{cells: r.Columns}, wanted: r.wantedColumns()}
 	if r.Columns == nil || r.HeaderLine > 0 {
 		if h.row, h.titles, err = r.skipTitles(rows, h.wanted); err != nil {
 			return h, err
@@ -59,12 +57,12 @@ func (r *reader) findHeader(rows rowSource) (h header, err error) {
 		if name == "" {
 			continue
 		}
-		h.names[strings.ToLower(name)] = true
+		h.named++
 		if h.anchor == "" || h.wanted != nil && sameName(name, h.wanted[0]) {
 			h.anchor = name
 		}
 	}
-	if len(h.names) == 0 {
+	if h.named == 0 {
 		return h, errors.New("no column has a name; check --columns")
 	}
 	if r.HeaderLine == 0 && h.titles != nil {
@@ -103,11 +101,12 @@ func (r *reader) skipTitles(rows rowSource, wanted []string) (found row, titles 
 // checkTitles fails if the rows above the header look like another part of the same table, whose
 // own header lacks the key's columns.
 func (r *reader) checkTitles(h header) error {
+	isName := func(cell string) bool { return h.hasNames([]string{cleanName(cell)}) }
 	hasDigits := func(cell string) bool { return kindOf(cell) >= figureCell }
 	for i, title := range h.titles[:len(h.titles)-1] {
 		below := h.titles[i+1]
 		if len(title.cells) == len(h.cells) && !slices.ContainsFunc(title.cells, isBlank) && !slices.ContainsFunc(title.cells, hasDigits) &&
-			slices.ContainsFunc(title.cells[1:], h.hasName) && len(below.cells) == len(h.cells) && !below.isLone() {
+			slices.ContainsFunc(title.cells[1:], isName) && len(below.cells) == len(h.cells) && !below.isLone() {
 			return fmt.Errorf("line %d looks like the header of another table: %s; --header-line %d imports the table "+
 				"that has the columns of --key, --header-line %[1]d with --columns imports both", title.line, r.quoteRow(title), h.line)
 		}

@@ -9,7 +9,7 @@ import (
 // This file recognizes headers below the first: in joined files, in files with several tables, and
 // below a preamble that was mistaken for the header.
 
-// matchRepeat reports whether r has exactly the header's names. If their order differs, it returns
+// matchRepeat reports whether r has the header's names, ignoring case. If their order differs, it returns
 // the position in r of each column.
 func (h *header) matchRepeat(r row) (order []int, ok bool) {
 	if !h.hasAnchor(r) {
@@ -42,6 +42,27 @@ func (h *header) hasAnchor(r row) bool {
 	return slices.ContainsFunc(r.cells, func(cell string) bool { return strings.EqualFold(strings.TrimSpace(cell), h.anchor) })
 }
 
+// isAmbiguousRepeat reports whether more than its words marks r, which has the header's names, as a
+// header: it is an exact copy, it starts a file, or the next row fits the columns only in its order.
+func (t *table) isAmbiguousRepeat(r row, order []int) bool {
+	switch {
+	case r.marked:
+		return true
+	case t.header.named == 1: // a value can equal the header by chance
+		return false
+	case t.header.line == 0 && t.profile.rows == 0:
+		return true
+	case order == nil:
+		return !slices.ContainsFunc(t.header.cells, func(name string) bool { return isFilled(name) && !slices.Contains(r.cells, name) })
+	}
+	gain := 0
+	for i, from := range order {
+		seen := t.profile.columns[i].seen
+		gain += min(seen[kindOf(t.window.ahead.cell(from))], 1) - min(seen[kindOf(t.window.ahead.cell(i))], 1)
+	}
+	return gain > 0
+}
+
 // skipRepeatedHeader skips a repeated header if the options say so.
 func (t *table) skipRepeatedHeader(r row, order []int) error {
 	isTitle := func(title row) bool { return isFilled(title.cells[0]) && title.cells[0] == t.before.cell(0) }
@@ -59,7 +80,7 @@ func (t *table) skipRepeatedHeader(r row, order []int) error {
 	}
 	t.order = order
 	t.skippedHeaders.add(r.line)
-	t.profile.beginGroup()
+	t.beginGroup()
 	return nil
 }
 
@@ -75,85 +96,41 @@ func (h *header) isGluedTo(r row) bool {
 	return at == 0 && strings.Contains(strings.Trim(r.cells[0], byteOrderMark), byteOrderMark)
 }
 
-// isSuffixOf reports whether the only cell of r ends with the name of the only column. That is either
-// chance or a missing line break between joined files, so the name cannot safely be cut off.
-func (h *header) isSuffixOf(r row) bool {
-	return h.line > 0 && len(h.cells) == 1 && len(r.cells) == 1 && strings.HasSuffix(r.cells[0], h.anchor)
-}
-
 func (t *table) gluedError(r row) error {
 	return fmt.Errorf("line %d looks like the end of one file and the start of another: %s; add a line break between "+
 		"them, or import the files by name; --keep-lines %[1]d imports it as data", r.line, t.quoteRow(r))
 }
 
 // startsOtherTable reports whether the current row is a header with other names. Its words never
-// suffice: the structure of the file must also set the row apart.
+// suffice: it must also be too wide, start a joined file, or follow a line of a preamble, such as
+// "Date;2026-04-01", that was taken as the header.
 func (t *table) startsOtherTable(r row) bool {
-	switch {
-	case len(r.cells) > len(t.names):
-		return t.namesKeyColumns(r)
-	case t.profile.hasFigures:
+	if t.header.wanted == nil || !r.hasNames(t.header.wanted) {
 		return false
-	case r.marked: // a joined file starts here
-		return t.header.line > 0
-	case t.namesNumericColumns(r), r.apart && t.profile.rows > 0 && t.countContrasts(r, t.startsFigures) > 1:
-		return true
 	}
-	// The supposed header is a line of a preamble, such as "Date;2026-04-01".
-	return t.HeaderLine == 0 && t.namesKeyColumns(r) && t.header.isLabelAndValue() && t.countContrasts(r, t.bordersFigures) > 0
+	return len(r.cells) > len(t.names) || !t.profile.hasFigures &&
+		(r.marked || t.HeaderLine == 0 && t.header.isLabelAndValue() && t.countContrasts() > 0)
 }
 
-// namesNumericColumns reports whether the current row repeats a column name in place, and has text in
-// every numeric column. A single figure above the row is too little evidence.
-func (t *table) namesNumericColumns(r row) bool {
-	figures, repeats := 0, false
-	for i := range t.profile.columns {
-		if c := &t.profile.columns[i]; c.isNumeric() {
-			if !c.isOutOfPlace() || isPlaceholder(r.cells[i]) {
-				return false
-			}
-			figures += c.seen[figureCell]
-		}
-		repeats = repeats || t.names[i] != "" && sameName(r.cell(i), t.names[i])
-	}
-	return repeats && figures > 1
-}
-
-// resemblesHeader reports whether the current row could be a header, judging only by its words.
+// resemblesHeader reports whether the current row could be a header. With one column, it could also
+// end with the header, if a line break is missing between joined files.
 func (t *table) resemblesHeader(r row) bool {
-	if t.RepeatedHeaders == Undecided && t.header.isSuffixOf(r) {
+	if t.header.line > 0 && len(t.names) == 1 && strings.HasSuffix(r.cells[0], t.header.anchor) {
 		return true
 	}
-	if t.profile.hasFigures {
-		return false
-	}
-	contrasts := t.countContrasts(r, t.bordersFigures)
-	return t.header.hasAnchor(r) || contrasts > 1 || r.apart && contrasts > 0
+	return !t.profile.hasFigures && (r.marked || t.header.hasAnchor(r) || t.countContrasts() > 1 || r.apart && t.countContrasts() > 0)
 }
 
-// namesKeyColumns reports whether r has the names of the key's columns, and so could be the header.
-func (t *table) namesKeyColumns(r row) bool {
-	return t.header.wanted != nil && r.hasNames(t.header.wanted)
-}
-
-// countContrasts returns the number of words in the current row whose column contrasts with them.
-func (t *table) countContrasts(r row, contrasts func(column int) bool) (n int) {
-	for i := range t.profile.columns {
-		if t.profile.columns[i].kind == wordCell && contrasts(i) && !isPlaceholder(r.cells[i]) {
+// countContrasts returns the number of words in the current row whose column has only figures above
+// them, or has its first figure in the next row.
+func (t *table) countContrasts() (n int) {
+	for i, c := range t.profile.columns {
+		if c.kind == wordCell && (c.seen[figureCell] > 0 && c.isNovel() ||
+			c.seen[figureCell] == 0 && kindOf(t.window.ahead.cell(i)) == figureCell) {
 			n++
 		}
 	}
 	return n
-}
-
-// startsFigures reports whether the next row has the first figure of a column.
-func (t *table) startsFigures(column int) bool {
-	return t.profile.columns[column].seen[figureCell] == 0 && kindOf(t.window.ahead.cell(column)) == figureCell
-}
-
-// bordersFigures reports whether a column is numeric above the current row, or becomes so below it.
-func (t *table) bordersFigures(column int) bool {
-	return t.profile.columns[column].isNumeric() || t.startsFigures(column)
 }
 
 func (t *table) otherHeaderError(r row) error {

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -85,15 +86,6 @@ func amountOf(figure string) (value, unit float64) {
 	return sign * (hours + value*scale), scale
 }
 
-// isPlaceholder reports whether a word stands for a missing value.
-func isPlaceholder(word string) bool {
-	switch strings.ToLower(strings.Trim(word, " #\\.()")) {
-	case "n", "na", "n/a", "n.a", "nan", "nil", "none", "null", "unknown", "missing", "tbd":
-		return true
-	}
-	return false
-}
-
 // profile summarizes the records of a table so far, for comparison with the current row.
 type profile struct {
 	columns    []columnProfile
@@ -105,7 +97,7 @@ type columnProfile struct {
 	seen  [codeCell + 1]int // cells of each kind
 	all   series
 	group series // since the last skipped total or header
-	rest  series // without the first row, which may be an opening balance
+	rest  series // without the rows that resemble totals, such as an opening balance
 
 	// The cell of the current row.
 	kind         cellKind
@@ -149,73 +141,45 @@ func (p *profile) measure(r row) {
 	}
 }
 
-// add counts the current row as a record.
-func (p *profile) add() {
+// add counts the current row as a record. isLabeled indicates that it resembles a total.
+func (p *profile) add(isLabeled bool) {
 	p.rows++
 	for i := range p.columns {
 		c := &p.columns[i]
 		c.seen[c.kind]++
 		c.all.add(c.amount)
 		c.group.add(c.amount)
-		if p.rows > 1 {
+		if !isLabeled {
 			c.rest.add(c.amount)
 		}
 	}
 }
 
-func (p *profile) beginGroup() {
-	for i := range p.columns {
-		p.columns[i].group = series{}
-	}
-}
-
-// amountMatch describes which amounts of a row have an expected value.
-type amountMatch struct {
-	some, most, all bool // false if the row has no amounts
-	significant     bool // a matching amount has too many digits to match by chance
-}
-
-// matchAmounts tests the amounts in the current row to the right of a column. A column with
-// fewer than two addends is no evidence either way, unless it contradicts the sum.
-func (p *profile) matchAmounts(after int, matches func(*columnProfile) bool) (m amountMatch) {
-	same, different := 0, 0
+// matchAmounts counts the amounts to the right of a column that match, and those that do not. A
+// column with fewer than two addends is no evidence either way, unless it contradicts the sum.
+func (p *profile) matchAmounts(after int, matches func(*columnProfile) bool) (same, different int) {
 	for i := after + 1; i < len(p.columns); i++ {
 		switch c := &p.columns[i]; {
 		case c.unit == 0:
 		case matches(c):
 			same++
-			m.significant = m.significant || math.Abs(c.amount) >= 100 || c.amount != math.Trunc(c.amount)
 		case c.all.count > 1 || c.amount != c.all.sum:
 			different++
 		}
 	}
-	m.some, m.most, m.all = same > 0, same > different, same > 0 && different == 0
-	return m
+	return same, different
+}
+
+// hasOnly reports whether there are amounts to the right of a column, and all of them match.
+func (p *profile) hasOnly(after int, matches func(*columnProfile) bool) bool {
+	same, different := p.matchAmounts(after, matches)
+	return same > 0 && different == 0
 }
 
 // isSum reports whether the current cell is the sum of the table or of the group above.
 func (c *columnProfile) isSum() bool {
-	return c.all.hasSum(c.amount, c.unit) || c.group.hasSum(c.amount, c.unit)
+	return c.all.hasSum(c.amount, c.unit) || c.group.hasSum(c.amount, c.unit) || c.rest.hasSum(c.amount, c.unit)
 }
 
-// hasMeans reports whether the amounts to the right of a column are the means of the table above.
-func (p *profile) hasMeans(after int) bool {
-	return p.matchAmounts(after, func(c *columnProfile) bool {
-		return c.all.count > 1 && math.Abs(c.amount-c.all.sum/float64(p.rows)) < 0.015
-	}).all
-}
-
-// isNumeric reports whether the column has figures and no text above the current row.
-func (c *columnProfile) isNumeric() bool {
-	return c.seen[figureCell] > 0 && c.seen[wordCell]+c.seen[codeCell] == 0
-}
-
-// isOutOfPlace reports whether the current cell is text in a column of figures.
-func (c *columnProfile) isOutOfPlace() bool {
-	return (c.kind == wordCell || c.kind == codeCell) && c.isNumeric()
-}
-
-// isVacated reports whether the current cell is the first blank one in its column.
-func (c *columnProfile) isVacated() bool {
-	return c.kind == blankCell && c.seen[blankCell] == 0 && c.seen[wordCell]+c.seen[figureCell]+c.seen[codeCell] > 0
-}
+// isNovel reports whether the current cell is the first of its kind in a column that has cells.
+func (c columnProfile) isNovel() bool { return c.seen[c.kind] == 0 && slices.Max(c.seen[:]) > 0 }

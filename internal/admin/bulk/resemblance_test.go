@@ -30,6 +30,17 @@ func TestResemblanceIsANote(t *testing.T) {
 		{"name,val\nversion,2\nname,shop\nport,80\n", header + "3", 3, 0},
 		{"id,speakers\nen,1500\nit,68\nid,unknown\n", header + "4", 3, 0},
 		{"id,mass\n1,5\ndate,kg\n", header + "3", 2, 0},
+		{"en,de\nyes,ja\nde,en\nno,nein\n", header + "3", 3, 0},
+		{"Name,Value\nfoo,1\nname,value\nbar,2\n", header + "3", 3, 0},
+		{"id,n\na,x\n" + byteOrderMark + "b,y\nc,z\n", header + "3", 3, 0},
+		{"id,town\nAl,Rome\n\nyear,sum\n2026,5\n", header + "4", 3, 0},
+		{"Banque;Coop\nClient;Ann\n\nJour;Somme due\n2026-03-01;5\n", header + "4", 3, 0},
+		{"id,price,qty\n1,5,2\n2,6,3\nid,stock,cost\n3,100,7\n", header + "4", 4, 0},
+		{"name,val\nport,80\nretries,3\nname,shop\n", header + "4", 3, 0},
+		{"id,poly\n1,\"1,2\n3,4\n5,6\"\n2,x\n", "lines 2-4 are one quoted cell", 2, 0},
+		{"id,t,p\n1,\"Best of, one,20\n2,x,30\n3,12\",40\n", "lines 2-4 are one quoted cell", 1, 0},
+		{"id,t,p\n1,\"Best,20\nspare part,12\",40\n", "lines 2-3 are one quoted cell", 1, 0},
+		{"id,t\n1,\"Best\nspare,12\"\n", "lines 2-3 are one quoted cell", 1, 0},
 		{"id,2026-04-01\na,5\n", "resembles a label and its value", 1, 0},
 		{"id,2026-04-01\nen,yes\nid,no\n", header + "3", 2, 0},
 		{"id,errors\nweb,0\ndb,1\ncache,0\nqueue,1\n", "", 4, 0},
@@ -40,7 +51,7 @@ func TestResemblanceIsANote(t *testing.T) {
 		{clean + "Source: shop,\n", summary + "4", 3, 0},
 		{"id\na\n7 rows selected\n", summary + "3", 2, 0},
 		{"id,n\na,1.5\nb,2.25\n,3.75\n", summary + "4", 3, 1},
-		{"id;n\n1;1.000,50\n2;-0,25\nAlles;1.000,25\n", summary + "4", 3, 1},
+		{"id;n\n1;1.000,50\n2;-0,25\nAlles;1.000,25\n", summary + "4", 3, 0},
 		{"g,id,n\nN,a,1\nN,b,2\nN,,3\nS,c,4\n", summary + "4", 4, 1},
 		{"id,n\na,1\nb,2\nAverage,1.5\n", summary + "4", 3, 1},
 		{"id,n\n--,-\na,1\n", summary + "2", 2, 1},
@@ -68,16 +79,18 @@ func TestTotalsNeedEvidence(t *testing.T) {
 			"Total Recall,2/Tron,1/Up,1", "Alien,7/Tron,1/Up,1/Total Recall,2", "Alien,1979/Total Recall,1990",
 			"a,5/b,7/Record count,2", "Shell,1/Total,1", "Shell,1/Total,1/Esso,3", "Esso,100/Aral,1/Total,100", "Esso,US,1/Total,France,4",
 			"Shell,1,10.5/BP,2,20.1/Total Energies,3,7.7/Esso,9,1.0", "Esso,1/Total,4/Average,2/Aral,5",
-			"a,1/b,2/!Total,99", "web,120/app,80/!Grand Total,150", "a,5//!Total,5", "a,x,5/!Total,,5", "a,Ann/b,Bob/!Total,2",
-			"a,10/b,5/!Total,=SUM(B2:B3)", "a,10/b,5/!Subtotal,20/!Total,24/!Page 1 of 1,",
+			"Tron,1/Up,1/Total Recall,2/Heat,2", "basic,10/plus,20/total care,30", "a,100/b,200/Closing balance,300",
+			"a,1/b,2/Total,99", "web,120/app,80/Grand Total,150", "a,5//!Total,5", "a,x,5/!Total,,5", "a,Ann/b,Bob/!Total,2",
+			"a,10/b,5/!Total,=SUM(B2:B3)", "a,10/b,5/Subtotal,20/Total,24/!Page 1 of 1,",
 		},
 		true: {
 			"Poor,10/Good,30/Average,20/Great,5/!Total,65", "a,2,5.00,10.00/b,1,7.00,7.00/!Total,3,5.67,17.00",
-			"a,2,5.00,10.00/b,1,7.00,7.00/!West total,3,5.67,17.00/c,1,1,1", "a,1,1/b,2,1/!Total,3,7",
+			"West,2,5.00,10.00/West,1,7.00,7.00/!West total,3,5.67,17.00/c,1,1,1", "a,1,1/b,2,1/!Total,3,7",
 			"a,10,33%/b,10,33%/c,10,33%/!Total,30,100%", "a,33%/b,33%/c,33%/!Total,100%", "a,10/b,20/c,31/!Total,60",
 			"Mon,7:30/Tue,8:45/!Total,16:15", "Opening balance,100/a,5/b,7/!Total,12", "a,9/b,−4/!Total,5",
 			"a,1e3/b,2.5E-1/!Total,1000.25", "a,１２/b,3/!Total,15", "a,1/b,/c,NA/d,2/!Total,3", "a,1,4/b,2,5/!Total,3,",
-			"a,1,0/b,2,7/!Total West,3,7/c,4,1/!Total East,4,1/!Grand total,7,8",
+			"West,1,0/West,2,7/!Total West,3,7/East,4,1/!Total East,4,1/!Grand total,7,8",
+			"West,/a,1/b,2/!Total West,3", "a,1/b,2/!Total n,3", "a,1/b,2/Total West,3/c,4/!Total,7",
 		},
 	} {
 		for _, table := range tables {
@@ -102,8 +115,7 @@ func TestTotalsNeedEvidence(t *testing.T) {
 }
 
 // randomTable returns a header and rows that invite wrong guesses. No row of several cells repeats
-// the whole header, a row without figures repeats no name in place below figures, no row with the
-// label of a total has a sum, and the last row has no such label.
+// the whole header, no row with the label of a total has a sum, and the last row has no such label.
 func randomTable(random *rand.Rand) [][]string {
 	pick := func(from []string) string { return from[random.IntN(len(from))] }
 	names := []string{"name", "total", "date", "price", "color", "2026", "Order no"}
@@ -127,10 +139,8 @@ func randomTable(random *rand.Rand) [][]string {
 		if len(names) > 1 && (row{cells: cells}).hasNames(names) {
 			cells[0] = "other"
 		}
-		isFigure := func(cell string) bool { return kindOf(cell) == figureCell }
 		for i, cell := range cells {
-			if len(table) == size-1 && isClosingRow(row{cells: []string{cell}}) ||
-				sameName(cell, names[i]) && !slices.ContainsFunc(cells, isFigure) && slices.ContainsFunc(slices.Concat(table[1:]...), isFigure) {
+			if len(table) == size-1 && labelOf(cell, func([]string) bool { return true }) != noLabel {
 				cells[i] = "other"
 			}
 		}
@@ -171,5 +181,15 @@ func TestWellFormedTablesImportWhole(t *testing.T) {
 				t.Fatalf("seed %d, totals %d: %q: records %s, error %v", seed, totals, file.String(), got, err)
 			}
 		}
+	}
+}
+
+func TestEverySkippedTotalIsNamed(t *testing.T) {
+	const groups = 12
+	var notes string
+	text := "id,n\n" + strings.Repeat("a,1\nb,2\nSubtotal,3\n", groups)
+	_, err := readKeys(text, "{#}", ReadOptions{Totals: Drop, Note: func(text string) { notes += text }})
+	if err != nil || strings.Count(notes, `skipped a row of totals: "Subtotal,3"`) != groups {
+		t.Errorf("notes %q, error %v", notes, err)
 	}
 }

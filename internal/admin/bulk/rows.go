@@ -62,13 +62,7 @@ type rowWindow struct {
 
 	ahead  row // has no cells if err is set
 	err    error
-	spaced bool        // the row before ahead followed an empty line
-	later  []rowResult // read beyond ahead by hasOnly
-}
-
-type rowResult struct {
-	row
-	err error
+	spaced bool // the row before ahead followed an empty line
 }
 
 func (r *reader) newWindow(source rowSource) *rowWindow {
@@ -88,22 +82,8 @@ func (w *rowWindow) next() (row, error) {
 // isAtEnd reports whether the row that next returned was the last.
 func (w *rowWindow) isAtEnd() bool { return errors.Is(w.err, io.EOF) }
 
-// maxClosingRows limits how far hasOnly reads ahead.
-const maxClosingRows = 5
-
-// hasOnly reports whether at most maxClosingRows rows remain, and all of them match.
-func (w *rowWindow) hasOnly(matches func(row) bool) bool {
-	next := rowResult{w.ahead, w.err}
-	for i := 0; i < maxClosingRows && next.err == nil && matches(next.row); i++ {
-		if i == len(w.later) {
-			w.later = append(w.later, w.read())
-		}
-		next = w.later[i]
-	}
-	return errors.Is(next.err, io.EOF)
-}
-
-func (w *rowWindow) read() rowResult {
+func (w *rowWindow) advance() {
+	end := w.ahead.lines().last
 	next, err := w.source.next()
 	for err == nil && w.skip.has(next.line) {
 		next, err = w.source.next()
@@ -111,17 +91,7 @@ func (w *rowWindow) read() rowResult {
 	if w.lastLine > 0 && next.line > w.lastLine {
 		err = io.EOF
 	}
-	return rowResult{next, err}
-}
-
-func (w *rowWindow) advance() {
-	if len(w.later) == 0 {
-		w.later = append(w.later, w.read())
-	}
-	end, next := w.ahead.lines().last, w.later[0].row
-	w.err = w.later[0].err
-	w.later = slices.Delete(w.later, 0, 1)
-	if w.err != nil {
+	if w.err = err; err != nil {
 		w.ahead = row{}
 		return
 	}

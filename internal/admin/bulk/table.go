@@ -17,6 +17,7 @@ type table struct {
 	margin  int      // unnamed columns to the left of the table
 	profile profile
 	before  row // the last row that became a record
+	opener  row // the first record since the last skipped total or header
 	object  []byte
 
 	order    []int // for each column, its position below a reordered header; nil if unchanged
@@ -25,8 +26,8 @@ type table struct {
 
 	hasSubtotals bool // a row of totals was skipped
 
-	skippedHeaders, skippedTotals tally
-	likeHeaders, likeSummaries    tally // imported rows
+	skippedHeaders             tally
+	likeHeaders, likeSummaries tally // imported rows
 }
 
 // readTable finds the header among rows and converts the rows below it to records.
@@ -60,13 +61,13 @@ func (r *reader) readTable(rows rowSource) (err error) {
 // emitted and reported.
 func (t *table) readRow(next row) error {
 	kept := t.KeepLines.has(next.line)
-	// In a table with one column, a value can equal the header by chance.
-	canRepeat := len(t.header.names) > 1 || next.marked || t.RepeatedHeaders != Undecided
-	if order, ok := t.header.matchRepeat(next); ok && canRepeat && !kept {
-		if t.RepeatedHeaders != Keep {
-			return t.skipRepeatedHeader(next, order)
-		}
+	order, repeats := t.header.matchRepeat(next)
+	switch {
+	case kept || !repeats:
+	case t.RepeatedHeaders == Keep:
 		kept = true
+	case t.RepeatedHeaders == Drop || t.isAmbiguousRepeat(next, order):
+		return t.skipRepeatedHeader(next, order)
 	}
 	width := len(next.cells)
 	if t.order != nil && width <= len(t.order) {
@@ -77,28 +78,39 @@ func (t *table) readRow(next row) error {
 		next.cells = cells
 	}
 	t.profile.measure(next)
+	found, kind := noEvidence, ""
 	if !kept {
-		if t.header.isGluedTo(next) || t.RepeatedHeaders == Drop && t.header.isSuffixOf(next) {
+		if t.header.isGluedTo(next) {
 			return t.gluedError(next)
 		}
-		switch found, kind := t.classifySummary(next); {
+		switch found, kind = t.classifySummary(next); {
 		case found != noEvidence && t.Totals == Keep:
 		case found == proof, found == likelihood && t.Totals == Drop:
 			return t.skipSummary(next, kind)
 		case found < likelihood && t.startsOtherTable(next):
 			return t.otherHeaderError(next)
-		case found != noEvidence:
+		case found != noEvidence && !repeats:
 			t.likeSummaries.add(next.line)
-		case t.resemblesHeader(next):
+		case repeats || t.resemblesHeader(next):
 			t.likeHeaders.add(next.line)
 		}
 	}
 	if width > len(t.names) || width < len(t.names) && !t.Pad && !next.sparse {
 		return t.widthError(next, width)
 	}
-	t.profile.add()
-	t.before = next
+	t.profile.add(found != noEvidence)
+	if t.before = next; t.opener.cells == nil {
+		t.opener = next
+	}
 	return t.emitRow(next)
+}
+
+// beginGroup starts the group of records that the next subtotal adds up.
+func (t *table) beginGroup() {
+	t.opener = row{}
+	for i := range t.profile.columns {
+		t.profile.columns[i].group = series{}
+	}
 }
 
 // emitRow emits a row as a JSON object.
@@ -120,9 +132,6 @@ func (t *table) finish() error {
 	if t.skippedHeaders.count > 0 {
 		t.notef("skipped repeated headers: line %s", t.skippedHeaders)
 	}
-	if t.skippedTotals.count > 0 {
-		t.notef("skipped totals, footers and rules: line %s", t.skippedTotals)
-	}
 	const advice = "--skip-lines leaves rows out, and --keep-lines confirms them"
 	if t.likeHeaders.count > 0 {
 		t.notef("read as data, although they resemble headers: line %s; %s", t.likeHeaders, advice)
@@ -130,7 +139,7 @@ func (t *table) finish() error {
 	if t.likeSummaries.count > 0 {
 		t.notef("read as data, although they resemble totals, footers or rules: line %s; %s", t.likeSummaries, advice)
 	}
-	if t.HeaderLine == 0 && len(t.header.names) == 2 && t.header.isLabelAndValue() {
+	if t.HeaderLine == 0 && t.header.named == 2 && t.header.isLabelAndValue() {
 		t.notef("line %d is taken as the header, although it resembles a label and its value: %s; --header-line %[1]d confirms it",
 			t.header.line, t.quoteRow(t.header.row))
 	}

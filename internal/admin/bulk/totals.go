@@ -14,6 +14,7 @@ var (
 	trailer = regexp.MustCompile(`(?i)^\s*(\(\d+ (rows?|records?|zeilen?|lignes?|filas?|righe|riga|linhas?|registros?|` +
 		`rijen|строк.?|行)[^)]*\)|\d+ (rows?|records?)(\(s\))? (selected|affected|returned|exported|in set).*|` +
 		`(page|seite) \d+ (of|von|/) \d+|\W*end of (report|file|data|list)\W*|completion time: .*|\x1a)\s*$`)
+	dashes = regexp.MustCompile(`--|==|__|──`)
 	// remark matches the start of a footnote or comment.
 	remark = regexp.MustCompile(`(?i)^\s*([#*]+ |©|(generated|exported|printed|created|downloaded|prepared|approved|` +
 		`signed|erstellt) (on|at|by|am)\b|(generated|exported|sources?|notes?|quelle|stand):)`)
@@ -25,7 +26,7 @@ type evidence int
 const (
 	noEvidence  evidence = iota
 	resemblance          // a word or a sum alone: the row is always imported, with a note
-	likelihood           // the row is imported with a note, unless Totals is Drop
+	likelihood           // structure marks it too: the row is imported with a note, unless Totals is Drop
 	proof                // a label and the sum: Totals must decide
 )
 
@@ -33,14 +34,13 @@ const totalsRow = "a row of totals"
 
 // classifySummary returns the evidence that the current row is a summary, and what kind it is.
 func (t *table) classifySummary(r row) (evidence, string) {
-	if r.line == t.LastLine && t.Totals == Undecided { // the user named it as the last row
+	switch footer := t.footerEvidence(r); {
+	case r.line == t.LastLine && t.Totals == Undecided: // the user named it as the last row
 		return noEvidence, ""
-	}
-	if isRule(r) {
+	case isRule(r):
 		return likelihood, "a rule"
-	}
-	if e := t.footerEvidence(r); e != noEvidence {
-		return e, "a footer"
+	case footer != noEvidence:
+		return footer, "a footer"
 	}
 	return t.totalEvidence(r), totalsRow
 }
@@ -48,15 +48,11 @@ func (t *table) classifySummary(r row) (evidence, string) {
 // isRule reports whether r is a line of dashes, such as sqlcmd and Markdown put below a header.
 func isRule(r row) bool {
 	hasText := func(cell string) bool { return strings.Trim(cell, "-=_+:| ─┼") != "" }
-	if slices.ContainsFunc(r.cells, hasText) {
-		return false
-	}
-	text := strings.Join(r.cells, " ")
-	return strings.Contains(text, "--") || strings.Contains(text, "==") || strings.Contains(text, "__") || strings.Contains(text, "──")
+	return !slices.ContainsFunc(r.cells, hasText) && slices.ContainsFunc(r.cells, dashes.MatchString)
 }
 
 // totalEvidence returns the evidence that the current row is a total or subtotal.
-func (t *table) totalEvidence(r row) evidence {
+func (t *table) totalEvidence(r row) (found evidence) {
 	p := &t.profile
 	if t.Key == nil && strings.Contains(r.cells[0], "/") { // an entry such as votes/total
 		return noEvidence
@@ -66,18 +62,18 @@ func (t *table) totalEvidence(r row) evidence {
 	for lead < len(p.columns)-1 && p.columns[lead].kind != figureCell && r.cell(lead) == t.before.cell(lead) {
 		lead++
 	}
-	sums, found, leads := p.matchAmounts(lead, (*columnProfile).isSum), noEvidence, true
 	switch c := &p.columns[lead]; {
-	case !sums.all:
-	case c.isVacated(), c.isOutOfPlace() && sums.significant:
+	case !p.hasOnly(lead, (*columnProfile).isSum):
+	case c.kind == blankCell && c.isNovel():
 		found = likelihood
 	case c.kind == wordCell && t.window.isAtEnd():
 		found = resemblance
 	}
-	for i := lead; i < len(p.columns); i++ {
+	sums, _ := p.matchAmounts(lead, (*columnProfile).isSum)
+	for i, leads := lead, true; i < len(p.columns); i++ {
 		kind := p.columns[i].kind
 		if kind == wordCell || kind == codeCell {
-			if found = max(found, t.labelEvidence(r, i, leads)); !sums.some && !r.apart && !t.window.isAtEnd() {
+			if found = max(found, t.labelEvidence(r, i, leads)); sums == 0 {
 				break // most rows end here, which keeps wide tables fast
 			}
 		}
@@ -89,57 +85,34 @@ func (t *table) totalEvidence(r row) evidence {
 // labelEvidence returns the evidence that a cell of the current row is the label of a total. leads
 // indicates that no other cell identifies the row.
 func (t *table) labelEvidence(r row, column int, leads bool) evidence {
-	p, kind := &t.profile, labelOf(r.cells[column])
+	p, kind := &t.profile, labelOf(r.cells[column], t.isGroup)
 	if kind == noLabel {
 		return noEvidence
 	}
-	sums := p.matchAmounts(column, func(c *columnProfile) bool {
-		return c.isSum() || kind == totalLabel && c.rest.hasSum(c.amount, c.unit)
-	})
-	switch {
-	case kind == totalLabel && (sums.most || leads && sums.some), kind == partialLabel && leads && (sums.most || sums.significant):
+	isMean := func(c *columnProfile) bool {
+		return c.all.count > 1 && math.Abs(c.amount-c.all.sum/float64(p.rows)) < 0.015
+	}
+	isOnlyAddend := func(c *columnProfile) bool { return c.group.count == 1 && c.amount == c.group.sum }
+	switch sums, others := p.matchAmounts(column, (*columnProfile).isSum); {
+	case kind == totalLabel && (sums > others || leads && sums > 0):
 		return proof
 	case !leads:
-		if kind != totalLabel && !sums.some {
-			return noEvidence
-		}
 	case kind == totalLabel && p.rows == 0:
 		t.top, t.topLabel = r, column
-	case kind == meanLabel && p.hasMeans(column) && t.window.isAtEnd(),
-		kind >= partialLabel && t.closesGroup(column),
-		(kind == totalLabel && t.standsOut(r, column) || kind == partialLabel && sums.some) && t.window.hasOnly(isClosingRow):
+	case kind == meanLabel && t.window.isAtEnd() && p.hasOnly(column, isMean),
+		kind == totalLabel && t.window.isAtEnd() && (r.apart || slices.ContainsFunc(p.columns, columnProfile.isNovel)),
+		kind == totalLabel && t.hasSubtotals && p.hasOnly(column, isOnlyAddend):
 		return likelihood
 	}
 	return resemblance
 }
 
-// closesGroup reports whether the current row repeats the amounts of the only row since a subtotal.
-func (t *table) closesGroup(after int) bool {
-	return t.hasSubtotals && t.profile.matchAmounts(after, func(c *columnProfile) bool {
-		return c.group.count == 1 && c.amount == c.group.sum
-	}).all
-}
-
-// standsOut reports whether more than its label distinguishes the current row from the records: it
-// is set apart, or has a blank cell, a formula or the largest amount. A row with words of its own to
-// the right of the label does not stand out.
-func (t *table) standsOut(r row, label int) bool {
-	found := r.apart
-	for i := range t.profile.columns {
-		c := &t.profile.columns[i]
-		if i > label && c.kind == wordCell && r.cells[i] != t.before.cell(i) && !isPlaceholder(r.cells[i]) {
-			return false
-		}
-		found = found || c.isVacated() || math.Abs(c.amount) > c.all.largest || c.isOutOfPlace() && (i == label || r.cells[i][0] == '=')
-	}
-	return found
-}
-
-// isClosingRow reports whether r, judged by its text, can follow the total at the end of a table.
-func isClosingRow(r row) bool {
-	text := r.cells[max(slices.IndexFunc(r.cells, isFilled), 0)]
-	kind := labelOf(text)
-	return kind == totalLabel || kind == meanLabel || isRule(r) || trailer.MatchString(text) || remark.MatchString(text)
+// isGroup reports whether words are the name of a column, or a value in the last record or in the
+// first record of its group.
+func (t *table) isGroup(words []string) bool {
+	return slices.ContainsFunc(slices.Concat(t.names, t.before.cells, t.opener.cells), func(cell string) bool {
+		return len(cell) <= maxLabelBytes && slices.Equal(splitWords(cell), words)
+	})
 }
 
 // footerEvidence returns the evidence that r is a row count, a footnote or a comment.
@@ -164,9 +137,11 @@ func (t *table) footerEvidence(r row) evidence {
 func (t *table) skipSummary(r row, kind string) error {
 	switch {
 	case t.Totals == Drop:
-		t.skippedTotals.add(r.line)
+		if t.Note != nil { // notef would report only the first
+			t.Note(fmt.Sprintf("line %d: skipped %s: %s", r.line, kind, t.quoteRow(r)))
+		}
 		t.hasSubtotals = t.hasSubtotals || t.profile.hasFigures && kind == totalsRow
-		t.profile.beginGroup()
+		t.beginGroup()
 		return nil
 	case t.window.isAtEnd():
 		return fmt.Errorf("line %d looks like %s: %s; --totals skip or --last-line %d skips it, --totals keep imports it",
@@ -184,7 +159,7 @@ func (t *table) checkTopTotal() error {
 		return nil
 	}
 	t.profile.measure(t.top)
-	if !t.profile.matchAmounts(t.topLabel, func(c *columnProfile) bool { return c.rest.hasSum(c.amount, c.unit) }).some {
+	if sums, _ := t.profile.matchAmounts(t.topLabel, func(c *columnProfile) bool { return c.rest.hasSum(c.amount, c.unit) }); sums == 0 {
 		return nil
 	}
 	return fmt.Errorf("line %d looks like the total of the rows below it: %s; --skip-lines %s skips it, "+
