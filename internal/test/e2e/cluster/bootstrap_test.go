@@ -16,50 +16,54 @@ import (
 // them with their original flags. They must never serve a read or accept a write.
 func TestWipedMembersDoNotBootstrap(t *testing.T) {
 	t.Parallel() // mostly idle
-	random := rand.New(rand.NewPCG(*e2e.FaultSeed, 15))
 	for round := range *e2e.Foundings {
-		c := e2e.FormCluster(t, e2e.ClusterOptions{})
-		kept := c.Nodes[round%3]
-		mustPut(t, kept, "a", 201)
-		pause := func() { time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond) }
-		order := random.Perm(3)
-		alone := random.IntN(2) == 0 // whether the third node is restarted too
-		for _, i := range order {
-			if p := c.Nodes[i]; p != kept {
-				pause()
-				p.Kill()
-				p.Wipe()
-			} else if alone {
-				p.Kill()
-			}
-		}
-		order = random.Perm(3)
-		for _, i := range order {
-			if p := c.Nodes[i]; !p.IsRunning() {
-				pause()
-				p.Start()
-			}
-			wantWipedNodesUnavailable(t, c, kept)
-		}
-		for _, p := range c.Nodes {
-			if p == kept {
-				continue
-			}
-			e2e.Eventually(t, func() string {
-				_, body, err := e2e.QuickRequest(p, http.MethodGet, "/health")
-				if !strings.Contains(body, fmt.Sprintf("scribe leave %d", p.ID)) {
-					return fmt.Sprintf("node %d does not report the remedy: %s, %v", p.ID, body, err)
-				}
-				return ""
-			})
-		}
-		wantWipedNodesUnavailable(t, c, kept)
-		if status, body, err := e2e.QuickRequest(kept, http.MethodGet, "/v1/kv/a?consistency=stale"); err != nil || status != 200 && status != 503 {
-			t.Errorf("the node that kept its data returned %d %s, %v", status, body, err)
-		}
-		for _, p := range c.Nodes {
+		t.Run(fmt.Sprint(round), func(t *testing.T) {
+			t.Parallel()
+			testWipedMembersDoNotBootstrap(t, round)
+		})
+	}
+}
+
+func testWipedMembersDoNotBootstrap(t *testing.T, round int) {
+	random := rand.New(rand.NewPCG(*e2e.FaultSeed, 15+uint64(round)))
+	c := e2e.FormCluster(t, e2e.ClusterOptions{})
+	kept := c.Nodes[round%3]
+	mustPut(t, kept, "a", 201)
+	pause := func() { time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond) }
+	order := random.Perm(3)
+	alone := random.IntN(2) == 0 // whether the third node is restarted too
+	for _, i := range order {
+		if p := c.Nodes[i]; p != kept {
+			pause()
+			p.Kill()
+			p.Wipe()
+		} else if alone {
 			p.Kill()
 		}
+	}
+	order = random.Perm(3)
+	for _, i := range order {
+		if p := c.Nodes[i]; !p.IsRunning() {
+			pause()
+			p.Start()
+		}
+		wantWipedNodesUnavailable(t, c, kept)
+	}
+	for _, p := range c.Nodes {
+		if p == kept {
+			continue
+		}
+		e2e.Eventually(t, func() string {
+			_, body, err := e2e.QuickRequest(p, http.MethodGet, "/health")
+			if !strings.Contains(body, fmt.Sprintf("scribe leave %d", p.ID)) {
+				return fmt.Sprintf("node %d does not report the remedy: %s, %v", p.ID, body, err)
+			}
+			return ""
+		})
+	}
+	wantWipedNodesUnavailable(t, c, kept)
+	if status, body, err := e2e.QuickRequest(kept, http.MethodGet, "/v1/kv/a?consistency=stale"); err != nil || status != 200 && status != 503 {
+		t.Errorf("the node that kept its data returned %d %s, %v", status, body, err)
 	}
 }
 
@@ -88,6 +92,7 @@ func mustPut(t *testing.T, p *e2e.Peer, key string, want int) {
 // TestWipedBootstrapNode checks that a --bootstrap node that restarts with an empty directory does
 // not create a second cluster after others have joined its first.
 func TestWipedBootstrapNode(t *testing.T) {
+	t.Parallel()
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1})
 	first := c.Nodes[0]
 	first.Args = append(first.Args[:len(first.Args)-2], "--bootstrap")
@@ -120,6 +125,7 @@ func TestWipedBootstrapNode(t *testing.T) {
 // TestInitialMemberAbsent checks that initial members wait for each other, report who is missing,
 // and start without a member declared absent, which joins later.
 func TestInitialMemberAbsent(t *testing.T) {
+	t.Parallel()
 	c := e2e.NewCluster(t, e2e.ClusterOptions{})
 	c.Nodes[0].Start()
 	c.Nodes[1].Start()

@@ -189,6 +189,7 @@ func TestWipedMember(t *testing.T) {
 // TestRolledBackMember restores a member's directory from a copy that lacks entries it has since
 // acknowledged. The member must report this and recover all entries and its vote automatically.
 func TestRolledBackMember(t *testing.T) {
+	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{})
 	f := c.StartTraffic("put back", 4, 500, c.Nodes...)
 	f.AwaitAck(time.Now())

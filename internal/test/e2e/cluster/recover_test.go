@@ -43,6 +43,7 @@ func wantEntriesPrefix(t testing.TB, was, is []e2e.Entry) {
 // TestRecoverAlone loses two of three members and recovers the ledger and its archive by the
 // runbook. When the lost members return, they must be rejected and must not modify the archive.
 func TestRecoverAlone(t *testing.T) {
+	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SharedDirStore(t)})
 	values := c.Nodes[0].Fill("one")
 	c.Nodes[0].Put("late", "in the log alone")
@@ -127,6 +128,7 @@ func TestRecoverAlone(t *testing.T) {
 // TestRecoverMoved follows "docs/runbook.md" to give all three members new addresses without losing
 // data.
 func TestRecoverMoved(t *testing.T) {
+	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SharedDirStore(t)})
 	values := c.Nodes[1].Fill("one")
 	c.Nodes[1].Put("late", "in the log alone")
@@ -160,6 +162,7 @@ func TestRecoverMoved(t *testing.T) {
 // TestRecoverKilled kills scribe recover right after it prints its plan. Running the command again
 // must succeed and preserve the ledger.
 func TestRecoverKilled(t *testing.T) {
+	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SmallFiles()})
 	c.Nodes[0].Put("k", "v")
 	before := c.AwaitAgreement(c.Nodes...)

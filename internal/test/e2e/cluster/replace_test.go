@@ -25,6 +25,7 @@ func awaitOutput(p *e2e.Peer, text string, args ...string) {
 // TestReplaceAfter checks that a dead voter is listed with its last contact, stays while there is
 // no replacement, and is removed once one has joined.
 func TestReplaceAfter(t *testing.T) {
+	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: []string{"SCRIBE_CLUSTER_VOTERS=3", "SCRIBE_CLUSTER_REPLACE_AFTER=3s"}})
 	c.AwaitMembers(c.Nodes, c.Nodes...)
 	leader := c.Leader()
@@ -64,6 +65,7 @@ func TestReplaceAfter(t *testing.T) {
 // TestWipedNodeWaitsForReplacement checks that --join at the address of a dead voter waits for
 // cluster.replace_after.
 func TestWipedNodeWaitsForReplacement(t *testing.T) {
+	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: []string{"SCRIBE_CLUSTER_REPLACE_AFTER=3s"}})
 	c.Leader().AwaitSigned()
 	emptied := c.AddJoiner(c.Except(c.Leader())[0])

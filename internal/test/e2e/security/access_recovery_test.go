@@ -14,6 +14,7 @@ import (
 // TestAccessKeysSurviveNodeLoss checks that restarted, replaced and restored members know the
 // access keys. It then searches all output and files for the secrets that were used.
 func TestAccessKeysSurviveNodeLoss(t *testing.T) {
+	t.Parallel()
 	store := filepath.Join(t.TempDir(), "store")
 	env := append(e2e.SmallFiles(), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0", "SCRIBE_STORAGE_COMPRESSION=none", "SCRIBE_LOG_LEVEL=trace")
 	admin := filepath.Join(t.TempDir(), "admin.key")

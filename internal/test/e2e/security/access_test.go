@@ -161,6 +161,7 @@ func TestOfflineGrace(t *testing.T) {
 // TestCertificateAsAccessKey checks that a client certificate authenticates as the access key with
 // the same name, and as no other.
 func TestCertificateAsAccessKey(t *testing.T) {
+	t.Parallel()
 	dir := e2e.NewCA(t)
 	e2e.IssueCert(t, dir, "node", "node", "127.0.0.1")
 	admin := filepath.Join(t.TempDir(), "admin.key")

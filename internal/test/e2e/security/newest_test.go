@@ -14,6 +14,7 @@ import (
 // TestVerifyNewest checks that the CLI proves newest versions, absence and ranges in memory, in
 // evicted segments and in a bucket.
 func TestVerifyNewest(t *testing.T) {
+	t.Parallel()
 	bucket, state := filepath.Join(t.TempDir(), "bucket"), filepath.Join(t.TempDir(), "state")
 	n := e2e.Start(t, e2e.Options{Env: []string{"SCRIBE_TIER_DIR=" + bucket}})
 	e2e.Eventually(t, func() string {

@@ -33,6 +33,7 @@ func proveNewWrite(p *e2e.Peer, when, verifier string) {
 // TestSigningSurvivesAnyNode kills and then replaces each node of a default cluster, leader first,
 // until no initial member is left. The ledger must sign with its first key throughout.
 func TestSigningSurvivesAnyNode(t *testing.T) {
+	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{})
 	first := c.Leader()
 	verifier := first.VerifierKeys()[0]
@@ -74,6 +75,7 @@ func TestSigningSurvivesAnyNode(t *testing.T) {
 // TestOneKeyHolder restricts the signing key to one node, and checks what operators and clients see
 // before and after that node is lost.
 func TestOneKeyHolder(t *testing.T) {
+	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: []string{"SCRIBE_SIGNING_HOLDERS=1"}})
 	holder, other := c.Nodes[0], c.Nodes[1]
 	verifier := other.VerifierKeys()[0]

@@ -126,6 +126,7 @@ func TestKillsNeverSignAFork(t *testing.T) {
 // key, keeps its origin only if it has every signed entry. Its archive must be signed in either
 // case.
 func TestRecoveryNeverSignsAFork(t *testing.T) {
+	t.Parallel()
 	const origin = "example.com/ledger"
 	file, key := e2e.Keygen(t, origin)
 	store := filepath.Join(t.TempDir(), "store")

@@ -99,6 +99,7 @@ func TestSigningKeyRotation(t *testing.T) {
 // leader. Without that member the others keep serving, and the operator can start a new key, which
 // clients do not follow automatically.
 func TestLostSigningKey(t *testing.T) {
+	t.Parallel()
 	file, first := e2e.Keygen(t, "example.com/ledger")
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Args: []string{"--signing-origin", "example.com/ledger"}})
 	holder, other := c.Nodes[0], c.Nodes[1]

@@ -17,6 +17,7 @@ import (
 // region. Either of two survivors may become the leader, so each holds the old signing key in one
 // subtest.
 func TestSuccession(t *testing.T) {
+	t.Parallel()
 	for name, holder := range map[string]int{"the first has the key": 0, "the second has the key": 1, "neither has the key": -1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -48,6 +48,7 @@ func TestMembersMoveToTLS(t *testing.T) {
 
 // TestBootstrapOverTLS bootstraps a cluster that requires TLS from the start.
 func TestBootstrapOverTLS(t *testing.T) {
+	t.Parallel()
 	dir := e2e.NewCA(t)
 	c := e2e.NewCluster(t, e2e.ClusterOptions{})
 	for _, p := range c.Nodes {

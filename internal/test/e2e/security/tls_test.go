@@ -233,6 +233,7 @@ func TestSecurityPage(t *testing.T) {
 // TestJoinOverTLS joins a node through a member that serves HTTPS and requires a client
 // certificate.
 func TestJoinOverTLS(t *testing.T) {
+	t.Parallel()
 	dir := e2e.NewCA(t)
 	e2e.IssueCert(t, dir, "node", "node", "127.0.0.1")
 	o := e2e.TLSOptions(dir, "node")
