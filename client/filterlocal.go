@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
@@ -99,7 +100,7 @@ func (f localFilter) parse() (conditions jsonfilter.Set, err error) {
 func (c *Client) newLocalFilter(filter *Filter, order listOrder, limit uint64, keysOnly bool) localFilter {
 	f := localFilter{filter, order, limit, keysOnly}
 	if conditions, err := f.parse(); err == nil {
-		c.opts.reportHint(conditions.Hint())
+		c.opts.reportHint(access.Redact(conditions.Hint()))
 	}
 	return f
 }

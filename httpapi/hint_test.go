@@ -312,19 +312,30 @@ func TestPlusIsNotRejectedAfterAnIncompleteSearch(t *testing.T) {
 	r.get("/v1/entries?where=kind:x+y&filter="+costly).wantStatus(t, 200)
 }
 
+// TestClientsReportHints checks that a verifying client, which filters by itself, reports the hints
+// that the server sends to other clients.
 func TestClientsReportHints(t *testing.T) {
 	x, _ := sampleProofs(t)
 	m := &interceptor{x: x}
-	for _, verifiers := range [][]string{nil, {x.key.Verifier()}} {
-		var hints []string
-		cl := m.client(client.Options{Verifiers: verifiers, Hint: func(text string) { hints = append(hints, text) }})
-		for _, where := range []string{"n:1", "n:>1"} {
-			if _, err := collectEntries(cl.Range(t.Context(), client.RangeOptions{Filter: &client.Filter{Where: []string{where}}})); err != nil {
+	for _, test := range []struct {
+		filter client.Filter
+		want   string
+	}{
+		{client.Filter{Where: []string{"n:1"}}, ""},
+		{client.Filter{Where: []string{"n:>1"}}, "the filter n > 1"},
+		{client.Filter{Expr: `n > "1"`}, "write 1 without quotes"},
+		{client.Filter{Where: []string{`key:"scribe_` + strings.Repeat("a", 52) + `"`}}, `the filter key == "scribe_`},
+	} {
+		for _, verifiers := range [][]string{nil, {x.key.Verifier()}} {
+			var hints []string
+			cl := m.client(client.Options{Verifiers: verifiers, Hint: func(text string) { hints = append(hints, text) }})
+			if _, err := collectEntries(cl.Range(t.Context(), client.RangeOptions{Filter: &test.filter})); err != nil {
 				t.Fatal(err)
 			}
-		}
-		if len(hints) != 1 || !strings.HasSuffix(hints[0], "n > 1") {
-			t.Errorf("with %d verifiers: got %q", len(verifiers), hints)
+			got := strings.Join(hints, "\n")
+			if len(hints) != min(len(test.want), 1) || !strings.Contains(got, test.want) || strings.Contains(got, "scribe_a") {
+				t.Errorf("%+v with %d verifiers: got %q", test.filter, len(verifiers), hints)
+			}
 		}
 	}
 }

@@ -27,6 +27,7 @@ func (s Set) Hint() string {
 }
 
 // findQuotedBound returns the first string in n that holds a number and is used with < or >.
+// The Python and TypeScript clients have the same rule, which sdk/testdata/hints.json checks.
 func findQuotedBound(n Node) string {
 	var nodes []Node
 	switch n := n.(type) {

@@ -29,6 +29,7 @@ func TestVectorsAreCurrent(t *testing.T) {
 		checkFile(t, kind, s.vectors)
 	}
 	checkFile(t, "index_spans", spanVectors())
+	checkFile(t, "hints", hintVectors())
 }
 
 func checkFile(t *testing.T, kind string, vectors any) {

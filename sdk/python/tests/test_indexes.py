@@ -249,3 +249,37 @@ def test_rows_fail_no_transaction_and_confuse_no_writer(node: Node) -> None:
     with Client(node.url, verify=node.verifier_key) as client:
         client.transact(write, attempts=1)
         assert keys_of(client.query("by-customer", eq=7)) == "e f g"
+
+
+@pytest.mark.parametrize("verifies", [False, True])
+@pytest.mark.parametrize(
+    ("call", "target", "options"),
+    [
+        ("history", "t/a", {}),
+        ("range", "t/", {}),
+        ("query", "by-tag", {}),
+        ("entries", "t/", {}),
+        ("watch", "t/", {"from_seq": 0}),
+    ],
+)
+def test_every_filtered_call_logs_its_hint(
+    node: Node,
+    caplog: pytest.LogCaptureFixture,
+    verifies: bool,
+    call: str,
+    target: str,
+    options: dict[str, Any],
+) -> None:
+    verify = node.verifier_key if verifies else None
+    options = options | {"filter": 'cents > "5" or cents < 0', "limit": 1}
+
+    async def read() -> list[Entry]:
+        async with AsyncClient(node.url, verify=verify) as client:
+            return [entry async for entry in getattr(client, call)(target, **options)]
+
+    with Client(node.url, verify=verify) as client:
+        assert keys_of(getattr(client, call)(target, **options)) == "a"
+    assert keys_of(asyncio.run(read())) == "a"
+    first, second = (r.getMessage() for r in caplog.records if r.name == "scribe_ledger")
+    assert first == second
+    assert first.startswith('hint: the filter compares with the string "5"')

@@ -175,9 +175,8 @@ def test_missing_node_program(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -
         pass
 
 
-def test_hint_is_logged_once(node: Node, prefix: str, caplog: pytest.LogCaptureFixture) -> None:
-    with Client(node.url) as client:
-        for expression in ("cents > 500", 'cents > "500"', 'cents > "500"'):
-            assert not list(client.range(prefix, filter=expression))
+def test_hint_is_logged_once(client: Client, prefix: str, caplog: pytest.LogCaptureFixture) -> None:
+    for expression in ("cents > 500", 'cents > "500"', 'cents > "500"'):
+        assert not list(client.range(prefix, filter=expression))
     (hint,) = (r.getMessage() for r in caplog.records if r.name == "scribe_ledger")
     assert "write 500 without quotes" in hint

@@ -11,6 +11,7 @@ import pytest
 import scribe_ledger as scribe
 from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_time, to_bytes
 from scribe_ledger._evidence import accept_statement
+from scribe_ledger._expression import compile_filter
 from scribe_ledger._proofs import evidence, inclusion, query, ranges, versions
 from scribe_ledger._proofs.definition import parse_definition
 from scribe_ledger._proofs.document import parse_document
@@ -26,6 +27,7 @@ Result = tuple[scribe.Checkpoint, Fields]
 
 TESTDATA = Path(__file__).parents[2] / "testdata"
 SPANS = TESTDATA / "index_spans.json"
+HINTS = TESTDATA / "hints.json"
 
 
 def encode(data: bytes) -> str:
@@ -205,7 +207,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path != SPANS
+    if path not in (SPANS, HINTS)
     for vector in json.loads(path.read_bytes())
 ]
 
@@ -239,3 +241,9 @@ def test_span(vector: Fields) -> None:
             compute()
     else:
         assert compute() == KeyRange(b64decode(vector["start_b64"]), b64decode(vector["end_b64"]))
+
+
+@pytest.mark.parametrize("vector", json.loads(HINTS.read_bytes()), ids=lambda v: v["filter"])
+def test_hint(vector: Fields) -> None:
+    _, hint = compile_filter(vector["filter"])
+    assert hint == vector["hint"]

@@ -137,7 +137,7 @@ export class Client {
   /** Lists the puts and deletes of a key, newest first. */
   async *history(key: Data, options: HistoryOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.history);
-    yield* selectEntries(options, "newestFirst", this.#verifies, (listing) =>
+    yield* selectEntries(options, "newestFirst", this.#filtering, (listing) =>
       this.#reader.history(toKey(key), toSelector(options), listing, { signal: options.signal }),
     );
   }
@@ -146,7 +146,7 @@ export class Client {
   async *range(options: RangeOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.range);
     const { reverse = false, signal } = options;
-    yield* selectEntries(options, "byKey", this.#verifies, (listing) =>
+    yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
       this.#reader.range(rangeOf(options), toSelector(options), reverse, listing, { signal }),
     );
   }
@@ -156,7 +156,7 @@ export class Client {
     checkOptions(options, KNOWN.query);
     const { reverse = false, signal } = options;
     const search = { ...toSearch(index, options), onCoverage: options.onCoverage };
-    yield* selectEntries(options, "byKey", this.#verifies, (listing) =>
+    yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
       this.#reader.query(search, toSelector(options), reverse, listing, { signal }),
     );
   }
@@ -166,7 +166,7 @@ export class Client {
     checkOptions(options, KNOWN.entries);
     const { prefix = "", after, signal } = options;
     const feed = { prefix: toByteString(prefix), from: toFirstSeq(options) ?? 0n, after };
-    yield* selectEntries(options, "oldestFirst", this.#verifies, (listing) =>
+    yield* selectEntries(options, "oldestFirst", this.#filtering, (listing) =>
       this.#reader.entries(feed, listing, { signal }),
     );
   }
@@ -179,7 +179,7 @@ export class Client {
     checkOptions(options, KNOWN.watch);
     const { prefix = "", after, fromTime, onInterrupt, onErasure, signal } = options;
     const from = toFirstSeq(options) ?? (this.#verifies && fromTime !== undefined ? 0n : undefined);
-    yield* selectEntries(options, "oldestFirst", this.#verifies, ({ query, keysOnly }) => {
+    yield* selectEntries(options, "oldestFirst", this.#filtering, ({ query, keysOnly }) => {
       const request = {
         prefix: toByteString(prefix),
         from,
@@ -374,6 +374,10 @@ export class Client {
     const { erased, signal } = options;
     checkArgument(!(value && erased), "set only one of value and erased");
     return proveInclusion(this.#prover, toKey(key), toSeq(seq), { value, erased }, { signal });
+  }
+
+  get #filtering(): { isLocal: boolean; onHint?: (text: string) => void } {
+    return { isLocal: this.#verifies, onHint: this.#transport.onHint };
   }
 
   get #verifies(): boolean {

@@ -231,3 +231,25 @@ test("rows fail no range check, and confuse no bulk writer", async () => {
   });
   expect(await keysOf(writer.query("by-customer", { eq: 7 }))).toBe("e f g h i");
 });
+
+test.each([false, true])(
+  "every filtered call reports its hint, verifying: %s",
+  async (verifies) => {
+    const hints: string[] = [];
+    const onHint = (text: string) => hints.push(text);
+    const client = new Client(ledger.url, { onHint, ...(verifies && { verify: ledger.key }) });
+    const options = { filter: 'cents > "5" or cents < 0', limit: 1 };
+    for (const entries of [
+      client.history("t/a", options),
+      client.range(options),
+      client.query("by-tag", options),
+      client.entries(options),
+      client.watch({ ...options, from: 0 }),
+    ]) {
+      expect(await keysOf(entries)).toBe("a");
+      expect(hints.splice(0)).toEqual([expect.stringContaining("write 5 without quotes")]);
+    }
+    await collect(client.range({ filter: "cents > 5" }));
+    expect(hints).toEqual([]);
+  },
+);

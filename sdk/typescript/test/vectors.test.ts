@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { compileFilter } from "../dist/filter/expression.js";
 import { VerificationError } from "../dist/index.js";
 import { type Terms, parseDefinition, spanOf } from "../dist/verify/definition.js";
 import { loadVectors } from "./harness.js";
@@ -22,4 +23,8 @@ test.each(loadVectors<SpanVector>("index_spans"))("span of $name", (vector) => {
   const span = () => spanOf(parseDefinition(vector.definition), vector);
   if (vector.reject) expect(span).toThrow(VerificationError);
   else expect(span()).toEqual({ start: atob(vector.start_b64), end: atob(vector.end_b64) });
+});
+
+test.each(loadVectors<{ filter: string; hint: string }>("hints"))("hint of $filter", (vector) => {
+  expect(compileFilter(vector.filter).hint).toBe(vector.hint);
 });

@@ -23,10 +23,17 @@ _ESCAPED = dict(zip("abfnrtv\\'\"", "\a\b\f\n\r\t\v\\'\"", strict=True))
 _CONSTANTS = {"true": True, "false": False, "null": None, "nil": None}
 _CONVERSIONS = {"number": to_number, "date": to_instant}
 _KEYWORDS = {"and", "or", "not", "in"}
+_QUOTED_BOUND_HINT = (
+    'the filter compares with the string "{0}", by which "9" sorts after "10"; to compare numbers, '
+    "write {0} without quotes, and number(field) if the field is a string"
+)
 
 
-def compile_filter(text: str) -> Callable[[bytes], bool]:
-    """Return a function that reports whether a value matches. Raise ValueError for bad syntax."""
+def compile_filter(text: str) -> tuple[Callable[[bytes], bool], str]:
+    """Return a function that reports whether a value matches, and the filter's hint or "".
+
+    Raise ValueError for bad syntax.
+    """
     if len(text.encode()) > _MAX_BYTES:
         raise ValueError(f"a filter can have at most {_MAX_BYTES} bytes")
     parser = _Parser(text)
@@ -42,7 +49,7 @@ def compile_filter(text: str) -> Callable[[bytes], bool]:
         except RecursionError:
             raise UnprovableError("cannot filter a value that is nested this deeply") from None
 
-    return matches
+    return matches, parser.hint
 
 
 class _Token(NamedTuple):
@@ -73,6 +80,7 @@ class _Parser:
         tokens = (_Token(m.lastgroup, m[0], m.start()) for m in _TOKEN.finditer(text))
         self._tokens, self._end = tokens, _Token("end", "", len(text))
         self.token = next(tokens, self._end)
+        self.hint = ""  # what a node would send in X-Scribe-Hint
 
     def fail(self, expected: str, token: _Token | None = None) -> NoReturn:
         kind, text, position = token or self.token
@@ -119,6 +127,9 @@ class _Parser:
             is_unordered = operand.path is None and isinstance(operand.literal, bool | None)
             if is_unordered and relation != "==":
                 self.fail("a value that has an order", operand.token)
+            is_quoted = isinstance(operand.literal, str) and to_number(operand.literal) is not OTHER
+            if is_quoted and relation != "==" and not self.hint:
+                self.hint = _QUOTED_BOUND_HINT.format(operand.literal)
         has_literal = left.path is None or right.path is None
 
         def test(value: Any) -> bool:

@@ -7,6 +7,7 @@ from typing import Literal
 from ._errors import server_error
 from ._expression import compile_filter
 from ._reads import Entries, Listing
+from ._transport import Transport
 
 
 def without_filter(listing: Listing) -> Listing:
@@ -17,16 +18,22 @@ def without_filter(listing: Listing) -> Listing:
 
 
 def apply_filter(
-    entries: Entries, listing: Listing, order: Literal["oldest first", "newest first", None] = None
+    transport: Transport,
+    entries: Entries,
+    listing: Listing,
+    order: Literal["oldest first", "newest first", None] = None,
 ) -> Entries:
-    return _select(entries, listing, order) if listing.is_filtered else entries
+    return _select(transport, entries, listing, order) if listing.is_filtered else entries
 
 
-async def _select(entries: Entries, listing: Listing, order: str | None) -> Entries:
+async def _select(
+    transport: Transport, entries: Entries, listing: Listing, order: str | None
+) -> Entries:
     try:
-        matches = compile_filter(listing.filter) if listing.filter else None
+        matches, hint = compile_filter(listing.filter) if listing.filter else (None, "")
     except ValueError as error:  # The error does not depend on who evaluates the filter.
         raise server_error(f"400 bad_request: filter: {error}", 400, "bad_request") from None
+    transport.report_hint(hint)
     async with aclosing(entries):
         async for entry in entries:
             is_early = listing.from_time and entry.time < listing.from_time

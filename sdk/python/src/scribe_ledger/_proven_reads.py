@@ -50,7 +50,7 @@ class ProvenReads(Reads):
 
     def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
         entries = self._list_versions(key, as_of, without_filter(listing))
-        return apply_filter(entries, listing, order="newest first")
+        return apply_filter(self._transport, entries, listing, order="newest first")
 
     def range(
         self,
@@ -62,7 +62,7 @@ class ProvenReads(Reads):
         position: str | None = None,  # not needed: the pin identifies the history
     ) -> Entries:
         entries = self._list_range(keys, as_of, without_filter(listing), reverse)
-        return apply_filter(entries, listing)
+        return apply_filter(self._transport, entries, listing)
 
     def query(
         self, search: Search, as_of: AsOf, listing: Listing, reverse: bool, on_coverage: OnCoverage
@@ -70,11 +70,11 @@ class ProvenReads(Reads):
         entries = prove_query(
             self._prover, search, as_of, without_filter(listing), reverse, on_coverage
         )
-        return apply_filter(entries, listing)
+        return apply_filter(self._transport, entries, listing)
 
     def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
         entries = self._list_feed(prefix, from_seq, after, without_filter(listing), listing)
-        return apply_filter(entries, listing, order="oldest first")
+        return apply_filter(self._transport, entries, listing, order="oldest first")
 
     def watch(
         self,
@@ -85,7 +85,7 @@ class ProvenReads(Reads):
         on_erasure: OnErasure | None,
     ) -> Entries:
         entries = self._follow(prefix, from_seq, after, without_filter(listing), on_erasure)
-        return apply_filter(entries, listing)
+        return apply_filter(self._transport, entries, listing)
 
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         """Values are checked against their records instead."""

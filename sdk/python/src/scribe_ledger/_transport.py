@@ -76,6 +76,12 @@ class Transport:
         self._is_closed = True
         await self.io.close()
 
+    def report_hint(self, hint: str) -> None:
+        """Log a hint about a query, unless it is empty or repeats the previous one."""
+        if hint and hint != self._last_hint:
+            self._last_hint = hint
+            _LOG.warning("hint: %s", hint)
+
     def retention_header(self) -> dict[str, str]:
         """Ask the ledger to remember a generated idempotency key as long as retries can last."""
         seconds = self._attempts * (len(self.endpoints) * 3 * self._timeout + _MAX_BACKOFF)
@@ -137,9 +143,7 @@ class Transport:
         self._check_open()
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), self._timeout)
         exchange = await self._start(url, request, timeouts)
-        if (hint := exchange.headers.get("X-Scribe-Hint")) and hint != self._last_hint:
-            self._last_hint = hint
-            _LOG.warning("hint: %s", hint)
+        self.report_hint(exchange.headers.get("X-Scribe-Hint", ""))
         if request.is_watch and exchange.status == 200:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
             return Response(exchange.headers, unread=exchange)

@@ -32,14 +32,20 @@ const ORDERINGS: Record<string, (sign: number) => boolean> = {
   ">=": (sign) => sign >= 0,
 };
 
-/** Returns a function that reports whether a value is JSON and matches a filter. */
-export function compileFilter(filter: string): (value: Uint8Array) => boolean {
+interface Filter {
+  /** Reports whether a value is JSON and matches the filter. */
+  matches: (value: Uint8Array) => boolean;
+  /** What a node would send in X-Scribe-Hint, or "". */
+  hint: string;
+}
+
+export function compileFilter(filter: string): Filter {
   checkArgument(toBytes(filter).length <= MAX_BYTES, "a filter can have at most 4,096 bytes");
   const parser = new Parser(filter);
   const test = parser.or(1);
   if (parser.peek().kind !== "end")
     parser.fail(parser.peek(), "expected and, or, or the end of the filter");
-  return (value) => {
+  const matches = (value: Uint8Array) => {
     let root: Json;
     try {
       root = parseJson(toText(value).trim(), "first");
@@ -48,9 +54,12 @@ export function compileFilter(filter: string): (value: Uint8Array) => boolean {
     }
     return test(root);
   };
+  return { matches, hint: parser.hint };
 }
 
 class Parser extends Tokens {
+  hint = "";
+
   or(depth: number): Test {
     const tests = [this.and(depth)];
     while (this.accept("or", "||")) tests.push(this.and(depth));
@@ -89,8 +98,15 @@ class Parser extends Tokens {
     const right = this.operand();
     this.checkOperands(left, right);
     const literal = [left, right].find((operand) => !operand.find);
-    if (literal && operator !== "==" && isUnordered(literal.evaluate(null))) {
-      this.fail(literal.first, `${literal.first.text} has no order; compare it with == or !=`);
+    if (literal && operator !== "==") {
+      const bound = literal.evaluate(null);
+      if (isUnordered(bound))
+        this.fail(literal.first, `${literal.first.text} has no order; compare it with == or !=`);
+      if (typeof bound === "string" && toNumber(bound)) {
+        this.hint ||=
+          `the filter compares with the string "${bound}", by which "9" sorts after "10"; to compare ` +
+          `numbers, write ${bound} without quotes, and number(field) if the field is a string`;
+      }
     }
     return (root) => {
       const [a, b] = [left.evaluate(root), right.evaluate(root)];

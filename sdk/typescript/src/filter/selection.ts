@@ -13,12 +13,13 @@ type Order = "oldestFirst" | "newestFirst" | "byKey";
 
 /**
  * Reads a list and applies the options that select among its entries. If `isLocal` is set, the
- * client reads the whole list and filters it. Otherwise the server does.
+ * client reads the whole list and filters it, and passes the filter's hint to `onHint`. Otherwise
+ * the server filters, and the transport reports the hint.
  */
 export async function* selectEntries(
   options: ListOptions,
   order: Order,
-  isLocal: boolean,
+  { isLocal, onHint }: { isLocal: boolean; onHint?: (text: string) => void },
   read: (listing: Listing) => AsyncIterable<Listed>,
 ): AsyncGenerator<Entry, void> {
   const { filter, op, keysOnly = false, limit = Infinity, signal } = options;
@@ -40,7 +41,8 @@ export async function* selectEntries(
     "pageSize must be from 1 to 10,000",
   );
 
-  const matches = isLocal && filter ? compileFilter(filter) : undefined;
+  const { matches, hint } = isLocal && filter ? compileFilter(filter) : {};
+  if (hint) onHint?.(hint);
   const query = {
     filter: filter && toByteString(filter),
     op,

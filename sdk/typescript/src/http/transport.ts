@@ -36,7 +36,7 @@ export interface TransportOptions {
   timeoutMs?: number;
   /** Replaces the global `fetch`, for example with `tlsFetch` from `scribe-ledger/node`. */
   fetch?: Fetch;
-  /** Receives a node's advice if the text of a query suggests a mistake, once for each page. */
+  /** Receives advice if the text of a query suggests a mistake. Each page may repeat it. */
   onHint?: (text: string) => void;
 }
 
@@ -83,7 +83,7 @@ export class Transport {
   private readonly attempts: number;
   private readonly timeoutMs: number;
   private readonly fetch: Fetch;
-  private readonly onHint?: (text: string) => void;
+  readonly onHint?: (text: string) => void;
   private preferred = 0;
 
   constructor(
