@@ -33,6 +33,7 @@ func snapshotFiles(s *e2e.Process) (map[string][]byte, *manifest.State) {
 // log. Its snapshot is a valid backup but must not replace one that includes the compaction; the
 // next endpoint is tried instead. The window is short, so the test assembles the snapshot itself.
 func TestBackupOfLaggingMember(t *testing.T) {
+	t.Parallel()
 	s := e2e.Start(t, e2e.Options{Env: e2e.SmallFiles()})
 	for _, key := range []string{"a", "b"} {
 		s.Put(key, "1")

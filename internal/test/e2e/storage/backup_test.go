@@ -60,6 +60,7 @@ func TestRestoreDoesNotModifyBackup(t *testing.T) {
 // TestStoreIsRemembered checks that a node with evicted segments keeps using its store when none is
 // configured, and rejects another store that lacks those segments.
 func TestStoreIsRemembered(t *testing.T) {
+	t.Parallel()
 	backup, dir := filepath.Join(t.TempDir(), "store"), filepath.Join(t.TempDir(), "data")
 	s := e2e.Start(t, e2e.Options{Dir: dir, Env: append(e2e.SmallFiles(), "SCRIBE_TIER_DIR="+backup)})
 	values := s.Fill("one")

@@ -16,6 +16,7 @@ import (
 // through it must return the right value or an error, never a wrong value or 404, and the node must
 // repair itself automatically.
 func TestCorruptFollower(t *testing.T) {
+	t.Parallel()
 	// Without a block cache, every read goes to the file.
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: append(e2e.SmallFiles(), "SCRIBE_STORAGE_BLOCK_CACHE_BYTES=0")})
 	values := make(map[string]string)

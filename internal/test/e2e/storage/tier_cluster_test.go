@@ -12,6 +12,7 @@ import (
 // the leader upload, even after a leader change. Every node must serve all data, and the bucket
 // must have one object per segment.
 func TestTierOfACluster(t *testing.T) {
+	t.Parallel()
 	store := s3test.Start(t)
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.S3Env(store)})
 	follower := func() *e2e.Peer { return c.Except(c.Leader())[0] }

@@ -18,6 +18,7 @@ import (
 // directory, as the command's help describes. All evicted data must be readable from each new
 // location.
 func TestTierMoves(t *testing.T) {
+	t.Parallel()
 	store := s3test.Start(t)
 	dir, last := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "last")
 	url := "s3://" + store.Bucket + "/moved"

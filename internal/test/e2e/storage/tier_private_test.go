@@ -14,6 +14,7 @@ import (
 // then on, even after a restart, the first leaves its tier unchanged and reports why, and new data
 // stays local.
 func TestPrivateTier(t *testing.T) {
+	t.Parallel()
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.NoCompaction(), "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
 	first := c.Nodes[0]
 	first.Args = first.Args[:len(first.Args)-2] // drop --initial-cluster

@@ -13,6 +13,7 @@ import (
 // TestUnmountedStoreGetsNoSegments checks that segments sealed while the store is an empty mount
 // point are uploaded to the real store later.
 func TestUnmountedStoreGetsNoSegments(t *testing.T) {
+	t.Parallel()
 	store := filepath.Join(t.TempDir(), "store")
 	s := e2e.Start(t, e2e.Options{Env: append(e2e.SharedDirStore(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")})
 	must := func(err error) {
@@ -37,6 +38,7 @@ func TestUnmountedStoreGetsNoSegments(t *testing.T) {
 // TestReadFromUnmountedStore checks that an unmounted store is reported as an outage, and that only
 // an object that is missing from a mounted store is reported as corruption.
 func TestReadFromUnmountedStore(t *testing.T) {
+	t.Parallel()
 	store := filepath.Join(t.TempDir(), "store")
 	s := e2e.Start(t, e2e.Options{Env: append(e2e.SharedDirStore(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")})
 	s.AwaitLine("object store is ready")
@@ -56,6 +58,7 @@ func TestReadFromUnmountedStore(t *testing.T) {
 // TestStartOnAnEmptyMountPoint checks that a restart, a scrub and a new member all refuse to use an
 // empty mount point as the store until the operator claims it.
 func TestStartOnAnEmptyMountPoint(t *testing.T) {
+	t.Parallel()
 	store := filepath.Join(t.TempDir(), "store")
 	o := e2e.Options{Dir: t.TempDir(), Env: append(e2e.SharedDirStore(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")}
 	s := e2e.Start(t, o)
