@@ -1,18 +1,20 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/sstable"
 )
 
 // A KeySubject describes the subject of a key, which is that of its newest put. A delete does not
 // change it.
 type KeySubject struct {
-	Newest Lookup        // the key's newest version, which may be a tombstone
+	Newest Lookup        // the key's newest version, which may be a tombstone; valid only if it has a subject
 	Key    erasure.KeyID // that encrypts the newest put; zero if the key has no subject
 	hasPut bool
 }
@@ -32,9 +34,10 @@ func (l *Ledger) FindSubjects(ctx context.Context, keys [][]byte, size uint64) (
 		return nil, err
 	}
 	defer v.release()
-	find := func(i int) (err error) {
-		if err = ctx.Err(); err == nil {
-			found[i], err = v.findSubject(keys[i], 0, size-1)
+	find := func(i int) error {
+		from, err := v.firstEncrypted(keys[i])
+		if err = cmp.Or(err, ctx.Err()); err == nil && from < size {
+			found[i], err = v.findSubject(keys[i], from, size-1)
 		}
 		return err
 	}
@@ -53,6 +56,18 @@ func (l *Ledger) FindSubjects(ctx context.Context, keys [][]byte, size uint64) (
 	}
 	l.corruption.report(err)
 	return found, err
+}
+
+// firstEncrypted returns a seq below which key has no encrypted version. It reads no entries.
+func (v *view) firstEncrypted(key []byte) (seq uint64, _ error) {
+	hash := sstable.HashKey(key)
+	for _, t := range v.tables {
+		if may, err := t.MayHaveEncrypted(key, hash); may || err != nil {
+			return seq, t.wrapError(err)
+		}
+		seq = t.last + 1
+	}
+	return seq, nil
 }
 
 // findSubject returns the subject of key according to its versions with from <= seq <= maxSeq.

@@ -132,6 +132,11 @@ func (m *model) build(t testing.TB, opts WriterOptions) ([]byte, Info) {
 // withoutSummaries returns a segment file as older versions wrote it.
 func withoutSummaries(t testing.TB, file []byte) []byte {
 	t.Helper()
+	return withSectionsBelow(t, file, sectionSummaryBlocks)
+}
+
+func withSectionsBelow(t testing.TB, file []byte, limit uint32) []byte {
+	t.Helper()
 	r, err := segfile.Open(segfile.NewBytesSource("test.seg", file))
 	if err != nil {
 		t.Fatal(err)
@@ -151,7 +156,7 @@ func withoutSummaries(t testing.TB, file []byte) []byte {
 		}
 		_, err = w.AppendRaw(make([]byte, n))
 	}
-	for kind := uint32(1); kind < sectionSummaryBlocks && err == nil; kind++ {
+	for kind := uint32(1); kind < limit && err == nil; kind++ {
 		if at, ok := r.SectionAt(kind); ok {
 			err = w.AddSection(kind, file[at.Offset:][:at.Length])
 		}

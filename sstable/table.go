@@ -45,7 +45,8 @@ type Table struct {
 	seqs       tileArray
 	batches    batchMap
 	retained   retainedKeys
-	summaries  atomic.Pointer[[]summaryRef] // see getSummaryIndex
+	summaries  atomic.Pointer[[]summaryRef]     // see getSummaryIndex
+	encrypted  atomic.Pointer[encryptedFilters] // see getEncryptedFilters
 	cache      *BlockCache
 	number     uint64 // identifies the table in cache keys
 }

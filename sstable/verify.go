@@ -74,7 +74,9 @@ func (t *Table) reopenUncached() (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = fresh.LedgerNodes()
+	if _, err = fresh.LedgerNodes(); err == nil {
+		_, err = fresh.getEncryptedFilters()
+	}
 	return fresh, err
 }
 

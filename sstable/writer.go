@@ -86,6 +86,7 @@ type Writer struct {
 	batches     batchMap
 	retained    RetainedSource
 	summaries   *summaryBuilder
+	encrypted   encryptedBuilder
 	err         error
 }
 
@@ -265,6 +266,7 @@ func (w *Writer) recordMetadata(e *Entry) error {
 		w.props.segments++
 	} else {
 		w.summaries.addLeaf(&e.Leaf)
+		w.encrypted.add(e)
 	}
 	if newKey {
 		if w.props.keys == 0 {
@@ -327,6 +329,7 @@ func (w *Writer) closePartition(dataEnd uint64) error {
 		stored[i] = uint64(len(b)) + segfile.BlockOverhead
 	}
 	w.top.add(dataEnd, w.partFirst, blocks, stored[0], stored[1], w.partSep)
+	w.encrypted.closePartition()
 	return w.summaries.closePartition()
 }
 
@@ -397,6 +400,9 @@ func (w *Writer) writeTail() error {
 		return err
 	}
 	if err := w.summaries.writeSections(w.out); err != nil {
+		return err
+	}
+	if err := w.encrypted.write(w.out); err != nil {
 		return err
 	}
 	w.props.Bytes, err = w.out.Finish()

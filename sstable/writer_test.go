@@ -110,7 +110,11 @@ func TestGolden(t *testing.T) {
 	if err != nil || !bytes.Equal(withoutSummaries(t, file), older) {
 		t.Errorf("apart from its summaries, the segment differs from one that older versions wrote: %v", err)
 	}
-	golden := filepath.Join("testdata", "summaries.seg")
+	summarized, err := os.ReadFile(filepath.Join("testdata", "summaries.seg"))
+	if err != nil || !bytes.Equal(withSectionsBelow(t, file, sectionEncrypted), summarized) {
+		t.Errorf("apart from its encrypted keys, the segment differs from one that older versions wrote: %v", err)
+	}
+	golden := filepath.Join("testdata", "encrypted.seg")
 	if *update {
 		if err := os.WriteFile(golden, file, 0o644); err != nil {
 			t.Fatal(err)
@@ -128,7 +132,7 @@ func TestGolden(t *testing.T) {
 		t.Errorf("root is %s, not %s", info.Root, root)
 	}
 	info.Bytes = 0
-	for _, file := range [][]byte{want, older} {
+	for _, file := range [][]byte{want, summarized, older} {
 		table := open(t, file, Options{Expect: &info})
 		checkResultsOrCorrupt(t, m, table)
 		if err := table.Verify(t.Context(), nil); err != nil {

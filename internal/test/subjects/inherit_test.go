@@ -63,6 +63,17 @@ func TestSubjectLastsUntilAWriteChangesIt(t *testing.T) {
 	c.want(400, batchOf(`{"op":"delete","key":"k","no_subject":true}`))
 }
 
+func TestPlainPutsNeedNoArchiveBesideSubjects(t *testing.T) {
+	c := startNode(t)
+	c.want(201, "PUT /v1/kv/orders/1 old")
+	c.put("people/1", "old", "ann")
+	c.want(200, "POST /v1/admin/seal")
+	c.want(200, "POST /v1/admin/tier?evict=1")
+	c.isArchiveDown.Store(true)
+	c.want(201, "PUT /v1/kv/orders/1 new").lacks("encrypted")
+	c.want(502, "PUT /v1/kv/people/1 new").has("cold_unavailable")
+}
+
 func TestSubjectIsInheritedWithinARequest(t *testing.T) {
 	c := startNode(t)
 	ops := func(prefix, rest string) []string {

@@ -29,8 +29,8 @@ type server struct {
 	store *objstore.Mem // the key store
 	log   testkit.Output
 
-	master      atomic.Pointer[subject.MasterKeys]
-	isStoreDown atomic.Bool
+	master                     atomic.Pointer[subject.MasterKeys]
+	isStoreDown, isArchiveDown atomic.Bool
 }
 
 // startNode starts a node and returns its anonymous caller. Each of changes can edit its options.
@@ -46,7 +46,7 @@ func startNode(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) *
 	opts.Signing, err = wiring.PrepareSigning(fsys, c, logger)
 	testkit.NoError(t, err)
 	opts.Signing.Unpaced, opts.KeyStore = true, s.newKeyStore(t)
-	cold := objstore.NewMem(objstore.MemOptions{})
+	cold := newFailingStore(&s.isArchiveDown)
 	opts.Tier = wiring.TierOptions(c, cold, objstore.NewRanges(cold, objstore.RangesOptions{}))
 	api.Logger, api.Audit = logger, func(e httpapi.AuditEvent) { fmt.Fprintf(&s.log, "audit %+v\n", e) }
 	for _, change := range changes {
@@ -64,14 +64,18 @@ func startNode(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) *
 
 func (s *server) newKeyStore(t *testing.T) *subject.Store {
 	s.loadMasterKeys(t, "A")
-	s.store = objstore.NewMem(objstore.MemOptions{Faults: func(r objstore.Request) (f objstore.Fault) {
+	s.store = newFailingStore(&s.isStoreDown)
+	return &subject.Store{Objects: s.store, Master: s.master.Load}
+}
+
+func newFailingStore(isDown *atomic.Bool) *objstore.Mem {
+	return objstore.NewMem(objstore.MemOptions{Faults: func(r objstore.Request) (f objstore.Fault) {
 		// A renewal of the owner record that failed by chance would outlast the outage.
-		if s.isStoreDown.Load() && r.Key != objstore.OwnerName {
+		if isDown.Load() && r.Key != objstore.OwnerName {
 			f.Kind = objstore.Refused
 		}
 		return f
 	}})
-	return &subject.Store{Objects: s.store, Master: s.master.Load}
 }
 
 // loadMasterKeys gives the node one master key for each letter.
