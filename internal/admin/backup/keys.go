@@ -169,7 +169,7 @@ func (k *keyBackup) rejectRemoval(ctx context.Context, o subject.Object) error {
 }
 
 func (k *keyBackup) unprovenError(action string) error {
-	return &HistoryError{fmt.Errorf("%s cannot tell this cluster from a copy of its owner, as happens after a reboot or a failover, "+
+	return &HistoryError{fmt.Errorf("%s cannot tell this cluster from a copy of its owner, as happens after a reboot, a failover or a downgrade, "+
 		"so this backup may not %s", k.backup.Name(), action)}
 }
 
