@@ -101,6 +101,7 @@ type Keeper struct {
 	wroteAt      time.Time
 	watch        ownerWatch
 	waitingSince time.Time // zero unless the last check ended in a wait
+	isRetained   bool      // the record's old versions cannot be deleted
 }
 
 // State is the result of a check.
@@ -308,8 +309,12 @@ func (k *Keeper) write(ctx context.Context, was, next Record) (Record, error) {
 		return was, err
 	}
 	k.wroteAt = began
-	if versions, ok := k.opts.Store.(objstore.VersionTrimmer); ok && now.Version%trimEvery == 0 {
-		if err := versions.DeleteOldVersions(ctx, objstore.OwnerName); err != nil {
+	if versions, ok := k.opts.Store.(objstore.VersionTrimmer); ok && now.Version%trimEvery == 0 && !k.isRetained {
+		err := versions.DeleteOldVersions(ctx, objstore.OwnerName)
+		if k.isRetained = errors.Is(err, objstore.ErrLocked); k.isRetained {
+			k.host.Logger.Warn("the bucket's default retention keeps every version of the owner record; "+
+				"replace it with tier.s3.object_lock, or expire noncurrent versions with a lifecycle rule", "store", k.StoreName())
+		} else if err != nil {
 			k.host.Logger.Debug("cannot delete old versions of the owner record", "error", err)
 		}
 	}

@@ -281,3 +281,29 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+// A retainingStore has a default retention.
+type retainingStore struct {
+	objstore.Store
+	trims int
+}
+
+func (s *retainingStore) DeleteOldVersions(context.Context, string) error {
+	s.trims++
+	return objstore.ErrLocked
+}
+
+func TestRetainedVersionsAreReportedOnce(t *testing.T) {
+	w := newWorld(t)
+	m, store := w.start(member{cluster: "a"}), &retainingStore{Store: w.store}
+	var log strings.Builder
+	m.opts.Store, m.host.Logger = store, slog.New(slog.NewTextHandler(&log, nil))
+	for range 3 * trimEvery {
+		if w.now = w.now.Add(MaxPeriod); m.Check(t.Context()) != nil {
+			t.Fatal(m.State().Err)
+		}
+	}
+	if store.trims != 1 || strings.Count(log.String(), "default retention") != 1 {
+		t.Errorf("%d attempts, and the log %q", store.trims, log.String())
+	}
+}
