@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 	"unicode/utf8"
 )
@@ -37,22 +38,22 @@ type BatchReceipt struct {
 }
 
 type wireOp struct {
-	Op          Op      `json:"op"`
-	Key         *string `json:"key,omitempty"`
-	KeyB64      *string `json:"key_b64,omitempty"`
-	Start       *string `json:"start,omitempty"`
-	StartB64    *string `json:"start_b64,omitempty"`
-	End         *string `json:"end,omitempty"`
-	EndB64      *string `json:"end_b64,omitempty"`
-	Value       *string `json:"value,omitempty"`
-	ValueB64    *string `json:"value_b64,omitempty"`
-	ContentType string  `json:"content_type,omitempty"`
-	Subject     string  `json:"subject,omitempty"`
-	NoSubject   bool    `json:"no_subject,omitempty"`
-	IfMatch     *uint64 `json:"if_match,omitempty"`
-	IfNoneMatch string  `json:"if_none_match,omitempty"`
-	IfUnchanged *uint64 `json:"if_unchanged_since,omitempty"`
-	Idempotency string  `json:"idempotency_key,omitempty"` // streams only
+	Op          Op              `json:"op"`
+	Key         *string         `json:"key,omitempty"`
+	KeyB64      *string         `json:"key_b64,omitempty"`
+	Start       *string         `json:"start,omitempty"`
+	StartB64    *string         `json:"start_b64,omitempty"`
+	End         *string         `json:"end,omitempty"`
+	EndB64      *string         `json:"end_b64,omitempty"`
+	Value       *string         `json:"value,omitempty"`
+	ValueB64    *string         `json:"value_b64,omitempty"`
+	ContentType string          `json:"content_type,omitempty"`
+	Subject     string          `json:"subject,omitempty"`
+	NoSubject   bool            `json:"no_subject,omitempty"`
+	IfMatch     json.RawMessage `json:"if_match,omitempty"`
+	IfNoneMatch string          `json:"if_none_match,omitempty"`
+	IfUnchanged *uint64         `json:"if_unchanged_since,omitempty"`
+	Idempotency string          `json:"idempotency_key,omitempty"` // streams only
 }
 
 // A byteForm encodes a key or value as either text or base64.
@@ -73,7 +74,9 @@ func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
 	}
 	switch o.If.kind {
 	case ifSeq:
-		w.IfMatch = &o.If.seq
+		if w.IfMatch = strconv.AppendUint(nil, o.If.seq, 10); o.If.isErased {
+			w.IfMatch = json.RawMessage(o.If.erasedTag())
+		}
 	case ifUnchanged:
 		w.IfUnchanged = &o.If.seq
 	case ifAbsent:

@@ -370,7 +370,7 @@ func (f *fake) batch(w http.ResponseWriter, r *http.Request) {
 	for i, o := range body.Ops {
 		key, _, _ := joinBytes(o.Key, o.KeyB64)
 		value, _, _ := joinBytes(o.Value, o.ValueB64)
-		if e := f.newest(key); o.IfNoneMatch == "*" && e != nil || o.IfMatch != nil && (e == nil || e.Seq != *o.IfMatch) {
+		if e := f.newest(key); o.IfNoneMatch == "*" && e != nil || o.IfMatch != nil && (e == nil || fmt.Sprint(e.Seq) != string(o.IfMatch)) {
 			f.all, f.leaves = f.all[:first], f.leaves[:first]
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(412)

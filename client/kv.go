@@ -19,6 +19,8 @@ type Condition struct {
 	kind conditionKind
 	seq  uint64
 
+	isErased bool // set by IfErased
+
 	isRange bool   // set by CheckRange; the operation's key is then the start of the range
 	end     string // the end of that range
 }
@@ -35,6 +37,13 @@ const (
 // IfSeq returns a condition that holds if the key is live and its newest version has this seq.
 func IfSeq(seq uint64) Condition { return Condition{kind: ifSeq, seq: seq} }
 
+// IfErased is [IfSeq] for a caller that has seen that the value of that version is erased. IfSeq
+// fails with CodeValueErased then, because the caller may have read the value before the erasure.
+func IfErased(seq uint64) Condition { return Condition{kind: ifSeq, seq: seq, isErased: true} }
+
+// erasedTag returns the entity tag of the erased version, with its quotes.
+func (c Condition) erasedTag() string { return `"` + strconv.FormatUint(c.seq, 10) + `-erased"` }
+
 // IfAbsent holds if the key has no live version.
 func IfAbsent() Condition { return Condition{kind: ifAbsent} }
 
@@ -47,6 +56,9 @@ func (c Condition) addTo(header map[string]string) {
 	switch c.kind {
 	case ifSeq:
 		header["If-Match"] = `"` + strconv.FormatUint(c.seq, 10) + `"`
+		if c.isErased { // an older node matches the plain tag
+			header["If-Match"] += ", " + c.erasedTag()
+		}
 	case ifUnchanged:
 		header["X-Scribe-If-Unchanged-Since"] = strconv.FormatUint(c.seq, 10)
 	case ifAbsent:

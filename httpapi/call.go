@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -289,7 +290,7 @@ func (c *call) sendProblem(p *problem) {
 		if p.status == http.StatusPreconditionFailed {
 			c.resp.head.addETag(p.seq)
 		} else if p.code == codeErased {
-			c.resp.head.add("Etag", `"`+strconv.FormatUint(p.seq, 10)+erasedTagSuffix+`"`)
+			c.resp.head.add("Etag", `"`+strconv.FormatUint(p.seq, 10)+request.ErasedTagSuffix+`"`)
 		}
 		c.resp.head.addUint("X-Scribe-Seq", p.seq)
 	}

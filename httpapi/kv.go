@@ -232,7 +232,7 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 	}
 	s := &singleWrite{withProof: proven}
 	s.ops[0] = ledger.WriteOp{Op: op, Key: key, Conditions: conds}
-	s.cmd.Ops, s.cmd.IgnoresErasures = s.ops[:], c.req.hasReadErasure()
+	s.cmd.Ops = s.ops[:]
 	if err := h.addUnchangedCondition(c, s.cmd.Ops); err != nil {
 		return nil, err
 	}

@@ -1876,7 +1876,7 @@ components:
         content_type: {type: string}
         subject: {$ref: '#/components/schemas/Subject'}
         no_subject: {type: boolean, description: Do not inherit the subject of the key.}
-        if_match: {type: integer, format: int64, minimum: 0, nullable: true}
+        if_match: {type: integer, format: int64, minimum: 0, nullable: true, description: 'The server also accepts the ETag of an erased value, such as "12-erased".'}
         if_none_match: {type: string, enum: ['*', null], nullable: true}
         if_unchanged_since: {type: integer, format: int64, minimum: 0}
         unchanged_since: {type: integer, format: int64, minimum: 0, description: 'Checks only: no later entry may touch the key, prefix or range.'}
@@ -1899,7 +1899,7 @@ components:
         content_type: {type: string}
         subject: {$ref: '#/components/schemas/Subject'}
         no_subject: {type: boolean, description: Do not inherit the subject of the key.}
-        if_match: {type: integer, format: int64, minimum: 0, nullable: true}
+        if_match: {type: integer, format: int64, minimum: 0, nullable: true, description: 'The server also accepts the ETag of an erased value, such as "12-erased".'}
         if_none_match: {type: string, enum: ['*', null], nullable: true}
         idempotency_key: {type: string}
     Batch:

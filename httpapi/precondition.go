@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -26,9 +27,6 @@ type etag struct {
 	// isErased marks the tag of a version whose value is erased. Only a write can match it.
 	isErased bool
 }
-
-// erasedTagSuffix follows the seq in the entity tag of an erased value.
-const erasedTagSuffix = "-erased"
 
 // parseETags parses the named header, which may span several lines. It rejects anything other than
 // a list of entity tags, so that a client's condition is never silently ignored.
@@ -73,7 +71,7 @@ func parseETags(h http.Header, name string) (etags, error) {
 			return etags{}, bad
 		}
 		found = true
-		opaque, isErased := strings.CutSuffix(opaque, erasedTagSuffix)
+		opaque, isErased := strings.CutSuffix(opaque, request.ErasedTagSuffix)
 		if seq, err := strconv.ParseUint(opaque, 10, 64); err == nil && strconv.FormatUint(seq, 10) == opaque {
 			t.tags = append(t.tags, etag{seq: seq, weak: weak, isErased: isErased})
 		}
@@ -120,7 +118,7 @@ func (ri *requestInfo) parseConditions() ([]ledger.Condition, error) {
 	}
 	var conds []ledger.Condition
 	if match.present {
-		cond := ledger.Condition{Kind: ledger.IfMatch, Any: match.any}
+		cond := ledger.Condition{Kind: ledger.IfMatch, Any: match.any, KnowsErasure: match.namesErasedVersion()}
 		for _, tag := range match.tags {
 			if !tag.weak {
 				cond.Seqs = append(cond.Seqs, tag.seq)
@@ -143,13 +141,10 @@ func (ri *requestInfo) parseConditions() ([]ledger.Condition, error) {
 	return conds, nil
 }
 
-// hasReadErasure reports whether a write's If-Match has only the tag of an erased value.
-func (ri *requestInfo) hasReadErasure() bool {
-	if len(ri.Header["If-Match"]) == 0 {
-		return false
-	}
-	match, _ := parseETags(ri.Header, "If-Match")
-	return len(match.tags) == 1 && match.tags[0].isErased
+// namesErasedVersion reports whether t names one version, and has the tag of its erased value.
+func (t *etags) namesErasedVersion() bool {
+	return slices.ContainsFunc(t.tags, func(tag etag) bool { return tag.isErased }) &&
+		!slices.ContainsFunc(t.tags, func(tag etag) bool { return tag.seq != t.tags[0].seq })
 }
 
 // evaluatePreconditions evaluates the preconditions of a read against the selected version, in the

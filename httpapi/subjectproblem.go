@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -23,9 +24,11 @@ func subjectProblem(err error) *problem {
 	}
 	if e, ok := errors.AsType[*ledger.ErasedError](err); ok {
 		// Not 412, which a verifying client accepts only if the key has another version.
+		seq := strconv.FormatUint(e.Seq, 10)
 		return &problem{status: http.StatusConflict, code: codeValueErased, hasSeq: true, seq: e.Seq,
-			detail: "the value of entry " + strconv.FormatUint(e.Seq, 10) + " was erased, and the condition does not show that " +
-				"you have read the key since; read it again and send the ETag of that response, or use a transaction"}
+			detail: "the value of entry " + seq + " was erased, and the condition does not show that " +
+				"you have read the key since; unless the write uses the erased data, match " + seq + request.ErasedTagSuffix +
+				" instead of the seq (in Go, client.IfErased), or use a transaction"}
 	}
 	if store, ok := errors.AsType[*subject.StoreError](err); ok {
 		return &problem{status: http.StatusServiceUnavailable, code: codeKeyStore, cause: err,

@@ -42,7 +42,8 @@ another, in an array, or as {"ops":[…]}. Error messages number them from 0.
 
 Fields: op (put or delete), key or key_b64, value, value_b64 or json (any JSON
 value, stored byte for byte), content_type, subject, no_subject (true), if_match
-(a seq), if_none_match ("*"). A condition that is null is ignored.
+(a seq, or "SEQ-erased" for an erased value), if_none_match ("*"). A condition
+that is null is ignored.
 
 An operation with op "check" writes nothing, and fails the batch unless its
 condition holds. It has a key with if_match or if_none_match; or it has a key, a
@@ -160,6 +161,23 @@ func (n *nullable[T]) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, &n.value)
 }
 
+// A batchIfMatch is a seq, or a string with the tag of an erased value.
+type batchIfMatch struct{ client.Condition }
+
+func (m *batchIfMatch) UnmarshalJSON(data []byte) error {
+	var tag string
+	if json.Unmarshal(data, &tag) == nil && strings.HasSuffix(tag, erasedSuffix) {
+		if condition, ok := parseVersionTag(tag); ok {
+			m.Condition = condition
+			return nil
+		}
+	}
+	var seq uint64
+	err := json.Unmarshal(data, &seq)
+	m.Condition = client.IfSeq(seq)
+	return err
+}
+
 func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	var w struct {
 		Op          client.Op        `json:"op"`
@@ -171,7 +189,7 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		Subject     nullable[string] `json:"subject"`
 		NoSubject   bool             `json:"no_subject"`
 		JSON        json.RawMessage  `json:"json"`
-		IfMatch     *uint64          `json:"if_match"`
+		IfMatch     *batchIfMatch    `json:"if_match"`
 		IfNoneMatch string           `json:"if_none_match"`
 		checkFields
 	}
@@ -213,7 +231,7 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		op.Value, op.ContentType = w.JSON, cmp.Or(w.ContentType, "application/json")
 	}
 	if w.IfMatch != nil {
-		op.If = client.IfSeq(*w.IfMatch)
+		op.If = w.IfMatch.Condition
 	} else if w.IfNoneMatch != "" {
 		op.If = client.IfAbsent()
 	}

@@ -165,7 +165,7 @@ func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (
 }
 
 func addConditionFlags(cmd *cobra.Command, ifMatch, ifNoneMatch *string) {
-	cmd.Flags().StringVar(ifMatch, "if-match", "", "write only if the newest version has this `SEQ`")
+	cmd.Flags().StringVar(ifMatch, "if-match", "", "write only if the newest version has this `SEQ` (SEQ-erased if it is erased)")
 	cmd.Flags().StringVar(ifNoneMatch, "if-none-match", "", "with `'*'`, write only if the key has no live version")
 	cmd.MarkFlagsMutuallyExclusive("if-match", "if-none-match")
 }
@@ -190,11 +190,23 @@ func parseCondition(ifMatch, ifNoneMatch string) (client.Condition, error) {
 	case ifMatch == "":
 		return client.Condition{}, nil
 	}
-	seq, err := strconv.ParseUint(strings.Trim(ifMatch, `"`), 10, 64)
-	if err != nil {
-		return client.Condition{}, &usageError{"--if-match must be the seq of a version"}
+	condition, ok := parseVersionTag(strings.Trim(ifMatch, `"`))
+	if !ok {
+		return client.Condition{}, &usageError{"--if-match must be the seq of a version, or SEQ-erased"}
 	}
-	return client.IfSeq(seq), nil
+	return condition, nil
+}
+
+const erasedSuffix = "-erased"
+
+// parseVersionTag parses SEQ or SEQ-erased.
+func parseVersionTag(tag string) (_ client.Condition, ok bool) {
+	digits, isErased := strings.CutSuffix(tag, erasedSuffix)
+	seq, err := strconv.ParseUint(digits, 10, 64)
+	if isErased {
+		return client.IfErased(seq), err == nil
+	}
+	return client.IfSeq(seq), err == nil
 }
 
 // printReceipt prints the receipt for a put or delete.

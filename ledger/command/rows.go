@@ -11,15 +11,22 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Limits of the index rows of one command. The rows of a single put always fit.
+// Limits of the ordinary index rows of one command. The rows of a single put always fit.
 const (
 	MaxRows     = 1 << 18
 	MaxRowBytes = index.MaxIndexes * index.MaxRowsPerDocument * MaxKeyBytes // of the rows' keys
 )
 
-// ErrTooManyRows indicates that the index rows of a write exceed MaxRows or MaxRowBytes.
-var ErrTooManyRows = fmt.Errorf("the batch needs more than %d index rows, or more than %d MiB of them: split it into smaller batches",
-	MaxRows, MaxRowBytes>>20)
+// Limits of the rows of one command, including those in supplements. The additional bytes hold the
+// supplement rows of any single put, and keep a full batch within the size of a Raft entry.
+const (
+	maxTotalRows     = 2 * MaxRows
+	maxTotalRowBytes = MaxRowBytes + 24<<20
+)
+
+// ErrTooManyRows indicates that the index rows of a write exceed their limits.
+var ErrTooManyRows = fmt.Errorf("the batch needs more than %d index rows, or more than %d MiB of them (%d and %d MiB with supplements): "+
+	"split it into smaller batches", MaxRows, MaxRowBytes>>20, maxTotalRows, maxTotalRowBytes>>20)
 
 // Rows holds the result of indexing some documents: for each document and index, the outcome and
 // any rows. The proposer derives Rows from the documents' values, so that applying a command parses
@@ -36,15 +43,13 @@ type Rows struct {
 	Count int // of rows
 	Bytes int // of the rows' keys
 
-	encoded []byte
-	slack   int // added to MaxRowBytes
+	encoded                      []byte
+	ordinaryCount, ordinaryBytes int // without the rows in supplements
 }
 
 const (
 	inSupplement   = 0x80
 	encryptedValue = 0x40
-	// markerSlack is the size of the markers that a put can have besides its ordinary rows.
-	markerSlack = 2 * index.MaxIndexes * MaxKeyBytes
 )
 
 // A Document is one version of a key, as one index sees it.
@@ -91,7 +96,9 @@ func DeriveRows(t *index.Table, ops []Op) (r Rows, err error) {
 	return r, nil
 }
 
-func (r *Rows) isWithinLimits() bool { return r.Count <= MaxRows && r.Bytes <= MaxRowBytes+r.slack }
+func (r *Rows) isWithinLimits() bool {
+	return r.ordinaryCount <= MaxRows && r.ordinaryBytes <= MaxRowBytes && r.Count <= maxTotalRows && r.Bytes <= maxTotalRowBytes
+}
 
 // addToSupplement appends any rows that the document d, with its ordinary outcome, has in s.
 func (r *Rows) addToSupplement(x *index.Index, s index.Supplement, d Document, value *index.Value, storedKey []byte) {
@@ -102,13 +109,13 @@ func (r *Rows) addToSupplement(x *index.Index, s index.Supplement, d Document, v
 
 // count adds the rows of a document to the totals, and reports whether their keys are within the limit.
 func (r *Rows) count(d *Document) (fits bool) {
-	if r.Count += len(d.Tuples); d.Supplement.Exists {
-		r.slack = markerSlack
-	}
 	for _, t := range d.Tuples {
 		row := d.Row(t)
 		n := row.KeyBytes()
-		if r.Bytes += n; n > MaxKeyBytes {
+		if r.Count, r.Bytes = r.Count+1, r.Bytes+n; !d.Supplement.Exists {
+			r.ordinaryCount, r.ordinaryBytes = r.ordinaryCount+1, r.ordinaryBytes+n
+		}
+		if n > MaxKeyBytes {
 			return false
 		}
 	}

@@ -118,8 +118,11 @@ func (op *Op) CanInherit() bool {
 type Condition struct {
 	Kind ConditionKind
 	// Any represents "*". Otherwise Seqs lists the entity tags.
-	Any  bool
-	Seqs []uint64
+	Any bool
+	// KnowsErasure indicates that the caller of an IfMatch has seen that the value is erased. It
+	// instructs the node that receives the write, and is not encoded.
+	KnowsErasure bool
+	Seqs         []uint64
 }
 
 // ConditionKind identifies the HTTP precondition (RFC 9110 §13.1) that a Condition represents.
@@ -141,6 +144,11 @@ const LevelUnchanged = 4
 
 // DependsOnKey reports whether the op's outcome depends on the newest version of its key.
 func (op *Op) DependsOnKey() bool { return op.Op == tlog.OpDelete || len(op.Conditions) > 0 }
+
+// RequiresAbsence reports whether the op applies only to a key that has no live version.
+func (op *Op) RequiresAbsence() bool {
+	return slices.ContainsFunc(op.Conditions, func(c Condition) bool { return c.Kind == IfNoneMatch && c.Any })
+}
 
 // validate checks the op against the limits.
 func (op *Op) validate() error {

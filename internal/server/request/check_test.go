@@ -12,15 +12,15 @@ import (
 // validChecks maps the fields of a check to its decoded form.
 func validChecks() map[string]string {
 	return map[string]string{
-		`"key":"a","if_match":7`:                             `"a" "" false {1 false [7]}`,
-		`"key_b64":"/w==","if_none_match":"*"`:               `"\xff" "" false {2 true []}`,
-		`"key":"a","unchanged_since":0`:                      `"a" "" false {3 false [1]}`,
-		`"start":"a","end":"b","unchanged_since":12`:         `"a" "b" true {3 false [13]}`,
-		`"end_b64":"/w==","if_unchanged_since":0`:            `"" "\xff" true {3 false [0]}`,
-		`"start":"a","end":null,"unchanged_since":1`:         `"a" "" true {3 false [2]}`,
-		`"prefix":"a/","unchanged_since":1`:                  `"a/" "a0" true {3 false [2]}`,
-		`"prefix_b64":"/w==","unchanged_since":1`:            `"\xff" "" true {3 false [2]}`,
-		`"prefix":"","unchanged_since":18446744073709551615`: `"" "" true {3 false [18446744073709551615]}`,
+		`"key":"a","if_match":7`:                             `"a" "" false {1 false false [7]}`,
+		`"key_b64":"/w==","if_none_match":"*"`:               `"\xff" "" false {2 true false []}`,
+		`"key":"a","unchanged_since":0`:                      `"a" "" false {3 false false [1]}`,
+		`"start":"a","end":"b","unchanged_since":12`:         `"a" "b" true {3 false false [13]}`,
+		`"end_b64":"/w==","if_unchanged_since":0`:            `"" "\xff" true {3 false false [0]}`,
+		`"start":"a","end":null,"unchanged_since":1`:         `"a" "" true {3 false false [2]}`,
+		`"prefix":"a/","unchanged_since":1`:                  `"a/" "a0" true {3 false false [2]}`,
+		`"prefix_b64":"/w==","unchanged_since":1`:            `"\xff" "" true {3 false false [2]}`,
+		`"prefix":"","unchanged_since":18446744073709551615`: `"" "" true {3 false false [18446744073709551615]}`,
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"math/bits"
+	"strconv"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -132,6 +133,7 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op, error) {
 	var op command.Op
 	var seq uint64
+	var knowsErasure bool
 	seen, set := 0, 0
 	err := s.scanObject(func(name []byte) error {
 		field := opField(name)
@@ -148,7 +150,9 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		set |= field
 		var err error
 		switch field {
-		case fieldIfMatch, fieldIfUnchanged, fieldUnchangedSince:
+		case fieldIfMatch:
+			seq, knowsErasure, err = decodeIfMatch(s)
+		case fieldIfUnchanged, fieldUnchangedSince:
 			seq, err = s.Number("a seq")
 		case fieldStart, fieldStartB64, fieldEnd, fieldEndB64, fieldPrefix, fieldPrefixB64:
 			err = decodeBound(s, check, field)
@@ -169,7 +173,9 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		return op, err
 	}
 	if op.Op == opCheck {
-		return op, finishCheck(s, check, &op, set, seq)
+		err = finishCheck(s, check, &op, set, seq)
+		check.Condition.KnowsErasure = knowsErasure
+		return op, err
 	}
 	if set&(fieldJSON|fieldContentType) == fieldJSON {
 		op.ContentType = "application/json"
@@ -198,8 +204,27 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 	case op.Op == tlog.OpPut && (seen&^set)&fieldSubject != 0:
 		err = s.Errorf(`the subject is null; omit it, or set "no_subject" to store a value that cannot be erased`)
 	}
-	op.Conditions = opConditions(set, seq)
+	if op.Conditions = opConditions(set, seq); knowsErasure && err == nil {
+		op.Conditions[0].KnowsErasure = true
+	}
 	return op, err
+}
+
+// ErasedTagSuffix follows the seq in the entity tag of an erased value.
+const ErasedTagSuffix = "-erased"
+
+// decodeIfMatch decodes a seq, or the tag of an erased value.
+func decodeIfMatch(s *Scanner) (seq uint64, isErased bool, err error) {
+	if s.skipSpace(); s.pos == len(s.b) || s.b[s.pos] != '"' {
+		seq, err = s.Number("a seq")
+		return seq, false, err
+	}
+	tag, err := s.Text()
+	seq, _ = strconv.ParseUint(strings.TrimSuffix(tag, ErasedTagSuffix), 10, 64)
+	if err == nil && tag != strconv.FormatUint(seq, 10)+ErasedTagSuffix {
+		err = s.Errorf(`a seq must be a whole number below 2^64, or the tag of an erased value, such as "12-erased"`)
+	}
+	return seq, true, err
 }
 
 // opConditions returns an operation's conditions in a slice with no spare capacity.

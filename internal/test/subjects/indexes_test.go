@@ -210,3 +210,29 @@ func TestAnswersAccountForEveryDocument(t *testing.T) {
 		t.Errorf("%d answers were complete, and %d were not", seen[true], seen[false])
 	}
 }
+
+func TestSupplementRowsHaveTheirOwnAllowance(t *testing.T) {
+	c := startNode(t)
+	admin := c.connect(client.Options{}, nil)
+	c.awaitIndex(admin.AddIndex(t.Context(), byCustomer()))
+	var customers []string
+	for i := range 256 {
+		customers = append(customers, fmt.Sprintf(`"%d"`, i))
+	}
+	// Each document has 256 rows: in the index if it has n, and otherwise in the supplement.
+	write := func(regular, irregular int) error {
+		ops := make([]client.BatchOp, regular+irregular)
+		for i := range ops {
+			value := `{"customer":[` + strings.Join(customers, ",") + `]` + map[bool]string{true: `,"n":1`}[i < regular] + `}`
+			ops[i] = client.BatchOp{Op: client.OpPut, Key: fmt.Sprint("t/", i), Value: []byte(value)}
+		}
+		_, err := admin.Batch(t.Context(), ops, "")
+		return err
+	}
+	testkit.NoError(t, write(1, 1025))
+	for _, err := range []error{write(1025, 0), write(0, 2049)} {
+		if !client.IsCode(err, client.CodeBatchTooLarge) {
+			t.Errorf("got %v, want batch_too_large", err)
+		}
+	}
+}

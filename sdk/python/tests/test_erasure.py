@@ -320,6 +320,23 @@ def test_subject_is_inherited_and_erasure_is_a_change(node: Node) -> None:
 
 
 @pytest.mark.parametrize("verify", [False, True])
+def test_etag_replaces_an_erased_value(node: Node, verify: bool) -> None:
+    key = f"replaced {verify}"
+    with Client(node.url, verify=node.verifier_key if verify else None) as client:
+        seq = client.put(key, "old", subject=key).seq
+        client.erase(key)
+        with pytest.raises(ErasedError) as erased:
+            client.get(key)
+        with pytest.raises(scribe.ServerError, match="value_erased"):
+            client.put(key, "new", subject=key, if_seq=seq)
+        etag = erased.value.etag
+        client.batch([scribe.Check(key, if_seq=etag), Put(key + " log", "")], prove=verify)
+        client.put(key, "new", subject=key, if_seq=etag, prove=True)
+        with pytest.raises(scribe.ConditionFailedError):
+            client.put(key, "newer", subject=key, if_seq=etag)
+
+
+@pytest.mark.parametrize("verify", [False, True])
 def test_watch_reports_erasures(node: Node, verify: bool) -> None:
     prefix = f"watched {verify}/"
     with Client(node.url, verify=node.verifier_key if verify else None) as client:

@@ -71,6 +71,11 @@ export class ErasedError extends ServerError {
     const message = `410 erased: the value of entry ${seq} was erased with subject ${subjectId}`;
     super(message, { status: 410, code: "erased", seq });
   }
+
+  /** The `ifSeq` of a write that replaces the erased value. */
+  get etag(): `${bigint}-erased` {
+    return `${this.seq}-erased`;
+  }
 }
 
 /** No endpoint served the request. A write was not applied. `cause` is the last failure. */

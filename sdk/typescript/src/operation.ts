@@ -39,6 +39,8 @@ export interface Operation {
   subject?: ByteString;
   noSubject: boolean;
   ifSeq?: bigint;
+  /** The caller has seen that the version `ifSeq` is erased. */
+  isErased?: boolean;
   ifAbsent: boolean;
   ifUnchangedSince?: bigint;
 }
@@ -58,7 +60,9 @@ export function newOperation(
   options: Condition & SubjectOption & { contentType?: string },
 ): Operation {
   const { contentType, ifAbsent = false, noSubject = false } = options;
-  const [ifSeq, ifUnchangedSince] = [toSeq(options.ifSeq), toSeq(options.ifUnchangedSince)];
+  const erasedSeq = /^(\d{1,20})-erased$/.exec(String(options.ifSeq))?.[1];
+  const ifSeq = toSeq(erasedSeq ? BigInt(erasedSeq) : (options.ifSeq as Seq | undefined));
+  const ifUnchangedSince = toSeq(options.ifUnchangedSince);
   checkData(value);
   // `ifSeq: found?.seq` must not turn into an unconditional write when nothing was found.
   const count =
@@ -83,6 +87,7 @@ export function newOperation(
     subject,
     noSubject,
     ifSeq,
+    isErased: !!erasedSeq,
     ifAbsent,
     ifUnchangedSince,
   };
@@ -150,7 +155,8 @@ export function encodeOperation(op: Operation, idempotencyKey?: string): string 
   if (op.contentType) json += `,"content_type":${JSON.stringify(toText(op.contentType))}`;
   if (op.subject) json += `,"subject":${JSON.stringify(toText(op.subject))}`;
   if (op.noSubject) json += `,"no_subject":true`;
-  if (op.ifSeq !== undefined) json += `,"if_match":${op.ifSeq}`;
+  if (op.isErased) json += `,"if_match":"${op.ifSeq}-erased"`;
+  else if (op.ifSeq !== undefined) json += `,"if_match":${op.ifSeq}`;
   if (op.ifAbsent) json += `,"if_none_match":"*"`;
   if (op.ifUnchangedSince !== undefined) json += `,"if_unchanged_since":${op.ifUnchangedSince}`;
   if (idempotencyKey) json += `,"idempotency_key":"${idempotencyKey}"`;
@@ -158,6 +164,8 @@ export function encodeOperation(op: Operation, idempotencyKey?: string): string 
 }
 
 export function conditionHeaders(op: Operation): Record<string, string> {
+  // An older node matches the plain tag.
+  if (op.isErased) return { "if-match": `"${op.ifSeq}", "${op.ifSeq}-erased"` };
   if (op.ifSeq !== undefined) return { "if-match": `"${op.ifSeq}"` };
   if (op.ifUnchangedSince !== undefined)
     return { "x-scribe-if-unchanged-since": String(op.ifUnchangedSince) };

@@ -159,8 +159,8 @@ export interface IndexEvidenceOptions extends AsOfOptions, IndexTerms {
 
 /** A condition on a key. Set at most one of the three. */
 export interface Condition {
-  /** The key is live at exactly this version. */
-  ifSeq?: Seq;
+  /** The key is live at exactly this version. For an erased value, pass `ErasedError.etag`. */
+  ifSeq?: Seq | `${bigint}-erased`;
   /** The key has no live version. */
   ifAbsent?: boolean;
   /** The key has no version or tombstone at or after this seq. */

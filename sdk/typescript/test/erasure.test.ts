@@ -351,6 +351,22 @@ test("a subject is inherited, and an erasure is a change", async () => {
   await c.put("heir/b", "5", { noSubject: true });
 });
 
+test.each([false, true])("an etag replaces an erased value (verified: %s)", async (verify) => {
+  const [c, key] = [verify ? verifying() : new Client(ledger.url), `replaced ${verify}`];
+  const { seq } = await c.put(key, "old", { subject: key });
+  await c.erase(key);
+  const { etag } = (await c.get(key).catch((error: unknown) => error)) as ErasedError;
+  const replace = (ifSeq: bigint | typeof etag) =>
+    c.put(key, "new", { subject: key, ifSeq, prove: true });
+  await expect(replace(seq)).rejects.toMatchObject({ code: "value_erased" });
+  await c.batch([
+    { op: "check", key, ifSeq: etag },
+    { op: "put", key: key + " log", value: "" },
+  ]);
+  await replace(etag);
+  await expect(replace(etag)).rejects.toMatchObject({ code: "precondition_failed" });
+});
+
 test.each([false, true])("a watch reports erasures (verified: %s)", async (verify) => {
   const [c, prefix] = [verify ? verifying() : new Client(ledger.url), `watched ${verify}/`];
   const { seq } = await c.put(prefix + "a", "v", { subject: prefix });

@@ -59,6 +59,11 @@ func TestCLIErasure(t *testing.T) {
 	check(`scribe audit --key ledger.key; scribe backup ./backup; scribe audit --key ledger.key --bucket ./backup`, 0, "")
 
 	check(`scribe put p/3 again`, 4, "subject_required")
+	const erasedSeq = `seq=$(scribe history p/3 --json | grep -o '"seq":[0-9]*' | cut -d: -f2 | sort -n | tail -1); `
+	check(erasedSeq+`scribe put p/3 new --no-subject --if-match $seq`, 4, "-erased instead of the seq")
+	check(erasedSeq+`echo '{"op":"check","key":"p/3","if_match":"'$seq'-erased"} {"op":"put","key":"log","value":""}' |
+		scribe batch --key ledger.key`, 0, "")
+	check(erasedSeq+`scribe put p/3 new --no-subject --if-match $seq-erased --key ledger.key; scribe get p/3`, 0, "new")
 	check(`scribe put p/2 inherited --key ledger.key; scribe get p/2 --json`, 0, `"subject":"bob"`)
 	check(`scribe put p/2 public --no-subject; scribe erase bob --yes`, 0, "not erased: the subject's keys have 1 version in plaintext")
 	check(`scribe erase bob --yes --json --key ledger.key`, 0, `"plaintext":{"count":1,"complete":true`)

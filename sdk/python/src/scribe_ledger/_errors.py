@@ -36,6 +36,11 @@ class ErasedError(ServerError):
     seq: int
     subject_id: str = ""
 
+    @property
+    def etag(self) -> str:
+        """The `if_seq` of a write that replaces the erased value."""
+        return f"{self.seq}-erased"
+
 
 class UnauthenticatedError(ServerError):
     """The ledger requires an access key, and the client's is missing or invalid."""

@@ -20,16 +20,33 @@ from ._encoding import (
 NO_JSON: Any = ...
 
 _ENCODER = jsonlib.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+_ERASED_TAG = re.compile(r"([0-9]{1,20})-erased")
 _PLAIN_TEXT = re.compile(rb"[ !#-\[\]-~]*")
 
 
 class Operation:
     """The base class of `Put`, `Delete` and `Check`."""
 
-    __slots__ = ("content_type", "if_absent", "if_seq", "key", "no_subject", "subject", "value")
+    __slots__ = (
+        "content_type",
+        "if_absent",
+        "if_seq",
+        "is_erased",
+        "key",
+        "no_subject",
+        "subject",
+        "value",
+    )
     kind = "check"
 
-    def __init__(self, key: Key, *, if_seq: int | None = None, if_absent: bool = False) -> None:
+    def __init__(
+        self, key: Key, *, if_seq: int | str | None = None, if_absent: bool = False
+    ) -> None:
+        self.is_erased = False
+        if isinstance(if_seq, str) and (tag := _ERASED_TAG.fullmatch(if_seq)):
+            if_seq, self.is_erased = int(tag[1]), True
+        if isinstance(if_seq, str):
+            raise TypeError("if_seq must be an int, or the etag of an ErasedError")
         check_int(if_seq, "if_seq")
         if if_absent and if_seq is not None:
             raise ValueError("pass either if_seq or if_absent, not both")
@@ -70,7 +87,7 @@ class Put(Operation):
         content_type: str | None = None,
         subject: str | None = None,
         no_subject: bool = False,
-        if_seq: int | None = None,
+        if_seq: int | str | None = None,
         if_absent: bool = False,
     ) -> None:
         super().__init__(key, if_seq=if_seq, if_absent=if_absent)
@@ -94,7 +111,7 @@ class Delete(Operation):
     __slots__ = ()
     kind = "delete"
 
-    def __init__(self, key: Key, *, if_seq: int | None = None) -> None:
+    def __init__(self, key: Key, *, if_seq: int | str | None = None) -> None:
         super().__init__(key, if_seq=if_seq)
 
 
@@ -103,7 +120,9 @@ class Check(Operation):
 
     __slots__ = ()
 
-    def __init__(self, key: Key, *, if_seq: int | None = None, if_absent: bool = False) -> None:
+    def __init__(
+        self, key: Key, *, if_seq: int | str | None = None, if_absent: bool = False
+    ) -> None:
         super().__init__(key, if_seq=if_seq, if_absent=if_absent)
         if if_seq is None and not if_absent:
             raise ValueError("a check needs if_seq or if_absent")
@@ -137,7 +156,7 @@ def encode_fields(op: Operation) -> bytes:
     if op.no_subject:
         fields += b',"no_subject":true'
     if op.if_seq is not None:
-        fields += b',"if_match":%d' % op.if_seq
+        fields += (b',"if_match":"%d-erased"' if op.is_erased else b',"if_match":%d') % op.if_seq
     if op.if_absent:
         fields += b',"if_none_match":"*"'
     if op.kind == "put":

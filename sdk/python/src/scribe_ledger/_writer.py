@@ -72,7 +72,7 @@ class AsyncWriter:
         content_type: str | None = None,
         subject: str | None = None,
         no_subject: bool = False,
-        if_seq: int | None = None,
+        if_seq: int | str | None = None,
         if_absent: bool = False,
     ) -> None:
         """Add a put. If this first flushes earlier operations and that fails, it is not added."""
@@ -89,7 +89,7 @@ class AsyncWriter:
             )
         )
 
-    async def delete(self, key: Key, *, if_seq: int | None = None) -> None:
+    async def delete(self, key: Key, *, if_seq: int | str | None = None) -> None:
         """Add a delete, like `put`."""
         await self._add(Delete(key, if_seq=if_seq))
 

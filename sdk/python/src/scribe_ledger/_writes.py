@@ -57,6 +57,8 @@ class Writes:
             request.headers["X-Scribe-No-Subject"] = "1"
         if op.if_seq is not None:
             request.headers["If-Match"] = f'"{op.if_seq}"'
+        if op.is_erased:  # An older node matches the plain tag.
+            request.headers["If-Match"] += f', "{op.if_seq}-erased"'
         if op.if_absent:
             request.headers["If-None-Match"] = "*"
         write = self._begin(request, idempotency_key)

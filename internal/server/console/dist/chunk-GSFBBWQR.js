@@ -1,4 +1,4 @@
-import{B as m,C as d,Kb as k,O as g,Qb as x,Rb as S,Sb as $,ha as y,k as u,n as f,ob as l,pb as b,qb as w,x as o,xa as v,y as p}from"./chunk-UWU7YD3S.js";var h=["0eb6a4f87601375d7e487abfd6db4709fc2160b78478e5d178b7a8e704ff14c1","e0324c53d5e07218981a7c01564ba0a8bf7a56eb3f55f52de5f5ef85ef132cc3","adfde7eba1b9147b803382c4c643c43d9b4c6938f88eb1e712c69fb9ed66e2f7","6efe4099612af69b2cc28af9eaa630f1b1c3f0e9f550e86ebeb05ecbd5e3296d","45408e9e9571940ca7b07552d27dcf12dc6a6907531386c3fedf21486f9d9407"],a=`<!doctype html>
+import{B as m,C as d,Kb as k,O as g,Qb as x,Rb as S,Sb as $,ha as y,k as u,n as f,ob as l,pb as b,qb as w,x as o,xa as v,y as p}from"./chunk-LMZ4ULYH.js";var h=["0eb6a4f87601375d7e487abfd6db4709fc2160b78478e5d178b7a8e704ff14c1","e0324c53d5e07218981a7c01564ba0a8bf7a56eb3f55f52de5f5ef85ef132cc3","adfde7eba1b9147b803382c4c643c43d9b4c6938f88eb1e712c69fb9ed66e2f7","6efe4099612af69b2cc28af9eaa630f1b1c3f0e9f550e86ebeb05ecbd5e3296d","45408e9e9571940ca7b07552d27dcf12dc6a6907531386c3fedf21486f9d9407"],a=`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8" />
