@@ -9,10 +9,11 @@ import (
 type labelKind int
 
 const (
-	noLabel    labelKind = iota
-	meanLabel            // "Average"
-	wordLabel            // "Total Recall", which only gets a note
-	totalLabel           // "Total", which is also a brand
+	noLabel     labelKind = iota
+	meanLabel             // "Average"
+	wordLabel             // "Balance", which only gets a note
+	phraseLabel           // "Total Recall" or "Total EUR"
+	totalLabel            // "Total", which is also a brand
 )
 
 // maxLabelBytes is the length of the longest cell that is examined as a label.
@@ -53,8 +54,8 @@ func labelOf(cell string, isGroup func(words []string) bool) labelKind {
 		if first == totalLabel && isGroup(words[n:]) || last == totalLabel && isGroup(words[:end]) {
 			return totalLabel
 		}
-		if max(first, last) >= wordLabel {
-			kind = wordLabel
+		if word := max(first, last); word >= wordLabel {
+			kind = max(kind, min(word, phraseLabel))
 		}
 	}
 	return kind

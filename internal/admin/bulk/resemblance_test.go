@@ -80,10 +80,12 @@ func TestTotalsNeedEvidence(t *testing.T) {
 			"a,5/b,7/Record count,2", "Shell,1/!Total,1", "Shell,1/Total,1/Esso,3", "Esso,100/Aral,1/Total,100", "Esso,US,1/Total,France,4",
 			"Shell,1,10.5/BP,2,20.1/Total Energies,3,7.7/Esso,9,1.0", "Esso,1/Total,4/Average,2/Aral,5",
 			"Tron,1/Up,1/Total Recall,2/Heat,2", "basic,10/plus,20/total care,30", "a,100/b,200/Closing balance,300",
-			"a,1/b,2/Total,99", "web,120/app,80/Grand Total,150", "a,5/!Total,5", "a,5//!Total,5", "a,x,5/!Total,,5", "a,Ann/b,Bob/!Total,2",
+			"a,1/b,2/Total,99", "web,120/app,80/Grand Total,150",
+			"a,5/!Total,5", "a,5//!Total,5", "a,x,5/!Total,,5", "a,Ann/b,Bob/!Total,2",
 			"a,10/b,5/!Total,=SUM(B2:B3)", "a,10/b,5/Subtotal,20/Total,24/!Page 1 of 1,",
 		},
 		true: {
+			"a,1204.50/b,733.19/!TOTAL EUR,1937.69", "a,3,120/b,4,73/!Total amount due,7,193",
 			"Poor,10/Good,30/Average,20/Great,5/!Total,65", "a,2,5.00,10.00/b,1,7.00,7.00/!Total,3,5.67,17.00",
 			"West,2,5.00,10.00/West,1,7.00,7.00/!West total,3,5.67,17.00/c,1,1,1", "a,1,1/b,2,1/!Total,3,7",
 			"a,10,33%/b,10,33%/c,10,33%/!Total,30,100%", "a,33%/b,33%/c,33%/!Total,100%", "a,10/b,20/c,31/!Total,60",

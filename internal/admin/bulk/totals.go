@@ -93,6 +93,12 @@ func (t *table) labelEvidence(r row, column int, leads bool) evidence {
 		return c.all.count > 1 && math.Abs(c.amount-c.all.sum/float64(p.rows)) < 0.015
 	}
 	isOnlyAddend := func(c *columnProfile) bool { return c.group.count == 1 && c.amount == c.group.sum }
+	isLongSum := func(c *columnProfile) bool { // three significant digits rarely match by chance
+		return c.isSum() && len(strings.Trim(strconv.FormatFloat(c.amount/c.unit, 'f', 0, 64), "-0")) >= 3
+	}
+	if longSums, _ := p.matchAmounts(column, isLongSum); kind == phraseLabel && longSums > 0 {
+		kind = totalLabel
+	}
 	switch sums, others := p.matchAmounts(column, (*columnProfile).isSum); {
 	case kind == totalLabel && (sums > others || leads && sums > 0):
 		return proof
