@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -29,7 +31,7 @@ func (s *segment) pieces() *[]piece { return &s.parts }
 func isSection(p *piece) bool { return p.was == 0 && p.wasLen == 0 }
 
 var sectionFields = [...]func([]byte) []field{1: topFields, 2: hashFields, 3: hashFields, 4: propertyFields,
-	8: rawFields, 9: rawFields}
+	8: rawFields, 9: rawFields, 11: rawFields}
 
 const properties = "section 4"
 
@@ -205,7 +207,8 @@ func (s *segment) finish(file []byte, meta int, sections []*piece) image {
 	var table []byte
 	salt := uint64(0)
 	for _, p := range sections {
-		table = le.AppendUint32(table, uint32(p.kind[len(p.kind)-1]-'0'))
+		kind, _ := strconv.Atoi(strings.TrimPrefix(p.kind, "section "))
+		table = le.AppendUint32(table, uint32(kind))
 		table = le.AppendUint32(table, 0)
 		table = le.AppendUint64(table, uint64(len(file)))
 		table = le.AppendUint64(table, uint64(len(p.body)))

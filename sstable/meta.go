@@ -43,6 +43,9 @@ func (t *Table) VerifyMeta(ctx context.Context) error {
 		if _, err := fresh.loadPartition(n); err != nil {
 			return err
 		}
+		if _, err := fresh.getEncryptedKeys(n); err != nil {
+			return err
+		}
 	}
 	for i := range fresh.leaves.tileCount() {
 		if err := ctx.Err(); err != nil {

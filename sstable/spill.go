@@ -105,6 +105,7 @@ const (
 	partIndex partKind = 1 << iota // a partition's index or filter
 	partHeads
 	partSummaries
+	partEncrypted
 
 	partHeaderBytes = 1 + 4 + 8
 )

@@ -45,8 +45,8 @@ type Table struct {
 	seqs       tileArray
 	batches    batchMap
 	retained   retainedKeys
-	summaries  atomic.Pointer[[]summaryRef]     // see getSummaryIndex
-	encrypted  atomic.Pointer[encryptedFilters] // see getEncryptedFilters
+	summaries  atomic.Pointer[[]summaryRef]   // see getSummaryIndex
+	encrypted  atomic.Pointer[encryptedIndex] // see getEncryptedIndex
 	cache      *BlockCache
 	number     uint64 // identifies the table in cache keys
 }

@@ -24,6 +24,7 @@ type verifier struct {
 	sums            pieceSums
 	edge            pieceEdge
 	summaries       summaryVerifier
+	encrypted       encryptedKeys
 	blockLeaves     []merkle.Hash // of the current block
 
 	own      dataBlock // current block
@@ -98,11 +99,9 @@ func (w *verifier) verifyEntry(e *Entry, p *partition, block uint64) error {
 		if !p.filter.mayContain(HashKey(e.Key)) {
 			return t.corruptError(block, fmt.Errorf("the key of entry %d is missing from the filter", e.Seq))
 		}
-		if isEncrypted(e) {
-			if filters, _ := t.getEncryptedFilters(); !filters.mayContain(p.number, HashKey(e.Key)) { // reopenUncached has read them
-				at, _ := t.file.SectionAt(sectionEncrypted)
-				return t.corruptError(at.Offset, fmt.Errorf("the key of entry %d is missing from the filter of the encrypted keys", e.Seq))
-			}
+		if isEncrypted(e) && !w.encrypted.mayContain(HashKey(e.Key)) {
+			at, _ := t.file.SectionAt(sectionEncryptedIndex)
+			return t.corruptError(at.Offset, fmt.Errorf("the key of entry %d is missing from the encrypted keys", e.Seq))
 		}
 		if w.sums.keys == 0 {
 			w.edge.first = maphash.Bytes(w.verification.seed, e.Key)

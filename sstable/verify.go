@@ -74,9 +74,7 @@ func (t *Table) reopenUncached() (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err = fresh.LedgerNodes(); err == nil {
-		_, err = fresh.getEncryptedFilters()
-	}
+	_, err = fresh.LedgerNodes()
 	return fresh, err
 }
 
@@ -106,6 +104,9 @@ func (v *Verification) Piece(ctx context.Context, n int, leaf func(*Entry) merkl
 	defer v.idle.Put(w)
 	w.startPiece(v, p, leaf)
 	if err := w.summaries.start(v.t, p); err != nil {
+		return err
+	}
+	if w.encrypted, err = v.t.getEncryptedKeys(n); err != nil {
 		return err
 	}
 	for i := range p.count {

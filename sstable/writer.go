@@ -329,7 +329,9 @@ func (w *Writer) closePartition(dataEnd uint64) error {
 		stored[i] = uint64(len(b)) + segfile.BlockOverhead
 	}
 	w.top.add(dataEnd, w.partFirst, blocks, stored[0], stored[1], w.partSep)
-	w.encrypted.closePartition()
+	if err := w.encrypted.closePartition(w.spill); err != nil {
+		return err
+	}
 	return w.summaries.closePartition()
 }
 
@@ -402,7 +404,7 @@ func (w *Writer) writeTail() error {
 	if err := w.summaries.writeSections(w.out); err != nil {
 		return err
 	}
-	if err := w.encrypted.write(w.out); err != nil {
+	if err := w.encrypted.writeSections(w.spill, w.out); err != nil {
 		return err
 	}
 	w.props.Bytes, err = w.out.Finish()

@@ -111,7 +111,7 @@ func TestGolden(t *testing.T) {
 		t.Errorf("apart from its summaries, the segment differs from one that older versions wrote: %v", err)
 	}
 	summarized, err := os.ReadFile(filepath.Join("testdata", "summaries.seg"))
-	if err != nil || !bytes.Equal(withSectionsBelow(t, file, sectionEncrypted), summarized) {
+	if err != nil || !bytes.Equal(withSectionsBelow(t, file, sectionEncryptedBlocks), summarized) {
 		t.Errorf("apart from its encrypted keys, the segment differs from one that older versions wrote: %v", err)
 	}
 	golden := filepath.Join("testdata", "encrypted.seg")

@@ -185,3 +185,6 @@ func cutShort(b []byte) (head, rest []byte) {
 	}
 	return cut(b[1:], int(b[0]))
 }
+
+// EncryptedPrefix starts the content type of a value that is encrypted for a subject.
+const EncryptedPrefix = "scribe/encrypted-v1;"

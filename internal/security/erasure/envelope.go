@@ -10,11 +10,12 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
 	// EnvelopePrefix starts the stored content type of an encrypted value. Clients cannot use it.
-	EnvelopePrefix = "scribe/encrypted-v1;"
+	EnvelopePrefix = tlog.EncryptedPrefix
 	// MaxContentTypeBytes limits the content type of a value that has a subject.
 	MaxContentTypeBytes = math.MaxUint8 - headerChars
 
