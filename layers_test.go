@@ -63,7 +63,7 @@ var layers = []map[string]string{
 		"tier/objstore":             "backoff merkle metricset segfile tlog vfs wire",
 	},
 	{
-		"internal/security/erasure":  "system wire",
+		"internal/security/erasure":  "system tlog wire",
 		"internal/security/trust":    "plaintext sign tlog vfs",
 		"internal/storage/folder":    "objstore vfs watchdog",
 		"internal/storage/ownership": "merkle objstore vfs",
@@ -239,6 +239,9 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"internal/server/wiring/signing.go",  // corrects the mode of the key file
 		"internal/server/wiring/keystore.go", // reads the master key file, which may be a pipe
 		"internal/server/admission/idle.go",  // a pipe that only wakes the network poller
+		// These identify the machine and the data directory's inode.
+		"internal/server/wiring/location.go", "internal/server/wiring/fileid_unix.go",
+		"internal/server/wiring/boot_darwin.go", "internal/server/wiring/boot_other.go",
 	}
 	for _, f := range sourceFiles(t) {
 		if !f.isTest && !isUnder(f.name, exempt) {

@@ -43,7 +43,7 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, keys *wiring.Ke
 	opts := wiring.NodeOptions(fsys, c)
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = self.ID, self.RaftAddr, self.HTTPAddr, logger
 	opts.KeyStore = keys.Options()
-	opts.Location.Locate(opts.Dir)
+	opts.Location = wiring.Locate(opts.Dir)
 	if opts.Signing, err = wiring.PrepareSigning(fsys, c, logger); err != nil {
 		return nil, err
 	}

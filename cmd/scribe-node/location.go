@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 )
 
 // originalTimeout limits the search for a moved directory's original.
@@ -15,10 +16,10 @@ const originalTimeout = 2 * time.Second
 
 // locationOptions describes where the data directory runs.
 func (p *process) locationOptions(opts *node.Options) node.LocationOptions {
-	l := node.LocationOptions{ClusterName: p.config.Cluster.Name, FormerName: p.config.Cluster.FormerName,
-		Seeds: slices.Concat(p.config.Discovery.Seeds, p.config.Discovery.DNS), InstanceAt: p.instanceAt}
 	_ = opts.FS.MkdirAll(opts.Dir) // opening the node reports a failure
-	l.Locate(opts.Dir)
+	l := wiring.Locate(opts.Dir)
+	l.ClusterName, l.FormerName = p.config.Cluster.Name, p.config.Cluster.FormerName
+	l.Seeds, l.InstanceAt = slices.Concat(p.config.Discovery.Seeds, p.config.Discovery.DNS), p.instanceAt
 	return l
 }
 

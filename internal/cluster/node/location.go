@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -23,12 +22,6 @@ type LocationOptions struct {
 	InstanceAt func(addr string) uint64
 	// IsOnDataDisk is as in ownership.Host. By default no store is.
 	IsOnDataDisk func(store string) bool
-}
-
-// Locate sets the fields that describe the machine and the existing data directory dir.
-func (l *LocationOptions) Locate(dir string) {
-	m, isOnDataDisk := ownership.Locate(dir)
-	l.Host, l.Boot, l.IsOnDataDisk = m.Place, m.Boot, isOnDataDisk
 }
 
 // locationKeeper owns the LOCATION file. It is used by Open, and then only by the log cleaner.

@@ -3,8 +3,6 @@ package ownership
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 )
 
@@ -16,26 +14,6 @@ type Machine struct {
 	// Boot identifies the data directory within one run of the kernel. Only one process at a time
 	// can lock that directory, so an equal Boot proves that the record's writer has ended.
 	Boot string `json:"boot,omitempty"`
-}
-
-// Locate describes where the existing data directory dir is. A copy differs from its original in the
-// host name, the path or the inode. isOnDataDisk is as in Host.
-func Locate(dir string) (m Machine, isOnDataDisk func(store string) bool) {
-	host, _ := os.Hostname() // if it is unknown, the inode remains
-	path, _ := filepath.Abs(dir)
-	device, inode, isKnown := fileID(dir)
-	m.Place = fmt.Sprintf("%s:%s:%d", host, path, inode)
-	if id := bootID(); id != "" && isKnown {
-		m.Boot = fmt.Sprintf("%s:%d:%d", id, device, inode)
-	}
-	return m, func(store string) bool {
-		folder, isFolder := strings.CutPrefix(store, "dir:")
-		if !isFolder || !isKnown {
-			return false
-		}
-		at, _, ok := fileID(folder)
-		return ok && at == device
-	}
 }
 
 // A Mark is the digest of something that identifies a cluster. A backup location is not renewed, so

@@ -1,4 +1,4 @@
-package ownership
+package wiring
 
 import "golang.org/x/sys/unix"
 

@@ -1,6 +1,6 @@
 //go:build !darwin
 
-package ownership
+package wiring
 
 import (
 	"os"
