@@ -88,12 +88,15 @@ UNIT = $(shell $(GO) list ./... | grep -vE '/internal/test/(e2e/.*|sim)$$')
 # The end-to-end suites other than smoke and sdk, slowest first.
 SUITES ?= cluster security storage regions docs api cli alerts
 
+# Many tests mostly wait, so at least four packages run at a time, and the simulation runs beside the
+# end-to-end tests.
 .PHONY: test
 test: $(BIN)/versitygw ## run the quick tests (needs only Go; under 5 minutes)
-	@status=0; \
-	  $(GO) test $(UNIT) || status=1; \
-	  $(GO) test -short $(SIM) || status=1; \
+	@status=0; cores=$$(getconf _NPROCESSORS_ONLN); \
+	  $(GO) test -p $$((cores > 4 ? cores : 4)) $(UNIT) || status=1; \
+	  $(GO) test -short $(SIM) & sim=$$!; \
 	  $(GO) test -parallel 4 $(E2E)/smoke || status=1; \
+	  wait $$sim || status=1; \
 	  exit $$status
 
 # The end-to-end tests mostly wait, so two suites run at a time, each with four tests.
