@@ -104,7 +104,6 @@ func (s *indexStatement) isSelectedRow(key []byte) bool {
 }
 
 // coverageOf counts the documents that rows name, which must be all shown rows of uncovered ones.
-func (s *indexStatement) coverageOf(rows []*shownRow, size uint64) IndexCoverage {
-	lacksKey := func(row *shownRow) bool { return len(row.Key) == 0 && row.Seq < size }
-	return IndexCoverage{Uncovered: uint64(len(withResults(rows))), Exact: s.hasAllUncovered && !slices.ContainsFunc(rows, lacksKey)}
+func (s *indexStatement) coverageOf(rows []*shownRow) IndexCoverage {
+	return IndexCoverage{Uncovered: uint64(len(withResults(rows))), Exact: s.hasAllUncovered}
 }

@@ -102,7 +102,7 @@ func (s *indexStatement) toAttestation() (*attestation, error) {
 // describe sets the fields of s.file.
 func (s *indexStatement) describe() {
 	c := &s.claim
-	answer := &IndexEvidence{Prefix: s.definition.Prefix, Size: c.Size, Coverage: s.coverageOf(s.uncovered, c.Size)}
+	answer := &IndexEvidence{Prefix: s.definition.Prefix, Size: c.Size, Coverage: s.coverageOf(s.uncovered)}
 	for _, f := range s.definition.Fields {
 		answer.Fields = append(answer.Fields, IndexField{Path: f.Path, Type: string(f.Type)})
 	}

@@ -41,8 +41,13 @@ func (s *indexStatement) collectRows(span index.Span) (rows []*shownRow, err err
 
 // resolve sets the result of a row, if it has one.
 func (s *indexStatement) resolve(row *shownRow) error {
-	if row.Seq >= s.claim.Size || len(row.Key) == 0 { // The same holds for the rows in its gap.
+	if row.Seq >= s.claim.Size { // The same holds for the rows in its gap.
 		return nil
+	}
+	if len(row.Key) == 0 {
+		if err := s.findKey(row); err != nil {
+			return err
+		}
 	}
 	find := s.resolveCurrent
 	if s.claim.History {
@@ -61,6 +66,21 @@ func (s *indexStatement) resolve(row *shownRow) error {
 		row.result = version
 	}
 	return nil
+}
+
+// findKey gives a marker without a key that of the version that it names.
+func (s *indexStatement) findKey(row *shownRow) error {
+	g := s.segmentOf(row.Seq)
+	i := slices.IndexFunc(g.records, func(r tlog.Record) bool { return r.Seq == row.Seq })
+	if i < 0 || row.gapEnd != 0 {
+		return invalidProof("row", "the proof omits entry %d or a later one that a row without a key names", row.Seq)
+	}
+	row.Key = g.records[i].Key
+	return nil
+}
+
+func (s *indexStatement) segmentOf(seq uint64) *shownLeaves {
+	return &s.segments[slices.IndexFunc(s.segments, func(g shownLeaves) bool { return g.FirstSeq <= seq })]
 }
 
 // withResults returns the rows that have a result.
@@ -133,8 +153,7 @@ func (s *indexStatement) resolveVersion(row *shownRow) (*tlog.Record, error) {
 	if row.gapEnd != 0 {
 		return nil, invalidProof("leaf", "the proof may omit a row of key %.100q after entry %d", row.Key, row.Seq)
 	}
-	g := &s.segments[slices.IndexFunc(s.segments, func(g shownLeaves) bool { return g.FirstSeq <= row.Seq })]
-	if _, version := g.search(row.Key, row.Seq); version != nil && version.Seq == row.Seq {
+	if _, version := s.segmentOf(row.Seq).search(row.Key, row.Seq); version != nil && version.Seq == row.Seq {
 		return version, nil
 	}
 	return nil, invalidProof("row", "the proof omits entry %d of key %.100q, which a row names", row.Seq, row.Key)

@@ -44,7 +44,7 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 			}
 		}
 		if isFirst {
-			o.reportCoverage(s.coverageOf(s.extend(s.uncovered, s.isUncoveredRow, x.unsealed, p.want.Size), p.want.Size))
+			o.reportCoverage(s.coverageOf(s.extend(s.uncovered, s.isUncoveredRow, x.unsealed, p.want.Size)))
 		}
 		rows := withResults(s.extend(s.rows, s.isSelectedRow, x.unsealed, p.want.Size))
 		if o.Reverse {
@@ -131,8 +131,8 @@ func (s *indexStatement) extend(shown []*shownRow, isWanted func(key []byte) boo
 		}
 	}
 	for _, row := range added {
-		if r := bySeq[row.Seq]; r != nil && r.Op == tlog.OpPut && bytes.Equal(r.Key, row.Key) {
-			row.result = r
+		if r := bySeq[row.Seq]; r != nil && r.Op == tlog.OpPut && (len(row.Key) == 0 || bytes.Equal(r.Key, row.Key)) {
+			row.Key, row.result = r.Key, r
 		}
 	}
 	rows := slices.Concat(shown, added)

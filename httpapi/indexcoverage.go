@@ -35,12 +35,8 @@ func countUncovered(c *call, r EntryReader, iq ledger.IndexQuery, spans []index.
 	if err := c.admitScan(); err != nil {
 		return nil, err
 	}
-	v, isVisible := &coverage{isExact: true}, iq.Visible
+	v := &coverage{isExact: true}
 	iq.KeysOnly, iq.Reverse, iq.MaxWork = true, false, ledger.MaxUncoveredWork/len(spans)
-	iq.Visible = func(key []byte) bool {
-		v.isExact = v.isExact && len(key) > 0 // A marker without a key may or may not be current.
-		return len(key) > 0 && (isVisible == nil || isVisible(key))
-	}
 	for _, span := range spans {
 		iq.Span, iq.Reach = span, span
 		walk, at := feed.Query(r, iq)

@@ -165,11 +165,27 @@ func (it *indexIterator) isVisible(rowKey []byte) bool {
 		return true
 	}
 	r, ok := it.q.Index.ParseRow(rowKey)
-	return !ok || it.q.Visible(r.Key)
+	if !ok {
+		return true
+	}
+	key, err := it.view.documentKey(&r)
+	return err != nil || it.q.Visible(key) // examineCandidate reports the error
+}
+
+// documentKey returns the key of the version that a row names. A marker lacks a key that is too long.
+func (v *view) documentKey(r *index.Row) ([]byte, error) {
+	if len(r.Key) > 0 {
+		return r.Key, nil
+	}
+	e, err := v.entryAt(r.Seq, true)
+	if err != nil {
+		return nil, err
+	}
+	return e.Key, nil
 }
 
 // examineCandidate consumes the current row. Unless the query is for history, it consumes the row's
-// whole group. It returns the row's document if that document is a result.
+// whole group, if that has a key. It returns the row's document if that document is a result.
 func (it *indexIterator) examineCandidate() (*Entry, error) {
 	it.work++
 	key, r, ok := it.copyRow()
@@ -178,24 +194,32 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	}
 	consumed, asOf := index.Span{Start: key, End: keyAfter(key)}, r.Seq
 	group := slices.Clip(index.Group(key))
+	isAlone := it.q.History || len(r.Key) == 0
 	if !it.q.History {
-		consumed, asOf = index.Span{Start: group, End: access.After(string(group))}, it.q.AsOf
+		asOf = it.q.AsOf
+	}
+	if !isAlone {
+		consumed = index.Span{Start: group, End: access.After(string(group))}
 	}
 	if it.q.Reverse {
 		it.rest.End = consumed.Start
 	} else {
 		it.rest.Start = consumed.End
 	}
-	if asOf > it.q.AsOf || len(r.Key) == 0 {
+	if isAlone && r.Seq > it.q.AsOf {
 		return nil, nil
 	}
-	e, err := it.lookUp(r.Key, asOf)
+	documentKey, err := it.view.documentKey(&r)
+	if err != nil {
+		return nil, err
+	}
+	e, err := it.lookUp(documentKey, asOf)
 	if err != nil || e == nil || e.Op != tlog.OpPut {
 		return nil, err
 	}
 	if e.Seq != r.Seq {
 		version := index.Span{Start: binary.BigEndian.AppendUint64(group, e.Seq), End: binary.BigEndian.AppendUint64(group, e.Seq+1)}
-		if it.q.History || !it.moveInto(version) || !version.Contains(it.rows.position) {
+		if isAlone || !it.moveInto(version) || !version.Contains(it.rows.position) {
 			return nil, it.err
 		}
 		key, r, _ = it.copyRow()

@@ -56,8 +56,8 @@ func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof,
 	}
 	var b *indexProver
 	for err = errPageFull; errors.Is(err, errPageFull); opts.Limit = max(1, min(opts.Limit, b.candidates)/2) {
-		b = &indexProver{IndexProofOptions: opts, segments: l.prover.segments, asOf: min(c.size(), cmp.Or(opts.AtMost, c.size()))}
-		err = b.collect(v, c)
+		b = &indexProver{IndexProofOptions: opts, view: v, segments: l.prover.segments, asOf: min(c.size(), cmp.Or(opts.AtMost, c.size()))}
+		err = b.collect(c)
 	}
 	if err != nil {
 		return nil, l.segments.unlessClosed(err)
@@ -82,6 +82,7 @@ func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof,
 // An indexProver chooses the leaves of one IndexProof.
 type indexProver struct {
 	IndexProofOptions
+	view     *view
 	segments *segments
 	asOf     uint64     // IndexProof.Size
 	excerpts []*excerpt // one per link, oldest first
@@ -93,13 +94,14 @@ type indexProver struct {
 	rows       []shownRow       // the rows of Span that are shown and older than asOf
 	gaps       []rowGap         // the rows of Span that are not shown
 	candidates int              // an upper bound for the Limit that would select the same page
+	named      int              // the rows whose isNamed is set
 	results    map[uint64]Entry // by seq
 	size       EvidenceSize
 	steps      int
 }
 
 // collect shows all leaves that the rules require.
-func (b *indexProver) collect(v *view, c chain) error {
+func (b *indexProver) collect(c chain) error {
 	b.results = make(map[uint64]Entry)
 	for i := range c {
 		b.excerpts = append(b.excerpts, newExcerpt(&c[i], &b.size))
@@ -120,7 +122,7 @@ func (b *indexProver) collect(v *view, c chain) error {
 	// is often the newest link's record. If the file cannot show that entry, it uses the time of
 	// the preceding entry.
 	if b.Limit == 0 && b.asOf != c[len(c)-1].record.seq {
-		if err := b.showEntry(v, min(b.asOf, c.size()-1)); err != nil {
+		if _, err := b.showEntry(min(b.asOf, c.size()-1)); err != nil {
 			return err
 		}
 	}
@@ -153,11 +155,11 @@ func (b *indexProver) showDefinition(asOf uint64) error {
 }
 
 // showEntry shows the entry seq, which the chain must cover.
-func (b *indexProver) showEntry(v *view, seq uint64) (err error) {
+func (b *indexProver) showEntry(seq uint64) (*Entry, error) {
 	x := b.excerptOf(seq)
-	e, err := v.entryAt(seq, true)
+	e, err := b.view.entryAt(seq, true)
 	if err != nil {
-		return x.wrapError(err)
+		return nil, x.wrapError(err)
 	}
 	var ordinal uint64
 	if e.Op == tlog.OpSegment {
@@ -168,7 +170,7 @@ func (b *indexProver) showEntry(v *view, seq uint64) (err error) {
 	if err == nil {
 		_, err = x.show(ordinal)
 	}
-	return err
+	return e, err
 }
 
 // excerptOf returns the excerpt of the link that has the entry seq.

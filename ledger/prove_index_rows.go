@@ -15,6 +15,7 @@ import (
 type shownRow struct {
 	index.Row
 	key, position []byte
+	isNamed       bool // the row has no key, and Key is that of its version
 }
 
 // A rowGap is a run of rows that a link omits between two rows of one group.
@@ -94,10 +95,11 @@ func (b *indexProver) locateSpan(isCold bool) ([]*rowRange, error) {
 }
 
 // showGroup shows the first row of r and moves past it. Unless every row is a result, it also moves
-// past the rest of the group, and shows its last row.
+// past the rest of the group, and shows its last row. The markers without a key belong to different
+// documents, so each is shown, up to a limit.
 func (b *indexProver) showGroup(r *rowRange) error {
 	first, err := b.showRow(r.excerpt, r.lo)
-	if r.lo++; err != nil || b.History && first.Seq < b.asOf {
+	if r.lo++; err != nil || first.Seq < b.asOf && (b.History && len(first.Key) > 0 || first.isNamed) {
 		return err
 	}
 	next := r.lo
@@ -120,6 +122,13 @@ func (b *indexProver) showRow(x *excerpt, ordinal uint64) (row shownRow, err err
 	var ok bool
 	if row.Row, ok = b.Definition.ParseRow(e.Key); !ok {
 		return row, x.corruptError(fmt.Sprintf("entry %d is not a row of index %s", e.Seq, b.Definition.Name))
+	}
+	if row.isNamed = len(row.Key) == 0 && row.Seq < b.asOf && b.named < MaxUncovered; row.isNamed {
+		version, err := b.showEntry(row.Seq)
+		if err != nil {
+			return row, err
+		}
+		row.Key, b.named = version.Key, b.named+1
 	}
 	if row.key, row.position = e.Key, index.Position(e.Key); row.Seq < b.asOf && len(row.Key) > 0 {
 		b.rows = append(b.rows, row)

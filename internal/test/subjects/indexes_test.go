@@ -117,8 +117,19 @@ func TestUncoveredDocumentsAreCountedUpToALimit(t *testing.T) {
 	}
 	writeAll(client.OpDelete, nil)
 	a.wantAnswer(customer, "", 0, true)
-	c.want(201, "PUT /v1/kv/t/"+strings.Repeat("k", 4090)+` {"customer":42,"n":1}`) // No row has space for this key.
-	a.wantAnswer(customer, "", 0, false)
+
+	long := "/v1/kv/t/" + strings.Repeat("k", 4090) // No row has space for this key.
+	for _, suffix := range []string{"a", "b", "a", "c"} {
+		c.want(201, "PUT "+long+suffix+` {"customer":42,"n":1}`)
+	}
+	a.wantAnswer(customer, "", 3, true)
+	c.want(200, "DELETE "+long+"a")
+	c.want(200, "DELETE "+long+"c")
+	a.wantAnswer(customer, "", 1, true)
+	c.want(200, "DELETE "+long+"b")
+	a.wantAnswer(customer, "", 0, true)
+	c.want(201, "PUT "+long+"a {}")
+	c.as("root", "admin", "").as("tenant", "reader", `,"prefixes":["t/1"]`).want(200, "GET /v1/index/i?eq=42").has(`"complete":true`)
 }
 
 // A transfer is the oracle's view of a document. It has the values that a reader would see in it.

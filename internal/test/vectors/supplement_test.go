@@ -87,5 +87,10 @@ func supplementVectors(s *suite) {
 	}
 	s.acceptAnswer("marker not shown", ask(three(), "2+").hiding(7))
 	s.acceptAnswer("document of a marker not shown", ask(three(), "1+").hiding(8))
-	s.acceptAnswer("marker without a key", ask(with("d/"+strings.Repeat("k", 4080), green), "0+"))
+	long := "d/" + strings.Repeat("k", 4080)
+	s.acceptAnswer("marker without a key", ask(with(long, green), "1"))
+	s.acceptAnswer("document of a marker without a key not shown", ask(with(long, green).write(byColorAndSize, "d/z", `{"c":"blue","n":1}`), "0+").hiding(6))
+	s.acceptAnswer("marker without a key of a deleted document", ask(with(long, green).delete(long), "0"))
+	between := with(long, green).supplement(noneInClear, long+"2", green, "").supplement(noneInClear, long, green, "").delete(long)
+	s.acceptAnswer("gap between markers without a key", ask(between, "0+").hiding(7))
 }

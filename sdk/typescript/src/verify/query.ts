@@ -156,7 +156,7 @@ class Rows {
     const rows = spans.flatMap((span) => ifProven(() => this.shownIn(span)) ?? []);
     const current = rows.filter((row) => ifProven(() => this.match([row], []))?.length);
     const hasAll = spans.every((span) => ifProven(() => this.matchAll(span)));
-    return toCoverage(current.length, hasAll && rows.every(({ key }) => key));
+    return toCoverage(current.length, hasAll);
   }
 
   private shownIn(span: Span): IndexRow[] {
@@ -172,8 +172,14 @@ class Rows {
 
   private match(rows: IndexRow[], gaps: RowGap[]): Match[] {
     const { history, size } = this.query;
-    const [named, namedGaps] = [rows.filter(({ key }) => key), gaps.filter(([{ key }]) => key)];
-    const matches = (history ? matchVersions : matchNewest)(named, namedGaps, this.shown, size);
+    const hidesMarkers = gaps.some(([{ key, seq }]) => !key && seq < size);
+    check(!hidesMarkers, "markers without a key may be omitted");
+    const named = rows.map((row) => {
+      const key = row.key || this.shown.bySeq.get(row.seq)?.key;
+      check(key, "the version of a row is omitted");
+      return { ...row, key };
+    });
+    const matches = (history ? matchVersions : matchNewest)(named, gaps, this.shown, size);
     const agree = matches.every(([row, version]) => row.isEncrypted === !!envelopeOf(version));
     check(agree, "a row and its version disagree on whether the value is encrypted");
     return matches;

@@ -77,12 +77,19 @@ class _Rows:
         return self.match(self.shown_in(span), _find_gaps(self.shown, self.definition, span))
 
     def match(self, rows: list[Row], gaps: list[_Gap]) -> list[_Match]:
-        rows, gaps = [row for row in rows if row.key], [gap for gap in gaps if gap[0].key]
+        require(all(a.key or a.seq >= self.size for a, _ in gaps), "markers may be missing")
+        rows = [row if row.key else row._replace(key=self._find_key(row.seq)) for row in rows]
         find = _match_versions if self.history else _match_newest
         matches = find(rows, gaps, self.shown, self.size)
         is_agreed = all(row.is_encrypted == bool(version.envelope) for row, version in matches)
         require(is_agreed, "a row and its version disagree on whether the value is encrypted")
         return matches
+
+    def _find_key(self, seq: int) -> bytes:
+        """Return the key of the version that a marker without a key names."""
+        keys = [record.key for record in self.shown.records if record.seq == seq]
+        require(bool(keys), "the version of a row is missing")
+        return keys[0]
 
     def count_uncovered(self, spans: list[KeyRange]) -> IndexCoverage:
         """Count the documents that have a row in one of the spans, as far as the proof shows."""
@@ -90,7 +97,6 @@ class _Rows:
         for span in spans:
             try:
                 count += len(self.match_all(span))
-                is_exact &= all(row.key for row in self.shown_in(span))
             except VerificationError:
                 is_exact = False
                 for record in self.shown.records:
