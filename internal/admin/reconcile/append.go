@@ -159,7 +159,8 @@ func (p *pass) send(ctx context.Context, ops []client.BatchOp, claims []*command
 		}
 		return receipt, err
 	case len(ops) == 1 && op.Op == client.OpPut: // a value may be larger than a batch
-		receipt, err := p.client.Put(ctx, op.Key, op.Value, client.PutOptions{ContentType: op.ContentType, If: op.If, IdempotencyKey: idempotencyKey})
+		receipt, err := p.client.Put(ctx, op.Key, op.Value, client.PutOptions{ContentType: op.ContentType, If: op.If, NoSubject: op.NoSubject,
+			IdempotencyKey: idempotencyKey})
 		return client.BatchReceipt{FirstSeq: receipt.Seq, Count: 1}, err
 	}
 	return p.client.Batch(ctx, ops, idempotencyKey)

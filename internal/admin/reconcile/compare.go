@@ -36,7 +36,9 @@ const (
 	IndexChange State = "index_change"
 	// a subject was erased, or its legal hold was changed; never appended
 	SubjectChange State = "subject_change"
-	Reserved      State = "reserved" // any other entry under the reserved prefix or Prefix; never appended
+	// an unencrypted put of a key that has since been given a subject; never appended
+	SubjectConflict State = "subject_conflict"
+	Reserved        State = "reserved" // any other entry under the reserved prefix or Prefix; never appended
 )
 
 // Row is an entry of the tail and its state relative to the ledger.
@@ -53,6 +55,8 @@ type Row struct {
 func (r *Row) isPending() bool {
 	return r.State == Missing || r.State == Conflict || r.State == Uncertain
 }
+
+func (r *Row) isPlainPut() bool { return r.Op == client.OpPut && !erasure.IsEnvelope(r.ContentType) }
 
 // Counts holds the number of rows in each state.
 type Counts map[State]uint64
@@ -151,7 +155,10 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 	for _, w := range window {
 		w.setState(p.planner.classify(w, keys))
 		for _, r := range w.rows {
-			if r.Since = keys[r.Key()].since; r.State != Missing {
+			key := keys[r.Key()]
+			envelope, isEncrypted := erasure.ParseEnvelope(r.ContentType)
+			key.isEncryptedInTail = key.isEncryptedInTail || isEncrypted
+			if r.Since = key.since; r.State != Missing || isEncrypted && p.planner.reads.erased[envelope.Key.Subject.String()] {
 				p.planner.reads.markStale(r.Key(), w.position+1)
 			}
 		}
@@ -209,14 +216,22 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 		return keyState{}, err
 	}
 	state := keyState{live: newest.Op == client.OpPut, next: newest.Seq + 1}
-	if newest.Seq < t.Common {
-		return state, nil
+	if state.hasSubject, err = t.hasSubject(ctx, newest); err != nil || newest.Seq < t.Common {
+		return state, err
 	}
 	c, err := t.companionOf(ctx, newest, t.precedingKeyspaces())
 	if c == nil || c.Conflict {
 		state.since = newest
 	}
 	return state, err
+}
+
+// hasSubject reports whether the last put of a key is encrypted, given its newest version.
+func (t *Tail) hasSubject(ctx context.Context, version *client.Entry) (_ bool, err error) {
+	for version != nil && version.Op == client.OpDelete {
+		version, err = firstEntry(t.client.History(ctx, version.Key, client.HistoryOptions{Before: &version.Seq, Limit: 1}))
+	}
+	return version != nil && version.SubjectID != "", err
 }
 
 // firstEntry returns the first entry of list, or nil if the list is empty or the key was never

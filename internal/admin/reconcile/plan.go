@@ -12,6 +12,9 @@ type keyState struct {
 	live  bool
 	next  uint64        // all versions have a lower seq
 	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
+
+	hasSubject        bool
+	isEncryptedInTail bool // a write of the current window would give it a subject
 }
 
 // maxGuardFailures is how many times clients may change a key during a run with the choice All.
@@ -89,7 +92,9 @@ func (p *planner) classify(w *write, keys map[string]*keyState) State {
 		return Superseded
 	}
 	state := Conflict
-	if !p.reads.isStale(w) && !slices.ContainsFunc(w.rows, func(r *Row) bool {
+	if slices.ContainsFunc(w.rows, func(r *Row) bool { return r.isPlainPut() && keys[r.Key()].hasSubject && keys[r.Key()].since != nil }) {
+		state = SubjectConflict
+	} else if !p.reads.isStale(w) && !slices.ContainsFunc(w.rows, func(r *Row) bool {
 		at, isHeld := p.held[r.Key()]
 		return keys[r.Key()].since != nil || isHeld && at < w.position
 	}) {
@@ -162,6 +167,8 @@ func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, l
 			continue
 		}
 		version := client.BatchOp{Op: r.Op, Key: r.Key(), Value: r.Value, ContentType: r.ContentType}
+		// The lost region knew this subject, so the write has opted out of it.
+		version.NoSubject = r.isPlainPut() && (key.hasSubject || key.isEncryptedInTail)
 		if choice == Unchanged || p.canBeSuperseded(w, r.Key()) {
 			version.If = client.IfUnchangedSince(key.next)
 		}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
@@ -26,12 +28,14 @@ type readSet struct {
 	// ledger has.
 	staleFrom map[span]uint64
 	ranges    []span
-	scanned   uint64 // the ledger size up to which staleFrom is current
+	erased    map[string]bool // the ids of the subjects that were erased since the histories diverged
+	scanned   uint64          // the ledger size up to which staleFrom is current
 }
 
 // newReadSet returns the reads of t. With ignoresUnknown, unknown reads count as none.
 func (t *Tail) newReadSet(ignoresUnknown bool) *readSet {
-	s := &readSet{known: t.Size, scanned: t.Common, transactions: map[int64][]recovery.Transaction{}, staleFrom: map[span]uint64{}}
+	s := &readSet{known: t.Size, scanned: t.Common, transactions: map[int64][]recovery.Transaction{}, staleFrom: map[span]uint64{},
+		erased: map[string]bool{}}
 	if t.Reads != nil {
 		s.known = t.Reads.From
 		for _, tx := range t.Reads.Transactions {
@@ -105,14 +109,18 @@ func (s *readSet) checksOf(w *write) (checks []client.BatchOp) {
 	return checks
 }
 
-// scanReads marks the spans to which clients have written since the last scan. It lists entries
-// instead of ranges, because a range omits deleted keys.
+// scanReads marks the spans to which clients have written since the last scan, or in which a value
+// has been erased. It lists entries instead of ranges, because a range omits deleted keys.
 func (p *pass) scanReads(ctx context.Context) error {
 	s := p.planner.reads
 	if len(s.staleFrom) == 0 {
 		return nil
 	}
+	known := len(s.erased)
 	for e, err := range p.client.Entries(ctx, client.EntriesOptions{From: s.scanned, KeysOnly: true}) {
+		if err == nil {
+			err = p.noteErasure(ctx, e)
+		}
 		if err != nil {
 			return err
 		}
@@ -125,6 +133,50 @@ func (p *pass) scanReads(ctx context.Context) error {
 			}
 		}
 		s.scanned = e.Seq + 1
+	}
+	if len(s.erased) == known {
+		return nil
+	}
+	return p.markErased(ctx)
+}
+
+// noteErasure records the subject of e, if e is a status entry of a subject that has been erased.
+func (p *pass) noteErasure(ctx context.Context, e *client.Entry) error {
+	id, isStatus := erasure.ParseStatusKey([]byte(e.Key))
+	if !isStatus || e.Principal != system.ErasurePrincipal {
+		return nil
+	}
+	stored, err := firstEntry(p.client.Entries(ctx, client.EntriesOptions{From: e.Seq, Limit: 1}))
+	if stored == nil {
+		return err
+	}
+	status, err := erasure.ParseStatus(stored.Value)
+	if status.Erased > 0 {
+		p.planner.reads.erased[id.String()] = true
+	}
+	return err
+}
+
+// markErased marks the spans that have a value of an erased subject.
+func (p *pass) markErased(ctx context.Context) error {
+	s := p.planner.reads
+	for sp, staleFrom := range s.staleFrom {
+		keys := client.RangeOptions{Start: sp.start, End: sp.end, KeysOnly: true}
+		if !sp.isRange {
+			keys.End = sp.start + "\x00"
+		}
+		if staleFrom == 0 {
+			continue
+		}
+		for e, err := range p.client.Range(ctx, keys) {
+			if err != nil {
+				return err
+			}
+			if s.erased[e.SubjectID] {
+				s.markStale(e.Key, 0)
+				break
+			}
+		}
 	}
 	return nil
 }

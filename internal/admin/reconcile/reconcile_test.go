@@ -17,10 +17,12 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -73,7 +75,10 @@ func (f *fork) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func newFork(t *testing.T, common, lost, since string) *fork {
 	f := &fork{T: t}
-	n, err := node.Open(node.Options{FS: vfs.NewMem(), Dir: "data", NodeID: 1, RaftAddr: "a:1", WAL: wal.Options{FileBytes: 1 << 20}})
+	master, err := subject.ParseMasterKeys([]byte(strings.Repeat("A", 43)))
+	f.must(err)
+	n, err := node.Open(node.Options{FS: vfs.NewMem(), Dir: "data", NodeID: 1, RaftAddr: "a:1", WAL: wal.Options{FileBytes: 1 << 20},
+		KeyStore: &subject.Store{Objects: objstore.NewMem(objstore.MemOptions{}), Master: func() *subject.MasterKeys { return master }}})
 	f.must(err)
 	t.Cleanup(func() { n.Close() })
 	<-n.Ready()
@@ -110,18 +115,21 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"})
 	h := &recovery.TailHeader{ClusterID: strings.Repeat(fmt.Sprintf("%x", 10+f.failovers), 32), Reserved: "own/", Members: raft.AppendMembership(nil, members),
 		FromRoot: tree.Root().String(), Frontier: tree.Marshal()}
-	add := func(key string, value []byte, put bool, time int64) {
+	add := func(key string, value []byte, put bool, time int64, stored ...*client.Entry) {
 		e := recovery.TailEntry{Value: value, Record: tlog.Record{Op: tlog.OpDelete, Seq: tree.Size(), Time: time, Key: []byte(key),
 			ValueSize: uint64(len(value)), ValueHash: sha256.Sum256(value)}}
 		if put {
 			e.Op, e.ContentType = tlog.OpPut, "text/x"
 		}
+		for _, s := range stored {
+			e.ContentType, e.Principal = s.ContentType, s.Principal
+		}
 		f.must(recovery.WriteTailEntry(&entries, &e))
 		tree.Append(e.LeafHash())
 	}
-	for e, err := range f.user.Entries(f.Context(), client.EntriesOptions{}) {
+	for e, err := range f.user.Entries(f.Context(), client.EntriesOptions{Stored: true}) {
 		f.must(err)
-		add(e.Key, e.Value, e.Op == client.OpPut, e.Time.UnixMicro())
+		add(e.Key, e.Value, e.Op == client.OpPut, e.Time.UnixMicro(), e)
 	}
 	var keyed []*manifest.KeyedWrite
 	h.Reads = new(recovery.TailReads)
