@@ -3,8 +3,11 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -12,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
 // maxPlaintextExamples limits the versions that scribe erase names.
@@ -25,6 +29,8 @@ type plaintextReport struct {
 	Examples []*client.Entry `json:"examples"`
 	// ClearFields has the paths of the fields in clear, by the name of their index.
 	ClearFields map[string][]string `json:"clear_fields,omitempty"`
+	// DroppedIndexes has the ids of the dropped indexes that had fields in clear. Their rows remain.
+	DroppedIndexes []uint32 `json:"dropped_indexes,omitempty"`
 
 	failure error // why the search is incomplete
 }
@@ -52,7 +58,31 @@ func (r *plaintextReport) addClearFields(ctx context.Context, c *client.Client) 
 			r.ClearFields[x.Name] = x.Clear
 		}
 	}
-	return nil
+	withClear, err := findClearIndexes(ctx, c)
+	r.DroppedIndexes = slices.DeleteFunc(withClear, func(id uint32) bool {
+		return slices.ContainsFunc(indexes, func(x client.Index) bool { return x.ID == id })
+	})
+	return err
+}
+
+// findClearIndexes returns the ids of all indexes that have ever declared fields in clear.
+func findClearIndexes(ctx context.Context, c *client.Client) (ids []uint32, _ error) {
+	query := url.Values{"index_rows": {"1"}, "limit": {"10000"},
+		"start": {string(index.DeclarationKey(0))}, "end": {string(index.DeclarationKey(math.MaxUint32))}}
+	var page struct{ Entries []client.Entry }
+	body, err := c.Document(ctx, "/v1/range?"+query.Encode())
+	if err == nil {
+		err = json.Unmarshal(body, &page)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("listing the dropped indexes: %w", err)
+	}
+	for _, e := range page.Entries {
+		if id, ok := index.DeclaredIndex([]byte(e.Key)); ok && index.ParseDeclaration(e.ContentType).Clear > 0 {
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
 }
 
 func (r *plaintextReport) addVersions(ctx context.Context, c *client.Client, subjectID string) error {
@@ -72,6 +102,9 @@ func (r *plaintextReport) print(p *humanize.Printer, subjectID string) {
 	for _, name := range slices.Sorted(maps.Keys(r.ClearFields)) {
 		p.Printf("not erased: index %s keeps in clear any values that the subject's documents had in %s\n",
 			humanize.Line(name), humanize.Line(strings.Join(r.ClearFields[name], ", ")))
+	}
+	for _, id := range r.DroppedIndexes {
+		p.Printf("not erased: the dropped index with the id %d keeps any values that the subject's documents had in its clear fields\n", id)
 	}
 	if r.Count > 0 {
 		p.Printf("not erased: the subject's keys have %s in plaintext, written without a subject\n", humanize.Count(r.Count, "version", "versions"))

@@ -74,4 +74,5 @@ func TestCLIErasure(t *testing.T) {
 	s.MustRun(`scribe index add own --prefix o/ --field owner --clear owner; scribe put o/1 '{"owner":"o1"}' --subject cy`)
 	check(`scribe erase cy --yes`, 0, "not erased: index own keeps in clear any values that the subject's documents had in owner")
 	check(`scribe erase cy --yes --json`, 0, `"clear_fields":{"own":["owner"]}`)
+	check(`scribe index drop own; scribe erase cy --yes`, 0, "not erased: the dropped index with the id")
 }
