@@ -27,6 +27,7 @@ type Tx struct {
 	reads  map[string]*Value // the keys read from the snapshot; nil if absent
 	ranges []*readRange
 	writes map[string]BatchOp
+	puts   map[string]TxPutOptions // of the last put of each key, even if a delete follows
 }
 
 func newTx(ctx context.Context, c *Client) *Tx {
@@ -107,8 +108,16 @@ type TxPutOptions struct {
 	NoSubject   bool
 }
 
-// PutWith is like Put, but takes options.
+// PutWith is like Put, but takes options. A put that neither names a subject nor opts out repeats the
+// choice of the transaction's previous put of the key.
 func (tx *Tx) PutWith(key string, value []byte, o TxPutOptions) error {
+	if o.Subject == "" && !o.NoSubject {
+		o.Subject, o.NoSubject = tx.puts[key].Subject, tx.puts[key].NoSubject
+	}
+	if tx.puts == nil {
+		tx.puts = map[string]TxPutOptions{}
+	}
+	tx.puts[key] = o
 	return tx.buffer(BatchOp{Op: OpPut, Key: key, Value: append([]byte{}, value...), ContentType: o.ContentType, Subject: o.Subject,
 		NoSubject: o.NoSubject})
 }

@@ -145,11 +145,6 @@ const LevelUnchanged = 4
 // DependsOnKey reports whether the op's outcome depends on the newest version of its key.
 func (op *Op) DependsOnKey() bool { return op.Op == tlog.OpDelete || len(op.Conditions) > 0 }
 
-// RequiresAbsence reports whether the op applies only to a key that has no live version.
-func (op *Op) RequiresAbsence() bool {
-	return slices.ContainsFunc(op.Conditions, func(c Condition) bool { return c.Kind == IfNoneMatch && c.Any })
-}
-
 // validate checks the op against the limits.
 func (op *Op) validate() error {
 	switch {

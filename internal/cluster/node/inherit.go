@@ -42,15 +42,6 @@ type subjectPlan struct {
 	revision, size uint64
 	guard          command.Guard           // for the whole chain
 	inherited      map[string]*subject.Key // by the subject's name
-	chosen         map[string]bool         // the keys whose subjects the commands so far choose
-}
-
-// choose records that a command chooses the subject of key, or removes it.
-func (p *subjectPlan) choose(key []byte) {
-	if p.chosen == nil {
-		p.chosen = make(map[string]bool)
-	}
-	p.chosen[string(key)] = true
 }
 
 // prepare turns a prefix of cmds, with at least one command, into encrypted commands or results.
@@ -110,8 +101,9 @@ func (e *encrypter) plan(ctx context.Context, cmds []*ledger.Command) (*subjectP
 		p.size = e.ledger.NextSeq()
 	}
 	writes := make([]plannedWrite, 0, len(cmds))
+	var chosen map[string]bool // the keys whose subjects earlier commands choose
 	for i, cmd := range cmds {
-		if p.chosen != nil && slices.ContainsFunc(cmd.Ops, func(op ledger.WriteOp) bool { return op.CanInherit() && p.chosen[string(op.Key)] }) {
+		if chosen != nil && slices.ContainsFunc(cmd.Ops, func(op ledger.WriteOp) bool { return op.CanInherit() && chosen[string(op.Key)] }) {
 			break
 		}
 		w := plannedWrite{cmd: cmd, result: e.resolveRetry(ctx, cmd)}
@@ -130,7 +122,10 @@ func (e *encrypter) plan(ctx context.Context, cmds []*ledger.Command) (*subjectP
 		}
 		for j := range cmd.Ops {
 			if op := &cmd.Ops[j]; op.IsPut() && !op.CanInherit() {
-				p.choose(op.Key)
+				if chosen == nil {
+					chosen = make(map[string]bool)
+				}
+				chosen[string(op.Key)] = true
 			}
 		}
 	}
@@ -216,24 +211,13 @@ func (p *subjectPlan) findSources(ctx context.Context, ops []ledger.WriteOp) (so
 		}
 	}
 	var chosen map[string]subjectSource // by the earlier ops
-	choose := func(key []byte, s subjectSource) {
-		if chosen == nil {
-			chosen = make(map[string]subjectSource)
-		}
-		chosen[string(key)] = s
-	}
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.CanInherit():
 			s, isChosen := chosen[string(op.Key)]
 			if len(stored) > 0 {
 				if !isChosen {
-					if s.key, err = p.inheritedKey(op, &stored[0]); err != nil {
-						return nil, err
-					} else if s.key != stored[0].Key {
-						choose(op.Key, s)
-						p.choose(op.Key)
-					}
+					s.key = stored[0].Key
 				}
 				stored = stored[1:]
 			}
@@ -241,23 +225,14 @@ func (p *subjectPlan) findSources(ctx context.Context, ops []ledger.WriteOp) (so
 				sources = append(sources, s)
 			}
 		case op.IsPut():
+			if chosen == nil {
+				chosen = make(map[string]subjectSource)
+			}
 			envelope, _ := erasure.ParseEnvelope(op.ContentType)
-			choose(op.Key, subjectSource{name: op.Subject, key: envelope.Key})
+			chosen[string(op.Key)] = subjectSource{name: op.Subject, key: envelope.Key}
 		}
 	}
 	return sources, nil
-}
-
-// inheritedKey returns the encryption key that op inherits, or zero. A key that was both erased and
-// deleted loses its subject to a put that requires its absence: that put cannot be an update of the
-// erased value.
-func (p *subjectPlan) inheritedKey(op *ledger.WriteOp, stored *ledger.KeySubject) (erasure.KeyID, error) {
-	if stored.HasSubject() && !stored.Newest.Live && op.RequiresAbsence() {
-		if status, err := p.ledger.SubjectStatus(stored.Key.Subject); err != nil || status.IsErased(stored.Key) {
-			return erasure.KeyID{}, err
-		}
-	}
-	return stored.Key, nil
 }
 
 // inherit returns the name of the subject that op inherits. The new value is encrypted with the key

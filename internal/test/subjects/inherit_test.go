@@ -1,6 +1,7 @@
 package subjects
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -84,6 +85,18 @@ func TestSubjectIsInheritedWithinARequest(t *testing.T) {
 	c.stream("", ops("y", ""))
 	c.stream("", ops("z", `,"if_match":null,"if_none_match":null,"idempotency_key":"i"`), inherits)
 	c.wantList("GET /v1/range?start=x", "xa=2@ann xb=3 ya=2@ann yb=3 za=2@ann zb=3")
+}
+
+func TestSubjectIsInheritedWithinATransaction(t *testing.T) {
+	c := startNode(t)
+	c.put("plain", "0", "ann")
+	err := c.connect(client.Options{}, nil).Transact(t.Context(), func(tx *client.Tx) error {
+		return errors.Join(tx.PutWith("k", nil, client.TxPutOptions{Subject: "bob"}), tx.Delete("k"), tx.Put("k", []byte("1")),
+			tx.PutWith("plain", nil, client.TxPutOptions{NoSubject: true}), tx.Put("plain", []byte("2")))
+	})
+	testkit.NoError(t, err)
+	c.wantValue("k", "1", "bob")
+	c.wantValue("plain", "2", "")
 }
 
 func TestSubjectThatCannotBeInherited(t *testing.T) {

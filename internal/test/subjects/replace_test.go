@@ -43,8 +43,8 @@ func TestCreatingAKeyThatWasErasedAndDeleted(t *testing.T) {
 	for _, key := range []string{"a", "b", "c"} {
 		c.want(200, "DELETE /v1/kv/"+key)
 	}
-	c.want(409, "PUT /v1/kv/a old").has("subject_required") // it may have read the old value
-	c.want(201, "PUT /v1/kv/a new", creates, "Idempotency-Key: released client").lacks("encrypted")
-	c.want(201, batchOf(putOp("b", "1", `,"if_none_match":"*"`), putOp("b", "2", ""), putOp("c", "new", `,"if_none_match":"*"`)))
-	c.wantList("GET /v1/range?start=a&end=d", "a=new b=2 c=new@bob")
+	c.want(409, "PUT /v1/kv/a old", creates).has("subject_required") // as in a repeated import
+	c.want(201, "PUT /v1/kv/a new", creates, optsOut).lacks("encrypted")
+	c.want(201, batchOf(putOp("b", "new", `,"if_none_match":"*","subject":"eve"`), putOp("c", "new", `,"if_none_match":"*"`)))
+	c.wantList("GET /v1/range?start=a&end=d", "a=new b=new@eve c=new@bob")
 }

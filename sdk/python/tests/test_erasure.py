@@ -95,7 +95,13 @@ def test_write_read_and_erase(client: Client, node: Node, prefix: str, tmp_path:
     client.batch([Put(keys[2], "", subject=subject)], prove=client.pin is not None)
     with client.writer() as writer:
         writer.put(keys[3], json=4, subject=subject)
-    client.transact(lambda tx: tx.put(keys[4], json=5, subject=subject))
+
+    def write_twice(tx: scribe.Transaction) -> None:
+        tx.put(keys[4], json=0, subject=subject)
+        tx.delete(keys[4])
+        tx.put(keys[4], json=5)
+
+    client.transact(write_twice)
     client.put(keys[5], "6")
 
     want = [*(f"{subject}: {text}" for text in ("a", LARGE, "", 4, 5)), "None: 6"]

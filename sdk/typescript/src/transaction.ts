@@ -32,6 +32,8 @@ export class Transaction {
   readonly #reads = new Map<ByteString, Version | null>();
   readonly #ranges: KeyRange[] = [];
   readonly #writes = new Map<ByteString, Operation>();
+  /** The choice of the last put of each key. Later puts inherit it. */
+  readonly #subjects = new Map<ByteString, SubjectOption>();
   /** The number of entries in the state, which the first read selects. */
   #size?: bigint;
   #failure?: { error: unknown };
@@ -110,8 +112,13 @@ export class Transaction {
   put(key: Data, value: Data, options: SubjectOption & { contentType?: string } = {}): void {
     this.#guard(() => {
       checkOptions(options, ["contentType", "subject", "noSubject"]);
-      const op = newOperation("put", toKey(key), new Uint8Array(toBytes(value)), options);
+      const { subject, noSubject } = options;
+      const inherited = subject === undefined && !noSubject && this.#subjects.get(toKey(key));
+      const choice = inherited || { subject, noSubject };
+      const bytes = new Uint8Array(toBytes(value));
+      const op = newOperation("put", toKey(key), bytes, { ...options, ...choice });
       this.#writes.set(op.key, op);
+      this.#subjects.set(op.key, choice);
     });
   }
 

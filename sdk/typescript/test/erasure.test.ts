@@ -56,7 +56,11 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     const writer = c.writer();
     await writer.putJson(keys[3], 4, { subject });
     await writer.flush();
-    await c.transact((tx) => tx.putJson(keys[4], 5, { subject }));
+    await c.transact((tx) => {
+      tx.putJson(keys[4], 0, { subject });
+      tx.delete(keys[4]);
+      tx.putJson(keys[4], 5);
+    });
     await c.put(keys[5], "6");
 
     const want = [...["a", LARGE, "", 4, 5].map((text) => `${subject}: ${text}`), "nobody: 6"];

@@ -32,6 +32,7 @@ class AsyncTransaction:
         self._reads: dict[bytes, Entry | None] = {}
         self._ranges: list[RangeCheck] = []
         self._writes: dict[bytes, Operation] = {}
+        self._subjects: dict[bytes, tuple[str | None, bool]] = {}  # of the last put of each key
 
     async def get(self, key: Key) -> Entry | None:
         """Read a key. The commit checks that it has the same version, or is still absent.
@@ -71,8 +72,10 @@ class AsyncTransaction:
         subject: str | None = None,
         no_subject: bool = False,
     ) -> None:
-        """Buffer a value. The last write of a key wins."""
+        """Buffer a value. The last write of a key wins, but inherits an earlier put's subject."""
         with self._guard():
+            if subject is None and not no_subject:
+                subject, no_subject = self._subjects.get(encode_key(key), (None, False))
             op = Put(
                 key,
                 value,
@@ -81,7 +84,7 @@ class AsyncTransaction:
                 subject=subject,
                 no_subject=no_subject,
             )
-            self._writes[op.key] = op
+            self._writes[op.key], self._subjects[op.key] = op, (subject, no_subject)
 
     def delete(self, key: Key) -> None:
         """Buffer a delete. If the key has no live version, nothing is appended for it."""
