@@ -32,7 +32,7 @@ export class Transaction {
   readonly #reads = new Map<ByteString, Version | null>();
   readonly #ranges: KeyRange[] = [];
   readonly #writes = new Map<ByteString, Operation>();
-  /** The choice of the last put of each key. Later puts inherit it. */
+  /** The choice of the last put of each key that made one. Later puts inherit it. */
   readonly #subjects = new Map<ByteString, SubjectOption>();
   /** The number of entries in the state, which the first read selects. */
   #size?: bigint;
@@ -112,13 +112,13 @@ export class Transaction {
   put(key: Data, value: Data, options: SubjectOption & { contentType?: string } = {}): void {
     this.#guard(() => {
       checkOptions(options, ["contentType", "subject", "noSubject"]);
-      const { subject, noSubject } = options;
-      const inherited = subject === undefined && !noSubject && this.#subjects.get(toKey(key));
-      const choice = inherited || { subject, noSubject };
-      const bytes = new Uint8Array(toBytes(value));
-      const op = newOperation("put", toKey(key), bytes, { ...options, ...choice });
-      this.#writes.set(op.key, op);
-      this.#subjects.set(op.key, choice);
+      const name = toKey(key);
+      const inherits = !("subject" in options) && !options.noSubject;
+      const choice = inherits ? this.#subjects.get(name) : undefined;
+      const all = { ...options, ...choice };
+      this.#writes.set(name, newOperation("put", name, new Uint8Array(toBytes(value)), all));
+      if (all.subject !== undefined) this.#subjects.set(name, { subject: all.subject });
+      else if (all.noSubject) this.#subjects.set(name, { noSubject: true });
     });
   }
 
