@@ -10,8 +10,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -120,5 +123,26 @@ func TestUnrecoverableDirectories(t *testing.T) {
 		if _, err := disk.Stat("data/" + identity.LockName); err == nil {
 			t.Errorf("%q: it was locked", wantErr)
 		}
+	}
+}
+
+func TestReplayWithEvictedSegments(t *testing.T) {
+	fsys, store := vfs.NewMem(), objstore.NewMem(objstore.MemOptions{})
+	opts := options(fsys)
+	opts.Tier = &tier.Options{Store: store, Ranges: objstore.NewRanges(store, objstore.RangesOptions{})}
+	n, err := node.Open(opts)
+	testkit.NoError(t, err)
+	_, written := n.Write(t.Context(), put("evicted"))
+	_, sealed := n.Seal(t.Context())
+	_, evicted := n.Tier(t.Context(), true)
+	_, logged := n.Write(t.Context(), put("logged"))
+	size, root := n.Ledger().Root()
+	testkit.NoError(t, errors.Join(written, sealed, evicted, logged, n.Close()))
+
+	_, l, err := Replay(fsys, "data")
+	testkit.NoError(t, err)
+	defer l.Close()
+	if got, err := l.RootAt(size); err != nil || got != root {
+		t.Errorf("the root is %s, %v; want %s", got, err, root)
 	}
 }

@@ -113,21 +113,30 @@ func (readOnlyFS) MkdirAll(string) error           { return nil }
 func (readOnlyFS) SyncDir(string) error            { return nil }
 
 // offlineStore replaces the object store, for which a recovery has no address or credentials. Every
-// read fails.
+// read fails, except of a meta tail that is on the disk.
 type offlineStore struct{}
 
 var errStoreOffline = errors.New("the object store is not available during offline inspection")
 
-func (offlineStore) Open(o manifest.Object, _ io.ReaderAt) (segfile.Source, error) {
-	return offlineObject{o}, nil
+func (offlineStore) Open(o manifest.Object, meta io.ReaderAt) (segfile.Source, error) {
+	return offlineObject{o, meta}, nil
 }
 
 func (offlineStore) Fetch(context.Context, manifest.Object, uint64, uint64) (io.ReadCloser, error) {
 	return nil, errStoreOffline
 }
 
-type offlineObject struct{ manifest.Object }
+type offlineObject struct {
+	manifest.Object
+	meta io.ReaderAt // nil if the disk lacks the meta tail
+}
 
-func (offlineObject) ReadAt([]byte, int64) (int, error) { return 0, errStoreOffline }
-func (o offlineObject) Size() int64                     { return int64(o.Bytes) }
-func (o offlineObject) Name() string                    { return "object " + o.Object.Name }
+func (o offlineObject) ReadAt(p []byte, off int64) (int, error) {
+	if o.meta == nil || off < int64(o.MetaOffset) {
+		return 0, errStoreOffline
+	}
+	return o.meta.ReadAt(p, off-int64(o.MetaOffset))
+}
+
+func (o offlineObject) Size() int64  { return int64(o.Bytes) }
+func (o offlineObject) Name() string { return "object " + o.Object.Name }
