@@ -96,7 +96,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	a.chunkPool.New = func() any { return new([readChunkSize]byte) }
 	a.metrics = newMetrics(a)
 	a.scans = newScanQueue(&a.opt)
-	a.evidence = newEvidenceLimits(opt.Registerer)
+	a.evidence = newEvidenceLimits(opt.Registerer, opt.MaxRequestMemory)
 	a.callers = newRateLimits(opt, a.metrics)
 	a.closing, a.cancelClosing = context.WithCancel(context.Background())
 	a.logs = newRequestLogs(&a.opt)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // Media types of a batch.
@@ -52,12 +53,8 @@ func (h kvHandler) writeBatch(c *call) error {
 	c.body.unread = false
 	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true}
 	c.req.setRequestHash(cmd, nil, body)
-	var batch request.Batch
-	if media == mediaJSON {
-		batch, err = request.DecodeBatch(body, limits)
-	} else {
-		batch.Ops, err = request.DecodeBinary(body, limits)
-	}
+	defer c.usage.expansion.release() // before an error is sent, which the client may be slow to read
+	batch, err := decodeBatch(&c.usage.expansion, media, body, limits)
 	if err == nil && subject != (request.DefaultSubject{}) {
 		err = setDefaultSubject(&batch, subject, limits)
 	}
@@ -98,6 +95,21 @@ func (h kvHandler) writeBatch(c *call) error {
 	}
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil
+}
+
+// decodeBatch decodes a body and charges e for its operations and checks. Their number is unknown
+// until then, so it first charges for as many as the body could hold.
+func decodeBatch(e *expansion, media string, body []byte, limits request.Limits) (batch request.Batch, err error) {
+	most := min(len(body)/minBatchOpBytes, limits.Ops+command.MaxChecks)
+	if err := e.charge(most * batchOpBytes); err != nil {
+		return batch, err
+	}
+	if media == mediaJSON {
+		batch, err = request.DecodeBatch(body, limits)
+	} else {
+		batch.Ops, err = request.DecodeBinary(body, limits)
+	}
+	return batch, cmp.Or(err, e.charge((len(batch.Ops)+len(batch.Checks)-most)*batchOpBytes))
 }
 
 func (o *Options) requestLimits() request.Limits {

@@ -54,7 +54,8 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	c.req = requestInfo{Request: r, conn: w, lease: c.lease, opt: &a.opt, route: rt, rawKey: rawKey,
 		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}
-	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim()}
+	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim(),
+		expansion: expansion{ctx: r.Context(), claim: a.budget.Expansion(a.opt.RequestTimeout), maxMemory: a.opt.MaxRequestMemory}}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
 	c.subjects = decrypter{req: &c.req, read: &c.read, backend: c.backend}

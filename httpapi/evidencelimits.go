@@ -15,10 +15,18 @@ type evidenceLimits struct {
 	rejected               *prometheus.CounterVec
 }
 
-func newEvidenceLimits(reg prometheus.Registerer) *evidenceLimits {
+// evidenceCopies is the memory for a document, as a multiple of its length: the proof, its encoding,
+// and the previous buffer while the encoding grows.
+const evidenceCopies = 3
+
+// newEvidenceLimits returns the limits for the given Options.MaxRequestMemory.
+func newEvidenceLimits(reg prometheus.Registerer, maxMemory int64) *evidenceLimits {
 	l := &evidenceLimits{records: 100_000, leaves: 500_000, bytes: 128 << 20,
 		rejected: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_http_evidence_refusals_total",
 			Help: "Requests for evidence that were rejected as too large, by the limit that they exceeded."}, []string{"limit"})}
+	if maxMemory > 0 {
+		l.bytes = int(min(int64(l.bytes), maxMemory/evidenceCopies))
+	}
 	for _, limit := range []string{"records", "leaves", "bytes"} {
 		l.rejected.WithLabelValues(limit)
 	}

@@ -274,6 +274,8 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 	}
 	c.req.setSubjectRules(cmd)
 	c.auth.setPrincipal(cmd)
+	cmd.RowMeter = &c.usage.expansion
+	defer c.usage.expansion.release()
 	return h.backend.Write(c.req.deadlineContext(), cmd)
 }
 

@@ -55,6 +55,9 @@ type Options struct {
 	// MaxInflightBytes limits the total memory for request bodies, pages and large values. The
 	// default is 256 MiB. See package quota for how requests share it.
 	MaxInflightBytes int64
+	// MaxRequestMemory limits what one request may expand to: the index rows of a write, or an
+	// evidence document. By default, only their fixed limits apply.
+	MaxRequestMemory int64
 	// MaxPageBytes is the size at which a JSON page ends before reaching its entry limit. The
 	// default is 8 MiB. A page always includes its first entry, regardless of size.
 	MaxPageBytes int

@@ -77,8 +77,9 @@ type usage struct {
 		id       quota.Caller
 		admitted bool // counted as an open request
 	}
-	bytes int64       // transferred but not yet charged
-	claim quota.Claim // memory reserved for processing the request
+	bytes     int64       // transferred but not yet charged
+	claim     quota.Claim // memory reserved for processing the request
+	expansion expansion
 }
 
 // admitAddress applies the per-address limits.

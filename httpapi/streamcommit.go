@@ -141,7 +141,7 @@ func (s *writeStream) commitOps(ops []*request.StreamOp) error {
 // half of ops separately.
 func (s *writeStream) proposeOrSplit(g *commitGroup, ops []*request.StreamOp) error {
 	err := s.proposeGroup(g)
-	if !errors.Is(err, command.ErrTooManyRows) || len(ops) == 1 {
+	if !errors.Is(err, command.ErrTooManyRows) {
 		return err
 	}
 	if err := s.commitOps(ops[:len(ops)/2]); err != nil {
@@ -152,7 +152,8 @@ func (s *writeStream) proposeOrSplit(g *commitGroup, ops []*request.StreamOp) er
 
 // proposeGroup writes a group and queues its results. If it returns errRunRejected or
 // command.ErrTooManyRows, it has queued no results, and the caller may regroup the operations and
-// retry. Any other error ends the stream after the queued results.
+// retry. It returns neither for a single operation. Any other error ends the stream after the
+// queued results.
 func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 	c := s.c
 	outcomes, err := s.writeAll(g.commands)
@@ -162,7 +163,7 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 	if len(outcomes) == 1 && isRunRejected(g.commands[0], outcomes[0].Err) {
 		return errRunRejected
 	}
-	if len(outcomes) > 0 && errors.Is(outcomes[0].Err, command.ErrTooManyRows) {
+	if len(outcomes) > 0 && errors.Is(outcomes[0].Err, command.ErrTooManyRows) && (len(outcomes) > 1 || len(g.commands[0].Ops) > 1) {
 		return command.ErrTooManyRows
 	}
 	done := make([]streamResult, 0, len(g.steps))
@@ -224,7 +225,7 @@ func (s *writeStream) proposeSteps(steps []commitStep) error {
 				g.commands = append(g.commands, step.command)
 			}
 		}
-		if err := s.proposeGroup(&g); n == 1 || !errors.Is(err, command.ErrTooManyRows) {
+		if err := s.proposeGroup(&g); !errors.Is(err, command.ErrTooManyRows) {
 			return err
 		}
 	}

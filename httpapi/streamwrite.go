@@ -51,8 +51,9 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	if err := c.auth.reauthorize(); err != nil {
 		return nil, err
 	}
+	defer c.usage.expansion.release()
 	for _, cmd := range commands {
-		cmd.Retention = s.retention
+		cmd.Retention, cmd.RowMeter = s.retention, &c.usage.expansion
 		c.req.setSubjectRules(cmd)
 		c.auth.setPrincipal(cmd)
 		if cmd.Principal != "" {

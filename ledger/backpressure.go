@@ -115,11 +115,16 @@ func (l *Ledger) Backlog() (full bool, cause error) {
 }
 
 // Overfull reports whether the apply loop should pause. It should pause if the memtables exceed
-// MemtableBytes and the flusher can make progress on the oldest memtable without another log entry.
-// It returns false while the flusher is failing, so that reads continue.
+// MemtableBytes and IsFlushing.
 func (l *Ledger) Overfull() bool {
+	return l.opts.MemtableBytes > 0 && l.memoryBytes() > l.opts.MemtableBytes && l.IsFlushing()
+}
+
+// IsFlushing reports whether the flusher can make progress on the oldest memtable without another
+// log entry. It returns false while the flusher is failing, so that applying and reads continue.
+func (l *Ledger) IsFlushing() bool {
 	sealed := l.peekView().sealed
-	if l.opts.MemtableBytes == 0 || len(sealed) == 0 || l.memoryBytes() <= l.opts.MemtableBytes {
+	if len(sealed) == 0 {
 		return false
 	}
 	l.progress.mu.Lock()

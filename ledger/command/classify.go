@@ -4,10 +4,16 @@ import "fmt"
 
 // kindOf returns the kind that an encoded command has once it is decoded, or 0.
 func kindOf(data []byte) Kind {
+	kind, _ := peekKind(data)
+	return kind
+}
+
+// peekKind is kindOf, and also reports whether the command is wrapped in a KindIndexed.
+func peekKind(data []byte) (kind Kind, isIndexed bool) {
 	if len(data) == 0 {
-		return 0
+		return 0, false
 	}
-	kind, _ := Kind(data[0]).cutNoSubjects()
+	kind, _ = Kind(data[0]).cutNoSubjects()
 	body := HeaderBytes
 	if kind == KindGuarded {
 		kind, body = KindEncrypted, body+guardBytes
@@ -17,9 +23,15 @@ func kindOf(data []byte) Kind {
 		kind = Kind(data[body-1])
 	}
 	if kind == KindIndexed && len(data) > body {
-		return Kind(data[body])
+		return Kind(data[body]), true
 	}
-	return kind
+	return kind, false
+}
+
+// HasRows reports whether an encoded command is of a kind that has index rows.
+func HasRows(data []byte) bool {
+	kind, isIndexed := peekKind(data)
+	return isIndexed || kind.isBackfill()
 }
 
 // IsWrite reports whether an encoded command is a client write or a backfill. These consume disk

@@ -23,7 +23,7 @@ func newWriteCommand(kind Kind, size int, t *index.Table, w *Write) ([]byte, err
 	if t.Revision() == 0 {
 		return newWriteHeader(kind, size, w), nil
 	}
-	rows, err := DeriveRows(t, w.Ops)
+	rows, err := deriveRows(t, w.Ops, w.RowMeter)
 	if err != nil {
 		return nil, err
 	}

@@ -69,8 +69,17 @@ func (d *Document) Row(t index.Tuple) index.Row {
 		IsEncrypted: d.Outcome == index.Encrypted}
 }
 
+// A RowMeter accounts for the memory of index rows.
+type RowMeter interface {
+	// ChargeRows is called after each document, with all rows of the write so far and the number of
+	// bytes that the document added to the command. It may wait. An error rejects the write.
+	ChargeRows(total Rows, addedBytes int) error
+}
+
 // DeriveRows returns the rows that the puts among ops have in t's indexes, or ErrTooManyRows.
-func DeriveRows(t *index.Table, ops []Op) (r Rows, err error) {
+func DeriveRows(t *index.Table, ops []Op) (Rows, error) { return deriveRows(t, ops, nil) }
+
+func deriveRows(t *index.Table, ops []Op, meter RowMeter) (r Rows, err error) {
 	indexes := t.All()
 	for i := 0; i < len(ops) && len(indexes) > 0; i++ {
 		op := &ops[i]
@@ -81,20 +90,34 @@ func DeriveRows(t *index.Table, ops []Op) (r Rows, err error) {
 		value := index.NewValue(erasure.IsEnvelope(op.ContentType), op.Value, plaintext)
 		for j := range indexes {
 			if x := &indexes[j]; op.Op == tlog.OpPut && x.Covers(op.Key) {
-				d := Document{Index: x.ID, Position: uint64(i), Key: op.Key}
+				d, before := Document{Index: x.ID, Position: uint64(i), Key: op.Key}, len(r.encoded)
 				d.Tuples, d.Outcome = x.Tuples(op.Key, &value)
 				r.add(&d, nil)
 				for s := range x.Supplements {
 					r.addToSupplement(x, s, d, &value, nil)
 				}
+				if err := r.charge(meter, len(r.encoded)-before); err != nil {
+					return Rows{}, err
+				}
 			}
-		}
-		if !r.isWithinLimits() {
-			return Rows{}, ErrTooManyRows
 		}
 	}
 	return r, nil
 }
+
+// charge checks the limits after a document was added, and charges meter if there is one.
+func (r *Rows) charge(meter RowMeter, addedBytes int) error {
+	if !r.isWithinLimits() {
+		return ErrTooManyRows
+	}
+	if meter == nil {
+		return nil
+	}
+	return meter.ChargeRows(*r, addedBytes)
+}
+
+// EncodedBytes returns the size of the rows in a command.
+func (r *Rows) EncodedBytes() int { return len(r.encoded) }
 
 func (r *Rows) isWithinLimits() bool {
 	return r.ordinaryCount <= MaxRows && r.ordinaryBytes <= MaxRowBytes && r.Count <= maxTotalRows && r.Bytes <= maxTotalRowBytes

@@ -64,6 +64,8 @@ type Write struct {
 	ReadSize uint64
 	// IgnoresErasures indicates that the conditions do not stand for reads of plaintext.
 	IgnoresErasures bool
+	// RowMeter, if set, is charged for the index rows of the write while it is encoded.
+	RowMeter RowMeter
 }
 
 // DependsOnSubjects reports whether the write has an erasure revision or a guard.

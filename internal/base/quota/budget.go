@@ -20,14 +20,17 @@ type Budget struct {
 	limit charge
 	wait  time.Duration
 
-	held     atomic.Int64 // by all claims
-	waiting  atomic.Int64 // incremented before a waiter checks for capacity, so that no release misses it
-	rejected atomic.Uint64
+	held      atomic.Int64 // by all claims
+	waiting   atomic.Int64 // incremented before a waiter checks for capacity, so that no release misses it
+	rejected  atomic.Uint64
+	overdraft atomic.Int64 // the bytes of overdrawn that are not in held; changed under mu
 
 	mu            sync.Mutex
 	large, unread int64
 	waiters       []*waiter // oldest first
 	uploads       []*Claim  // oldest first
+	expanded      int64     // held by expansions
+	overdrawn     *Claim    // the expansion that has an overdraft, if any
 }
 
 // charge is the number of bytes that a claim counts against each of three limits: the whole budget,
@@ -46,8 +49,8 @@ func NewBudget(size int64, wait time.Duration) *Budget {
 	return &Budget{limit: charge{all: size, large: size - size/16, unread: size/2 - size/16}, wait: wait}
 }
 
-// Held returns the total bytes held by all claims.
-func (b *Budget) Held() int64 { return b.held.Load() }
+// Held returns the total bytes held by all claims, including an overdraft.
+func (b *Budget) Held() int64 { return b.held.Load() + b.overdraft.Load() }
 
 // Rejected returns the number of failed waits and evicted uploads.
 func (b *Budget) Rejected() uint64 { return b.rejected.Load() }
@@ -85,7 +88,7 @@ func (b *Budget) awaitGrowth(ctx context.Context, c *Claim, n int64) bool {
 	select {
 	case ok := <-w.granted:
 		return ok
-	case <-time.After(b.wait):
+	case <-time.After(c.wait):
 	case <-ctx.Done():
 	}
 	b.mu.Lock()

@@ -1,11 +1,16 @@
 package quota
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Claim is one request's share of a budget. It must not be copied after first use.
 type Claim struct {
-	budget *Budget
-	unread bool
+	budget      *Budget
+	wait        time.Duration // limit for each wait
+	unread      bool
+	isExpansion bool
 
 	// The budget's mutex guards the remaining fields while the claim is waiting, and whenever it is
 	// not small (see isSmall).
@@ -16,11 +21,11 @@ type Claim struct {
 }
 
 // Claim returns an empty claim, for use by one goroutine at a time.
-func (b *Budget) Claim() Claim { return Claim{budget: b} }
+func (b *Budget) Claim() Claim { return Claim{budget: b, wait: b.wait} }
 
 // Unread returns an empty claim for bytes that are held until a client reads them. One goroutine
 // may shrink it while another grows it.
-func (b *Budget) Unread() Claim { return Claim{budget: b, unread: true} }
+func (b *Budget) Unread() Claim { return Claim{budget: b, wait: b.wait, unread: true} }
 
 // Grow adds n bytes to the claim, waiting if necessary. If there is no capacity, it returns false
 // and leaves the claim unchanged.
@@ -72,7 +77,7 @@ func (c *Claim) Release() {
 
 // isSmall reports whether the claim could still use the reserve after growing by n bytes.
 func (c *Claim) isSmall(n int64) bool {
-	return !c.unread && c.interrupt == nil && c.bytes+n <= SmallBytes
+	return !c.unread && !c.isExpansion && c.interrupt == nil && c.bytes+n <= SmallBytes
 }
 
 // chargeWith returns the claim's charge after growing by n bytes.
@@ -91,6 +96,14 @@ func (c *Claim) chargeWith(n int64) charge {
 // tryResize changes the claim by n bytes if capacity allows. The caller must hold the budget's
 // mutex unless the claim is and remains small.
 func (c *Claim) tryResize(n int64) bool {
+	if c.isExpansion {
+		return c.tryExpand(n)
+	}
+	return c.tryRecharge(n)
+}
+
+// tryRecharge is tryResize without an overdraft.
+func (c *Claim) tryRecharge(n int64) bool {
 	b, to := c.budget, c.chargeWith(n)
 	if n <= 0 { // shrinking never needs capacity
 		to.all, to.large = min(to.all, c.held.all), min(to.large, c.held.large)

@@ -30,11 +30,14 @@ type admission struct {
 
 // check reports whether writes must wait, for the flusher or for a failover lease. It returns a
 // rejection if no write can be accepted.
-func (a *admission) check() (wait bool, rejection *nodeapi.Unavailable) {
+func (a *admission) check() (wait bool, rejection *nodeapi.Unavailable) { return a.checkRows(0, 0) }
+
+// checkRows is check for writes with index rows. The arguments are those of Ledger.RowBacklog.
+func (a *admission) checkRows(ahead, rows int64) (wait bool, rejection *nodeapi.Unavailable) {
 	if wait, rejection = a.failover.Admit(); wait || rejection != nil {
 		return wait, rejection
 	}
-	full, cause := a.ledger.Backlog()
+	full, cause := a.ledger.RowBacklog(ahead, rows)
 	switch {
 	case full && vfs.IsNoSpace(cause):
 		return false, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Cause: condition.DiskFull,

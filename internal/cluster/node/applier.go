@@ -20,6 +20,9 @@ const (
 	flushRetry = 10 * time.Millisecond
 	// sealRetry is how long a member waits for a requested seal before it requests another.
 	sealRetry = 2 * time.Second
+	// minRowsPerStep is the row memory that a step may add to full memtables that only a later entry
+	// can free.
+	minRowsPerStep = 1 << 20
 )
 
 var errMemtablesFull = fmt.Errorf("%w: the memtables are full", ErrBlocked)
@@ -107,6 +110,9 @@ func (a *applier) step() (worked bool, err error) {
 	if a.waiters.isEmpty() {
 		a.applyQueue.coalesce(&b) // no waiter is delayed by a larger batch
 	}
+	if b.install == nil && !a.fitRows(&b) {
+		return false, errMemtablesFull
+	}
 	if b.install != nil {
 		if err = a.applySnapshot(*b.install); errors.Is(err, ledger.ErrNoSpace) {
 			a.applyQueue.pushFront(b)
@@ -131,6 +137,29 @@ func (a *applier) step() (worked bool, err error) {
 		a.fail(err)
 	}
 	return true, err
+}
+
+// fitRows returns to the queue those entries of b whose index rows the memtables have no capacity
+// for, and reports whether b is left with any. The leader admits rows only as fast as its own flusher
+// frees memory, which does not protect a member that is slower or is replaying its log. The first
+// entry waits only while that frees memory.
+func (a *applier) fitRows(b *applyBatch) bool {
+	capacity, isFlushing := a.ledger.RowCapacity(), a.ledger.IsFlushing()
+	if !isFlushing {
+		capacity = max(capacity, minRowsPerStep)
+	}
+	for i := range b.entries {
+		var rows int64
+		if e := &b.entries[i]; e.Kind == raft.EntryNormal {
+			rows = ledger.RowMemoryOf(e.Data)
+		}
+		if capacity -= rows; rows > 0 && capacity < 0 && (i > 0 || isFlushing) {
+			a.applyQueue.pushFront(applyBatch{entries: b.entries[i:]})
+			b.entries = b.entries[:i]
+			return i > 0
+		}
+	}
+	return true
 }
 
 // isColdError reports whether err concerns the object store rather than local data.

@@ -82,7 +82,7 @@ func (fw *forwarder) forwardPending(to raft.SoftState) {
 		return
 	}
 	for len(fw.queue.pending) > 0 {
-		count, _ := fw.queue.nextBatch()
+		count, _, _ := fw.queue.nextBatch(math.MaxInt64) // the leader admits the rows
 		batch := claim(fw.queue.pending[:count])
 		if len(batch) > 0 && !fw.sendBatch(to, batch) {
 			unclaim(batch)

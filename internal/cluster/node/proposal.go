@@ -20,6 +20,7 @@ const (
 // loop. The caller keeps using only state and done.
 type proposal struct {
 	data           []byte
+	rowMemory      int64                  // see ledger.RowMemoryOf
 	maintenanceKey *ledger.MaintenanceKey // set for a maintenance command, which has no waiter
 	state          atomic.Int32
 	remote         *forwardOrigin // set if another node awaits the outcome; done is then nil
@@ -71,13 +72,15 @@ func unclaim(batch []*proposal) {
 	}
 }
 
-// firstChain returns the number and total size of the leading proposals that must stay together.
-func firstChain(pending []*proposal) (count, size int) {
+// firstChain returns the number, total size and row memory of the leading proposals that must stay
+// together.
+func firstChain(pending []*proposal) (count, size int, rows int64) {
 	for count < min(len(pending), maxBatchProposals) && (count == 0 || pending[count].follows) {
 		size += len(pending[count].data)
+		rows += pending[count].rowMemory
 		count++
 	}
-	return count, size
+	return count, size, rows
 }
 
 // chainSize is the total size of the commands of a chain (see [Node.WriteAll]). The caller has

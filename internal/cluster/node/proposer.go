@@ -48,14 +48,15 @@ func (pr *proposer) proposePending() error {
 func (pr *proposer) proposeAsLeader() error {
 	pr.rejectUnsupported()
 	for len(pr.queue.pending) > 0 {
-		wait, rejection := pr.admission.check()
+		ahead := pr.waiters.rowMemory.Load()
+		count, size, rows := pr.queue.nextBatch(pr.admission.ledger.RowCapacity() - ahead)
+		wait, rejection := pr.admission.checkRows(ahead, rows)
 		if rejection != nil {
 			pr.queue.rejectAll(rejection)
 		}
 		if wait || rejection != nil {
 			return nil
 		}
-		count, size := pr.queue.nextBatch()
 		if rejection := pr.admission.checkBatch(size, count); rejection != nil && pr.rejectWrites(rejection) {
 			continue // only seals remain, and they free space
 		}

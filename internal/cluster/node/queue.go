@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -31,9 +32,11 @@ type proposalQueue struct {
 	pending []*proposal // in arrival order; owned by the raft loop
 }
 
-// reserve counts p toward the queue limits, or returns an error if the queue is full.
+// reserve counts p toward the queue limits, or returns an error if the queue is full. It sets
+// p.rowMemory.
 func (q *proposalQueue) reserve(p *proposal) *nodeapi.Unavailable {
 	size := int64(len(p.data))
+	p.rowMemory = ledger.RowMemoryOf(p.data)
 	count, bytes := q.count.Add(1), q.bytes.Add(size)
 	if count <= int64(q.opts.MaxQueue) && (bytes <= q.opts.MaxQueueBytes || bytes == size) {
 		return nil
@@ -57,16 +60,17 @@ func (q *proposalQueue) push(proposals []*proposal) {
 	q.pending = append(q.pending, proposals...)
 }
 
-// nextBatch returns the number and total size of the pending proposals that form the next batch.
-func (q *proposalQueue) nextBatch() (count, size int) {
+// nextBatch returns the number, total size and row memory of the pending proposals that form the
+// next batch. Only its first chain can exceed rowCapacity.
+func (q *proposalQueue) nextBatch(rowCapacity int64) (count, size int, rows int64) {
 	for count < len(q.pending) {
-		more, bytes := firstChain(q.pending[count:])
-		if count > 0 && (count+more > maxBatchProposals || size+bytes > maxBatchBytes) {
+		more, bytes, moreRows := firstChain(q.pending[count:])
+		if count > 0 && (count+more > maxBatchProposals || size+bytes > maxBatchBytes || moreRows > 0 && rows+moreRows > rowCapacity) {
 			break
 		}
-		count, size = count+more, size+bytes
+		count, size, rows = count+more, size+bytes, rows+moreRows
 	}
-	return count, size
+	return count, size, rows
 }
 
 // releaseFirst removes and releases the first count pending proposals after they have been

@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -17,6 +18,8 @@ type waiters struct {
 	// leader of a later term. Such a proposal may still commit under a leader that has it (Raft
 	// paper, figure 8), so only the entry that is applied at that index decides its outcome.
 	displaced []waiter
+
+	rowMemory atomic.Int64 // of all of these proposals
 }
 
 type waiter struct {
@@ -34,6 +37,7 @@ func (w *waiters) add(first raft.Position, batch []*proposal) {
 		w.queue = w.queue[:n-1]
 	}
 	for i, p := range batch {
+		w.rowMemory.Add(p.rowMemory)
 		w.queue = append(w.queue, waiter{raft.Position{Index: first.Index + uint64(i), Term: first.Term}, p})
 	}
 }
@@ -48,6 +52,7 @@ func (w *waiters) pop(at raft.Position) (p *proposal, lost []*proposal) {
 		front := w.queue[0]
 		w.queue[0] = waiter{}
 		w.queue = w.queue[1:]
+		w.rowMemory.Add(-front.p.rowMemory)
 		if front.at == at {
 			p = front.p
 		} else {
@@ -59,11 +64,13 @@ func (w *waiters) pop(at raft.Position) (p *proposal, lost []*proposal) {
 		switch {
 		case x.at.Index > at.Index:
 			kept = append(kept, x)
+			continue
 		case x.at == at:
 			p = x.p
 		default:
 			lost = append(lost, x.p)
 		}
+		w.rowMemory.Add(-x.p.rowMemory)
 	}
 	clear(w.displaced[len(kept):])
 	w.displaced = kept
@@ -78,6 +85,7 @@ func (w *waiters) removeThrough(index uint64) (unknown []*proposal) {
 	isCovered := func(x waiter) bool {
 		if x.at.Index <= index {
 			unknown = append(unknown, x.p)
+			w.rowMemory.Add(-x.p.rowMemory)
 		}
 		return x.at.Index <= index
 	}
@@ -117,6 +125,7 @@ func (w *waiters) rejectAfter(index uint64, err *nodeapi.Unavailable) {
 	isAfter := func(x waiter) bool {
 		if x.at.Index > index {
 			x.p.resolve(outcome{err: err})
+			w.rowMemory.Add(-x.p.rowMemory)
 		}
 		return x.at.Index > index
 	}

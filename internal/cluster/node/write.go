@@ -59,7 +59,8 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 // rejected instead of being retried with the next leader.
 //
 // If the commands have too many index rows together, none is proposed, and every result is
-// command.ErrTooManyRows. That never happens to a single op. If a command with several ops has a
+// command.ErrTooManyRows. Only its RowMeter can reject a single op in that way.
+// If a command with several ops has a
 // *ledger.SubjectError, all later commands have it too, so that the caller can split that command
 // and keep the order.
 func (n *Node) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {

@@ -14,6 +14,8 @@ const (
 	// and the key's share of the hash table and of the tree nodes, which are two-thirds full.
 	versionBytes = 128
 	keyBytes     = 80
+	// EntryBytes is the overhead of an entry with a new key.
+	EntryBytes = versionBytes + keyBytes
 	// AliasBytes is the minimum size of a value that may be retained instead of copied.
 	AliasBytes = 16 << 10
 )

@@ -1,0 +1,68 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"unsafe"
+
+	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+)
+
+const (
+	// expansionStep is the increment in which an expansion is reserved. A remainder below it is part
+	// of the memory of a connection, so a small write does not touch the budget.
+	expansionStep = 16 << 10
+	// rowCopies is how often the encoded rows of a write are in memory: as derived, and in the command.
+	rowCopies = 2
+	// batchOpBytes is the memory of an operation or check of a batch, besides its key and value: once
+	// decoded from the request, once decoded from the command, and as an entry.
+	batchOpBytes = 2*int(unsafe.Sizeof(ledger.WriteOp{})) + ledger.EntryOverheadBytes
+	// minBatchOpBytes is a lower bound for the size of an operation in a body.
+	minBatchOpBytes = 4
+)
+
+// expansion charges the budget for the memory that a write needs in addition to its body. It
+// implements command.RowMeter. The memtables take over that memory when the write is applied.
+type expansion struct {
+	ctx            context.Context
+	claim          quota.Claim
+	maxMemory      int64 // see Options.MaxRequestMemory
+	used, reserved int
+}
+
+// charge adds n bytes, which may be negative. It waits for the budget if necessary.
+func (e *expansion) charge(n int) error {
+	need := (e.used + n) / expansionStep * expansionStep
+	if !e.claim.Grow(e.ctx, int64(need-e.reserved)) {
+		return budgetExhausted()
+	}
+	e.claim.Shrink(int64(e.reserved - need))
+	e.used, e.reserved = e.used+n, need
+	return nil
+}
+
+// release returns all charged bytes.
+func (e *expansion) release() {
+	e.claim.Shrink(int64(e.reserved))
+	e.used, e.reserved = 0, 0
+}
+
+// ChargeRows implements command.RowMeter.
+func (e *expansion) ChargeRows(total command.Rows, addedBytes int) error {
+	if e.maxMemory > 0 && ledger.RowMemory(&total)+rowCopies*int64(total.EncodedBytes()) > e.maxMemory {
+		return rowMemoryError(e.maxMemory)
+	}
+	return e.charge(rowCopies * addedBytes)
+}
+
+// rowMemoryError is a command.ErrTooManyRows for a write that exceeds this Options.MaxRequestMemory.
+type rowMemoryError int64
+
+func (e rowMemoryError) Error() string {
+	return fmt.Sprintf("the index rows of the write need more than %d MiB, which this node's memory limit does not allow: "+
+		"split it into smaller batches, or give the node more memory", e>>20)
+}
+
+func (rowMemoryError) Unwrap() error { return command.ErrTooManyRows }
