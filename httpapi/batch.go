@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // Media types of a batch.
@@ -98,9 +98,12 @@ func (h kvHandler) writeBatch(c *call) error {
 }
 
 // decodeBatch decodes a body and charges e for its operations and checks. Their number is unknown
-// until then, so it first charges for as many as the body could hold.
+// until then, so it first charges a large body for as many as a batch may have.
 func decodeBatch(e *expansion, media string, body []byte, limits request.Limits) (batch request.Batch, err error) {
-	most := min(len(body)/minBatchOpBytes, limits.Ops+command.MaxChecks)
+	most := 0
+	if len(body) > quota.SmallBytes {
+		most = limits.Ops
+	}
 	if err := e.charge(most * batchOpBytes); err != nil {
 		return batch, err
 	}

@@ -18,6 +18,12 @@ func (u *usage) reserveMemory(n int) error {
 	return nil
 }
 
+// releaseMemory returns the memory that was reserved for processing the request.
+func (u *usage) releaseMemory() {
+	u.claim.Release()
+	u.expansion.release()
+}
+
 // reserveUnsent reserves n bytes of the budget for data that stays in memory until the client reads
 // it.
 func (rw *responseWriter) reserveUnsent(n int) error {
@@ -33,10 +39,10 @@ func (rw *responseWriter) reserveUnsent(n int) error {
 // reserveOut reserves memory for the response in rw.out, and releases the memory that was reserved
 // to build it.
 func (rw *responseWriter) reserveOut() error {
-	defer rw.usage.claim.Release()
+	defer rw.usage.releaseMemory()
 	if len(rw.out) <= smallBytes || rw.unsent.GrowIfSpare(int64(cap(rw.out))) {
 		return nil
 	}
-	rw.usage.claim.Release() // the claim may hold the entire budget
+	rw.usage.releaseMemory() // the claim may hold the entire budget
 	return rw.reserveUnsent(cap(rw.out))
 }

@@ -58,6 +58,7 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if err := (keyProbe{c, h.backend, h.backend.NextSeq()}).checkBounds(&q); err != nil {
 		return err
 	}
+	defer c.usage.expansion.release()
 	if err = r.send(); errors.Is(err, errErasureUncovered) {
 		r.minCovered = h.backend.NextSeq() - 1
 		c.subjects.expire()

@@ -59,11 +59,10 @@ const recordJSONBytes = 150
 
 // An evidenceMeter applies the limits, the memory budget and the scan turns to one document.
 type evidenceMeter struct {
-	limits   *evidenceLimits
-	c        *call
-	size     ledger.EvidenceSize
-	length   int // the least length of the encoded document
-	reserved int
+	limits *evidenceLimits
+	c      *call
+	size   ledger.EvidenceSize
+	length int // the least length of the encoded document
 }
 
 // progress implements ledger.EvidenceOptions.Progress.
@@ -78,11 +77,9 @@ func (m *evidenceMeter) grow(length int) error {
 	if err := m.limits.check(m.size, m.length); err != nil {
 		return err
 	}
-	if need := 2 * m.length; need > m.reserved { // the proof and its encoding
-		if err := m.c.usage.reserveMemory(need + smallBytes - m.reserved); err != nil {
-			return err
-		}
-		m.reserved = need + smallBytes
+	e := &m.c.usage.expansion
+	if err := e.charge(2*m.length - e.used); err != nil { // the proof and its encoding
+		return err
 	}
 	return m.c.turn.yield()
 }

@@ -13,18 +13,17 @@ import (
 const (
 	// expansionStep is the increment in which an expansion is reserved. A remainder below it is part
 	// of the memory of a connection, so a small write does not touch the budget.
-	expansionStep = 16 << 10
+	expansionStep = quota.SmallBytes
 	// rowCopies is how often the encoded rows of a write are in memory: as derived, and in the command.
 	rowCopies = 2
 	// batchOpBytes is the memory of an operation or check of a batch, besides its key and value: once
 	// decoded from the request, once decoded from the command, and as an entry.
 	batchOpBytes = 2*int(unsafe.Sizeof(ledger.WriteOp{})) + ledger.EntryOverheadBytes
-	// minBatchOpBytes is a lower bound for the size of an operation in a body.
-	minBatchOpBytes = 4
 )
 
-// expansion charges the budget for the memory that a write needs in addition to its body. It
-// implements command.RowMeter. The memtables take over that memory when the write is applied.
+// expansion charges the budget for the memory that a request builds up piece by piece: the
+// operations and index rows of a write, or an evidence document. It implements command.RowMeter.
+// Release it before sending anything, because other requests may be waiting for it.
 type expansion struct {
 	ctx            context.Context
 	claim          quota.Claim

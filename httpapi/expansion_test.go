@@ -2,11 +2,14 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
@@ -101,7 +104,36 @@ func TestRowsBeyondTheMemoryOfTheNode(t *testing.T) {
 	}
 	// A stream splits its group, and rejects only the operation that cannot fit.
 	r := doRequest(b.api, "POST /v1/stream", strings.Join([]string{fits, fits, exceeds, fits, ""}, "\n"), "Content-Type: application/x-ndjson")
-	if strings.Count(r.body, codeBatchTooLarge) != 1 || len(b.log) != 3 || b.held < 2*b.encoded {
+	if strings.Count(r.body, codeBatchTooLarge) != 1 || len(b.log) != 3 || b.held/expansionStep != 2*b.encoded/expansionStep {
 		t.Errorf("stream: %d entries, %d bytes charged for %d of rows: %+v", len(b.log), b.held, b.encoded, r)
+	}
+}
+
+// TestSmallBatchDoesNotWaitForExpansions checks that large requests cannot delay a transaction.
+func TestSmallBatchDoesNotWaitForExpansions(t *testing.T) {
+	b := newMeteredBackend(t, 0)
+	half, overdraft := b.api.budget.Expansion(0), b.api.budget.Expansion(0)
+	for claim, n := range map[*quota.Claim]int64{&half: 120 << 20, &overdraft: 1 << 30} {
+		if !claim.Grow(t.Context(), n) {
+			t.Fatalf("no capacity for %d bytes", n)
+		}
+		defer claim.Shrink(n)
+	}
+	if r := doRequest(b.api, "POST /v1/batch", repeatedBatch(putOp("d/1", wideDocument(1)), 20), jsonType); r.status != http.StatusCreated {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestEvidenceIsChargedAndLimited(t *testing.T) {
+	api := New(Options{Backend: Always(newModel()), MaxRequestMemory: 3 << 20})
+	c := &call{usage: usage{expansion: expansion{ctx: t.Context(), claim: api.budget.Expansion(0)}}}
+	c.req = requestInfo{Request: httptest.NewRequest(http.MethodGet, "/", nil), lease: &lease{auth: &c.auth}}
+	c.turn = scanTurn{queue: api.scans, req: &c.req}
+	m := evidenceMeter{limits: api.evidence, c: c}
+	if err := m.grow(1 << 20); err != nil || api.budget.Held() != 2<<20 {
+		t.Errorf("%d bytes were charged: %v", api.budget.Held(), err)
+	}
+	if p, ok := errors.AsType[*problem](m.grow(1<<20 + 1)); !ok || p.code != codeEvidenceTooLarge {
+		t.Errorf("beyond a third of the memory: %v", p)
 	}
 }

@@ -53,6 +53,7 @@ func (h proofHandler) proveIndex(c *call) error {
 		return err
 	}
 	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
+	defer c.usage.expansion.release()
 	if err = r.prove(size); errors.Is(err, errErasureUncovered) {
 		r.minCovered = h.backend.NextSeq() - 1
 		c.subjects.expire()
