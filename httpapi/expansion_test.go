@@ -113,7 +113,7 @@ func TestRowsBeyondTheMemoryOfTheNode(t *testing.T) {
 func TestSmallBatchDoesNotWaitForExpansions(t *testing.T) {
 	b := newMeteredBackend(t, 0)
 	half, overdraft := b.api.budget.Expansion(0), b.api.budget.Expansion(0)
-	for claim, n := range map[*quota.Claim]int64{&half: 120 << 20, &overdraft: 1 << 30} {
+	for claim, n := range map[*quota.Claim]int64{&half: 128 << 20, &overdraft: 1 << 30} {
 		if !claim.Grow(t.Context(), n) {
 			t.Fatalf("no capacity for %d bytes", n)
 		}

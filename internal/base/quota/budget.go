@@ -20,17 +20,16 @@ type Budget struct {
 	limit charge
 	wait  time.Duration
 
-	held      atomic.Int64 // by all claims
-	waiting   atomic.Int64 // incremented before a waiter checks for capacity, so that no release misses it
-	rejected  atomic.Uint64
-	overdraft atomic.Int64 // the bytes of overdrawn that are not in held; changed under mu
+	held     atomic.Int64 // by all claims
+	waiting  atomic.Int64 // incremented before a waiter checks for capacity, so that no release misses it
+	rejected atomic.Uint64
+	expanded atomic.Int64 // by expansions, which are not in held; changed under mu
 
 	mu            sync.Mutex
 	large, unread int64
 	waiters       []*waiter // oldest first
 	uploads       []*Claim  // oldest first
-	expanded      int64     // held by expansions
-	overdrawn     *Claim    // the expansion that has an overdraft, if any
+	overdrawn     *Claim    // the expansion, if any, whose bytes exceed its held.all
 }
 
 // charge is the number of bytes that a claim counts against each of three limits: the whole budget,
@@ -49,8 +48,8 @@ func NewBudget(size int64, wait time.Duration) *Budget {
 	return &Budget{limit: charge{all: size, large: size - size/16, unread: size/2 - size/16}, wait: wait}
 }
 
-// Held returns the total bytes held by all claims, including an overdraft.
-func (b *Budget) Held() int64 { return b.held.Load() + b.overdraft.Load() }
+// Held returns the total bytes held by all claims, including expansions.
+func (b *Budget) Held() int64 { return b.held.Load() + b.expanded.Load() }
 
 // Rejected returns the number of failed waits and evicted uploads.
 func (b *Budget) Rejected() uint64 { return b.rejected.Load() }

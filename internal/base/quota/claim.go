@@ -99,11 +99,6 @@ func (c *Claim) tryResize(n int64) bool {
 	if c.isExpansion {
 		return c.tryExpand(n)
 	}
-	return c.tryRecharge(n)
-}
-
-// tryRecharge is tryResize without an overdraft.
-func (c *Claim) tryRecharge(n int64) bool {
 	b, to := c.budget, c.chargeWith(n)
 	if n <= 0 { // shrinking never needs capacity
 		to.all, to.large = min(to.all, c.held.all), min(to.large, c.held.large)

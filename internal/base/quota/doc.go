@@ -34,8 +34,8 @@
 //     single response exceeds that share.
 //   - Uploads never wait for each other: when an older one cannot grow, the newest is evicted.
 //   - A claim that needs more than its share takes the whole share.
-//   - Expansions fill at most half of the share for large claims. Beyond that, one at a time
-//     overdraws the budget, which delays only other expansions.
+//   - Expansions share an additional half of the budget's size, which one at a time may overdraw.
+//     They never delay other claims.
 //   - Freed capacity goes to the oldest waiter that it can satisfy. Every wait is bounded.
 //
 // A Budget is safe for concurrent use. A small claim takes no lock unless there are waiters.

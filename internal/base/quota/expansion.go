@@ -2,37 +2,35 @@ package quota
 
 import "time"
 
-// Expansion returns an empty claim for memory that a request needs on top of its body, such as its
+// Expansion returns an empty claim for memory that a request builds up piece by piece, such as its
 // index rows. The claim waits for at most the given duration, instead of the budget's. It is for use
-// by one goroutine at a time, which must not wait for any other claim while it holds this one.
+// by one goroutine at a time.
 //
-// Requests that hold their bodies could otherwise wait for each other, so one expansion at a time
-// may overdraw the budget. The caller must limit the size of an expansion, and
-// return its bytes with Shrink.
+// Expansions have a share in addition to the budget, so they wait only for each other. Because each
+// keeps its bytes while it waits, one at a time may overdraw that share. The caller must limit the
+// size of an expansion.
 func (b *Budget) Expansion(wait time.Duration) Claim {
 	return Claim{budget: b, wait: wait, isExpansion: true}
 }
 
-// tryExpand is tryResize for an expansion. An overdraft is not part of c.bytes, and is returned
-// first. The caller must hold the budget's mutex.
+// tryExpand is tryResize for an expansion. The caller must hold the budget's mutex.
 func (c *Claim) tryExpand(n int64) bool {
 	b := c.budget
-	if b.overdrawn == c {
-		if n += b.overdraft.Load(); n > 0 {
-			b.overdraft.Store(n)
-			return true
+	others := b.expanded.Load() - c.bytes
+	if b.overdrawn != nil && b.overdrawn != c {
+		others -= b.overdrawn.bytes - b.overdrawn.held.all
+	}
+	switch fits := others+c.bytes+n <= b.limit.all/2; {
+	case fits:
+		if c.held.all = c.bytes + n; b.overdrawn == c {
+			b.overdrawn = nil
 		}
-		b.overdrawn = nil
-		b.overdraft.Store(0)
-	}
-	if b.expanded+n <= b.limit.large/2 && c.tryRecharge(n) {
-		b.expanded += n
-		return true
-	}
-	if b.overdrawn != nil {
+	case b.overdrawn == nil || b.overdrawn == c:
+		b.overdrawn, c.held.all = c, min(c.held.all, c.bytes+n)
+	default:
 		return false
 	}
-	b.overdrawn = c
-	b.overdraft.Store(n)
+	c.bytes += n
+	b.expanded.Add(n)
 	return true
 }
