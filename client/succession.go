@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"path"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -106,24 +106,9 @@ func (c *Client) checkRestored(ctx context.Context, pin, seen tlog.Checkpoint, c
 	if seen.Size >= pin.Size {
 		err = c.checkSameTree(ctx, pin, seen)
 	}
-	kept, isDeclared := keptEntries(slices.Concat(changes, c.currentKeys().Changes), pin.Origin, seen.Origin)
+	kept, isDeclared := trust.KeptEntries(slices.Concat(changes, c.currentKeys().Changes), pin.Origin, seen.Origin)
 	if errors.As(err, new(*ForkError)) && isDeclared && kept < pin.Size {
 		return &LostTailError{Pinned: pin, End: tlog.Checkpoint{Origin: pin.Origin, Size: kept}}
 	}
 	return err
-}
-
-// keptEntries returns the number of entries that two origins share according to the restores that
-// separate them. It reports whether a restore leads from the history of pinned to seen.
-func keptEntries(changes []string, pinned, seen string) (kept uint64, isDeclared bool) {
-	kept = math.MaxUint64
-	for _, text := range changes {
-		change, _, err := sign.ParseChange(text)
-		leadsToSeen := sign.Descends(change.Origin, seen)
-		if err == nil && change.Former.Origin != "" && leadsToSeen != sign.Descends(change.Origin, pinned) {
-			kept = min(kept, change.Former.Size)
-			isDeclared = isDeclared || leadsToSeen && sign.Descends(change.Former.Origin, pinned)
-		}
-	}
-	return kept, isDeclared
 }

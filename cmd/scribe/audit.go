@@ -54,7 +54,8 @@ Each violation is reported with its segment, file, block, entry and key.
 --key is the verifier key that the ledger's operator has published, or a file
 that contains it. Without --key, the key that the source presents is trusted on
 first use. A new key is trusted if the previous key signed the change. After a
-lost key or a restore, pass the new key.
+lost key or a restore, the audit exits with 1 until you pass the new key, and
+accept any lost entries with scribe trust accept-loss.
 
 --state FILE stores the key, the checkpoint and the audit's progress in a few
 kilobytes. The next audit reads only new entries, and an interrupted audit

@@ -58,7 +58,7 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 			found += len(r.Findings)
 			pause = max(pause, findingsBackoff*time.Since(began))
 			fallthrough
-		case r.Entries > 0 || shown != "" || r.NewKeys != nil || ac.out.json:
+		case r.Entries > 0 || shown != "" || r.NewKeys != nil || r.FormerOrigin != "" || ac.out.json:
 			if err := ac.out.printAuditReport(from.name(), known, shown, r); err != nil {
 				return err
 			}
@@ -81,7 +81,7 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 type auditMetrics struct {
 	registry                              *prometheus.Registry
 	findings, audited, checkpoint, behind prometheus.Gauge
-	last                                  prometheus.Gauge
+	last, unaccepted                      prometheus.Gauge
 	steps                                 *prometheus.CounterVec
 }
 
@@ -94,11 +94,12 @@ func newAuditMetrics() *auditMetrics {
 		audited:    gauge("entries", "Entries that have been audited successfully."),
 		checkpoint: gauge("checkpoint_entries", "Size of the latest signed checkpoint that the ledger has presented."),
 		behind:     gauge("behind", "1 if the ledger has fewer entries than it had before."),
+		unaccepted: gauge("unaccepted_change", "1 if the audit waits for the user to accept a new key or a loss of entries."),
 		last:       gauge("last_success_timestamp_seconds", "Time of the last audit that passed."),
 		steps: prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "scribe", Subsystem: "audit", Name: "steps_total",
 			Help: "Audits by result: ok, findings, or failed if the audit could not be completed."}, []string{"result"}),
 	}
-	m.registry.MustRegister(m.findings, m.audited, m.checkpoint, m.behind, m.last, m.steps)
+	m.registry.MustRegister(m.findings, m.audited, m.checkpoint, m.behind, m.unaccepted, m.last, m.steps)
 	for _, result := range []string{"ok", "findings", "failed"} {
 		m.steps.WithLabelValues(result)
 	}
@@ -107,11 +108,15 @@ func newAuditMetrics() *auditMetrics {
 
 func (m *auditMetrics) recordAudit(r *audit.Report, err error, audited uint64) {
 	m.audited.Set(float64(audited))
+	if errors.Is(err, audit.ErrOtherKey) || errors.Is(err, audit.ErrEntriesLost) {
+		m.unaccepted.Set(1)
+	}
 	if err != nil {
 		m.steps.WithLabelValues("failed").Inc()
 		return
 	}
 	if !r.Behind {
+		m.unaccepted.Set(0)
 		m.findings.Set(float64(len(r.Findings)))
 	}
 	m.behind.Set(0)

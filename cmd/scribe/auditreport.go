@@ -27,6 +27,7 @@ type auditJSON struct {
 	NoValues   bool          `json:"no_values,omitempty"`
 	ShownKeys  []string      `json:"shown_keys,omitempty"`
 	NewKeys    []string      `json:"new_keys,omitempty"`
+	Former     string        `json:"former_origin,omitempty"`
 	Findings   []findingJSON `json:"findings"`
 	Checkpoint string        `json:"checkpoint,omitempty"`
 	Known      string        `json:"known_checkpoint,omitempty"` // set if it contradicts Checkpoint
@@ -48,7 +49,7 @@ func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) 
 		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records,
 		Indexes: r.Indexes, Uncovered: r.Uncovered, Behind: r.Behind,
 		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues,
-		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys}
+		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys, Former: r.FormerOrigin}
 	if r.Stopped != nil {
 		out.Stopped = r.Stopped.Error()
 	}
@@ -90,6 +91,9 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	}
 	if r.NewKeys != nil {
 		out.Printf("new key     %s, the successor of a trusted key\n", humanize.Line(strings.Join(r.NewKeys, " ")))
+	}
+	if r.FormerOrigin != "" {
+		out.Printf("continues   %s after a restore or failover; no entry that was seen before is lost\n", humanize.Key(r.FormerOrigin))
 	}
 	if r.Before > 0 {
 		out.Printf("before      %d entries were audited; --all reads them again\n", r.Before)

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
 )
 
 // Exit codes that replace exitFailure with --detailed-exit-codes. Without that flag, the status is
@@ -85,7 +86,7 @@ func detailedExitCode(err error) int {
 		return exitOutcomeUnknown
 	case errors.As(err, new(*client.RollbackError)), errors.As(err, new(*client.StaleError)):
 		return exitBehind
-	case errors.As(err, new(*client.LostTailError)):
+	case errors.As(err, new(*client.LostTailError)), errors.Is(err, audit.ErrEntriesLost):
 		return exitEntriesLost
 	case errors.Is(err, client.ErrClientTooOld):
 		return exitClientTooOld

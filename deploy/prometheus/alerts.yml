@@ -225,7 +225,7 @@ groups:
   - name: scribe-trust
     rules:
       - alert: ScribeHistoryDisputed
-        expr: scribe_audit_findings > 0 or scribe_witness_trouble{trouble=~"ahead|forked"} == 1
+        expr: scribe_audit_findings > 0 or scribe_audit_unaccepted_change == 1 or scribe_witness_trouble{trouble=~"ahead|forked"} == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ with $labels.witness }}Witness {{ . }}{{ else }}The auditor {{ $labels.instance }}{{ end }} disputes the history of {{ or $labels.cluster $labels.job }}."

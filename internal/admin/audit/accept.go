@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -48,7 +49,7 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 		r.Checkpoint, r.Behind = c, true
 		return nil, nil
 	}
-	keys, problem, err := signersOf(ctx, s, note, a.state.Keys)
+	keys, problem, err := signersOf(ctx, s, note, a.state.Keys, a.state.Pin.Checkpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +86,10 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 		return nil, err
 	}
 	if was.Origin != "" && was.Origin != c.Origin {
-		if problem, err = checkFailover(ctx, s, p, was.Checkpoint, slices.Concat(a.state.Keys.Permanent(), keys.Permanent()), problem); err != nil {
+		if problem, err = a.checkNewOrigin(ctx, s, p, was.Checkpoint, &keys, problem); err != nil {
 			return nil, err
+		} else if problem == "" {
+			r.FormerOrigin = was.Origin
 		}
 	}
 	if problem != "" {
@@ -131,23 +134,19 @@ func findInconsistency(ctx context.Context, p *treeCursor, was tlog.Checkpoint) 
 	return "", err
 }
 
-// checkFailover refines the result of findInconsistency after a failover or restore. It uses a trusted
-// statement of the size at which the earlier checkpoint's origin ended, if there is one.
-func checkFailover(ctx context.Context, s Source, p *treeCursor, was tlog.Checkpoint, trusted []string, problem string) (string, error) {
+// checkNewOrigin refines the result of findInconsistency after a failover or restore. It checks a
+// trusted statement of the root at which the earlier checkpoint's origin ended, if there is one, and
+// adds it to keys. It returns ErrEntriesLost instead of a problem that a declared loss explains.
+func (a *Auditor) checkNewOrigin(ctx context.Context, s Source, p *treeCursor, was tlog.Checkpoint, keys *trust.Keys, problem string) (string, error) {
+	trusted := slices.Concat(a.state.Keys.Permanent(), keys.Permanent())
 	changes, err := s.KeyChanges(ctx)
-	if err != nil && problem == "" {
+	if err != nil {
 		return "", err
 	}
 	for _, text := range changes {
 		change, signed, err := sign.ParseChange(text, trusted...)
 		end, ok := change.End()
-		if err != nil || end.Origin != was.Origin || !slices.ContainsFunc(signed, func(k string) bool { return slices.Contains(trusted, k) }) {
-			continue
-		}
-		if !ok && problem != "" && was.Size > end.Size {
-			return fmt.Sprintf("it was restored and has lost some or all of the entries %d to %d of %s, which were seen before: keep a copy of the "+
-				"state file, then run scribe trust accept-loss", end.Size, was.Size-1, end.Origin), nil
-		} else if !ok {
+		if err != nil || !ok || end.Origin != was.Origin || !slices.ContainsFunc(signed, func(k string) bool { return slices.Contains(trusted, k) }) {
 			continue
 		}
 		switch wrong, err := findInconsistency(ctx, p, end); {
@@ -156,9 +155,14 @@ func checkFailover(ctx context.Context, s Source, p *treeCursor, was tlog.Checkp
 		case wrong != "":
 			return fmt.Sprintf("it does not continue the %d entries with root %s at which a failover ended %s", end.Size, end.Root, end.Origin), nil
 		case problem != "" && was.Size > end.Size:
-			return fmt.Sprintf("it failed over with the first %d entries of %s, but %d were seen before: run scribe "+
-				"reconcile to recover the lost region's writes, then run scribe trust accept-loss", end.Size, end.Origin, was.Size), nil
+			return "", fmt.Errorf("%w: the ledger has failed over and has lost the entries %d to %d of %s: run scribe reconcile "+
+				"to recover the lost region's writes, then run scribe trust accept-loss", ErrEntriesLost, end.Size, was.Size-1, was.Origin)
 		}
+		*keys = keys.Follow(text)
+	}
+	if kept, isDeclared := trust.KeptEntries(changes, was.Origin, p.to.Origin); problem != "" && isDeclared && kept < was.Size {
+		return "", fmt.Errorf("%w: the ledger was restored and has lost some or all of the entries %d to %d of %s: keep a copy "+
+			"of the state file, then run scribe trust accept-loss", ErrEntriesLost, kept, was.Size-1, was.Origin)
 	}
 	return problem, nil
 }

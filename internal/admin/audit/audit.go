@@ -35,6 +35,16 @@ type Options struct {
 // ErrNoKey indicates that no public key is available to verify a checkpoint.
 var ErrNoKey = errors.New("the log's public key is not known")
 
+// These errors end a step without a verdict, until the user accepts the change. An honest ledger can
+// cause them, so they are not findings.
+var (
+	// ErrOtherKey indicates that a restore or a lost key separates the source from the trusted keys.
+	ErrOtherKey = errors.New("cannot verify the checkpoint")
+	// ErrEntriesLost indicates that the ledger declares that a restore or a failover has lost entries
+	// of the previous checkpoint.
+	ErrEntriesLost = errors.New("entries that were seen before are lost")
+)
+
 // Auditor audits one ledger, one step at a time.
 type Auditor struct {
 	opts  Options

@@ -70,6 +70,8 @@ type Report struct {
 	Behind   bool
 	NewKeys  []string // newly trusted keys, which succeed the previous ones
 	NoValues bool     // value hashes were used instead of values
+	// FormerOrigin is the previous checkpoint's origin, if a restore or a failover has changed it.
+	FormerOrigin string
 
 	Entries    uint64 // entries read and hashed
 	ValueBytes uint64 // total size of their values

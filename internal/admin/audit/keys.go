@@ -19,8 +19,9 @@ import (
 // signersOf returns the keys to trust from now on, given the checkpoint in note. It follows key
 // changes only up to the keys that have signed the checkpoint, because a copy can hold changes that
 // are newer than its checkpoint. If no trusted key signed, problem explains why. An error means
-// that the source could not be read.
-func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys) (keys trust.Keys, problem string, err error) {
+// that the source could not be read, or is ErrOtherKey, which names the entries of pin that may be
+// lost.
+func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, pin tlog.Checkpoint) (keys trust.Keys, problem string, err error) {
 	_, err = sign.Open(note, trusted.Permanent()...)
 	signed := err == nil
 	if signed && !trusted.MayBeOutdated(note) || !signed && !errors.Is(err, sign.ErrUnsigned) {
@@ -45,11 +46,33 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys) (
 	case err != nil:
 		return keys, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
 	case sign.Precedes(c.Origin, trusted.Permanent()):
-		return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; its origin is from before a "+
-			"failover or restore: query a member of the new cluster", c.Origin), nil
+		const cause = "its origin is from before a failover or restore: query a member of the new cluster"
+		if end, ended := next.EndOf(c.Origin); ended && c.Size > end.Size {
+			return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s", c.Origin, cause), nil
+		}
+		return keys, "", fmt.Errorf("%w of %s: %s", ErrOtherKey, c.Origin, cause)
 	}
-	return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key",
-		c.Origin, describeClaim(changes, c.Origin, next)), nil
+	claim := describeClaim(changes, c.Origin, next)
+	if !next.IsReplacedIn(changesAfter(changes, next), c.Origin) {
+		return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key",
+			c.Origin, claim), nil
+	}
+	if kept, isDeclared := trust.KeptEntries(changes, pin.Origin, c.Origin); isDeclared && kept < pin.Size {
+		claim += fmt.Sprintf(", so the entries %d to %d, which were seen before, may be lost", kept, pin.Size-1)
+	}
+	return keys, "", fmt.Errorf("%w of %s: %s: ask the ledger's operator for the new key, and pass it with --key", ErrOtherKey, c.Origin, claim)
+}
+
+// changesAfter returns the changes after the last one that lists a trusted key. Only those can have
+// replaced the key.
+func changesAfter(changes []string, trusted trust.Keys) []string {
+	for i, text := range slices.Backward(changes) {
+		change, _, err := sign.ParseChange(text)
+		if err == nil && slices.ContainsFunc(change.Keys, func(k sign.Public) bool { return slices.Contains(trusted.Current, k) }) {
+			return changes[i+1:]
+		}
+	}
+	return changes
 }
 
 // describeClaim handles a checkpoint of origin that no trusted key has signed. It returns the

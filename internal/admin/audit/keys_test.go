@@ -3,6 +3,7 @@ package audit
 import (
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -93,12 +94,13 @@ func TestAuditAcrossFailover(t *testing.T) {
 		seen    uint64
 		root    merkle.Hash
 		by      []*sign.Key
-		finding string
+		problem string
+		isFork  bool
 	}{
-		{5, root, []*sign.Key{old, next}, ""},
-		{20, root, []*sign.Key{old, next}, "scribe reconcile"},
-		{5, merkle.Hash{1}, []*sign.Key{old, next}, "does not continue the 10 entries"},
-		{5, root, []*sign.Key{next}, "has failed over with the first 10 entries of test, but no trusted key"},
+		{5, root, []*sign.Key{old, next}, "", false},
+		{20, root, []*sign.Key{old, next}, "scribe reconcile", false},
+		{5, merkle.Hash{1}, []*sign.Key{old, next}, "does not continue the 10 entries", true},
+		{5, root, []*sign.Key{next}, "has failed over with the first 10 entries of test, but no trusted key", false},
 	} {
 		f.key, f.size, f.changes = old, c.seen, nil
 		a := New(nil, Options{Keys: []string{old.Verifier()}})
@@ -108,15 +110,72 @@ func TestAuditAcrossFailover(t *testing.T) {
 		text, err := change.Sign(c.by...)
 		testkit.NoError(t, err)
 		f.key, f.size, f.changes = last, 15, []string{rotation, text}
-		if r := f.runAudit(a); c.finding == "" {
+		if r, err := a.Feed(t.Context(), f); c.problem == "" {
+			testkit.NoError(t, err)
 			requireClean(t, r)
 			f.key, f.size, f.changes = old, 20, nil
 			r = f.runAudit(a)
 			if wantKind(t, r, KindCheckpoint); !strings.Contains(r.Findings[0].Problem, "or restore: query a member of the new cluster") {
 				t.Error(r.Findings[0].Problem)
 			}
-		} else if len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Problem, c.finding) {
-			t.Errorf("%+v, want %q", r.Findings, c.finding)
+		} else if r.Clean() == c.isFork || !strings.Contains(fmt.Sprint(err, r.Findings), c.problem) {
+			t.Errorf("%+v, %v, want %q", r.Findings, err, c.problem)
 		}
+	}
+}
+
+func TestAuditAcrossRestore(t *testing.T) {
+	f := mergedLedger(t).feed(nil)
+	old := f.key
+	retired, err := sign.NewKey("test/0000000a", rand.NewChaCha8([32]byte{1}))
+	testkit.NoError(t, err)
+	next, rotation := rotate(t, retired)
+	change := sign.Change{Origin: next.Origin(), Cluster: "d", Reason: sign.Restored,
+		Former: sign.Former{Origin: "test", Size: 10}, Keys: []sign.Public{{Verifier: retired.Verifier()}}}
+	restore, err := change.Sign(retired)
+	testkit.NoError(t, err)
+	declared := []string{restore, rotation}
+	for _, c := range []struct {
+		name          string
+		seen          uint64
+		isRewritten   bool
+		given, signer *sign.Key
+		changes       []string
+		problem       string // a part of the error
+		finding       Kind
+	}{
+		{name: "old key", seen: 5, given: old, signer: next, changes: declared, problem: "restored from the first 10 entries"},
+		{name: "old key and a loss", seen: 20, given: old, signer: next, changes: declared, problem: "entries 10 to 19"},
+		{name: "new key", seen: 5, given: next, signer: next, changes: declared},
+		{name: "new key and a loss", seen: 20, given: next, signer: next, changes: declared, problem: "entries 10 to 19"},
+		{name: "source from before the restore", seen: 5, given: next, signer: old, problem: "from before a"},
+		{name: "undeclared key", seen: 5, given: old, signer: next, finding: KindCheckpoint},
+		{name: "retired key", seen: 5, given: next, signer: retired, changes: declared, finding: KindCheckpoint},
+		{name: "undeclared loss", seen: 20, given: next, signer: next, finding: KindHistory},
+		{name: "fork in the kept entries", seen: 10, isRewritten: true, given: next, signer: next, changes: declared, finding: KindHistory},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f.key, f.size, f.changes = old, c.seen, nil
+			a := New(nil, Options{Keys: []string{old.Verifier()}})
+			requireClean(t, f.runAudit(a))
+			state := a.State()
+			if c.isRewritten {
+				state.Pin.Root[0]++
+			}
+			f.key, f.size, f.changes = c.signer, 15, c.changes
+			a = New(state, Options{Keys: []string{c.given.Verifier()}, Scratch: a.opts.Scratch})
+			r, err := a.Feed(t.Context(), f)
+			switch {
+			case c.finding != "":
+				wantKind(t, r, c.finding)
+			case c.problem == "":
+				if requireClean(t, r); err != nil || r.FormerOrigin != "test" {
+					t.Errorf("former origin %q, %v", r.FormerOrigin, err)
+				}
+			case !r.Clean() || !strings.Contains(fmt.Sprint(err), c.problem) || a.State().Pin != state.Pin ||
+				errors.Is(err, ErrEntriesLost) != (c.name == "new key and a loss"):
+				t.Errorf("%+v, %v, want %q", r.Findings, err, c.problem)
+			}
+		})
 	}
 }

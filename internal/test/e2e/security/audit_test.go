@@ -82,10 +82,12 @@ func TestAudit(t *testing.T) {
 	n.Key.Store(new(keys.Secret("alice")))
 	write("after", "the restore")
 	n.Publish()
-	cli(5, "restore", server...)
-	cli(5, "restore", archived...)
+	cli(1, "restored", server...)
+	cli(1, "restored", archived...)
 	server[2] = strings.TrimSpace(cli(0, "", "checkpoint", "--key"))
 	archived[2] = server[2]
-	cli(5, "DOES NOT HOLD  history", server...) // the auditor has seen entries that the restore lost
-	cli(0, "all holds", archived...)
+	cli(1, "scribe trust accept-loss", server...) // the auditor has seen entries that the restore lost
+	if out := cli(0, "all holds", archived...); !strings.Contains(out, "after a restore") {
+		t.Errorf("the report does not mention the restore:\n%s", out)
+	}
 }

@@ -38,8 +38,7 @@ func testSuccession(t *testing.T, holder int) {
 		w.AwaitReady(p)
 	}
 	// check runs scribe verify and scribe audit against a node, each with its own named state
-	// file. WantOutput is the output expected of both, or of verify and then of audit. An audit
-	// reports a violation where verify cannot tell, and exits with 1.
+	// file. WantOutput is the output expected of both, or of verify and then of audit.
 	check := func(p *e2e.Peer, state string, code int, wantOutput ...string) {
 		t.Helper()
 		p.AwaitSigned()
@@ -47,9 +46,6 @@ func testSuccession(t *testing.T, holder int) {
 			want := wantOutput[min(i, len(wantOutput)-1)]
 			args = append(args, "--key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.URL(""))
 			got, out, errs := e2e.Run(t, nil, "scribe", args...)
-			if i == 1 && code == 1 {
-				code = 5
-			}
 			if got != code || !strings.Contains(out+errs, want) {
 				t.Errorf("scribe %s with the %s state at node %d: exit status %d, want %d and %q\n%s%s", args[0], state, p.ID, got, code, want, out, errs)
 			}
