@@ -46,7 +46,7 @@ type wireErasureReceipt struct {
 // CheckErasureReceipt verifies a receipt of erasure offline. One of the verifier keys must have
 // signed it, or have endorsed its signer through the receipt's key chain. The caller must
 // check that it is for the expected subject. [Refused] reports true for all errors except
-// ErrClientTooOld.
+// those that match [ErrInconclusive].
 func CheckErasureReceipt(data []byte, verifiers ...string) (*ErasureReceipt, error) {
 	r, err := checkErasureReceipt(data)
 	if err != nil {
@@ -54,7 +54,7 @@ func CheckErasureReceipt(data []byte, verifiers ...string) (*ErasureReceipt, err
 	}
 	verifiers = trust.FollowChain(r.Checkpoint.Note, strings.Fields(strings.Join(verifiers, " ")))
 	if r.VerifierKey, err = trustedSigner(r.Checkpoint, r.VerifierKey, verifiers); err != nil {
-		return nil, err
+		return nil, excuseRestore(err, verifiers)
 	}
 	return r, nil
 }

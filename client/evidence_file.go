@@ -124,7 +124,7 @@ type EvidenceRecord struct {
 // CheckEvidence verifies an evidence file offline, in the JSON or the HTML form. One of the verifier
 // keys must have signed it, or have endorsed its signer through the file's key chain. The
 // caller must check that the file's Claim is the one that it expects. [Refused] reports true for
-// all errors except ErrClientTooOld.
+// all errors except those that match [ErrInconclusive].
 func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	document, err := documentOf(data)
 	if err != nil {
@@ -134,7 +134,9 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.trust(trust.FollowChain(a.chain.note, strings.Fields(strings.Join(verifiers, " "))))
+	verifiers = trust.FollowChain(a.chain.note, strings.Fields(strings.Join(verifiers, " ")))
+	f, err := a.trust(verifiers)
+	return f, excuseRestore(err, verifiers)
 }
 
 // EvidenceKey returns the verifier key that an evidence file or a receipt of erasure names, without

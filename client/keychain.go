@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
@@ -34,4 +35,16 @@ func (c *Client) embedKeyChain(ctx context.Context, s *SignedCheckpoint, documen
 	}
 	quoted, _ := json.Marshal(line) // Strings always encode.
 	s.Note, *document = s.Note+line, strings.Replace(*document, end+`"`, end+string(quoted[1:]), 1)
+}
+
+var errAcrossRestore = errors.New("its origin indicates that a restore or a failover separates the file from the given key: " +
+	"ask the ledger's operator for the verifier key of that origin")
+
+// excuseRestore makes the error of a saved checkpoint inconclusive if a restore explains why none of
+// the verifier keys has signed it. The caller must have checked the rest of the file.
+func excuseRestore(err error, verifiers []string) error {
+	if e, ok := err.(*UnsignedError); ok && len(e.By) > 0 && trust.IsAcrossRestore(e.Checkpoint.Origin, verifiers) {
+		e.Err, e.isInconclusive = errAcrossRestore, true
+	}
+	return err
 }

@@ -35,7 +35,15 @@ func (e *Evidence) Portable() (string, error) {
 // passed.
 func CheckPortable(text string, verifiers ...string) (*Evidence, error) {
 	_, note, _ := strings.Cut(text, "\n\n")
-	return checkPortable(text, trust.FollowChain(note, verifiers))
+	verifiers = trust.FollowChain(note, verifiers)
+	e, err := checkPortable(text, verifiers)
+	if errors.Is(excuseRestore(err, verifiers), ErrInconclusive) {
+		p, _, _ := parsePortable(text) // checkPortable has parsed it.
+		if _, invalid := p.Check(Claim{Key: p.Key}); invalid != nil {
+			return e, invalid
+		}
+	}
+	return e, err
 }
 
 // checkPortable is like CheckPortable, but follows no key chain.

@@ -22,12 +22,12 @@ import (
 
 // A vector is a test case that all SDKs share. sdk/testdata/README.md defines its fields.
 type vector struct {
-	Name, Proof, Reason string
-	Keys                []string
-	Reject              bool
-	TooOld              bool `json:"too_old"`
-	Want                any
-	Request             struct {
+	Name, Proof, Reason  string
+	Keys                 []string
+	Reject, Inconclusive bool
+	TooOld               bool `json:"too_old"`
+	Want                 any
+	Request              struct {
 		Key       []byte  `json:"key_b64"`
 		Start     []byte  `json:"start_b64"`
 		End       []byte  `json:"end_b64"`
@@ -73,7 +73,9 @@ func TestVectors(t *testing.T) {
 				t.Errorf("%s: %s: got %v, want an error with %q", kind, v.Name, err, v.Reason)
 			case errors.Is(err, ErrClientTooOld) != v.TooOld:
 				t.Errorf("%s: %s: got %v, but too_old is %t", kind, v.Name, err, v.TooOld)
-			case v.TooOld, v.Reject && kind == "trust" && errors.Is(err, ErrInconclusive):
+			case v.Inconclusive && !isInconclusive(err):
+				t.Errorf("%s: %s: %v is not inconclusive", kind, v.Name, err)
+			case v.TooOld, v.Inconclusive, v.Reject && kind == "trust" && errors.Is(err, ErrInconclusive):
 			case v.Reject && !Refused(err) && v.Request.State == nil:
 				t.Errorf("%s: %s: %v is not a verification error", kind, v.Name, err)
 			case !v.Reject && (err != nil || !reflect.DeepEqual(got, v.Want)):

@@ -30,6 +30,8 @@ type ledgerTrust struct {
 	keyed    bool // the keys were given or remembered, rather than presented by the server just now
 	unsigned bool // the ledger cannot sign, and the run continues without keys
 
+	changes []string // the result of keyChanges
+
 	// The remaining fields are unset with --state.
 	addresses []string
 	archive   string       // the --bucket URL
@@ -282,11 +284,18 @@ func (t *ledgerTrust) remember(ctx context.Context, c *client.Client) (file stri
 	return t.env.known.path(t.file), nil
 }
 
-// rememberKeyHistory records which keys the ledger has retired. A failed request is not an error,
-// because a server can equally omit a change.
+// keyChanges fetches the ledger's key changes once. A failed request is not an error, because a
+// server can equally omit a change.
+func (t *ledgerTrust) keyChanges(ctx context.Context, c *client.Client) []string {
+	if t.changes == nil {
+		t.changes, _ = c.FetchKeyChanges(ctx)
+	}
+	return t.changes
+}
+
+// rememberKeyHistory records which keys the ledger has retired.
 func (t *ledgerTrust) rememberKeyHistory(ctx context.Context, c *client.Client, file string) {
-	changes, _ := c.FetchKeyChanges(ctx)
-	if err := recordKeyHistory(ctx, file, changes); err != nil {
+	if err := recordKeyHistory(ctx, file, t.keyChanges(ctx, c)); err != nil {
 		t.warn("cannot remember the ledger's retired keys: %v", err)
 	}
 }

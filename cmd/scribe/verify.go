@@ -3,12 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -178,7 +180,7 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 		}
 	}
 	if err == nil {
-		err = vc.flags.saveEvidence(ctx, c, e)
+		err = vc.saveEvidence(ctx, c, e)
 	}
 	printed := vc.printEvidence(key, e, err)
 	if err != nil {
@@ -205,13 +207,15 @@ func (vc *verifyCmd) verifyVersion(ctx context.Context, c *client.Client, key st
 }
 
 // saveEvidence writes the files requested by --save and --save-value.
-func (v *verifyFlags) saveEvidence(ctx context.Context, c *client.Client, e *client.Evidence) error {
+func (vc *verifyCmd) saveEvidence(ctx context.Context, c *client.Client, e *client.Evidence) error {
+	v := &vc.flags
 	if v.save != "" {
 		text, err := e.Portable()
 		if err != nil {
 			return fmt.Errorf("cannot save the proof: %w", err)
 		}
-		if err := writeOutput(v.save, []byte(c.AddKeyChain(ctx, text))); err != nil {
+		_, note, _ := strings.Cut(text, "\n\n")
+		if err := writeOutput(v.save, []byte(text+trust.ChainLine(note, vc.trust.keyChanges(ctx, c)))); err != nil {
 			return err
 		}
 	}

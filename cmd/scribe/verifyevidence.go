@@ -53,9 +53,16 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 	switch {
 	case err != nil:
 	case len(fingerprints) > 0:
-		if keys = findEndorsers(note, signer, func(key string) bool {
+		isExpected := func(key string) bool {
 			return slices.Contains(fingerprints, strings.ReplaceAll(client.Fingerprint(key), " ", ""))
-		}); keys == nil {
+		}
+		origin, _, _ := strings.Cut(note, "\n")
+		switch keys = findEndorsers(note, signer, isExpected); {
+		case keys != nil:
+		case trust.IsRestored(origin) && !slices.ContainsFunc(trust.ChainKeys(note), isExpected):
+			err = fmt.Errorf("%w: the file is signed by a key with another fingerprint, %s, and its origin indicates a restore "+
+				"or a failover: ask the ledger's operator for the current fingerprint", client.ErrInconclusive, got)
+		default:
 			err = &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got)}
 		}
 	case isNamed:

@@ -95,7 +95,7 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 		_, err = vc.trust.remember(ctx, c)
 	}
 	if err == nil {
-		err = vc.flags.saveEvidence(ctx, c, e)
+		err = vc.saveEvidence(ctx, c, e)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)

@@ -42,16 +42,21 @@ func ChainLine(note string, changes []string) string {
 }
 
 // introduces reports whether a change lists one of the signers without an expiry.
-func introduces(change string, signers []string) bool {
-	return slices.ContainsFunc(strings.Split(change, "\n"), func(line string) bool {
-		return !strings.Contains(line, " until ") &&
-			slices.ContainsFunc(signers, func(id string) bool { return strings.HasPrefix(line, "key "+id+"+") })
-	})
+func introduces(text string, signers []string) bool {
+	change, _, err := sign.ParseChange(text)
+	return err == nil && slices.ContainsFunc(change.Keys, func(k sign.Public) bool { return k.Until == 0 && isAmong(k.Verifier, signers) })
+}
+
+// isAmong reports whether a verifier key has the name and ID of one of the signers.
+func isAmong(key string, signers []string) bool {
+	return slices.ContainsFunc(signers, func(id string) bool { return strings.HasPrefix(key, id+"+") })
 }
 
 // isHandover reports whether a change is a rotation or a failover, which the former key signs.
-func isHandover(change string) bool {
-	return strings.Contains(change, "\nreason "+string(sign.Replaced)+"\n") || strings.Contains(change, "\nends ")
+func isHandover(text string) bool {
+	change, _, err := sign.ParseChange(text)
+	_, isFailover := change.End()
+	return err == nil && (change.Reason == sign.Replaced || isFailover)
 }
 
 // chainOf returns the unverified key chain of a signed checkpoint, or nil.
@@ -73,10 +78,7 @@ func chainOf(note string) []string {
 // key chain leads.
 func FollowChain(note string, given []string) []string {
 	signers, _ := Signers(note)
-	isSigner := func(key string) bool {
-		return slices.ContainsFunc(signers, func(id string) bool { return strings.HasPrefix(strings.TrimSpace(key), id+"+") })
-	}
-	if slices.ContainsFunc(given, isSigner) {
+	if slices.ContainsFunc(given, func(key string) bool { return isAmong(strings.TrimSpace(key), signers) }) {
 		return given
 	}
 	trimmed := strings.Fields(strings.Join(given, " "))

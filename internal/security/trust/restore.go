@@ -2,6 +2,8 @@ package trust
 
 import (
 	"math"
+	"regexp"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -19,4 +21,25 @@ func KeptEntries(changes []string, pinned, seen string) (kept uint64, isDeclared
 		}
 	}
 	return kept, isDeclared
+}
+
+// restoreSuffixes matches what restores have appended to a ledger's first origin.
+var restoreSuffixes = regexp.MustCompile(`(/[0-9a-f]{8})+$`)
+
+// IsRestored reports whether an origin has the form that a restore gives it.
+func IsRestored(origin string) bool { return restoreSuffixes.MatchString(origin) }
+
+// IsAcrossRestore reports whether a restore may separate a checkpoint from the verifier keys: none
+// of them is for its origin, but one is for another origin of the same ledger. Anyone can choose
+// such an origin, so this proves nothing.
+func IsAcrossRestore(origin string, verifiers []string) (isAcross bool) {
+	for _, key := range verifiers {
+		other, _, _ := strings.Cut(key, "+")
+		if other == origin {
+			return false
+		}
+		isAcross = isAcross || sign.Descends(restoreSuffixes.ReplaceAllString(other, ""), origin) ||
+			sign.Descends(restoreSuffixes.ReplaceAllString(origin, ""), other)
+	}
+	return isAcross
 }

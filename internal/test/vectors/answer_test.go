@@ -167,7 +167,7 @@ func (a answer) id() string {
 	if a.page != nil {
 		page = *a.page
 	}
-	lines := []string{"scribe-index-evidence-v1", origin, decimal(a.l.size()), b64(root[:]), a.name, fmt.Sprint(len(a.Eq))}
+	lines := []string{"scribe-index-evidence-v1", origin + a.l.restores, decimal(a.l.size()), b64(root[:]), a.name, fmt.Sprint(len(a.Eq))}
 	for _, value := range a.Eq {
 		lines = append(lines, b64(value))
 	}

@@ -21,7 +21,7 @@ func evidenceVectors(s *suite) {
 	})
 	erasedEvidenceVectors(s)
 	st := tiny()
-	keyChainVectors(s, object{}, st.l, st.result(), withSigner(st.file()))
+	keyChainVectors(s, object{}, st.l, st.result(), withSigner(st.file))
 }
 
 func (s *suite) acceptStatement(name string, st statement) *vector {

@@ -19,7 +19,7 @@ func indexVectors(s *suite) {
 	supplementVectors(s)
 	l := single()
 	a := l.query(byColor)
-	keyChainVectors(s, a.request(), l, a.result(), withSigner(a.file()))
+	keyChainVectors(s, a.request(), l, a.result(), withSigner(a.file))
 }
 
 var byColor = define(1, "by-color", "c", "text")

@@ -27,11 +27,38 @@ func keyChainVectors(s *suite, request object, l *ledger, want object, file func
 		signNote(keyChange(2, "replaced", third.verifier, second.until("9999-01-01T00:00:00.000000Z")), second, third)), untrusted)
 	s.reject("chain that continues from a retired key", request, chained(third, rotation,
 		signNote(keyChange(2, "replaced", third.verifier), first, third)), untrusted)
+	restoreVectors(s, request, l, want, file)
+}
+
+// restoreVectors adds files that a restore separates from the trusted key.
+func restoreVectors(s *suite, request object, l *ledger, want object, file func(note string, by *signer) any) {
+	s.rule = "Restored ledger"
+	const cause = "a restore"
+	restored, sibling := newSigner(origin+"/5fd40c1e", "restored"), newSigner(origin+"/0badc0de", "sibling")
+	markInconclusive(s.reject("file from before a restore", request, file(l.checkpoint(), ledgerKey), cause)).trusting(restored)
+	l.restores = strings.TrimPrefix(restored.name, origin)
+	defer func() { l.restores = "" }()
+	later := file(l.signedBy(restored), restored)
+	if document, ok := later.(object); ok && want["id"] != nil {
+		want = want.with("id", document["id"])
+	}
+	s.accept("file from after a restore, with the new key", request, later, want.with("checkpoint.origin", restored.name)).trusting(restored)
+	markInconclusive(s.reject("file from after a restore", request, later, cause))
+	markInconclusive(s.reject("file from another restore", request, later, cause)).trusting(sibling)
+	s.reject("restored ledger and the key of another ledger", request, later, untrusted).trusting(newSigner(origin+"2", "other"))
+	s.reject("restored ledger and another key of its origin", request, later, untrusted).trusting(ledgerKey, newSigner(restored.name, "other"))
+	s.reject("restored ledger without a signature", request, file(checkpointText(restored.name, l.size(), l.root()), restored), "signed")
+	s.reject("restored ledger with another root", request, file(signNote(checkpointText(restored.name, l.size(), otherHash), restored), restored), "invalid proof")
+}
+
+func markInconclusive(v *vector) *vector {
+	v.Inconclusive = true
+	return v
 }
 
 // withSigner returns a function for keyChainVectors that replaces the checkpoint of a document.
-func withSigner(document object) func(string, *signer) any {
+func withSigner(document func() object) func(string, *signer) any {
 	return func(note string, by *signer) any {
-		return document.with("checkpoint", note).with("verifier_key", by.verifier)
+		return document().with("checkpoint", note).with("verifier_key", by.verifier)
 	}
 }

@@ -88,6 +88,7 @@ func (t *tree) run(entries []*entry) object {
 
 // A ledger is a ledger tree and the segments that it records.
 type ledger struct {
+	restores string // the suffix of the origin in the id of a file
 	tree
 	chain []*segment // newest first
 }

@@ -124,7 +124,7 @@ func (s statement) times() (from, to, asOf string) {
 // idWith returns the statement's id with the given spelling of its times.
 func (s statement) idWith(from, to, asOf string) string {
 	digit, root := map[bool]string{false: "0", true: "1"}, s.l.root()
-	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join([]string{"scribe-evidence-v1", origin, decimal(s.l.size()), b64(root[:]),
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join([]string{"scribe-evidence-v1", origin + s.l.restores, decimal(s.l.size()), b64(root[:]),
 		b64(s.prefix), b64(s.start), b64(s.end), digit[s.history], digit[s.values], from, to, asOf, ""}, "\n"))))
 }
 

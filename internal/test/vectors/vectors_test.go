@@ -56,6 +56,8 @@ type vector struct {
 	Reject  bool     `json:"reject,omitempty"`
 	Reason  string   `json:"reason,omitempty"`
 	TooOld  bool     `json:"too_old,omitempty"`
+
+	Inconclusive bool `json:"inconclusive,omitempty"`
 }
 
 // A suite collects the vectors of one file.

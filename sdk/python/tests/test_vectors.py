@@ -220,9 +220,11 @@ def test_every_kind_has_vectors() -> None:
 def test_vector(kind: str, vector: Fields) -> None:
     arguments = vector["proof"], vector["keys"], vector["request"]
     if vector.get("reject"):
-        kind_of_error = (
-            scribe.ClientTooOldError if vector.get("too_old") else scribe.VerificationError
-        )
+        kind_of_error: type[Exception] = scribe.VerificationError
+        if vector.get("too_old"):
+            kind_of_error = scribe.ClientTooOldError
+        elif vector.get("inconclusive"):
+            kind_of_error = scribe.InconclusiveError
         with pytest.raises(kind_of_error):
             RUNNERS[kind](*arguments)
     else:

@@ -4,7 +4,8 @@ import { ClientTooOldError, ScribeError, VerificationError, messageOf } from "..
 import { cosignersOf, fingerprintOf } from "../src/verify/document.js";
 import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
 import { chainKeysOf, followChain } from "../src/verify/keychain.js";
-import { type Checkpoint, isSigned } from "../src/verify/note.js";
+import { type Checkpoint, isSigned, originOf } from "../src/verify/note.js";
+import { isAcrossRestore, isRestored } from "../src/verify/origin.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
 import { showTable } from "./table.js";
 import * as words from "./words.js";
@@ -12,7 +13,7 @@ import * as words from "./words.js";
 const MAX_NEIGHBORS = 50;
 const VERIFIER_KEY = /\S+?\+[0-9a-f]{8}\+\S{44}/g;
 
-type State = "unchecked" | "verified" | "incomplete" | "rejected";
+type State = "unchecked" | "verified" | "incomplete" | "inconclusive" | "rejected";
 
 function showVerdict(state: State, headline: string, ...detail: Content): void {
   byId("verdict").dataset.state = state;
@@ -98,6 +99,12 @@ function showSigner(statement: Statement): void {
       fill("comparison", "The fingerprints match.");
       const detail = "The proofs hold, and the file is signed with the key that you expected.";
       accept(detail);
+    } else if (expected.length > 0 && mayBeAcrossRestore(statement.checkpoint, earlier)) {
+      fill("comparison", "The fingerprints differ.");
+      const detail =
+        "The ledger's name indicates a restore or a failover, which gives a ledger a new key. " +
+        "Do not rely on the records until the issuer has confirmed this file's fingerprint.";
+      showVerdict("inconclusive", "Your key cannot verify this file", detail);
     } else if (expected.length > 0) {
       fill("comparison", "The fingerprints differ.");
       const detail = "Do not rely on its records. Check your fingerprint, then ask the issuer.";
@@ -118,7 +125,14 @@ function showSigner(statement: Statement): void {
 
 /** Reports whether the key chain leads from one of the keys to the checkpoint's signer. */
 async function isEndorsedBy(checkpoint: Checkpoint, keys: string[]): Promise<boolean> {
-  return isSigned(checkpoint, await followChain(checkpoint, keys)).catch(() => false);
+  return followChain(checkpoint, keys)
+    .then((trusted) => isSigned(checkpoint, trusted))
+    .catch(() => false);
+}
+
+/** Reports whether a restore may explain another key. A fingerprint alone has no origin. */
+function mayBeAcrossRestore({ origin }: Checkpoint, keys: string[]): boolean {
+  return keys.length > 0 ? isAcrossRestore(origin, keys.map(originOf)) : isRestored(origin);
 }
 
 /** Accepts fingerprints or verifier keys. A ledger has two during a key rotation. */

@@ -83,7 +83,11 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     const vectors = ["evidence", "index"]
       .flatMap((kind) => loadVectors(kind))
       .filter(({ request }) => !request.page);
-    const inputs = vectors.map(({ proof, keys }) => ({ proof, trusted: fingerprint(keys[0]) }));
+    // A fingerprint does not show the origin of its key.
+    const inputs = vectors.map(({ name, proof, keys }) => ({
+      proof,
+      trusted: /^restored|before a restore/.test(name) ? keys.join(" ") : fingerprint(keys[0]),
+    }));
     await open("");
     // Running the page's script on a fresh body is many times faster than loading a file.
     const results = await page.evaluate(
@@ -117,6 +121,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       };
       const verdict = uncovered === "0" ? "verified" : "incomplete";
       if (records) expect([state, seqs], name).toEqual([verdict, records.map(({ seq }) => seq)]);
+      else if ("inconclusive" in vectors[i]) expect(compared, name).toBe("inconclusive");
       // Only the reader can tell that a key is not the ledger's.
       else if (state !== "rejected") expect(compared, name).toBe("rejected");
       else expect([state, seqs], name).toEqual(["rejected", []]);

@@ -216,6 +216,8 @@ export async function runVector(kind: string, vector: Vector): Promise<unknown> 
   } catch (error) {
     if ("too_old" in vector) {
       if (error instanceof scribe.ClientTooOldError) return "rejected";
+    } else if ("inconclusive" in vector) {
+      if (error instanceof scribe.InconclusiveError) return "rejected";
     } else if (error instanceof scribe.VerificationError || error instanceof scribe.TrustStoreError)
       return "rejected";
     throw error;

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -93,4 +94,14 @@ func TestLossIsNamedAndAccepted(t *testing.T) {
 	wantText(t, s.CLI(0, "trust", "accept-loss", "--state", state), "no verified entry was lost")
 	s.CLI(0, "get", "a", "--state", state)
 	s.CLI(0, "audit", "--state", state)
+
+	proof, file := filepath.Join(dir, "proof"), filepath.Join(dir, "evidence.json")
+	s.CLI(0, "verify", "a", "--state", state, "--save", proof)
+	s.CLI(0, "verify", "a", "--state", state, "--latest", "--save", file)
+	for _, args := range [][]string{{proof, "--key", old}, {file, "--key", old}, {file, "--fingerprint", client.Fingerprint(old)}} {
+		if code, out, errs := e2e.Run(t, nil, "scribe", append([]string{"verify", "--proof"}, args...)...); code != 1 ||
+			strings.Contains(out, "FAIL") || !strings.Contains(errs, "a restore") {
+			t.Errorf("%q: exit status %d\n%s%s", args, code, out, errs)
+		}
+	}
 }

@@ -22,6 +22,7 @@ from ._proofs import merkle
 from ._proofs.inclusion import parse_consistency
 from ._proofs.keys import MAX_CHANGES, Change, Keys, parse_valid_changes
 from ._proofs.note import Signer, Verifier, parse_checkpoint, signers_of
+from ._proofs.origin import descends
 from ._proofs.state import State
 from ._results import Checkpoint
 from ._statefile import StateFile
@@ -221,10 +222,10 @@ class Trust:
                 if older.size > succession.end.size:
                     raise _lost_tail(older, newer, succession.end.size, is_failover=True)
                 return await self._check_same_tree(pin, seen, {})
-        if _descends(seen.origin, pin.origin):
+        if descends(seen.origin, pin.origin):
             raise _former_origin(seen)
-        is_sibling = pin.size > 0 and _descends(pin.origin.partition("/")[0], seen.origin)
-        if not (_descends(pin.origin, seen.origin) or is_sibling):
+        is_sibling = pin.size > 0 and descends(pin.origin.partition("/")[0], seen.origin)
+        if not (descends(pin.origin, seen.origin) or is_sibling):
             raise _fork(pin, seen, "the origins differ")
         try:
             if seen.size < pin.size:
@@ -246,7 +247,7 @@ class Trust:
             found = await self._file.swap(expected, state, self._transport.io)
             if found != state:
                 self._merge_keys(found)
-                if (pin := self.pin) and _descends(found.pin.origin, pin.origin):
+                if (pin := self.pin) and descends(found.pin.origin, pin.origin):
                     await self._check_across_origins(found.pin, pin)
                 else:
                     await self._advance(found.pin, {})
@@ -265,21 +266,15 @@ class Trust:
                 self._prefixes.clear()
 
 
-def _descends(ancestor: str, origin: str) -> bool:
-    """Report whether origin is that of a ledger restored from ancestor."""
-    stem = ancestor.encode()[:246].decode(errors="ignore")  # leaves space for a cluster suffix
-    return origin.startswith(stem + "/")
-
-
 def _is_newer(a: Checkpoint, b: Checkpoint) -> bool:
-    return a.size > b.size or (a.size == b.size and _descends(b.origin, a.origin))
+    return a.size > b.size or (a.size == b.size and descends(b.origin, a.origin))
 
 
 def _count_kept(changes: list[Change], pinned: str, seen: str) -> int | None:
     """Return how many entries two origins share, if a restore leads from pinned to seen."""
 
     def leads(ancestor: str, origin: str) -> bool:
-        return ancestor == origin or _descends(ancestor, origin)
+        return ancestor == origin or descends(ancestor, origin)
 
     restores = [
         (change.origin, *change.former)

@@ -1,6 +1,5 @@
 // Decides whether two checkpoints belong to one history, also across a failover or a restore.
 
-import { toByteString } from "../base/bytes.js";
 import type { Hash } from "../base/sha256.js";
 import {
   ForkError,
@@ -17,11 +16,9 @@ import { parseChange } from "../verify/keychange.js";
 import { type Keyring, leadsTo } from "../verify/keyring.js";
 import { verifyPrefix } from "../verify/merkle.js";
 import type { Checkpoint } from "../verify/note.js";
+import { descends } from "../verify/origin.js";
 
 export const MAX_PROOF_BYTES = 512 << 10;
-
-/** The bytes of an origin that are kept when a restore appends `/<8 digits>` to it. */
-const ORIGIN_STEM_BYTES = 246;
 
 /** An unverified consistency proof between the size `since` and a checkpoint that came with it. */
 export interface Hint {
@@ -147,11 +144,6 @@ export function inOrder(a: Checkpoint, b: Checkpoint): [Checkpoint, Checkpoint] 
   const isRelated =
     a.origin !== b.origin && (descends(a.origin, b.origin) || descends(b.origin, a.origin));
   return (isRelated ? descends(b.origin, a.origin) : isNewer(a, b)) ? [b, a] : [a, b];
-}
-
-function descends(first: string, origin: string): boolean {
-  const stem = toByteString(first).slice(0, ORIGIN_STEM_BYTES);
-  return origin === first || toByteString(origin).startsWith(stem + "/");
 }
 
 /** Reports whether two origins may come from two restores of one backup. */

@@ -1,18 +1,30 @@
 // The key changes that travel with a saved checkpoint: see docs/reference/format/trust.md.
 
 import { fromBase64, toByteString, toText, type ByteString } from "../base/bytes.js";
+import { InconclusiveError } from "../errors.js";
 import { MAX_CHANGES, follow, newKeyring } from "./keyring.js";
-import { type Checkpoint, signersOf } from "./note.js";
+import { type Checkpoint, originOf, signersOf } from "./note.js";
+import { isAcrossRestore } from "./origin.js";
 
 const [ID, SEPARATOR] = ["keys", "\0"];
 const MAX_BYTES = 96 << 10;
 
-/** Returns the given keys if one claims to have signed, or else those that the chain leads to. */
+/**
+ * Returns the given keys if one claims to have signed, or else those that the chain leads to. It
+ * throws an `InconclusiveError` if a restore separates those keys from the checkpoint.
+ */
 export async function followChain(checkpoint: Checkpoint, given: readonly string[]) {
   const hasSigned = (signer: string) => given.some((key) => key.startsWith(signer + "+"));
-  if (signersOf(checkpoint.note).some(hasSigned)) return given;
+  const signers = signersOf(checkpoint.note);
+  if (signers.some(hasSigned)) return given;
   const { current } = await follow(newKeyring(given), chainOf(checkpoint));
-  return current.filter(({ until }) => !until).map(({ key }) => key);
+  const trusted = current.filter(({ until }) => !until).map(({ key }) => key);
+  if (signers.length > 0 && isAcrossRestore(checkpoint.origin, trusted.map(originOf))) {
+    throw new InconclusiveError(
+      "the file's origin indicates that a restore or a failover separates it from the given key; ask the ledger's operator for the verifier key of that origin",
+    );
+  }
+  return trusted;
 }
 
 /** Returns the keys that a checkpoint's chain lists. Listing a key proves nothing. */

@@ -6,16 +6,21 @@ from base64 import b64encode
 from collections.abc import Iterable
 from dataclasses import replace
 
+from .._errors import InconclusiveError
 from .._results import Checkpoint
 from .keys import MAX_CHANGES, Keys, parse_valid_changes
 from .note import Signer, Verifier, parse_signatures, signers_of
+from .origin import is_across_restore
 
 _ID, _SEPARATOR = b"keys", b"\x00"
 _MAX_BYTES = 96 << 10
 
 
 def follow_chain(checkpoint: Checkpoint, given: Iterable[Verifier]) -> list[Verifier]:
-    """Return the given keys if one claims to have signed, or else those that the chain leads to."""
+    """Return the given keys if one claims to have signed, or else those that the chain leads to.
+
+    Raise `InconclusiveError` if a restore separates those keys from the checkpoint.
+    """
     given, signers = list(given), signers_of(checkpoint.note)
     if any(key.signer in signers for key in given):
         return given
@@ -25,7 +30,14 @@ def follow_chain(checkpoint: Checkpoint, given: Iterable[Verifier]) -> list[Veri
         note.decode(errors="surrogateescape") for note in chain.split(_SEPARATOR)[:MAX_CHANGES]
     )
     keys = Keys().with_given(given).follow(parse_valid_changes(notes))
-    return [verifier for verifier, until in keys.current if until is None]
+    trusted = [verifier for verifier, until in keys.current if until is None]
+    if signers and is_across_restore(checkpoint.origin, {key.origin for key in trusted}):
+        raise InconclusiveError(
+            f"the origin {checkpoint.origin!r:.300} indicates that a restore or a failover "
+            "separates the file from the given key; ask the ledger's operator for the verifier "
+            "key of that origin"
+        )
+    return trusted
 
 
 def embed_chain(
