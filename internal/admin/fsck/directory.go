@@ -57,7 +57,9 @@ func (c *checker) checkDirectory() error {
 	file := c.path(identityName)
 	var refused *identity.RefusedError
 	switch {
-	case errors.As(err, &refused):
+	case errors.As(err, &refused) && refused.IsNewer:
+		return err // this version cannot tell a newer format from corruption
+	case refused != nil:
 		c.addCorruption(KindIdentity, file, 0, "", "use the version that wrote it", "%s", refused.Reason)
 	case err != nil:
 		c.reportError(KindIdentity, file, "", "restore the file from a backup", err)

@@ -465,3 +465,11 @@ func TestSameDirectory(t *testing.T) {
 		t.Fatal("two identities")
 	}
 }
+
+func TestNewerDirectoryIsNotCorrupt(t *testing.T) {
+	mem := makeDirectory(t, "", nil).mem
+	write(t, mem, "IDENTITY", fmt.Appendf(nil, `{"format": %d}`, identity.FormatOf(identity.Level)+1))
+	if r, err := Check(t.Context(), Options{FS: mem, Dir: testDir}); !errors.As(err, new(*identity.RefusedError)) {
+		t.Errorf("%+v, %v", r, err)
+	}
+}

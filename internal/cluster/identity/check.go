@@ -14,6 +14,8 @@ import (
 type RefusedError struct {
 	Dir    string
 	Reason string // the problem and its remedy
+
+	IsNewer bool // a newer version wrote the directory
 }
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("data directory %s: %s", e.Dir, e.Reason) }

@@ -120,7 +120,7 @@ func Read(fsys vfs.FS, dir string) (*Record, error) {
 	}
 	var of struct{ Format int } // check the format first: a newer one may have unknown fields
 	if json.Unmarshal(b, &of) == nil && (of.Format < FormatOf(0) || of.Format > FormatOf(Level)) {
-		return nil, &RefusedError{Dir: dir, Reason: fmt.Sprintf("%s has format %d, but this binary supports up to %d; start the version that wrote it, or a newer one", FileName, of.Format, FormatOf(Level))}
+		return nil, &RefusedError{Dir: dir, IsNewer: of.Format > FormatOf(Level), Reason: fmt.Sprintf("%s has format %d, but this binary supports up to %d; start the version that wrote it, or a newer one", FileName, of.Format, FormatOf(Level))}
 	}
 	var r Record
 	d := json.NewDecoder(bytes.NewReader(b))
