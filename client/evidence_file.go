@@ -20,13 +20,15 @@ import (
 // maxEvidenceBytes limits an evidence file in either form.
 const maxEvidenceBytes = 256 << 20
 
-// The HTML form is a page with the JSON document between these tags. Both files are generated from
+// The HTML form is a page with the JSON document between these tags. The files are generated from
 // sdk/typescript/page.
 const documentOpen, documentClose = `<script type="application/json" id="evidence">`, "</script>"
 
 var (
 	//go:embed evidence_page.html
 	evidencePage string
+	//go:embed evidence_page_v3.html
+	compatiblePage string // the last template that verifiers of feature level 5 know; never changes
 	//go:embed evidence_pages.txt
 	knownPages string // the SHA-256 of every released page, one per line
 )
@@ -198,11 +200,26 @@ func (f *EvidenceFile) JSON() []byte { return []byte(f.document) }
 // the page would be too large for verifiers.
 func (f *EvidenceFile) HTML() ([]byte, error) {
 	const escaped = `\u003c`
-	if len(evidencePage)+len(f.document)+strings.Count(f.document, "<")*(len(escaped)-1) > maxEvidenceBytes {
+	template := templateFor(f.document)
+	if len(template)+len(f.document)+strings.Count(f.document, "<")*(len(escaped)-1) > maxEvidenceBytes {
 		return nil, fmt.Errorf("client: the page would have more than %d MiB; use the JSON form", maxEvidenceBytes>>20)
 	}
-	head, tail, _ := strings.Cut(evidencePage, documentOpen)
+	head, tail, _ := strings.Cut(template, documentOpen)
 	return []byte(head + documentOpen + strings.ReplaceAll(f.document, "<", escaped) + tail), nil
+}
+
+// templateFor returns the older template wherever it gives the same verdict, because verifiers of
+// feature level 5 call any newer page altered. That template lacks key chains, restores and the
+// coverage of indexes.
+func templateFor(document string) string {
+	w, err := decodeEvidence(document)
+	if err != nil || w.Checkpoint == nil {
+		return evidencePage
+	}
+	if origin, _, _ := strings.Cut(*w.Checkpoint, "\n"); trust.IsRestored(origin) || len(trust.ChainKeys(*w.Checkpoint)) > 0 {
+		return evidencePage
+	}
+	return compatiblePage
 }
 
 // CheckPolicy checks the file's checkpoint against a policy.

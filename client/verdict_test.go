@@ -1,8 +1,13 @@
 package client
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,5 +59,37 @@ func TestNewerPageIsNotCalledAltered(t *testing.T) {
 	}
 	if _, err := documentOf([]byte(evidencePage + "altered")); !Refused(err) {
 		t.Errorf("an altered page: %v", err)
+	}
+}
+
+// TestPageForOlderVerifiers checks that only a document that needs the current template gets it.
+func TestPageForOlderVerifiers(t *testing.T) {
+	known := strings.Fields(knownPages)
+	for _, c := range []struct {
+		kind, name string
+		version    int
+	}{
+		{"evidence", "indented", 3},
+		{"evidence", "chain of one rotation", len(known)},
+		{"evidence", "file from after a restore, with the new key", len(known)},
+		{"index", "", len(known)},
+	} {
+		text, err := os.ReadFile("../sdk/testdata/" + c.kind + ".json")
+		var vectors []*vector
+		if err := cmp.Or(err, json.Unmarshal(text, &vectors)); err != nil {
+			t.Fatal(err)
+		}
+		v := vectors[slices.IndexFunc(vectors, func(v *vector) bool { return !v.Reject && strings.HasPrefix(v.Name, c.name) })]
+		f, err := CheckEvidence([]byte(v.Proof), v.Keys...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page, _ := f.HTML()
+		head, rest, _ := strings.Cut(string(page), documentOpen)
+		_, tail, _ := strings.Cut(rest, documentClose)
+		sum := fmt.Sprintf("%x", sha256.Sum256([]byte(head+documentOpen+documentClose+tail)))
+		if got := slices.Index(known, sum) + 1; got != c.version {
+			t.Errorf("%s: %s: template %d, want %d", c.kind, v.Name, got, c.version)
+		}
 	}
 }
