@@ -116,6 +116,7 @@ var layers = []map[string]string{
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable system tlog trust vfs`,
+		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/backup": `archive client erasure identity keybackup ledger manifest merkle node objstore
 			ownership segfile sign subject system tier tlog vfs`,
 		"internal/admin/bulk":     "access client erasure humanize spool system tlog xlsx",
@@ -141,8 +142,8 @@ var layers = []map[string]string{
 	},
 	{
 		"embedded/embeddedtest": "client embedded",
-		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
-			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect keybackup merkle migrate objopen
+		"cmd/scribe": `access archive audit auditfeed backup bootstrap bulk certs client
+			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect keybackup migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",

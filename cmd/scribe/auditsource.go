@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/admin/auditfeed"
 	"github.com/scribe-ledger/scribe/internal/admin/inspect"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -49,8 +50,8 @@ func openAuditSource(env *environment, conn *connector, exit *exitPolicy, o *aud
 		return nil, err
 	}
 	r, err := conn.resolveTarget()
-	return &serverSource{c: c, noValues: o.noValues,
-		endpoints: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}, err
+	return &serverSource{auditfeed.Server{Client: c, NoValues: o.noValues,
+		Endpoints: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}}, err
 }
 
 // directorySource audits the data directory of a stopped node.
