@@ -106,6 +106,10 @@ func (s *storeOwners) checkKeyWrite(ctx context.Context) error {
 	if s.keys == nil {
 		return nil
 	}
+	if last := s.keys.State(); last.Err == nil && last.Record.Cluster == "" {
+		// A new leader must write the record first, or it would take this key for a former owner's.
+		return ownership.Await(ctx, s.keys.Check)
+	}
 	return ownership.Await(ctx, s.keys.CheckRecent)
 }
 
