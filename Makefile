@@ -193,7 +193,7 @@ cover: ## report test coverage
 ## Simulations
 
 .PHONY: sim
-sim: sim-seeds sim-operator sim-bank sim-indexes ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
+sim: sim-seeds sim-operator sim-bank sim-indexes sim-model ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
 	$(GO) test ./raft -run TestProperty -rapid.checks=10000 -timeout 30m
 
 .PHONY: sim-seeds
@@ -213,6 +213,10 @@ sim-bank: ## simulate concurrent transactions under faults for a tenth of SEEDS 
 .PHONY: sim-indexes
 sim-indexes: ## compare index queries with scans under faults for a fortieth of SEEDS (2000)
 	$(GO) test $(SIM)/regional -run '^TestIndexes$$' -count 1 -timeout 0 -seeds $$(($(SEEDS) / 4))
+
+.PHONY: sim-model
+sim-model: ## check the claims "complete", "erased" and "tampered" for a tenth of SEEDS (2000)
+	$(GO) test ./internal/test/model -count 1 -timeout 0 -seeds $$(($(SEEDS) / 10))
 
 .PHONY: metamorphic
 metamorphic: ## run OPS (10000) random operations on differently configured ledgers and compare the results

@@ -31,6 +31,7 @@ type RestoreOptions struct {
 	NodeID             uint64
 	RaftAddr, HTTPAddr string
 	Keys               keybackup.Source
+	WALFileBytes       int64 // the size of the first log files; 0 selects the default
 	// Progress, if set, receives the number of bytes restored.
 	Progress func(done, total int64)
 }
@@ -60,8 +61,10 @@ func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (*R
 	assignObjects(p.State, nil)
 	// The node is never stepped, so it signs nothing. Its first real start determines the ledger's
 	// signing key.
-	n, err := node.Open(node.Options{FS: opts.FS, Dir: opts.Dir, NodeID: opts.NodeID, RaftAddr: opts.RaftAddr, HTTPAddr: opts.HTTPAddr,
-		Restore: p, Manual: true, Logger: slog.New(slog.DiscardHandler)})
+	o := node.Options{FS: opts.FS, Dir: opts.Dir, NodeID: opts.NodeID, RaftAddr: opts.RaftAddr, HTTPAddr: opts.HTTPAddr,
+		Restore: p, Manual: true, Logger: slog.New(slog.DiscardHandler)}
+	o.WAL.FileBytes = opts.WALFileBytes
+	n, err := node.Open(o)
 	if err != nil {
 		return nil, err
 	}

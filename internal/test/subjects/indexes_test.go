@@ -2,9 +2,6 @@ package subjects
 
 import (
 	"fmt"
-	"maps"
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
@@ -130,96 +127,6 @@ func TestUncoveredDocumentsAreCountedUpToALimit(t *testing.T) {
 	a.wantAnswer(customer, "", 0, true)
 	c.want(201, "PUT "+long+"a {}")
 	c.as("root", "admin", "").as("tenant", "reader", `,"prefixes":["t/1"]`).want(200, "GET /v1/index/i?eq=42").has(`"complete":true`)
-}
-
-// A transfer is the oracle's view of a document. It has the values that a reader would see in it.
-type transfer struct {
-	customer string
-	numbers  []int
-}
-
-func drawTransfer(r *rand.Rand, isOdd bool) (v transfer, text string) {
-	v = transfer{fmt.Sprint(r.IntN(2)), []int{r.IntN(4)}}
-	customer, n := v.customer, fmt.Sprint(v.numbers[0])
-	switch choice := r.IntN(10); {
-	case choice == 0:
-		v.numbers, n = nil, "null"
-	case choice == 1:
-		v.customer, customer = "", "null"
-	case choice == 2:
-		v.numbers, n = []int{1, 3}, "[3,1]"
-	case choice == 3:
-		v.numbers = nil
-		for i := range 257 {
-			v.numbers = append(v.numbers, 2+i)
-		}
-		n = strings.ReplaceAll(fmt.Sprint(v.numbers), " ", ",")
-	case choice == 4 && isOdd:
-		n = `"` + n + `"`
-	case choice == 5 && isOdd:
-		v.numbers, n = append(v.numbers, 2), "["+n+`,"2"]`
-	case choice == 6 && isOdd:
-		customer = "[" + customer + `,"` + strings.Repeat("x", 600) + `"]`
-	case choice == 7 && isOdd:
-		n += "," // not JSON
-	}
-	return v, `{"customer":` + customer + `,"n":` + n + "}"
-}
-
-// Every answer has only matching documents, and counts at least those that it omits.
-func TestAnswersAccountForEveryDocument(t *testing.T) {
-	c, r := startNode(t), rand.New(rand.NewPCG(7, 1))
-	a, oracle, seen := c.newAnswerer(), map[string]transfer{}, map[bool]int{}
-	for round := range 12 {
-		for range 10 {
-			key := fmt.Sprint("t/", r.IntN(8))
-			v, text := drawTransfer(r, round%3 == 0)
-			if oracle[key] = v; r.IntN(4) == 0 {
-				c.put(key, text, "ann")
-			} else {
-				c.want(201, "PUT /v1/kv/"+key+" "+text)
-			}
-		}
-		switch round {
-		case 0:
-			c.awaitIndex(a.plain.AddIndex(t.Context(), byCustomer()))
-		case 3:
-			c.awaitIndex(a.plain.RebuildIndex(t.Context(), "i", "customer"))
-		case 7:
-			c.awaitIndex(a.plain.RebuildIndex(t.Context(), "i", "customer", "n"))
-		case 2, 5, 9:
-			c.want(200, "POST /v1/admin/seal")
-		}
-		for range 4 {
-			from, to := r.IntN(3), 2+r.IntN(3)
-			o := client.QueryOptions{Eq: []string{fmt.Sprint(r.IntN(2))}, Reverse: r.IntN(2) == 0, PageSize: []uint64{3, 200}[r.IntN(2)]}
-			if r.IntN(2) == 0 {
-				o.From, o.To = fmt.Sprint(from), fmt.Sprint(to)
-			} else {
-				o.PageSize *= 30
-			}
-			missing := maps.Clone(oracle)
-			maps.DeleteFunc(missing, func(_ string, v transfer) bool {
-				return v.customer != o.Eq[0] || o.From != "" && !slices.ContainsFunc(v.numbers, func(n int) bool { return from <= n && n < to })
-			})
-			entries, coverage := a.answer(o)
-			for _, e := range entries {
-				if _, ok := missing[e.Key]; !ok {
-					t.Fatalf("round %d, %+v: %s does not match, or is repeated", round, o, e.Key)
-				}
-				delete(missing, e.Key)
-			}
-			if seen[coverage.IsComplete()]++; !coverage.Exact || uint64(len(missing)) > coverage.Uncovered {
-				t.Fatalf("round %d, %+v: the answer has the coverage %+v, but omits %v", round, o, coverage, missing)
-			}
-		}
-	}
-	a.answer(client.QueryOptions{History: true, Eq: []string{"1"}, From: "1", To: "3", PageSize: 7})
-	a.answer(client.QueryOptions{To: "1"})
-	a.answer(client.QueryOptions{})
-	if seen[true] == 0 || seen[false] == 0 {
-		t.Errorf("%d answers were complete, and %d were not", seen[true], seen[false])
-	}
 }
 
 func TestSupplementRowsHaveTheirOwnAllowance(t *testing.T) {

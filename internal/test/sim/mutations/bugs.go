@@ -141,5 +141,8 @@ func Bugs() []Bug {
 		{Number: 124, What: "a transaction that commits in another history than it read"},
 		{Number: 125, What: "a store changed by a cluster that does not own it"},
 		{Number: 126, What: "data of a former owner deleted without a command"},
+		{Number: 127, What: "an incomplete answer called complete"},
+		{Number: 128, What: "personal data that outlives its erasure"},
+		{Number: 129, What: "an honest ledger accused of tampering"},
 	}
 }

@@ -103,5 +103,6 @@ func All() []Mutation {
 		operatorMutations(),
 		transactionMutations(),
 		ownershipMutations(),
+		claimMutations(),
 	)
 }

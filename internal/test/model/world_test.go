@@ -1,0 +1,83 @@
+package model
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+// A world is the state of one seed.
+type world struct {
+	t       *testing.T
+	ctx     context.Context
+	rand    *rand.Rand
+	config  configuration
+	reached map[string]int
+
+	oracle    oracle
+	indexes   []client.IndexDefinition
+	secrets   int      // the number of secrets drawn
+	erased    []string // the secrets of all erased versions, also of those that a restore has lost
+	destroyed []string // the contents of the objects that erasures have removed from the key store
+
+	server                 *server
+	plain, verifying, idle *client.Client // idle verifies too
+	backup                 backupState
+	trust                  trustState
+	audits                 map[string]*audit.State // by source
+}
+
+func newWorld(t *testing.T, seed uint64, reached map[string]int) *world {
+	w := &world{t: t, ctx: t.Context(), rand: rand.New(rand.NewPCG(seed, 0)), reached: reached,
+		oracle: oracle{}, backup: backupState{store: newStore("backup")}, audits: map[string]*audit.State{}}
+	w.config = drawConfiguration(w.rand)
+	w.logf("%+.24v", w.config)
+	w.server = w.newServer()
+	w.start(w.server)
+	w.plain = w.connect(w)
+	key := w.fetchKey()
+	w.trust, w.verifying, w.idle = trustState{firstKey: key, originKey: key}, w.connect(w, key), w.connect(w, key)
+	return w
+}
+
+// logf logs a step if only one seed runs.
+func (w *world) logf(format string, args ...any) {
+	if w.t.Helper(); *onlySeed != 0 {
+		w.t.Logf(format, args...)
+	}
+}
+
+// reach counts a situation if it has occurred.
+func (w *world) reach(situation string, hasOccurred bool) {
+	if !slices.Contains(situations, situation) {
+		panic(fmt.Sprintf("%q is not in situations", situation))
+	}
+	if hasOccurred {
+		w.reached[situation]++
+	}
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	testkit.NoError(w.t, err)
+}
+
+func (w *world) oneIn(n int) bool { return w.rand.IntN(n) == 0 }
+
+func (w *world) clients() []*client.Client { return []*client.Client{w.plain, w.verifying} }
+
+func (w *world) collect(list iter.Seq2[*client.Entry, error]) (results []result) {
+	w.t.Helper()
+	for e, err := range list {
+		w.must(err)
+		results = append(results, result{e.Key, string(e.Value), e.Subject, e.Op == client.OpDelete, e.Erased})
+	}
+	return results
+}
