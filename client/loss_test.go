@@ -45,3 +45,18 @@ func TestAcceptLossAfterRestore(t *testing.T) {
 		}
 	}
 }
+
+func TestLossOfAnUnlistedRestoreIsNoFork(t *testing.T) {
+	before, _, _ := signedFake(t, Options{})
+	after, _, _ := signedFake(t, Options{})
+	before.grow("lost", 3)
+	after.failOver(nil)
+	after.grow("new", 9)
+	key := after.failOver(func(c *sign.Change) { c.Former.Root = merkle.Hash{} })
+	after.signer.changes = after.signer.changes[len(after.signer.changes)-1:] // only the latest restore
+	pin := before.pinAt(uint64(len(before.all)))
+	loss, err := after.client(Options{Verifiers: []string{key.Verifier()}, Pin: pin}).AcceptLoss(t.Context())
+	if err != nil || *loss != (Loss{0, pin.Size - 1}) {
+		t.Errorf("accepted %v, %v", loss, err)
+	}
+}

@@ -125,3 +125,12 @@ def test_loss_of_a_restore_is_named_and_accepted(
             assert not client.accept_loss()
     assert "audit" not in json.loads(file.read_bytes())
     assert visit(proxy, restored, restored.verifier, tmp_path) == "test/1"
+
+
+@pytest.mark.parametrize("pinned", ["test", "test/0000000c"])
+def test_loss_of_an_unlisted_restore_is_no_fork(proxy: Proxy, tmp_path: Path, pinned: str) -> None:
+    old, latest = Ledger(pinned, "ab"), Ledger("test/0000000a/0000000b", "ax")
+    visit(proxy, old, old.verifier, tmp_path)
+    latest.restore(Ledger("test/0000000a", "ax"), 2)
+    with pytest.raises(scribe.LostTailError, match="entries 0 to 1"):
+        visit(proxy, latest, latest.verifier, tmp_path)

@@ -100,6 +100,26 @@ test("the loss of a restore is named, and can be accepted", async () => {
   expect(await connect().acceptLoss()).toBeNull();
 });
 
+test("a client that has missed two restores reports a loss", async () => {
+  const restore = async (backup: string) => {
+    await ledger.kill();
+    rmSync(path("data"), { recursive: true });
+    await ledger.scribe("restore", backup, "data");
+    await ledger.start();
+  };
+  await ledger.start();
+  await connect().put("a", "1", { prove: true });
+  await ledger.scribe("backup", "first");
+  await connect().put("b", "lost", { prove: true });
+  const { size } = await connect().checkpoint();
+  await restore("first");
+  await ledger.scribe("backup", "second");
+  await restore("second");
+
+  await expect(connect().get("a")).rejects.toThrow(LostTailError);
+  expect(await connect().acceptLoss()).toEqual({ firstSeq: 0n, lastSeq: size - 1n });
+});
+
 test.runIf(process.platform === "linux")("an update waits for flock", async () => {
   const holder = spawn("flock", [path("trust.lock"), "-c", "echo locked; cat"]);
   await once(holder.stdout, "data");

@@ -22,7 +22,7 @@ from ._proofs import merkle
 from ._proofs.inclusion import parse_consistency
 from ._proofs.keys import MAX_CHANGES, Change, Keys, parse_valid_changes
 from ._proofs.note import Signer, Verifier, parse_checkpoint, signers_of
-from ._proofs.origin import descends
+from ._proofs.origin import descends, is_across_restore
 from ._proofs.state import State
 from ._results import Checkpoint
 from ._statefile import StateFile
@@ -281,8 +281,11 @@ def _count_kept(changes: list[Change], pinned: str, seen: str) -> int | None:
         for change in changes
         if change.former and leads(change.origin, seen) != leads(change.origin, pinned)
     ]
-    is_declared = any(leads(new, seen) and leads(former, pinned) for new, former, _ in restores)
-    return min(size for _, _, size in restores) if is_declared else None
+    formers = [former for new, former, _ in restores if leads(new, seen)]
+    if any(leads(former, pinned) for former in formers):
+        return min(size for _, _, size in restores)
+    # A ledger lists only its latest restore. An earlier one may have lost any entry.
+    return 0 if any(is_across_restore(former, [pinned]) for former in formers) else None
 
 
 def _lost_tail(pin: Checkpoint, seen: Checkpoint, kept: int, *, is_failover: bool) -> LostTailError:

@@ -16,7 +16,7 @@ import { parseChange } from "../verify/keychange.js";
 import { type Keyring, leadsTo } from "../verify/keyring.js";
 import { verifyPrefix } from "../verify/merkle.js";
 import type { Checkpoint } from "../verify/note.js";
-import { descends } from "../verify/origin.js";
+import { descends, isAcrossRestore } from "../verify/origin.js";
 
 export const MAX_PROOF_BYTES = 512 << 10;
 
@@ -103,14 +103,16 @@ export async function verifyAcrossOrigins(
 /** Returns how many entries two origins share, if a restore leads from `pinned` to `seen`. */
 async function countKept(notes: string[], pinned: string, seen: string) {
   let kept: bigint | undefined;
-  let isDeclared = false;
+  const formers: string[] = [];
   for (const note of notes) {
     const { origin = "", former } = (await parseChange(note)) ?? {};
     if (!former || descends(origin, seen) === descends(origin, pinned)) continue;
     if (kept === undefined || former.size < kept) kept = former.size;
-    isDeclared ||= descends(origin, seen) && descends(former.origin, pinned);
+    if (descends(origin, seen)) formers.push(former.origin);
   }
-  return isDeclared ? kept : undefined;
+  if (formers.some((former) => descends(former, pinned))) return kept;
+  // A ledger lists only its latest restore. An earlier one may have lost any entry.
+  return formers.some((former) => isAcrossRestore(former, [pinned])) ? 0n : undefined;
 }
 
 function lostTail(pin: Checkpoint, seen: Checkpoint, kept: bigint, isFailover: boolean) {
