@@ -64,7 +64,7 @@ func (c *Client) consistentAcross(ctx context.Context, pin, seen tlog.Checkpoint
 		older, newer = seen, pin
 	case sign.Descends(seen.Origin, pin.Origin):
 		return fmt.Errorf("%w: the pinned checkpoint is of %s, but the server shows %s; %w", ErrInconclusive, pin.Origin, seen.Origin, errFormerOrigin)
-	case sign.Descends(pin.Origin, seen.Origin), c.verifiesReads() && isSibling(pin.Origin, seen.Origin) && pin.Size > 0:
+	case sign.Descends(pin.Origin, seen.Origin), isSibling(pin.Origin, seen.Origin) && pin.Size > 0:
 		return c.checkRestored(ctx, pin, seen, changes)
 	default:
 		return &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "the origins differ")}

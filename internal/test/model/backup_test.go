@@ -65,8 +65,12 @@ func (w *world) restore() {
 		w.must(err)
 	}
 	w.reach("replayed an erasure", len(statuses) > 0)
-	w.plain = w.connect(w) // An erasure pins a checkpoint, and only a verifying client can accept a loss.
 	w.trust.originKey, w.trust.hasRotated = w.fetchKey(), false
+	newest, err := w.plain.Checkpoint(w.ctx)
+	w.must(err)
+	_, err = w.plain.Accept(w.ctx, newest.Note) // An erasure has pinned a checkpoint.
+	w.wantNoAccusation("a client without keys", err)
+	w.plain = w.connect(w) // Only a verifying client can accept a loss.
 	w.trust.missedRestores++
 	w.resume(w.verifying)
 	w.checkNoRouteLeaks(w.server)
