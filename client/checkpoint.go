@@ -41,12 +41,21 @@ func (c *Client) Checkpoint(ctx context.Context) (SignedCheckpoint, error) {
 // currentCheckpoint asks for a checkpoint of everything that is committed, accepts it, and returns
 // the pin. Servers below feature level 5 may return a checkpoint that is up to a second old.
 func (c *Client) currentCheckpoint(ctx context.Context) (tlog.Checkpoint, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes,
-		optional: []string{"current"}})
+	note, err := c.fetchCurrentNote(ctx)
 	if err == nil {
-		_, err = c.acceptCosigned(ctx, string(a.body))
+		_, err = c.acceptCosigned(ctx, note)
 	}
 	return c.Pin(), err
+}
+
+// fetchCurrentNote returns the note for currentCheckpoint, without verifying it.
+func (c *Client) fetchCurrentNote(ctx context.Context) (string, error) {
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes,
+		optional: []string{"current"}})
+	if err != nil {
+		return "", err
+	}
+	return string(a.body), nil
 }
 
 // awaitCheckpoint waits for a published checkpoint of at least size entries, accepts it, and

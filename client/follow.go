@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // maxChanges limits the number of signing key changes in a response, and therefore its size.
@@ -72,6 +73,35 @@ func (c *Client) refreshKeys(ctx context.Context, note string) bool {
 	defer c.signersMu.Unlock()
 	c.refreshed = signers
 	return true
+}
+
+// errRetiredSigner is the cause of a *RollbackError for a response that a rotation has overtaken.
+var errRetiredSigner = errors.New("the signing key of the response has since been retired")
+
+// checkNotOvertaken examines a checkpoint that no trusted key has signed. If a retired key has
+// signed it and a trusted checkpoint is larger, it returns a *RollbackError, or the error of checking
+// their consistency.
+func (c *Client) checkNotOvertaken(ctx context.Context, text string, seen tlog.Checkpoint) error {
+	if openSigned(text, seen, c.currentKeys().Known()) != nil {
+		return nil
+	}
+	newer := c.Pin()
+	if newer.Size <= seen.Size { // The pin moves only after the keys have changed.
+		note, err := c.fetchCurrentNote(ctx)
+		if err == nil {
+			newer, _, err = tlog.ParseCheckpoint(note)
+		}
+		if err != nil || openSigned(note, newer, c.verifiersOf(newer.Origin)) != nil {
+			return nil
+		}
+	}
+	if newer.Origin != seen.Origin || newer.Size <= seen.Size {
+		return nil
+	}
+	if err := c.checkSameTree(ctx, newer, seen); err != nil {
+		return c.withNotes(err, text)
+	}
+	return &RollbackError{Pinned: newer, Seen: seen, Err: errRetiredSigner}
 }
 
 // applyKeyChanges applies the changes that trusted keys have signed. It returns an error if the

@@ -77,3 +77,28 @@ func TestRestoredLedgerIsNotFollowed(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestCheckpointFromBeforeRotationIsBehind(t *testing.T) {
+	for _, isPinned := range []bool{false, true} {
+		f, c, a := signedFake(t, Options{})
+		b := ledgerKey(t, 7)
+		size := uint64(len(f.leaves))
+		delayed := resign(t, f.checkpoint(size), a)
+		other, _, _ := signedFake(t, Options{})
+		other.grow("forged", 1)
+		forged := resign(t, other.checkpoint(size+1), a)
+		f.grow("rotation", 2)
+		f.signer.keys, f.signer.changes = []*sign.Key{b}, []string{change(t, 1, []sign.Public{public(b, time.Time{})}, a, b)}
+		if isPinned {
+			f.mustAccept(c)
+		} else if err := c.followKeys(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Accept(t.Context(), delayed); Refused(err) || !errors.As(err, new(*RollbackError)) {
+			t.Errorf("pinned %t: delayed checkpoint: %v", isPinned, err)
+		}
+		if _, err := c.Accept(t.Context(), forged); !Refused(err) {
+			t.Errorf("pinned %t: forged checkpoint: %v", isPinned, err)
+		}
+	}
+}

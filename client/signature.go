@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,6 +132,8 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 		}
 		if final, ok := err.(*UnsignedError); ok && isExplained {
 			final.isInconclusive = true
+		} else if ok {
+			err = cmp.Or(c.checkNotOvertaken(ctx, text, seen), err)
 		}
 	}
 	if err == nil && c.refreshKeys(ctx, text) {

@@ -134,6 +134,16 @@ func (k Keys) Permanent() []string {
 	return sign.VerifiersOf(slices.DeleteFunc(slices.Clone(k.Current), func(p sign.Public) bool { return p.Until != 0 }))
 }
 
+// Known returns the given keys and those that the changes list, including the retired ones.
+func (k Keys) Known() []string {
+	known := slices.Clone(k.Given)
+	for _, text := range k.Changes {
+		change, _, _ := sign.ParseChange(text) // Only valid changes are kept.
+		known = append(known, sign.VerifiersOf(change.Keys)...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(known)))
+}
+
 // Equal reports whether k and o hold the same knowledge.
 func (k Keys) Equal(o Keys) bool {
 	return slices.Equal(k.Given, o.Given) && slices.Equal(k.Current, o.Current) && slices.Equal(k.Changes, o.Changes) &&

@@ -52,6 +52,27 @@ def test_state_file_is_shared_with_scribe(scribe_node: Node, tmp_path: Path) -> 
     assert scribe.check_proof(tmp_path / "proof", fields["keys"][0]["key"], value="2").key == "a"
 
 
+@pytest.mark.parametrize("is_pinned", [False, True])
+def test_response_from_before_a_rotation_is_stale(scribe_node: Node, is_pinned: bool) -> None:
+    node = scribe_node
+    with Proxy(node.url) as proxy, Client(proxy.url, verify=node.verifier_key) as client:
+        client.put("a", "1", prove=True)
+        delayed = Reply(body=fetch(node, "/v1/proof/latest/a?value=1"))
+        run_scribe(node, "signing", "rotate", "--overlap", "0s")
+        if is_pinned:
+            client.put("b", "2", prove=True)
+        else:  # The client learns the new key, but does not get to move its pin.
+            denied = problem(403, "forbidden")
+            proxy.handle = lambda c: denied if "/consistency" in c.target else c.forward()
+            with pytest.raises(scribe.OutcomeUnknownError):
+                client.put("b", "2", prove=True)
+        proxy.handle = lambda c: delayed if "/latest/" in c.target else c.forward()
+        with pytest.raises(scribe.StaleError, match="retired"):
+            client.get("a")
+        proxy.handle = Call.forward
+        assert client.get("a")
+
+
 def test_state_file_fails_closed(node: Node, scribe_node: Node, tmp_path: Path) -> None:
     state = tmp_path / "trust"
     with Client(node.url, verify=node.verifier_key, state_file=state) as client:

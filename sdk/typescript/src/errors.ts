@@ -157,7 +157,7 @@ export class LostTailError extends RollbackError {
   }
 }
 
-/** The newest proven entry is older than `maxAgeMs`, or evidence ends earlier than requested. */
+/** The response predates `maxAgeMs` or a key rotation, or evidence ends earlier than requested. */
 export class StaleError extends InconclusiveError {
   override name = "StaleError";
 }

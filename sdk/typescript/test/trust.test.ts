@@ -221,3 +221,18 @@ test("a client certificate with prefixes gets inclusion proofs over a private CA
   await expect(client.get("orders/2")).rejects.toThrow(UnprovableError);
   await expect(new Client(ledger.url).put("orders/1", "")).rejects.toThrow(UnavailableError);
 });
+
+test("a response from before a rotation is stale", async () => {
+  await ledger.start();
+  let delayed: string | undefined = undefined;
+  const fetch = tampering(/\/proof\/latest\//, (body) => delayed ?? body);
+  const client = new Client(ledger.url, { verify: ledger.key, fetch });
+  await client.put("a", "1", { prove: true });
+  const before = await ledger.read("/v1/proof/latest/a?value=1");
+  await ledger.scribe("signing", "rotate", "--overlap", "0s");
+  await client.put("b", "2", { prove: true });
+  delayed = Buffer.from(before).toString("latin1");
+  await expect(client.get("a")).rejects.toThrow(StaleError);
+  delayed = undefined;
+  expect((await client.get("a"))?.proven).toBe("current");
+});

@@ -122,7 +122,7 @@ class LostTailError(RollbackError):
 
 
 class StaleError(InconclusiveError):
-    """The response may be older than `max_age`, or evidence ends earlier than requested."""
+    """The response predates `max_age` or a key rotation, or evidence ends too early."""
 
 
 class UnprovableError(ScribeError):

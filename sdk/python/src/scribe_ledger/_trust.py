@@ -15,6 +15,7 @@ from ._errors import (
     RollbackError,
     ScribeError,
     ServerError,
+    StaleError,
     UnprovableError,
     VerificationError,
 )
@@ -133,6 +134,7 @@ class Trust:
         if not self._is_signed(seen):
             if signers:
                 self._check_not_replaced(seen, await self._follow_key_changes())
+                await self._check_not_overtaken(seen)
         elif self.keys.may_be_outdated(seen) and signers != self._refreshed_for:
             with suppress(ScribeError):  # A server can equally omit a change.
                 await self._follow_key_changes()
@@ -152,6 +154,26 @@ class Trust:
                 f"the checkpoint of {seen.size} entries of {seen.origin} is not signed by a "
                 "trusted key; the ledger reports that it was restored or has lost its signing "
                 "key, so ask its operator for the current verifier key"
+            )
+
+    async def _check_not_overtaken(self, seen: Checkpoint) -> None:
+        """Raise StaleError if a retired key has signed a prefix of a trusted checkpoint."""
+        if self._is_signed(seen) or not self.keys.has_signed(seen):
+            return
+        newer = self.pin
+        if not newer or newer.size <= seen.size:  # The pin moves only after the keys have changed.
+            try:
+                note = await self.fetch("/checkpoint", params={"current": True})
+                newer = parse_checkpoint(note.decode(errors="surrogateescape"))
+            except ScribeError:
+                return
+            if not self._is_signed(newer):
+                return
+        if newer.origin == seen.origin and newer.size > seen.size:
+            await self._check_same_tree(newer, seen, {})
+            raise StaleError(
+                f"the checkpoint of {seen.size} entries is signed by a key that has since been "
+                "retired; try again, or use another node"
             )
 
     def _is_signed(self, checkpoint: Checkpoint) -> bool:

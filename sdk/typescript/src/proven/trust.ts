@@ -10,6 +10,7 @@ import {
   LostTailError,
   ProtocolError,
   ScribeError,
+  StaleError,
   TrustStoreError,
   check,
   hasCode,
@@ -22,6 +23,7 @@ import {
   MAX_CHANGES,
   follow,
   isReplacedIn,
+  knownKeys,
   leadsTo,
   mayBeOutdated,
   newKeyring,
@@ -100,6 +102,17 @@ export class Trust {
   /** Accepts a checkpoint of everything that is committed, and returns the pin. */
   async refresh(context: Context): Promise<Checkpoint> {
     const earlier = this.pin;
+    const seen = await this.fetchCurrent(context);
+    await this.accept(seen, context);
+    // A ledger that was rolled back can present a checkpoint that has already been accepted.
+    if (earlier?.origin === seen.origin && seen.size < earlier.size) {
+      await verifySameTree(this.transport, earlier, seen, context);
+    }
+    return this.pin ?? seen;
+  }
+
+  /** Returns the server's checkpoint of everything that is committed, without verifying it. */
+  private async fetchCurrent(context: Context): Promise<Checkpoint> {
     const note = await this.transport.send(
       { path: "/checkpoint?current=1" },
       context,
@@ -108,13 +121,7 @@ export class Trust {
         return exchange.bytes(MAX_PROOF_BYTES);
       },
     );
-    const seen = parseCheckpoint(new TextDecoder().decode(note));
-    await this.accept(seen, context);
-    // A ledger that was rolled back can present a checkpoint that has already been accepted.
-    if (earlier?.origin === seen.origin && seen.size < earlier.size) {
-      await verifySameTree(this.transport, earlier, seen, context);
-    }
-    return this.pin ?? seen;
+    return parseCheckpoint(new TextDecoder().decode(note));
   }
 
   /** Replaces a pin whose entries were lost, and returns their range. */
@@ -175,8 +182,25 @@ export class Trust {
           "no trusted key signed the checkpoint; the ledger reports that it was restored or has lost its signing key, so ask its operator for the current verifier key",
         );
       }
+      await this.verifyNotOvertaken(seen, context);
     }
     if (!isTrusted || this.keys !== before) await verifySigned(seen, valid());
+  }
+
+  /** Throws a `StaleError` if a retired key has signed a prefix of a trusted checkpoint. */
+  private async verifyNotOvertaken(seen: Checkpoint, context: Context): Promise<void> {
+    if (!(await isSigned(seen, knownKeys(this.keys)))) return;
+    let newer = this.pin;
+    // The pin moves only after the keys have changed.
+    if (!newer || newer.size <= seen.size) {
+      newer = await this.fetchCurrent(context).catch(() => undefined);
+      if (!newer || !(await isSigned(newer, this.keysFor(newer)))) return;
+    }
+    if (newer.origin !== seen.origin || newer.size <= seen.size) return;
+    await verifySameTree(this.transport, newer, seen, context);
+    throw new StaleError(
+      `the checkpoint of ${seen.size} entries is signed by a key that has since been retired; try again, or use another node`,
+    );
   }
 
   private async followChanges(context: Context): Promise<string[]> {

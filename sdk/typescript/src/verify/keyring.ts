@@ -75,6 +75,11 @@ export function validKeys(ring: Keyring, origin: string, now: bigint): string[] 
   return keys.filter(({ until }) => !until || now < until).map(({ key }) => key);
 }
 
+/** Returns the given keys and those of the known changes, including the retired ones. */
+export function knownKeys({ given, changes }: Keyring): string[] {
+  return [...new Set([...given, ...changes.flatMap(({ keys }) => keys.map(({ key }) => key))])];
+}
+
 /** Rejects a checkpoint that extends past the size at which a failover has ended its origin. */
 export function verifyNotEnded(ring: Keyring, { origin, size }: Checkpoint): void {
   const end = ring.ends.get(origin)?.checkpoint.size ?? size;

@@ -136,6 +136,14 @@ class Keys:
             for change in changes
         )
 
+    def has_signed(self, checkpoint: Checkpoint) -> bool:
+        """Report whether a known key, which may be retired, has signed a checkpoint."""
+        listed = [key.verifier for change in self.changes for key in change.keys]
+        known = [*map(parse_verifier, self.given), *listed]
+        return any(
+            v.origin == checkpoint.origin and is_signed_by(checkpoint.note, v) for v in known
+        )
+
     def may_be_outdated(self, checkpoint: Checkpoint) -> bool:
         """Report whether to fetch the key changes before checking a checkpoint."""
         own = [key for key in self.current if key.verifier.origin == checkpoint.origin]
