@@ -128,11 +128,12 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 	if opts.Keys, policy, err = loadTrust(ac.env, ac.exit, ac.flags.keys, ac.flags.policy); err != nil {
 		return err
 	}
-	if policy != nil {
-		opts.Policy = func(note string, keys []string) error {
-			_, err := policy.Open(note, keys...)
-			return err
+	opts.Policy = func(note string, keys []string) error {
+		err := ac.env.known.checkNotRetired(note, keys)
+		if err == nil && policy != nil {
+			_, err = policy.Open(note, keys...)
 		}
+		return err
 	}
 	if len(opts.Keys) == 0 && (state == nil || len(state.Keys.Current) == 0) {
 		if opts.Keys, err = from.verifierKeys(ctx); audit.CorruptionReport(err) != nil {

@@ -120,7 +120,11 @@ func (k knownLedgers) checkNotRetired(note string, keys []string) error {
 		return nil
 	}
 	s, err := trust.Load(k.path(file))
-	if err != nil || seen.Size <= s.Pin.Size {
+	if err != nil {
+		return nil
+	}
+	size := retirementSize(k.path(file), s, note)
+	if seen.Size <= size {
 		return nil
 	}
 	current := s.Keys.WithGiven(keys).Valid(time.Now())
@@ -133,7 +137,7 @@ func (k knownLedgers) checkNotRetired(note string, keys []string) error {
 		return nil
 	}
 	return &client.ProofError{Step: "signature", Err: fmt.Errorf("the checkpoint has %d entries, but its signing key was "+
-		"retired before the ledger had %d; scribe trust shows the current key", seen.Size, s.Pin.Size)}
+		"retired before the ledger had %d; scribe trust shows the current key", seen.Size, size)}
 }
 
 // recordKeyHistory adds a ledger's key changes to its state file, so that a key that was retired
@@ -214,8 +218,10 @@ func (k knownLedgers) forget(ctx context.Context, file string) error {
 		return err
 	}
 	defer lock.Close()
-	if err := os.Remove(k.path(file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	for _, name := range []string{file + rotationsSuffix, file} {
+		if err := os.Remove(k.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	return k.editAddresses(ctx, func(list []knownAddress) []knownAddress {
 		return slices.DeleteFunc(list, func(a knownAddress) bool { return a.File == file })

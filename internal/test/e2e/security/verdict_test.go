@@ -55,6 +55,17 @@ func TestRetiredKeyVerifiesNoNewHistory(t *testing.T) {
 	run(5, "verify", "--proof", forged, "--key", retired)
 	run(0, "verify", "--proof", old, "--key", retired)
 	wantText(t, other.CLI(5, "verify", "a", "--key", retired, "--state", state), "not by a trusted key")
+	run(5, "audit", "--endpoint", other.URL(""), "--key", retired)
+
+	// The retirement is still known when the remembered checkpoint has outgrown the fork.
+	for range 30 {
+		honest.Put("b", "3")
+	}
+	run(0, "verify", "b", "--endpoint", honest.URL(""))
+	run(5, "audit", "--endpoint", other.URL(""), "--key", retired)
+	run(5, "verify", "--proof", forged, "--key", retired)
+	run(0, "verify", "--proof", old, "--key", retired)
+	run(0, "audit", "--endpoint", honest.URL(""), "--key", retired)
 }
 
 func TestLossIsNamedAndAccepted(t *testing.T) {
