@@ -15,6 +15,9 @@ import (
 // receipts of erasure always get the chain.
 func (c *Client) AddKeyChain(ctx context.Context, proof string) string {
 	_, note, _ := strings.Cut(proof, "\n\n")
+	if len(trust.ChainKeys(note)) > 0 { // The proof in a receipt has it already.
+		return proof
+	}
 	return proof + c.fetchChainLine(ctx, note)
 }
 

@@ -117,7 +117,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 // registerRoutes adds all routes to the router. Every GET route also serves HEAD.
 func (a *API) registerRoutes() {
 	opt := &a.opt
-	kv := bind(kvHandler{opt: opt, chunkPool: &a.chunkPool}.withBackend)
+	kv := bind(kvHandler{opt: opt, chunkPool: &a.chunkPool, keyChanges: new(keyChangeCache)}.withBackend)
 	lists := bind(listHandler{}.withBackend)
 	proofs := bind(proofHandler{opt: opt, evidence: a.evidence}.withBackend)
 	streams := bind(newStreamHandler(a.closing, opt, a.budget).withBackend)

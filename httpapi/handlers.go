@@ -30,9 +30,11 @@ type kvHandler struct {
 		Writer
 		StatusReporter
 		prover
+		keyChangeReader
 	}
-	opt       *Options
-	chunkPool *sync.Pool // shared read buffers
+	opt        *Options
+	chunkPool  *sync.Pool // shared read buffers
+	keyChanges *keyChangeCache
 }
 
 func (h kvHandler) withBackend(b Backend) kvHandler {

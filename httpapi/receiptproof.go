@@ -3,7 +3,9 @@ package httpapi
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -24,7 +26,47 @@ func (q *query) waitsForCheckpoint() (bool, error) {
 // error.
 func (h kvHandler) appendEntryProof(c *call, dst []byte, key []byte, seq uint64) []byte {
 	text, err := portableProof(h.backend, key, seq, c.read.awaitCheckpoint)
+	if err == nil {
+		_, note, _ := strings.Cut(text, "\n\n")
+		text += trust.ChainLine(note, h.keyChanges.load(h.backend))
+	}
 	return c.appendOptionalField(dst, "proof", text, err)
+}
+
+// keyChangeReader is the part of ProofReader that reads the signing key changes.
+type keyChangeReader interface {
+	Signing() *sign.State
+	KeyChanges() ([]string, error)
+}
+
+// keyChangeCache holds the signing key changes, whose entries may be in the object store. It is safe
+// for concurrent use.
+type keyChangeCache struct {
+	last atomic.Pointer[cachedKeyChanges]
+}
+
+type cachedKeyChanges struct {
+	cluster string
+	count   uint64 // sign.State.Changes
+	notes   []string
+}
+
+// load returns the key changes, or nil if the ledger still has its first key. It also returns nil if
+// they cannot be read, because a proof without a key chain is still valid under its signer's key.
+func (k *keyChangeCache) load(from keyChangeReader) []string {
+	state := from.Signing()
+	if state == nil || state.Changes <= 1 {
+		return nil
+	}
+	if last := k.last.Load(); last != nil && last.cluster == state.Cluster && last.count == state.Changes {
+		return last.notes
+	}
+	notes, err := from.KeyChanges()
+	if err != nil {
+		return nil
+	}
+	k.last.Store(&cachedKeyChanges{state.Cluster, state.Changes, notes})
+	return notes
 }
 
 // appendCheckpoint is like appendEntryProof for a batch, whose entries share one checkpoint.

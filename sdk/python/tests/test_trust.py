@@ -46,8 +46,7 @@ def test_state_file_is_shared_with_scribe(scribe_node: Node, tmp_path: Path) -> 
     assert fields["given_keys"] == [node.verifier_key] != [k["key"] for k in fields["keys"]]
     assert stat.S_IMODE(state.stat().st_mode) == 0o600
     assert receipt.proof
-    with pytest.raises(scribe.VerificationError):
-        scribe.check_proof(receipt.proof, key)
+    assert scribe.check_proof(receipt.proof, key, value="2").key == "a"
     run_scribe(node, "verify", "a", "--state", state, "--save", tmp_path / "proof")
     assert scribe.check_proof(tmp_path / "proof", fields["keys"][0]["key"], value="2").key == "a"
 
