@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -25,7 +26,7 @@ type rotation struct {
 // readRotations returns the rotations of a state file, or none if they cannot be read.
 func readRotations(file string) (list []rotation) {
 	b, err := os.ReadFile(file + rotationsSuffix)
-	if err != nil || json.Unmarshal(b, &list) != nil {
+	if err != nil || json.Unmarshal([]byte(plaintext.Decode(b)), &list) != nil {
 		return nil
 	}
 	return list
