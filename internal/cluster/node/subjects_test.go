@@ -242,10 +242,10 @@ func startWithKeys(t *testing.T, stores ...*subject.Store) *hub {
 
 func TestKeyStoreMustBeSharedAndDeletable(t *testing.T) {
 	shared, locked := newObjects(), objstore.NewMem(objstore.MemOptions{Retention: time.Hour})
-	private := keyStoreOn(t, shared, "a")
+	private := keyStoreOn(t, newObjects(), "a") // the clusters keep running, so each needs its own store
 	private.IsPrivate = true
 	for want, stores := range map[string][]*subject.Store{
-		"node 2: it uses another key store":   {keyStoreOn(t, shared, "a"), keyStoreOn(t, newObjects(), "a"), nil},
+		"node 2: it uses another key store":   {keyStoreOn(t, newObjects(), "a"), keyStoreOn(t, newObjects(), "a"), nil},
 		"node 3: it has another master key":   {keyStoreOn(t, shared, "a"), nil, keyStoreOn(t, shared, "b")},
 		"it is in this node's data directory": {private, private, private},
 		"it retains deleted objects":          {keyStoreOn(t, locked, "a"), keyStoreOn(t, locked, "a"), nil},
