@@ -59,6 +59,8 @@ func startNode(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) *
 	s.serve(t, httpapi.New(api))
 	anonymous := &caller{server: s, t: t}
 	anonymous.want(201, "PUT /v1/kv/first") // waits for the election
+	// This writes the owner records. An attempt that failed in a test's outage would outlast it.
+	s.node.DescribeStores(t.Context())
 	return anonymous
 }
 
