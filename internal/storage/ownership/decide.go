@@ -116,6 +116,15 @@ func (k *Keeper) create(ctx context.Context, none Record, role Role) (Record, er
 // contest handles a record of this ledger that another cluster, or a copy of this one, has written.
 func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, error) {
 	isCopy := r.Cluster == k.host.ClusterID
+	if isCopy && role == Following && !k.watch.IsReader {
+		// A member that has just started or joined may not have received its cluster's session yet.
+		if k.contestedAt.IsZero() {
+			k.contestedAt = k.host.Now()
+		}
+		if k.host.Now().Sub(k.contestedAt) < 2*MinPeriod {
+			return r, k.waitingError()
+		}
+	}
 	isVoid, hasReplaced := k.host.IsVoid(r.Cluster), k.host.HasReplaced(r.Cluster)
 	// A member that ran beside the owner is no copy, so its failover is real unless it was removed.
 	isSuccessor := hasReplaced && (r.Members == nil || slices.Contains(r.Members, k.host.Instance)) &&

@@ -101,6 +101,7 @@ type Keeper struct {
 	wroteAt      time.Time
 	watch        ownerWatch
 	waitingSince time.Time // zero unless the last check ended in a wait
+	contestedAt  time.Time // when this member first followed a leader without knowing the session
 	isRetained   bool      // the record's old versions cannot be deleted
 }
 
@@ -267,7 +268,7 @@ func (k *Keeper) limit(ctx context.Context, timeout time.Duration) (context.Cont
 func (k *Keeper) publish(s *State) {
 	rejected, isRejected := errors.AsType[*Error](s.Err)
 	if s.Err == nil && s.Record.Cluster != "" {
-		k.held = s.Record
+		k.held, k.contestedAt = s.Record, time.Time{}
 		k.watch.hold(s.Record.Session)
 	} else if isRejected {
 		k.held = Record{}

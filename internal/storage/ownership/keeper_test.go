@@ -307,3 +307,27 @@ func TestRetainedVersionsAreReportedOnce(t *testing.T) {
 		t.Errorf("%d attempts, and the log %q", store.trims, log.String())
 	}
 }
+
+func TestNewFollowerWaitsForTheSession(t *testing.T) {
+	w := newWorld(t)
+	leader, follower := w.start(member{cluster: "a"}), w.start(member{cluster: "a"})
+	follower.host.Role = func() Role { return Following }
+	renewAndCheck := func() error {
+		if err := leader.Take(t.Context(), false); err != nil {
+			t.Fatal(err)
+		}
+		return follower.Check(t.Context())
+	}
+	for range 3 {
+		if w.now = w.now.Add(RetryPause); !IsWaiting(renewAndCheck()) {
+			t.Fatalf("before the session can have arrived: %v", follower.State().Err)
+		}
+	}
+	for range 2 {
+		w.now = w.now.Add(MaxPeriod)
+		_ = renewAndCheck()
+	}
+	if err := follower.State().Err; err == nil || IsWaiting(err) {
+		t.Errorf("the follower of a copy: %v", err)
+	}
+}
