@@ -24,7 +24,8 @@ type outcome struct {
 // Each response must be correct or 500 corrupt: never wrong data, 404 or another error.
 func readCorruptDir(t *testing.T, dir string, entries []e2e.Entry) (out outcome) {
 	t.Helper()
-	s := e2e.Launch(t, e2e.Options{Dir: dir, Env: e2e.SmallFiles()})
+	// A compaction could replace the corrupt file before it is read.
+	s := e2e.Launch(t, e2e.Options{Dir: dir, Env: e2e.NoCompaction()})
 	up := make(chan struct{})
 	go func() {
 		defer close(up)
