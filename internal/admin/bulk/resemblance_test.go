@@ -74,14 +74,14 @@ func TestResemblanceIsANote(t *testing.T) {
 func TestTotalsNeedEvidence(t *testing.T) {
 	for needsFlag, tables := range map[bool][]string{
 		false: {
-			"Anna,0/Ben,0/Suma,0/Tom,2", "Anna,0/Ben,0/Suma,0/Tom,2/!Total,2", "card,0/cash,0/total,0",
+			"Anna,0/Ben,0/Suma,0/Tom,2", "Anna,0/Ben,0/Suma,0/Tom,2/Total,2", "card,0/cash,0/total,0",
 			"failed,0/skipped,0/total_retries,0/passed,9", "failed,1/skipped,2/total_retries,3",
 			"Total Recall,2/Tron,1/Up,1", "Alien,7/Tron,1/Up,1/Total Recall,2", "Alien,1979/Total Recall,1990",
-			"a,5/b,7/Record count,2", "Shell,1/!Total,1", "Shell,1/Total,1/Esso,3", "Esso,100/Aral,1/Total,100", "Esso,US,1/Total,France,4",
+			"a,5/b,7/Record count,2", "Shell,1/Total,1", "Shell,1/Total,1/Esso,3", "Esso,100/Aral,1/Total,100", "Esso,US,1/Total,France,4",
 			"Shell,1,10.5/BP,2,20.1/Total Energies,3,7.7/Esso,9,1.0", "Esso,1/Total,4/Average,2/Aral,5",
 			"Tron,1/Up,1/Total Recall,2/Heat,2", "basic,10/plus,20/total care,30", "a,100/b,200/Closing balance,300",
 			"a,1/b,2/Total,99", "web,120/app,80/Grand Total,150",
-			"a,5/!Total,5", "a,5//!Total,5", "a,x,5/!Total,,5", "a,Ann/b,Bob/!Total,2",
+			"a,5//!Total,5", "a,x,5/!Total,,5", "a,Ann/b,Bob/!Total,2",
 			"a,10/b,5/!Total,=SUM(B2:B3)", "a,10/b,5/Subtotal,20/Total,24/!Page 1 of 1,",
 		},
 		true: {

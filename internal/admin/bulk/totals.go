@@ -107,7 +107,7 @@ func (t *table) labelEvidence(r row, column int, leads bool) evidence {
 		t.top, t.topLabel = r, column
 	case kind == meanLabel && t.window.isAtEnd() && p.hasOnly(column, isMean),
 		kind == totalLabel && t.window.isAtEnd() && (r.apart || slices.ContainsFunc(p.columns, columnProfile.isNovel)),
-		kind == totalLabel && (t.hasSubtotals || t.window.isAtEnd()) && p.hasOnly(column, isOnlyAddend):
+		kind == totalLabel && t.hasSubtotals && p.hasOnly(column, isOnlyAddend):
 		return likelihood
 	}
 	return resemblance
