@@ -319,10 +319,10 @@ func TestClientsReportHints(t *testing.T) {
 	m := &interceptor{x: x}
 	for _, test := range []struct {
 		filter client.Filter
-		want   string
+		want   string // a regular expression
 	}{
 		{client.Filter{Where: []string{"n:1"}}, ""},
-		{client.Filter{Where: []string{"n:>1"}}, "the filter n > 1"},
+		{client.Filter{Where: []string{"n:>1"}}, "the filter n > 1$"},
 		{client.Filter{Expr: `n > "1"`}, "write 1 without quotes"},
 		{client.Filter{Where: []string{`key:"scribe_` + strings.Repeat("a", 52) + `"`}}, `the filter key == "scribe_`},
 	} {
@@ -333,7 +333,7 @@ func TestClientsReportHints(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := strings.Join(hints, "\n")
-			if len(hints) != min(len(test.want), 1) || !strings.Contains(got, test.want) || strings.Contains(got, "scribe_a") {
+			if len(hints) != min(len(test.want), 1) || !regexp.MustCompile(test.want).MatchString(got) || strings.Contains(got, "scribe_a") {
 				t.Errorf("%+v with %d verifiers: got %q", test.filter, len(verifiers), hints)
 			}
 		}

@@ -118,8 +118,12 @@ func TestAuditAcrossFailover(t *testing.T) {
 			if wantKind(t, r, KindCheckpoint); !strings.Contains(r.Findings[0].Problem, "or restore: query a member of the new cluster") {
 				t.Error(r.Findings[0].Problem)
 			}
-		} else if r.Clean() == c.isFork || !strings.Contains(fmt.Sprint(err, r.Findings), c.problem) {
-			t.Errorf("%+v, %v, want %q", r.Findings, err, c.problem)
+		} else if c.isFork {
+			if err != nil || len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Problem, c.problem) {
+				t.Errorf("%+v, %v, want the finding %q", r.Findings, err, c.problem)
+			}
+		} else if len(r.Findings) != 0 || !strings.Contains(fmt.Sprint(err), c.problem) {
+			t.Errorf("%+v, %v, want the error %q", r.Findings, err, c.problem)
 		}
 	}
 }
