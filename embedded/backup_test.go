@@ -235,7 +235,7 @@ func TestCopyRemovesNothingFromBackup(t *testing.T) {
 	s.wantKeyFiles(s.keysDir(), 1)
 }
 
-// An image of the machine differs from its original only in the boot id, as after a reboot.
+// An image that even has the network adapters of its original differs only in the boot id, as after a reboot.
 func TestImageRemovesNothingFromBackup(t *testing.T) {
 	s := newBackupSite(t)
 	s.write("ada", "bob")

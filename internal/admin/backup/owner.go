@@ -19,7 +19,7 @@ import (
 // These limits keep an owner record small.
 const (
 	maxMembers = 32
-	maxMarks   = 64
+	maxMarks   = 64 // also of the homes
 )
 
 // A HistoryError reports a problem that Options.TakeOver overrides.
@@ -174,12 +174,13 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 	if isOther {
 		c.next.Previous = was.Cluster
 	}
-	c.isProven = takeOver || len(was.Marks) == 0 ||
-		slices.ContainsFunc(from.Marks, func(m ownership.Mark) bool { return slices.Contains(was.Marks, m) })
+	c.isProven = takeOver || len(was.Marks) == 0 || haveCommonMark(from.Marks, was.Marks)
 	archive := fmt.Sprintf("%.300s", from.Archive)
 	c.recordMember(from, archive, isOther || takeOver, takeOver)
-	formerPlace := was.Places[from.NodeID]
 	formerArchive, hadArchive := was.Archives[from.NodeID]
+	if others := slices.Sorted(maps.Values(was.Archives)); !hadArchive && !c.isProven && len(others) > 0 && !slices.Contains(others, archive) {
+		formerArchive, hadArchive = others[0], true
+	}
 	switch {
 	case was.Cluster != "" && was.Ledger != from.LedgerID:
 		return fmt.Errorf("%s is the backup location of ledger %.64s, and not of ledger %.64s; use another location", name, was.Ledger, from.LedgerID)
@@ -191,13 +192,34 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this cluster is not the only owner of its stores: %.500s", name, was.Cluster, from.NotOwner)}
 	case !isOther && hadArchive && formerArchive != archive:
 		return &HistoryError{fmt.Errorf("%s belongs to a cluster with the archive %s, so this one may be a copy of its disks", name, formerArchive)}
-	case !isOther && !c.isProven && formerPlace != "" && from.Place != "" && formerPlace != from.Place:
-		return &HistoryError{fmt.Errorf("%s belongs to a cluster on another host or in another directory, so this one may be a copy of its disks%.500s",
+	case !isOther && !c.isProven && c.isElsewhere(from):
+		return &HistoryError{fmt.Errorf("%s belongs to a cluster on another machine or in another directory, so this one may be a copy of its disks%.500s",
 			name, strings.TrimSuffix("; "+from.NotOwner, "; "))}
 	case was.KeepsFormer && !slices.Contains(from.Replaced, was.Previous): // only earlier versions set it
 		return &HistoryError{fmt.Errorf("%s was taken from cluster %.64s without an operator's command", name, was.Previous)}
 	}
 	return nil
+}
+
+// isElsewhere reports whether the cluster of from runs in none of the owner's places. Earlier versions
+// record and report only the place of the member that takes the backup.
+func (c *claim) isElsewhere(from *sourceInfo) bool {
+	if len(c.was.Homes) > 0 && len(from.Homes) > 0 {
+		return !haveCommonMark(from.Homes, c.was.Homes)
+	}
+	former := c.was.Places[from.NodeID]
+	return former != "" && from.Place != "" && former != from.Place
+}
+
+func haveCommonMark(a, b []ownership.Mark) bool {
+	return slices.ContainsFunc(a, func(m ownership.Mark) bool { return slices.Contains(b, m) })
+}
+
+// withMarks returns the newest maxMarks of marks followed by added.
+func withMarks(marks, added []ownership.Mark) []ownership.Mark {
+	marks = slices.DeleteFunc(slices.Clone(marks), func(m ownership.Mark) bool { return slices.Contains(added, m) })
+	marks = append(marks, added...)
+	return marks[max(0, len(marks)-maxMarks):]
 }
 
 // recordMember adds to the next record what later backups are compared with.
@@ -214,20 +236,22 @@ func (c *claim) recordMember(from *sourceInfo, archive string, forgetMembers, fo
 	if from.Place != "" {
 		next.Places[from.NodeID] = from.Place
 	}
-	if !forgetMarks {
-		next.Marks = slices.Clone(was.Marks)
+	if !forgetMembers {
+		next.Homes = was.Homes
+	}
+	if next.Homes = withMarks(next.Homes, from.Homes); !forgetMarks {
+		next.Marks = was.Marks
 	}
 	if c.isProven {
-		next.Marks = slices.DeleteFunc(next.Marks, func(m ownership.Mark) bool { return slices.Contains(from.Marks, m) })
-		next.Marks = append(next.Marks, from.Marks...)
-		next.Marks = next.Marks[max(0, len(next.Marks)-maxMarks):]
+		next.Marks = withMarks(next.Marks, from.Marks)
 	}
 }
 
 // write stores the record if it has changed.
 func (c *claim) write(ctx context.Context) error {
 	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader &&
-		maps.Equal(c.was.Archives, c.next.Archives) && maps.Equal(c.was.Places, c.next.Places) && slices.Equal(c.was.Marks, c.next.Marks) {
+		maps.Equal(c.was.Archives, c.next.Archives) && maps.Equal(c.was.Places, c.next.Places) &&
+		slices.Equal(c.was.Marks, c.next.Marks) && slices.Equal(c.was.Homes, c.next.Homes) {
 		return nil
 	}
 	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {

@@ -12,6 +12,7 @@ func TestWhoMayBackUp(t *testing.T) {
 	const earlier = `,"previous":"z","keeps_former":true,"endpoints":["https://10.0.0.1:8001"],"place":"host"`
 	const archives = `,"archives":{"1":"s3://production"}`
 	const marks = `,"places":{"1":"here"},"marks":["boot","keys"]`
+	const homes = marks + `,"homes":["first","second"]`
 	for name, c := range map[string]struct {
 		fields    string // of cluster a's record
 		from      sourceInfo
@@ -28,6 +29,10 @@ func TestWhoMayBackUp(t *testing.T) {
 		"owner after a reboot":            {marks, sourceInfo{Cluster: "a", NodeID: 1, Place: "here", Marks: []ownership.Mark{"later"}}, true},
 		"moved owner with its key store":  {marks, sourceInfo{Cluster: "a", NodeID: 1, Place: "there", Marks: []ownership.Mark{"later", "keys"}}, true},
 		"copy on another host":            {marks, sourceInfo{Cluster: "a", NodeID: 1, Place: "there", Marks: []ownership.Mark{"later"}}, false},
+		"other member after a reboot":     {homes, sourceInfo{Cluster: "a", NodeID: 2, Homes: []ownership.Mark{"second"}}, true},
+		"copy of another member":          {homes, sourceInfo{Cluster: "a", NodeID: 2, Homes: []ownership.Mark{"third"}}, false},
+		"image of the machine":            {homes, sourceInfo{Cluster: "a", NodeID: 1, Place: "here", Homes: []ownership.Mark{"third"}}, false},
+		"container with its own archive":  {homes + archives, sourceInfo{Cluster: "a", NodeID: 2, Archive: "s3://staging", Homes: []ownership.Mark{"second"}}, false},
 		"restore":                         {"", sourceInfo{Cluster: "b"}, false},
 		"predecessor":                     {`,"previous":"z"`, sourceInfo{Cluster: "z"}, false},
 		"successor":                       {"", sourceInfo{Cluster: "c", Replaced: []string{"b", "a"}}, true},

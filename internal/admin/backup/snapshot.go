@@ -42,13 +42,14 @@ type sourceInfo struct {
 	// Archive and KeyStore are the names of the node's stores.
 	Archive  string `json:"archive,omitempty"`
 	KeyStore string `json:"key_store,omitempty"`
-	// The next six fields are as in node.Stores.
+	// The next seven fields are as in node.Stores.
 	NodeID          uint64           `json:"node_id,omitempty"`
 	IsArchiveShared bool             `json:"archive_shared,omitempty"`
 	NotOwner        string           `json:"not_owner,omitempty"`
 	IsReader        bool             `json:"may_be_copy,omitempty"`
 	Place           ownership.Mark   `json:"place,omitempty"`
 	Marks           []ownership.Mark `json:"marks,omitempty"`
+	Homes           []ownership.Mark `json:"homes,omitempty"`
 	// Replaced lists the clusters that Cluster has succeeded by failovers.
 	Replaced []string `json:"replaced,omitempty"`
 	// Erased is the size of the ledger after the newest change of an erased subject, or 0.
@@ -68,7 +69,7 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
 		IsReader: stores.IsReader, NodeID: stores.NodeID, IsArchiveShared: stores.IsArchiveShared,
-		Place: stores.Place, Marks: stores.Marks, Replaced: n.ReplacedClusters()}
+		Place: stores.Place, Marks: stores.Marks, Homes: stores.Homes, Replaced: n.ReplacedClusters()}
 	if s.state.TreeSize > 0 {
 		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
 	}

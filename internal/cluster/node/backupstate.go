@@ -83,9 +83,10 @@ type Stores struct {
 	// indicates that one of them has another owner, which may be a copy of this cluster.
 	NotOwner string
 	IsReader bool
-	// Place and Marks tell this cluster from its copies. See ownership.Host.
-	Place ownership.Mark
-	Marks []ownership.Mark
+	// Place, Marks and Homes tell this cluster from its copies. See ownership.Host. Marks and Homes
+	// include those of every member that responds.
+	Place        ownership.Mark
+	Marks, Homes []ownership.Mark
 }
 
 // DescribeStores returns the node's stores. It waits while their owner is undecided.
@@ -111,7 +112,10 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 	if k := cmp.Or(n.owners.keys, n.owners.archive); k != nil && s.NotOwner == "" {
 		ownedStore = k.StoreName()
 	}
-	s.Place, s.Marks = n.owners.host.PlaceMark(), n.owners.host.Marks(ownedStore)
+	s.Place, s.Marks, s.Homes = n.owners.host.PlaceMark(), n.owners.host.Marks(ownedStore), n.owners.host.Homes()
+	for _, member := range n.queries.describeMembers(ctx, n.opts.NodeID) {
+		s.Marks, s.Homes = append(s.Marks, member.Marks...), append(s.Homes, member.Homes...)
+	}
 	return s
 }
 

@@ -161,6 +161,9 @@ func (c *keyStoreChecker) askMember(ctx context.Context, p *subject.Probe, m raf
 
 // serveQuery responds to another member's query.
 func (n *Node) serveQuery(ctx context.Context, query string) []byte {
+	if query == describeQuery {
+		return n.describe()
+	}
 	if text, ok := strings.CutPrefix(query, opensQuery); ok {
 		id, err := hex.DecodeString(text)
 		if err != nil || len(id) != len(erasure.StoreID{}) {

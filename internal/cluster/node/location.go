@@ -16,6 +16,7 @@ type LocationOptions struct {
 	FormerName  string   // see identity.Start
 	Host        string   // see identity.Location
 	Boot        string   // see ownership.Machine
+	Adapters    []string // see ownership.Host
 	Seeds       []string // the configured seeds and DNS names
 	// InstanceAt returns the instance of the member that responds at a raft address, or 0. Open
 	// calls it only for a directory that has moved. By default no member responds.

@@ -37,8 +37,8 @@ func (n *Node) openOwners() {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.host = &ownership.Host{
 		LedgerID: n.LedgerID(), ClusterID: n.ClusterID(), NodeID: o.NodeID, Instance: n.Instance(), Sessions: o.Sessions,
-		Machine: ownership.Machine{Place: o.Location.Host, Boot: o.Location.Boot},
-		FS:      o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, IsManual: o.Manual, Role: n.ownerRole,
+		Machine: ownership.Machine{Place: o.Location.Host, Boot: o.Location.Boot}, Adapters: o.Location.Adapters,
+		FS: o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, IsManual: o.Manual, Role: n.ownerRole,
 		Members: func() (instances []uint64) {
 			for _, m := range n.status.Load().Members.Members {
 				instances = append(instances, m.Instance)

@@ -2,6 +2,7 @@ package wiring
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +20,7 @@ func Locate(dir string) (l node.LocationOptions) {
 	if id := bootID(); id != "" && isKnown {
 		l.Boot = fmt.Sprintf("%s:%d:%d", id, device, inode)
 	}
+	l.Adapters = adapters(os.DirFS("/sys/class/net"))
 	l.IsOnDataDisk = func(store string) bool {
 		folder, isFolder := strings.CutPrefix(store, "dir:")
 		if !isFolder || !isKnown {
@@ -28,4 +30,23 @@ func Locate(dir string) (l node.LocationOptions) {
 		return ok && at == device
 	}
 	return l
+}
+
+// adapters returns the permanent addresses of the network devices in Linux's directory of
+// interfaces. It omits virtual interfaces and random addresses, which can change at every start.
+func adapters(interfaces fs.FS) (addresses []string) {
+	read := func(name string) string {
+		b, _ := fs.ReadFile(interfaces, name) // an unreadable interface is omitted
+		return strings.TrimSpace(string(b))
+	}
+	all, _ := fs.ReadDir(interfaces, ".") // other systems have none
+	for _, e := range all {
+		if _, err := fs.Stat(interfaces, e.Name()+"/device"); err != nil || read(e.Name()+"/addr_assign_type") != "0" {
+			continue
+		}
+		if address := read(e.Name() + "/address"); address != "" {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
 }

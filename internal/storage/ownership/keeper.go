@@ -30,7 +30,8 @@ type Host struct {
 	LedgerID, ClusterID string
 	NodeID, Instance    uint64
 	Machine             Machine
-	Session             Session // this member's own; it must be in Sessions
+	Adapters            []string // the permanent addresses of the machine's network adapters
+	Session             Session  // this member's own; it must be in Sessions
 	Sessions            *Sessions
 	FS                  vfs.FS
 	Dir                 string // the data directory

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// maxAdapters limits the homes of one member.
+const maxAdapters = 4
+
 // Machine identifies where a member runs. An empty field matches nothing.
 type Machine struct {
 	// Place identifies the host and the data directory. It survives a reboot, so an image of the
@@ -31,6 +34,22 @@ func (h *Host) PlaceMark() Mark {
 		return ""
 	}
 	return markOf("place", h.Machine.Place)
+}
+
+// Homes returns the marks of Machine.Place on each of the machine's network adapters. They survive a
+// reboot, but a machine that is made from an image has other adapters. They prove nothing, since an
+// isolated copy can have the same ones.
+func (h *Host) Homes() (homes []Mark) {
+	if h.Machine.Place == "" {
+		return nil
+	}
+	for _, address := range h.Adapters[:min(len(h.Adapters), maxAdapters)] {
+		homes = append(homes, markOf("home", h.Machine.Place, address))
+	}
+	if homes == nil {
+		return []Mark{h.PlaceMark()}
+	}
+	return homes
 }
 
 // Marks returns marks that no copy of this cluster can have. store, unless it is empty, names a store

@@ -29,3 +29,23 @@ func TestMarks(t *testing.T) {
 		}
 	}
 }
+
+func TestHomes(t *testing.T) {
+	homes := func(place string, adapters ...string) []Mark {
+		return (&Host{Machine: Machine{Place: place}, Adapters: adapters}).Homes()
+	}
+	for name, c := range map[string]struct {
+		was, now []Mark
+		isShared bool
+	}{
+		"reboot":                  {homes("db", "a"), homes("db", "a"), true},
+		"added adapter":           {homes("db", "b"), homes("db", "a", "b"), true},
+		"container":               {homes("db"), homes("db"), true},
+		"image of the machine":    {homes("db", "a"), homes("db", "b"), false},
+		"copy on the same server": {homes("db", "a"), homes("staging", "a"), false},
+	} {
+		if got := slices.ContainsFunc(c.now, func(m Mark) bool { return slices.Contains(c.was, m) }); got != c.isShared {
+			t.Errorf("%s shares a home with the owner: %v", name, got)
+		}
+	}
+}

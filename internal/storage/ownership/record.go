@@ -66,6 +66,8 @@ type Record struct {
 	Places map[uint64]Mark `json:"places,omitempty"`
 	// Marks are those of the members that were proven to be the owner, oldest first.
 	Marks []Mark `json:"marks,omitempty"`
+	// Homes are those of all members at each backup, oldest first. They supersede Places.
+	Homes []Mark `json:"homes,omitempty"`
 
 	// The remaining fields describe a running owner, so a backup location has none of them.
 
