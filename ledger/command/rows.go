@@ -123,6 +123,16 @@ func (r *Rows) isWithinLimits() bool {
 	return r.ordinaryCount <= MaxRows && r.ordinaryBytes <= MaxRowBytes && r.Count <= maxTotalRows && r.Bytes <= maxTotalRowBytes
 }
 
+// UsesSupplementAllowance reports whether the rows of an encoded command together exceed the limits of
+// ordinary rows. Early builds of level 6 cannot apply such a command.
+func UsesSupplementAllowance(data []byte) bool {
+	if !HasRows(data) || len(data) < 2*MaxRowBytes/MaxKeyBytes { // a row takes at least two bytes
+		return false
+	}
+	c, _ := Decode(data) // applying the command reports the error
+	return c.Rows.Count > MaxRows || c.Rows.Bytes > MaxRowBytes
+}
+
 // addToSupplement appends any rows that the document d, with its ordinary outcome, has in s.
 func (r *Rows) addToSupplement(x *index.Index, s index.Supplement, d Document, value *index.Value, storedKey []byte) {
 	if d.Supplement, d.Tuples = s, x.SupplementTuples(s, d.Key, value, d.Outcome); len(d.Tuples) > 0 {

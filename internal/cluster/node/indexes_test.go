@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"cmp"
 	"errors"
 	"fmt"
@@ -192,6 +193,26 @@ func TestChainWithTooManyRows(t *testing.T) {
 	for i, r := range n.WriteAll(t.Context(), slices.Repeat([]*ledger.Command{put(strings.Repeat("k", 4000), `{"x":`+sixteen+`,"y":`+sixteen+`}`)}, 40)) {
 		if !errors.Is(r.Err, command.ErrTooManyRows) || n.ledger.NextSeq() != size {
 			t.Fatalf("command %d: %+v, and %d entries were appended", i, r, n.ledger.NextSeq()-size)
+		}
+	}
+}
+
+func TestSupplementAllowanceNeedsUpgradedMembers(t *testing.T) {
+	n := openNode(t, testOptions(vfs.NewMem()))
+	if err := n.AddIndex(t.Context(), "", define(t, "grid", "", "x", "absent")); err != nil {
+		t.Fatal(err)
+	}
+	awaitIndex(t, n, "grid")
+	var values []string
+	for i := range index.MaxRowsPerDocument {
+		values = append(values, fmt.Sprintf(`"%d"`, i))
+	}
+	batch := put(strings.Repeat("k", 900), `{"x":[`+strings.Join(values, ",")+`]}`)
+	batch.Ops = slices.Repeat(batch.Ops, 170)
+	for isMixed, want := range map[bool]error{true: command.ErrTooManyRows, false: nil} {
+		n.submitter.hasOlderMember = func(context.Context) bool { return isMixed }
+		if _, err := n.Write(t.Context(), batch); !errors.Is(err, want) {
+			t.Errorf("with an older member (%v): %v", isMixed, err)
 		}
 	}
 }

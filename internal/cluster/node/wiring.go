@@ -62,8 +62,9 @@ func (n *Node) createComponents() {
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
-		encrypter:    &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier, status: &n.status},
-		initialLevel: &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
+		encrypter:      &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier, status: &n.status},
+		hasOlderMember: func(ctx context.Context) bool { return n.queries.hasOlderMember(ctx, n.opts.NodeID) },
+		initialLevel:   &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
 	}
 	n.responses = &responseBuffer{net: n.net, metrics: n.metrics}
 	n.reads = &readIndexer{

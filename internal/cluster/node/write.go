@@ -79,6 +79,8 @@ type submitter struct {
 	inbox      *inbox
 	status     *atomic.Pointer[raft.Status]
 	barrier    func(context.Context) error // see Node.Barrier
+	// hasOlderMember reports whether a member runs a build that may limit all rows like ordinary ones.
+	hasOlderMember func(context.Context) bool
 
 	encrypter    *encrypter
 	initialLevel *initialLevel
@@ -277,6 +279,9 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 	data, err := command.EncodeIndexed(cmd, found, indexes)
 	if err != nil {
 		return nil, err
+	}
+	if command.UsesSupplementAllowance(data) && s.hasOlderMember(ctx) {
+		return nil, command.ErrTooManyRows
 	}
 	if done, ok := s.donePool.Get().(chan outcome); ok {
 		return &proposal{data: data, done: done}, nil
