@@ -50,6 +50,7 @@ const (
 	CodeSubjectNotFound      Code = "subject_not_found"
 	CodeLegalHold            Code = "legal_hold"
 	CodeSubjectRequired      Code = "subject_required" // a put cannot inherit the subject of its key
+	CodeSubjectErased        Code = "subject_erased"   // see Writer.UnlessErased
 	CodeValueErased          Code = "value_erased"     // a condition depends on a value that was erased
 	CodeErasureNotConfigured Code = "erasure_not_configured"
 	CodeKeyStoreUnavailable  Code = "key_store_unavailable" // 503; nothing is known to be lost

@@ -40,6 +40,10 @@ type Written struct {
 // idempotency keys: see [GeneratedKeyRetention]. A Writer is not safe for concurrent use.
 // With Options.Verifiers, its receipts and rejections are checked like those of Put without Prove.
 type Writer struct {
+	// UnlessErased rejects a put with CodeSubjectErased if it names a subject that was ever erased,
+	// even while the put is in flight. An older server ignores it. Set it before the first Write.
+	UnlessErased bool
+
 	c    *Client
 	each func(Written) error
 	name string // prefix of its idempotency keys
@@ -111,9 +115,13 @@ func (w *Writer) Flush(ctx context.Context) error {
 	for known := w.c.own.knownSize(); len(w.known) < len(w.requested); {
 		w.known = append(w.known, known)
 	}
+	header := map[string]string{"Content-Type": mediaNDJSON, inheritHeader: "1"}
+	if w.UnlessErased {
+		header["X-Scribe-Unless-Erased"] = "1"
+	}
 	var outcomes []Written
 	_, err := w.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: w.body.Bytes(), change: true,
-		header: map[string]string{"Content-Type": mediaNDJSON, inheritHeader: "1"}, hasGeneratedKeys: true,
+		header: header, hasGeneratedKeys: true,
 		check: func(a *response) (err error) {
 			w.unknown = true
 			outcomes, err = w.parseOutcomes(a)

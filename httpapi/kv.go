@@ -267,12 +267,12 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 	if cmd.Retention, err = h.opt.keyRetention(c.req.Header); err != nil {
 		return ledger.Receipt{}, err
 	}
+	c.req.setSubjectRules(cmd)
 	if len(cmd.Ops) > maxKeysPerTimeout {
 		if err := prepareKeys(c.req.Context(), h.backend, h.opt.RequestTimeout, cmd); err != nil {
 			return ledger.Receipt{}, err
 		}
 	}
-	c.req.setSubjectRules(cmd)
 	c.auth.setPrincipal(cmd)
 	cmd.RowMeter = &c.usage.expansion
 	defer c.usage.expansion.release()

@@ -90,6 +90,7 @@ paths:
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
+        - $ref: '#/components/parameters/X-Scribe-Unless-Erased'
       requestBody:
         content:
           "*/*": {schema: {type: string, format: binary}}
@@ -163,6 +164,7 @@ paths:
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
+        - $ref: '#/components/parameters/X-Scribe-Unless-Erased'
       requestBody:
         required: true
         content:
@@ -189,6 +191,7 @@ paths:
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
+        - $ref: '#/components/parameters/X-Scribe-Unless-Erased'
       requestBody:
         content:
           application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamOperation'}}
@@ -1767,6 +1770,9 @@ components:
     X-Scribe-Inherit-Subject:
       {name: X-Scribe-Inherit-Subject, in: header, schema: {type: string, enum: ['1']},
        description: Lets a put with an idempotency key inherit the subject of its key.}
+    X-Scribe-Unless-Erased:
+      {name: X-Scribe-Unless-Erased, in: header, schema: {type: string, enum: ['1']},
+       description: Rejects a put that names a subject which was ever erased.}
     Range:
       {name: Range, in: header, schema: {type: string},
        description: A single byte range.}
@@ -1790,7 +1796,8 @@ components:
         evidence_too_large, period_not_provable, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
-        subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased]
+        subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
+        subject_erased]
     BinaryOperations:
       type: string
       format: binary

@@ -47,6 +47,7 @@ const (
 	codeSubjectKeyLost    = "subject_key_lost"
 	codeNoErasure         = "erasure_not_configured"
 	codeLegalHold         = "legal_hold"
+	codeSubjectErased     = "subject_erased"
 	codeSubjectRequired   = "subject_required"
 	codeValueErased       = "value_erased"
 	codeSubjectNotFound   = "subject_not_found"
@@ -322,6 +323,8 @@ func (p *problem) title() string {
 		return "The key of the subject is lost"
 	case codeNoErasure:
 		return "Erasure is not configured"
+	case codeSubjectErased:
+		return "The subject was erased"
 	case codeSubjectRequired:
 		return "The subject of the key cannot be inherited"
 	case codeValueErased:

@@ -34,6 +34,9 @@ func newStreamCommands(reg prometheus.Registerer) *streamCommands {
 // them was attempted.
 func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, error) {
 	c, all, n := s.c, s.h.commands, len(commands)
+	for _, cmd := range commands {
+		c.req.setSubjectRules(cmd)
+	}
 	if err := prepareKeys(s.intake, s.h.backend, s.h.opt.RequestTimeout, commands...); err != nil {
 		return nil, err
 	}
@@ -54,7 +57,6 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	defer c.usage.expansion.release()
 	for _, cmd := range commands {
 		cmd.Retention, cmd.RowMeter = s.retention, &c.usage.expansion
-		c.req.setSubjectRules(cmd)
 		c.auth.setPrincipal(cmd)
 		if cmd.Principal != "" {
 			for _, claim := range cmd.Claims {

@@ -18,7 +18,10 @@ func subjectProblem(err error) *problem {
 	answer := func(status int, code string) *problem {
 		return &problem{status: status, code: code, detail: err.Error(), cause: err}
 	}
-	if e, ok := errors.AsType[*ledger.SubjectError](err); ok {
+	if e, ok := errors.AsType[*ledger.SubjectError](err); ok && e.NamesErased {
+		return &problem{status: http.StatusConflict, code: codeSubjectErased,
+			detail: "the subject was erased, and the request has " + unlessErasedHeader}
+	} else if ok {
 		return &problem{status: http.StatusConflict, code: codeSubjectRequired, detail: "the key has a subject, but " + e.Reason +
 			"; name a subject, or opt out (--no-subject, " + noSubjectHeader + ": 1) to store a value that cannot be erased"}
 	}

@@ -7,16 +7,18 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
-	subjectHeader   = "X-Scribe-Subject"
-	subjectIDHeader = "X-Scribe-Subject-Id"
-	noSubjectHeader = "X-Scribe-No-Subject"
-	inheritHeader   = "X-Scribe-Inherit-Subject"
+	subjectHeader      = "X-Scribe-Subject"
+	subjectIDHeader    = "X-Scribe-Subject-Id"
+	noSubjectHeader    = "X-Scribe-No-Subject"
+	inheritHeader      = "X-Scribe-Inherit-Subject"
+	unlessErasedHeader = "X-Scribe-Unless-Erased"
 
 	// erasablePrefix starts the path of a put that requires a subject. If an older server or a proxy
 	// ignores the header, such a put fails instead of storing the plaintext.
@@ -28,8 +30,10 @@ func parseSubjectHeaders(h http.Header) (d request.DefaultSubject, err error) {
 	if d.NoSubject, err = parseFlagHeader(h, noSubjectHeader); err != nil {
 		return d, err
 	}
-	if _, err := parseFlagHeader(h, inheritHeader); err != nil {
-		return d, err
+	for _, name := range [...]string{inheritHeader, unlessErasedHeader} {
+		if _, err := parseFlagHeader(h, name); err != nil {
+			return d, err
+		}
 	}
 	switch v := h[subjectHeader]; {
 	case len(v) > 0 && d.NoSubject:
@@ -63,6 +67,7 @@ func (ri *requestInfo) acceptsInheritance() bool { return ri.Header[inheritHeade
 // sends idempotency keys, so a write that has one inherits only with the inheritHeader.
 func (ri *requestInfo) setSubjectRules(cmd *ledger.Command) {
 	cmd.CannotInherit = (cmd.IdempotencyKey != "" || len(cmd.Claims) > 0) && !ri.acceptsInheritance()
+	cmd.UnlessErased = ri.Header[unlessErasedHeader] != nil
 	if lines := ri.Header[ifPosition]; lines != nil {
 		at, _ := position.Parse(lines[0])
 		cmd.ReadSize = at.Size
@@ -107,7 +112,8 @@ const maxKeysPerTimeout = 256
 
 // prepareKeys creates or reads the keys of a write with many subjects, and leaves them in the
 // cache. Each step has its own timeout, because a bulk load of new subjects would exceed the
-// write's timeout. If prepareKeys fails, nothing was written.
+// write's timeout. If prepareKeys fails, nothing was written. The commands must have their subject
+// rules.
 func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds ...*ledger.Command) error {
 	var names []string
 	for _, cmd := range cmds {
@@ -126,10 +132,30 @@ func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds .
 	}
 	for step := range slices.Chunk(names[maxKeysPerTimeout:], maxKeysPerTimeout) {
 		wait, cancel := context.WithTimeout(ctx, timeout)
-		_, _, err := keys.ForWrite(wait, step)
+		err := prepareStep(wait, keys, step, cmds[0].UnlessErased)
 		if cancel(); err != nil {
 			return classifyError(err, false)
 		}
 	}
 	return nil
+}
+
+// prepareStep is one step of prepareKeys. A key stores its subject's name, so an erased subject gets
+// none for a write that will be rejected.
+func prepareStep(ctx context.Context, keys *subject.Keys, names []string, unlessErased bool) error {
+	if unlessErased {
+		erased, err := keys.FindErased(ctx, names)
+		if err != nil {
+			return err
+		}
+		var rest []string
+		for i, name := range names {
+			if !erased[i] {
+				rest = append(rest, name)
+			}
+		}
+		names = rest
+	}
+	_, _, err := keys.ForWrite(ctx, names)
+	return err
 }

@@ -91,14 +91,18 @@ func (e *PreconditionError) Error() string {
 	return fmt.Sprintf("ledger: precondition of op %d failed: the newest version is %d", e.OpIndex, e.Seq)
 }
 
-// A SubjectError indicates that a put has no subject, and cannot inherit the subject of its key.
-// Nothing was proposed.
+// A SubjectError indicates that a put has no subject, and cannot inherit the subject of its key,
+// or that it names an erased subject in a write with UnlessErased. Nothing was proposed.
 type SubjectError struct {
-	OpIndex int
-	Reason  string
+	OpIndex     int
+	Reason      string // why the put cannot inherit
+	NamesErased bool
 }
 
 func (e *SubjectError) Error() string {
+	if e.NamesErased {
+		return fmt.Sprintf("ledger: the subject of op %d was erased", e.OpIndex)
+	}
 	return fmt.Sprintf("ledger: the key of op %d has a subject, but %s", e.OpIndex, e.Reason)
 }
 

@@ -76,6 +76,14 @@ it until you run scribe index rebuild.`,
 				return fmt.Errorf("%w %s; see scribe index list", errNoIndex, humanize.Key(args[0]))
 			}
 		}
+		isBuilding := func(x client.Index) bool { return !x.Ready || x.Supplement == "building" }
+		if !run.exit.offline && slices.ContainsFunc(indexes, isBuilding) {
+			// Only the leader knows why a build fails. A caller who may not ask it still gets the progress.
+			if view, err := run.conn.queryCluster(ctx, c); err == nil && view.leader.Status == "degraded" {
+				fmt.Fprintf(out.stderr, "scribe: node %d is degraded, which may delay the build: %s\n",
+					view.leader.NodeID, humanize.Line(view.leader.Detail))
+			}
+		}
 		return out.printIndexes(indexes)
 	})
 }

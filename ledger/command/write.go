@@ -59,6 +59,8 @@ type Write struct {
 
 	// CannotInherit rejects the write if a put would inherit a subject.
 	CannotInherit bool
+	// UnlessErased rejects the write if a put names a subject that was ever erased.
+	UnlessErased bool
 	// ReadSize is the ledger size at which the caller read the versions in its IfMatch conditions,
 	// or 0 if that is unknown. The caller knows of the erasures among those entries.
 	ReadSize uint64

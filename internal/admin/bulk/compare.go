@@ -46,9 +46,6 @@ func (m *importer) compareWithLedger(ctx context.Context) error {
 	if err == nil && m.revived > 0 {
 		m.notef("keys whose values were erased get new values (%d)", m.revived)
 	}
-	if err == nil && m.result.Erased > 0 {
-		m.notef("records of erased subjects are skipped (%d); --include-erased writes them again", m.result.Erased)
-	}
 	if err == nil && m.isServerOld {
 		m.notef("this server cannot tell which subjects are erased, so only keys with an erased value are skipped")
 	}

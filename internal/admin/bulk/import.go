@@ -119,7 +119,11 @@ func Import(ctx context.Context, c *client.Client, names []string, o ImportOptio
 		return Result{}, fmt.Errorf("nothing was written: %w", err)
 	}
 	m.input.close()
-	if err := m.writeMissing(ctx); err != nil {
+	err = m.writeMissing(ctx)
+	if m.result.Erased > 0 {
+		m.notef("records of erased subjects are skipped (%d); --include-erased writes them again", m.result.Erased)
+	}
+	if err != nil {
 		return m.result, fmt.Errorf("%d of %d writes are confirmed; repeat the command to retry the rest: %w",
 			m.result.Added+m.result.Updated+m.result.Deleted, m.missing.count, err)
 	}
@@ -145,6 +149,7 @@ func (m *importer) writeMissing(ctx context.Context) error {
 		}
 		return failure
 	})
+	w.UnlessErased = !m.IncludeErased
 	err := m.missing.forEachSorted(ctx, func(it *item) error {
 		waiting = append(waiting, it)
 		return w.Write(ctx, it.batchOp())
@@ -161,6 +166,10 @@ func (m *importer) writeMissing(ctx context.Context) error {
 // handleRejection counts a write that was not applied. It is not a failure if another run made the
 // same write concurrently.
 func (m *importer) handleRejection(ctx context.Context, it *item, why error) error {
+	if client.IsCode(why, client.CodeSubjectErased) {
+		m.result.Erased++
+		return nil
+	}
 	if client.IsCode(why, client.CodePreconditionFailed, client.CodeKeyNotFound, client.CodeValueErased) {
 		now, err := (&cursor{c: m.c, prefix: it.Key, values: it.Subject != ""}).seekKey(ctx, it.Key)
 		if err != nil || m.skipIfSettled(it, now) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync/atomic"
 	"time"
 
@@ -33,7 +34,8 @@ const (
 
 // backfiller indexes the documents that were written before an index was added. It works only while
 // this node is the leader. It has one command in flight at a time. Its progress is in the
-// replicated index table, so any leader continues where the last one stopped.
+// replicated index table, so any leader continues where the last one stopped. It builds the oldest
+// index first, but one whose last attempt failed waits for the others.
 type backfiller struct {
 	opts      *Options
 	ledger    *ledger.Ledger
@@ -41,15 +43,22 @@ type backfiller struct {
 	metrics   *metrics
 	submitter *submitter
 	keys      *subject.Keys // nil without a key store
+	restorer  *keyRestorer
 
 	wakeup chan struct{} // capacity 1
 
-	stalled atomic.Pointer[condition.Report] // set while the failures persist
+	stalled atomic.Pointer[condition.Report] // set while the failures of an index persist
 
 	// Owned by the caller of step.
-	pending *Pending
-	retryAt time.Time
-	warnAt  time.Time // zero unless the last attempt failed
+	pending   *Pending
+	pendingID uint32                     // the index of the pending command
+	failures  map[uint32]backfillFailure // by the ID of each index whose last attempt failed
+}
+
+// A backfillFailure is the state of an index whose backfill is failing.
+type backfillFailure struct {
+	retryAt, warnAt time.Time
+	report          *condition.Report // nil until the first warning
 }
 
 // wake is called after entries were applied. Those entries may have added an index, resolved the
@@ -70,37 +79,69 @@ func (b *backfiller) pause() time.Duration {
 
 // step proposes the next backfill command once the last one has an outcome.
 func (b *backfiller) step() (worked bool) {
-	x := b.ledger.Indexes().Building()
-	if x == nil || b.status.Load().Role != raft.Leader {
-		b.pending, b.warnAt = nil, time.Time{}
+	table := b.ledger.Indexes()
+	if table.Building() == nil || b.status.Load().Role != raft.Leader {
+		b.pending = nil
+		clear(b.failures)
 		b.stalled.Store(nil)
 		return false
 	}
+	defer b.reviewFailures(table)
 	if b.pending != nil {
 		_, err, done := b.pending.Outcome()
 		if done {
+			if x := table.ByID(b.pendingID); x != nil {
+				b.noteOutcome(x, err)
+			}
 			b.pending = nil
-			b.noteOutcome(x, err)
 		}
-		return done // x may predate the outcome
+		return done // table may predate the outcome
 	}
-	if b.opts.Now().Before(b.retryAt) {
+	x := b.chooseIndex(table)
+	if b.opts.Now().Before(b.failures[x.ID].retryAt) {
 		return false
 	}
 	data, err := b.ledger.NextDecryptedBackfill(x, cmp.Or(b.opts.BackfillEntries, defaultBackfillEntries), b.newDecrypter())
 	if err != nil {
 		b.noteOutcome(x, err)
-		return false
+		_, isFailing := b.failures[b.chooseIndex(table).ID]
+		return !isFailing // another index can proceed immediately
 	}
 	if !b.opts.Manual {
 		b.submitter.applyBackpressure(context.Background(), len(data))
 	}
-	b.pending = b.submitter.begin(newProposal(data), b.opts.Now().Add(backfillTimeout))
+	b.pending, b.pendingID = b.submitter.begin(newProposal(data), b.opts.Now().Add(backfillTimeout)), x.ID
 	return true
 }
 
+// chooseIndex returns the oldest building index that is not failing, or else the one to retry first.
+// The table must have a building index.
+func (b *backfiller) chooseIndex(table *index.Table) *index.Index {
+	chosen := table.Building()
+	for i := range table.All() {
+		if x := &table.All()[i]; x.IsBuilding() && b.failures[x.ID].retryAt.Before(b.failures[chosen.ID].retryAt) {
+			chosen = x
+		}
+	}
+	return chosen
+}
+
+// reviewFailures forgets the failures of dropped indexes, and publishes the report of the oldest
+// stalled index.
+func (b *backfiller) reviewFailures(table *index.Table) {
+	maps.DeleteFunc(b.failures, func(id uint32, _ backfillFailure) bool {
+		x := table.ByID(id)
+		return x == nil || !x.IsBuilding()
+	})
+	var report *condition.Report
+	for _, x := range table.All() {
+		report = cmp.Or(report, b.failures[x.ID].report)
+	}
+	b.stalled.Store(report)
+}
+
 // newDecrypter returns the plaintextOf function of Ledger.NextDecryptedBackfill, for one command.
-// A value that is erased, lost or corrupt has no plaintext, so its document gets a marker.
+// A value that is erased or corrupt, or lacks its key, has no plaintext, so its document gets a marker.
 func (b *backfiller) newDecrypter() func(*ledger.Entry) ([]byte, error) {
 	if b.keys == nil {
 		return func(*ledger.Entry) ([]byte, error) { return nil, nil }
@@ -111,40 +152,38 @@ func (b *backfiller) newDecrypter() func(*ledger.Entry) ([]byte, error) {
 		if !ok {
 			return nil, nil
 		}
+		if !b.restorer.isSettled() {
+			return nil, errors.New("the subject keys of a backup are still being restored")
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), backfillKeyTimeout)
 		defer cancel()
-		plain, err := reader.Decrypt(ctx, e.Key, &envelope, e.Value)
-		missing, isMissing := errors.AsType[*subject.MissingKeyError](err)
-		if errors.Is(err, subject.ErrErased) || errors.Is(err, subject.ErrCorrupt) || isMissing && missing.IsLost {
-			return nil, nil
-		}
-		return plain.Value, err
+		return reader.DecryptIfReadable(ctx, e.Key, &envelope, e.Value)
 	}
 }
 
 // noteOutcome delays the next attempt after a failure, and warns if the failures persist.
 func (b *backfiller) noteOutcome(x *index.Index, err error) {
 	if err == nil || errors.Is(err, ledger.ErrStaleLookups) {
-		b.warnAt = time.Time{}
-		b.stalled.Store(nil)
+		delete(b.failures, x.ID)
 		return
 	}
-	now := b.opts.Now()
-	b.retryAt = now.Add(backfillRetry)
+	now, f := b.opts.Now(), b.failures[x.ID]
+	f.retryAt = now.Add(backfillRetry)
 	b.metrics.backfillFailures.Inc()
-	if b.warnAt.IsZero() {
-		b.warnAt = now.Add(backfillWarnAfter)
-	} else if now.After(b.warnAt) {
-		b.warnAt = now.Add(backfillWarnEvery)
+	if f.warnAt.IsZero() {
+		f.warnAt = now.Add(backfillWarnAfter)
+	} else if now.After(f.warnAt) {
+		f.warnAt = now.Add(backfillWarnEvery)
 		effect := "answers no queries"
 		if x.Ready {
 			effect = "is not rebuilt"
 		}
-		b.stalled.Store(&condition.Report{Code: condition.IndexStalled,
-			Message: fmt.Sprintf("index %s %s, because the existing documents cannot be indexed: %v", x.Name, effect, err)})
+		f.report = &condition.Report{Code: condition.IndexStalled,
+			Message: fmt.Sprintf("index %s %s, because the existing documents cannot be indexed: %v", x.Name, effect, err)}
 		b.opts.Logger.Warn("cannot index the existing documents; the index "+effect+" until the cause is removed",
 			"index", x.Name, "next_seq", x.Backfilled, "error", err, "retry_in", backfillRetry)
 	}
+	b.failures[x.ID] = f
 }
 
 // warning returns why the backfill is stalled, or the zero Report. It is safe for concurrent use.

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -132,6 +133,40 @@ func (e *encrypter) adoptStoreForEnvelopes(ctx context.Context, cmds []*ledger.C
 		}
 	}
 	return err
+}
+
+// decryptForIndexes returns cmd, or a copy that has the plaintext of each value which arrived
+// encrypted, as in a reconciliation, and whose key is covered by an index with fields in clear.
+func (e *encrypter) decryptForIndexes(ctx context.Context, cmd *ledger.Command, indexes *index.Table) (*ledger.Command, error) {
+	if e.keys == nil || indexes.Revision() == 0 {
+		return cmd, nil
+	}
+	var sources []subjectSource
+	for i := range cmd.Ops {
+		if op := &cmd.Ops[i]; op.Plaintext == nil && erasure.IsEnvelope(op.ContentType) && indexes.HasClearFields(op.Key) {
+			if envelope, ok := erasure.ParseEnvelope(op.ContentType); ok {
+				sources = append(sources, subjectSource{index: i, key: envelope.Key})
+			}
+		}
+	}
+	if sources == nil {
+		return cmd, nil
+	}
+	out, reader := *cmd, e.keys.NewReader(false)
+	out.Ops = slices.Clone(cmd.Ops)
+	for group := range slices.Chunk(sources, prefetchedKeys) {
+		reader.Prefetch(ctx, keysOf(group))
+		for _, s := range group {
+			op := &out.Ops[s.index]
+			envelope, _ := erasure.ParseEnvelope(op.ContentType)
+			plaintext, err := reader.DecryptIfReadable(ctx, op.Key, &envelope, op.Value)
+			if err != nil {
+				return nil, err
+			}
+			op.Plaintext = &plaintext
+		}
+	}
+	return &out, nil
 }
 
 // encryptCommand returns an encrypted copy of cmd. It uses one element of keys for each op with a

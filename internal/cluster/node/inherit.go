@@ -42,6 +42,7 @@ type subjectPlan struct {
 	revision, size uint64
 	guard          command.Guard           // for the whole chain
 	inherited      map[string]*subject.Key // by the subject's name
+	checksErased   bool                    // a write requires that its subjects were never erased
 }
 
 // prepare turns a prefix of cmds, with at least one command, into encrypted commands or results.
@@ -67,6 +68,14 @@ func (e *encrypter) prepare(ctx context.Context, cmds []*ledger.Command) ([]plan
 	proposed, err := e.encrypt(ctx, commandsOf(writes), plan)
 	if err != nil {
 		return nil, err
+	}
+	// After an erasure since the plan, encrypt may have chosen the subject's next key. Any later erasure
+	// covers the chosen key, and so makes the write stale or erases it.
+	if plan.checksErased && e.ledger.Erasure().Revision != plan.revision {
+		if err := e.barrier(ctx); err != nil { // enforces the deadline
+			return nil, err
+		}
+		return e.prepare(ctx, cmds)
 	}
 	for i := range writes {
 		if w := &writes[i]; w.result == nil {
@@ -137,6 +146,9 @@ func (e *encrypter) plan(ctx context.Context, cmds []*ledger.Command) (*subjectP
 
 // apply checks the conditions of w against the erasures, and gives its puts their subjects.
 func (p *subjectPlan) apply(ctx context.Context, w *plannedWrite) error {
+	if err := p.checkNeverErased(ctx, w.cmd); err != nil {
+		return err
+	}
 	canChange, err := p.ledger.CheckErasures(ctx, w.cmd, p.size)
 	p.guard.HasErasures = p.guard.HasErasures || canChange
 	if err != nil || !canInherit(w.cmd.Ops) {
@@ -168,6 +180,25 @@ func (p *subjectPlan) apply(ctx context.Context, w *plannedWrite) error {
 	}
 	w.cmd, w.inherits = &cmd, true
 	return nil
+}
+
+// checkNeverErased enforces cmd.UnlessErased.
+func (p *subjectPlan) checkNeverErased(ctx context.Context, cmd *ledger.Command) error {
+	if !cmd.UnlessErased || p.keys == nil || !hasSubject(cmd.Ops) {
+		return nil
+	}
+	p.checksErased = true
+	names, err := subjectsOf([]*ledger.Command{cmd})
+	if err != nil {
+		return err
+	}
+	names = slices.Compact(names)
+	erased, err := p.keys.FindErased(ctx, names)
+	if i := slices.Index(erased, true); i >= 0 && err == nil {
+		return &ledger.SubjectError{NamesErased: true,
+			OpIndex: slices.IndexFunc(cmd.Ops, func(op ledger.WriteOp) bool { return op.Subject == names[i] })}
+	}
+	return err
 }
 
 func canInherit(ops []ledger.WriteOp) bool {

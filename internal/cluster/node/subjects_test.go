@@ -169,6 +169,38 @@ func TestRetriesOfEncryptedWrites(t *testing.T) {
 	}
 }
 
+// listHook calls a function before the next listing.
+type listHook struct {
+	objstore.Store
+	before atomic.Pointer[func()]
+}
+
+func (h *listHook) List(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
+	if before := h.before.Load(); before != nil && strings.HasPrefix(prefix, "subjects/") && strings.Count(prefix, "/") > 2 &&
+		h.before.CompareAndSwap(before, nil) {
+		(*before)()
+	}
+	return h.Store.List(ctx, prefix, after, limit)
+}
+
+func TestUnlessErasedNoticesAnErasureWhileTheKeyIsChosen(t *testing.T) {
+	objects := &listHook{Store: newObjects()}
+	n := openWithKeys(t, vfs.NewMem(), keyStoreOn(t, objects, "a"))
+	writeFor(t, n, "alice", "first")
+	n.Subjects().ForgetAll()
+	objects.before.Store(new(func() {
+		if err := eraseSubject(t.Context(), n, "alice"); err != nil {
+			t.Error(err)
+		}
+	}))
+	cmd := putFor("alice", "second", "v")
+	cmd.UnlessErased = true
+	_, err := n.Write(t.Context(), cmd)
+	if rejection, ok := errors.AsType[*ledger.SubjectError](err); !ok || !rejection.NamesErased {
+		t.Errorf("got %v, want a rejection for the erased subject", err)
+	}
+}
+
 func TestEncryptedValuesAreNotIndexed(t *testing.T) {
 	disk, keys := vfs.NewMem(), keyStoreOn(t, newObjects(), "a")
 	n := openWithKeys(t, disk, keys)

@@ -125,7 +125,7 @@ func (n *Node) createComponents() {
 	}
 	n.backfiller = &backfiller{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
-		keys: n.subjects, wakeup: make(chan struct{}, 1),
+		keys: n.subjects, restorer: n.keyRestorer, wakeup: make(chan struct{}, 1), failures: make(map[uint32]backfillFailure),
 	}
 	n.reporter = &statusReporter{
 		opts: &n.opts, log: n.log, ledger: n.ledger, status: &n.status, applied: &n.applied,

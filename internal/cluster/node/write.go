@@ -272,6 +272,9 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 	if err != nil {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "not all members support checks yet"}
 	}
+	if cmd, err = s.encrypter.decryptForIndexes(ctx, cmd, indexes); err != nil {
+		return nil, err
+	}
 	found, err := s.ledger.Check(ctx, cmd)
 	if err != nil {
 		return nil, lookupError(ctx, err)

@@ -34,11 +34,14 @@ func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Descriptio
 
 // FindErased reports for each name whether its subject was ever erased.
 func (k *Keys) FindErased(ctx context.Context, names []string) ([]bool, error) {
+	erased := make([]bool, len(names))
+	if !k.ledger.Erasure().HasStatuses() { // the store may have no keyring yet
+		return erased, nil
+	}
 	r, err := k.keyring(ctx)
 	if err != nil {
 		return nil, err
 	}
-	erased := make([]bool, len(names))
 	var group errgroup.Group
 	group.SetLimit(maxRequests) // A status can be in a cold segment.
 	for i, name := range names {

@@ -2,6 +2,7 @@ package subject
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -26,6 +27,8 @@ type Reader struct {
 	isCurrent bool
 	own       map[erasure.KeyID]*Key             // read from the store; nil until a barrier has failed
 	missing   map[erasure.KeyID]*MissingKeyError // found by Prefetch or an earlier Decrypt
+	// sawKeyring indicates that the store still had its keyring after the last key was found missing.
+	sawKeyring bool
 }
 
 // NewReader returns a Reader. isCurrent states that the caller has just passed a read barrier.
@@ -41,6 +44,21 @@ func (r *Reader) Decrypt(ctx context.Context, entryKey []byte, e *erasure.Envelo
 		return Plaintext{}, err
 	}
 	return key.Decrypt(entryKey, e, ciphertext)
+}
+
+// DecryptIfReadable returns the plaintext of an entry, or nil if the value is erased or corrupt, or
+// its key is missing. An error therefore concerns the store or the ledger, and not this one value.
+func (r *Reader) DecryptIfReadable(ctx context.Context, entryKey []byte, e *erasure.Envelope, ciphertext []byte) ([]byte, error) {
+	plain, err := r.Decrypt(ctx, entryKey, e, ciphertext)
+	missing, isMissing := errors.AsType[*MissingKeyError](err)
+	switch {
+	case errors.Is(err, ErrErased), errors.Is(err, ErrCorrupt), isMissing && (missing.IsLost || r.sawKeyring):
+		return nil, nil
+	case isMissing: // A folder that is no longer mounted lacks every key.
+		_, err = r.keys.reloadKeyring(ctx, r.keys.ring.Load())
+		r.sawKeyring = err == nil
+	}
+	return plain.Value, err
 }
 
 // Held returns a key with which r may decrypt now, or nil. It sends no request to the store, and
@@ -159,7 +177,7 @@ func (r *Reader) hold(key *Key, err error) {
 		if r.missing == nil || len(r.missing) == maxOwnKeys {
 			r.missing = make(map[erasure.KeyID]*MissingKeyError)
 		}
-		r.missing[missing.Key] = missing
+		r.missing[missing.Key], r.sawKeyring = missing, false
 	}
 	if key == nil {
 		return

@@ -78,6 +78,11 @@ func (t *Table) find(matches func(*Index) bool) *Index {
 	return nil
 }
 
+// HasClearFields reports whether an index that covers key has fields of encrypted values in clear.
+func (t *Table) HasClearFields(key []byte) bool {
+	return t.find(func(x *Index) bool { return x.NewestSupplement().Clear > 0 && x.Covers(key) }) != nil
+}
+
 // Hides reports whether key belongs to system entries, and not to the ledger's clients.
 func (t *Table) Hides(key []byte) bool { return t != nil && system.IsKey(key) }
 

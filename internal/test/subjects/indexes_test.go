@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 func (c *caller) awaitIndex(_ client.Index, err error) {
@@ -153,4 +154,73 @@ func TestSupplementRowsHaveTheirOwnAllowance(t *testing.T) {
 			t.Errorf("got %v, want batch_too_large", err)
 		}
 	}
+}
+
+func byClearCustomer() client.IndexDefinition {
+	d := byCustomer()
+	d.Clear = []string{"customer"}
+	return d
+}
+
+func TestMissingKeyLeavesOnlyItsDocumentUncovered(t *testing.T) {
+	c := startNode(t)
+	a := c.newAnswerer()
+	ann := c.put("t/1", `{"customer":42,"n":1}`, "ann")
+	c.put("t/2", `{"customer":42,"n":1}`, "ben")
+	c.loseKeyOf(ann)
+	_, err := a.plain.AddIndex(t.Context(), byClearCustomer())
+	testkit.NoError(t, err)
+	testkit.Await(t, "the index", func() bool { return c.node.Ledger().Indexes().Building() == nil })
+	c.awaitIndex(client.Index{}, nil)
+	a.wantAnswer(client.QueryOptions{Eq: []string{"42"}}, "t/2", 1, true)
+}
+
+func TestBuildWaitsForTheKeyStoreWithoutDelayingOthers(t *testing.T) {
+	// start adds an index that needs a key during an outage, and then one that does not.
+	start := func(t *testing.T, beginOutage func(*caller)) answerer {
+		a := startNode(t).newAnswerer()
+		a.put("t/1", `{"customer":42,"n":1}`, "ann")
+		beginOutage(a.caller)
+		other := byCustomer()
+		other.Name = "other"
+		for _, d := range []client.IndexDefinition{byClearCustomer(), other} {
+			_, err := a.plain.AddIndex(t.Context(), d)
+			testkit.NoError(t, err)
+		}
+		testkit.Await(t, "the other index", func() bool { return a.node.Ledger().Indexes().Find("other").Ready })
+		if a.node.Ledger().Indexes().Find("i").Ready {
+			t.Fatal("the index was built without the key store")
+		}
+		return a
+	}
+	t.Run("unreachable", func(t *testing.T) {
+		a := start(t, func(c *caller) {
+			c.isStoreDown.Store(true)
+			c.node.Subjects().ForgetAll()
+		})
+		a.isStoreDown.Store(false)
+		a.awaitIndex(client.Index{}, nil)
+		a.wantAnswer(client.QueryOptions{Eq: []string{"42"}}, "t/1", 0, true)
+	})
+	t.Run("unmounted", func(t *testing.T) { start(t, func(c *caller) { c.loseObjects("") }) })
+}
+
+func TestReconciledDocumentsKeepTheirClearFields(t *testing.T) {
+	c := startNode(t)
+	a := c.newAnswerer()
+	c.put("t/ann", `{"customer":42,"n":1}`, "ann")
+	c.put("t/erased", `{"customer":42,"n":1}`, "ben")
+	missing := c.put("t/missing", `{"customer":42,"n":1}`, "eve")
+	var tail []client.BatchOp
+	for e, err := range a.plain.Entries(t.Context(), client.EntriesOptions{Prefix: "t/", Stored: true}) {
+		testkit.NoError(t, err)
+		tail = append(tail, client.BatchOp{Op: client.OpPut, Key: e.Key, Value: e.Value, ContentType: e.ContentType})
+		c.want(200, "DELETE /v1/kv/"+e.Key)
+	}
+	c.awaitIndex(a.plain.AddIndex(t.Context(), byClearCustomer()))
+	c.admin(200, "erase", "ben")
+	c.loseKeyOf(missing)
+	_, err := a.plain.Reconcile(t.Context(), tail, manifest.EncodeKeyedWrites(nil), "")
+	testkit.NoError(t, err)
+	a.wantAnswer(client.QueryOptions{Eq: []string{"42"}}, "t/ann", 2, true)
 }
