@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -97,22 +96,19 @@ func (h kvHandler) writeBatch(c *call) error {
 	return nil
 }
 
-// decodeBatch decodes a body and charges e for its operations and checks. Their number is unknown
-// until then, so it first charges a large body for as many as a batch may have.
+// decodeBatch decodes a body, after charging e for the operations and checks that the decoder
+// allocates. A batch that waits for the budget therefore holds only its body.
 func decodeBatch(e *expansion, media string, body []byte, limits request.Limits) (batch request.Batch, err error) {
-	most := 0
-	if len(body) > quota.SmallBytes {
-		most = limits.Ops
-	}
-	if err := e.charge(most * batchOpBytes); err != nil {
-		return batch, err
-	}
 	if media == mediaJSON {
-		batch, err = request.DecodeBatch(body, limits)
-	} else {
+		if err := e.charge(request.CountBatch(body) * batchOpBytes); err != nil {
+			return batch, err
+		}
+		return request.DecodeBatch(body, limits)
+	}
+	if err = e.charge(request.CountBinary(body, limits.Ops) * batchOpBytes); err == nil {
 		batch.Ops, err = request.DecodeBinary(body, limits)
 	}
-	return batch, cmp.Or(err, e.charge((len(batch.Ops)+len(batch.Checks)-most)*batchOpBytes))
+	return batch, err
 }
 
 func (o *Options) requestLimits() request.Limits {

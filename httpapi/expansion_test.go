@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
@@ -34,16 +35,18 @@ func newMeteredBackend(t *testing.T, maxRequestMemory int64) *meteredBackend {
 	return b
 }
 
+func (*meteredBackend) FeatureLevel() uint16 { return command.LevelSupplements }
+
 func (b *meteredBackend) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	data, err := command.EncodeIndexed(cmd, command.Lookups{}, b.x.l.Indexes())
 	if err != nil {
 		return ledger.Receipt{}, err
 	}
-	c, err := command.Decode(data)
+	withoutRows, err := command.EncodeWrite(cmd)
 	if err != nil {
 		return ledger.Receipt{}, err
 	}
-	b.held, b.encoded = int(b.api.budget.Held()), c.Rows.EncodedBytes()
+	b.held, b.encoded = int(b.api.budget.Held()), len(data)-len(withoutRows)
 	return b.model.Write(ctx, cmd)
 }
 
@@ -75,12 +78,13 @@ func repeatedBatch(op string, count int) string {
 func TestWriteIsChargedForItsExpansion(t *testing.T) {
 	for name, tc := range map[string]struct {
 		request, body string
-		ops, rowBytes int
+		ops, rowBytes int // ops is the number of opening braces in a batch
 	}{
 		"small put":  {"PUT /v1/kv/d/1", wideDocument(1), 0, 500},
 		"put":        {"PUT /v1/kv/d/1", wideDocument(200), 0, 100_000},
-		"rows":       {"POST /v1/batch", repeatedBatch(putOp("d/1", wideDocument(200)), 10), 10, 1_000_000},
+		"rows":       {"POST /v1/batch", repeatedBatch(putOp("d/1", wideDocument(200)), 10), 21, 1_000_000},
 		"operations": {"POST /v1/batch", repeatedBatch(putOp("k", "1"), 10_000), 10_000, 0},
+		"reconcile":  {"POST /v1/admin/reconcile", `{"batch":` + repeatedBatch(putOp("k", "1"), 10_000) + `}`, 10_000, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newMeteredBackend(t, 0)
@@ -121,6 +125,27 @@ func TestSmallBatchDoesNotWaitForExpansions(t *testing.T) {
 	}
 	if r := doRequest(b.api, "POST /v1/batch", repeatedBatch(putOp("d/1", wideDocument(1)), 20), jsonType); r.status != http.StatusCreated {
 		t.Errorf("%+v", r)
+	}
+}
+
+// TestBatchIsNotDecodedBeforeItIsCharged checks that a small body with many operations waits for the
+// budget before it takes their memory. Each body ends in an error that only decoding would find.
+func TestBatchIsNotDecodedBeforeItIsCharged(t *testing.T) {
+	budget := quota.NewBudget(1<<20, 0)
+	half, overdraft := budget.Expansion(0), budget.Expansion(0)
+	if !half.Grow(t.Context(), 1<<19) || !overdraft.Grow(t.Context(), 1) {
+		t.Fatal("no capacity")
+	}
+	limits := request.Limits{Key: 10, Value: 10, Ops: 10_000, Bytes: 1 << 20}
+	for media, body := range map[string]string{
+		mediaJSON:        repeatedBatch(putOp("k", "1"), 1000) + "!",
+		mediaBinaryBatch: strings.Repeat("\x01\x01k\x00", 1000) + "!",
+	} {
+		e := &expansion{ctx: t.Context(), claim: budget.Expansion(0)}
+		_, err := decodeBatch(e, media, []byte(body), limits)
+		if p, ok := errors.AsType[*problem](err); !ok || p.code != codeOverloaded {
+			t.Errorf("%s: %v", media, err)
+		}
 	}
 }
 

@@ -80,7 +80,8 @@ func (h kvHandler) writeReconciled(c *call) error {
 	c.body.unread = false
 	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true, IgnoresErasures: true} // its values come from a tail
 	c.req.setRequestHash(cmd, nil, body)
-	batch, err := decodeReconciled(cmd, body, limits)
+	defer c.usage.expansion.release() // before an error is sent, which the client may be slow to read
+	batch, err := decodeReconciled(&c.usage.expansion, cmd, body, limits)
 	if err == nil {
 		err = h.admitChecks(c, &batch)
 	}
@@ -100,7 +101,7 @@ func (h kvHandler) writeReconciled(c *call) error {
 	}{rc.FirstSeq, rc.Count})
 }
 
-func decodeReconciled(cmd *ledger.Command, body []byte, limits request.Limits) (batch request.Batch, err error) {
+func decodeReconciled(e *expansion, cmd *ledger.Command, body []byte, limits request.Limits) (batch request.Batch, err error) {
 	var in struct {
 		Claims []byte          `json:"claims"`
 		Batch  json.RawMessage `json:"batch"`
@@ -109,7 +110,7 @@ func decodeReconciled(cmd *ledger.Command, body []byte, limits request.Limits) (
 		return batch, badRequest("invalid reconcile request; use scribe reconcile")
 	}
 	limits.Ops, limits.AllowsEnvelopes = ledger.MaxBatchOps, true
-	if batch, err = request.DecodeBatch(in.Batch, limits); err != nil {
+	if batch, err = decodeBatch(e, mediaJSON, in.Batch, limits); err != nil {
 		return batch, err
 	}
 	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; len(cmd.Ops) == 0 {

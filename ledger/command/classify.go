@@ -88,15 +88,16 @@ func Keys(data []byte) ([][]byte, error) {
 	return keys, nil
 }
 
-// CheckForwarded validates a command that another member forwarded to the leader. It rejects a
-// malformed command, and KindRecord, KindCheck and KindTiered, which only the leader may propose.
-func CheckForwarded(data []byte) error {
+// CheckForwarded validates a command that another member forwarded to the leader, and returns the
+// totals of its rows. It rejects a malformed command, and KindRecord, KindCheck and KindTiered, which
+// only the leader may propose.
+func CheckForwarded(data []byte) (RowTotals, error) {
 	c, err := Decode(data)
 	if err != nil {
-		return err
+		return RowTotals{}, err
 	}
 	if c.Kind == KindRecord || c.Kind == KindCheck || c.Kind == KindTiered {
-		return fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
+		return RowTotals{}, fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
 	}
-	return nil
+	return c.Rows.RowTotals, nil
 }

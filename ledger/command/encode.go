@@ -58,17 +58,23 @@ func EncodeWrite(w *Write) ([]byte, error) { return EncodeIndexed(w, Lookups{}, 
 // EncodeIndexed encodes a write, its lookups and its rows in t's indexes, with a zero timestamp. It
 // rejects a write that exceeds an API limit. The caller must enforce any lower configured limits.
 func EncodeIndexed(w *Write, found Lookups, t *index.Table) ([]byte, error) {
+	data, _, err := EncodeWithTotals(w, found, t)
+	return data, err
+}
+
+// EncodeWithTotals is like EncodeIndexed, and also returns the totals of the rows.
+func EncodeWithTotals(w *Write, found Lookups, t *index.Table) ([]byte, RowTotals, error) {
 	size, err := w.validate()
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = found.validate(w)
 	}
-	if err := found.validate(w); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, RowTotals{}, err
 	}
 	kind := w.kind()
-	b, err := newWriteCommand(kind, size+binary.MaxVarintLen64+found.maxBytes(), t, w)
+	b, rows, err := newWriteCommand(kind, size+binary.MaxVarintLen64+found.maxBytes(), t, w)
 	if err != nil {
-		return nil, err
+		return nil, RowTotals{}, err
 	}
 	switch kind {
 	case KindExtended:
@@ -76,7 +82,7 @@ func EncodeIndexed(w *Write, found Lookups, t *index.Table) ([]byte, error) {
 	case KindReconciled:
 		b = appendClaims(b, w.Claims)
 	}
-	return found.append(w.append(b)), nil
+	return found.append(w.append(b)), rows, nil
 }
 
 // kind returns the kind that encodes a client's write.

@@ -55,7 +55,7 @@ func EncodeReserved(w *Write, r Reserved, t *index.Table) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := newWriteCommand(KindReserved, 2+len(r.Prefix)+8+size, t, w)
+	b, _, err := newWriteCommand(KindReserved, 2+len(r.Prefix)+8+size, t, w)
 	if err != nil {
 		return nil, err
 	}

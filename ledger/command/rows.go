@@ -40,12 +40,30 @@ var ErrTooManyRows = fmt.Errorf("the batch needs more than %d index rows, or mor
 // The rows in a supplement are a further document. In place of the outcome it has inSupplement, plus
 // encryptedValue if the value is encrypted, plus the number of clear fields. Its key and tuples follow.
 type Rows struct {
-	Count int // of rows
-	Bytes int // of the rows' keys
+	RowTotals
 
 	encoded                      []byte
 	ordinaryCount, ordinaryBytes int // without the rows in supplements
 }
+
+// RowTotals is the size of some index rows.
+type RowTotals struct {
+	Count int // of rows
+	Bytes int // of the rows' keys
+}
+
+// RowTotalsOf returns the totals of an encoded command, which are zero if it is malformed.
+func RowTotalsOf(data []byte) RowTotals {
+	if !HasRows(data) {
+		return RowTotals{}
+	}
+	c, _ := Decode(data) // applying the command reports the error
+	return c.Rows.RowTotals
+}
+
+// ExceedsOrdinaryLimits reports whether the rows together exceed the limits of ordinary rows. Early
+// builds of level 6 cannot apply a command with such rows.
+func (t RowTotals) ExceedsOrdinaryLimits() bool { return t.Count > MaxRows || t.Bytes > MaxRowBytes }
 
 const (
 	inSupplement   = 0x80
@@ -71,10 +89,14 @@ func (d *Document) Row(t index.Tuple) index.Row {
 
 // A RowMeter accounts for the memory of index rows.
 type RowMeter interface {
-	// ChargeRows is called after each document, with all rows of the write so far and the number of
-	// bytes that the document added to the command. It may wait. An error rejects the write.
-	ChargeRows(total Rows, addedBytes int) error
+	// ChargeRows is called for each document, with the totals and the encoded size of all rows of the
+	// write so far, of which the document accounts for addedBytes. It may wait, and the caller then
+	// holds at most maxUnchargedBytes of the document's rows. An error rejects the write.
+	ChargeRows(total RowTotals, encodedBytes, addedBytes int) error
 }
+
+// maxUnchargedBytes limits the encoded rows that a write holds while its RowMeter waits.
+const maxUnchargedBytes = 32 << 10
 
 // DeriveRows returns the rows that the puts among ops have in t's indexes, or ErrTooManyRows.
 func DeriveRows(t *index.Table, ops []Op) (Rows, error) { return deriveRows(t, ops, nil) }
@@ -90,13 +112,7 @@ func deriveRows(t *index.Table, ops []Op, meter RowMeter) (r Rows, err error) {
 		value := index.NewValue(erasure.IsEnvelope(op.ContentType), op.Value, plaintext)
 		for j := range indexes {
 			if x := &indexes[j]; op.Op == tlog.OpPut && x.Covers(op.Key) {
-				d, before := Document{Index: x.ID, Position: uint64(i), Key: op.Key}, len(r.encoded)
-				d.Tuples, d.Outcome = x.Tuples(op.Key, &value)
-				r.add(&d, nil)
-				for s := range x.Supplements {
-					r.addToSupplement(x, s, d, &value, nil)
-				}
-				if err := r.charge(meter, len(r.encoded)-before); err != nil {
+				if err := r.addCharged(meter, func() { r.addPut(x, uint64(i), op.Key, &value) }); err != nil {
 					return Rows{}, err
 				}
 			}
@@ -105,32 +121,41 @@ func deriveRows(t *index.Table, ops []Op, meter RowMeter) (r Rows, err error) {
 	return r, nil
 }
 
-// charge checks the limits after a document was added, and charges meter if there is one.
-func (r *Rows) charge(meter RowMeter, addedBytes int) error {
-	if !r.isWithinLimits() {
+// addPut appends the rows that the put at a position of a write has in x and its supplements.
+func (r *Rows) addPut(x *index.Index, position uint64, key []byte, value *index.Value) {
+	d := Document{Index: x.ID, Position: position, Key: key}
+	d.Tuples, d.Outcome = x.Tuples(key, value)
+	r.add(&d, nil)
+	for s := range x.Supplements {
+		r.addToSupplement(x, s, d, value, nil)
+	}
+}
+
+// addCharged calls add to append a document to r, checks the limits, and charges meter if there is
+// one. The size of the rows is unknown until they are derived, and can be 1 MiB for a value of 4 KiB.
+// Large rows are therefore discarded before the meter can wait, and derived again afterwards.
+func (r *Rows) addCharged(meter RowMeter, add func()) error {
+	before := *r
+	if add(); !r.isWithinLimits() {
 		return ErrTooManyRows
 	}
 	if meter == nil {
 		return nil
 	}
-	return meter.ChargeRows(*r, addedBytes)
+	total, encodedBytes, addedBytes := r.RowTotals, len(r.encoded), len(r.encoded)-len(before.encoded)
+	if addedBytes <= maxUnchargedBytes {
+		return meter.ChargeRows(total, encodedBytes, addedBytes)
+	}
+	*r = before
+	if err := meter.ChargeRows(total, encodedBytes, addedBytes); err != nil {
+		return err
+	}
+	add()
+	return nil
 }
-
-// EncodedBytes returns the size of the rows in a command.
-func (r *Rows) EncodedBytes() int { return len(r.encoded) }
 
 func (r *Rows) isWithinLimits() bool {
 	return r.ordinaryCount <= MaxRows && r.ordinaryBytes <= MaxRowBytes && r.Count <= maxTotalRows && r.Bytes <= maxTotalRowBytes
-}
-
-// UsesSupplementAllowance reports whether the rows of an encoded command together exceed the limits of
-// ordinary rows. Early builds of level 6 cannot apply such a command.
-func UsesSupplementAllowance(data []byte) bool {
-	if !HasRows(data) || len(data) < 2*MaxRowBytes/MaxKeyBytes { // a row takes at least two bytes
-		return false
-	}
-	c, _ := Decode(data) // applying the command reports the error
-	return c.Rows.Count > MaxRows || c.Rows.Bytes > MaxRowBytes
 }
 
 // addToSupplement appends any rows that the document d, with its ordinary outcome, has in s.

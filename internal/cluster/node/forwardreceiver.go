@@ -49,7 +49,8 @@ func (fr *forwardReceiver) handleBatch(from uint64, payload []byte) error {
 		if c.remainingMillis != 0 {
 			p.deadline = now + instant(c.remainingMillis)*instant(time.Millisecond)
 		}
-		if err := command.CheckForwarded(c.data); err != nil {
+		var err error
+		if p.rows, err = command.CheckForwarded(c.data); err != nil {
 			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 				Detail: "the leader does not support the command: " + err.Error()}})
 			continue

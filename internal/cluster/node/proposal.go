@@ -20,7 +20,7 @@ const (
 // loop. The caller keeps using only state and done.
 type proposal struct {
 	data           []byte
-	rowMemory      int64                  // see ledger.RowMemoryOf
+	rows           command.RowTotals      // of the index rows in data
 	maintenanceKey *ledger.MaintenanceKey // set for a maintenance command, which has no waiter
 	state          atomic.Int32
 	remote         *forwardOrigin // set if another node awaits the outcome; done is then nil
@@ -38,7 +38,11 @@ type outcome struct {
 	err    error // a *nodeapi.Unavailable, or errNotLeader for a forwarded proposal
 }
 
-func newProposal(data []byte) *proposal { return &proposal{data: data, done: make(chan outcome, 1)} }
+func newProposal(data []byte) *proposal {
+	return &proposal{data: data, rows: command.RowTotalsOf(data), done: make(chan outcome, 1)}
+}
+
+func (p *proposal) rowMemory() int64 { return ledger.RowMemory(p.rows) }
 
 // resolve delivers o to the proposal's waiter, if it has one. Only the first outcome takes effect.
 func (p *proposal) resolve(o outcome) {
@@ -77,7 +81,7 @@ func unclaim(batch []*proposal) {
 func firstChain(pending []*proposal) (count, size int, rows int64) {
 	for count < min(len(pending), maxBatchProposals) && (count == 0 || pending[count].follows) {
 		size += len(pending[count].data)
-		rows += pending[count].rowMemory
+		rows += pending[count].rowMemory()
 		count++
 	}
 	return count, size, rows
@@ -85,17 +89,21 @@ func firstChain(pending []*proposal) (count, size int, rows int64) {
 
 // chainSize is the total size of the commands of a chain (see [Node.WriteAll]). The caller has
 // limited the size of their values, but not of their index rows.
-type chainSize struct{ bytes, rows, rowBytes int }
+type chainSize struct {
+	bytes int
+	rows  command.RowTotals
+}
 
-// add counts an encoded write. It returns command.ErrTooManyRows once the chain has more rows than
+// add counts a write. It returns command.ErrTooManyRows once the chain has more rows than
 // one command may have, or no longer fits in a batch.
-func (s *chainSize) add(data []byte) error {
-	c, err := command.Decode(data)
-	*s = chainSize{s.bytes + len(data), s.rows + c.Rows.Count, s.rowBytes + c.Rows.Bytes}
-	if s.bytes > maxBatchBytes || s.rows > command.MaxRows || s.rowBytes > command.MaxRowBytes {
+func (s *chainSize) add(p *proposal) error {
+	s.bytes += len(p.data)
+	s.rows.Count += p.rows.Count
+	s.rows.Bytes += p.rows.Bytes
+	if s.bytes > maxBatchBytes || s.rows.ExceedsOrdinaryLimits() {
 		return command.ErrTooManyRows
 	}
-	return err
+	return nil
 }
 
 // brokenChain returns the outcome of a chained write that the leader did not accept.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -32,11 +31,9 @@ type proposalQueue struct {
 	pending []*proposal // in arrival order; owned by the raft loop
 }
 
-// reserve counts p toward the queue limits, or returns an error if the queue is full. It sets
-// p.rowMemory.
+// reserve counts p toward the queue limits, or returns an error if the queue is full.
 func (q *proposalQueue) reserve(p *proposal) *nodeapi.Unavailable {
 	size := int64(len(p.data))
-	p.rowMemory = ledger.RowMemoryOf(p.data)
 	count, bytes := q.count.Add(1), q.bytes.Add(size)
 	if count <= int64(q.opts.MaxQueue) && (bytes <= q.opts.MaxQueueBytes || bytes == size) {
 		return nil

@@ -37,7 +37,7 @@ func (w *waiters) add(first raft.Position, batch []*proposal) {
 		w.queue = w.queue[:n-1]
 	}
 	for i, p := range batch {
-		w.rowMemory.Add(p.rowMemory)
+		w.rowMemory.Add(p.rowMemory())
 		w.queue = append(w.queue, waiter{raft.Position{Index: first.Index + uint64(i), Term: first.Term}, p})
 	}
 }
@@ -52,7 +52,7 @@ func (w *waiters) pop(at raft.Position) (p *proposal, lost []*proposal) {
 		front := w.queue[0]
 		w.queue[0] = waiter{}
 		w.queue = w.queue[1:]
-		w.rowMemory.Add(-front.p.rowMemory)
+		w.rowMemory.Add(-front.p.rowMemory())
 		if front.at == at {
 			p = front.p
 		} else {
@@ -70,7 +70,7 @@ func (w *waiters) pop(at raft.Position) (p *proposal, lost []*proposal) {
 		default:
 			lost = append(lost, x.p)
 		}
-		w.rowMemory.Add(-x.p.rowMemory)
+		w.rowMemory.Add(-x.p.rowMemory())
 	}
 	clear(w.displaced[len(kept):])
 	w.displaced = kept
@@ -85,7 +85,7 @@ func (w *waiters) removeThrough(index uint64) (unknown []*proposal) {
 	isCovered := func(x waiter) bool {
 		if x.at.Index <= index {
 			unknown = append(unknown, x.p)
-			w.rowMemory.Add(-x.p.rowMemory)
+			w.rowMemory.Add(-x.p.rowMemory())
 		}
 		return x.at.Index <= index
 	}
@@ -125,7 +125,7 @@ func (w *waiters) rejectAfter(index uint64, err *nodeapi.Unavailable) {
 	isAfter := func(x waiter) bool {
 		if x.at.Index > index {
 			x.p.resolve(outcome{err: err})
-			w.rowMemory.Add(-x.p.rowMemory)
+			w.rowMemory.Add(-x.p.rowMemory())
 		}
 		return x.at.Index > index
 	}

@@ -239,7 +239,7 @@ func (s *submitter) enqueueChain(ctx context.Context, cmds []*ledger.Command) (c
 	for _, cmd := range cmds {
 		p, err := s.prepareWrite(ctx, cmd, indexes)
 		if err == nil && len(cmds) > 1 && indexes.Revision() != 0 {
-			err = size.add(p.data)
+			err = size.add(p)
 		}
 		if errors.Is(err, command.ErrTooManyRows) {
 			return nil, err
@@ -279,17 +279,18 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 	if err != nil {
 		return nil, lookupError(ctx, err)
 	}
-	data, err := command.EncodeIndexed(cmd, found, indexes)
+	data, rows, err := command.EncodeWithTotals(cmd, found, indexes)
 	if err != nil {
 		return nil, err
 	}
-	if command.UsesSupplementAllowance(data) && s.hasOlderMember(ctx) {
+	if rows.ExceedsOrdinaryLimits() && s.hasOlderMember(ctx) {
 		return nil, command.ErrTooManyRows
 	}
-	if done, ok := s.donePool.Get().(chan outcome); ok {
-		return &proposal{data: data, done: done}, nil
+	done, ok := s.donePool.Get().(chan outcome)
+	if !ok {
+		done = make(chan outcome, 1)
 	}
-	return newProposal(data), nil
+	return &proposal{data: data, rows: rows, done: done}, nil
 }
 
 // lookupError converts an error from the lookups for a write.

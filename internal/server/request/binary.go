@@ -28,7 +28,7 @@ func decodeOpByte(b byte) (op tlog.Op, hasSubject, ok bool) {
 // The value of a delete has length 0. Lengths must be minimally encoded, so a list of operations
 // has exactly one encoding. Keys and values alias body.
 func DecodeBinary(body []byte, limits Limits) ([]command.Op, error) {
-	ops := make([]command.Op, 0, countBinary(body, limits.Ops))
+	ops := make([]command.Op, 0, CountBinary(body, limits.Ops))
 	for i := 0; len(body) > 0; i++ {
 		kind, hasSubject, ok := decodeOpByte(body[0])
 		if !ok {
@@ -66,9 +66,9 @@ func DecodeBinary(body []byte, limits Limits) ([]command.Op, error) {
 	return ops, nil
 }
 
-// countBinary estimates the number of operations in body, so that the slice is allocated once. It
+// CountBinary estimates the number of operations in body, so that the slice is allocated once. It
 // stops at malformed input or at the given limit.
-func countBinary(body []byte, limit int) int {
+func CountBinary(body []byte, limit int) int {
 	n := 0
 	for ok := true; ok && len(body) > 1 && n < limit; n++ {
 		hasSubject := body[0] == opPutForSubject

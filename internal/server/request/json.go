@@ -23,8 +23,7 @@ const checkNotAllowed = "a check is allowed only in POST /v1/batch"
 // Checks count as operations in limits.
 func DecodeBatch(body []byte, limits Limits) (Batch, error) {
 	s := &Scanner{b: body}
-	// Every operation has an opening brace. Braces in strings only cause over-allocation.
-	most := min(bytes.Count(body, []byte{'{'}), command.MaxBatchOps)
+	most := CountBatch(body)
 	b := Batch{Ops: make([]command.Op, 0, most)}
 	seen := false
 	err := s.scanObject(func(name []byte) error {
@@ -68,6 +67,10 @@ func DecodeBatch(body []byte, limits Limits) (Batch, error) {
 	}
 	return b, nil
 }
+
+// CountBatch returns the number of operations for which DecodeBatch allocates memory. Every operation
+// has an opening brace, and braces in values only cause over-allocation.
+func CountBatch(body []byte) int { return min(bytes.Count(body, []byte{'{'}), command.MaxBatchOps) }
 
 // The fields of an operation, as bit flags.
 const (
