@@ -49,8 +49,8 @@ func (e *expansion) release() {
 }
 
 // ChargeRows implements command.RowMeter.
-func (e *expansion) ChargeRows(total command.RowTotals, encodedBytes, addedBytes int) error {
-	if e.maxMemory > 0 && ledger.RowMemory(total)+rowCopies*int64(encodedBytes) > e.maxMemory {
+func (e *expansion) ChargeRows(total command.Rows, addedBytes int) error {
+	if e.maxMemory > 0 && ledger.RowMemory(&total)+rowCopies*int64(total.EncodedBytes()) > e.maxMemory {
 		return rowMemoryError(e.maxMemory)
 	}
 	return e.charge(rowCopies * addedBytes)

@@ -13,8 +13,13 @@ const minRowCapacity = 32 << 20
 
 // RowMemory returns the memory that index rows take in a memtable. It can be a hundred times their
 // size in a command, so the limits on the size of commands do not bound it.
-func RowMemory(rows command.RowTotals) int64 {
+func RowMemory(rows *command.Rows) int64 {
 	return int64(rows.Count)*EntryOverheadBytes + int64(rows.Bytes)
+}
+
+// RowMemoryOf returns the RowMemory of an encoded command, or 0 if the command is malformed.
+func RowMemoryOf(data []byte) int64 {
+	return RowMemory(new(command.RowTotalsOf(data)))
 }
 
 // RowCapacity returns how much RowMemory the memtables can take before they must be flushed. The

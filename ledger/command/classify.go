@@ -88,16 +88,21 @@ func Keys(data []byte) ([][]byte, error) {
 	return keys, nil
 }
 
-// CheckForwarded validates a command that another member forwarded to the leader, and returns the
-// totals of its rows. It rejects a malformed command, and KindRecord, KindCheck and KindTiered, which
-// only the leader may propose.
-func CheckForwarded(data []byte) (RowTotals, error) {
+// CheckForwarded validates a command that another member forwarded to the leader. It rejects a
+// malformed command, and KindRecord, KindCheck and KindTiered, which only the leader may propose.
+func CheckForwarded(data []byte) error {
+	_, err := ForwardedRows(data)
+	return err
+}
+
+// ForwardedRows is like CheckForwarded, and also returns the totals of the command's rows.
+func ForwardedRows(data []byte) (Rows, error) {
 	c, err := Decode(data)
 	if err != nil {
-		return RowTotals{}, err
+		return Rows{}, err
 	}
 	if c.Kind == KindRecord || c.Kind == KindCheck || c.Kind == KindTiered {
-		return RowTotals{}, fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
+		return Rows{}, fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
 	}
-	return c.Rows.RowTotals, nil
+	return c.Rows.Totals(), nil
 }

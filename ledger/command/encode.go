@@ -63,18 +63,18 @@ func EncodeIndexed(w *Write, found Lookups, t *index.Table) ([]byte, error) {
 }
 
 // EncodeWithTotals is like EncodeIndexed, and also returns the totals of the rows.
-func EncodeWithTotals(w *Write, found Lookups, t *index.Table) ([]byte, RowTotals, error) {
+func EncodeWithTotals(w *Write, found Lookups, t *index.Table) ([]byte, Rows, error) {
 	size, err := w.validate()
 	if err == nil {
 		err = found.validate(w)
 	}
 	if err != nil {
-		return nil, RowTotals{}, err
+		return nil, Rows{}, err
 	}
 	kind := w.kind()
 	b, rows, err := newWriteCommand(kind, size+binary.MaxVarintLen64+found.maxBytes(), t, w)
 	if err != nil {
-		return nil, RowTotals{}, err
+		return nil, Rows{}, err
 	}
 	switch kind {
 	case KindExtended:

@@ -51,7 +51,7 @@ func TestExtendedRoundTrip(t *testing.T) {
 		if err != nil || c.Kind != kind || !reflect.DeepEqual(&c.Write, w) || !reflect.DeepEqual(c.Lookups, found) {
 			t.Fatalf("encoded %+v as kind %d, decoded %+v, %v", w, kind, c, err)
 		}
-		if !IsWrite(data) || !isForwardable(data) || (NeedsLevel(data) == 5) != (kind != KindWrite) {
+		if !IsWrite(data) || CheckForwarded(data) != nil || (NeedsLevel(data) == 5) != (kind != KindWrite) {
 			t.Fatalf("kind %d is misclassified", kind)
 		}
 	})

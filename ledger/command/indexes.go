@@ -19,16 +19,16 @@ const LevelSupplements = 6
 
 // newWriteCommand starts the encoding of a write of the given kind, with capacity for a body of
 // size bytes. If t has indexes, the command is a KindIndexed that contains the rows of w.
-func newWriteCommand(kind Kind, size int, t *index.Table, w *Write) ([]byte, RowTotals, error) {
+func newWriteCommand(kind Kind, size int, t *index.Table, w *Write) ([]byte, Rows, error) {
 	if t.Revision() == 0 {
-		return newWriteHeader(kind, size, w), RowTotals{}, nil
+		return newWriteHeader(kind, size, w), Rows{}, nil
 	}
 	rows, err := deriveRows(t, w.Ops, w.RowMeter)
 	if err != nil {
-		return nil, RowTotals{}, err
+		return nil, Rows{}, err
 	}
 	b := newWriteHeader(KindIndexed, 1+2*binary.MaxVarintLen64+len(rows.encoded)+size, w)
-	return appendBytes(binary.AppendUvarint(append(b, byte(kind)), t.Revision()), rows.encoded), rows.RowTotals, nil
+	return appendBytes(binary.AppendUvarint(append(b, byte(kind)), t.Revision()), rows.encoded), rows.Totals(), nil
 }
 
 func newCommand(kind Kind, size int) []byte {

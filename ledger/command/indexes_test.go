@@ -29,18 +29,13 @@ func indexCommands(t testing.TB) (all [][]byte) {
 	return append(all, EncodeBackfill(Backfill{Index: d.ID, From: 3, To: 9}, &rows))
 }
 
-func isForwardable(data []byte) bool {
-	_, err := CheckForwarded(data)
-	return err == nil
-}
-
 func TestIndexCommands(t *testing.T) {
 	summaries := []string{"with 2 index rows as of revision 1", "with 2 index rows", "add by-a", "drop by-a", "2 rows of index 1"}
 	for i, data := range indexCommands(t) {
 		if info, err := Describe(data); err != nil || !strings.Contains(info.Summary, summaries[i]) {
 			t.Errorf("command %d: %q, %v", i, info.Summary, err)
 		}
-		if IsWrite(data) != (i == 0 || i == 4) || IsReserved(data) != (i == 1) || NeedsLevel(data) != LevelIndexes || !isForwardable(data) {
+		if IsWrite(data) != (i == 0 || i == 4) || IsReserved(data) != (i == 1) || NeedsLevel(data) != LevelIndexes || CheckForwarded(data) != nil {
 			t.Errorf("command %d is misclassified", i)
 		}
 		for _, bad := range [][]byte{data[:len(data)-1], append(slices.Clone(data), 0)} {

@@ -36,7 +36,7 @@ func TestReservedRoundTrip(t *testing.T) {
 		if cut := rapid.IntRange(0, len(data)-1).Draw(t, "cut"); !malformed(data[:cut]) || !malformed(append(data, 0)) {
 			t.Fatalf("%d of %d bytes decode, or one too many", cut, len(data))
 		}
-		if keys, err := Keys(data); err != nil || len(keys) != len(w.Ops) || !IsReserved(data) || IsWrite(data) || !isForwardable(data) {
+		if keys, err := Keys(data); err != nil || len(keys) != len(w.Ops) || !IsReserved(data) || IsWrite(data) || CheckForwarded(data) != nil {
 			t.Fatalf("not recognized as a reserved write: %q, %v", keys, err)
 		}
 	})

@@ -40,30 +40,34 @@ var ErrTooManyRows = fmt.Errorf("the batch needs more than %d index rows, or mor
 // The rows in a supplement are a further document. In place of the outcome it has inSupplement, plus
 // encryptedValue if the value is encrypted, plus the number of clear fields. Its key and tuples follow.
 type Rows struct {
-	RowTotals
-
-	encoded                      []byte
-	ordinaryCount, ordinaryBytes int // without the rows in supplements
-}
-
-// RowTotals is the size of some index rows.
-type RowTotals struct {
 	Count int // of rows
 	Bytes int // of the rows' keys
+
+	encoded                      []byte // nil in the result of Totals
+	encodedBytes                 int    // set only in the result of Totals
+	ordinaryCount, ordinaryBytes int    // without the rows in supplements
 }
 
+// Totals returns the sizes of r without its contents, so that keeping them retains no memory.
+func (r *Rows) Totals() Rows {
+	return Rows{Count: r.Count, Bytes: r.Bytes, encodedBytes: r.EncodedBytes()}
+}
+
+// EncodedBytes returns the size of the rows in a command.
+func (r *Rows) EncodedBytes() int { return r.encodedBytes + len(r.encoded) }
+
 // RowTotalsOf returns the totals of an encoded command, which are zero if it is malformed.
-func RowTotalsOf(data []byte) RowTotals {
+func RowTotalsOf(data []byte) Rows {
 	if !HasRows(data) {
-		return RowTotals{}
+		return Rows{}
 	}
 	c, _ := Decode(data) // applying the command reports the error
-	return c.Rows.RowTotals
+	return c.Rows.Totals()
 }
 
 // ExceedsOrdinaryLimits reports whether the rows together exceed the limits of ordinary rows. Early
 // builds of level 6 cannot apply a command with such rows.
-func (t RowTotals) ExceedsOrdinaryLimits() bool { return t.Count > MaxRows || t.Bytes > MaxRowBytes }
+func (r *Rows) ExceedsOrdinaryLimits() bool { return r.Count > MaxRows || r.Bytes > MaxRowBytes }
 
 const (
 	inSupplement   = 0x80
@@ -89,10 +93,10 @@ func (d *Document) Row(t index.Tuple) index.Row {
 
 // A RowMeter accounts for the memory of index rows.
 type RowMeter interface {
-	// ChargeRows is called for each document, with the totals and the encoded size of all rows of the
-	// write so far, of which the document accounts for addedBytes. It may wait, and the caller then
+	// ChargeRows is called for each document, with the totals of all rows of the write so far and the
+	// number of bytes that the document added to the command. It may wait, and the caller then
 	// holds at most maxUnchargedBytes of the document's rows. An error rejects the write.
-	ChargeRows(total RowTotals, encodedBytes, addedBytes int) error
+	ChargeRows(total Rows, addedBytes int) error
 }
 
 // maxUnchargedBytes limits the encoded rows that a write holds while its RowMeter waits.
@@ -142,12 +146,12 @@ func (r *Rows) addCharged(meter RowMeter, add func()) error {
 	if meter == nil {
 		return nil
 	}
-	total, encodedBytes, addedBytes := r.RowTotals, len(r.encoded), len(r.encoded)-len(before.encoded)
+	total, addedBytes := r.Totals(), len(r.encoded)-len(before.encoded)
 	if addedBytes <= maxUnchargedBytes {
-		return meter.ChargeRows(total, encodedBytes, addedBytes)
+		return meter.ChargeRows(total, addedBytes)
 	}
 	*r = before
-	if err := meter.ChargeRows(total, encodedBytes, addedBytes); err != nil {
+	if err := meter.ChargeRows(total, addedBytes); err != nil {
 		return err
 	}
 	add()

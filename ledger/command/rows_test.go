@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -11,10 +12,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-type meterFunc func(total RowTotals, encodedBytes, addedBytes int) error
+type meterFunc func(total Rows, addedBytes int) error
 
-func (f meterFunc) ChargeRows(total RowTotals, encodedBytes, addedBytes int) error {
-	return f(total, encodedBytes, addedBytes)
+func (f meterFunc) ChargeRows(total Rows, addedBytes int) error {
+	return f(total, addedBytes)
 }
 
 // taggedPuts returns a table with an index, and for each count a put with that many rows of 500 bytes.
@@ -38,7 +39,8 @@ func TestLargeRowsAreNotHeldWhileTheMeterWaits(t *testing.T) {
 	table, ops := taggedPuts(2, 256, 2, 256)
 	var r Rows
 	charged, derived := 0, 0
-	meter := meterFunc(func(_ RowTotals, encodedBytes, addedBytes int) error {
+	meter := meterFunc(func(total Rows, addedBytes int) error {
+		encodedBytes := total.EncodedBytes()
 		if uncharged := len(r.encoded) - charged; uncharged > maxUnchargedBytes || cap(r.encoded) > 2*len(r.encoded) {
 			t.Errorf("%d bytes are held, and %d are charged", cap(r.encoded), charged)
 		}
@@ -54,15 +56,15 @@ func TestLargeRowsAreNotHeldWhileTheMeterWaits(t *testing.T) {
 		}
 	}
 	want, _ := DeriveRows(table, ops)
-	if !bytes.Equal(r.encoded, want.encoded) || r.RowTotals != want.RowTotals || charged != len(want.encoded) || derived != 6 {
-		t.Errorf("%+v in %d derivations with %d bytes charged, want %+v", r.RowTotals, derived, charged, want.RowTotals)
+	if !bytes.Equal(r.encoded, want.encoded) || !reflect.DeepEqual(r.Totals(), want.Totals()) || charged != len(want.encoded) || derived != 6 {
+		t.Errorf("%+v in %d derivations with %d bytes charged, want %+v", r.Totals(), derived, charged, want.Totals())
 	}
 }
 
 func TestMeterRejectsRows(t *testing.T) {
 	for _, count := range []int{1, 256} {
 		table, ops := taggedPuts(count)
-		w := &Write{Ops: ops, RowMeter: meterFunc(func(RowTotals, int, int) error { return ErrTooManyRows })}
+		w := &Write{Ops: ops, RowMeter: meterFunc(func(Rows, int) error { return ErrTooManyRows })}
 		if _, err := EncodeIndexed(w, Lookups{}, table); !errors.Is(err, ErrTooManyRows) {
 			t.Errorf("%d rows: %v", count, err)
 		}
@@ -75,8 +77,8 @@ func TestRowTotalsAgree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forwarded, err := CheckForwarded(data)
-	if decoded := RowTotalsOf(data); err != nil || decoded.Count != 259 || encoded != decoded || forwarded != decoded {
+	forwarded, err := ForwardedRows(data)
+	if decoded := RowTotalsOf(data); err != nil || decoded.Count != 259 || !reflect.DeepEqual(encoded, decoded) || !reflect.DeepEqual(forwarded, decoded) {
 		t.Errorf("encoded %+v, forwarded %+v, decoded %+v: %v", encoded, forwarded, decoded, err)
 	}
 }

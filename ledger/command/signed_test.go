@@ -44,7 +44,7 @@ func TestSignedRoundTrip(t *testing.T) {
 
 func TestTreeRoundTrip(t *testing.T) {
 	data := EncodeTree(7)
-	if c, err := Decode(data); err != nil || c.Kind != KindTree || c.Size != 7 || NeedsLevel(data) != 5 || !isForwardable(data) {
+	if c, err := Decode(data); err != nil || c.Kind != KindTree || c.Size != 7 || NeedsLevel(data) != 5 || CheckForwarded(data) != nil {
 		t.Errorf("%+v, %v", c, err)
 	}
 	if _, err := Decode(data[:len(data)-1]); !errors.Is(err, ErrMalformed) {

@@ -11,7 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -152,7 +151,7 @@ func (a *applier) fitRows(b *applyBatch) bool {
 	for i := range b.entries {
 		var rows int64
 		if e := &b.entries[i]; e.Kind == raft.EntryNormal {
-			rows = ledger.RowMemory(command.RowTotalsOf(e.Data))
+			rows = ledger.RowMemoryOf(e.Data)
 		}
 		if capacity -= rows; rows > 0 && capacity < 0 && (i > 0 || isFlushing) {
 			a.applyQueue.pushFront(applyBatch{entries: b.entries[i:]})

@@ -50,7 +50,7 @@ func (fr *forwardReceiver) handleBatch(from uint64, payload []byte) error {
 			p.deadline = now + instant(c.remainingMillis)*instant(time.Millisecond)
 		}
 		var err error
-		if p.rows, err = command.CheckForwarded(c.data); err != nil {
+		if p.rows, err = command.ForwardedRows(c.data); err != nil {
 			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 				Detail: "the leader does not support the command: " + err.Error()}})
 			continue

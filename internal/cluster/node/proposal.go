@@ -20,7 +20,7 @@ const (
 // loop. The caller keeps using only state and done.
 type proposal struct {
 	data           []byte
-	rows           command.RowTotals      // of the index rows in data
+	rows           command.Rows           // of the index rows in data
 	maintenanceKey *ledger.MaintenanceKey // set for a maintenance command, which has no waiter
 	state          atomic.Int32
 	remote         *forwardOrigin // set if another node awaits the outcome; done is then nil
@@ -42,7 +42,7 @@ func newProposal(data []byte) *proposal {
 	return &proposal{data: data, rows: command.RowTotalsOf(data), done: make(chan outcome, 1)}
 }
 
-func (p *proposal) rowMemory() int64 { return ledger.RowMemory(p.rows) }
+func (p *proposal) rowMemory() int64 { return ledger.RowMemory(&p.rows) }
 
 // resolve delivers o to the proposal's waiter, if it has one. Only the first outcome takes effect.
 func (p *proposal) resolve(o outcome) {
@@ -91,7 +91,7 @@ func firstChain(pending []*proposal) (count, size int, rows int64) {
 // limited the size of their values, but not of their index rows.
 type chainSize struct {
 	bytes int
-	rows  command.RowTotals
+	rows  command.Rows
 }
 
 // add counts a write. It returns command.ErrTooManyRows once the chain has more rows than
