@@ -104,6 +104,9 @@ type Options struct {
 	// ledger, so a server can return an overwritten value. A write's rejection and its condition
 	// are not proven either. By default, results are proven to be current; see [Proven].
 	InclusionOnly bool
+	// Archive declares that the server presents an archive or a backup, which may predate the
+	// verifier keys. A checkpoint that an earlier key may have signed then matches ErrInconclusive.
+	Archive bool
 	// OnClose, if set, is called by [Client.Close] to release what HTTPClient depends on.
 	OnClose func() error
 

@@ -54,7 +54,7 @@ func CheckErasureReceipt(data []byte, verifiers ...string) (*ErasureReceipt, err
 	}
 	verifiers = trust.FollowChain(r.Checkpoint.Note, strings.Fields(strings.Join(verifiers, " ")))
 	if r.VerifierKey, err = trustedSigner(r.Checkpoint, r.VerifierKey, verifiers); err != nil {
-		return nil, excuseRestore(err, verifiers)
+		return nil, excuseSigner(err, r.Checkpoint.Note, verifiers)
 	}
 	return r, nil
 }

@@ -138,7 +138,7 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	}
 	verifiers = trust.FollowChain(a.chain.note, strings.Fields(strings.Join(verifiers, " ")))
 	f, err := a.trust(verifiers)
-	return f, excuseRestore(err, verifiers)
+	return f, excuseSigner(err, a.chain.note, verifiers)
 }
 
 // EvidenceKey returns the verifier key that an evidence file or a receipt of erasure names, without

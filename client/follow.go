@@ -104,6 +104,16 @@ func (c *Client) checkNotOvertaken(ctx context.Context, text string, seen tlog.C
 	return &RollbackError{Pinned: newer, Seen: seen, Err: errRetiredSigner}
 }
 
+// archiveMayPredate reports whether the server presents an archive whose checkpoint may be from
+// before the trusted keys.
+func (c *Client) archiveMayPredate(ctx context.Context, text string, seen tlog.Checkpoint, changes []string) bool {
+	if !c.opts.Archive {
+		return false
+	}
+	own, err := c.FetchVerifiers(ctx)
+	return err != nil || trust.CopyMayPredate(text, c.verifiersOf(seen.Origin), own, changes, c.PinNote())
+}
+
 // applyKeyChanges applies the changes that trusted keys have signed. It returns an error if the
 // changes lead to no new key.
 func (t *trustedKeys) applyKeyChanges(changes []string) error {

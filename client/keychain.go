@@ -43,11 +43,18 @@ func (c *Client) embedKeyChain(ctx context.Context, s *SignedCheckpoint, documen
 var errAcrossRestore = errors.New("its origin indicates that a restore or a failover separates the file from the given key: " +
 	"ask the ledger's operator for the verifier key of that origin")
 
-// excuseRestore makes the error of a saved checkpoint inconclusive if a restore explains why none of
-// the verifier keys has signed it. The caller must have checked the rest of the file.
-func excuseRestore(err error, verifiers []string) error {
-	if e, ok := err.(*UnsignedError); ok && len(e.By) > 0 && trust.IsAcrossRestore(e.Checkpoint.Origin, verifiers) {
+var errOtherKey = errors.New(trust.OtherKeyRemedy)
+
+// excuseSigner makes the error of a saved checkpoint inconclusive if a restore or a key change can
+// explain why none of the verifier keys has signed it. The caller must have checked the rest of the
+// file.
+func excuseSigner(err error, note string, verifiers []string) error {
+	switch e, ok := err.(*UnsignedError); {
+	case !ok || len(e.By) == 0:
+	case trust.IsAcrossRestore(e.Checkpoint.Origin, verifiers):
 		e.Err, e.isInconclusive = errAcrossRestore, true
+	case trust.FileMayHaveOtherKey(note, verifiers):
+		e.Err, e.isInconclusive = errOtherKey, true
 	}
 	return err
 }

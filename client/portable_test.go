@@ -34,8 +34,10 @@ func TestPortableProof(t *testing.T) {
 	if again, err := got.Portable(); err != nil || again != text {
 		t.Errorf("%q, %v", again, err)
 	}
+	keyID := strings.LastIndex(text, " ") + 1 // 4 bytes in 6 base64 digits
 	for at := range text {
-		if e, err := CheckPortable(flip(text, at), k.Verifier()); !Refused(err) || e == nil || e.Signed {
+		e, err := CheckPortable(flip(text, at), k.Verifier())
+		if isOtherKey := keyID <= at && at < keyID+6 && isInconclusive(err); !Refused(err) && !isOtherKey || e == nil || e.Signed {
 			t.Errorf("changed at %d: %v", at, err)
 		}
 	}

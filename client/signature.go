@@ -132,6 +132,8 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 		}
 		if final, ok := err.(*UnsignedError); ok && isExplained {
 			final.isInconclusive = true
+		} else if ok && c.archiveMayPredate(ctx, text, seen, changes) {
+			final.Err, final.isInconclusive = errOtherKey, true
 		} else if ok {
 			err = cmp.Or(c.checkNotOvertaken(ctx, text, seen), err)
 		}

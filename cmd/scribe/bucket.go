@@ -36,7 +36,7 @@ func (env *environment) withArchive(ctx context.Context, store objstore.Store, k
 	defer a.Close()
 	server := httpserver.ServePipes(httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).Server())
 	defer server.Stop(0)
-	c, err := client.New([]string{"http://archive"}, client.Options{Name: store.Name(), Rounds: 1,
+	c, err := client.New([]string{"http://archive"}, client.Options{Name: store.Name(), Rounds: 1, Archive: true,
 		HTTPClient: &http.Client{Transport: server}, Hint: env.newHintPrinter()})
 	if err != nil {
 		return err

@@ -93,7 +93,7 @@ func TestPortableProofOffline(t *testing.T) {
 		want string
 	}{
 		{[]string{"--proof", file("forged"), "--key", key}, exitCorrupt, "invalid proof"},
-		{[]string{"--proof", saved, "--key", other.Verifier()}, exitCorrupt, "not by a trusted key"},
+		{[]string{"--proof", saved, "--key", other.Verifier()}, exitFailure, "NOT verified"},
 		{[]string{"--proof", saved, "--key", key, "--value", "v5"}, exitCorrupt, "value"},
 		{[]string{"b", "--proof", saved, "--key", key}, exitCorrupt, "for key a, not b"},
 		{[]string{"--proof", file("value"), "--key", key}, exitCorrupt, "does not begin with"},

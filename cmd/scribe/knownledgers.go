@@ -109,21 +109,57 @@ func (k knownLedgers) hasKey(key string) bool {
 	})
 }
 
+// load returns the path and the content of the state file of the ledger with the given keys. The
+// path is empty if there is no such file, or if it cannot be read.
+func (k knownLedgers) load(origin string, keys []string) (string, trust.State) {
+	files, _ := k.listFiles(filePrefix(origin, ""))
+	if file, _ := k.findFile(files, keys, nil); file != "" {
+		if s, err := trust.Load(k.path(file)); err == nil {
+			return k.path(file), s
+		}
+	}
+	return "", trust.State{}
+}
+
+// checkFile calls check to verify a saved file with keys, and returns the keys that verified it.
+// check returns the file's checkpoint. If the file lacks a key chain, a known ledger may supply
+// it. A later key never verifies the file, because a retired key that has leaked can sign any
+// history of an earlier size.
+func (k knownLedgers) checkFile(keys []string, check func(keys []string) (note string, _ error)) ([]string, error) {
+	_, err := check(keys)
+	unsigned, ok := errors.AsType[*client.UnsignedError](err)
+	if !ok || client.Refused(err) {
+		return keys, err
+	}
+	_, s := k.load(unsigned.Checkpoint.Origin, keys)
+	successors := s.Keys.WithGiven(keys).Lineage()
+	for _, key := range slices.Concat(successors, s.Keys.Lineage()) {
+		if !slices.ContainsFunc(unsigned.By, func(id string) bool { return strings.HasPrefix(key, id+"+") }) {
+			continue
+		}
+		signer := []string{key}
+		note, invalid := check(signer)
+		if invalid == nil {
+			invalid = k.checkNotRetired(note, signer)
+		}
+		if invalid != nil || slices.Contains(successors, key) {
+			return signer, invalid
+		}
+		return keys, fmt.Errorf("%w; this machine has trusted that key before: if you received the file before the key "+
+			"was retired, pass --key %s", err, key)
+	}
+	return keys, err
+}
+
 // checkNotRetired rejects a checkpoint that a retired key of a known ledger has signed after its
-// retirement. That is certain if the checkpoint is larger than a remembered one that the key no
-// longer signed. It ignores files that it cannot read.
+// retirement; see retirementSize. It ignores files that it cannot read.
 func (k knownLedgers) checkNotRetired(note string, keys []string) error {
 	seen, _, _ := tlog.ParseCheckpoint(note)
-	files, _ := k.listFiles(filePrefix(seen.Origin, ""))
-	file, _ := k.findFile(files, keys, nil)
+	file, s := k.load(seen.Origin, keys)
 	if file == "" {
 		return nil
 	}
-	s, err := trust.Load(k.path(file))
-	if err != nil {
-		return nil
-	}
-	size := retirementSize(k.path(file), s, note)
+	size := retirementSize(file, s, note)
 	if seen.Size <= size {
 		return nil
 	}
@@ -137,7 +173,7 @@ func (k knownLedgers) checkNotRetired(note string, keys []string) error {
 		return nil
 	}
 	return &client.ProofError{Step: "signature", Err: fmt.Errorf("the checkpoint has %d entries, but its signing key was "+
-		"retired before the ledger had %d; scribe trust shows the current key", seen.Size, size)}
+		"retired when the ledger had at most %d; scribe trust shows the current key", seen.Size, size)}
 }
 
 // recordKeyHistory adds a ledger's key changes to its state file, so that a key that was retired

@@ -281,7 +281,7 @@ func (t *ledgerTrust) remember(ctx context.Context, c *client.Client) (file stri
 		t.warn("cannot remember the ledger's address: %v", err)
 	}
 	t.rememberKeyHistory(ctx, c, t.env.known.path(t.file))
-	if err := recordRotation(ctx, t.env.known.path(t.file)); err != nil {
+	if err := recordRotations(ctx, c, t.env.known.path(t.file)); err != nil {
 		t.warn("cannot remember when the ledger's keys were retired: %v", err)
 	}
 	return t.env.known.path(t.file), nil

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -264,10 +265,16 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 	if err != nil {
 		return err
 	}
-	e, err := client.CheckPortable(text, keys...)
+	var e *client.Evidence
+	_, note, _ := strings.Cut(text, "\n\n")
+	keys, err = vc.env.known.checkFile(keys, func(keys []string) (_ string, err error) {
+		e, err = client.CheckPortable(text, keys...)
+		return note, err
+	})
 	if err == nil {
-		proof, _ := tlog.ParseProof(text) // CheckPortable has parsed it.
-		err = vc.env.known.checkNotRetired(proof.Checkpoint, keys)
+		err = vc.env.known.checkNotRetired(note, keys)
+	} else if errors.Is(err, client.ErrInconclusive) {
+		e = &client.Evidence{} // The steps may have passed under an earlier key.
 	}
 	if err == nil && policy != nil {
 		err = e.CheckPolicy(policy, keys...)

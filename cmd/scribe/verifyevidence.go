@@ -47,7 +47,10 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 	}
 	var note string
 	if err == nil {
-		signer, note, err = check(keys)
+		keys, err = vc.env.known.checkFile(keys, func(keys []string) (_ string, err error) {
+			signer, note, err = check(keys)
+			return note, err
+		})
 	}
 	got := client.Fingerprint(signer)
 	switch {
@@ -63,7 +66,8 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 			err = fmt.Errorf("%w: the file is signed by a key with another fingerprint, %s, and its origin indicates a restore "+
 				"or a failover: ask the ledger's operator for the current fingerprint", client.ErrInconclusive, got)
 		default:
-			err = &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got)}
+			err = &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got +
+				"; if the ledger has changed its key, ask its operator to confirm that fingerprint")}
 		}
 	case isNamed:
 		keys = findEndorsers(note, signer, vc.env.known.hasKey)

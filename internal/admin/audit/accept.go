@@ -49,7 +49,7 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 		r.Checkpoint, r.Behind = c, true
 		return nil, nil
 	}
-	keys, problem, err := signersOf(ctx, s, note, a.state.Keys, a.state.Pin.Checkpoint)
+	keys, problem, err := signersOf(ctx, s, note, a.state.Keys, a.state.Pin)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,8 @@ var ErrNoKey = errors.New("the log's public key is not known")
 // These errors end a step without a verdict, until the user accepts the change. An honest ledger can
 // cause them, so they are not findings.
 var (
-	// ErrOtherKey indicates that a restore or a lost key separates the source from the trusted keys.
+	// ErrOtherKey indicates that a restore or a key change may separate the source from the trusted
+	// keys.
 	ErrOtherKey = errors.New("cannot verify the checkpoint")
 	// ErrEntriesLost indicates that the ledger declares that a restore or a failover has lost entries
 	// of the previous checkpoint.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
@@ -16,12 +17,15 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
+// A keyedCopy is a copy that lists its signing keys.
+type keyedCopy interface{ Keys() []string }
+
 // signersOf returns the keys to trust from now on, given the checkpoint in note. It follows key
 // changes only up to the keys that have signed the checkpoint, because a copy can hold changes that
 // are newer than its checkpoint. If no trusted key signed, problem explains why. An error means
 // that the source could not be read, or is ErrOtherKey, which names the entries of pin that may be
 // lost.
-func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, pin tlog.Checkpoint) (keys trust.Keys, problem string, err error) {
+func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, pin sign.Signed) (keys trust.Keys, problem string, err error) {
 	_, err = sign.Open(note, trusted.Permanent()...)
 	signed := err == nil
 	if signed && !trusted.MayBeOutdated(note) || !signed && !errors.Is(err, sign.ErrUnsigned) {
@@ -54,6 +58,11 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, p
 	}
 	claim := describeClaim(changes, c.Origin, next)
 	if !next.IsReplacedIn(changesAfter(changes, next), c.Origin) {
+		lags := c.Origin == pin.Origin && c.Size < pin.Size // The caller reports that instead.
+		if stored, ok := s.(keyedCopy); ok && !lags && trust.CopyMayPredate(note, trusted.Permanent(), stored.Keys(), changes, pin.Note) {
+			by, _ := trust.Signers(note)
+			return keys, "", fmt.Errorf("%w of %s, which is signed by %.300q: %s", ErrOtherKey, c.Origin, strings.Join(by, ", "), trust.OtherKeyRemedy)
+		}
 		return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key",
 			c.Origin, claim), nil
 	}

@@ -13,7 +13,8 @@ import (
 // docs/reference/format/trust.md.
 
 const (
-	chainID        = "keys" // takes the place of the key ID
+	chainID        = "keys"     // takes the place of the key ID
+	chainKeyID     = "6b657973" // chainID in hex
 	chainSeparator = "\x00"
 	maxChainBytes  = 96 << 10 // before base64, so that the line fits beside all real signatures
 )

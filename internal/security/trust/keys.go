@@ -144,6 +144,16 @@ func (k Keys) Known() []string {
 	return slices.Compact(slices.Sorted(slices.Values(known)))
 }
 
+// Lineage returns the given keys, and each key that was their successor at some time.
+func (k Keys) Lineage() []string {
+	lineage, next := slices.Clone(k.Given), Keys{}.WithGiven(k.Given)
+	for _, text := range k.Changes {
+		next = next.Follow(text)
+		lineage = append(lineage, next.Permanent()...)
+	}
+	return slices.Compact(lineage)
+}
+
 // Equal reports whether k and o hold the same knowledge.
 func (k Keys) Equal(o Keys) bool {
 	return slices.Equal(k.Given, o.Given) && slices.Equal(k.Current, o.Current) && slices.Equal(k.Changes, o.Changes) &&

@@ -15,6 +15,11 @@ const keyIDBytes = 4
 // verifying any. It reports false if a signature line is malformed.
 func Signers(note string) (ids []string, readable bool) {
 	_, signatures, _ := tlog.ParseCheckpoint(note)
+	return parseSigners(signatures)
+}
+
+// parseSigners is like Signers for the signature lines of any note.
+func parseSigners(signatures string) (ids []string, readable bool) {
 	for line := range strings.Lines(signatures) {
 		fields := strings.Fields(line) // "—", name, base64(key ID, signature)
 		if len(fields) != 3 {

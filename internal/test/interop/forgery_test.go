@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -70,10 +71,15 @@ func (j *verifierSet) changePortable(t *testing.T, a *verifyResponse, random *ra
 	testkit.NoError(t, err)
 	return changeText(portable, random, func(text string, padding bool) {
 		_, theirs := verifyPortable(j.key.signed, text)
-		if _, ours := client.CheckPortable(text, j.key.public); theirs == nil && !padding || !client.Refused(ours) {
+		if _, ours := client.CheckPortable(text, j.key.public); theirs == nil && !padding || !client.Refused(ours) && !isUnknownKey(ours) {
 			t.Fatalf("torchwood error = %v, client error = %v for\n%s", theirs, ours, text)
 		}
 	})
+}
+
+// isUnknownKey reports whether err rejects a proof only because its signature has another key ID.
+func isUnknownKey(err error) bool {
+	return errors.As(err, new(*client.UnsignedError)) && errors.Is(err, client.ErrInconclusive)
 }
 
 // changeText calls try with each byte of a text changed, and returns the number of calls.

@@ -138,7 +138,7 @@ func (l *ledger) testPortable(t *testing.T) {
 		testkit.NoError(t, err)
 		e.checkRecord(t, record)
 		_, theirs := verifyPortable(other.signed, text)
-		if _, ours := client.CheckPortable(text, other.public); theirs == nil || !client.Refused(ours) {
+		if _, ours := client.CheckPortable(text, other.public); theirs == nil || !isUnknownKey(ours) {
 			t.Errorf("with another ledger's verifier key: torchwood error = %v, client error = %v", theirs, ours)
 		}
 	}
@@ -160,6 +160,6 @@ func (l *ledger) testPortable(t *testing.T) {
 		testkit.NoError(t, err)
 		file := writeFile(t, string(torchwood.FormatProofWithExtraData(e.seq, l.records[e.seq], path, signed)))
 		run(t, 0, "scribe", "verify", e.Key, "--proof", file, "--key", l.key.public)
-		run(t, 5, "scribe", "verify", e.Key, "--proof", file, "--key", other.public)
+		run(t, 1, "scribe", "verify", e.Key, "--proof", file, "--key", other.public)
 	}
 }

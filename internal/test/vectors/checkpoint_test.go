@@ -145,10 +145,11 @@ func checkpointVectors(s *suite) {
 }
 
 // forgeSignature adds the forgeries of a proof's checkpoint. proof returns the proof of l with the
-// given note.
-func forgeSignature(s *suite, request object, l *ledger, proof func(note string) any) {
+// given note. It returns the vector with an unknown signer.
+func forgeSignature(s *suite, request object, l *ledger, proof func(note string) any) *vector {
 	s.rule = "Checkpoints: signature"
 	s.reject("unsigned checkpoint", request, proof(l.unsigned()), "signed")
-	s.reject("checkpoint signed by an unknown key", request, proof(signNote(l.unsigned(), otherKey)), untrusted)
+	unknown := s.reject("checkpoint signed by an unknown key", request, proof(signNote(l.unsigned(), otherKey)), untrusted)
 	s.reject("checkpoint with an invalid signature", request, proof(l.unsigned()+"\n"+ledgerKey.line("other")), badSignature)
+	return unknown
 }

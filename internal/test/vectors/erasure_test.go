@@ -196,8 +196,8 @@ func receiptVectors(s *suite) {
 	s.rule = "Receipt: document"
 	s.accept("two keys, of which the receipt names the untrusted one", object{},
 		signed(signNote(l.unsigned(), ledgerKey, otherKey)).with("verifier_key", otherKey.verifier), result)
-	s.rejectFile("signed by the forger's key, which the receipt names",
-		signed(signNote(l.unsigned(), otherKey)).with("verifier_key", otherKey.verifier), untrusted)
+	markInconclusive(s.rejectFile("signed by the forger's key, which the receipt names",
+		signed(signNote(l.unsigned(), otherKey)).with("verifier_key", otherKey.verifier), untrusted))
 	s.rejectFile("names a key that has not signed", receipt.with("verifier_key", otherKey.verifier), untrusted).trusting(ledgerKey, otherKey)
 	s.rejectFile("malformed verifier_key", receipt.with("verifier_key", origin), "malformed")
 	s.rejectFile("unknown format", receipt.with("format", "scribe-other-v1"), "format")

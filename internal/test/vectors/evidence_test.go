@@ -233,7 +233,7 @@ func forgeEvidenceDocument(s *suite) {
 	signedBy := func(keys ...*signer) object { return file.with("checkpoint", signNote(l.unsigned(), keys...)) }
 	s.accept("with a witness", object{}, signedBy(ledgerKey, witnessKey), st.result())
 	s.accept("two keys, of which the file names the untrusted one", object{}, signedBy(ledgerKey, otherKey).with("verifier_key", otherKey.verifier), st.result())
-	s.rejectFile("signed by the forger's key, which the file names", signedBy(otherKey).with("verifier_key", otherKey.verifier), "not by a trusted key")
+	markInconclusive(s.rejectFile("signed by the forger's key, which the file names", signedBy(otherKey).with("verifier_key", otherKey.verifier), untrusted))
 	s.rejectFile("names a key that has not signed", file.with("verifier_key", otherKey.verifier), "not by a trusted key").trusting(ledgerKey, otherKey)
 	s.rejectFile("malformed verifier_key", file.with("verifier_key", origin), "malformed")
 	s.rejectFile("line break after verifier_key", file.with("verifier_key", ledgerKey.verifier+"\n"), "malformed")

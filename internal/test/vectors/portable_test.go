@@ -64,5 +64,5 @@ func portableVectors(s *suite) {
 			replaceOnce(one.portable(only), "\n"+one.checkpoint(), b64(sibling)+"\n\n"+note), "invalid hash")
 	}
 	keyChainVectors(s, nil, l, want, func(note string, _ *signer) any { return replaceOnce(text, l.checkpoint(), note) })
-	forgeSignature(s, nil, l, func(note string) any { return replaceOnce(text, l.checkpoint(), note) })
+	markInconclusive(forgeSignature(s, nil, l, func(note string) any { return replaceOnce(text, l.checkpoint(), note) }))
 }

@@ -225,8 +225,10 @@ def test_vector(kind: str, vector: Fields) -> None:
             kind_of_error = scribe.ClientTooOldError
         elif vector.get("inconclusive"):
             kind_of_error = scribe.InconclusiveError
-        with pytest.raises(kind_of_error):
+        with pytest.raises(kind_of_error) as raised:
             RUNNERS[kind](*arguments)
+        if kind != "inclusion":  # Go checks that kind only as a server's response.
+            assert vector.get("inconclusive") or raised.type is not scribe.UnknownKeyError
     else:
         checkpoint, result = RUNNERS[kind](*arguments)
         assert {"checkpoint": describe_checkpoint(checkpoint)} | result == vector["want"]

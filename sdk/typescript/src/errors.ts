@@ -119,6 +119,14 @@ export class ForkError extends VerificationError {
   }
 }
 
+/**
+ * A file is not verified: its signer may be another key of the same ledger, or a forger's. This is
+ * no evidence of misbehavior.
+ */
+export class UnknownKeyError extends VerificationError {
+  override name = "UnknownKeyError";
+}
+
 /** The client rejected a response or a file that an honest ledger could have produced. */
 export class InconclusiveError extends ScribeError {
   override name = "InconclusiveError";

@@ -32,6 +32,7 @@ export {
   TrustStoreError,
   UnauthenticatedError,
   UnavailableError,
+  UnknownKeyError,
   UnprovableError,
   VerificationError,
 } from "./errors.js";

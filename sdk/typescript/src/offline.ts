@@ -13,7 +13,7 @@ import {
   verifyInclusion,
   verifyPortable,
 } from "./verify/inclusion.js";
-import { followChain } from "./verify/keychain.js";
+import { keysForFile } from "./verify/keychain.js";
 import { verifyLatest } from "./verify/latest.js";
 import { verifyPrefix } from "./verify/merkle.js";
 import {
@@ -70,7 +70,7 @@ export async function checkProof(
   const { record, checkpoint } = isJson
     ? verifyInclusion(text, key ?? parseProof(text).key("key"), seq)
     : verifyPortable(text);
-  await verifySigned(checkpoint, await followChain(checkpoint, verifiers));
+  await verifySigned(checkpoint, await keysForFile(checkpoint, verifiers));
   check(record.key === (key ?? record.key), "the proof is for another key");
   check(record.seq === (seq ?? record.seq), "the proof is for another version");
   const value = expected.value === undefined ? undefined : new Uint8Array(toBytes(expected.value));

@@ -13,7 +13,7 @@ import type { Prover } from "./proven/prover.js";
 import { isSubjectId } from "./verify/envelope.js";
 import { type Erasure, verifyErasure } from "./verify/erasure.js";
 import { parseProof } from "./verify/inclusion.js";
-import { followChain } from "./verify/keychain.js";
+import { keysForFile } from "./verify/keychain.js";
 import { type Checkpoint, type VerifierKeys, parseVerifiers, verifySigned } from "./verify/note.js";
 
 /** The name of a subject, or the id by which the ledger knows it. */
@@ -48,7 +48,7 @@ export interface ErasureReceipt extends SubjectStatus {
 export async function checkErasureReceipt(file: Data, keys: VerifierKeys): Promise<ErasureReceipt> {
   const [verifiers, json] = [parseVerifiers(keys), decodeFile(file)];
   const erasure = await verifyErasure(parseProof(json));
-  await verifySigned(erasure.checkpoint, await followChain(erasure.checkpoint, verifiers));
+  await verifySigned(erasure.checkpoint, await keysForFile(erasure.checkpoint, verifiers));
   return toReceipt(erasure, json);
 }
 

@@ -214,7 +214,10 @@ export async function runVector(kind: string, vector: Vector): Promise<unknown> 
   try {
     return await verifiers[kind](vector);
   } catch (error) {
-    if ("too_old" in vector) {
+    // Go checks the kind "inclusion" only as a server's response.
+    if (error instanceof scribe.UnknownKeyError && kind !== "inclusion") {
+      if ("inconclusive" in vector) return "rejected";
+    } else if ("too_old" in vector) {
       if (error instanceof scribe.ClientTooOldError) return "rejected";
     } else if ("inconclusive" in vector) {
       if (error instanceof scribe.InconclusiveError) return "rejected";

@@ -68,7 +68,7 @@ func TestSigningKeyRotation(t *testing.T) {
 		WantProblem(409, "signing_key_conflict")
 	s.CLI(0, "verify", "a", "--key", first)
 	s.CLI(0, "verify", "--proof", saved, "--key", first)
-	s.CLI(5, "verify", "--proof", saved, "--key", third)
+	s.CLI(1, "verify", "--proof", saved, "--key", third)
 
 	s.Publish() // covers entries from before the rotations
 	archive := filepath.Join(s.Dir, "cold")
@@ -126,7 +126,9 @@ func TestLostSigningKey(t *testing.T) {
 	}
 	second := other.CLI(0, "signing", "rotate", "--lost")
 	other.AwaitSigned()
-	other.CLI(0, "verify", "a", "--key", second)
+	saved := filepath.Join(t.TempDir(), "proof")
+	other.CLI(0, "verify", "a", "--key", second, "--save", saved)
+	wantText(t, other.CLI(1, "verify", "--proof", saved, "--key", first), "NOT verified")
 	other.CLI(1, "verify", "a", "--key", first)
 	if changes := other.Get("/checkpoint/key/changes").WantStatus(200).Body; !bytes.Contains(changes, []byte("reason lost")) {
 		t.Errorf("the ledger does not record the lost key: %s", changes)

@@ -169,7 +169,7 @@ func TestEvidenceAcrossStorage(t *testing.T) {
 	wantStatement(t, file, "a="+large+" b=two", "--key", key)
 	wantStatement(t, file, "a="+large+" b=two", "--key", first)
 	wantStatement(t, file, "a="+large+" b=two", "--fingerprint", client.Fingerprint(first))
-	s.CLI(5, "verify", "--proof", old, "--key", key)
+	s.CLI(1, "verify", "--proof", old, "--key", key)
 	proof := filepath.Join(t.TempDir(), "proof")
 	s.CLI(0, "verify", "c/42/b", "--key", first, "--save", proof)
 	s.CLI(0, "verify", "--proof", proof, "--key", first)

@@ -1,14 +1,18 @@
 package security
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestHonestLedgerIsNoViolation(t *testing.T) {
@@ -30,12 +34,7 @@ func TestRetiredKeyVerifiesNoNewHistory(t *testing.T) {
 	file, retired := e2e.Keygen(t, "example.com/ledger")
 	o, dir := e2e.Options{Args: []string{"--signing-key-file", file}}, t.TempDir()
 	honest, other := e2e.Start(t, o), e2e.Start(t, o)
-	run := func(want int, args ...string) {
-		t.Helper()
-		if code, _, printed := e2e.Run(t, []string{"HOME=" + dir, "XDG_CONFIG_HOME=" + dir}, "scribe", args...); code != want {
-			t.Errorf("%q: exit %d, want %d: %s", args, code, want, printed)
-		}
-	}
+	run := runAt(t, dir)
 	old, forged, state := filepath.Join(dir, "old"), filepath.Join(dir, "forged"), filepath.Join(dir, "state")
 	honest.Put("a", "1")
 	honest.CLI(0, "verify", "a", "--key", retired, "--save", old)
@@ -66,6 +65,74 @@ func TestRetiredKeyVerifiesNoNewHistory(t *testing.T) {
 	run(5, "verify", "--proof", forged, "--key", retired)
 	run(0, "verify", "--proof", old, "--key", retired)
 	run(0, "audit", "--endpoint", honest.URL(""), "--key", retired)
+}
+
+// runAt returns a function that runs scribe with a home directory, and checks its exit status.
+func runAt(t *testing.T, home string) func(want int, args ...string) string {
+	return func(want int, args ...string) string {
+		t.Helper()
+		code, out, errs := e2e.Run(t, []string{"HOME=" + home, "XDG_CONFIG_HOME=" + home}, "scribe", args...)
+		if code != want || strings.Contains(errs, "NOT verified") && strings.Contains(out, "FAIL") {
+			t.Errorf("%q: exit %d, want %d: %s%s", args, code, want, out, errs)
+		}
+		return errs
+	}
+}
+
+func TestLaterKeyAccusesNoHonestCopy(t *testing.T) {
+	t.Parallel()
+	s, dir := e2e.Start(t, e2e.Options{}), t.TempDir()
+	run, first := runAt(t, dir), s.VerifierKey()
+	backup, proof, file := filepath.Join(dir, "backup"), filepath.Join(dir, "proof"), filepath.Join(dir, "evidence.json")
+	s.Put("a", "1")
+	run(0, "verify", "a", "--endpoint", s.URL(""), "--save", proof)
+	s.CLI(0, "verify", "a", "--latest", "--save", file)
+	s.CLI(0, "backup", backup)
+	s.CLI(0, "signing", "rotate", "--overlap", "0s")
+	s.Put("b", "2")
+	s.AwaitSigned()
+	key, signer := s.VerifierKey(), strings.Join(strings.Split(first, "+")[:2], "+")
+	for _, args := range [][]string{{"verify", "--proof", proof}, {"verify", "--proof", file},
+		{"verify", "a", "--bucket", backup}, {"audit", "--bucket", backup}} {
+		wantText(t, runAt(t, t.TempDir())(1, append(args, "--key", key)...), "NOT verified", signer, "operator")
+	}
+
+	// A known ledger supplies the chain that a file lacks, and the key of an older file.
+	later := filepath.Join(dir, "later")
+	run(0, "verify", "b", "--endpoint", s.URL(""), "--save", later)
+	text, err := os.ReadFile(later)
+	testkit.NoError(t, err)
+	testkit.NoError(t, os.WriteFile(later, text[:bytes.LastIndex(text, []byte("— "))], 0o600))
+	runAt(t, t.TempDir())(1, "verify", "--proof", later, "--key", first)
+	run(0, "verify", "--proof", later, "--key", first)
+	wantText(t, run(1, "verify", "--proof", proof, "--key", key), first)
+	wantText(t, run(1, "verify", "--proof", file, "--key", key), first)
+}
+
+// TestRetirementIsExact first sees a ledger long after a rotation.
+func TestRetirementIsExact(t *testing.T) {
+	t.Parallel()
+	for _, overlap := range []time.Duration{0, time.Millisecond} {
+		file, retired := e2e.Keygen(t, "example.com/ledger")
+		o, dir := e2e.Options{Args: []string{"--signing-key-file", file}}, t.TempDir()
+		honest, other, run := e2e.Start(t, o), e2e.Start(t, o), runAt(t, dir)
+		old, forged := filepath.Join(dir, "old"), filepath.Join(dir, "forged")
+		honest.Put("a", "1")
+		honest.CLI(0, "verify", "a", "--key", retired, "--save", old)
+		honest.CLI(0, "signing", "rotate", "--overlap", overlap.String())
+		time.Sleep(overlap)
+		end := honest.Put("b", "2").Seq
+		for range 20 {
+			honest.Put("b", "3")
+		}
+		run(0, "verify", "b", "--endpoint", honest.URL(""))
+		for other.Put("a", "forged").Seq < end {
+		}
+		other.CLI(0, "verify", "a", "--key", retired, "--save", forged, "--state", filepath.Join(dir, "other"))
+		run(5, "verify", "--proof", forged, "--key", retired)
+		run(5, "audit", "--endpoint", other.URL(""), "--key", retired)
+		run(0, "verify", "--proof", old, "--key", retired)
+	}
 }
 
 func TestLossIsNamedAndAccepted(t *testing.T) {

@@ -28,6 +28,7 @@ from ._errors import (
     StateFileError,
     UnauthenticatedError,
     UnavailableError,
+    UnknownKeyError,
     UnprovableError,
     VerificationError,
 )
@@ -106,6 +107,7 @@ __all__ = [
     "TransactionResult",
     "UnauthenticatedError",
     "UnavailableError",
+    "UnknownKeyError",
     "UnprovableError",
     "ValueStream",
     "VerificationError",

@@ -102,6 +102,10 @@ class ClientTooOldError(InconclusiveError):
     """A file was made by a newer version of Scribe."""
 
 
+class UnknownKeyError(InconclusiveError, VerificationError):
+    """A file is not verified: its signer may be another key of the same ledger, or a forger's."""
+
+
 class RollbackError(InconclusiveError):
     """The server lacks entries that the client has seen. It may only be behind."""
 

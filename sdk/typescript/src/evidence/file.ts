@@ -6,7 +6,7 @@ import { ClientTooOldError, VerificationError, check, checkArgument } from "../e
 import { MAX_EVIDENCE_BYTES, namedKeyOf } from "../verify/document.js";
 import { verifyEvidence } from "../verify/evidence.js";
 import { parseProof } from "../verify/inclusion.js";
-import { followChain } from "../verify/keychain.js";
+import { keysForFile } from "../verify/keychain.js";
 import { type VerifierKeys, parseVerifiers } from "../verify/note.js";
 import { type Evidence, toEvidence, toIndexClaim, toRangeClaim } from "./evidence.js";
 import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
@@ -24,7 +24,7 @@ export async function checkEvidence(file: Data, keys: VerifierKeys): Promise<Evi
   const [verifiers, json] = [parseVerifiers(keys), extractDocument(file)];
   const statement = await verifyEvidence(json);
   const claim = "query" in statement ? toIndexClaim(statement) : toRangeClaim(statement.claim);
-  return toEvidence(json, claim, statement, await followChain(statement.checkpoint, verifiers));
+  return toEvidence(json, claim, statement, await keysForFile(statement.checkpoint, verifiers));
 }
 
 /** Returns the HTML form: one page that verifies and shows the evidence without a network. */

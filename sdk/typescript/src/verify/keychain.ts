@@ -1,12 +1,14 @@
 // The key changes that travel with a saved checkpoint: see docs/reference/format/trust.md.
 
 import { fromBase64, toByteString, toText, type ByteString } from "../base/bytes.js";
-import { InconclusiveError } from "../errors.js";
+import { InconclusiveError, UnknownKeyError } from "../errors.js";
 import { MAX_CHANGES, follow, newKeyring } from "./keyring.js";
 import { type Checkpoint, originOf, signersOf } from "./note.js";
 import { isAcrossRestore } from "./origin.js";
 
 const [ID, SEPARATOR] = ["keys", "\0"];
+/** `ID` in hex. */
+const KEY_ID = "6b657973";
 const MAX_BYTES = 96 << 10;
 
 /**
@@ -25,6 +27,25 @@ export async function followChain(checkpoint: Checkpoint, given: readonly string
     );
   }
   return trusted;
+}
+
+/**
+ * Returns the keys with which to check a saved file. It is like `followChain`, but also throws an
+ * `UnknownKeyError` if a rotation or a lost key may separate them from the checkpoint.
+ */
+export async function keysForFile(checkpoint: Checkpoint, given: readonly string[]) {
+  const trusted = await followChain(checkpoint, given);
+  const isOwn = (name: string) => name.startsWith(checkpoint.origin + "+");
+  const signers = signersOf(checkpoint.note);
+  const others = signers.filter((signer) => isOwn(signer) && !signer.endsWith("+" + KEY_ID));
+  const hasSigned = (key: string) => signers.some((signer) => key.startsWith(signer + "+"));
+  if (others.length === 0 || !trusted.some(isOwn) || trusted.some(hasSigned)) return trusted;
+  // A chain that lists a trusted key would have led to an honest signer.
+  const chain = chainOf(checkpoint).join(SEPARATOR);
+  if (trusted.some((key) => chain.includes(`\nkey ${key}\n`))) return trusted;
+  throw new UnknownKeyError(
+    `the file is NOT verified: no trusted key signed it; its signer ${others.join(", ").slice(0, 300)} may be an earlier or a later key of the ledger, or a forger's; ask the ledger's operator for the verifier key with that ID`,
+  );
 }
 
 /** Returns the keys that a checkpoint's chain lists. Listing a key proves nothing. */

@@ -6,7 +6,7 @@ from base64 import b64encode
 from collections.abc import Iterable
 from dataclasses import replace
 
-from .._errors import InconclusiveError
+from .._errors import InconclusiveError, UnknownKeyError
 from .._results import Checkpoint
 from .keys import MAX_CHANGES, Keys, parse_valid_changes
 from .note import Signer, Verifier, parse_signatures, signers_of
@@ -19,16 +19,16 @@ _MAX_BYTES = 96 << 10
 def follow_chain(checkpoint: Checkpoint, given: Iterable[Verifier]) -> list[Verifier]:
     """Return the given keys if one claims to have signed, or else those that the chain leads to.
 
-    Raise `InconclusiveError` if a restore separates those keys from the checkpoint.
+    Raise `InconclusiveError` if a restore or a key change may explain an unknown signer.
     """
     given, signers = list(given), signers_of(checkpoint.note)
     if any(key.signer in signers for key in given):
         return given
     signatures, name = parse_signatures(checkpoint.note), Signer(checkpoint.origin, _ID)
     chain = next((data for signer, data in signatures if signer == name), b"")
-    notes = (
+    notes = [
         note.decode(errors="surrogateescape") for note in chain.split(_SEPARATOR)[:MAX_CHANGES]
-    )
+    ]
     keys = Keys().with_given(given).follow(parse_valid_changes(notes))
     trusted = [verifier for verifier, until in keys.current if until is None]
     if signers and is_across_restore(checkpoint.origin, {key.origin for key in trusted}):
@@ -36,6 +36,23 @@ def follow_chain(checkpoint: Checkpoint, given: Iterable[Verifier]) -> list[Veri
             f"the origin {checkpoint.origin!r:.300} indicates that a restore or a failover "
             "separates the file from the given key; ask the ledger's operator for the verifier "
             "key of that origin"
+        )
+    others = [
+        f"{origin}+{key_id.hex()}"
+        for origin, key_id in signers
+        if origin == checkpoint.origin and key_id != _ID
+    ]
+    if (
+        others
+        and any(key.origin == checkpoint.origin for key in trusted)
+        and not any(key.signer in signers for key in trusted)
+        # A chain that lists a trusted key would have led to an honest signer.
+        and not any(f"\nkey {key.text}\n" in note for key in trusted for note in notes)
+    ):
+        raise UnknownKeyError(
+            f"the file is NOT verified: it is signed by {', '.join(others)!r:.300}, and not "
+            "signed by a trusted key; the signer may be an earlier or a later key of the ledger, "
+            "or a forger's; ask the ledger's operator for the verifier key with that ID"
         )
     return trusted
 

@@ -1,5 +1,10 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type ErasureReceipt, type ProvenEntry, VerificationError } from "scribe-ledger";
+import {
+  type ErasureReceipt,
+  type ProvenEntry,
+  UnknownKeyError,
+  VerificationError,
+} from "scribe-ledger";
 import { Name, SubjectBadge, Writer } from "../browse/cells.js";
 import { previewText } from "../browse/formats.js";
 import { Viewer } from "../browse/viewer.js";
@@ -79,7 +84,13 @@ export function DropZone({ pin, file, setFile }: Props) {
       {error instanceof Error && (
         <Notice
           tone="danger"
-          title={error instanceof VerificationError ? "Rejected" : "Not checked"}
+          title={
+            error instanceof UnknownKeyError
+              ? "Not verified"
+              : error instanceof VerificationError
+                ? "Rejected"
+                : "Not checked"
+          }
         >
           <p>
             <UserText text={describeFailure(error)} />
