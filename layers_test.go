@@ -63,11 +63,12 @@ var layers = []map[string]string{
 		"tier/objstore":             "backoff merkle metricset segfile tlog vfs wire",
 	},
 	{
-		"internal/security/erasure":  "system tlog wire",
-		"internal/security/trust":    "plaintext sign tlog vfs",
-		"internal/storage/folder":    "objstore vfs watchdog",
-		"internal/storage/ownership": "merkle objstore vfs",
-		"internal/storage/index":     "access jsonfilter system tlog",
+		"internal/security/erasure":    "system tlog wire",
+		"internal/security/trust":      "plaintext sign tlog vfs",
+		"internal/security/stateproof": "merkle system tlog wire",
+		"internal/storage/folder":      "objstore vfs watchdog",
+		"internal/storage/ownership":   "merkle objstore vfs",
+		"internal/storage/index":       "access jsonfilter system tlog",
 	},
 	{
 		"client":                    "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign system tlog trust",

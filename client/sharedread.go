@@ -7,11 +7,7 @@ import (
 	"time"
 )
 
-const (
-	maxSharedKeys = 256 // keys of one shared request
-	// maxShareWait limits how long a read waits for the previous request, which may be stuck.
-	maxShareWait = 5 * time.Millisecond
-)
+const maxSharedKeys = 256 // keys of one shared request
 
 // A readSharer combines the first reads of concurrent transactions. The reads that arrive while a
 // request is in flight share the next request. That request starts after all of them have arrived,

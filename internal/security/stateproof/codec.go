@@ -1,0 +1,94 @@
+package stateproof
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// MediaType is the content type of requests and proofs.
+const MediaType = "application/vnd.scribe.state-proof"
+
+const (
+	version = 1
+	// maxUint is the largest number that every verifier's language holds exactly.
+	maxUint = 1<<53 - 1
+	// maxSmallItems limits the lists whose items can take far more memory than their encoding.
+	maxSmallItems = 1 << 18
+)
+
+// ErrMalformed is wrapped by the error for bytes that are not in the format.
+var ErrMalformed = errors.New("malformed")
+
+// A decoder reads the types of the format.
+type decoder struct{ wire.Decoder }
+
+func (d *decoder) uint() uint64 {
+	start := d.Offset()
+	n := d.Uvarint()
+	length := d.Offset() - start
+	d.FailIf(n > maxUint || length > 1 && n>>(7*(length-1)) == 0)
+	return n
+}
+
+func (d *decoder) bytes() []byte { return d.Take(d.uint()) }
+
+// step reads element i of an ascending list, given the element before it.
+func (d *decoder) step(i int, previous uint64) uint64 {
+	n := d.uint()
+	if i > 0 {
+		n += previous + 1
+	}
+	d.FailIf(n > maxUint)
+	return n
+}
+
+func (d *decoder) hashes() []merkle.Hash {
+	return decodeList(d, merkle.HashSize, func(h *merkle.Hash, _ int) { d.Copy(h[:]) })
+}
+
+// decodeList reads a list whose items take at least minBytes each, which bounds its allocation.
+func decodeList[T any](d *decoder, minBytes int, read func(item *T, i int)) []T {
+	n := d.Count(d.uint(), minBytes)
+	if d.FailIf(minBytes < merkle.HashSize && n > maxSmallItems); n == 0 || d.Failed() {
+		return nil
+	}
+	items := make([]T, n)
+	for i := 0; i < n && !d.Failed(); i++ {
+		read(&items[i], i)
+	}
+	return items
+}
+
+// end returns an error unless the input was well-formed and has been read completely.
+func (d *decoder) end(what string) error {
+	if !d.Done() {
+		return fmt.Errorf("%w %s at byte %d", ErrMalformed, what, d.Offset())
+	}
+	return nil
+}
+
+func appendUint(b []byte, n uint64) []byte { return binary.AppendUvarint(b, n) }
+
+func appendCount[T any](b []byte, list []T) []byte { return appendUint(b, uint64(len(list))) }
+
+func appendBytes(b, field []byte) []byte { return append(appendCount(b, field), field...) }
+
+func appendHashes(b []byte, hashes []merkle.Hash) []byte {
+	b = appendCount(b, hashes)
+	for i := range hashes {
+		b = append(b, hashes[i][:]...)
+	}
+	return b
+}
+
+// A stepper encodes an ascending list of numbers.
+type stepper struct{ next uint64 }
+
+func (s *stepper) append(b []byte, n uint64) []byte {
+	b, s.next = appendUint(b, n-s.next), n+1
+	return b
+}

@@ -1,0 +1,137 @@
+package stateproof
+
+import (
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+const (
+	saltBytes = 32
+	// minRecordBytes is the length of a record with a key of one byte.
+	minRecordBytes = tlog.MaxRecordBytes - tlog.MaxKeyBytes - tlog.MaxContentTypeBytes - tlog.MaxPrincipalBytes + 1
+)
+
+// A Proof is a state proof as it is sent. Nothing in it is verified.
+type Proof struct {
+	Checkpoint  string // a signed note
+	Consistency []merkle.Hash
+	Position    string
+	Size        uint64 // of the state
+	Sorted      uint64 // the parts cover the entries below it
+	Entries     []Entry
+	Hashes      []merkle.Hash // the multi-proof of Entries in the ledger tree
+	Parts       []Part        // newest first
+	Spans       []Span
+	Values      []Value // by ascending seq
+}
+
+// An Entry is a leaf of the ledger tree.
+type Entry struct {
+	Record     []byte
+	Descriptor []byte // only for a segment record
+}
+
+// A Part is what a proof shows of one segment or in-memory tree.
+type Part struct {
+	RecordSeq uint64 // of the entry with its descriptor
+
+	Ordinals []uint64 // ascending; one for each record
+	Records  [][]byte
+	Hashes   []merkle.Hash
+
+	BlockIndexes []uint64 // ascending; one for each block
+	Blocks       []Block
+	FilterSeq    uint64 // of the filter record; only with blocks
+	BlockHashes  []merkle.Hash
+}
+
+// A Value is the content of a put. For an encrypted put, it is the plaintext.
+type Value struct {
+	Seq     uint64
+	Subject string
+	Salt    []byte // only with a subject
+	Data    []byte
+}
+
+// Append appends the encoding of p to b.
+func (p *Proof) Append(b []byte) []byte {
+	b = appendHashes(appendBytes(append(b, version), []byte(p.Checkpoint)), p.Consistency)
+	b = appendUint(appendUint(appendBytes(b, []byte(p.Position)), p.Size), p.Sorted)
+	b = appendCount(b, p.Entries)
+	for _, e := range p.Entries {
+		b = append(appendBytes(b, e.Record), e.Descriptor...)
+	}
+	b = appendCount(appendHashes(b, p.Hashes), p.Parts)
+	for i := range p.Parts {
+		b = p.Parts[i].append(b)
+	}
+	b = appendCount(b, p.Spans)
+	for _, s := range p.Spans {
+		b = appendBytes(appendBytes(b, s.Start), s.End)
+	}
+	b = appendCount(b, p.Values)
+	var seqs stepper
+	for _, v := range p.Values {
+		b = appendBytes(append(appendBytes(seqs.append(b, v.Seq), []byte(v.Subject)), v.Salt...), v.Data)
+	}
+	return b
+}
+
+func (p *Part) append(b []byte) []byte {
+	var ordinals, indexes stepper
+	b = appendCount(appendUint(b, p.RecordSeq), p.Records)
+	for i, record := range p.Records {
+		b = appendBytes(ordinals.append(b, p.Ordinals[i]), record)
+	}
+	b = appendCount(appendHashes(b, p.Hashes), p.Blocks)
+	for i := range p.Blocks {
+		b = append(indexes.append(b, p.BlockIndexes[i]), p.Blocks[i][:]...)
+	}
+	if len(p.Blocks) == 0 {
+		return b
+	}
+	return appendHashes(appendUint(b, p.FilterSeq), p.BlockHashes)
+}
+
+// Decode decodes a proof. The result aliases b. An error wraps ErrMalformed.
+func Decode(b []byte) (*Proof, error) {
+	d := &decoder{wire.NewDecoder(b)}
+	d.FailIf(d.U8() != version)
+	p := &Proof{Checkpoint: string(d.bytes()), Consistency: d.hashes(), Position: string(d.bytes()), Size: d.uint(), Sorted: d.uint()}
+	p.Entries = decodeList(d, minRecordBytes, func(e *Entry, _ int) {
+		if e.Record = d.bytes(); len(e.Record) > 1 && tlog.Op(e.Record[1]) == tlog.OpSegment {
+			e.Descriptor = d.Take(tlog.DescriptorSize)
+		}
+	})
+	p.Hashes = d.hashes()
+	p.Parts = decodeList(d, 4, func(part *Part, _ int) { part.decode(d) })
+	p.Spans = decodeList(d, 2, func(s *Span, _ int) { *s = Span{d.bytes(), d.bytes()} })
+	var seq uint64
+	p.Values = decodeList(d, 3, func(v *Value, i int) {
+		seq = d.step(i, seq)
+		if v.Seq, v.Subject = seq, string(d.bytes()); v.Subject != "" {
+			v.Salt = d.Take(saltBytes)
+		}
+		v.Data = d.bytes()
+	})
+	return p, d.end("proof")
+}
+
+func (p *Part) decode(d *decoder) {
+	p.RecordSeq = d.uint()
+	var last uint64
+	p.Records = decodeList(d, minRecordBytes, func(record *[]byte, i int) {
+		last = d.step(i, last)
+		p.Ordinals, *record = append(p.Ordinals, last), d.bytes()
+	})
+	p.Hashes = d.hashes()
+	p.Blocks = decodeList(d, BlockBytes, func(b *Block, i int) {
+		last = d.step(i, last)
+		p.BlockIndexes = append(p.BlockIndexes, last)
+		d.Copy(b[:])
+	})
+	if len(p.Blocks) > 0 {
+		p.FilterSeq, p.BlockHashes = d.uint(), d.hashes()
+	}
+}

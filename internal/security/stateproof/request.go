@@ -1,0 +1,159 @@
+package stateproof
+
+import (
+	"sort"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// The limits of a request.
+const (
+	MaxRequestBytes = 2 << 20
+	MaxKeys         = 1000
+	MaxRanges       = 16 // also of histories
+	MaxLimit        = 10_000
+	maxRuns         = 4096
+)
+
+const (
+	flagValues      = 1
+	flagWholeLedger = 2
+	flagReverse     = 1
+)
+
+// A Request asks for a state proof.
+type Request struct {
+	Values bool
+	// WholeLedger requires a checkpoint of the whole ledger. Otherwise the checkpoint need only cover
+	// the newest version of each requested key.
+	WholeLedger bool
+	AtLeast     uint64 // the minimum size of the checkpoint
+	AsOf        uint64 // the size of the state; 0 for that of the checkpoint
+	Held        Held
+	Keys        [][]byte
+	Ranges      []Range
+	Histories   []History
+}
+
+// A Span is the keys in [Start, End). An empty End is unbounded.
+type Span struct{ Start, End []byte }
+
+// A Range asks for the newest versions in a span. The proof may end after Limit live keys.
+type Range struct {
+	Span
+	Limit   uint64
+	Reverse bool // the proof starts at the end of the span
+}
+
+// A History asks for the newest Limit versions of a key.
+type History struct {
+	Key   []byte
+	Limit uint64
+}
+
+// Held names what a client has verified, so that a proof can omit it.
+type Held struct {
+	Pin  uint64 // the size of the checkpoint with which to prove consistency; 0 for none
+	Runs []Run  // ascending
+}
+
+// A Run is the seqs in [First, End).
+type Run struct{ First, End uint64 }
+
+// Has reports whether the client holds the entry seq.
+func (h *Held) Has(seq uint64) bool {
+	i := sort.Search(len(h.Runs), func(i int) bool { return h.Runs[i].End > seq })
+	return i < len(h.Runs) && h.Runs[i].First <= seq
+}
+
+// Append appends the encoding of h to b.
+func (h *Held) Append(b []byte) []byte {
+	b = appendCount(appendUint(b, h.Pin), h.Runs)
+	var end uint64
+	for _, r := range h.Runs {
+		b, end = appendUint(appendUint(b, r.First-end), r.End-r.First), r.End
+	}
+	return b
+}
+
+// ParseHeld decodes the result of Held.Append. Empty input holds nothing.
+func ParseHeld(b []byte) (h Held, _ error) {
+	if len(b) == 0 {
+		return h, nil
+	}
+	d, end := &decoder{wire.NewDecoder(b)}, uint64(0)
+	h.Pin = d.uint()
+	h.Runs = decodeList(d, 2, func(r *Run, i int) {
+		r.First = end + d.uint()
+		r.End = r.First + d.uint()
+		end = r.End
+		d.FailIf(end > maxUint || i == maxRuns)
+	})
+	return h, d.end("view")
+}
+
+// Append appends the encoding of r to b. Sizes beyond the format's range become its largest number.
+func (r *Request) Append(b []byte) []byte {
+	b = append(b, version, flagIf(r.Values, flagValues)|flagIf(r.WholeLedger, flagWholeLedger))
+	b = appendUint(appendUint(b, min(r.AtLeast, maxUint)), min(r.AsOf, maxUint))
+	b = appendCount(appendBytes(b, r.Held.Append(nil)), r.Keys)
+	for _, key := range r.Keys {
+		b = appendBytes(b, key)
+	}
+	b = appendCount(b, r.Ranges)
+	for _, x := range r.Ranges {
+		b = appendUint(appendBytes(appendBytes(append(b, flagIf(x.Reverse, flagReverse)), x.Start), x.End), x.Limit)
+	}
+	b = appendCount(b, r.Histories)
+	for _, h := range r.Histories {
+		b = appendUint(appendBytes(b, h.Key), h.Limit)
+	}
+	return b
+}
+
+func flagIf(isSet bool, flag byte) byte {
+	if isSet {
+		return flag
+	}
+	return 0
+}
+
+// ParseRequest decodes a request and checks its limits. The result aliases b.
+func ParseRequest(b []byte) (r Request, err error) {
+	d := &decoder{wire.NewDecoder(b)}
+	d.FailIf(d.U8() != version)
+	flags := d.U8()
+	d.FailIf(flags&^(flagValues|flagWholeLedger) != 0)
+	r = Request{Values: flags&flagValues != 0, WholeLedger: flags&flagWholeLedger != 0, AtLeast: d.uint(), AsOf: d.uint()}
+	if r.Held, err = ParseHeld(d.bytes()); err != nil {
+		return r, err
+	}
+	key := func() []byte {
+		k := d.bytes()
+		d.FailIf(len(k) == 0 || len(k) > tlog.MaxKeyBytes)
+		return k
+	}
+	limit := func() uint64 {
+		n := d.uint()
+		d.FailIf(n == 0 || n > MaxLimit)
+		return n
+	}
+	r.Keys = decodeAtMost(d, MaxKeys, key)
+	r.Ranges = decodeAtMost(d, MaxRanges, func() Range {
+		flags := d.U8()
+		x := Range{Span{d.bytes(), d.bytes()}, limit(), flags == flagReverse}
+		d.FailIf(flags > flagReverse || x.isEmpty() || max(len(x.Start), len(x.End)) > tlog.MaxKeyBytes+1)
+		return x
+	})
+	r.Histories = decodeAtMost(d, MaxRanges, func() History { return History{key(), limit()} })
+	return r, d.end("request")
+}
+
+func decodeAtMost[T any](d *decoder, most uint64, read func() T) (items []T) {
+	n := d.uint()
+	for d.FailIf(n > most); n > 0 && !d.Failed(); n-- {
+		items = append(items, read())
+	}
+	return items
+}
