@@ -50,6 +50,16 @@ func (d *decoder) hashes() []merkle.Hash {
 	return decodeList(d, merkle.HashSize, func(h *merkle.Hash, _ int) { d.Copy(h[:]) })
 }
 
+func (d *decoder) runs() []Run {
+	var end uint64
+	return decodeList(d, 2, func(r *Run, _ int) {
+		r.First = end + d.uint()
+		r.End = r.First + d.uint()
+		end = r.End
+		d.FailIf(end > maxUint)
+	})
+}
+
 // decodeList reads a list whose items take at least minBytes each, which bounds its allocation.
 func decodeList[T any](d *decoder, minBytes int, read func(item *T, i int)) []T {
 	n := d.Count(d.uint(), minBytes)
@@ -81,6 +91,15 @@ func appendHashes(b []byte, hashes []merkle.Hash) []byte {
 	b = appendCount(b, hashes)
 	for i := range hashes {
 		b = append(b, hashes[i][:]...)
+	}
+	return b
+}
+
+func appendRuns(b []byte, runs []Run) []byte {
+	b = appendCount(b, runs)
+	var end uint64
+	for _, r := range runs {
+		b, end = appendUint(appendUint(b, r.First-end), r.End-r.First), r.End
 	}
 	return b
 }

@@ -24,6 +24,7 @@ type Proof struct {
 	Parts       []Part        // newest first
 	Spans       []Span
 	Values      []Value // by ascending seq
+	Batches     []Run   // ascending: the batches of the results of ranges and histories, if values were requested
 }
 
 // An Entry is a leaf of the ledger tree.
@@ -75,7 +76,7 @@ func (p *Proof) Append(b []byte) []byte {
 	for _, v := range p.Values {
 		b = appendBytes(append(appendBytes(seqs.append(b, v.Seq), []byte(v.Subject)), v.Salt...), v.Data)
 	}
-	return b
+	return appendRuns(b, p.Batches)
 }
 
 func (p *Part) append(b []byte) []byte {
@@ -115,6 +116,7 @@ func Decode(b []byte) (*Proof, error) {
 		}
 		v.Data = d.bytes()
 	})
+	p.Batches = d.runs()
 	return p, d.end("proof")
 }
 

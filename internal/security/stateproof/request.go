@@ -61,35 +61,28 @@ type Held struct {
 // A Run is the seqs in [First, End).
 type Run struct{ First, End uint64 }
 
-// Has reports whether the client holds the entry seq.
-func (h *Held) Has(seq uint64) bool {
-	i := sort.Search(len(h.Runs), func(i int) bool { return h.Runs[i].End > seq })
-	return i < len(h.Runs) && h.Runs[i].First <= seq
+// findRun returns the run that contains seq, or the zero Run.
+func findRun(runs []Run, seq uint64) Run {
+	if i := sort.Search(len(runs), func(i int) bool { return runs[i].End > seq }); i < len(runs) && runs[i].First <= seq {
+		return runs[i]
+	}
+	return Run{}
 }
 
+// Has reports whether the client holds the entry seq.
+func (h *Held) Has(seq uint64) bool { return findRun(h.Runs, seq) != Run{} }
+
 // Append appends the encoding of h to b.
-func (h *Held) Append(b []byte) []byte {
-	b = appendCount(appendUint(b, h.Pin), h.Runs)
-	var end uint64
-	for _, r := range h.Runs {
-		b, end = appendUint(appendUint(b, r.First-end), r.End-r.First), r.End
-	}
-	return b
-}
+func (h *Held) Append(b []byte) []byte { return appendRuns(appendUint(b, h.Pin), h.Runs) }
 
 // ParseHeld decodes the result of Held.Append. Empty input holds nothing.
 func ParseHeld(b []byte) (h Held, _ error) {
 	if len(b) == 0 {
 		return h, nil
 	}
-	d, end := &decoder{wire.NewDecoder(b)}, uint64(0)
-	h.Pin = d.uint()
-	h.Runs = decodeList(d, 2, func(r *Run, i int) {
-		r.First = end + d.uint()
-		r.End = r.First + d.uint()
-		end = r.End
-		d.FailIf(end > maxUint || i == maxRuns)
-	})
+	d := &decoder{wire.NewDecoder(b)}
+	h = Held{Pin: d.uint(), Runs: d.runs()}
+	d.FailIf(len(h.Runs) > maxRuns)
 	return h, d.end("view")
 }
 

@@ -16,6 +16,7 @@ type State struct {
 	tail      []*knownEntry // from the end of the segments up to Size
 	uncovered uint64        // the entries below it are in no segment of the proof
 	values    []Value
+	batches   []Run
 }
 
 // Newest returns the newest version of key, which may be a delete, or nil if the key has none.
@@ -103,3 +104,6 @@ func (s *State) ClaimedValue(seq uint64) *Value {
 	}
 	return &s.values[i]
 }
+
+// ClaimedBatch returns the seqs of the batch of entry seq, or the zero Run. No hash covers them.
+func (s *State) ClaimedBatch(seq uint64) Run { return findRun(s.batches, seq) }

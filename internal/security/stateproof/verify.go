@@ -17,7 +17,7 @@ func (v View) Verify(p *Proof, c tlog.Checkpoint) (*State, View, error) {
 	if err != nil {
 		return nil, v, fmt.Errorf("ledger tree: %w", err)
 	}
-	s := &State{Size: p.Size, Segments: make([]Segment, len(p.Parts)), uncovered: p.Sorted, values: p.Values}
+	s := &State{Size: p.Size, Segments: make([]Segment, len(p.Parts)), uncovered: p.Sorted, values: p.Values, batches: p.Batches}
 	if s.tail, err = known.run(p.Sorted, p.Size); err != nil {
 		return nil, v, err
 	}
