@@ -15,7 +15,7 @@ func TestVectorsAreCurrent(t *testing.T) {
 		"checkpoint": checkpointVectors, "inclusion": inclusionVectors, "portable": portableVectors,
 		"consistency": consistencyVectors, "latest": latestVectors, "history": historyVectors,
 		"range": rangeVectors, "trust": trustVectors, "evidence": evidenceVectors, "index": indexVectors,
-		"encrypted": encryptedVectors, "erasure": receiptVectors,
+		"encrypted": encryptedVectors, "erasure": receiptVectors, "stateproof": stateProofVectors,
 	} {
 		var s suite
 		generate(&s)
