@@ -71,21 +71,22 @@ var layers = []map[string]string{
 		"internal/storage/index":       "access jsonfilter system tlog",
 	},
 	{
-		"client":                    "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign system tlog trust",
-		"internal/cluster/clock":    "merkle sign wire",
-		"internal/security/subject": "erasure merkle objstore plaintext vfs watchdog wire",
-		"internal/server/config":    "bootstrap objstore plaintext sign",
-		"ledger/command":            "access erasure index manifest merkle sign tlog wire",
-		"tier/archive":              "manifest merkle objstore sign tlog vfs wire",
-		"tier/objstore/s3store":     "objstore",
-		"witness":                   "merkle metricset sign",
+		"client":                     "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign system tlog trust",
+		"internal/storage/keyfilter": "merkle stateproof tlog",
+		"internal/cluster/clock":     "merkle sign wire",
+		"internal/security/subject":  "erasure merkle objstore plaintext vfs watchdog wire",
+		"internal/server/config":     "bootstrap objstore plaintext sign",
+		"ledger/command":             "access erasure index manifest merkle sign tlog wire",
+		"tier/archive":               "manifest merkle objstore sign tlog vfs wire",
+		"tier/objstore/s3store":      "objstore",
+		"witness":                    "merkle metricset sign",
 	},
 	{
 		"internal/server/request":    "access command erasure jsonfilter tlog",
 		"internal/storage/keybackup": "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":   "config folder objstore reload s3store vfs",
-		"ledger": `access command condition erasure hashindex index manifest memtable merkle
-			metricset quota segfile sign sstable system tlog vfs`,
+		"ledger": `access command condition erasure hashindex index keyfilter manifest memtable merkle
+			metricset quota segfile sign sstable stateproof system tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
 	{
@@ -106,7 +107,7 @@ var layers = []map[string]string{
 	{
 		"internal/cluster/node": `access archive bootstrap catchup clock command condition
 			erasure failover identity index keybackup ledger membership merkle metricset nodeapi objstore ownership raft regions sign
-			signer subject tier tlog vfs wal wire`,
+			signer stateproof subject tier tlog vfs wal wire`,
 		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 	},

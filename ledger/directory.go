@@ -15,6 +15,7 @@ const (
 	segmentsName   = "segments"
 	incomingName   = "incoming" // staging area for snapshots
 	quarantineName = "damaged"  // corrupt files kept for inspection
+	filtersName    = "filters"  // key filters, which are derived from the segments
 	manifestName   = "MANIFEST"
 	segmentSuffix  = ".seg"
 	// metaSuffix marks the metadata tail of a segment that has no local file.
@@ -37,6 +38,10 @@ func (d *directory) segmentDir() string { return path.Join(d.path, segmentsName)
 func (d *directory) segmentFile(id string) string { return path.Join(d.segmentDir(), id+segmentSuffix) }
 
 func (d *directory) metaFile(id string) string { return path.Join(d.segmentDir(), id+metaSuffix) }
+
+func (d *directory) filterDir() string { return path.Join(d.path, filtersName) }
+
+func (d *directory) filterFile(id string) string { return path.Join(d.filterDir(), id+".filter") }
 
 func (d *directory) incomingDir() string { return path.Join(d.path, incomingName) }
 

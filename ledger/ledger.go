@@ -47,6 +47,7 @@ type Ledger struct {
 	missing   missingCache
 	prover    prover
 	captures  captures
+	filters   *keyFilters
 
 	dir        *directory
 	files      *fileRefs
@@ -83,6 +84,11 @@ func Open(opts Options) (*Ledger, error) {
 		// yields instead (see compactionYield).
 		go l.compactor.run(l.metrics.compactFailures)
 	}
+	if opts.buildsFilters() {
+		go l.filters.run()
+	} else {
+		close(l.filters.done)
+	}
 	return l, nil
 }
 
@@ -98,8 +104,10 @@ func newLedger(opts Options) *Ledger {
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}
 	l.files = newFileRefs(l.compactor.wake)
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
+	l.filters = newKeyFilters(l)
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
-		partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree}}
+		partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
+		filters: l.filters}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }
@@ -133,6 +141,8 @@ func (l *Ledger) Close() error {
 		l.interrupt()
 		<-l.flusher.done
 		<-l.compactor.done
+		<-l.filters.done
+		l.filters.close()
 		l.metrics.Unregister()
 		l.segments.copies.close()
 		l.swapMu.Lock()

@@ -22,6 +22,7 @@ type metrics struct {
 	compactSeconds                                            prometheus.Histogram
 
 	evictions, fetches, applyStalls prometheus.Counter
+	filtersBuilt, filterFailures    prometheus.Counter
 	trees, treeEntries              prometheus.Counter
 }
 
@@ -51,6 +52,9 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 		"Times that a committed write waited because its preconditions could not be read from the object store.")
 	m.trees = m.Counter("scribe_ledger_trees_total", "In-memory trees recorded for proofs. Each adds one entry to the ledger.")
 	m.treeEntries = m.Counter("scribe_ledger_tree_entries_total", "Entries hashed into in-memory trees, counting each merge.")
+	m.filtersBuilt = m.Counter("scribe_ledger_filters_built_total", "Key filter files built.")
+	m.filterFailures = m.Counter("scribe_ledger_filter_failures_total", "Key filter files that could not be built or read, and are built again.")
+	m.GaugeFunc("scribe_ledger_filters", "Segments whose key filter file is ready.", func() float64 { return float64(len(l.FilterRoots())) })
 	m.Add(m.flushSeconds, m.compactSeconds)
 	m.addState(l)
 	m.addBlockCache(l.cache)

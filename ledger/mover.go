@@ -73,6 +73,7 @@ func (m *mover) evictSegment(ctx context.Context, id string) error {
 	if err != nil || t.isCold() {
 		return err
 	}
+	m.l.filters.buildBeforeEviction(ctx, t)
 	meta, err := m.l.segments.fetchMeta(ctx, m.l.dir.metaFile(id), g)
 	if err != nil {
 		return fmt.Errorf("evict segment %s: %w", id, err)

@@ -38,7 +38,7 @@ type Options struct {
 	Compression     segfile.Compression // compression of segment blocks
 
 	// SpareBytes returns the free disk space that writes do not need. Reads in seq order use a part
-	// of it for scratch files. If it is nil, they use none.
+	// of it for scratch files. If it is nil, they use none. Key filters are built only if they fit.
 	SpareBytes func() uint64
 
 	// CompactFanIn is the minimum number of adjacent segments in a compaction. It is quadrupled
@@ -91,6 +91,8 @@ type Options struct {
 	Rebuild bool
 	// Manual disables the background goroutines. The owner must call FlushStep and CompactStep.
 	Manual bool
+	// KeyFilters builds the segments' key filters in the background, unless Manual is set.
+	KeyFilters bool
 
 	// windowSize is reduced in tests. It is not configurable, because all replicas must expire the
 	// same idempotency keys.
@@ -108,6 +110,8 @@ type Options struct {
 	Logger     *slog.Logger                         // default discards
 	Registerer prometheus.Registerer                // default none
 }
+
+func (o *Options) buildsFilters() bool { return o.KeyFilters && !o.Manual }
 
 func (o Options) withDefaults() Options {
 	if o.Origin == "" {

@@ -26,6 +26,7 @@ type segments struct {
 	partition  *atomic.Pointer[partition]
 	views      *views
 	rebuilder  derivedRebuilder
+	filters    *keyFilters
 }
 
 // openListed opens the segments of the manifest on disk.

@@ -25,6 +25,7 @@ type table struct {
 	obsolete atomic.Bool   // the segment was compacted or is now read from another file
 
 	record   atomic.Pointer[segmentRecord] // this segment's record, cached on first use
+	filter   atomic.Pointer[keyFilter]     // cached by view.filterOf
 	searched atomic.Bool                   // the segment records that it stores are in view.records
 }
 

@@ -46,6 +46,7 @@ const (
 	segmentDir    = identity.SegmentDir
 	incomingDir   = "incoming"
 	damagedDir    = "damaged"
+	filterDir     = "filters"      // the node verifies and rebuilds its files
 	coldDir       = "cold"         // the default object store of a single node
 	cacheDir      = "cache"        // cached ranges of objects
 	keyStoreDir   = "subject-keys" // the default key store of a single node

@@ -51,7 +51,7 @@ func MarkKeys(fsys vfs.FS, dir string) error {
 }
 
 // subdirs are the subdirectories of a data directory. None may be used as a data directory itself.
-var subdirs = []string{LogDir, SegmentDir, "cold", "cache", "incoming", "damaged"}
+var subdirs = []string{LogDir, SegmentDir, "cold", "cache", "incoming", "damaged", "filters"}
 
 // Remains describes the ledger data in a directory without IDENTITY.
 type Remains struct {

@@ -164,6 +164,9 @@ func (n *Node) serveQuery(ctx context.Context, query string) []byte {
 	if query == describeQuery {
 		return n.describe()
 	}
+	if query == filtersQuery {
+		return n.filterRoots()
+	}
 	if text, ok := strings.CutPrefix(query, opensQuery); ok {
 		id, err := hex.DecodeString(text)
 		if err != nil || len(id) != len(erasure.StoreID{}) {

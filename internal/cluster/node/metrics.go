@@ -25,6 +25,7 @@ type metrics struct {
 	regionTransfers  prometheus.Counter
 	diskRejections   prometheus.Counter
 	backfillFailures prometheus.Counter
+	filterMismatches prometheus.Counter
 	erasureFailures  prometheus.Counter
 }
 
@@ -56,6 +57,8 @@ func newMetrics() *metrics {
 		"Removals of dead members that this node proposed because of cluster.replace_after.")
 	m.erasureFailures = counter("scribe_erasure_failures_total",
 		"Attempts to complete an erasure, or to open or sweep the key store, that failed on this node.")
+	m.filterMismatches = counter("scribe_node_filter_mismatches_total",
+		"Key filters that this node rebuilt because a majority of voters has another root.")
 	m.regionTransfers = counter("scribe_region_transfers_total",
 		"Leadership transfers that this node started because of regions.preferred.")
 	return m

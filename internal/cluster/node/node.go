@@ -83,6 +83,7 @@ type Node struct {
 	undecided         *undecidedWrites
 	signatures        *signatureQueue
 	trees             *treeRecorder
+	filterRecorder    *filterRecorder
 	manualMaintenance *manualMaintenance
 	changeSubmitter   *changeSubmitter
 	auth              *authState

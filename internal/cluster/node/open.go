@@ -65,7 +65,7 @@ func (n *Node) open() error {
 	n.openOwners()
 
 	lo := opts.Ledger
-	lo.AwaitDescriptor = n.descriptors.wait
+	lo.AwaitDescriptor, lo.KeyFilters = n.descriptors.wait, true
 	lo.FS, lo.Dir, lo.ClusterID, lo.Origin = opts.FS, opts.Dir, id.LedgerID(), id.Origin
 	lo.Now, lo.Logger, lo.Registerer, lo.Manual = opts.Now, opts.Logger, opts.Registerer, opts.Manual
 	lo.TimeOfDay, lo.Overdue = n.clock.timeOfDay, n.clock.overdue

@@ -1,0 +1,186 @@
+package node
+
+import (
+	"fmt"
+	"io"
+	"path"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/keyfilter"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// startFilterCluster opens three nodes on the given disks. Node 1 becomes the leader.
+func startFilterCluster(t *testing.T, disks [3]vfs.FS) *hub {
+	h := &hub{nodes: make(map[uint64]*Node)}
+	initial := []Founder{{NodeID: 1, RaftAddr: raftAddr(1)}, {NodeID: 2, RaftAddr: raftAddr(2)}, {NodeID: 3, RaftAddr: raftAddr(3)}}
+	for i, f := range initial {
+		h.openWith(t, f.NodeID, disks[i], initial, func(o *Options) {
+			o.Ledger.SealBytes, o.Ledger.CompactFanIn, o.ElectionTicks = 1<<20, -1, 60_000
+			o.Network, o.Registerer = currentLink{link{h, o.NodeID}}, prometheus.NewRegistry()
+			if o.NodeID == 1 {
+				o.ElectionTicks = 20
+			}
+		})
+	}
+	h.awaitReady(t)
+	return h
+}
+
+func (h *hub) closeThree(t *testing.T) {
+	for id := range uint64(3) {
+		h.close(t, id+1)
+	}
+}
+
+// sealLargeSegment adds a segment that is large enough for a key filter.
+func sealLargeSegment(t *testing.T, n *Node) {
+	t.Helper()
+	var cmd ledger.Command
+	for i := range 1000 {
+		cmd.Ops = append(cmd.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: fmt.Append(nil, "k/", i)})
+	}
+	if _, err := n.Write(t.Context(), &cmd); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := n.Seal(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func awaitCondition(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Error("timed out waiting until", what)
+			return
+		}
+	}
+}
+
+// awaitFilterRecords calls RecordFilters until n has that many filters, all with records.
+func awaitFilterRecords(t *testing.T, n *Node, filters int) {
+	t.Helper()
+	awaitCondition(t, "the filters are recorded", func() bool {
+		n.RecordFilters(t.Context())
+		return len(n.ledger.FilterRoots()) == filters && !n.ledger.WantFilters()
+	})
+}
+
+// filterRecords returns the filter records in n's ledger.
+func filterRecords(t *testing.T, n *Node) (records []stateproof.FilterRecord) {
+	t.Helper()
+	if err := n.Barrier(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	it, err := n.ledger.Entries(ledger.EntriesOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer it.Close()
+	for it.Next() {
+		if r, ok := stateproof.ParseFilterRecord(&it.Entry().Record); ok {
+			records = append(records, r)
+		}
+	}
+	if it.Err() != nil {
+		t.Fatal(it.Err())
+	}
+	return records
+}
+
+func TestFiltersAreRecordedOnce(t *testing.T) {
+	h := startFilterCluster(t, [3]vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
+	defer h.closeThree(t)
+	sealLargeSegment(t, h.node(1))
+	sealLargeSegment(t, h.node(1))
+	awaitCondition(t, "the filters are built", func() bool { return len(h.node(1).ledger.FilterRoots()) == 2 })
+	if got := filterRecords(t, h.node(1)); len(got) != 0 {
+		t.Fatalf("recorded before any proof: %v", got)
+	}
+	var callers sync.WaitGroup
+	for i := range uint64(9) {
+		callers.Go(func() { awaitFilterRecords(t, h.node(i%3+1), 2) })
+	}
+	callers.Wait()
+	if got := filterRecords(t, h.node(2)); len(got) != 2 {
+		t.Fatalf("the ledger has the records %v", got)
+	}
+}
+
+func TestFilterNeedsMajority(t *testing.T) {
+	var isBroken atomic.Bool
+	isBroken.Store(true)
+	withoutFilters := func() vfs.FS {
+		return vfs.NewInject(vfs.NewMem(), func(op vfs.Op) (d vfs.Decision) {
+			if isBroken.Load() && path.Base(path.Dir(op.Name)) == "filters" {
+				d.Err = vfs.ErrInjected
+			}
+			return d
+		})
+	}
+	h := startFilterCluster(t, [3]vfs.FS{vfs.NewMem(), withoutFilters(), withoutFilters()})
+	defer h.closeThree(t)
+	n := h.node(1)
+	sealLargeSegment(t, n)
+	awaitCondition(t, "the filter is built", n.ledger.WantFilters)
+	if err := n.filterRecorder.recordFilters(); err == nil || len(filterRecords(t, n)) != 0 {
+		t.Fatalf("one of three voters has recorded a filter: %v", err)
+	}
+	isBroken.Store(false)
+	awaitFilterRecords(t, n, 1)
+}
+
+func TestFilterOfMinorityIsRebuilt(t *testing.T) {
+	disks := [3]vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()}
+	h := startFilterCluster(t, disks)
+	sealLargeSegment(t, h.node(1))
+	awaitCondition(t, "the filter is built", h.node(3).ledger.WantFilters)
+	own, _, _ := h.node(3).ledger.UnrecordedFilters()
+	dir := path.Join(h.node(3).opts.Dir, "filters")
+	h.closeThree(t)
+
+	file, err := disks[2].OpenRW(path.Join(dir, own[0].Segment.ID()+".filter"))
+	if err == nil {
+		defer file.Close()
+		err = keyfilter.Write(io.NewOffsetWriter(file, 0), own[0].Segment, func(func([]byte)) error { return nil })
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	h = startFilterCluster(t, disks)
+	defer h.closeThree(t)
+	n := h.node(3)
+	awaitCondition(t, "the false filter is open", n.ledger.WantFilters)
+	awaitCondition(t, "the filter is recorded", func() bool {
+		n.RecordFilters(t.Context())
+		return len(filterRecords(t, n)) > 0
+	})
+	if got := filterRecords(t, n); len(got) != 1 || got[0] != own[0] {
+		t.Fatalf("the ledger has the records %v, want %v", got, own)
+	}
+	if got := counterValue(t, n, "scribe_node_filter_mismatches_total"); got != 1 {
+		t.Fatalf("counted %v mismatches", got)
+	}
+}
+
+func TestFilterIsBuiltBeforeEviction(t *testing.T) {
+	n, _, _ := openLiveTiered(t, func(o *Options) { o.Ledger.SealBytes = 1 << 20 })
+	sealLargeSegment(t, n)
+	if _, err := n.Tier(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+	segments := n.ledger.Manifest().Segments
+	last := segments[len(segments)-1]
+	if _, ok := n.ledger.FilterRoots()[last.ID]; !ok || last.Tier != "cold" {
+		t.Fatalf("segment %+v has no filter, or is not evicted", last)
+	}
+}

@@ -1,0 +1,309 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/keyfilter"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+const (
+	// filterScanEntries is the number of entries between the pauses of a scan.
+	filterScanEntries = 1024
+	// Until a proof asks for filters, a scan pauses filterIdleFactor times as long as it has worked,
+	// but at most maxFilterPause.
+	filterIdleFactor = 24
+	maxFilterPause   = 100 * time.Millisecond
+	// coldFilterRate limits the scan of an evicted segment, in bytes per second.
+	coldFilterRate = 64 << 20
+	// maxFilterRetry is the longest backoff after a failed scan.
+	maxFilterRetry = time.Hour
+)
+
+// A filterRetry is the backoff of a segment whose filter could not be built.
+type filterRetry struct {
+	at    time.Time
+	pause time.Duration
+}
+
+// FilterStep opens the existing key filter files, deletes the obsolete ones, and builds at most one
+// missing file. It reports whether it tried to build one. It is for ledgers without a background
+// builder (see Options.KeyFilters), and calls must not be concurrent.
+func (l *Ledger) FilterStep() (worked bool, err error) {
+	worked, _, err = l.filters.step()
+	return worked, err
+}
+
+// run builds filters until the ledger closes.
+func (s *keyFilters) run() {
+	defer close(s.done)
+	for s.l.closing.Err() == nil {
+		changed := s.l.peekView().current.Done()
+		worked, isWaiting, err := s.step()
+		if worked {
+			continue
+		}
+		var retry <-chan time.Time
+		if isWaiting || err != nil {
+			retry = s.l.opts.After(time.Second)
+		}
+		select {
+		case <-s.l.closing.Done():
+		case <-changed:
+		case <-s.wakeup:
+		case <-retry:
+		}
+	}
+}
+
+// step implements FilterStep. isWaiting reports that a filter waits for disk space or a backoff.
+func (s *keyFilters) step() (worked, isWaiting bool, err error) {
+	t, isWaiting, err := s.nextTable()
+	if t == nil {
+		return false, isWaiting, err
+	}
+	defer t.release()
+	segment := descriptorOf(t.Info())
+	err = s.build(s.l.closing, t, s.paceOf(t))
+	if err == nil || s.l.closing.Err() != nil || !s.l.isCurrent(t) {
+		delete(s.retries, segment)
+		return true, false, nil
+	}
+	pause := min(max(2*s.retries[segment].pause, time.Second), maxFilterRetry)
+	s.retries[segment] = filterRetry{s.l.opts.Now().Add(pause), pause}
+	s.l.metrics.filterFailures.Inc()
+	s.l.opts.Logger.Warn("cannot build the key filter of a segment; proofs read the segment instead",
+		"segment", segment.ID(), "error", err, "retry_in", pause)
+	return true, false, err
+}
+
+// nextTable returns a reference to the table whose filter is to be built next, or nil. Local segments
+// come first, and newer ones before older ones.
+func (s *keyFilters) nextTable() (next *table, isWaiting bool, err error) {
+	missing, v, err := s.syncFiles()
+	if err != nil {
+		return nil, false, err
+	}
+	defer v.release()
+	maps.DeleteFunc(s.retries, func(d tlog.Descriptor, _ filterRetry) bool { return !v.hasSegment(d) })
+	for _, t := range missing {
+		switch {
+		case t.isCold() && !s.isWanted.Load():
+		case !s.hasSpaceFor(t) || s.l.opts.Now().Before(s.retries[descriptorOf(t.Info())].at):
+			isWaiting = true
+		case next == nil || next.isCold() || !t.isCold():
+			next = t
+		}
+	}
+	if next != nil {
+		next.refs.Add(1)
+	}
+	return next, isWaiting, nil
+}
+
+func (v *view) hasSegment(d tlog.Descriptor) bool {
+	t := v.tableOf(d.FirstSeq)
+	return t != nil && descriptorOf(t.Info()) == d
+}
+
+func (s *keyFilters) hasSpaceFor(t *table) bool {
+	return s.l.opts.SpareBytes == nil || s.l.opts.SpareBytes() >= keyfilter.FileBytes(t.Info().Entries)
+}
+
+// syncFiles makes the open filters and the folder match the current view. It returns the tables that
+// lack a filter, and the view, which the caller must release.
+func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
+	s.filesMu.Lock()
+	defer s.filesMu.Unlock()
+	if v, err = s.l.acquire(); err != nil {
+		return nil, nil, err
+	}
+	s.closeFilters(func(f *keyFilter) bool { return !f.isUsableIn(v) || !v.hasSegment(f.segment) })
+	s.update(func() {
+		maps.DeleteFunc(s.disputed, func(r stateproof.FilterRecord, _ bool) bool { return !v.hasSegment(r.Segment) })
+	})
+	names, err := s.l.opts.FS.List(s.l.dir.filterDir())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		v.release()
+		return nil, nil, err
+	}
+	unused := make(map[string]bool, len(names))
+	for _, name := range names {
+		// Before the first build, a temporary file is left from a crash.
+		if !strings.HasSuffix(name, temporarySuffix) || s.temporaries.Load() == 0 {
+			unused[path.Join(s.l.dir.filterDir(), name)] = true
+		}
+	}
+	for _, t := range v.tables {
+		segment := descriptorOf(t.Info())
+		name := s.l.dir.filterFile(segment.ID())
+		if t.needsFilter() && !s.isOpen(segment) {
+			if !unused[name] {
+				missing = append(missing, t)
+			} else if err := s.openFile(segment, v); vfs.IsShortage(err) {
+				v.release()
+				return nil, nil, err
+			} else if err != nil {
+				s.reportUnreadable(segment, err)
+				missing = append(missing, t)
+				continue
+			}
+		}
+		delete(unused, name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(unused)) {
+		_ = s.l.opts.FS.Remove(name) // on failure, the next step tries again
+	}
+	return missing, v, nil
+}
+
+func (s *keyFilters) isOpen(segment tlog.Descriptor) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.open[segment] != nil
+}
+
+// openFile opens the filter of one of v's segments. The caller must hold filesMu.
+func (s *keyFilters) openFile(segment tlog.Descriptor, v *view) error {
+	file, err := s.l.opts.FS.Open(s.l.dir.filterFile(segment.ID()))
+	if err != nil {
+		return err
+	}
+	reader, err := keyfilter.Open(file, segment)
+	if err != nil {
+		file.Close()
+		return err
+	}
+	s.update(func() {
+		s.open[segment] = &keyFilter{owner: s, segment: segment, file: file, reader: reader, state: v.records}
+	})
+	return nil
+}
+
+// closeFilters closes the selected filters, and deletes the files of those that were dropped before.
+// A proof that still reads one gets an error. The caller must hold filesMu.
+func (s *keyFilters) closeFilters(selects func(*keyFilter) bool) {
+	var closing []*keyFilter
+	s.update(func() {
+		for segment, f := range s.open {
+			if selects(f) {
+				closing = append(closing, f)
+				delete(s.open, segment)
+			}
+		}
+	})
+	for _, f := range closing {
+		if f.isDropped.Swap(true) {
+			_ = s.l.opts.FS.Remove(s.l.dir.filterFile(f.segment.ID())) // on failure, it is dropped again
+		}
+		f.file.Close()
+	}
+}
+
+// close closes the files. run must have returned.
+func (s *keyFilters) close() {
+	s.filesMu.Lock()
+	defer s.filesMu.Unlock()
+	s.isClosed = true
+	s.closeFilters(func(*keyFilter) bool { return true })
+}
+
+// buildBeforeEviction builds t's filter while that needs no read from the object store. A failure
+// does not prevent the eviction.
+func (s *keyFilters) buildBeforeEviction(ctx context.Context, t *table) {
+	if !s.l.opts.buildsFilters() || !t.needsFilter() || s.isOpen(descriptorOf(t.Info())) || !s.hasSpaceFor(t) {
+		return
+	}
+	held, err := s.l.acquireCopy(s.l.segments.copyOfTable(t))
+	if err != nil {
+		return
+	}
+	defer held.release()
+	_ = s.build(ctx, held, func(time.Duration) time.Duration { return 0 }) // step retries and reports
+}
+
+// A filterPace returns the pause after a part of a scan that took the given time.
+type filterPace func(took time.Duration) time.Duration
+
+func (s *keyFilters) paceOf(t *table) filterPace {
+	info := t.Info()
+	coldTime := time.Duration(info.Bytes/info.Entries) * filterScanEntries * time.Second / coldFilterRate
+	return func(took time.Duration) time.Duration {
+		switch {
+		case t.isCold():
+			return coldTime - took
+		case s.isWanted.Load():
+			return 0
+		}
+		return min(filterIdleFactor*took, maxFilterPause)
+	}
+}
+
+// build writes and opens the filter of t, to which the caller holds a reference.
+func (s *keyFilters) build(ctx context.Context, t *table, pace filterPace) error {
+	fsys, segment := s.l.opts.FS, descriptorOf(t.Info())
+	name := s.l.dir.filterFile(segment.ID())
+	temporary := fmt.Sprintf("%s.%d%s", name, s.temporaries.Add(1), temporarySuffix)
+	if err := fsys.MkdirAll(s.l.dir.filterDir()); err != nil {
+		return err
+	}
+	defer fsys.Remove(temporary)
+	file, err := fsys.Create(temporary)
+	if err != nil {
+		return err
+	}
+	err = keyfilter.Write(&vfs.Appender{File: file}, segment, func(add func([]byte)) error {
+		return s.scanKeys(ctx, t, pace, add)
+	})
+	if err == nil {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	s.filesMu.Lock()
+	defer s.filesMu.Unlock()
+	if s.isClosed || s.isOpen(segment) {
+		return nil
+	}
+	if err := fsys.Rename(temporary, name); err != nil {
+		return err
+	}
+	s.l.metrics.filtersBuilt.Inc()
+	return s.openFile(segment, s.l.peekView())
+}
+
+// scanKeys calls add for each key of t. It gives up once t is replaced, to release its file.
+func (s *keyFilters) scanKeys(ctx context.Context, t *table, pace filterPace, add func([]byte)) error {
+	it := t.ByOrdinal(sstable.ScanOptions{KeysOnly: true, NoFill: true, Reuse: true})
+	began := s.l.opts.Now()
+	for n := 1; it.Next(); n++ {
+		if e := it.Entry(); e.Op != tlog.OpSegment {
+			add(e.Key)
+		}
+		if n%filterScanEntries != 0 {
+			continue
+		}
+		runtime.Gosched()
+		if err := errors.Join(ctx.Err(), s.l.pause(pace(s.l.opts.Now().Sub(began)))); err != nil {
+			return err
+		}
+		if !s.l.isCurrent(t) {
+			return ErrNoSegment
+		}
+		began = s.l.opts.Now()
+	}
+	return t.wrapError(it.Err())
+}
