@@ -106,17 +106,17 @@ func appendReadPoint(dst []byte, at resumePoint) []byte {
 // is scarce, but never before the first key.
 func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) error {
 	w.buf = append(w.buf, `,"entries":[`...)
-	comma, began, n := "", time.Now(), 0
-	for ; n < len(keys) && !w.sent && (n == 0 || time.Since(began) < maxLookupTime); n, comma = n+1, "," {
+	comma, versions, n := "", feed.NewPeeker(r, keys, size, maxLookupTime), 0
+	for ; versions.HasNext() && !w.sent; n, comma = n+1, "," {
 		if w.c.turn.mustWait(0) {
 			if err := w.c.turn.wait(); err != nil {
 				return err
 			}
 		}
 		if w.c.subjects.hasMissed {
-			w.c.subjects.readAhead(walkKeys(r, keys[n:min(len(keys), n+maxReadAhead)], size), nil)
+			w.c.subjects.readAhead(versions.Rest(maxReadAhead), nil)
 		}
-		e, err := feed.PeekLive(r, keys[n], size)
+		e, err := versions.Next()
 		if err != nil {
 			return err
 		}
@@ -138,13 +138,4 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 	}
 	w.buf = append(w.buf, "}\n"...)
 	return nil
-}
-
-// walkKeys walks the live versions of keys among the first size entries. size must be at least 1.
-func walkKeys(r EntryReader, keys [][]byte, size uint64) *feed.Walk {
-	lookups := make([]feed.Lookup, len(keys))
-	for i, key := range keys {
-		lookups[i] = feed.Lookup{Key: key, AsOf: size - 1}
-	}
-	return feed.Lookups(r, lookups)
 }

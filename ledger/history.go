@@ -32,9 +32,28 @@ type historyIterator struct {
 	mems      []*memtable.Table // remaining memtables, newest first
 	ref       memtable.Ref      // next version in mems[0]; valid if found is set
 	found     bool
-	memEntry  Entry                // buffer for a memtable entry
-	tables    []*table             // remaining segments, newest last
-	tableIter *sstable.VersionIter // iterator over the current segment
+	memEntry  Entry          // buffer for a memtable entry
+	tables    []*table       // remaining segments, newest last
+	tableIter *tableVersions // iterator over the current segment
+
+	ahead     []*tableVersions // started iterators over some of the remaining segments, newest first
+	aheadSize int              // number of segments in the last batch
+}
+
+// A tableVersions iterates over a key's versions in one segment. Its first move can be made early.
+type tableVersions struct {
+	*sstable.VersionIter
+	table            *table
+	isAhead, hasNext bool // the next move has been made, and its result
+}
+
+// Next moves to the next older version.
+func (v *tableVersions) Next() bool {
+	if v.isAhead {
+		v.isAhead = false
+		return v.hasNext
+	}
+	return v.VersionIter.Next()
 }
 
 // Next moves to the next older version.
@@ -64,8 +83,7 @@ func (it *historyIterator) Next() bool {
 			t := it.tables[last]
 			it.tables = it.tables[:last]
 			if t.first < it.before {
-				it.tableIter = t.Versions(it.key, it.before-1, !it.values)
-				it.tableIter.LeaveLarge = true
+				it.tableIter = it.openTable(t)
 			}
 		default:
 			it.entry = nil
@@ -75,6 +93,53 @@ func (it *historyIterator) Next() bool {
 	it.ledger.corruption.report(it.err)
 	it.entry = nil
 	return false
+}
+
+// openTable returns the iterator over t, the segment that follows it.tables.
+func (it *historyIterator) openTable(t *table) *tableVersions {
+	if len(it.ahead) == 0 && it.needsStore(t) {
+		it.readAhead(t)
+	}
+	if len(it.ahead) == 0 || it.ahead[0].table != t {
+		return it.newVersions(t)
+	}
+	v := it.ahead[0]
+	it.ahead[0], it.ahead = nil, it.ahead[1:]
+	return v
+}
+
+func (it *historyIterator) newVersions(t *table) *tableVersions {
+	v := &tableVersions{VersionIter: t.Versions(it.key, it.before-1, !it.values), table: t}
+	v.LeaveLarge = true
+	return v
+}
+
+// needsStore reports whether finding the key in t takes a read from the object store.
+func (it *historyIterator) needsStore(t *table) bool {
+	if !t.isCold() {
+		return false
+	}
+	_, _, err := t.Get(it.key, it.before-1, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
+	return err == sstable.ErrNotCached
+}
+
+// readAhead concurrently finds the key in t and in the next segments that need the object store.
+// Each batch doubles in size, so a caller that stops early causes at most twice the reads it needs.
+func (it *historyIterator) readAhead(t *table) {
+	it.aheadSize = min(max(1, 2*it.aheadSize), maxOverlap)
+	batch := []*tableVersions{it.newVersions(t)}
+	for i := len(it.tables) - 1; i >= 0 && len(batch) < it.aheadSize; i-- {
+		if it.needsStore(it.tables[i]) {
+			batch = append(batch, it.newVersions(it.tables[i]))
+		}
+	}
+	// An iterator keeps its error until Next reaches it. One that was not started here starts then.
+	_ = t.owner.forEach(len(batch), true, func(i int) error {
+		v := batch[i]
+		v.isAhead, v.hasNext = true, v.VersionIter.Next()
+		return v.Err()
+	})
+	it.ahead = batch
 }
 
 // nextInMemory moves to the next version in mems[0], or drops that memtable if it has no more.

@@ -3,6 +3,8 @@ package ledger
 import (
 	"bytes"
 	"cmp"
+	"slices"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -22,6 +24,9 @@ type keyMerger struct {
 	tied     bool        // runnerUp is at the same key as best
 	started  bool
 	err      error
+
+	cold     []int     // the sources that read from the object store, ascending
+	segments *segments // set if cold is not empty
 }
 
 // open adds the memtables and segments of v that can have a key for the scan.
@@ -40,10 +45,28 @@ func (m *keyMerger) open(v *view, o *ScanOptions) {
 	}
 	for i := len(v.tables) - 1; i >= 0 && v.tables[i].last >= o.Since; i-- {
 		if t := v.tables[i]; t.first <= o.AsOf && t.mayOverlap(o.Start, o.End) {
+			if t.isCold() {
+				if m.cold = append(m.cold, len(m.sources)); m.segments == nil {
+					m.segments, o = t.owner, o.withSerialYield()
+				}
+			}
 			m.sources = append(m.sources, newTableSource(t, o))
 		}
 	}
 	m.reverse, m.heads = o.Reverse, make([]*Entry, len(m.sources))
+}
+
+// withSerialYield returns a copy of o whose Yield is safe for concurrent use.
+func (o ScanOptions) withSerialYield() *ScanOptions {
+	if yield := o.Yield; yield != nil {
+		var mu sync.Mutex
+		o.Yield = func() error {
+			mu.Lock()
+			defer mu.Unlock()
+			return yield()
+		}
+	}
+	return &o
 }
 
 // head returns the current entry, or nil at the end or after an error.
@@ -89,12 +112,30 @@ func (m *keyMerger) seek(key []byte) { m.moveAll(func(s keySource) bool { return
 // finish moves to the end.
 func (m *keyMerger) finish() { m.best = noSource }
 
+// moveAll moves every source. The moves of evicted segments overlap.
 func (m *keyMerger) moveAll(move func(keySource) bool) {
 	m.started = true
 	for i, s := range m.sources {
-		m.setHead(i, move(s))
+		if _, isCold := slices.BinarySearch(m.cold, i); !isCold {
+			m.setHead(i, move(s))
+		}
+	}
+	if len(m.cold) > 0 && m.err == nil {
+		m.err = m.moveCold(move)
 	}
 	m.rankSources()
+}
+
+func (m *keyMerger) moveCold(move func(keySource) bool) error {
+	cold, sources, heads := m.cold, m.sources, m.heads
+	return m.segments.unlessClosed(m.segments.forEach(len(cold), len(cold) > 1, func(i int) error {
+		s := sources[cold[i]]
+		if heads[cold[i]] = nil; !move(s) {
+			return s.Err()
+		}
+		heads[cold[i]] = s.Entry()
+		return nil
+	}))
 }
 
 // compare returns a negative value if a precedes b in scan order.

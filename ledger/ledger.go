@@ -107,7 +107,7 @@ func newLedger(opts Options) *Ledger {
 	l.filters = newKeyFilters(l)
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
-		filters: l.filters}
+		filters: l.filters, workers: make(workerPool, maxColdWorkers)}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }

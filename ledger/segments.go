@@ -2,10 +2,7 @@ package ledger
 
 import (
 	"context"
-	"runtime"
 	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -27,6 +24,7 @@ type segments struct {
 	views      *views
 	rebuilder  derivedRebuilder
 	filters    *keyFilters
+	workers    workerPool // shared by all concurrent reads from the object store
 }
 
 // openListed opens the segments of the manifest on disk.
@@ -37,8 +35,8 @@ func (s *segments) openListed(state *manifest.State) ([]*table, error) {
 	return s.openAll(state)
 }
 
-// maxOpens limits the segments that are opened, or read for one proof, concurrently. Concurrency
-// helps when data must be downloaded, as in a ledger restored from an archive.
+// maxOpens limits the segments that are opened concurrently. Concurrency helps when metadata tails
+// must be downloaded, as in a ledger restored from an archive.
 const maxOpens = 8
 
 // openAll opens the segments of state concurrently, or sequentially with Options.Manual.
@@ -55,7 +53,7 @@ func (s *segments) openAll(state *manifest.State) ([]*table, error) {
 		}
 		return err
 	}
-	err := s.forEach(len(tables), true, open)
+	err := s.runTasks(len(tables), maxOpens, s.workers, open)
 	if err != nil {
 		for _, t := range tables {
 			if t != nil {
@@ -65,43 +63,6 @@ func (s *segments) openAll(state *manifest.State) ([]*table, error) {
 		return nil, err
 	}
 	return tables, nil
-}
-
-// forEach calls do for 0 through n-1 and stops at the first error. The calls are concurrent if
-// concurrent is set and Options.Manual is not.
-func (s *segments) forEach(n int, concurrent bool, do func(i int) error) error {
-	if !concurrent || s.opts.Manual {
-		for i := range n {
-			if err := do(i); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	group, ctx := errgroup.WithContext(s.closing)
-	group.SetLimit(maxOpens)
-	for i := range n {
-		group.Go(func() error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return do(i)
-		})
-	}
-	return group.Wait()
-}
-
-// minShare is the least number of local reads that is worth a goroutine.
-const minShare = 8
-
-// forShares divides n random reads into shares, and calls do for each concurrently. Local reads get
-// one share per processor. Cold reads mostly wait, so each cold read gets its own share.
-func (s *segments) forShares(n int, isCold bool, do func(from, to int) error) error {
-	shares := n
-	if !isCold {
-		shares = max(1, min(n/minShare, runtime.GOMAXPROCS(0)))
-	}
-	return s.forEach(shares, shares > 1, func(i int) error { return do(i*n/shares, (i+1)*n/shares) })
 }
 
 // fileOf returns the path of the local file that backs t.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sort"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -42,7 +43,7 @@ type Staging struct {
 	parts []*stagedPart
 	cold  map[uint64]bool // first seqs of the parts that LocalBytes leaves in the store
 	next  int             // number of parts examined
-	read  uint64          // bytes read by Examine to verify whole files
+	read  atomic.Uint64   // bytes read by Examine to verify whole files
 	ready *derivedState
 
 	encoded []byte // the encoded manifest of ready

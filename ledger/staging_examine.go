@@ -12,28 +12,54 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
+// maxTailBatchBytes limits the metadata tails that are downloaded concurrently. They share the
+// bandwidth, and each must arrive within Options.ColdTimeout.
+const maxTailBatchBytes = 64 << 20
+
 // Examine looks for a local copy of the next segment and reports whether all segments have been
 // examined. It reads a whole file if the file is suspect or the current state does not list its
-// segment.
+// segment. Consecutive segments that need only their metadata tails are examined together.
 func (s *Staging) Examine() (done bool, err error) {
 	if s.next == len(s.parts) {
 		return true, nil
 	}
-	p := s.parts[s.next]
-	if err := s.locatePart(p); err != nil {
-		return false, err
+	batch := s.nextBatch()
+	if err := s.l.segments.forEach(len(batch), len(batch) > 1, func(i int) error { return s.locatePart(batch[i]) }); err != nil {
+		return false, s.l.segments.unlessClosed(err)
 	}
-	s.next++
+	s.next += len(batch)
 	if s.next < len(s.parts) {
 		return false, nil
 	}
 	return true, s.clearIncoming()
 }
 
+// nextBatch returns the parts to examine next, of which there is at least one.
+func (s *Staging) nextBatch() []*stagedPart {
+	left := s.parts[s.next:]
+	n := 0
+	for bytes := uint64(0); !s.l.opts.Manual && n < min(len(left), maxOverlap) && s.needsOnlyTail(left[n]); n++ {
+		if bytes += left[n].want.Object.Bytes - left[n].want.Object.MetaOffset; bytes > maxTailBatchBytes {
+			break
+		}
+	}
+	return left[:max(1, n)]
+}
+
+// needsOnlyTail reports whether a part is to be read from its object, and has no file to verify.
+func (s *Staging) needsOnlyTail(p *stagedPart) bool {
+	isAbsent := func(name string) bool {
+		_, err := s.l.opts.FS.Stat(name)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	id := tlog.SegmentID(p.want.FirstSeq, p.want.LastSeq)
+	return s.l.opts.Cold != nil && s.canAdopt(p) && isAbsent(s.l.dir.segmentFile(id)) && isAbsent(s.l.dir.incomingSegment(id))
+}
+
 // locatePart looks for a segment among the open tables, the segment files, and the complete and
 // partial files of an earlier staging.
 func (s *Staging) locatePart(p *stagedPart) error {
-	if p.table != nil {
+	if p.table != nil || p.file != nil {
 		return nil
 	}
 	id := tlog.SegmentID(p.want.FirstSeq, p.want.LastSeq)
@@ -52,7 +78,7 @@ func (s *Staging) locatePart(p *stagedPart) error {
 	}{{s.l.dir.segmentFile(id), false}, {s.l.dir.incomingSegment(id), true}} {
 		t, err := s.l.segments.openVerified(place.name, p.want)
 		if err == nil {
-			s.read += t.Info().Bytes
+			s.read.Add(t.Info().Bytes)
 			p.table, p.incoming = t, place.moves
 			return nil
 		}
@@ -114,7 +140,11 @@ func (s *Staging) adoptPart(p *stagedPart, id string) (done bool, err error) {
 		}
 		p.table, p.incoming = t, true
 	}
-	return true, sameInfo(p.table.object.Name, p.table.Info(), infoOf(p.want))
+	if err = sameInfo(p.table.object.Name, p.table.Info(), infoOf(p.want)); err != nil {
+		p.table.release() // a repeated Examine must not accept the table
+		p.table, p.incoming = nil, false
+	}
+	return true, err
 }
 
 // acquireMatching returns a new reference to the open table for want, or nil if the current state
@@ -135,7 +165,7 @@ func (s *views) acquireMatching(want manifest.Segment) *table {
 
 // BytesRead returns the number of bytes that Examine has read to verify whole files, so that the
 // caller can limit the rate.
-func (s *Staging) BytesRead() uint64 { return s.read }
+func (s *Staging) BytesRead() uint64 { return s.read.Load() }
 
 // clearIncoming removes files that were staged for another snapshot.
 func (s *Staging) clearIncoming() error {

@@ -32,7 +32,11 @@ type table struct {
 // get looks up a key with a precomputed hash and returns nil if it is not found. If peek is set, it
 // does not read a large value.
 func (t *table) get(key []byte, hash, maxSeq uint64, peek bool) (*Entry, error) {
-	found, ok, err := t.Get(key, maxSeq, sstable.GetOptions{Hash: hash, LeaveLarge: peek})
+	return t.getWith(key, maxSeq, sstable.GetOptions{Hash: hash, LeaveLarge: peek})
+}
+
+func (t *table) getWith(key []byte, maxSeq uint64, opts sstable.GetOptions) (*Entry, error) {
+	found, ok, err := t.Get(key, maxSeq, opts)
 	if err != nil || !ok {
 		return nil, err
 	}

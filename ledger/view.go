@@ -32,6 +32,11 @@ type view struct {
 // get returns the newest version of key with seq <= maxSeq, including tombstones, or nil. If peek
 // is set, it does not read a large value from a segment.
 func (v *view) get(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
+	return v.getWith(key, maxSeq, sstable.GetOptions{LeaveLarge: peek})
+}
+
+// getWith is like get. GetOptions.CachedOnly applies only to evicted segments.
+func (v *view) getWith(key []byte, maxSeq uint64, opts sstable.GetOptions) (*Entry, error) {
 	if v.active.First() <= maxSeq {
 		if e := entryOf(v.active, v.active.Find(key, maxSeq)); e != nil {
 			return e, nil
@@ -44,7 +49,7 @@ func (v *view) get(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
 			}
 		}
 	}
-	return v.getFromTables(key, maxSeq, peek)
+	return v.getFromTables(key, maxSeq, opts)
 }
 
 // newestVersion returns the newest version of key with from <= seq <= maxSeq, skipping memtables
@@ -100,14 +105,18 @@ func ifAtLeast(x typedVersion, from uint64) typedVersion {
 	return x
 }
 
-func (v *view) getFromTables(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
+func (v *view) getFromTables(key []byte, maxSeq uint64, opts sstable.GetOptions) (*Entry, error) {
 	if len(v.tables) == 0 {
 		return nil, nil
 	}
-	hash := sstable.HashKey(key)
+	opts.Hash = sstable.HashKey(key)
+	avoidsStore := opts.CachedOnly
 	for i := len(v.tables) - 1; i >= 0; i-- {
 		if t := v.tables[i]; t.first <= maxSeq {
-			if e, err := t.get(key, hash, maxSeq, peek); err != nil || e != nil {
+			opts.CachedOnly = avoidsStore && t.isCold()
+			if e, err := t.getWith(key, maxSeq, opts); err == sstable.ErrNotCached {
+				return nil, err
+			} else if err != nil || e != nil {
 				return e, t.wrapError(err)
 			}
 		}

@@ -3,6 +3,7 @@ package sstable
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math"
 
@@ -36,7 +37,12 @@ type GetOptions struct {
 	// LeaveLarge omits a large value: Entry.Value is nil, but ValueSize and ValueHash are set. The
 	// caller then knows the size before fetching it with GetBySeq or OpenValue.
 	LeaveLarge bool
+	// CachedOnly makes Get return ErrNotCached instead of reading a data block.
+	CachedOnly bool
 }
+
+// ErrNotCached means that a lookup with GetOptions.CachedOnly needs a block that is not cached.
+var ErrNotCached = errors.New("sstable: the block is not cached")
 
 // Get returns the newest version of key with a seq of at most maxSeq, including tombstones. It
 // reads at most one block, plus the blocks of a large value.
@@ -54,6 +60,9 @@ func (t *Table) Get(key []byte, maxSeq uint64, opts GetOptions) (e Entry, found 
 	at := blockRef{p, p.search(key, maxSeq)}
 	if !t.mayHaveSeqSince(at, opts.From) {
 		return e, false, nil
+	}
+	if opts.CachedOnly && !t.cache.contains(t.cacheKey(at)) {
+		return e, false, ErrNotCached
 	}
 	b, err := t.getBlock(at, true)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // Backend is the HTTP backend of an open node. It combines the node's writes and barriers with its
@@ -25,3 +26,8 @@ func (b Backend) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error) {
 
 // Resized implements feed.Notifier.
 func (b Backend) Resized() <-chan struct{} { return b.Ledger().Resized() }
+
+// PeekMany implements feed.BatchSource.
+func (b Backend) PeekMany(keys [][]byte, size uint64, isLate func() bool) ([]*ledger.Entry, error) {
+	return b.Ledger().PeekMany(keys, size, isLate)
+}

@@ -116,6 +116,11 @@ func (a *Archive) Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
 	return readCurrent(a, func(e *publication) (*ledger.Entry, error) { return e.ledger.Peek(key, sel) })
 }
 
+// PeekMany is like Ledger.PeekMany, as of the publication.
+func (a *Archive) PeekMany(keys [][]byte, size uint64, isLate func() bool) ([]*ledger.Entry, error) {
+	return readCurrent(a, func(e *publication) ([]*ledger.Entry, error) { return e.ledger.PeekMany(keys, size, isLate) })
+}
+
 // OpenValue is Ledger.OpenValue.
 func (a *Archive) OpenValue(seq uint64) (ledger.Value, error) {
 	return readCurrent(a, func(e *publication) (ledger.Value, error) { return e.ledger.OpenValue(seq) })

@@ -1,0 +1,77 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// maxLocalPeeks is the number of keys after which PeekMany returns if none needs the object store.
+const maxLocalPeeks = 16
+
+// PeekMany is like Peek for the leading keys among the first size entries, and overlaps its reads
+// from the object store. It returns a result for at least the first key, which is nil if the key is
+// not live. The caller repeats the call for the remaining keys. PeekMany returns ErrRebuilding if
+// the ledger has fewer than size entries.
+//
+// It starts no further lookup in the store once isLate, which is called concurrently, returns true.
+func (l *Ledger) PeekMany(keys [][]byte, size uint64, isLate func() bool) ([]*Entry, error) {
+	if size > l.published.Load() {
+		return nil, ErrRebuilding
+	}
+	if size == 0 {
+		return make([]*Entry, len(keys)), nil
+	}
+	v, err := l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	found, cold, err := v.peekLocally(keys, size-1)
+	if err == nil && len(cold) > 0 {
+		found, err = l.segments.peekCold(v, keys, size-1, found, cold, isLate)
+	}
+	if err != nil {
+		l.corruption.report(err)
+		return nil, err
+	}
+	for i, e := range found {
+		if e != nil && e.Op != tlog.OpPut {
+			found[i] = nil
+		}
+	}
+	return found, nil
+}
+
+// peekLocally looks up the leading keys without reading from the object store. cold lists the
+// positions in found that need such a read.
+func (v *view) peekLocally(keys [][]byte, maxSeq uint64) (found []*Entry, cold []int, err error) {
+	found = make([]*Entry, 0, min(len(keys), maxLocalPeeks))
+	for i := 0; i < len(keys) && (i < maxLocalPeeks || len(cold) > 0); i++ {
+		e, err := v.getWith(keys[i], maxSeq, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
+		if err == sstable.ErrNotCached {
+			cold = append(cold, i)
+		} else if err != nil {
+			return nil, nil, err
+		}
+		found = append(found, e)
+	}
+	return found, cold, nil
+}
+
+// peekCold completes the result of peekLocally, and truncates it at the first lookup that isLate
+// prevented.
+func (s *segments) peekCold(v *view, keys [][]byte, maxSeq uint64, found []*Entry, cold []int, isLate func() bool) ([]*Entry, error) {
+	isDone := make([]bool, len(cold))
+	err := s.forEach(len(cold), true, func(i int) (err error) {
+		if isDone[i] = i == 0 || !isLate(); isDone[i] {
+			found[cold[i]], err = v.get(keys[cold[i]], maxSeq, true)
+		}
+		return err
+	})
+	if i := slices.Index(isDone, false); i >= 0 {
+		found = found[:cold[i]]
+	}
+	return found, s.unlessClosed(err)
+}
