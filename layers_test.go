@@ -113,7 +113,7 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
-			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign subject system tlog trust vfs`,
+			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign stateproof subject system tlog trust vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore

@@ -168,6 +168,7 @@ func (a *API) registerRoutes() {
 	get("/verify/*key", classVerify, proofs(proofHandler.proveInclusion))
 	get("/v1/proof/consistency", classConsistency, proofs(proofHandler.proveConsistency))
 	get("/v1/proof/latest/*key", classLatestProof, proofs(proofHandler.proveLatest))
+	a.addRoute("/v1/proof/state", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveState)})
 	get("/v1/proof/history/*key", classRangeProof, proofs(proofHandler.proveHistory))
 	get("/v1/proof/access", classVerify, kv(kvHandler.proveAccess))
 	get("/v1/proof/range", classRangeProof, proofs(proofHandler.proveRange))

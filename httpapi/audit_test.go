@@ -23,7 +23,8 @@ func TestAuditEventNames(t *testing.T) {
 			want = []string{AuditKey}
 		case method == "POST" && slices.Contains(members, path[strings.LastIndex(path, "/")+1:]):
 			want = []string{AuditMember}
-		case slices.Contains(needs, access.Write), slices.Contains(needs, access.Read), method == "GET" && !slices.Contains(needs, access.Administer):
+		case slices.Contains(needs, access.Write), slices.Contains(needs, access.Read), path == "/v1/proof/state",
+			method == "GET" && !slices.Contains(needs, access.Administer):
 			want = nil
 		}
 		m := newModel()

@@ -198,7 +198,7 @@ func (az *authorization) recheckRead() error {
 		return nil
 	}
 	az.rechecked = true
-	if az.req.Method != http.MethodGet && az.req.Method != http.MethodHead && az.req.route.class != classGetMany {
+	if class := az.req.route.class; az.req.Method != http.MethodGet && az.req.Method != http.MethodHead && class != classGetMany && class != classStateProof {
 		return az.req.lease.err()
 	}
 	return az.reauthorize()

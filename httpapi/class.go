@@ -20,6 +20,7 @@ const (
 	classConsistency
 	classLatestProof
 	classRangeProof
+	classStateProof
 	classEvidence
 	classCheckpoint
 	classTile
@@ -65,6 +66,8 @@ func (c routeClass) String() string {
 		return "latest_proof"
 	case classRangeProof:
 		return "range_proof"
+	case classStateProof:
+		return "state_proof"
 	case classEvidence:
 		return "evidence"
 	case classCheckpoint:

@@ -21,6 +21,11 @@ type TreeRecorder interface {
 	CanRecordTree() bool
 }
 
+func (h proofHandler) canRecordTree() bool {
+	r, ok := h.backend.(TreeRecorder)
+	return ok && r.CanRecordTree()
+}
+
 const (
 	// shortTail is the longest tail that is preferred to a new tree. Proofs with a tail therefore
 	// add at most one tree record to the ledger per shortTail entries.
@@ -53,7 +58,7 @@ func parseLatestExtras(q *query) (x latestExtras, err error) {
 // it first asks the node to sort the entries, unless opts.Lagging is set.
 func (h proofHandler) proveWithTail(c *call, key []byte, opts ledger.LatestOptions) (*ledger.LatestProof, error) {
 	opts.MaxTail = longTail
-	if r, ok := h.backend.(TreeRecorder); opts.Lagging || ok && r.CanRecordTree() {
+	if opts.Lagging || h.canRecordTree() {
 		opts.MaxTail = shortTail
 	}
 	size := h.backend.NextSeq()

@@ -69,6 +69,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/proof/evidence?prefix=own/", "", "reader writer auditor admin"},
 	{"GET /v1/proof/evidence?prefix=own/&values=1", "", "reader writer admin"},
 	{"GET /v1/proof/index/none", "", "reader writer admin"},
+	{"POST /v1/proof/state", "x", "reader writer auditor admin"},
 	{"GET /v1/proof/erasure/none", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /checkpoint/key", "", everybody},

@@ -482,6 +482,30 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/ConsistencyProof'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/state:
+    post:
+      operationId: proveState
+      summary: Prove keys, ranges and histories in one state
+      description: >-
+        The request and the response are binary; see docs/reference/format/state-proof.md. After
+        409 proof_unavailable, use the JSON proofs.
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/If-Position'
+      requestBody:
+        required: true
+        content:
+          application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
+      responses:
+        '200':
+          description: The state proof.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/proof/latest/{key}:
     get:
       operationId: proveLatest
@@ -1793,7 +1817,7 @@ components:
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
-        evidence_too_large, period_not_provable, index_not_found, index_building, index_conflict,
+        evidence_too_large, period_not_provable, proof_unavailable, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,

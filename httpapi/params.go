@@ -52,6 +52,7 @@ func paramsOf(method, path string) []string {
 		"GET /verify/*key":             version + fresh,
 		"GET /v1/proof/consistency":    "from to" + fresh,
 		"GET /v1/proof/latest/*key":    "as_of since tail value" + version + fresh,
+		"POST /v1/proof/state":         fresh,
 		"GET /v1/proof/history/*key":   "as_of limit" + version + fresh,
 		"GET /v1/proof/erasure/:id":    fresh,
 		"GET /v1/admin/subjects":       page + fresh,

@@ -58,6 +58,7 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/proof/range":        {access.InspectNeighbors},
 		"GET /v1/proof/evidence":     {access.InspectNeighbors}, // values require Read
 		"GET /v1/proof/index/:name":  {access.Read},             // rows reveal values
+		"POST /v1/proof/state":       {access.InspectAll},       // the tail has any keys; values require Read
 		"GET /checkpoint":            {access.Inspect},
 		"GET /tile/*tile":            {access.Inspect}, // entry bundles contain keys and require InspectAll
 		"GET /v1/manifest":           {access.InspectAll, access.Operate},

@@ -38,6 +38,7 @@ const (
 	codeHistoryChanged    = "history_changed"
 	codeEvidenceTooLarge  = "evidence_too_large"
 	codePeriod            = "period_not_provable"
+	codeProofUnavailable  = "proof_unavailable"
 	codeIndexNotFound     = "index_not_found"
 	codeIndexBuilding     = "index_building"
 	codeIndexConflict     = "index_conflict"
@@ -307,6 +308,8 @@ func (p *problem) title() string {
 		return "The evidence is too large"
 	case codePeriod:
 		return "The period cannot be proven"
+	case codeProofUnavailable:
+		return "No state proof is available"
 	case codeIndexNotFound:
 		return "There is no such index"
 	case codeIndexBuilding:

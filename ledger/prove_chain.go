@@ -112,7 +112,7 @@ func (m memoryTree) Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, fo
 }
 
 func (m memoryTree) At(ordinal uint64, _ bool) (e Entry, err error) {
-	e.Value, e.Leaf = m.mem.Load(m.tree.At(ordinal), &e.Record)
+	loadEntry(m.mem, m.tree.At(ordinal), &e)
 	return e, nil
 }
 

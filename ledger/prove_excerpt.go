@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"math/bits"
@@ -13,24 +15,27 @@ import (
 // and share one multi-proof. Its errors name the link.
 type excerpt struct {
 	*link
-	it      entryScan
+	it      entryScan         // nil before the first read
 	records map[uint64][]byte // canonical records by ordinal
 	size    *EvidenceSize     // counts the leaves
 }
 
 func newExcerpt(t *link, size *EvidenceSize) *excerpt {
-	return &excerpt{link: t, it: t.scan(), records: make(map[uint64][]byte), size: size}
+	return &excerpt{link: t, size: size}
 }
 
 // search returns the ordinal of the newest version of key with seq <= maxSeq, or the ordinal that
 // this version would have. It is safe for concurrent use.
-func (x *excerpt) search(key []byte, maxSeq uint64) (uint64, error) {
-	_, ordinal, _, err := x.Find(key, maxSeq)
-	return ordinal, x.wrapError(err)
+func (t *link) search(key []byte, maxSeq uint64) (uint64, error) {
+	_, ordinal, _, err := t.Find(key, maxSeq)
+	return ordinal, t.wrapError(err)
 }
 
 // read returns the entry at an ordinal. The entry is valid until the next read; its key stays valid.
 func (x *excerpt) read(ordinal uint64) (*Entry, error) {
+	if x.it == nil {
+		x.it, x.records = x.scan(), make(map[uint64][]byte)
+	}
 	if x.it.SkipTo(ordinal); x.it.Next() {
 		return x.it.Entry(), nil
 	}
@@ -69,6 +74,65 @@ func (x *excerpt) showAround(ordinal uint64) (*Entry, error) {
 	}
 	return x.show(ordinal)
 }
+
+// showPositions shows the newest version of each key with seq <= maxSeq, or its absence. The keys must
+// be sorted and distinct. It calls found with each version, and step after each search. It returns the
+// keys that the link does not have, in the memory of the slice keys.
+func (x *excerpt) showPositions(s *segments, keys [][]byte, maxSeq uint64, found func(Entry) error, step func() error) ([][]byte, error) {
+	absent := keys[:0]
+	for searches := 0; len(keys) > 0; searches++ {
+		if searches == 1 { // often one search places all keys
+			if err := x.prefetch(s, len(keys), func(i int) ([]byte, uint64) { return keys[i], maxSeq }); err != nil {
+				return nil, err
+			}
+		}
+		ordinal, err := x.search(keys[0], maxSeq)
+		if err != nil {
+			return nil, err
+		}
+		next, err := x.showAround(ordinal)
+		switch {
+		case err != nil:
+			return nil, err
+		case next == nil:
+			return append(absent, keys...), nil
+		case bytes.Equal(next.Key, keys[0]):
+			keys, err = keys[1:], found(*next)
+		default: // all keys before next share this position
+			n, _ := slices.BinarySearchFunc(keys[1:], next.Key, bytes.Compare)
+			absent, keys = append(absent, keys[:n+1]...), keys[n+1:]
+		}
+		if err := cmp.Or(err, step()); err != nil {
+			return nil, err
+		}
+	}
+	return absent, nil
+}
+
+// prefetch concurrently loads into the cache the parts of a link that are needed to prove n
+// versions: their blocks, and the inner nodes of their tiles.
+func (x *excerpt) prefetch(s *segments, n int, version func(i int) (key []byte, maxSeq uint64)) error {
+	if n > maxPrefetch || n < 2*minShare && !x.isCold() {
+		return nil
+	}
+	return s.forShares(n, x.isCold(), func(from, to int) error {
+		for i, lastTile := from, x.Entries; i < to; i++ {
+			ordinal, err := x.search(version(i))
+			if tile := ordinal / merkle.TileWidth; err == nil && ordinal < x.Entries && tile != lastTile {
+				_, err = x.Inclusion(ordinal)
+				lastTile, err = tile, x.wrapError(err)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// maxPrefetch limits the blocks that prefetch relies on the cache to hold. If a proof has more
+// versions than that, they are dense enough for read-ahead to work.
+const maxPrefetch = 2_000
 
 // prove proves the leaves, of which there must be at least one, in the compact form.
 func (x *excerpt) prove() (RunOfSegment, error) {

@@ -2,11 +2,8 @@ package ledger
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"slices"
-
-	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // showCurrent shows the newest version of each candidate's key, and the rows that decide whether
@@ -58,43 +55,10 @@ func (b *indexProver) splitGap(gap *rowGap, seq uint64) (found bool, err error) 
 func (b *indexProver) showNewest(keys [][]byte, asOf uint64, found func(Entry) error) (err error) {
 	for _, x := range slices.Backward(b.excerpts) {
 		if x.FirstSeq < asOf && err == nil {
-			keys, err = b.showPositions(x, keys, asOf-1, found)
+			keys, err = x.showPositions(b.segments, keys, asOf-1, found, b.step)
 		}
 	}
 	return err
-}
-
-// showPositions is showNewest for one link. It returns the keys that the link does not have. The
-// result reuses the memory of the slice keys.
-func (b *indexProver) showPositions(x *excerpt, keys [][]byte, maxSeq uint64, found func(Entry) error) ([][]byte, error) {
-	absent := keys[:0]
-	for searches := 0; len(keys) > 0; searches++ {
-		if searches == 1 { // often one search places all keys
-			if err := b.prefetch(x, len(keys), func(i int) ([]byte, uint64) { return keys[i], maxSeq }); err != nil {
-				return nil, err
-			}
-		}
-		ordinal, err := x.search(keys[0], maxSeq)
-		if err != nil {
-			return nil, err
-		}
-		next, err := x.showAround(ordinal)
-		switch {
-		case err != nil:
-			return nil, err
-		case next == nil:
-			return append(absent, keys...), nil
-		case bytes.Equal(next.Key, keys[0]):
-			keys, err = keys[1:], found(*next)
-		default: // all keys before next share this position
-			n, _ := slices.BinarySearchFunc(keys[1:], next.Key, bytes.Compare)
-			absent, keys = append(absent, keys[:n+1]...), keys[n+1:]
-		}
-		if err := cmp.Or(err, b.step()); err != nil {
-			return nil, err
-		}
-	}
-	return absent, nil
 }
 
 // showHistory shows the version that each row names.
@@ -106,7 +70,7 @@ func (b *indexProver) showHistory() error {
 	}
 	for _, x := range b.excerpts {
 		rows := rowsOf[x]
-		if err := b.prefetch(x, len(rows), func(i int) ([]byte, uint64) { return rows[i].Key, rows[i].Seq }); err != nil {
+		if err := x.prefetch(b.segments, len(rows), func(i int) ([]byte, uint64) { return rows[i].Key, rows[i].Seq }); err != nil {
 			return err
 		}
 		for _, row := range rows {
@@ -134,28 +98,3 @@ func (b *indexProver) showVersion(x *excerpt, key []byte, seq uint64) error {
 	b.addResult(e)
 	return b.step()
 }
-
-// prefetch concurrently loads into the cache the parts of a link that are needed to prove n
-// versions: their blocks, and the inner nodes of their tiles.
-func (b *indexProver) prefetch(x *excerpt, n int, version func(i int) (key []byte, maxSeq uint64)) error {
-	if n > maxPrefetch || n < 2*minShare && !x.isCold() {
-		return nil
-	}
-	return b.segments.forShares(n, x.isCold(), func(from, to int) error {
-		for i, lastTile := from, x.Entries; i < to; i++ {
-			ordinal, err := x.search(version(i))
-			if tile := ordinal / merkle.TileWidth; err == nil && ordinal < x.Entries && tile != lastTile {
-				_, err = x.Inclusion(ordinal)
-				lastTile, err = tile, x.wrapError(err)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// maxPrefetch limits the blocks that prefetch relies on the cache to hold. If a proof has more
-// versions than that, they are dense enough for read-ahead to work.
-const maxPrefetch = 2_000

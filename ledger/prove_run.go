@@ -68,10 +68,15 @@ func (r *run) appendHead() error {
 	return r.seek(r.at + 1)
 }
 
+// encodeRecord returns the canonical record of e.
+func encodeRecord(e Entry) ([]byte, error) {
+	e.Sum()
+	return tlog.AppendRecord(make([]byte, 0, recordOverhead+len(e.Key)+len(e.ContentType)+len(e.Principal)), &e.Record)
+}
+
 // encodeRecord returns the canonical record of one of the link's entries.
 func (t *link) encodeRecord(e Entry) ([]byte, error) {
-	e.Sum()
-	record, err := tlog.AppendRecord(make([]byte, 0, recordOverhead+len(e.Key)+len(e.ContentType)+len(e.Principal)), &e.Record)
+	record, err := encodeRecord(e)
 	if err != nil {
 		return nil, t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
 	}

@@ -45,6 +45,7 @@ func (x *machine) read(t *rapid.T) {
 	x.proveLatest(t)
 	x.proveCurrent(t)
 	x.proveRange(t)
+	x.proveState(t)
 	x.bundle(t)
 }
 

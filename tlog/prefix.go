@@ -50,8 +50,13 @@ func (t *Tree) prefixAt(size uint64, leaves LeafReader) (*prefixTree, error) {
 
 // inclusionProof returns the inclusion proof for a leaf of the prefix.
 func (p *prefixTree) inclusionProof(t *Tree, index uint64, leaves LeafReader) ([]merkle.Hash, error) {
+	return p.edge.InclusionProof(index, p.nodes(t, leaves))
+}
+
+// nodes returns the nodes of the prefix, for one proof.
+func (p *prefixTree) nodes(t *Tree, leaves LeafReader) merkle.NodeFunc {
 	size := p.edge.Size()
-	return p.edge.InclusionProof(index, p.upper.NodesBy(&tileReader{p, size / merkle.TileWidth, t, leaves}, size))
+	return p.upper.NodesBy(&tileReader{p, size / merkle.TileWidth, t, leaves}, size)
 }
 
 // A tileReader reads tiles for one proof. It reads the last tile from memory, and all other tiles

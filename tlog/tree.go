@@ -148,6 +148,17 @@ func (t *Tree) Inclusion(index, size uint64, leaves LeafReader) ([]merkle.Hash, 
 	return p.inclusionProof(t, index, leaves)
 }
 
+// MultiProof returns the merkle.MultiProof for the entries at indexes in the tree of the first size
+// leaves. It returns merkle.ErrRange unless the indexes ascend below size and size <= Size, and passes
+// on errors from leaves.
+func (t *Tree) MultiProof(indexes []uint64, size uint64, leaves LeafReader) ([]merkle.Hash, error) {
+	p, err := t.prefixAt(size, leaves)
+	if err != nil {
+		return nil, err
+	}
+	return merkle.MultiProof(indexes, size, p.nodes(t, leaves))
+}
+
 // Consistency returns the proof that the tree of size from is a prefix of the tree of size to. It
 // returns merkle.ErrRange unless from <= to <= Size, and passes on errors from leaves.
 func (t *Tree) Consistency(from, to uint64, leaves LeafReader) ([]merkle.Hash, error) {

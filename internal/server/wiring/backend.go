@@ -19,6 +19,11 @@ type Backend struct {
 // NewBackend returns the backend of n.
 func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n} }
 
+// ProveState implements httpapi.StateProver.
+func (b Backend) ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {
+	return b.Ledger().ProveState(opts, cover)
+}
+
 // OpenSnapshot implements httpapi.Snapshots.
 func (b Backend) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error) {
 	return backup.Open(ctx, b.Node)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // coveringCheckpoint returns the checkpoint for proofs. An archive has only the published
@@ -17,6 +18,16 @@ func (e *publication) coveringCheckpoint(uint64) (sign.Signed, error) {
 func (a *Archive) ProveLatest(key []byte, opts ledger.LatestOptions, _ ledger.Cover) (*ledger.LatestProof, error) {
 	return readCurrent(a, func(e *publication) (*ledger.LatestProof, error) {
 		return e.ledger.ProveLatest(key, opts, e.coveringCheckpoint)
+	})
+}
+
+// ProveState is like Ledger.ProveState. It uses the published checkpoint, which must be signed.
+func (a *Archive) ProveState(opts ledger.StateProofOptions, _ ledger.Cover) (*ledger.StateProof, error) {
+	return readCurrent(a, func(e *publication) (*ledger.StateProof, error) {
+		if _, signatures, _ := tlog.ParseCheckpoint(string(e.Note)); signatures == "" {
+			return nil, sign.ErrNoSigner
+		}
+		return e.ledger.ProveState(opts, e.coveringCheckpoint)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
@@ -112,6 +113,8 @@ func (c *contract) walkProofs() {
 	c.send(404, "GET /verify/none")
 	c.send(200, "GET /v1/proof/latest/none")
 	c.send(200, "GET /v1/proof/latest/v?since=1&tail=1&value=1")
+	state := stateproof.Request{Values: true, Keys: [][]byte{[]byte("b")}}
+	c.send(200, "POST /v1/proof/state?"+walkFresh+" "+string(state.Append(nil)), "Content-Type", stateproof.MediaType)
 	c.send(200, "GET /checkpoint?current=1")
 	c.send(200, "GET /v1/proof/history/%FF?as_of=1&limit=1&as_of_seq=1&"+walkFresh)
 	c.send(200, "GET /v1/proof/history/v?as_of_time="+walkLater)

@@ -1,0 +1,191 @@
+package httpapi
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// StateProver is implemented by a Backend that serves state proofs.
+type StateProver interface {
+	// ProveState is like the method of ledger.Ledger.
+	ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error)
+}
+
+// proofUnavailable returns the problem that sends a client to the JSON proofs.
+func proofUnavailable(cause string) *problem {
+	return &problem{status: http.StatusConflict, code: codeProofUnavailable,
+		detail: "cannot build a state proof: " + cause + "; use the JSON proofs"}
+}
+
+// stateProofError returns proofUnavailable if err means that no state proof can be built now.
+func stateProofError(err error) error {
+	for _, cause := range []error{ledger.ErrUnrecorded, ledger.ErrLongTail, ledger.ErrLargeProof, merkle.ErrRange, sign.ErrNoSigner} {
+		if errors.Is(err, cause) {
+			return proofUnavailable(err.Error())
+		}
+	}
+	return err
+}
+
+// proveState serves POST /v1/proof/state.
+func (h proofHandler) proveState(c *call) error {
+	c.body.unread = true // until the body has been read
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	opts := ledger.StateProofOptions{Bytes: h.opt.MaxPageBytes / 2}
+	if opts.Request, err = readStateRequest(c); err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+	if n := h.backend.NextSeq(); opts.AtLeast > n {
+		return cmp.Or[error](c.read.checkDecided(nil, nil),
+			badRequest("the minimum size of the checkpoint must not exceed the size of the ledger, which is "+strconv.FormatUint(n, 10)))
+	}
+	isScan := len(opts.Keys) > maxPointKeys || len(opts.Ranges)+len(opts.Histories) > 0
+	if isScan {
+		if err := c.admitScan(); err != nil {
+			return err
+		}
+	}
+	opts.Values, opts.Lagging = opts.Values && c.auth.canReadValues(), c.read.localOnly
+	opts.Progress = func(size ledger.EvidenceSize) error {
+		if err := c.usage.expansion.charge(stateProofMemory(size) - c.usage.expansion.used); err != nil || !isScan {
+			return err
+		}
+		return c.turn.yield()
+	}
+	defer c.usage.expansion.release()
+	p, err := h.buildStateProof(c, opts)
+	if err != nil {
+		return stateProofError(err)
+	}
+	return sendStateProof(c, p)
+}
+
+// stateProofMemory returns the memory that a proof takes until it is encoded: the records and hashes,
+// the plaintext of the values, and the encoding of both.
+func stateProofMemory(size ledger.EvidenceSize) int { return 2 * (size.LeafBytes + size.ValueBytes) }
+
+func readStateRequest(c *call) (r stateproof.Request, _ error) {
+	if c.req.Header.Get("Content-Type") != stateproof.MediaType {
+		return r, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
+			detail: "the Content-Type of a request for a state proof must be " + stateproof.MediaType}
+	}
+	body, err := c.body.readAll(stateproof.MaxRequestBytes, stateRequestTooLarge)
+	if err != nil {
+		return r, err
+	}
+	c.body.unread = false
+	if r, err = stateproof.ParseRequest(body); err != nil {
+		return r, badRequest(err.Error())
+	}
+	return r, nil
+}
+
+func stateRequestTooLarge() error {
+	return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge,
+		detail: "a request for a state proof can have at most " + strconv.Itoa(stateproof.MaxRequestBytes) + " bytes; ask for fewer keys"}
+}
+
+// buildStateProof builds a proof. If its tail would be too long, it first has the entries sorted.
+func (h proofHandler) buildStateProof(c *call, opts ledger.StateProofOptions) (*ledger.StateProof, error) {
+	prover, ok := c.backend.(StateProver)
+	if !ok {
+		return nil, proofUnavailable("this server does not support it")
+	}
+	opts.MaxTail = longTail
+	if !opts.Lagging && h.canRecordTree() {
+		opts.MaxTail = shortTail
+	}
+	size := h.backend.NextSeq()
+	p, err := prover.ProveState(opts, c.read.signedCheckpointFor)
+	if !errors.Is(err, ledger.ErrLongTail) || opts.Lagging {
+		return p, err
+	}
+	c.turn.end()
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	none := []byte{0}
+	if err := h.backend.Provable(wait, none, none, min(size, cmp.Or(opts.AsOf, size))); err != nil {
+		return nil, err
+	}
+	opts.MaxTail = longTail
+	return prover.ProveState(opts, c.read.signedCheckpointFor)
+}
+
+// signedCheckpointFor is like checkpointFor, but never selects an unsigned checkpoint, and requests no
+// signature for a local read.
+func (rs *readState) signedCheckpointFor(seq uint64) (sign.Signed, error) {
+	switch state := rs.backend.Signing(); {
+	case state == nil:
+		return sign.Signed{}, sign.ErrNoSigner
+	case rs.localOnly && state.Shown.Size <= seq:
+		return sign.Signed{}, proofUnavailable("a stale read cannot wait for a signature")
+	}
+	return rs.awaitCheckpoint(seq)
+}
+
+// sendStateProof adds the position and the values to p, and sends it.
+func sendStateProof(c *call, p *ledger.StateProof) (err error) {
+	if p.LastLeaf != (merkle.Hash{}) && c.read.issuesPositions() {
+		p.Position = string(position.After(p.Size-1, p.LastLeaf).AppendTo(c.resp.out[:0]))
+	}
+	if p.Values, err = c.subjects.provenValues(p.Puts); err != nil {
+		return err
+	}
+	c.resp.out = p.Append(c.resp.out[:0])
+	if err := c.resp.reserveOut(); err != nil {
+		return err
+	}
+	c.resp.head.add("Content-Type", stateproof.MediaType)
+	c.resp.send(http.StatusOK, c.resp.out)
+	return nil
+}
+
+// provenValues returns the values of puts, except those that are erased or whose key is missing.
+func (d *decrypter) provenValues(puts []ledger.Entry) ([]stateproof.Value, error) {
+	values := make([]stateproof.Value, 0, len(puts))
+	for i := range puts {
+		e := &puts[i]
+		if !d.applies(e) {
+			values = append(values, stateproof.Value{Seq: e.Seq, Data: e.Value})
+			continue
+		}
+		if d.hasMissed {
+			d.readAheadOf(puts[i:])
+		}
+		v, err := d.decrypt(e)
+		if err != nil {
+			return nil, err
+		}
+		if v.isDecrypted() {
+			values = append(values, stateproof.Value{Seq: e.Seq, Subject: v.Subject, Salt: v.Salt[:], Data: v.Value})
+		}
+	}
+	return values, nil
+}
+
+// readAheadOf is like readAhead, for entries that are in memory and are all needed.
+func (d *decrypter) readAheadOf(rest []ledger.Entry) {
+	var ids []erasure.KeyID
+	for i := range min(len(rest), maxReadAhead) {
+		if envelope, ok := erasure.ParseEnvelope(rest[i].ContentType); ok {
+			ids = append(ids, envelope.Key)
+		}
+	}
+	d.hasMissed = false
+	d.prefetch(ids)
+}

@@ -1,0 +1,182 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/sstable"
+)
+
+// maxStateLeafBytes limits the leaves of a state proof. Unlike ranges, keys cannot be left to a later
+// request, and each can need two leaves of every link.
+const maxStateLeafBytes = 16 << 20
+
+// A stateMeter measures a state proof and reports its progress.
+type stateMeter struct {
+	progress func(EvidenceSize) error
+
+	mu    sync.Mutex // held by step, which the parts call concurrently
+	size  EvidenceSize
+	steps int
+}
+
+// step counts a unit of work and the leaves that x has gained, and reports the progress at intervals.
+func (m *stateMeter) step(x *statePart) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.size.Leaves, m.size.LeafBytes = m.size.Leaves+x.added.Leaves, m.size.LeafBytes+x.added.LeafBytes
+	x.added = EvidenceSize{}
+	if m.steps++; m.steps%yieldProofKeys != 0 {
+		return nil
+	}
+	return m.report()
+}
+
+func (m *stateMeter) report() error {
+	switch {
+	case m.size.LeafBytes > maxStateLeafBytes:
+		return ErrLargeProof
+	case m.progress != nil:
+		return m.progress(m.size)
+	}
+	return nil
+}
+
+// A statePart collects what a state proof shows of one link.
+type statePart struct {
+	excerpt
+	added EvidenceSize // the leaves that the meter has not counted
+	keys  [][]byte     // whose positions are yet to be shown; ascending
+}
+
+// part returns the part of the i-th newest link, and extends the proof to that link.
+func (b *stateProver) part(i int) *statePart {
+	for n := len(b.parts); n <= i; n++ {
+		x := new(statePart)
+		x.excerpt = excerpt{link: &b.chain[len(b.chain)-1-n], size: &x.added}
+		b.parts = append(b.parts, x)
+	}
+	return b.parts[i]
+}
+
+// isFull reports whether ranges and histories must end.
+func (b *stateProver) isFull() bool { return b.meter.size.LeafBytes+b.meter.size.ValueBytes >= b.Bytes }
+
+// proveParts adds the parts and the spans, and the records that the parts name.
+func (b *stateProver) proveParts() error {
+	if err := b.locateKeys(); err != nil {
+		return err
+	}
+	for _, r := range b.Ranges {
+		if err := b.showRange(r); err != nil {
+			return err
+		}
+	}
+	for _, h := range b.Histories {
+		if err := b.showHistory(h); err != nil {
+			return err
+		}
+	}
+	p, s := b.proof, b.ledger.segments
+	p.Parts = make([]stateproof.Part, len(b.parts))
+	for _, x := range b.parts {
+		p.addRecord(x.record, &b.Held)
+	}
+	return s.forEach(len(b.parts), b.chain[len(b.chain)-len(b.parts):].hasCold(), func(i int) (err error) {
+		x := b.parts[i]
+		step := func() error { return b.meter.step(x) }
+		if _, err = x.showPositions(s, x.keys, p.Size-1, func(Entry) error { return nil }, step); err == nil {
+			p.Parts[i], err = x.provePart()
+		}
+		return err
+	})
+}
+
+// locateKeys finds the newest versions of the pending keys as a plain read does, and assigns each key
+// to the parts that must show its position.
+func (b *stateProver) locateKeys() error {
+	slices.SortFunc(b.pending, bytes.Compare)
+	keys := slices.CompactFunc(b.pending, bytes.Equal)
+	if len(keys) == 0 {
+		return nil
+	}
+	newest := make([]*Entry, len(keys))
+	if err := b.ledger.segments.forShares(len(keys), b.chain.hasCold(), func(from, to int) (err error) {
+		for i := from; i < to && err == nil; i++ {
+			newest[i], err = b.findNewest(keys[i])
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	for i, key := range keys {
+		for depth := range b.chain {
+			x := b.part(depth)
+			if x.keys = append(x.keys, key); newest[i] != nil && newest[i].Seq >= x.FirstSeq {
+				b.addPut(newest[i])
+				break
+			}
+		}
+	}
+	return nil
+}
+
+// findNewest returns the newest version of key in the chain, or nil. It is safe for concurrent use.
+func (b *stateProver) findNewest(key []byte) (*Entry, error) {
+	hash := sstable.HashKey(key)
+	for i := len(b.chain) - 1; i >= 0; i-- {
+		t := &b.chain[i]
+		if e, err := t.get(key, hash, b.proof.Size-1, true); err != nil || e != nil {
+			return e, t.wrapError(err)
+		}
+	}
+	return nil, nil
+}
+
+// showHistory shows the newest versions of a key. It searches the links in groups of doubling size, so
+// that it reads cold segments concurrently but rarely reads one that the proof does not need.
+func (b *stateProver) showHistory(h stateproof.History) error {
+	left := h.Limit
+	isDone := func() bool { return left == 0 || left < h.Limit && b.isFull() }
+	for _, e := range b.tail {
+		if bytes.Equal(e.Key, h.Key) && !isDone() {
+			b.addListed(e)
+			left--
+		}
+	}
+	for depth, width := 0, 1; depth < len(b.chain) && !isDone(); depth, width = depth+width, 2*width {
+		end := len(b.chain) - depth
+		group := b.chain[max(0, end-width):end]
+		ordinals := make([]uint64, len(group)) // newest link first
+		if err := b.ledger.segments.forEach(len(group), group.hasCold(), func(i int) (err error) {
+			ordinals[i], err = group[len(group)-1-i].search(h.Key, b.proof.Size-1)
+			return err
+		}); err != nil {
+			return err
+		}
+		for i := 0; i < len(group) && !isDone(); i++ {
+			x := b.part(depth + i)
+			for ordinal := ordinals[i]; !isDone(); ordinal++ {
+				e, err := x.showAround(ordinal)
+				if err = cmp.Or(err, b.meter.step(x)); err != nil {
+					return err
+				}
+				if e == nil || !bytes.Equal(e.Key, h.Key) {
+					break
+				}
+				b.addListed(e)
+				left--
+			}
+		}
+	}
+	return nil
+}
+
+// provePart proves the leaves of x.
+func (x *excerpt) provePart() (stateproof.Part, error) {
+	r, err := x.prove()
+	return stateproof.Part{RecordSeq: x.record.seq, Ordinals: r.Ordinals, Records: r.Records, Hashes: r.Hashes}, err
+}
