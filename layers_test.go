@@ -117,7 +117,7 @@ var layers = []map[string]string{
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
-			segfile sign sstable system tlog trust vfs`,
+			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/backup": `archive client erasure identity keybackup ledger manifest merkle node objstore
 			ownership segfile sign subject system tier tlog vfs`,

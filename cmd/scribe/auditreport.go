@@ -19,6 +19,7 @@ type auditJSON struct {
 	Entries    uint64        `json:"entries"`
 	ValueBytes uint64        `json:"value_bytes"`
 	Segments   uint64        `json:"segments"`
+	Filters    uint64        `json:"filters,omitempty"`
 	Indexes    int           `json:"indexes,omitempty"`
 	Uncovered  uint64        `json:"uncovered,omitempty"`
 	Behind     bool          `json:"behind,omitempty"`
@@ -47,7 +48,7 @@ type findingJSON struct {
 func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) error {
 	out := auditJSON{Source: source, Clean: r.Clean() && !r.Behind, Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size,
 		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records,
-		Indexes: r.Indexes, Uncovered: r.Uncovered, Behind: r.Behind,
+		Filters: r.Filters, Indexes: r.Indexes, Uncovered: r.Uncovered, Behind: r.Behind,
 		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues,
 		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys, Former: r.FormerOrigin}
 	if r.Stopped != nil {
@@ -101,6 +102,9 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	if r.Entries > 0 {
 		out.Printf("read        %d entries, %s of values\n", r.Entries, humanize.Size(r.ValueBytes))
 		out.Printf("segments    %d segment records compared with their sorted entries\n", r.Records)
+	}
+	if r.Filters > 0 {
+		out.Printf("filters     %d filter records compared with their segments' keys\n", r.Filters)
 	}
 	if r.Indexes > 0 {
 		out.Printf("indexes     %d compared with their documents\n", r.Indexes)

@@ -50,16 +50,18 @@ type copyAudit struct {
 	p    *treeCursor
 	r    *Report
 
-	leaves  seqSorter
-	rows    rowTally
-	tiles   tileCheck            // has no bucket unless the copy is an archive
-	sorted  map[span]merkle.Hash // segment roots computed from verified entries
-	wanted  []span               // segments that the ledger appears to record and whose root is not yet known
-	settled map[span]bool        // segments whose recorded root has been checked
-	records []segmentRecord      // segment entries read but not yet checked
-	broken  []span               // ranges with missing or modified entries
-	done    uint64               // entries read
-	total   uint64
+	leaves   seqSorter
+	rows     rowTally
+	tiles    tileCheck            // has no bucket unless the copy is an archive
+	sorted   map[span]merkle.Hash // segment roots computed from verified entries
+	wanted   []span               // segments that the ledger appears to record and whose root is not yet known
+	filtered map[span]bool        // segments that appear to have a new filter record
+	filters  map[span]merkle.Hash // roots of key filters computed from verified entries
+	settled  map[span]bool        // segments whose recorded root has been checked
+	records  []segmentRecord      // segment entries and filter records read but not yet checked
+	broken   []span               // ranges with missing or modified entries
+	done     uint64               // entries read
+	total    uint64
 }
 
 // Copy audits the entries of c from the previous step up to c's checkpoint. Verification failures
@@ -76,6 +78,7 @@ func (a *Auditor) copyPass(ctx context.Context, c Copy) (*Report, error) {
 		return r.finishWithError(err)
 	}
 	s := &copyAudit{a: a, copy: c, p: p, r: r, sorted: make(map[span]merkle.Hash), settled: make(map[span]bool),
+		filtered: make(map[span]bool), filters: make(map[span]merkle.Hash),
 		leaves: seqSorter{newScratch: a.opts.Scratch, times: a.startTimeCheck(p.to.Size)}, rows: a.startRowTally(p.to.Size)}
 	s.tiles.bucket, _ = c.(*Bucket)
 	for _, d := range a.state.Sorted {
@@ -132,8 +135,9 @@ func (s *copyAudit) run(ctx context.Context) error {
 	return s.a.checkComplete(s.r)
 }
 
-// prescanRecords reads the new segment entries to learn which roots must be computed, so that each
-// segment is read only once. The entries themselves are verified later, with all others.
+// prescanRecords reads the new segment entries and filter records to learn which roots must be
+// computed, so that each segment is read only once. The entries themselves are verified later,
+// with all others.
 func (s *copyAudit) prescanRecords(ctx context.Context, segments []Segment) error {
 	for _, g := range segments {
 		if g.Last < s.r.Before || g.First >= s.p.to.Size {
@@ -169,7 +173,14 @@ func (s *copyAudit) prescanTable(t *sstable.Table) error {
 			s.wanted = append(s.wanted, r.span())
 		}
 	}
-	return it.Err()
+	if err := it.Err(); err != nil {
+		return err
+	}
+	return scanFilterRecords(t, func(r segmentRecord) {
+		if r.seq >= s.r.Before && r.seq < s.p.to.Size {
+			s.wanted, s.filtered[r.span()] = append(s.wanted, r.span()), true
+		}
+	})
 }
 
 // spansToCompute returns the segments whose roots must be computed from g's entries, or nil if g

@@ -63,6 +63,10 @@ func (x *diagnosis) readSalvageable(ctx context.Context, f *forest) (found walkR
 		if r, err := parseRecord(&e.Record, e.Value); err == nil && e.Op == tlog.OpSegment {
 			found.records = append(found.records, r)
 		}
+		if r, ok := parseFilterRecord(&e.Record); ok {
+			found.records = append(found.records, r)
+		}
+		s.addKey(f, &sortKey{e.Op, e.Seq, e.Key})
 		if s.add(e.Seq, leaf); len(s.seqs) == bucketEntries {
 			s.flushTo(f)
 		}

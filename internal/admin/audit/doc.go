@@ -16,6 +16,8 @@
 //   - Every new segment entry (op 3), including those of compactions, records the root of its
 //     entries in sorted order. Proofs that a key is absent or that a version is the latest depend
 //     on this but cannot establish it.
+//   - Every new filter record that names the true root of a range of entries records the key filter
+//     of that range. State proofs skip segments by these filters.
 //   - Every index that was declared ready has exactly the rows that its documents need, and no row
 //     was written too late. Proofs of queries depend on this.
 //   - Every status of a subject is well-formed. No status undoes an erasure or ignores a legal
@@ -42,10 +44,11 @@
 //
 // # Resource usage
 //
-// Memory use is about 100 MiB regardless of the ledger's size. Temporary files take 42 bytes per
-// entry of the segment file being read, or about 60 bytes per entry from a server, up to 4 GiB plus
-// the entries of a compaction being checked. The state is a few kilobytes. It is saved after each
-// segment or every 65,536 entries, and an interrupted audit resumes from there.
+// Memory use is about 100 MiB regardless of the ledger's size, plus 2 bytes per entry for each key
+// filter within the segment being read. Temporary files take 42 bytes per entry of the segment file
+// being read, or about 60 bytes per entry from a server, up to 4 GiB plus the entries of a
+// compaction being checked. The state is a few kilobytes. It is saved after each segment or every
+// 65,536 entries, and an interrupted audit resumes from there.
 //
 // An Auditor is not safe for concurrent use. It starts goroutines for reading and hashing, and
 // waits for them before a call returns. The caller supplies the source and temporary files, and

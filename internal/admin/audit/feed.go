@@ -30,6 +30,7 @@ type feedAudit struct {
 	p       *treeCursor
 	r       *Report
 	records []segmentRecord
+	filters []segmentRecord // filter records
 	leaves  []merkle.Hash
 	leaf    leafHasher
 	times   timeCheck
@@ -85,12 +86,18 @@ func (s *feedAudit) run(ctx context.Context) error {
 
 // auditBatch audits the entries before seq to.
 func (s *feedAudit) auditBatch(ctx context.Context, to uint64) error {
-	s.records = s.records[:0]
+	s.records, s.filters = s.records[:0], s.filters[:0]
 	if err := s.readEntries(ctx, s.p, to, true); err != nil {
 		return err
 	}
 	for _, group := range groupAdjacent(s.records) {
 		if err := s.checkRecords(ctx, group); err != nil {
+			return err
+		}
+	}
+	// Filter records are checked one by one, because a batch can have those of the whole ledger.
+	for i := range s.filters {
+		if err := errors.Join(s.a.runs.dropOldest(), s.checkRecords(ctx, s.filters[i:i+1])); err != nil {
 			return err
 		}
 	}
@@ -133,13 +140,16 @@ func (s *feedAudit) readEntries(ctx context.Context, p *treeCursor, to uint64, f
 }
 
 // recordEntry updates the statistics for an entry read for the first time, and collects it if it is
-// a segment entry.
+// a segment entry or a filter record.
 func (s *feedAudit) recordEntry(e *sstable.Entry) {
 	s.times.add(e.Seq, e.Time)
 	s.rows.add(e)
 	s.r.ValueBytes += uint64(len(e.Value))
 	if s.r.Entries++; s.r.Entries%merkle.TileWidth == 0 || s.r.Entries == s.total {
 		s.a.reportProgress(s.r.Entries, s.total)
+	}
+	if r, ok := parseFilterRecord(&e.Record); ok {
+		s.filters = append(s.filters, r)
 	}
 	if e.Op != tlog.OpSegment {
 		return
@@ -185,7 +195,7 @@ func (s *feedAudit) verifyLeaves(ctx context.Context, p *treeCursor, first uint6
 
 // checkRecords recomputes the root of each segment in group from the segment's sorted entries, and
 // compares it with the root that the ledger recorded. It reads entries from the feed again if the
-// auditor's runStore no longer has them.
+// auditor's runStore no longer has them. A filter record must be alone in its group.
 func (s *feedAudit) checkRecords(ctx context.Context, group []segmentRecord) error {
 	if !s.r.Clean() || s.p.proofMissing {
 		return nil // a root is meaningless unless its entries have been verified
@@ -211,12 +221,17 @@ func (s *feedAudit) checkRecords(ctx context.Context, group []segmentRecord) err
 	}
 	f, err := newForest(spans)
 	if err == nil {
+		f.computeFilters(map[span]bool{all: group[0].filter != nil})
 		err = mergeStreams(ctx, from, all, f, func(uint64, *merkle.Hash) error { return nil })
 	}
 	if err != nil {
 		return err
 	}
 	roots := f.completeRoots()
+	if group[0].filter != nil {
+		s.r.checkFilter(&group[0], roots[all], f.completeFilters()[all], s.feed.Name())
+		return nil
+	}
 	for i := range group {
 		s.r.Records++
 		if root := roots[spans[i]]; !group[i].hasRoot(root) {

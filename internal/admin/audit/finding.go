@@ -18,7 +18,7 @@ const (
 	KindCheckpoint Kind = "checkpoint" // the checkpoint is not properly signed
 	KindHistory    Kind = "history"    // the checkpoint is inconsistent with the previous one
 	KindEntry      Kind = "entry"      // an entry differs from the one that the log signed
-	KindSegment    Kind = "segment"    // a segment's recorded root does not match its entries
+	KindSegment    Kind = "segment"    // a segment's recorded root or key filter does not match its entries
 	KindInvariant  Kind = "invariant"  // the log has signed entries that break one of its rules
 	KindIndex      Kind = "index"      // the rows of an index do not match its documents
 	KindFile       Kind = "file"       // a file or object is corrupt
@@ -76,6 +76,7 @@ type Report struct {
 	Entries    uint64 // entries read and hashed
 	ValueBytes uint64 // total size of their values
 	Records    uint64 // segment entries whose roots were recomputed
+	Filters    uint64 // filter records whose key filters were recomputed
 	Indexes    int    // indexes whose rows were compared with their documents
 	Uncovered  uint64 // entries not yet covered by a signed checkpoint
 
@@ -120,11 +121,13 @@ func badProofFinding(s Source) Finding {
 
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
 
-// segmentRecord is a parsed segment entry, in which the ledger describes one of its segments.
+// segmentRecord is a parsed segment entry, in which the ledger describes one of its segments, or
+// a filter record.
 type segmentRecord struct {
 	seq             uint64
-	tlog.Descriptor             // Root is unset if the value was not available
-	sum             merkle.Hash // hash of the value
+	tlog.Descriptor              // Root is unset if the value was not available
+	sum             merkle.Hash  // hash of the value
+	filter          *merkle.Hash // the root that a filter record states; nil for a segment entry
 }
 
 // hasRoot reports whether r records the given root.
@@ -147,7 +150,7 @@ func parseRecord(r *tlog.Record, value []byte) (segmentRecord, error) {
 	case d.LastSeq >= r.Seq:
 		return segmentRecord{}, fmt.Errorf("the record describes a segment that does not precede it")
 	}
-	return segmentRecord{r.Seq, d, sha256.Sum256(value)}, nil
+	return segmentRecord{seq: r.Seq, Descriptor: d, sum: sha256.Sum256(value)}, nil
 }
 
 // recordByKey parses a segment entry without its value. The key contains every field except the

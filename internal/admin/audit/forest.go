@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -22,7 +23,8 @@ func (s span) contains(o span) bool { return s.first <= o.first && o.last <= s.l
 // input's tree can therefore be built during the same pass. Segments overlap only across
 // generations of compaction, so the trees form a few levels of disjoint trees.
 type forest struct {
-	levels []level
+	levels     []level
+	hasFilters bool // see computeFilters
 }
 
 // level is a sorted list of disjoint trees.
@@ -37,9 +39,13 @@ type level struct {
 // tree is the Merkle tree of one segment.
 type tree struct {
 	span
-	taken    uint64        // leaves that have been assigned a position
-	frontier tlog.Frontier // frontier of the leaves appended so far
+	taken    uint64             // leaves that have been assigned a position
+	frontier tlog.Frontier      // frontier of the leaves appended so far
+	filter   []stateproof.Block // nil unless the key filter is computed
 }
+
+// isComplete reports whether t has received all its entries.
+func (t *tree) isComplete() bool { return t.frontier.Size() == t.last-t.first+1 }
 
 // maxLevels limits the number of recorded segments that can contain one entry. Each compaction
 // multiplies the segment size, so real ledgers need far fewer.
@@ -101,7 +107,7 @@ func (f *forest) completeRoots() map[span]merkle.Hash {
 	out := make(map[span]merkle.Hash)
 	for _, l := range f.levels {
 		for i := range l.trees {
-			if t := &l.trees[i]; t.frontier.Size() == t.last-t.first+1 {
+			if t := &l.trees[i]; t.isComplete() {
 				out[t.span] = t.frontier.Root()
 			}
 		}
@@ -115,6 +121,7 @@ func (f *forest) completeRoots() map[span]merkle.Hash {
 type leafBatch struct {
 	seqs   []uint64
 	leaves []merkle.Hash
+	keys   []filterKey
 
 	groups []group
 	sorted [][]merkle.Hash // by level
@@ -137,7 +144,7 @@ type node struct {
 	root  merkle.Hash
 }
 
-func (s *leafBatch) reset() { s.seqs, s.leaves = s.seqs[:0], s.leaves[:0] }
+func (s *leafBatch) reset() { s.seqs, s.leaves, s.keys = s.seqs[:0], s.leaves[:0], s.keys[:0] }
 
 func (s *leafBatch) add(seq uint64, leaf merkle.Hash) {
 	s.seqs, s.leaves = append(s.seqs, seq), append(s.leaves, leaf)
@@ -205,8 +212,11 @@ func (s *leafBatch) hashGroups() {
 	}
 }
 
-// appendToTrees appends the computed subtrees to the trees.
+// appendToTrees appends the computed subtrees to the trees, and adds the keys to their filters.
 func (s *leafBatch) appendToTrees() {
+	for i := range s.keys {
+		s.keys[i].block.Add(&s.keys[i].digest)
+	}
 	for i := range s.groups {
 		g := &s.groups[i]
 		for _, n := range g.nodes {

@@ -42,6 +42,7 @@ func mergeStreams(ctx context.Context, from []stream, within span, f *forest, pu
 			if err := put(x.seq, &x.leaf); err != nil {
 				return err
 			}
+			s.addKey(f, &x.sortKey)
 			if s.add(x.seq, x.leaf); len(s.seqs) == bucketEntries {
 				if err := ctx.Err(); err != nil {
 					return err

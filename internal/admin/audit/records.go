@@ -3,21 +3,26 @@ package audit
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// checkRecords compares the segment entries read so far with the computed roots.
+// checkRecords compares the records read so far with the computed roots.
 func (s *copyAudit) checkRecords(file string) {
 	s.records = slices.DeleteFunc(s.records, func(r segmentRecord) bool {
 		if r.span().overlapsAny(s.broken) {
 			return true // already reported; no root can be computed over corrupt entries
 		}
-		root, known := s.sorted[r.span()]
-		if !known {
+		if !s.canCheck(&r) {
 			return false
+		}
+		root := s.sorted[r.span()]
+		if r.filter != nil {
+			s.r.checkFilter(&r, root, s.filters[r.span()], file)
+			return true
 		}
 		s.settled[r.span()] = true
 		s.r.Records++
@@ -26,6 +31,13 @@ func (s *copyAudit) checkRecords(file string) {
 		}
 		return true
 	})
+}
+
+// canCheck reports whether the roots that r states have been computed.
+func (s *copyAudit) canCheck(r *segmentRecord) bool {
+	_, hasRoot := s.sorted[r.span()]
+	_, hasFilter := s.filters[r.span()]
+	return hasRoot && (hasFilter || r.filter == nil)
 }
 
 // unrecordedRoots returns the roots to save in the state. They belong to segments for which no
@@ -46,6 +58,12 @@ func (s *copyAudit) unrecordedRoots() (out []tlog.Descriptor) {
 // ledger has recorded a compaction but the copy still has its input files.
 func (s *copyAudit) checkSpanningRecords(ctx context.Context, segments []Segment) error {
 	for _, r := range s.records {
+		if r.filter != nil {
+			s.filtered[r.span()] = true
+		}
+		if s.canCheck(&r) {
+			continue
+		}
 		if err := s.computeMergedRoot(ctx, r.span(), segments); err != nil {
 			return err
 		}
@@ -56,7 +74,7 @@ func (s *copyAudit) checkSpanningRecords(ctx context.Context, segments []Segment
 
 // computeMergedRoot computes a segment's root from the entries of several files.
 func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []Segment) (err error) {
-	f, err := newForest([]span{at})
+	f, err := s.newForest([]span{at})
 	if err != nil {
 		return err
 	}
@@ -104,6 +122,7 @@ func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []S
 		s.r.add(badProofFinding(s.copy))
 	default:
 		s.sorted[at] = root
+		maps.Copy(s.filters, f.completeFilters())
 		return nil
 	}
 	s.broken = append(s.broken, at)

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/sstable"
@@ -22,7 +23,7 @@ func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span) e
 	if err != nil {
 		return err
 	}
-	f, err := newForest(spans)
+	f, err := s.newForest(spans)
 	if err != nil {
 		return err
 	}
@@ -39,7 +40,7 @@ func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span) e
 	x := &diagnosis{s: s, g: g, t: t, src: src}
 	if len(found.corruption) > 0 {
 		damage := found.corruption
-		if f, err = newForest(spans); err != nil {
+		if f, err = s.newForest(spans); err != nil {
 			return err
 		}
 		if found, err = x.readSalvageable(ctx, f); err != nil {
@@ -53,6 +54,15 @@ func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span) e
 }
 
 const cacheBytes = 16 << 20
+
+// newForest returns a forest that also computes the wanted key filters.
+func (s *copyAudit) newForest(spans []span) (*forest, error) {
+	f, err := newForest(spans)
+	if err == nil {
+		f.computeFilters(s.filtered)
+	}
+	return f, err
+}
 
 // verifySegment verifies the entries read from a segment against the signed ledger.
 func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, found walkResult) error {
@@ -86,6 +96,7 @@ func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, 
 			s.sorted[at] = root
 		}
 	}
+	maps.Copy(s.filters, f.completeFilters())
 	for _, r := range found.records {
 		if r.seq >= s.r.Before && r.seq < s.p.to.Size && !(span{r.seq, r.seq}).overlapsAny(s.broken) {
 			s.records = append(s.records, r)

@@ -73,7 +73,7 @@ func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSo
 		wg.Go(func() {
 			defer func() { idle <- w }()
 			first, end := v.Ordinals(n)
-			err := w.readChunk(ctx, t, v, n)
+			err := w.readChunk(ctx, t, f, v, n)
 			if err == nil {
 				w.groupByTree(f)
 			}
@@ -148,13 +148,14 @@ func (w *walkResult) add(o *walkResult) {
 }
 
 // readChunk verifies chunk n and collects its leaves.
-func (w *chunkWalker) readChunk(ctx context.Context, t *sstable.Table, v *sstable.Verification, n int) error {
+func (w *chunkWalker) readChunk(ctx context.Context, t *sstable.Table, f *forest, v *sstable.Verification, n int) error {
 	w.reset()
 	w.found, w.rows, w.order, w.times = walkResult{}, w.rows.empty(), orderCheck{}, w.times[:0]
 	var wrong, unread error
 	err := v.Piece(ctx, n, func(e *sstable.Entry) merkle.Hash {
 		leaf := w.leaf.hashRecord(&e.Record)
 		w.add(e.Seq, leaf)
+		w.addKey(f, &sortKey{e.Op, e.Seq, e.Key})
 		w.times = append(w.times, e.Time)
 		unread = cmp.Or(unread, w.rows.addStored(t, e))
 		w.found.entries++
@@ -167,6 +168,8 @@ func (w *chunkWalker) readChunk(ctx context.Context, t *sstable.Table, v *sstabl
 			if err != nil && wrong == nil {
 				wrong = fmt.Errorf("segment entry %d: %w", e.Seq, err)
 			}
+			w.found.records = append(w.found.records, r)
+		} else if r, ok := parseFilterRecord(&e.Record); ok {
 			w.found.records = append(w.found.records, r)
 		}
 		return leaf

@@ -26,7 +26,7 @@ func (r *reader) parseEntry(object []byte, line int) (rec Record, wanted bool, e
 	if err != nil {
 		return rec, false, err
 	}
-	if system.IsPrincipal(fields["principal"].Str) || fields["erased"].Bool() {
+	if by := fields["principal"].Str; system.IsPrincipal(by) || by == system.FilterPrincipal || fields["erased"].Bool() {
 		return rec, false, nil
 	}
 	switch op := fields["op"].String(); op {

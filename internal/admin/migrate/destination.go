@@ -91,7 +91,8 @@ func (d destination) entries(ctx context.Context, prefix string, size uint64) it
 			if err != nil || e.Seq >= size {
 				return err
 			}
-			if (e.Op == client.OpPut || e.Op == client.OpDelete) && (prefix == d.records || !d.isReserved(e.Key)) {
+			isWrite := e.Op == client.OpPut || e.Op == client.OpDelete && e.Principal != system.FilterPrincipal
+			if isWrite && (prefix == d.records || !d.isReserved(e.Key)) {
 				if err := emit(e); err != nil {
 					return err
 				}

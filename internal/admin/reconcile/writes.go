@@ -87,7 +87,7 @@ func (t *Tail) newWriteReader() (*writeReader, error) {
 }
 
 // nextRow returns the next entry that a client requested, or nil at the end. The surviving ledger
-// writes its own segment records and index rows.
+// writes its own segment records, filter records and index rows.
 func (r *writeReader) nextRow() (*Row, error) {
 	for r.followsIndexRows = false; ; {
 		e, err := r.entries.Next()
@@ -96,7 +96,7 @@ func (r *writeReader) nextRow() (*Row, error) {
 			return nil, nil
 		case err != nil:
 			return nil, err
-		case e.Seq < r.tail.Common || e.Op == tlog.OpSegment:
+		case e.Seq < r.tail.Common || e.Op == tlog.OpSegment || e.Principal == system.FilterPrincipal:
 		case !system.IsRecord(&e.Record):
 			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: r.tail.initialState(e)}, nil
 		case changedIndex(e) != "":

@@ -6,13 +6,14 @@ import (
 	"encoding/hex"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
 	// FilterPrincipal is the principal of filter records. It is not a valid name for an access key.
-	FilterPrincipal = ":filter"
+	FilterPrincipal = system.FilterPrincipal
 	// FilterPrefix starts the key of every filter record.
 	FilterPrefix = "scribe-filter/"
 

@@ -22,6 +22,10 @@ const (
 	ErasurePrincipal = ":erasure"
 )
 
+// FilterPrincipal is the principal of filter records (see package stateproof). They are the ledger's
+// own too, but are deletes of ordinary keys, and not system entries.
+const FilterPrincipal = ":filter"
+
 // IsKey reports whether key has the prefix Root.
 func IsKey(key []byte) bool { return len(key) >= len(Root) && string(key[:len(Root)]) == Root }
 
