@@ -107,6 +107,8 @@ func TestReadValidFiles(t *testing.T) {
 			want: `{march}/12345678901234567890={"u": {"id":12345678901234567890},"a":"\"}"}`},
 		"entries": {text: `{"seq":1,"key_b64":"/w==","value":""} {"op":"segment"} {"op":"delete","key":"b"} {"key":7,"value":[1.0]}`,
 			key: "-", want: "\xff= b=(deleted) 7=[1.0]", wantMessage: "segment entries"},
+		"filter record": {text: `{"seq":1,"op":"delete","key":"scribe-filter/0","principal":":filter"} {"key":"a","value":"1"}`,
+			key: "-", want: "a=1", wantMessage: "segment entries"},
 		"table of entries": {text: "Key;Value\na;1", key: "-", want: "a=1"},
 	} {
 		if f.want == "" {

@@ -18,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -121,6 +122,9 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 		if put {
 			e.Op, e.ContentType = tlog.OpPut, "text/x"
 		}
+		if key == filterKey {
+			e.Principal = system.FilterPrincipal
+		}
 		for _, s := range stored {
 			e.ContentType, e.Principal = s.ContentType, s.Principal
 		}
@@ -159,6 +163,9 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 		return io.NopCloser(io.MultiReader(&file, &entries)), nil
 	}}
 }
+
+// filterKey stands for a filter record among the lost writes.
+const filterKey = "scribe-filter/0"
 
 func opsOf(word string) (ops []client.BatchOp) {
 	for op := range strings.SplitSeq(word, ",") {
@@ -329,4 +336,10 @@ func TestOlderMembersGetNoNewCondition(t *testing.T) {
 		}
 		f.want("", 0)
 	}
+}
+
+func TestFilterRecordsAreSkipped(t *testing.T) {
+	f := newFork(t, common, "a=1 "+filterKey+" b=1", "")
+	f.must(f.append(All))
+	f.want("a=1 b=1", 2)
 }
