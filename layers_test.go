@@ -71,7 +71,7 @@ var layers = []map[string]string{
 		"internal/storage/index":       "access jsonfilter system tlog",
 	},
 	{
-		"client":                     "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign system tlog trust",
+		"client":                     "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign stateproof system tlog trust",
 		"internal/storage/keyfilter": "merkle stateproof tlog",
 		"internal/cluster/clock":     "merkle sign wire",
 		"internal/security/subject":  "erasure merkle objstore plaintext vfs watchdog wire",

@@ -134,6 +134,7 @@ type Client struct {
 	own      ownWrites
 	limit    accessLimit
 	records  recordReader
+	states   stateProver
 	versions keyProver
 	ranges   rangeProver
 	writes   writeChecker
@@ -159,6 +160,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	c.limit = accessLimit{d: &c.dispatcher, checkpoints: c, own: &c.own}
 	c.records = recordReader{d: &c.dispatcher, history: &c.history, shared: &c.shared}
 	c.versions, c.ranges, c.writes = keyProver{c: c}, rangeProver{c}, writeChecker{c}
+	c.states.c = c
 	c.needsSignature = c.verifiesReads
 	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {

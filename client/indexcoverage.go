@@ -45,10 +45,15 @@ func (s *indexStatement) checkSupplement(isRequired bool) error {
 	case err != nil || !isRequired && len(matches) > 0: // The proof covers only the ordinary rows.
 		return nil
 	}
+	s.addSupplement(supplement, rows)
+	return nil
+}
+
+// addSupplement adds the results of collectSupplement.
+func (s *indexStatement) addSupplement(supplement index.Supplement, rows []*shownRow) {
 	s.supplement, s.rows = supplement, append(s.rows, rows...)
 	slices.SortFunc(s.rows, func(a, b *shownRow) int { return bytes.Compare(a.position, b.position) })
 	s.collectUncovered()
-	return nil
 }
 
 // collectSupplement returns the current supplement, and its rows in the span.
@@ -81,8 +86,8 @@ func (s *indexStatement) collectUncovered() {
 			s.hasAllUncovered = false
 		}
 		for i := range s.segments {
-			for j := range s.segments[i].records {
-				if row := s.rowIn(span, &s.segments[i].records[j]); row != nil {
+			for j := range s.segments[i].Records {
+				if row := s.rowIn(span, &s.segments[i].Records[j]); row != nil {
 					_ = s.resolve(row) // An unproven row has no result, and has already failed collectRows.
 					s.uncovered = append(s.uncovered, row)
 				}

@@ -109,7 +109,7 @@ func (s *indexStatement) describe() {
 	neighbors := make(map[string]bool)
 	shown := [][]tlog.Record{s.chain.entries}
 	for i := range s.segments {
-		shown = append(shown, s.segments[i].records)
+		shown = append(shown, s.segments[i].Records)
 	}
 	for _, records := range shown {
 		for i := range records {

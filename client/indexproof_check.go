@@ -3,9 +3,9 @@ package client
 import (
 	"bytes"
 	"crypto/sha256"
-	"sort"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -20,7 +20,7 @@ type indexStatement struct {
 	definition *index.Definition
 	whole      index.Span // the rows of the claim
 	span       index.Span // the part of whole that the proof covers
-	segments   []shownLeaves
+	segments   []stateproof.Segment
 	rows       []*shownRow // the shown rows that span selects, in order
 	records    []EvidenceRecord
 	contents   map[uint64]content // of records, by seq
@@ -29,39 +29,6 @@ type indexStatement struct {
 	reach           index.Reach
 	uncovered       []*shownRow // the shown rows in reach.Uncovered
 	hasAllUncovered bool        // the proof omits none of those that matter
-}
-
-// shownLeaves holds the verified leaves of a segment.
-type shownLeaves struct {
-	tlog.Descriptor
-	records  []tlog.Record
-	ordinals []uint64
-}
-
-// hasGapBefore reports whether leaves are omitted directly before records[i], or at the end of the
-// segment if i is len(records).
-func (g *shownLeaves) hasGapBefore(i int) bool {
-	switch i {
-	case 0:
-		return g.ordinals[0] > 0
-	case len(g.ordinals):
-		return g.ordinals[i-1] < g.Entries-1
-	}
-	return g.ordinals[i] != g.ordinals[i-1]+1
-}
-
-// search returns the position of the first record that is not before the version (key, maxSeq),
-// and that record if it is a version of key.
-func (g *shownLeaves) search(key []byte, maxSeq uint64) (int, *tlog.Record) {
-	i := sort.Search(len(g.records), func(i int) bool {
-		r := &g.records[i]
-		order := bytes.Compare(r.Key, key)
-		return r.Op != tlog.OpSegment && (order > 0 || order == 0 && r.Seq <= maxSeq)
-	})
-	if i == len(g.records) || !bytes.Equal(g.records[i].Key, key) {
-		return i, nil
-	}
-	return i, &g.records[i]
 }
 
 // isSystemRecord reports whether r is a definition, a fence, a row or the status of a subject. Only
@@ -95,13 +62,7 @@ func checkIndexStatement(document string) (*indexStatement, error) {
 	if err := s.checkSegments(w.Segments); err != nil {
 		return nil, err
 	}
-	if err := s.checkDefinition([]byte(*w.Definition)); err != nil {
-		return nil, err
-	}
-	if err := s.setSpan(w.Page != nil); err != nil {
-		return nil, err
-	}
-	if s.rows, err = s.collectRows(s.span); err != nil {
+	if err := s.checkRows([]byte(*w.Definition), w.Page != nil); err != nil {
 		return nil, err
 	}
 	if err := s.checkSupplement(w.Supplement != nil); err != nil {
@@ -123,12 +84,24 @@ func checkIndexStatement(document string) (*indexStatement, error) {
 	return s, checkErasures(w.Erasures, s.records, &s.chain.checkpoint)
 }
 
+// checkRows verifies the definition, and collects the ordinary rows of the claim or of its page.
+func (s *indexStatement) checkRows(definition []byte, isPage bool) (err error) {
+	if err := s.checkDefinition(definition); err != nil {
+		return err
+	}
+	if err := s.setSpan(isPage); err != nil {
+		return err
+	}
+	s.rows, err = s.collectRows(s.span)
+	return err
+}
+
 // checkSegments verifies a complete chain and its leaves.
 func (s *indexStatement) checkSegments(segments []wireSegment) (err error) {
-	s.segments = make([]shownLeaves, len(segments))
+	s.segments = make([]stateproof.Segment, len(segments))
 	for i := range segments {
 		g := &s.segments[i]
-		if g.Descriptor, g.records, g.ordinals, err = s.chain.verifyCompact(&segments[i]); err != nil {
+		if g.Descriptor, g.Records, g.Ordinals, err = s.chain.verifyCompact(&segments[i]); err != nil {
 			return err
 		}
 	}
@@ -140,13 +113,14 @@ func (s *indexStatement) checkSegments(segments []wireSegment) (err error) {
 
 // newest returns the newest version of key among the first size entries, or nil if there is none.
 func (s *indexStatement) newest(key []byte, size uint64) (*tlog.Record, error) {
+	digest := stateproof.DigestOf(key)
 	for i := range s.segments {
 		g := &s.segments[i]
-		if g.FirstSeq >= size {
+		if g.FirstSeq >= size || g.Excludes(&digest) {
 			continue
 		}
-		at, version := g.search(key, size-1)
-		if g.hasGapBefore(at) {
+		at, version := g.Search(key, size-1)
+		if g.HasGapBefore(at) {
 			return nil, invalidProof("leaf", "segment %s may have a newer version of key %.100q", g.ID(), key)
 		}
 		if version != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -71,16 +72,16 @@ func (s *indexStatement) resolve(row *shownRow) error {
 // findKey gives a marker without a key that of the version that it names.
 func (s *indexStatement) findKey(row *shownRow) error {
 	g := s.segmentOf(row.Seq)
-	i := slices.IndexFunc(g.records, func(r tlog.Record) bool { return r.Seq == row.Seq })
+	i := slices.IndexFunc(g.Records, func(r tlog.Record) bool { return r.Seq == row.Seq })
 	if i < 0 || row.gapEnd != 0 {
 		return invalidProof("row", "the proof omits entry %d or a later one that a row without a key names", row.Seq)
 	}
-	row.Key = g.records[i].Key
+	row.Key = g.Records[i].Key
 	return nil
 }
 
-func (s *indexStatement) segmentOf(seq uint64) *shownLeaves {
-	return &s.segments[slices.IndexFunc(s.segments, func(g shownLeaves) bool { return g.FirstSeq <= seq })]
+func (s *indexStatement) segmentOf(seq uint64) *stateproof.Segment {
+	return &s.segments[slices.IndexFunc(s.segments, func(g stateproof.Segment) bool { return g.FirstSeq <= seq })]
 }
 
 // withResults returns the rows that have a result.
@@ -105,17 +106,17 @@ func (s *indexStatement) parseRow(r *tlog.Record) *shownRow {
 }
 
 // appendRows appends the rows that a segment shows in span, and verifies its gaps.
-func (s *indexStatement) appendRows(rows []*shownRow, g *shownLeaves, span index.Span) ([]*shownRow, error) {
+func (s *indexStatement) appendRows(rows []*shownRow, g *stateproof.Segment, span index.Span) ([]*shownRow, error) {
 	var previous *shownRow // the record before records[i], if it is a row in the span
-	for i := 0; i <= len(g.records); i++ {
+	for i := 0; i <= len(g.Records); i++ {
 		var row *shownRow
-		if i < len(g.records) && g.records[i].Op != tlog.OpSegment && span.Contains(g.records[i].Key) {
-			if row = s.parseRow(&g.records[i]); row == nil {
-				return nil, invalidProof("row", "entry %d is not a row of index %s", g.records[i].Seq, s.definition.Name)
+		if i < len(g.Records) && g.Records[i].Op != tlog.OpSegment && span.Contains(g.Records[i].Key) {
+			if row = s.parseRow(&g.Records[i]); row == nil {
+				return nil, invalidProof("row", "entry %d is not a row of index %s", g.Records[i].Seq, s.definition.Name)
 			}
 			rows = append(rows, row)
 		}
-		if g.hasGapBefore(i) && g.mayHide(span, i) {
+		if g.HasGapBefore(i) && mayHide(g, span, i) {
 			if previous == nil || row == nil || !bytes.Equal(index.Group(previous.position), index.Group(row.position)) {
 				return nil, invalidProof("leaf", "segment %s may have more rows of the query", g.ID())
 			}
@@ -126,10 +127,10 @@ func (s *indexStatement) appendRows(rows []*shownRow, g *shownLeaves, span index
 	return rows, nil
 }
 
-// mayHide reports whether leaves omitted just before g.records[i] could have keys in span.
-func (g *shownLeaves) mayHide(span index.Span, i int) bool {
-	isAfterSpan := i > 0 && g.records[i-1].Op != tlog.OpSegment && bytes.Compare(g.records[i-1].Key, span.End) >= 0
-	isBeforeSpan := i < len(g.records) && (g.records[i].Op == tlog.OpSegment || bytes.Compare(g.records[i].Key, span.Start) <= 0)
+// mayHide reports whether leaves omitted just before g.Records[i] could have keys in span.
+func mayHide(g *stateproof.Segment, span index.Span, i int) bool {
+	isAfterSpan := i > 0 && g.Records[i-1].Op != tlog.OpSegment && bytes.Compare(g.Records[i-1].Key, span.End) >= 0
+	isBeforeSpan := i < len(g.Records) && (g.Records[i].Op == tlog.OpSegment || bytes.Compare(g.Records[i].Key, span.Start) <= 0)
 	return !isAfterSpan && !isBeforeSpan
 }
 
@@ -153,7 +154,7 @@ func (s *indexStatement) resolveVersion(row *shownRow) (*tlog.Record, error) {
 	if row.gapEnd != 0 {
 		return nil, invalidProof("leaf", "the proof may omit a row of key %.100q after entry %d", row.Key, row.Seq)
 	}
-	if _, version := s.segmentOf(row.Seq).search(row.Key, row.Seq); version != nil && version.Seq == row.Seq {
+	if _, version := s.segmentOf(row.Seq).Search(row.Key, row.Seq); version != nil && version.Seq == row.Seq {
 		return version, nil
 	}
 	return nil, invalidProof("row", "the proof omits entry %d of key %.100q, which a row names", row.Seq, row.Key)

@@ -174,6 +174,7 @@ func (c *Client) sendWrite(ctx context.Context, r *call) (Receipt, error) {
 	if err := json.Unmarshal(a.body, &w); err != nil {
 		w.Seq = nil
 	}
+	r.consistency = w.Consistency
 	receipt, err := w.toReceipt(r.target)
 	return receipt, r.outcomeUnknown(err)
 }
@@ -187,6 +188,8 @@ type wireReceipt struct {
 	Proof     string  `json:"proof"`
 	Unproven  string  `json:"proof_missing"`
 	Encrypted bool    `json:"encrypted"`
+
+	Consistency []wireHash `json:"consistency"`
 }
 
 func (w *wireReceipt) toReceipt(path string) (_ Receipt, err error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -50,18 +51,23 @@ func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*
 	case !isLive(s.record):
 		return nil, kp.c.absenceError(o.Version, s.record, s.proven)
 	}
+	v, err := kp.readSelected(ctx, s, o.Consistency)
+	if read := localOf(ctx); err == nil && read != nil && o.Version == (Selector{}) {
+		v.NewestAt = read.signed.At
+	}
+	return v, err
+}
+
+// readSelected returns a selected put. It reads the value unless the proof had it.
+func (kp *keyProver) readSelected(ctx context.Context, s *selection, consistency Consistency) (_ *Value, err error) {
 	read := new(Value)
 	if !s.content.hasValue {
-		if read, err = kp.fetchValue(ctx, s.record, o.Consistency); err != nil {
+		if read, err = kp.fetchValue(ctx, s.record, consistency); err != nil {
 			return nil, err
 		}
 		s.content = read.toContent()
 	}
-	v := valueOf(s.record, s.content, s.proven).withKeyStateOf(read)
-	if read := localOf(ctx); read != nil && o.Version == (Selector{}) {
-		v.NewestAt = read.signed.At
-	}
-	return v, nil
+	return valueOf(s.record, s.content, s.proven).withKeyStateOf(read), nil
 }
 
 // wantsInclusion reports whether the caller has opted out of proving that a read is current. It
@@ -83,6 +89,15 @@ func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector
 	own := kp.c.own.versionOf(key)
 	s := &selection{}
 	limited, err := kp.proveCurrent(ctx, func() error {
+		if sel == (Selector{}) || sel.before() > 0 {
+			r := stateproof.Request{Values: withValue, AsOf: sel.before()}
+			if found, err := kp.c.states.selectKeys(ctx, []string{key}, r, consistency); err == nil {
+				s = &found.selections[0]
+				return nil
+			} else if !errors.Is(err, errNoStateProof) {
+				return err
+			}
+		}
 		w := &versionWalk{c: kp.c, key: key, sel: sel, consistency: consistency, limit: 1}
 		if sel.isExact() {
 			w.sel = AsOfSeq(sel.seq)

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"iter"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -20,7 +21,7 @@ func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOpt
 			return err
 		}
 	}
-	w := &versionWalk{c: kp.c, key: key, consistency: o.Consistency, limit: cmp.Or(o.PageSize, defaultPageSize)}
+	w := &versionWalk{c: kp.c, key: key, consistency: o.Consistency, values: o.Values, limit: cmp.Or(o.PageSize, defaultPageSize)}
 	if o.Limit > 0 {
 		w.limit = min(w.limit, o.Limit)
 	}
@@ -65,11 +66,18 @@ func (kp *keyProver) checkWritten(ctx context.Context, key string, consistency C
 
 // yieldVersions yields records, and then the remaining versions of the walk.
 func (kp *keyProver) yieldVersions(ctx context.Context, w *versionWalk, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) (err error) {
+	list := func(records []tlog.Record) iter.Seq2[*Entry, error] {
+		return listOf(func(yield func(*Entry) bool) error { return kp.versionsOf(ctx, records, o, yield) })
+	}
 	for count := uint64(0); len(records) > 0; {
 		if o.Limit > 0 {
 			records = records[:min(uint64(len(records)), o.Limit-count)]
 		}
-		for e, err := range listOf(func(yield func(*Entry) bool) error { return kp.versionsOf(ctx, records, o, yield) }) {
+		entries := list(records)
+		if w.state != nil {
+			entries = w.state.entriesOf(records, o.Values, true, list)
+		}
+		for e, err := range entries {
 			if err != nil {
 				return err
 			}

@@ -2,8 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 )
 
 // maxConcurrentProofs is the number of keys that one call proves at a time.
@@ -14,6 +17,15 @@ func (kp *keyProver) getManyProven(ctx context.Context, keys []string, o GetOpti
 	ctx, err := kp.c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {
 		return nil, err
+	}
+	if !o.Version.isByTime() && !kp.wantsInclusion(ctx, o.InclusionOnly) {
+		before := o.Version.before()
+		r := stateproof.Request{AsOf: before, WholeLedger: !o.Stale && (before == 0 || before > kp.c.Pin().Size)}
+		if out, err := kp.c.states.readValues(ctx, keys, r, o.Consistency); err == nil {
+			return out, nil
+		} else if !errors.Is(err, errNoStateProof) {
+			return nil, err
+		}
 	}
 	out := &Values{}
 	if out.AsOf, err = kp.proveStateSize(ctx, o); err != nil {
@@ -71,21 +83,33 @@ func (kp *keyProver) proveValues(ctx context.Context, keys []string, size uint64
 		return values, nil
 	}
 	o.Version = AsOfSeq(size - 1)
-	ctx, fail := context.WithCancelCause(withMinEntries(ctx, size))
-	defer fail(nil)
 	kp = &keyProver{c: kp.c, acceptsMissingKey: true}
+	return values, proveEach(withMinEntries(ctx, size), len(keys), func(ctx context.Context, i int) (err error) {
+		if values[i], err = kp.getProven(ctx, keys[i], o); isNotFound(err) && !isVerdict(err) {
+			return nil
+		}
+		return err
+	})
+}
+
+// proveEach calls prove for 0 to n-1, a few at a time, and returns the first error.
+func proveEach(ctx context.Context, n int, prove func(ctx context.Context, i int) error) error {
+	if n == 0 {
+		return nil
+	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
 	var next atomic.Int64
 	var workers sync.WaitGroup
-	for range min(len(keys), maxConcurrentProofs) {
+	for range min(n, maxConcurrentProofs) {
 		workers.Go(func() {
-			for i := int(next.Add(1) - 1); i < len(keys) && ctx.Err() == nil; i = int(next.Add(1) - 1) {
-				v, err := kp.getProven(ctx, keys[i], o)
-				if values[i] = v; err != nil && (!isNotFound(err) || isVerdict(err)) {
+			for i := int(next.Add(1) - 1); i < n && ctx.Err() == nil; i = int(next.Add(1) - 1) {
+				if err := prove(ctx, i); err != nil {
 					fail(err)
 				}
 			}
 		})
 	}
 	workers.Wait()
-	return values, context.Cause(ctx)
+	return context.Cause(ctx)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -22,6 +23,7 @@ type queryProver struct {
 	limit       uint64 // candidates per page; 0 requests the whole answer
 	reverse     bool
 	consistency Consistency
+	mayUseState bool // the result need not be an evidence file, and no state proof has been declined
 }
 
 // fetchFirst returns the first page, which covers at least atLeast entries, and its extension to
@@ -96,17 +98,9 @@ func (p *queryProver) fetchAgain(ctx context.Context, s *indexStatement, atLeast
 // fetch returns a proof for p.want that covers at least atLeast entries. The caller must still
 // accept its checkpoint.
 func (p *queryProver) fetch(ctx context.Context, atLeast uint64) (*indexStatement, error) {
-	a, err := p.c.do(ctx, &call{method: http.MethodGet, target: p.target(ctx, atLeast), limit: maxEvidenceBytes,
-		optional: []string{"supplement"}})
-	if IsCode(err, CodeNoRoute) {
-		return nil, fmt.Errorf("%w: the server is too old for indexes; upgrade it", ErrUnprovable)
-	}
+	s, err := p.fetchStatement(ctx, atLeast)
 	if err != nil {
 		return nil, proofRequestError("proving the query", err)
-	}
-	s, err := checkIndexStatement(string(a.body))
-	if err != nil {
-		return nil, err
 	}
 	// A page begins where the previous one ended, and only a limit may end it early.
 	start, end := cmp.Or(string(p.want.PageStart), string(s.whole.Start)), cmp.Or(string(p.want.PageEnd), string(s.whole.End))
@@ -120,6 +114,25 @@ func (p *queryProver) fetch(ctx context.Context, atLeast uint64) (*indexStatemen
 		return nil, invalidProof("claim", "the proof is not for the requested page")
 	}
 	return s, nil
+}
+
+// fetchStatement fetches and verifies a proof, without comparing it with the request.
+func (p *queryProver) fetchStatement(ctx context.Context, atLeast uint64) (*indexStatement, error) {
+	if p.mayUseState {
+		if s, err := p.c.states.proveQuery(ctx, p, atLeast); !errors.Is(err, errNoStateProof) {
+			return s, err
+		}
+		p.mayUseState = false
+	}
+	a, err := p.c.do(ctx, &call{method: http.MethodGet, target: p.target(ctx, atLeast), limit: maxEvidenceBytes,
+		optional: []string{"supplement"}})
+	if IsCode(err, CodeNoRoute) {
+		return nil, fmt.Errorf("%w: the server is too old for indexes; upgrade it", ErrUnprovable)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return checkIndexStatement(string(a.body))
 }
 
 func (p *queryProver) target(ctx context.Context, atLeast uint64) string {

@@ -17,7 +17,7 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 		return err
 	}
 	pageSize := cmp.Or(o.PageSize, defaultPageSize)
-	p := queryProver{c: c, limit: min(pageSize, cmp.Or(o.Limit, pageSize)), reverse: o.Reverse, consistency: o.Consistency,
+	p := queryProver{c: c, limit: min(pageSize, cmp.Or(o.Limit, pageSize)), reverse: o.Reverse, consistency: o.Consistency, mayUseState: true,
 		want: evidence.IndexClaim{Index: name, Eq: o.Eq, From: o.From, To: o.To, History: o.History, Values: !o.KeysOnly}}
 	if o.AsOfSeq != nil {
 		p.want.Size = *o.AsOfSeq + 1
@@ -92,16 +92,16 @@ func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error
 
 // entryOf returns the entry of a proven record. It fetches a requested value that the proof lacks.
 func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, contents map[uint64]content) (*Entry, error) {
-	if c, ok := contents[r.Seq]; ok || !p.want.Values {
+	if c, ok := contents[r.Seq]; ok || !needsList([]tlog.Record{*r}, p.want.Values) {
 		e := entryOf(r)
 		e.Value, e.HasValue, e.Subject, e.Salt, e.Erased = c.value, p.want.Values && !c.erased, c.subject, c.salt, c.erased
 		return e, nil
 	}
-	for e, err := range p.c.listEntries(ctx, EntriesOptions{From: r.Seq, Limit: 1}) {
+	for e, err := range p.c.listEntries(ctx, EntriesOptions{From: r.Seq, Limit: 1, KeysOnly: !p.want.Values}) {
 		if err != nil {
 			return nil, err
 		}
-		return e, p.c.checkEntry(ctx, e, r, true)
+		return e, p.c.checkEntry(ctx, e, r, p.want.Values)
 	}
 	return nil, invalidProof("record", "list omits entry %d", r.Seq)
 }

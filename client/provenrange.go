@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"time"
@@ -17,6 +18,11 @@ func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield fu
 	ctx, err := rp.c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {
 		return err
+	}
+	if o.AsOfTime.IsZero() {
+		if err := rp.c.states.listRange(ctx, &o, yield); !errors.Is(err, errNoStateProof) {
+			return err
+		}
 	}
 	proof := CompleteOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, PageSize: o.PageSize, AsOfSeq: o.AsOfSeq,
 		Consistency: o.Consistency}

@@ -5,8 +5,10 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -130,6 +132,10 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	if !wc.c.verifiesReads() {
 		return wc.c.sendWrite(ctx, r)
 	}
+	since := wc.c.Pin().Size
+	if prove && since > 0 {
+		r.target, r.optional = r.target+"&since="+strconv.FormatUint(since, 10), []string{"since"}
+	}
 	request.ContentType = inHeader(request.ContentType)
 	w, ops := wc.c.own.beginWrite(r.key, callersKey), []requestedOp{newRequestedOp(&request)}
 	if r.upload != nil {
@@ -152,7 +158,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 		err = wc.checkReceipt(ctx, w, &ops[0], &out)
 	}
 	if err == nil && out.Proof != "" {
-		if err = wc.proveReceipt(ctx, &ops[0], &out); err != nil {
+		if err = wc.proveReceipt(ctx, &ops[0], &out, since, r.consistency); err != nil {
 			wc.c.own.forgetReceipt(out.Seq, out.Repeated)
 		}
 	}
@@ -166,8 +172,9 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	return out, nil
 }
 
-// proveReceipt verifies the proof in a receipt that matches op.
-func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *Receipt) error {
+// proveReceipt verifies the proof in a receipt that matches op. consistency, if not empty, is the
+// receipt's proof between the size since and its checkpoint.
+func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *Receipt, since uint64, consistency []wireHash) error {
 	p, _, err := parsePortable(out.Proof)
 	if err != nil {
 		return err
@@ -178,6 +185,11 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 	}
 	if e.Leaf != out.LeafHash {
 		return invalidProof("record", "receipt does not match the record of entry %d", out.Seq)
+	}
+	if hashes, err := parseHashes(consistency); err != nil {
+		return invalidProof("history", "%w", err)
+	} else if len(hashes) > 0 {
+		ctx = withConsistencyProof(ctx, since, e.Checkpoint.Size, hashes)
 	}
 	if err := wc.c.acceptEvidence(ctx, e); err != nil {
 		return err
@@ -205,6 +217,10 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 	if ok, err := wc.proveRangeChecks(ctx, ops, first); !ok || err != nil {
 		return proven, err
 	}
+	before, err := wc.proveConditionKeys(ctx, ops, first)
+	if err != nil {
+		return proven, err
+	}
 	for i := range ops {
 		op := &ops[i]
 		if op.condition == (Condition{}) {
@@ -215,8 +231,9 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 			continue
 		}
 		s := &selection{}
-		if first > 0 {
-			var err error
+		if len(before) > 0 {
+			s, before = &before[0], before[1:]
+		} else if first > 0 {
 			if s, err = wc.c.versions.proveSelected(ctx, string(op.record.Key), AsOfSeq(first-1), Consistency{}, false); s == nil || err != nil {
 				return Proven{Guarantee: Included, Checkpoint: under}, err
 			}
@@ -229,6 +246,25 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 		proven.Guarantee, proven.AsOf = Current, first
 	}
 	return proven, nil
+}
+
+// proveConditionKeys proves the key of each condition of ops among the first size entries, in one
+// request. It returns nothing if each key needs a proof of its own.
+func (wc *writeChecker) proveConditionKeys(ctx context.Context, ops []requestedOp, size uint64) ([]selection, error) {
+	var keys []string
+	for i := range ops {
+		if op := &ops[i]; op.condition != (Condition{}) && !op.isRangeCheck() {
+			keys = append(keys, string(op.record.Key))
+		}
+	}
+	if len(keys) < 2 || size == 0 {
+		return nil, nil
+	}
+	found, err := wc.c.states.selectKeys(ctx, keys, stateproof.Request{AsOf: size}, Consistency{})
+	if errors.Is(err, errNoStateProof) {
+		return nil, nil
+	}
+	return found.selections, err
 }
 
 // proveBatch proves that the entries from r.FirstSeq are those of the requested puts and deletes.

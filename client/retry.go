@@ -53,6 +53,9 @@ type call struct {
 
 	hasGeneratedKeys bool // the client generated the idempotency key, or those in the body; needs header
 
+	// consistency receives the consistency proof in the receipt of a single write.
+	consistency []wireHash
+
 	upload *upload // replaces body if set
 }
 

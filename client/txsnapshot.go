@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 )
 
 // A txSnapshot is the state of the ledger that one attempt of a transaction reads. The first read
@@ -37,7 +39,7 @@ func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, err
 	var state *Values
 	var err error
 	if s.c.verifiesReads() {
-		state, err = s.selectProvenState(ctx)
+		state, err = s.selectProvenState(ctx, keys)
 	} else {
 		state, err = s.c.txReads.read(ctx, &s.c.dispatcher, keys)
 	}
@@ -52,8 +54,15 @@ func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, err
 	return state.Values, nil
 }
 
-// selectProvenState returns the state that a current signed checkpoint covers, without values.
-func (s *txSnapshot) selectProvenState(ctx context.Context) (*Values, error) {
+// selectProvenState returns the state that a current signed checkpoint covers, with the values of
+// either all keys or none.
+func (s *txSnapshot) selectProvenState(ctx context.Context, keys []string) (*Values, error) {
+	if !s.c.opts.InclusionOnly {
+		state, err := s.c.states.readValues(ctx, keys, stateproof.Request{WholeLedger: true}, Consistency{})
+		if err == nil && state.position != "" || err != nil && !errors.Is(err, errNoStateProof) {
+			return state, err
+		}
+	}
 	size, err := s.c.versions.proveStateSize(ctx, GetOptions{})
 	if err != nil {
 		return nil, proofRequestError("selecting the state to read", err)
@@ -72,10 +81,17 @@ func (s *txSnapshot) readKeys(ctx context.Context, keys []string) (values []*Val
 			return nil, err
 		}
 	}
-	if s.c.verifiesReads() {
-		return s.c.versions.proveValues(s.attachTo(ctx), keys, s.state.AsOf, GetOptions{})
+	if !s.c.verifiesReads() || len(values) == len(keys) {
+		return s.c.fetchRemaining(ctx, keys, values, s.state)
 	}
-	return s.c.fetchRemaining(ctx, keys, values, s.state)
+	if s.state.AsOf > 0 && !s.c.opts.InclusionOnly {
+		if read, err := s.c.states.readValues(s.attachTo(ctx), keys, stateproof.Request{AsOf: s.state.AsOf}, Consistency{}); err == nil {
+			return read.Values, nil
+		} else if !errors.Is(err, errNoStateProof) {
+			return nil, err
+		}
+	}
+	return s.c.versions.proveValues(s.attachTo(ctx), keys, s.state.AsOf, GetOptions{})
 }
 
 // readRange lists a range without a limit. The snapshot must be open.

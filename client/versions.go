@@ -18,7 +18,9 @@ type versionWalk struct {
 	sel         Selector
 	consistency Consistency
 	limit       uint64 // versions per request
+	values      bool   // a state proof should include them
 
+	state  *provenState // the proof of the records that were returned last, if that is a state proof
 	proven Proven
 	rest   uint64 // the versions at or above this seq have been returned
 	legacy bool   // the server has no history proofs
@@ -28,6 +30,14 @@ type versionWalk struct {
 // start proves the newest versions, and decides which entries the walk takes into account. Like
 // next, it returns no records only if there are none left.
 func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err error) {
+	if !w.sel.isByTime() {
+		if records, err = w.c.states.proveVersions(ctx, w, w.sel.before(), w.consistency); !errors.Is(err, errNoStateProof) {
+			if err == nil {
+				w.proven = w.state.proven
+			}
+			return records, err
+		}
+	}
 	c, keys := w.c, span{start: w.key, end: w.key + "\x00", before: w.sel.before()}
 	var page *versionPage
 	var x extent
@@ -120,6 +130,11 @@ func (w *versionWalk) hasVersionFrom(ctx context.Context, seq uint64) bool {
 
 // next proves the versions that follow those returned so far.
 func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
+	if w.state != nil && w.rest > 0 {
+		if records, err := w.c.states.proveVersions(ctx, w, w.rest, Consistency{}); !errors.Is(err, errNoStateProof) {
+			return records, err
+		}
+	}
 	for w.rest > 0 && !w.scans {
 		page, err := w.fetchPage(ctx, AsOfSeq(w.rest-1), Consistency{}, w.rest)
 		if err == nil {

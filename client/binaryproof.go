@@ -1,0 +1,174 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Verified reads first ask for a state proof (docs/reference/format/state-proof.md). Where there is
+// none, they use the JSON proofs, which prove the same in more requests. This file alone decides
+// between the two.
+
+// errNoStateProof indicates that a read must use the JSON proofs. It never reaches a caller.
+var errNoStateProof = errors.New("client: there is no state proof")
+
+const (
+	stateProofPath = "/v1/proof/state"
+	// stateProofPause is how long a client asks for no state proof after it has met a node that has
+	// none for it.
+	stateProofPause = time.Minute
+)
+
+// A stateProver fetches and verifies state proofs, and keeps the client's view.
+type stateProver struct {
+	c *Client
+	// gets and snapshots combine concurrent reads of keys. Only snapshots need the whole ledger.
+	gets, snapshots sharer[[]string, stateResult]
+
+	mu       sync.Mutex // guards the fields below
+	view     heldView
+	pausedAt time.Time
+}
+
+// A heldView is a view with the history in which it is valid.
+type heldView struct {
+	stateproof.View
+	origin    string
+	era, size uint64 // size is that of its newest checkpoint
+}
+
+// A provenState is a verified state with its accepted checkpoint.
+type provenState struct {
+	*stateproof.State
+	proof  *stateproof.Proof
+	proven Proven
+}
+
+// prove returns a state that satisfies r and is current, or errNoStateProof. It sets r.AtLeast and
+// r.Held.
+func (sp *stateProver) prove(ctx context.Context, r *stateproof.Request, consistency Consistency) (s *provenState, _ error) {
+	c := sp.c
+	var q query
+	consistency.addTo(&q)
+	err := c.versions.retryIfOutdated(func() (err error) {
+		known := c.own.knownSize()
+		r.AtLeast = min(known, cmp.Or(r.AsOf, known))
+		var seen tlog.Checkpoint
+		if s, seen, err = sp.exchange(ctx, func(held stateproof.Held) *call {
+			r.Held = held
+			return &call{method: http.MethodPost, target: stateProofPath + q.String(), body: r.Append(nil), limit: maxProofPageBytes,
+				header: map[string]string{"Content-Type": stateproof.MediaType}}
+		}); err != nil {
+			return err
+		}
+		switch want := max(r.AtLeast, min(seen.Size, cmp.Or(r.AsOf, seen.Size))); {
+		case s.Size != want:
+			return invalidProof("document", "proof is as of %d entries, want %d", s.Size, want)
+		case r.AsOf > 0 && s.Size == r.AsOf: // Later entries cannot change the result, so it has no age.
+			return nil
+		}
+		if latest := s.Latest(); latest != nil && c.opts.MaxAge > 0 {
+			c.records.rememberTime(latest)
+		}
+		return c.checkAge(ctx, seen)
+	})
+	return s, err
+}
+
+// exchange sends the request that newCall makes for the client's view, and verifies the response. It
+// also returns the proof's own checkpoint, which may be older than the accepted, cosigned one.
+func (sp *stateProver) exchange(ctx context.Context, newCall func(stateproof.Held) *call) (_ *provenState, seen tlog.Checkpoint, _ error) {
+	pin, era := sp.c.history.currentPin()
+	view, isPaused := sp.currentView(pin.Origin, era)
+	if isPaused || localOf(ctx) != nil || sp.c.limit.isProven(sp.c.opts.Now()) {
+		return nil, seen, errNoStateProof
+	}
+	body, err := sp.send(ctx, newCall(view.Held(pin.Size)))
+	if err != nil {
+		return nil, seen, err
+	}
+	p, err := stateproof.Decode(body)
+	if err != nil {
+		return nil, seen, invalidProof("document", "%w", err)
+	}
+	if seen, _, err = tlog.ParseCheckpoint(p.Checkpoint); err != nil {
+		return nil, seen, invalidProof("checkpoint", "%w", err)
+	}
+	if len(p.Consistency) > 0 {
+		ctx = withConsistencyProof(ctx, pin.Size, seen.Size, p.Consistency)
+	}
+	accepted, err := sp.c.acceptCosigned(ctx, p.Checkpoint)
+	if err != nil {
+		return nil, seen, err
+	}
+	if _, now := sp.c.history.currentPin(); view.size > 0 && (now != era || seen.Origin != view.origin) {
+		return nil, seen, errNoStateProof // The proof may omit entries of a view that has become invalid.
+	}
+	s := &provenState{proof: p, proven: Proven{Current, p.Size, accepted}}
+	if s.State, view.View, err = view.Verify(p, seen); err != nil {
+		return nil, seen, invalidProof("segment", "%w", err)
+	}
+	if len(p.Entries) > 0 {
+		sp.keep(heldView{view.View, seen.Origin, era, seen.Size})
+	}
+	return s, seen, nil
+}
+
+// send returns the body of a state proof, or errNoStateProof if the server declines to make one.
+func (sp *stateProver) send(ctx context.Context, r *call) ([]byte, error) {
+	a, err := sp.c.do(ctx, r)
+	e, isRejected := errors.AsType[*Error](err)
+	switch {
+	case err == nil && a.header.Get("Content-Type") == stateproof.MediaType:
+		return a.body, nil
+	case err == nil: // An older node has ignored the view of an index query.
+	case !isRejected || isVerdict(err) || e.Code == CodeIndexNotFound:
+		return nil, err
+	case e.Status == http.StatusBadRequest, e.Status == http.StatusConflict, e.Status == http.StatusRequestEntityTooLarge:
+		return nil, errNoStateProof // The JSON routes give the result, or a better reason.
+	case e.Status != http.StatusForbidden && e.Status != http.StatusNotFound && e.Status != http.StatusMethodNotAllowed:
+		return nil, err
+	}
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	sp.pausedAt = sp.c.opts.Now()
+	return nil, errNoStateProof
+}
+
+// currentView returns the view for a history, which may be empty.
+func (sp *stateProver) currentView(origin string, era uint64) (view heldView, isPaused bool) {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	if sp.view.origin == origin && sp.view.era == era {
+		view = sp.view
+	}
+	return view, !sp.pausedAt.IsZero() && sp.c.opts.Now().Sub(sp.pausedAt).Abs() < stateProofPause
+}
+
+// keep replaces the view, unless a concurrent call has left a newer one.
+func (sp *stateProver) keep(view heldView) {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	if was := &sp.view; view.era > was.era || view.era == was.era && (view.origin != was.origin || view.size >= was.size) {
+		*was = view
+	}
+}
+
+// contentOf returns the verified value of a put, which has no value if the proof omits it.
+func (s *provenState) contentOf(r *tlog.Record) (c content, _ error) {
+	v := s.ClaimedValue(r.Seq)
+	if v == nil || r.Op != tlog.OpPut {
+		return c, nil
+	}
+	c = content{value: append([]byte{}, v.Data...), hasValue: true, subject: v.Subject, salt: bytes.Clone(v.Salt)}
+	_, c.subjectID = describeValue(r)
+	return c, c.check(r)
+}

@@ -1,0 +1,138 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// listRange implements Range without AsOfTime. If it returns errNoStateProof, o selects the entries
+// that it has not yielded.
+func (sp *stateProver) listRange(ctx context.Context, o *RangeOptions, yield func(*Entry) bool) error {
+	whole := rangeOf(o.Prefix, o.Start, o.End)
+	if whole.end != "" && whole.start >= whole.end {
+		return nil
+	}
+	pageSize := min(cmp.Or(o.PageSize, defaultPageSize), stateproof.MaxLimit)
+	rest := stateproof.Range{Span: stateproof.Span{Start: []byte(whole.start), End: []byte(whole.end)}, Reverse: o.Reverse}
+	for hasRest := true; hasRest; {
+		rest.Limit = min(pageSize, cmp.Or(o.Limit, pageSize))
+		r := stateproof.Request{Values: !o.KeysOnly, Ranges: []stateproof.Range{rest}}
+		if o.AsOfSeq != nil {
+			r.AsOf = *o.AsOfSeq + 1
+		}
+		s, err := sp.prove(ctx, &r, o.Consistency)
+		if err != nil {
+			return err
+		}
+		var live []tlog.Record
+		if live, rest, hasRest, err = s.pageOf(rest); err != nil {
+			return invalidProof("leaf", "%w", err)
+		}
+		isLast := o.Limit > 0 && uint64(len(live)) >= o.Limit
+		if isLast {
+			live = live[:o.Limit]
+		}
+		for e, err := range s.entriesOf(live, !o.KeysOnly, !o.Reverse, func(run []tlog.Record) iter.Seq2[*Entry, error] {
+			return sp.c.ranges.entriesOf(ctx, run, s.Size, !o.KeysOnly)
+		}) {
+			if err != nil {
+				return err
+			}
+			if e.Proven = s.proven; !yield(e) {
+				return nil
+			}
+		}
+		if isLast || s.Size == 0 {
+			return nil
+		}
+		o.Start, o.End, o.AsOfSeq, o.Consistency = string(rest.Start), string(rest.End), new(s.Size-1), Consistency{}
+		o.Limit -= min(o.Limit, uint64(len(live)))
+	}
+	return nil
+}
+
+// pageOf returns the live records of the proven part of r in the order of r, and what remains of r.
+func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest stateproof.Range, hasRest bool, err error) {
+	var span stateproof.Span
+	if len(s.proof.Spans) > 0 {
+		span = s.proof.Spans[0]
+	}
+	if rest, hasRest, err = r.After(span); err == nil {
+		live, err = s.Range(span)
+	}
+	if live = slices.DeleteFunc(live, func(r tlog.Record) bool { return r.Op != tlog.OpPut }); r.Reverse {
+		slices.Reverse(live)
+	}
+	return live, rest, hasRest, err
+}
+
+// entriesOf yields the entries of records. It calls list for those that the proof does not complete: for
+// runs of them if canListRuns is set, and otherwise for each.
+func (s *provenState) entriesOf(records []tlog.Record, values, canListRuns bool,
+	list func([]tlog.Record) iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+	isComplete := func(r tlog.Record) bool {
+		return r.Op != tlog.OpPut || values && s.ClaimedValue(r.Seq) != nil || !values && !isEncrypted(&r)
+	}
+	return listOf(func(yield func(*Entry) bool) error {
+		for len(records) > 0 {
+			n := 1
+			if isComplete(records[0]) {
+				if e, err := s.entryOf(&records[0], values); err != nil || !yield(e) {
+					return err
+				}
+			} else {
+				for i := len(records) - 1; canListRuns && n == 1 && i > 0; i-- { // one request up to the last of them
+					if !isComplete(records[i]) {
+						n = i + 1
+					}
+				}
+				for e, err := range list(records[:n]) {
+					if err != nil || !yield(e) {
+						return err
+					}
+				}
+			}
+			records = records[n:]
+		}
+		return nil
+	})
+}
+
+// entryOf returns the entry of a record, with its value if that is wanted.
+func (s *provenState) entryOf(r *tlog.Record, withValue bool) (*Entry, error) {
+	e := entryOf(r)
+	if !withValue {
+		return e, nil
+	}
+	c, err := s.contentOf(r)
+	batch := s.ClaimedBatch(r.Seq)
+	e.Value, e.HasValue, e.Subject, e.Salt = c.value, c.hasValue, c.subject, c.salt
+	e.Batch = Batch{FirstSeq: batch.First, Count: batch.End - batch.First}
+	return e, err
+}
+
+// proveVersions continues a walk with a state proof of the versions below before, or of the newest
+// ones if before is 0.
+func (sp *stateProver) proveVersions(ctx context.Context, w *versionWalk, before uint64, consistency Consistency) ([]tlog.Record, error) {
+	if w.state = nil; w.key == "" || len(w.key) > tlog.MaxKeyBytes {
+		return nil, errNoStateProof
+	}
+	s, err := sp.prove(ctx, &stateproof.Request{Values: w.values, AsOf: before,
+		Histories: []stateproof.History{{Key: []byte(w.key), Limit: min(w.limit, stateproof.MaxLimit)}}}, consistency)
+	if err != nil {
+		return nil, err
+	}
+	versions, isAll, err := s.Versions([]byte(w.key))
+	if err != nil {
+		return nil, invalidProof("leaf", "%w", err)
+	}
+	if w.state, w.rest = s, 0; !isAll {
+		w.rest = versions[len(versions)-1].Seq
+	}
+	return versions, nil
+}
