@@ -32,6 +32,8 @@ type ProxiedLedger struct {
 
 	Reconnect func() // replaces the client
 
+	skew time.Duration // of the client's clock
+
 	Written            uint64 // one more than the seq of c's last write
 	sleeps             int    // during the current call
 	Rejected, Survived int    // tampered calls that failed and that succeeded
@@ -61,6 +63,7 @@ func (w *ProxiedLedger) newClient(pin tlog.Checkpoint) {
 	w.Written = 0
 	w.c = VerifyingClient(w.T, w.Node.URL(""), w.Node.VerifierKey(), client.Options{Pin: pin,
 		HTTPClient: &http.Client{Transport: w.Proxy},
+		Now:        func() time.Time { return time.Now().Add(w.skew) },
 		Sleep: func(context.Context, time.Duration) error {
 			if w.sleeps++; w.sleeps > 10 {
 				return errors.New("the call retries without end")
@@ -119,9 +122,22 @@ func (w *ProxiedLedger) ChangeLedger() {
 		_, err = w.direct.Put(ctx, op.Key, op.Value, client.PutOptions{ContentType: op.ContentType})
 	case 16:
 		w.Reconnect()
+	case 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28: // A client that was refused state proofs asks for them again.
+		w.skew += time.Minute
 	}
 	if err != nil && !client.IsCode(err, client.CodeKeyNotFound) {
 		w.T.Fatal(err)
+	}
+	w.updateModel()
+}
+
+// SealWithFilter seals the newest entries into a segment that is large enough for a key filter.
+func (w *ProxiedLedger) SealWithFilter() {
+	ctx, filler := w.T.Context(), client.BatchOp{Op: client.OpPut, Key: "filler"}
+	_, putErr := w.direct.Batch(ctx, slices.Repeat([]client.BatchOp{filler}, 1000), "")
+	_, deleteErr := w.direct.Delete(ctx, filler.Key, client.DeleteOptions{})
+	if _, err := w.direct.Seal(ctx); cmp.Or(putErr, deleteErr, err) != nil {
+		w.T.Fatal(putErr, deleteErr, err)
 	}
 	w.updateModel()
 }
@@ -145,7 +161,7 @@ type CallResult struct {
 }
 
 func (w *ProxiedLedger) RunCall() {
-	w.CheckCall(w.c.Pin().Size, Pick(w.Rand, w.get, w.get, w.get, w.latest, w.history, w.listRange, w.listRange, w.feed, w.write, w.write))
+	w.CheckCall(w.c.Pin().Size, Pick(w.Rand, w.get, w.get, w.get, w.getMany, w.latest, w.history, w.listRange, w.listRange, w.feed, w.write, w.write))
 }
 
 // CheckCall decides whether to tamper, makes a call with a client whose pin has the given size, and
@@ -265,6 +281,28 @@ func (w *ProxiedLedger) get() (o CallResult) {
 	o.acceptNotFound()
 	o.Want = func(entries []*client.Entry) []string {
 		return describeEntries(LiveWhere(entries, func(e *client.Entry) bool { return e.Key == key && selects(e) }), 0, true)
+	}
+	return o
+}
+
+// getMany reads several keys, which must all be from one state.
+func (w *ProxiedLedger) getMany() (o CallResult) {
+	keys := []string{w.RandomKey(), w.RandomKey(), w.RandomKey()}
+	o.Call = fmt.Sprintf("GetMany(%.50q)", keys)
+	var got *client.Values
+	if got, o.Err = w.c.GetMany(w.T.Context(), keys, client.GetOptions{}); o.Err == nil {
+		for i, v := range got.Values {
+			if v != nil {
+				o.Got = append(o.Got, describeEntry(&client.Entry{Seq: v.Seq, Op: client.OpPut, Time: v.Time, Key: keys[i],
+					ContentType: v.ContentType, Value: v.Data}, true))
+			}
+		}
+	}
+	o.Want = func(entries []*client.Entry) (want []string) {
+		for _, key := range keys {
+			want = append(want, describeEntries(LiveWhere(entries, func(e *client.Entry) bool { return e.Key == key }), 0, true)...)
+		}
+		return want
 	}
 	return o
 }

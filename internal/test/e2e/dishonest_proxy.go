@@ -18,6 +18,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 )
 
 // A DishonestProxy is an http.RoundTripper that tampers with a client's traffic. It remembers every
@@ -191,6 +193,10 @@ func (p *DishonestProxy) nearNumber(text string) string {
 }
 
 func (p *DishonestProxy) rewriteRequest(r *http.Request) {
+	if r.Header.Get("Content-Type") == stateproof.MediaType {
+		p.rewriteStateRequest(r)
+		return
+	}
 	query := r.URL.Query()
 	name := Pick(p.Rand, append(slices.Sorted(maps.Keys(query)), "consistency", Pick(p.Rand, "seq", "as_of_seq", "before", "limit", "end"))...)
 	route, key := SplitRoute(r.URL.Path)
@@ -250,6 +256,9 @@ func (p *DishonestProxy) rewriteHeader(h http.Header) http.Header {
 
 // rewriteBody changes one part of a JSON document, a line of a longer text, or one byte.
 func (p *DishonestProxy) rewriteBody(body []byte) []byte {
+	if proof, err := stateproof.Decode(body); err == nil && p.Rand.IntN(4) > 0 {
+		return p.rewriteStateProof(proof)
+	}
 	lines := slices.Collect(bytes.Lines(body))
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()

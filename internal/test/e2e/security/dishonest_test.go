@@ -18,7 +18,10 @@ func TestDishonestProxy(t *testing.T) {
 	for seed := range *dishonestSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w := e2e.NewProxiedLedger(t, seed)
-			for range 600 {
+			for i := range 600 {
+				if i == 450 {
+					w.SealWithFilter()
+				}
 				w.ChangeLedger()
 				w.RunCall()
 			}
