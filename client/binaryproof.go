@@ -134,7 +134,8 @@ func (sp *stateProver) send(ctx context.Context, r *call) ([]byte, error) {
 		return nil, err
 	case e.Status == http.StatusBadRequest, e.Status == http.StatusConflict, e.Status == http.StatusRequestEntityTooLarge:
 		return nil, errNoStateProof // The JSON routes give the result, or a better reason.
-	case e.Status != http.StatusForbidden && e.Status != http.StatusNotFound && e.Status != http.StatusMethodNotAllowed:
+	case e.Status != http.StatusForbidden && e.Status != http.StatusNotFound && e.Status != http.StatusMethodNotAllowed &&
+		e.Status != http.StatusUnsupportedMediaType:
 		return nil, err
 	}
 	sp.mu.Lock()

@@ -63,6 +63,7 @@ func TestPastReadsAreProven(t *testing.T) {
 		x := newLedgerFixture(t)
 		x.runRandomOps(t)
 		m := &interceptor{x: x, target: rapid.SampledFrom([]func(string) string{nil, withoutSealing, withoutHistoryProofs}).Draw(t, "server")}
+		m.hasStateProofs = rapid.Bool().Draw(t, "state proofs")
 		checking, plain := m.verifyingClient(), m.client(client.Options{})
 		for i, read := range drawPastReads(t, x) {
 			got, err := read(checking)

@@ -25,15 +25,21 @@ type interceptor struct {
 	x        *ledgerFixture
 	target   func(string) string
 	response func(target string, w *httptest.ResponseRecorder)
+	// hasStateProofs lets the client use state proofs. By default it must use the JSON proofs.
+	hasStateProofs bool
 }
 
 func (m *interceptor) RoundTrip(r *http.Request) (*http.Response, error) {
 	target, w := r.URL.RequestURI(), httptest.NewRecorder()
+	if !m.hasStateProofs && r.URL.Path == "/v1/proof/state" {
+		return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody, Request: r}, nil
+	}
 	if m.target != nil {
 		target = m.target(target)
 	}
-	m.x.api.ServeHTTP(w, httptest.NewRequest(r.Method, target, nil))
-	if m.response != nil {
+	request := httptest.NewRequest(r.Method, target, r.Body)
+	request.Header.Set("Content-Type", r.Header.Get("Content-Type"))
+	if m.x.api.ServeHTTP(w, request); m.response != nil {
 		m.response(target, w)
 	}
 	resp := w.Result()
@@ -82,7 +88,7 @@ func withoutSealing(target string) string {
 func TestVerifiedReadsMatchPlainReads(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x, ctx := newLedgerFixture(t), t.Context()
-		m := &interceptor{x: x}
+		m := &interceptor{x: x, hasStateProofs: rapid.Bool().Draw(t, "state proofs")}
 		if rapid.Bool().Draw(t, "proofs end early") {
 			m.target = withoutSealing
 		}
