@@ -130,13 +130,13 @@ var layers = []map[string]string{
 		"internal/admin/migrate":   "access client humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index manifest merkle recovery system tlog",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
-			nodeapi objstore raft sign subject tier tlog vfs`,
+			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
 	},
 	{
 		"internal/admin/doctor": `bootstrap certs client condition config diag fsck humanize
 			identity manifest raft runbook vfs`,
 		"internal/server/wiring": `backup config diag failover httpapi identity ledger membership node
-			objstore regions segfile sign signer subject tier tlog trust vfs wal`,
+			objstore regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
 	},
 	{
 		"embedded": `backup client config folder httpapi httpserver identity keybackup manifest node nodeapi objstore raft recovery

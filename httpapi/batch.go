@@ -23,7 +23,7 @@ func (h kvHandler) writeBatch(c *call) error {
 	if err != nil {
 		return err
 	}
-	covered, err := q.waitsForCheckpoint()
+	wait, err := q.parseCheckpointWait()
 	if err != nil {
 		return err
 	}
@@ -89,8 +89,8 @@ func (h kvHandler) writeBatch(c *call) error {
 	c.resp.out = appendTime(c.resp.out, rc.Time)
 	c.resp.out = appendPrincipal(append(c.resp.out, '"'), cmd.Principal)
 	c.resp.out = append(c.resp.out, "}\n"...)
-	if covered {
-		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc)
+	if wait.isWanted {
+		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc, wait.since)
 	}
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil

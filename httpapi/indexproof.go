@@ -3,12 +3,14 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"net/http"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -21,7 +23,8 @@ type indexProofRequest struct {
 	evidenceWriter
 	claim evidence.IndexClaim
 	opts  ledger.IndexProofOptions
-	whole index.Span // the rows of the claim, of which opts.Span may be a part
+	whole index.Span       // the rows of the claim, of which opts.Span may be a part
+	held  *stateproof.Held // nil unless a state proof is requested
 }
 
 // proveIndex serves /v1/proof/index/<name>: the answer to a query, or a page of it, with the proof
@@ -49,11 +52,20 @@ func (h proofHandler) proveIndex(c *call) error {
 	if err := r.awaitProvable(&q, size); err != nil {
 		return err
 	}
+	var prover StateProver
+	if r.held != nil {
+		if prover, err = c.stateProver(true); err != nil {
+			return err
+		}
+	}
 	if err := c.admitScan(); err != nil {
 		return err
 	}
 	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
 	defer c.usage.expansion.release()
+	if prover != nil {
+		return r.proveState(prover, size)
+	}
 	if err = r.prove(size); errors.Is(err, errErasureUncovered) {
 		r.minCovered = h.backend.NextSeq() - 1
 		c.subjects.expire()
@@ -83,6 +95,41 @@ func (r *indexProofRequest) prove(size uint64) error {
 	return proofError(merkle.ErrRange)
 }
 
+// proveState is like prove for a state proof.
+func (r *indexProofRequest) proveState(prover StateProver, size uint64) error {
+	covered := uint64(0)
+	if pin := r.held.Pin; pin > 0 && pin <= r.backend.NextSeq() && !r.c.read.localOnly {
+		covered = pin - 1
+	}
+	p, err := prover.ProveIndexState(r.opts, *r.held, func(seq uint64) (sign.Signed, error) {
+		return r.c.read.signedCheckpointFor(max(seq, covered))
+	})
+	if err != nil {
+		return stateProofError(err)
+	}
+	if p.Size < size {
+		return proofUnavailable("the requested entries are not sorted yet")
+	}
+	if s := p.Spans[0]; bytes.Equal(s.Start, r.whole.Start) && bytes.Equal(s.End, r.whole.End) {
+		p.Spans = nil
+	}
+	return sendStateProof(r.c, p)
+}
+
+// parseView returns what the client holds, or nil if the query has no view.
+func (q *query) parseView() (*stateproof.Held, error) {
+	text, ok, err := q.get("view")
+	if !ok || err != nil {
+		return nil, err
+	}
+	b, textErr := base64.RawURLEncoding.DecodeString(text)
+	held, err := stateproof.ParseHeld(b)
+	if textErr != nil || err != nil {
+		return nil, badRequest("view must be the view of a state proof, in unpadded base64url")
+	}
+	return &held, nil
+}
+
 func unprovableInArchive(remedy string) *problem {
 	return &problem{status: http.StatusUnprocessableEntity, code: codePeriod,
 		detail: "cannot prove the query: an archive proves a segment only once a later one is published; " + remedy}
@@ -91,7 +138,7 @@ func unprovableInArchive(remedy string) *problem {
 // parse reads the parameters that do not depend on the definition.
 func (r *indexProofRequest) parse(q *query) error {
 	c := &r.claim
-	var errs [7]error
+	var errs [8]error
 	var at pin
 	var values index.Query
 	c.Index, errs[0] = parseIndexName(r.c)
@@ -101,6 +148,7 @@ func (r *indexProofRequest) parse(q *query) error {
 	r.opts.Reverse, errs[4] = q.getBool("reverse")
 	r.opts.Limit, errs[5] = q.parseLimit()
 	at, errs[6] = q.parseReadPoint()
+	r.held, errs[7] = q.parseView()
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}

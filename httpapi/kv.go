@@ -144,9 +144,9 @@ func valueSum(e *ledger.Entry) merkle.Hash {
 
 // singleWrite holds a command and its only operation in one allocation.
 type singleWrite struct {
-	cmd       ledger.Command
-	ops       [1]ledger.WriteOp
-	withProof bool // the response includes a proof
+	cmd  ledger.Command
+	ops  [1]ledger.WriteOp
+	wait checkpointWait
 }
 
 // putKey serves PUT for a key.
@@ -173,8 +173,8 @@ func (h kvHandler) putKey(c *call) error {
 	c.resp.head.addUint("Location", rc.FirstSeq)
 	isEncrypted := rc.Inherited || op.Subject != "" && c.req.acceptsInheritance()
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value), isEncrypted)
-	if s.withProof {
-		c.resp.out = h.appendEntryProof(c, c.resp.out, op.Key, rc.FirstSeq)
+	if s.wait.isWanted {
+		c.resp.out = h.appendEntryProof(c, c.resp.out, op.Key, rc.FirstSeq, s.wait.since)
 	}
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil
@@ -193,8 +193,8 @@ func (h kvHandler) deleteKey(c *call) error {
 	}
 	c.resp.addReceiptHeaders(&rc)
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, s.ops[0].Key, 0, false)
-	if s.withProof {
-		c.resp.out = h.appendEntryProof(c, c.resp.out, s.ops[0].Key, rc.FirstSeq)
+	if s.wait.isWanted {
+		c.resp.out = h.appendEntryProof(c, c.resp.out, s.ops[0].Key, rc.FirstSeq, s.wait.since)
 	}
 	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil
@@ -218,7 +218,7 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 	if err != nil {
 		return nil, err
 	}
-	proven, err := q.waitsForCheckpoint()
+	wait, err := q.parseCheckpointWait()
 	if err != nil {
 		return nil, err
 	}
@@ -230,7 +230,7 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &singleWrite{withProof: proven}
+	s := &singleWrite{wait: wait}
 	s.ops[0] = ledger.WriteOp{Op: op, Key: key, Conditions: conds}
 	s.cmd.Ops = s.ops[:]
 	if err := h.addUnchangedCondition(c, s.cmd.Ops); err != nil {

@@ -82,6 +82,7 @@ paths:
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/write_since'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -111,6 +112,7 @@ paths:
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/write_since'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -133,6 +135,7 @@ paths:
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/write_since'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -159,6 +162,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/write_since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Subject'
@@ -670,6 +674,8 @@ paths:
         - {name: start, in: query, schema: {type: string}, description: "The end of the previous page, as percent-encoded bytes."}
         - {name: end, in: query, schema: {type: string}, description: "With reverse, the start of the previous page."}
         - {name: supplement, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: Cover the supplement of the index too.}
+        - {name: view, in: query, allowEmptyValue: true, schema: {type: string},
+           description: "Respond with a state proof, for a client that holds this view. It is in unpadded base64url, and can be empty."}
         - $ref: '#/components/parameters/as_of'
         - $ref: '#/components/parameters/as_of_seq'
         - $ref: '#/components/parameters/rejected_as_of_time'
@@ -683,6 +689,7 @@ paths:
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/IndexProof'}}
+            application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/proof/erasure/{id}:
     get:
@@ -1564,6 +1571,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/write_since'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -1591,6 +1599,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/write_since'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -1677,6 +1686,9 @@ components:
     wait:
       {name: wait, in: query, schema: {type: string, enum: [checkpoint]},
        description: Respond only once a signed checkpoint covers the write.}
+    write_since:
+      {name: since, in: query, schema: {type: integer, format: int64, minimum: 0},
+       description: "With wait, add the consistency proof between this size and the receipt's checkpoint, unless this node has fewer entries."}
     limit:
       {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1},
        description: The number of entries per page. The default is 100 and the maximum 10000. NDJSON has no default.}
@@ -1894,6 +1906,7 @@ components:
         proof: {type: string, nullable: true}
         proof_missing: {type: string}
         proof_missing_code: {type: string}
+        consistency: {type: array, items: {$ref: '#/components/schemas/Hash'}}
     Operation:
       type: object
       required: [op]
@@ -1965,6 +1978,7 @@ components:
         checkpoint: {type: string, nullable: true}
         checkpoint_missing: {type: string}
         checkpoint_missing_code: {type: string}
+        consistency: {type: array, items: {$ref: '#/components/schemas/Hash'}}
     Entry:
       type: object
       required: [seq, time, op, size, leaf_hash]

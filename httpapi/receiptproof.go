@@ -11,26 +11,54 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// waitsForCheckpoint reports whether the query has wait=checkpoint. That parameter delays the
-// response until a signed checkpoint covers the write.
-func (q *query) waitsForCheckpoint() (bool, error) {
+// A checkpointWait delays the response to a write until a signed checkpoint covers the write.
+type checkpointWait struct {
+	isWanted bool   // the query has wait=checkpoint
+	since    uint64 // the size to prove consistency with; 0 for none
+}
+
+func (q *query) parseCheckpointWait() (w checkpointWait, err error) {
 	what, ok, err := q.get("wait")
-	if err == nil && ok && what != "checkpoint" {
-		err = badRequest("wait must be checkpoint or be omitted")
+	if err != nil {
+		return w, err
 	}
-	return ok, err
+	if w.isWanted = ok; ok && what != "checkpoint" {
+		return w, badRequest("wait must be checkpoint or be omitted")
+	}
+	if w.since, ok, err = q.getUint("since"); err == nil && ok && !w.isWanted {
+		err = badRequest("since requires wait=checkpoint")
+	}
+	return w, err
 }
 
 // appendEntryProof adds the proof of a newly written entry to the receipt at the end of dst. The
 // entry is durable even without a proof, so a failure is reported in the receipt and not as an
 // error.
-func (h kvHandler) appendEntryProof(c *call, dst []byte, key []byte, seq uint64) []byte {
-	text, err := portableProof(h.backend, key, seq, c.read.awaitCheckpoint)
+func (h kvHandler) appendEntryProof(c *call, dst []byte, key []byte, seq, since uint64) []byte {
+	var signed sign.Signed
+	text, err := portableProof(h.backend, key, seq, func(seq uint64) (_ sign.Signed, err error) {
+		signed, err = c.read.awaitCheckpoint(seq)
+		return signed, err
+	})
 	if err == nil {
 		_, note, _ := strings.Cut(text, "\n\n")
 		text += trust.ChainLine(note, h.keyChanges.load(h.backend))
+		dst = c.appendConsistency(dst, since, signed.Size)
 	}
 	return c.appendOptionalField(dst, "proof", text, err)
+}
+
+// appendConsistency adds the consistency proof between two sizes to the JSON object at the end of dst.
+// It adds nothing if since is 0 or beyond the ledger, or if the proof fails. The client then asks for it.
+func (c *call) appendConsistency(dst []byte, since, size uint64) []byte {
+	if since == 0 || since > c.backend.NextSeq() {
+		return dst
+	}
+	_, _, proof, err := c.backend.Consistency(min(since, size), max(since, size))
+	if err != nil {
+		return dst
+	}
+	return append(appendHashes(append(dst[:len(dst)-len("}\n")], `,"consistency":`...), proof), "}\n"...)
 }
 
 // keyChangeReader is the part of ProofReader that reads the signing key changes.
@@ -70,8 +98,11 @@ func (k *keyChangeCache) load(from keyChangeReader) []string {
 }
 
 // appendCheckpoint is like appendEntryProof for a batch, whose entries share one checkpoint.
-func (h kvHandler) appendCheckpoint(c *call, dst []byte, rc *ledger.Receipt) []byte {
+func (h kvHandler) appendCheckpoint(c *call, dst []byte, rc *ledger.Receipt, since uint64) []byte {
 	signed, err := c.read.awaitCheckpoint(rc.FirstSeq + max(rc.Count, 1) - 1)
+	if err == nil {
+		dst = c.appendConsistency(dst, since, signed.Size)
+	}
 	return c.appendOptionalField(dst, "checkpoint", signed.Note, err)
 }
 

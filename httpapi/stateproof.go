@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"strconv"
@@ -16,8 +17,21 @@ import (
 
 // StateProver is implemented by a Backend that serves state proofs.
 type StateProver interface {
-	// ProveState is like the method of ledger.Ledger.
+	// ProveState and ProveIndexState are like the methods of ledger.Ledger.
 	ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error)
+	ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error)
+}
+
+// stateProver returns the backend's prover, after it has recorded the key filters that are ready.
+func (c *call) stateProver(needsFilters bool) (StateProver, error) {
+	prover, ok := c.backend.(StateProver)
+	if !ok {
+		return nil, proofUnavailable("this server does not support it")
+	}
+	if node, ok := c.backend.(interface{ RecordFilters(context.Context) }); ok && needsFilters && !c.read.localOnly {
+		node.RecordFilters(c.req.Context())
+	}
+	return prover, nil
 }
 
 // proofUnavailable returns the problem that sends a client to the JSON proofs.
@@ -54,6 +68,10 @@ func (h proofHandler) proveState(c *call) error {
 		return cmp.Or[error](c.read.checkDecided(nil, nil),
 			badRequest("the minimum size of the checkpoint must not exceed the size of the ledger, which is "+strconv.FormatUint(n, 10)))
 	}
+	prover, err := c.stateProver(len(opts.Keys)+len(opts.Histories) > 0)
+	if err != nil {
+		return err
+	}
 	isScan := len(opts.Keys) > maxPointKeys || len(opts.Ranges)+len(opts.Histories) > 0
 	if isScan {
 		if err := c.admitScan(); err != nil {
@@ -68,7 +86,7 @@ func (h proofHandler) proveState(c *call) error {
 		return c.turn.yield()
 	}
 	defer c.usage.expansion.release()
-	p, err := h.buildStateProof(c, opts)
+	p, err := h.buildStateProof(c, prover, opts)
 	if err != nil {
 		return stateProofError(err)
 	}
@@ -101,11 +119,7 @@ func stateRequestTooLarge() error {
 }
 
 // buildStateProof builds a proof. If its tail would be too long, it first has the entries sorted.
-func (h proofHandler) buildStateProof(c *call, opts ledger.StateProofOptions) (*ledger.StateProof, error) {
-	prover, ok := c.backend.(StateProver)
-	if !ok {
-		return nil, proofUnavailable("this server does not support it")
-	}
+func (h proofHandler) buildStateProof(c *call, prover StateProver, opts ledger.StateProofOptions) (*ledger.StateProof, error) {
 	opts.MaxTail = longTail
 	if !opts.Lagging && h.canRecordTree() {
 		opts.MaxTail = shortTail

@@ -17,6 +17,11 @@ func (x *ledgerFixture) ProveState(opts ledger.StateProofOptions, cover ledger.C
 	return x.l.ProveState(opts, cover)
 }
 
+// ProveIndexState implements StateProver.
+func (x *ledgerFixture) ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error) {
+	return x.l.ProveIndexState(opts, held, cover)
+}
+
 // A stateReader requests state proofs and verifies them, as a client does.
 type stateReader struct {
 	x    *ledgerFixture
@@ -128,4 +133,24 @@ func TestStateProofLimits(t *testing.T) {
 
 	doRequest(New(Options{Backend: Always(newModel())}), "POST /v1/proof/state", string(all.Append(nil)), asStateProof).
 		wantProblem(t, 409, codeProofUnavailable)
+}
+
+func TestReceiptHasConsistency(t *testing.T) {
+	m := newModel()
+	m.enableSigning(t)
+	api := New(Options{Backend: Always(m)})
+	for range 5 {
+		doRequest(api, "PUT /v1/kv/k", "v").wantStatus(t, 201)
+	}
+	for _, write := range [][2]string{{"PUT /v1/kv/k", "v"}, {"DELETE /v1/kv/k", ""}, {"POST /v1/batch", `{"ops":[{"op":"put","key":"k","value":"v"}]}`}} {
+		doRequest(api, write[0]+"?since=3", write[1], asJSON).wantProblem(t, 400, codeBadRequest)
+		got := doRequest(api, write[0]+"?wait=checkpoint&since=3", write[1], asJSON).body
+		_, _, proof, err := m.Consistency(3, m.NextSeq())
+		if want := `"consistency":` + string(appendHashes(nil, proof)); err != nil || !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s, %v", write[0], got, want, err)
+		}
+	}
+	if got := doRequest(api, "PUT /v1/kv/k?wait=checkpoint&since=99", "v"); got.status != 201 || strings.Contains(got.body, "consistency") {
+		t.Errorf("with a size that the node lacks: %d %s", got.status, got.body)
+	}
 }

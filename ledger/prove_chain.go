@@ -40,6 +40,7 @@ type link struct {
 	sortedTree
 	tlog.Descriptor
 	record *segmentRecord
+	filter *keyFilter // set only for state proofs; may be nil
 }
 
 // A chain is a list of links that covers a prefix of the ledger without gaps, oldest first.
@@ -53,12 +54,41 @@ func (c chain) size() uint64 {
 	return c[len(c)-1].LastSeq + 1
 }
 
+// before returns the links that have any of the first size entries.
+func (c chain) before(size uint64) chain {
+	for len(c) > 0 && c[len(c)-1].FirstSeq >= size {
+		c = c[:len(c)-1]
+	}
+	return c
+}
+
 // hasCold reports whether any link is read from the object store.
 func (c chain) hasCold() bool { return slices.ContainsFunc(c, link.isCold) }
 
 // provableChain returns the longest chain of the view: its recorded segments, followed by the trees
 // of the next memtable. It returns ErrUnrecorded if there are segments but the first has no record.
-func (v *view) provableChain() (chain, error) {
+// The caller may modify the chain.
+func (v *view) provableChain() (_ chain, err error) {
+	m := v.oldestMemtable()
+	trees := m.Trees()
+	cached := v.chain.Load()
+	if cached == nil || !slices.Equal(cached.trees, trees) {
+		cached = &cachedChain{trees: trees}
+		if cached.chain, err = v.buildChain(m, trees); err != nil || len(cached.chain) < len(v.tables) {
+			return cached.chain, err // a missing record can arrive without a new view
+		}
+		v.chain.Store(cached)
+	}
+	return slices.Clone(cached.chain), nil
+}
+
+// A cachedChain is the chain of a view while its oldest memtable has certain trees.
+type cachedChain struct {
+	chain chain
+	trees []*memtable.Tree
+}
+
+func (v *view) buildChain(m *memtable.Table, trees []*memtable.Tree) (chain, error) {
 	records, err := v.leadingRecords()
 	if err != nil {
 		return nil, err
@@ -66,11 +96,9 @@ func (v *view) provableChain() (chain, error) {
 	if len(records) == 0 && len(v.tables) > 0 {
 		return nil, ErrUnrecorded
 	}
-	m := v.oldestMemtable()
-	trees := m.Trees()
 	c := make(chain, 0, len(records)+len(trees))
 	for i, r := range records {
-		c = append(c, link{v.tables[i], descriptorOf(v.tables[i].Info()), r})
+		c = append(c, link{v.tables[i], descriptorOf(v.tables[i].Info()), r, nil})
 	}
 	if c.size() < m.First() {
 		return c, nil
@@ -81,7 +109,7 @@ func (v *view) provableChain() (chain, error) {
 		if r.record, err = tlog.AppendRecord(nil, &e.Record); err != nil {
 			return nil, err
 		}
-		c = append(c, link{memoryTree{m, x}, x.Descriptor(), r})
+		c = append(c, link{memoryTree{m, x}, x.Descriptor(), r, nil})
 	}
 	return c, nil
 }

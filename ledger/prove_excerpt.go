@@ -18,6 +18,9 @@ type excerpt struct {
 	it      entryScan         // nil before the first read
 	records map[uint64][]byte // canonical records by ordinal
 	size    *EvidenceSize     // counts the leaves
+
+	keys   [][]byte // whose positions are yet to be shown; ascending
+	blocks []uint64 // the indexes of the filter's blocks that are shown, in any order
 }
 
 func newExcerpt(t *link, size *EvidenceSize) *excerpt {

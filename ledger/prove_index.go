@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -50,18 +51,11 @@ func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof,
 		return nil, err
 	}
 	defer v.release()
-	c, err := v.provableChain()
+	b, err := l.collectIndex(v, opts, false)
 	if err != nil {
 		return nil, err
 	}
-	var b *indexProver
-	for err = errPageFull; errors.Is(err, errPageFull); opts.Limit = max(1, min(opts.Limit, b.candidates)/2) {
-		b = &indexProver{IndexProofOptions: opts, view: v, segments: l.prover.segments, asOf: min(c.size(), cmp.Or(opts.AtMost, c.size()))}
-		err = b.collect(c)
-	}
-	if err != nil {
-		return nil, l.segments.unlessClosed(err)
-	}
+	c := b.chain
 	versions := b.versions()
 	p := &IndexProof{Evidence{Versions: versions, AsOf: c.size()}, b.Span, b.asOf, b.hasSupplement}
 	p.Segments = make([]RunOfSegment, len(c))
@@ -79,14 +73,80 @@ func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof,
 	return p, err
 }
 
+// ProveIndexState is like ProveIndex, but returns a state proof for a client that holds a view. The
+// proof has one span, which is the part of opts.Span that it covers. Its puts include the definition.
+func (l *Ledger) ProveIndexState(opts IndexProofOptions, held stateproof.Held, cover Cover) (_ *StateProof, err error) {
+	defer func() { l.corruption.report(err) }()
+	v, err := l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	return withFilters(func(usesFilters bool) (*StateProof, error) {
+		b, err := l.collectIndex(v, opts, usesFilters)
+		if err != nil {
+			return nil, err
+		}
+		p, err := b.stateProof(&held)
+		if err != nil {
+			return nil, l.segments.unlessClosed(err)
+		}
+		signed, err := l.prover.checkpointOverChain(b.chain, 0, cover)
+		if err != nil {
+			return nil, err
+		}
+		p.Checkpoint = signed.Note
+		return p, l.prover.completeState(p, &held, &signed)
+	})
+}
+
+// collectIndex chooses the leaves of a proof, and halves its page until it fits.
+func (l *Ledger) collectIndex(v *view, opts IndexProofOptions, usesFilters bool) (b *indexProver, _ error) {
+	c, err := v.provableChain()
+	if err != nil {
+		return nil, err
+	}
+	if usesFilters {
+		c.attachFilters(v)
+	}
+	for err = errPageFull; errors.Is(err, errPageFull); opts.Limit = max(1, min(opts.Limit, b.candidates)/2) {
+		b = &indexProver{IndexProofOptions: opts, view: v, chain: c, segments: l.prover.segments, asOf: min(c.size(), cmp.Or(opts.AtMost, c.size()))}
+		err = b.collect(c)
+	}
+	return b, l.segments.unlessClosed(err)
+}
+
+// stateProof returns the parts, the span and the puts of a state proof.
+func (b *indexProver) stateProof(held *stateproof.Held) (*StateProof, error) {
+	p, n := &StateProof{Puts: []Entry{b.definition}}, len(b.chain)
+	p.Size, p.Sorted, p.Spans = b.chain.size(), b.chain.size(), []stateproof.Span{{Start: b.Span.Start, End: b.Span.End}}
+	if b.Values {
+		var size EvidenceSize
+		for _, e := range b.versions() {
+			p.addPut(&e, &size)
+			p.addBatch(&e)
+		}
+	}
+	for _, x := range b.excerpts {
+		p.addRecords(x, held)
+	}
+	p.Parts = make([]stateproof.Part, n)
+	return p, b.segments.forEach(n, b.chain.hasCold(), func(i int) (err error) {
+		p.Parts[n-1-i], err = b.excerpts[i].provePart()
+		return err
+	})
+}
+
 // An indexProver chooses the leaves of one IndexProof.
 type indexProver struct {
 	IndexProofOptions
 	view     *view
+	chain    chain
 	segments *segments
 	asOf     uint64     // IndexProof.Size
 	excerpts []*excerpt // one per link, oldest first
 
+	definition    Entry // its newest version
 	supplement    index.Supplement
 	skipsOrdinary bool // only the rows of the supplement are shown
 	hasSupplement bool // IndexProof.HasSupplement; set by versions
@@ -142,10 +202,11 @@ func (b *indexProver) showDocuments() error {
 
 // showDefinition shows the index's newest definition among the first asOf entries.
 func (b *indexProver) showDefinition(asOf uint64) error {
-	want, isCurrent := sha256.Sum256(b.Definition.Encode(true)), false
+	value, isCurrent := b.Definition.Encode(true), false
 	err := b.showNewest([][]byte{index.DefinitionKey(b.Definition.Name)}, asOf, func(e Entry) error {
 		e.Sum()
-		isCurrent = e.Op == tlog.OpPut && e.ValueHash == want
+		isCurrent = e.Op == tlog.OpPut && e.ValueHash == sha256.Sum256(value)
+		b.definition, b.definition.Value = e, value
 		return nil
 	})
 	if err == nil && !isCurrent {

@@ -53,10 +53,17 @@ func (b *indexProver) splitGap(gap *rowGap, seq uint64) (found bool, err error) 
 // showNewest shows the newest version of each key among the first asOf entries, and its absence
 // from all newer links. The keys must be sorted and distinct. It calls found with each version.
 func (b *indexProver) showNewest(keys [][]byte, asOf uint64, found func(Entry) error) (err error) {
-	for _, x := range slices.Backward(b.excerpts) {
-		if x.FirstSeq < asOf && err == nil {
-			keys, err = x.showPositions(b.segments, keys, asOf-1, found, b.step)
+	c := b.chain.before(asOf)
+	hasFilters := slices.ContainsFunc(c, func(t link) bool { return t.filter != nil })
+	if hasFilters {
+		_, err = b.segments.locateKeys(c, keys, asOf-1, func(i int) *excerpt { return b.excerpts[i] })
+	}
+	for i := len(c) - 1; i >= 0 && err == nil; i-- {
+		x := b.excerpts[i]
+		if hasFilters {
+			keys, x.keys = x.keys, nil
 		}
+		keys, err = x.showPositions(b.segments, keys, asOf-1, found, b.step)
 	}
 	return err
 }

@@ -33,7 +33,7 @@ func (b *indexProver) showUncovered(isCold bool) error {
 	found, work := 0, 0
 	for _, rest := range b.Reach.Uncovered {
 		for bytes.Compare(rest.Start, rest.End) < 0 && found < MaxUncovered && work < MaxUncoveredWork {
-			page := indexProver{view: b.view, segments: b.segments, asOf: b.asOf, excerpts: b.excerpts, supplement: b.supplement, results: make(map[uint64]Entry),
+			page := indexProver{view: b.view, chain: b.chain, segments: b.segments, asOf: b.asOf, excerpts: b.excerpts, supplement: b.supplement, results: make(map[uint64]Entry),
 				IndexProofOptions: IndexProofOptions{Definition: b.Definition, Span: rest, Reach: &index.Reach{Results: rest},
 					History: b.History, Limit: MaxUncovered - found}, skipsOrdinary: true}
 			if err := page.showRows(isCold); err != nil {

@@ -65,11 +65,7 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	if opts.AsOf == 0 {
 		opts.AsOf = min(c.size(), cmp.Or(opts.AtMost, c.size()))
 	}
-	n := 0 // number of links that store the first AsOf entries
-	for n < len(c) && c[n].FirstSeq < opts.AsOf {
-		n++
-	}
-	c = c[:n]
+	c = c.before(opts.AsOf)
 	p := &RangeProof{AsOf: c.size(), Start: opts.Start, End: opts.End}
 	if p.AsOf < opts.AsOf {
 		return nil, fmt.Errorf("%w: proofs cover %d entries so far, not %d", merkle.ErrRange, p.AsOf, opts.AsOf)
@@ -89,7 +85,7 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 		if err != nil {
 			return nil, c[i].wrapError(err)
 		}
-		part.SegmentInclusion = inclusions[n-1-i]
+		part.SegmentInclusion = inclusions[len(c)-1-i]
 		p.Segments = append(p.Segments, part)
 	}
 	return p, nil

@@ -44,23 +44,14 @@ var ErrLargeProof = errors.New("the proof is too large")
 // the checkpoint from cover is too small.
 func (l *Ledger) ProveState(opts StateProofOptions, cover Cover) (_ *StateProof, err error) {
 	defer func() { l.corruption.report(err) }()
-	next := l.NextSeq()
-	v, err := l.acquire()
-	if err != nil {
-		return nil, err
-	}
-	defer v.release()
-	b := &stateProver{StateProofOptions: opts, ledger: l, proof: new(StateProof)}
-	if err := b.chooseState(v, next, cover); err != nil {
-		return nil, err
-	}
-	if b.view = v; b.proof.Size > next { // v may end before the checkpoint
-		if b.view, err = l.acquire(); err != nil {
-			return nil, err
+	return withFilters(func(usesFilters bool) (*StateProof, error) {
+		b := &stateProver{StateProofOptions: opts, ledger: l, proof: new(StateProof)}
+		b.usesFilters = usesFilters && len(opts.Keys)+len(opts.Histories) > 0
+		if err := b.build(cover); err != nil {
+			return nil, l.segments.unlessClosed(err)
 		}
-		defer b.view.release()
-	}
-	return b.proof, l.segments.unlessClosed(b.prove())
+		return b.proof, nil
+	})
 }
 
 // A stateProver builds one StateProof.
@@ -72,12 +63,33 @@ type stateProver struct {
 	signed sign.Signed
 	proof  *StateProof
 
+	usesFilters bool
+
 	unsorted []uint64 // the seqs of the keys' newest versions, for those that follow the chain
 	pending  [][]byte // the other keys
 	searched uint64   // unsorted and pending are as of this size
 	tail     []*Entry // its puts and deletes, newest first; loaded only for ranges and histories
 	parts    []*statePart
 	meter    stateMeter
+}
+
+func (b *stateProver) build(cover Cover) error {
+	next := b.ledger.NextSeq()
+	v, err := b.ledger.acquire()
+	if err != nil {
+		return err
+	}
+	defer v.release()
+	if err := b.chooseState(v, next, cover); err != nil {
+		return err
+	}
+	if b.view = v; b.proof.Size > next { // v may end before the checkpoint
+		if b.view, err = b.ledger.acquire(); err != nil {
+			return err
+		}
+		defer b.view.release()
+	}
+	return b.prove()
 }
 
 // chooseState selects the chain, the checkpoint and the size of the state. v has the first next entries.
@@ -92,8 +104,8 @@ func (b *stateProver) chooseState(v *view, next uint64, cover Cover) (err error)
 	if b.chain.size() < min(asOf, v.oldestMemtable().First()) {
 		return ErrUnrecorded
 	}
-	for len(b.chain) > 0 && b.chain[len(b.chain)-1].FirstSeq >= asOf {
-		b.chain = b.chain[:len(b.chain)-1]
+	if b.chain = b.chain.before(asOf); b.usesFilters {
+		b.chain.attachFilters(v)
 	}
 	if err := b.findUnsorted(v, min(asOf, next)); err != nil {
 		return err
@@ -107,6 +119,11 @@ func (b *stateProver) chooseState(v *view, next uint64, cover Cover) (err error)
 	}
 	if b.signed.Size < size {
 		return fmt.Errorf("%w: the checkpoint has %d entries, want %d", merkle.ErrRange, b.signed.Size, size)
+	}
+	for i := range b.chain {
+		if t := &b.chain[i]; t.filter != nil && t.filter.record.seq >= b.signed.Size {
+			t.filter = nil
+		}
 	}
 	b.proof.Checkpoint, b.proof.Size = b.signed.Note, min(asOf, b.signed.Size)
 	return nil
@@ -139,9 +156,7 @@ func (b *stateProver) minCheckpoint(next uint64) uint64 {
 		size = max(size, next)
 	}
 	if b.needsChain() || b.Lagging {
-		for i := range b.chain {
-			size = max(size, b.chain[i].record.seq+1) // a compacted segment may be recorded after newer ones
-		}
+		size = max(size, b.chain.sizeWithRecords(!b.Lagging))
 	}
 	if b.Lagging {
 		return size
@@ -252,9 +267,15 @@ const (
 
 // addPut adds a requested version to the proof's puts, if its value is to be sent.
 func (b *stateProver) addPut(e *Entry) {
-	size := &b.meter.size
-	if b.Values && e.Op == tlog.OpPut && e.ValueSize < largeProofValue && uint64(len(e.Value)) == e.ValueSize && size.ValueBytes < maxProofValueBytes {
-		b.proof.Puts, size.ValueBytes = append(b.proof.Puts, *e), size.ValueBytes+len(e.Value)
+	if b.Values {
+		b.proof.addPut(e, &b.meter.size)
+	}
+}
+
+// addPut adds e to the puts and its value to size, unless e is a delete or the value exceeds a limit.
+func (p *StateProof) addPut(e *Entry, size *EvidenceSize) {
+	if e.Op == tlog.OpPut && e.ValueSize < largeProofValue && uint64(len(e.Value)) == e.ValueSize && size.ValueBytes < maxProofValueBytes {
+		p.Puts, size.ValueBytes = append(p.Puts, *e), size.ValueBytes+len(e.Value)
 	}
 }
 
@@ -271,10 +292,13 @@ func (p *StateProof) addBatch(e *Entry) {
 	}
 }
 
-// addRecord adds a record to the entries of p, unless the client holds it.
-func (p *StateProof) addRecord(r *segmentRecord, held *stateproof.Held) {
-	if !held.Has(r.seq) {
+// addRecords adds the records that the part of x names to the entries, unless the client holds them.
+func (p *StateProof) addRecords(x *excerpt, held *stateproof.Held) {
+	if r := x.record; !held.Has(r.seq) {
 		p.Entries = append(p.Entries, stateproof.Entry{Record: r.record, Descriptor: r.descriptor})
+	}
+	if len(x.blocks) > 0 && !held.Has(x.filter.record.seq) {
+		p.Entries = append(p.Entries, stateproof.Entry{Record: x.filter.record.record})
 	}
 }
 

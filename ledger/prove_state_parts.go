@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/sstable"
 )
 
 // maxStateLeafBytes limits the leaves of a state proof. Unlike ranges, keys cannot be left to a later
@@ -49,7 +48,6 @@ func (m *stateMeter) report() error {
 type statePart struct {
 	excerpt
 	added EvidenceSize // the leaves that the meter has not counted
-	keys  [][]byte     // whose positions are yet to be shown; ascending
 }
 
 // part returns the part of the i-th newest link, and extends the proof to that link.
@@ -83,63 +81,41 @@ func (b *stateProver) proveParts() error {
 	p, s := b.proof, b.ledger.segments
 	p.Parts = make([]stateproof.Part, len(b.parts))
 	for _, x := range b.parts {
-		p.addRecord(x.record, &b.Held)
+		p.addRecords(&x.excerpt, &b.Held)
 	}
 	return s.forEach(len(b.parts), b.chain[len(b.chain)-len(b.parts):].hasCold(), func(i int) (err error) {
 		x := b.parts[i]
 		step := func() error { return b.meter.step(x) }
 		if _, err = x.showPositions(s, x.keys, p.Size-1, func(Entry) error { return nil }, step); err == nil {
+			err = step() // counts the filter blocks
+		}
+		if err == nil {
 			p.Parts[i], err = x.provePart()
 		}
 		return err
 	})
 }
 
-// locateKeys finds the newest versions of the pending keys as a plain read does, and assigns each key
-// to the parts that must show its position.
+// locateKeys adds the newest versions of the pending keys, and assigns the keys to the parts.
 func (b *stateProver) locateKeys() error {
-	slices.SortFunc(b.pending, bytes.Compare)
-	keys := slices.CompactFunc(b.pending, bytes.Equal)
-	if len(keys) == 0 {
+	if len(b.pending) == 0 {
 		return nil
 	}
-	newest := make([]*Entry, len(keys))
-	if err := b.ledger.segments.forShares(len(keys), b.chain.hasCold(), func(from, to int) (err error) {
-		for i := from; i < to && err == nil; i++ {
-			newest[i], err = b.findNewest(keys[i])
-		}
-		return err
-	}); err != nil {
-		return err
-	}
-	for i, key := range keys {
-		for depth := range b.chain {
-			x := b.part(depth)
-			if x.keys = append(x.keys, key); newest[i] != nil && newest[i].Seq >= x.FirstSeq {
-				b.addPut(newest[i])
-				break
-			}
+	slices.SortFunc(b.pending, bytes.Compare)
+	newest, err := b.ledger.segments.locateKeys(b.chain, slices.CompactFunc(b.pending, bytes.Equal), b.proof.Size-1,
+		func(i int) *excerpt { return &b.part(len(b.chain) - 1 - i).excerpt })
+	for _, e := range newest {
+		if e != nil {
+			b.addPut(e)
 		}
 	}
-	return nil
-}
-
-// findNewest returns the newest version of key in the chain, or nil. It is safe for concurrent use.
-func (b *stateProver) findNewest(key []byte) (*Entry, error) {
-	hash := sstable.HashKey(key)
-	for i := len(b.chain) - 1; i >= 0; i-- {
-		t := &b.chain[i]
-		if e, err := t.get(key, hash, b.proof.Size-1, true); err != nil || e != nil {
-			return e, t.wrapError(err)
-		}
-	}
-	return nil, nil
+	return err
 }
 
 // showHistory shows the newest versions of a key. It searches the links in groups of doubling size, so
 // that it reads cold segments concurrently but rarely reads one that the proof does not need.
 func (b *stateProver) showHistory(h stateproof.History) error {
-	left := h.Limit
+	left, digest := h.Limit, stateproof.DigestOf(h.Key)
 	isDone := func() bool { return left == 0 || left < h.Limit && b.isFull() }
 	for _, e := range b.tail {
 		if bytes.Equal(e.Key, h.Key) && !isDone() {
@@ -150,15 +126,22 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 	for depth, width := 0, 1; depth < len(b.chain) && !isDone(); depth, width = depth+width, 2*width {
 		end := len(b.chain) - depth
 		group := b.chain[max(0, end-width):end]
-		ordinals := make([]uint64, len(group)) // newest link first
+		ordinals, isExcluded := make([]uint64, len(group)), make([]bool, len(group)) // newest link first
 		if err := b.ledger.segments.forEach(len(group), group.hasCold(), func(i int) (err error) {
-			ordinals[i], err = group[len(group)-1-i].search(h.Key, b.proof.Size-1)
+			t := &group[len(group)-1-i]
+			if isExcluded[i] = t.excludes(&digest); !isExcluded[i] {
+				ordinals[i], err = t.search(h.Key, b.proof.Size-1)
+			}
 			return err
 		}); err != nil {
 			return err
 		}
 		for i := 0; i < len(group) && !isDone(); i++ {
 			x := b.part(depth + i)
+			if isExcluded[i] {
+				x.showBlock(&digest)
+				continue
+			}
 			for ordinal := ordinals[i]; !isDone(); ordinal++ {
 				e, err := x.showAround(ordinal)
 				if err = cmp.Or(err, b.meter.step(x)); err != nil {
@@ -173,10 +156,4 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 		}
 	}
 	return nil
-}
-
-// provePart proves the leaves of x.
-func (x *excerpt) provePart() (stateproof.Part, error) {
-	r, err := x.prove()
-	return stateproof.Part{RecordSeq: x.record.seq, Ordinals: r.Ordinals, Records: r.Records, Hashes: r.Hashes}, err
 }

@@ -57,9 +57,7 @@ func (pr *prover) proveRecords(c chain, cover Cover) ([]SegmentInclusion, sign.S
 // checkpointOverChain returns a checkpoint that covers the links' records and the first size
 // entries.
 func (pr *prover) checkpointOverChain(c chain, size uint64, cover Cover) (sign.Signed, error) {
-	for i := range c {
-		size = max(size, c[i].record.seq+1) // a compacted segment may be recorded after newer ones
-	}
+	size = max(size, c.sizeWithRecords(true))
 	if s := pr.ledger.Signing(); size == 0 && s != nil && s.Shown.Note != "" {
 		return s.Shown, nil
 	}

@@ -20,6 +20,7 @@ type view struct {
 	state    *manifest.State
 	retained *retainedSet // the idempotency keys of active
 	refs     atomic.Int64 // one while it is the current view, plus one per reader
+	chain    atomic.Pointer[cachedChain]
 
 	// shared by the views of one state
 	records *recordSeqs

@@ -135,6 +135,9 @@ func (t *Tree) RootAt(size uint64, leaves LeafReader) (merkle.Hash, error) {
 	if err := s.checkSize(size); err != nil {
 		return merkle.Hash{}, err
 	}
+	if p := t.cachedPrefix.Load(); p != nil && size <= p.edge.Size() && size/merkle.TileWidth == p.edge.Size()/merkle.TileWidth {
+		return merkle.RootAt(size, p.nodes(t, leaves))
+	}
 	return merkle.RootAt(size, s.nodeFunc(size, leaves))
 }
 
@@ -162,6 +165,9 @@ func (t *Tree) MultiProof(indexes []uint64, size uint64, leaves LeafReader) ([]m
 // Consistency returns the proof that the tree of size from is a prefix of the tree of size to. It
 // returns merkle.ErrRange unless from <= to <= Size, and passes on errors from leaves.
 func (t *Tree) Consistency(from, to uint64, leaves LeafReader) ([]merkle.Hash, error) {
+	if p := t.cachedPrefix.Load(); p != nil && p.edge.Size() == to {
+		return merkle.ConsistencyProof(from, to, p.nodes(t, leaves))
+	}
 	s := t.snapshot()
 	if err := s.checkSize(to); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -22,6 +23,11 @@ func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n} }
 // ProveState implements httpapi.StateProver.
 func (b Backend) ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {
 	return b.Ledger().ProveState(opts, cover)
+}
+
+// ProveIndexState implements httpapi.StateProver.
+func (b Backend) ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error) {
+	return b.Ledger().ProveIndexState(opts, held, cover)
 }
 
 // OpenSnapshot implements httpapi.Snapshots.

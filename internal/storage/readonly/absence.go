@@ -3,6 +3,7 @@ package readonly
 import (
 	"context"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -21,13 +22,25 @@ func (a *Archive) ProveLatest(key []byte, opts ledger.LatestOptions, _ ledger.Co
 	})
 }
 
-// ProveState is like Ledger.ProveState. It uses the published checkpoint, which must be signed.
+// requireSigned returns coveringCheckpoint, or sign.ErrNoSigner if the published checkpoint is unsigned.
+func (e *publication) requireSigned(seq uint64) (sign.Signed, error) {
+	if _, signatures, _ := tlog.ParseCheckpoint(string(e.Note)); signatures == "" {
+		return sign.Signed{}, sign.ErrNoSigner
+	}
+	return e.coveringCheckpoint(seq)
+}
+
+// ProveState is like Ledger.ProveState, using the published checkpoint, which must be signed.
 func (a *Archive) ProveState(opts ledger.StateProofOptions, _ ledger.Cover) (*ledger.StateProof, error) {
 	return readCurrent(a, func(e *publication) (*ledger.StateProof, error) {
-		if _, signatures, _ := tlog.ParseCheckpoint(string(e.Note)); signatures == "" {
-			return nil, sign.ErrNoSigner
-		}
-		return e.ledger.ProveState(opts, e.coveringCheckpoint)
+		return e.ledger.ProveState(opts, e.requireSigned)
+	})
+}
+
+// ProveIndexState is like Ledger.ProveIndexState, using the published checkpoint, which must be signed.
+func (a *Archive) ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, _ ledger.Cover) (*ledger.StateProof, error) {
+	return readCurrent(a, func(e *publication) (*ledger.StateProof, error) {
+		return e.ledger.ProveIndexState(opts, held, e.requireSigned)
 	})
 }
 

@@ -59,7 +59,7 @@ func TestContract(t *testing.T) {
 
 func (c *contract) walkValues(route string) {
 	key := route + "v"
-	put := c.send(201, "PUT "+key+"?wait=checkpoint hello", "Content-Type", "text/plain", "If-None-Match", "*", "Idempotency-Key", key)
+	put := c.send(201, "PUT "+key+"?wait=checkpoint&since=1 hello", "Content-Type", "text/plain", "If-None-Match", "*", "Idempotency-Key", key)
 	seq, tag := put.Header.Get("X-Scribe-Seq"), put.Header.Get("ETag")
 	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh, "proof=1", "stored=1"} {
 		c.send(200, "GET "+key+"?"+query).WantBody("hello")
@@ -71,7 +71,7 @@ func (c *contract) walkValues(route string) {
 	c.send(404, "GET "+key+"?seq=999")
 	c.send(412, "PUT "+key, "If-None-Match", "*")
 	c.send(422, "PUT "+key, "Idempotency-Key", key)
-	c.send(200, "DELETE "+key+"?wait=checkpoint", "If-Match", tag)
+	c.send(200, "DELETE "+key+"?wait=checkpoint&since=1", "If-Match", tag)
 	c.send(404, "DELETE "+key)
 	c.send(404, "GET "+key)
 }
@@ -80,7 +80,7 @@ func (c *contract) walkWrites() {
 	c.send(201, `PUT /v1/kv/a/1 {"user":{"id":42}}`)
 	c.send(201, "PUT /v1/kv/%FF \xfe", "Content-Type", "application/octet-stream")
 	c.send(400, "PUT /v1/kv/")
-	c.send(201, `POST /v1/batch?wait=checkpoint {"ops":[{"op":"put","key":"b","value":"1","content_type":"text/plain","if_none_match":"*"},`+
+	c.send(201, `POST /v1/batch?wait=checkpoint&since=1 {"ops":[{"op":"put","key":"b","value":"1","content_type":"text/plain","if_none_match":"*"},`+
 		`{"op":"put","key_b64":"/w==","value_b64":"/g=="}]}`)
 	c.send(412, `POST /v1/batch {"ops":[{"op":"delete","key":"b","if_match":0}]}`)
 	c.send(200, `POST /v1/batch {"ops":[{"op":"check","prefix":"none/","unchanged_since":0}]}`)
@@ -189,6 +189,7 @@ func (c *contract) walkQueries() {
 	c.send(200, "GET /v1/index/users?eq=42&as_of_time="+walkLater+"&to_time="+walkLater+"&"+walkFilters)
 	c.send(200, "GET /v1/index/users", "Accept", walkLines)
 	c.send(200, "GET /v1/proof/index/users?supplement=1&eq=42&values=1&as_of=1")
+	c.send(200, "GET /v1/proof/index/users?eq=42&limit=1&view=AQA").WantHeader("Content-Type", stateproof.MediaType)
 	c.send(200, "GET /v1/proof/index/users?from=1&to=50&history=1&as_of_seq=999&"+walkFresh)
 	for bound, target := range map[string]string{"start": "/v1/proof/index/users?limit=1", "end": "/v1/proof/index/users?limit=1&reverse=1"} {
 		var first struct{ Page struct{ Start, End []byte } }
@@ -209,7 +210,7 @@ func (c *contract) walkQueries() {
 
 // walkSubjects erases a subject, and returns its id.
 func (c *contract) walkSubjects() string {
-	c.send(201, "PUT /v1/erasable/p/1?wait=checkpoint hello", "Content-Type", "text/plain", "X-Scribe-Subject", "ann")
+	c.send(201, "PUT /v1/erasable/p/1?wait=checkpoint&since=1 hello", "Content-Type", "text/plain", "X-Scribe-Subject", "ann")
 	c.send(201, `POST /v1/batch {"ops":[{"op":"put","key":"p/2","value":"v","subject":"ben"}]}`)
 	id := c.send(200, "GET /v1/kv/p/1").Header.Get("X-Scribe-Subject-Id")
 	read := func() {

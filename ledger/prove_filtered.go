@@ -1,0 +1,113 @@
+package ledger
+
+import (
+	"errors"
+	"math/bits"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
+)
+
+// State proofs show the absence of a key from a segment by a block of its key filter, if possible.
+
+// errFilterUnreadable indicates that a proof must be built again without filters.
+var errFilterUnreadable = errors.New("a key filter is unreadable")
+
+// withFilters builds a proof with filters, and without them if one is unreadable.
+func withFilters(prove func(usesFilters bool) (*StateProof, error)) (*StateProof, error) {
+	p, err := prove(true)
+	if errors.Is(err, errFilterUnreadable) {
+		return prove(false)
+	}
+	return p, err
+}
+
+// attachFilters sets the filters of the links. c must be a prefix of the chain of v.
+func (c chain) attachFilters(v *view) {
+	for i := range min(len(c), len(v.tables)) {
+		c[i].filter = v.filterOf(i)
+	}
+}
+
+// sizeWithRecords returns the size of the smallest checkpoint that covers the records of the links,
+// and with hasFilters those of their filters. Any of them can be the newest.
+func (c chain) sizeWithRecords(hasFilters bool) (size uint64) {
+	for i := range c {
+		if size = max(size, c[i].record.seq+1); hasFilters && c[i].filter != nil {
+			size = max(size, c[i].filter.record.seq+1)
+		}
+	}
+	return size
+}
+
+// excludes reports whether the link's filter proves that it has no version of a key. It is safe for
+// concurrent use.
+func (t *link) excludes(d *stateproof.KeyDigest) bool {
+	if t.filter == nil {
+		return false
+	}
+	isExcluded, err := t.filter.excludes(d)
+	return isExcluded && err == nil
+}
+
+// showBlock adds the filter block of a key to the excerpt.
+func (x *excerpt) showBlock(d *stateproof.KeyDigest) {
+	blocks := stateproof.FilterBlocks(x.Entries)
+	if x.blocks = append(x.blocks, d.BlockIndex(blocks)); uint64(len(x.blocks)) <= blocks {
+		x.size.LeafBytes += stateproof.BlockBytes + bits.Len64(blocks/uint64(len(x.blocks)))*merkle.HashSize
+	}
+}
+
+// locateKeys returns the newest version of each key with seq <= maxSeq, or nil. The keys must be sorted
+// and distinct. For each link from the newest to that of the version, it shows the key's filter block,
+// or else adds the key to those whose positions must be shown. It reads only the links that a plain
+// read would, and those of different keys concurrently. excerptAt returns the excerpt of c[i].
+func (s *segments) locateKeys(c chain, keys [][]byte, maxSeq uint64, excerptAt func(i int) *excerpt) ([]*Entry, error) {
+	newest, digests := make([]*Entry, len(keys)), make([]stateproof.KeyDigest, len(keys))
+	isExcluded := make([]bool, len(keys)*len(c))
+	if err := s.forShares(len(keys), c.hasCold(), func(from, to int) (err error) {
+		for k := from; k < to; k++ {
+			hash := sstable.HashKey(keys[k])
+			digests[k] = stateproof.DigestOf(keys[k])
+			for i := len(c) - 1; i >= 0 && newest[k] == nil; i-- {
+				if c[i].excludes(&digests[k]) {
+					isExcluded[k*len(c)+i] = true
+				} else if newest[k], err = c[i].get(keys[k], hash, maxSeq, true); err != nil {
+					return c[i].wrapError(err)
+				}
+			}
+		}
+		return nil
+	}); err != nil {
+		return nil, err
+	}
+	for k, key := range keys {
+		for i := len(c) - 1; i >= 0 && (newest[k] == nil || newest[k].Seq <= c[i].LastSeq); i-- {
+			if x := excerptAt(i); isExcluded[k*len(c)+i] {
+				x.showBlock(&digests[k])
+			} else {
+				x.keys = append(x.keys, key)
+			}
+		}
+	}
+	return newest, nil
+}
+
+// provePart proves the leaves and the filter blocks of x.
+func (x *excerpt) provePart() (p stateproof.Part, err error) {
+	if p.RecordSeq = x.record.seq; len(x.blocks) > 0 {
+		slices.Sort(x.blocks)
+		p.FilterSeq, p.BlockIndexes = x.filter.record.seq, slices.Compact(x.blocks)
+		if p.Blocks, p.BlockHashes, err = x.filter.prove(p.BlockIndexes); err != nil {
+			return p, errFilterUnreadable
+		}
+	}
+	if len(x.records) == 0 {
+		return p, nil
+	}
+	r, err := x.prove()
+	p.Ordinals, p.Records, p.Hashes = r.Ordinals, r.Records, r.Hashes
+	return p, err
+}

@@ -1,0 +1,160 @@
+package ledger
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// verifyState returns the state that a new client derives from p.
+func verifyState(t *testing.T, p *StateProof, err error) *stateproof.State {
+	t.Helper()
+	testkit.NoError(t, err)
+	c, _, err := tlog.ParseCheckpoint(p.Checkpoint)
+	testkit.NoError(t, err)
+	decoded, err := stateproof.Decode(p.Append(nil))
+	testkit.NoError(t, err)
+	s, _, err := stateproof.View{}.Verify(decoded, c)
+	testkit.NoError(t, err)
+	return s
+}
+
+func wantNewest(t *testing.T, s *stateproof.State, key string, exists bool) {
+	t.Helper()
+	if r, err := s.Newest([]byte(key)); err != nil || (r != nil) != exists {
+		t.Errorf("%q: got %+v, %v", key, r, err)
+	}
+}
+
+// TestStateProofsOfEvictedSegments counts the store reads of proofs, with empty caches.
+func TestStateProofsOfEvictedSegments(t *testing.T) {
+	const segments, results = 40, 20
+	store := newMemStore()
+	c, r := &cluster{t: t}, newReplica(t, func(o *Options) { o.Cold, o.BlockBytes, o.SealBytes = store, 0, 1<<30 })
+	apply := func(data []byte, err error) {
+		testkit.NoError(t, err)
+		c.add(data)
+		c.feed(r.l)
+	}
+	field, _ := index.NewField("a", index.Text)
+	apply(command.EncodeAddIndex("", index.Definition{Name: "i", Fields: []index.Field{field}}))
+	for x := r.l.Indexes().Building(); x != nil; x = r.l.Indexes().Building() {
+		apply(r.l.NextBackfill(x, 10))
+	}
+	for segment := range segments {
+		var w command.Write
+		for i := range minFilterEntries / 2 {
+			value := fmt.Appendf(nil, `{"a":"%d/%d"}`, i, segment/results)
+			w.Ops = append(w.Ops, WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "%d/%d", i, segment), Value: value})
+		}
+		apply(command.EncodeIndexed(&w, command.Lookups{}, r.l.Indexes()))
+		c.seal(r.l)
+	}
+	c.recordFilters(r.l)
+	c.tier(store, r)
+	evictAll(t, r.l)
+	countReads := func(read func(l *Ledger)) int {
+		l := r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll}).l
+		defer l.Close()
+		c.feed(l)
+		c.recordFilters(l)
+		_, err := l.peekView().provableChain() // the records are read once
+		testkit.NoError(t, err)
+		before := store.reads
+		read(l)
+		return store.reads - before
+	}
+
+	// Only the segment that has the key is read: at most two data blocks, and their leaves.
+	for key, want := range map[string]int{"250/0": 4, "none": 0} {
+		if reads := countReads(func(l *Ledger) {
+			o := StateProofOptions{MaxTail: 100, Bytes: 1 << 20}
+			o.Keys, o.Histories = [][]byte{[]byte(key)}, []stateproof.History{{Key: []byte(key), Limit: 5}}
+			p, err := l.ProveState(o, nil)
+			wantNewest(t, verifyState(t, p, err), key, want > 0)
+		}); reads > want {
+			t.Errorf("the proof of %q took %d store reads, want at most %d", key, reads, want)
+		}
+	}
+
+	x := r.l.Indexes().Find("i")
+	span, _ := x.Span(index.Query{Eq: []string{"250/0"}})
+	plain := countReads(func(l *Ledger) {
+		it, err := l.QueryIndex(IndexQuery{Index: x.Definition, Span: span, Size: l.NextSeq(), AsOf: l.NextSeq()})
+		testkit.NoError(t, err)
+		defer it.Close()
+		for it.Next() {
+		}
+		testkit.NoError(t, it.Err())
+	})
+	proven := countReads(func(l *Ledger) {
+		p, err := l.ProveIndexState(IndexProofOptions{Definition: x.Definition, Span: span, Values: true, Limit: 100, Bytes: 1 << 20}, stateproof.Held{}, nil)
+		s := verifyState(t, p, err)
+		if len(p.Puts) != results+1 || p.Size != p.Sorted {
+			t.Errorf("%d puts as of %d entries, of which %d are sorted", len(p.Puts), p.Size, p.Sorted)
+		}
+		for _, e := range p.Puts { // the definition and the results
+			wantNewest(t, s, string(e.Key), true)
+		}
+	})
+	if t.Logf("store reads: %d plain, %d proven", plain, proven); proven > 2*plain {
+		t.Error("the proof of a query takes more than twice the store reads of the query")
+	}
+}
+
+// BenchmarkProveState proves keys of the oldest of three segments to a client that holds a view.
+func BenchmarkProveState(b *testing.B) {
+	c, r := &cluster{t: b}, newReplica(b, func(o *Options) { o.BlockBytes, o.SealBytes, o.BlockCacheBytes = 0, 1<<30, 0 })
+	const keys = 20_000
+	for segment := range 3 {
+		for i := 0; i < keys; {
+			var cmd Command
+			for end := i + 500; i < end; i++ {
+				cmd.Ops = append(cmd.Ops, op(fmt.Sprintf("%d/%d", i, segment)))
+			}
+			c.add(mustEncode(b, &cmd))
+		}
+		c.seal(r.l)
+	}
+	c.recordFilters(r.l)
+	signed, err := r.l.prover.checkpointOver(0, nil)
+	testkit.NoError(b, err)
+	for _, n := range []int{1, 100} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			o := StateProofOptions{MaxTail: 64}
+			o.Values, o.Keys, o.Held.Runs = true, make([][]byte, n), []stateproof.Run{{End: signed.Size}}
+			b.ReportAllocs()
+			for at := 0; b.Loop(); {
+				for i := range o.Keys {
+					at += 7919
+					o.Keys[i] = fmt.Appendf(o.Keys[i][:0], "%d/0", at%keys)
+				}
+				_, err := r.l.ProveState(o, func(uint64) (sign.Signed, error) { return signed, nil })
+				testkit.NoError(b, err)
+			}
+		})
+	}
+}
+
+func TestStateProofSurvivesCorruptFilter(t *testing.T) {
+	c, _, r := newFilterLedger(t)
+	c.recordFilters(r.l)
+	o := StateProofOptions{Request: stateproof.Request{Keys: [][]byte{[]byte("0/5"), []byte("none")}}, MaxTail: 100}
+	for _, hasBlocks := range []bool{true, false} {
+		p, err := r.l.ProveState(o, nil)
+		s := verifyState(t, p, err)
+		wantNewest(t, s, "0/5", true)
+		wantNewest(t, s, "none", false)
+		if part := p.Parts[1]; len(part.Blocks) > 0 != hasBlocks || len(part.Records) > 0 == hasBlocks {
+			t.Errorf("the second segment has %d blocks and %d leaves", len(part.Blocks), len(part.Records))
+		}
+		flipByte(t, r.mem, r.l.dir.filterFile(ids(r.l)[1]), 10)
+	}
+}
