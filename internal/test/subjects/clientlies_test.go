@@ -44,6 +44,9 @@ func (l liar) RoundTrip(r *http.Request) (*http.Response, error) {
 		edited := l.request(r, string(body))
 		r.Body, r.ContentLength = io.NopCloser(strings.NewReader(edited)), int64(len(edited))
 	}
+	if r.URL.Path == "/v1/proof/state" { // The lies are about JSON. TestLiesInStateProofs has the others.
+		return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody, Request: r}, nil
+	}
 	honest, err := l.node.http.Transport.RoundTrip(r)
 	if err != nil || l.response == nil {
 		return honest, err

@@ -153,3 +153,27 @@ func TestSharedProofsAreVerified(t *testing.T) {
 		callers.Wait()
 	}
 }
+
+func TestLiesInStateProofs(t *testing.T) {
+	n := startNode(t)
+	n.put("bob", "secret", "bob")
+	n.want(201, "PUT /v1/kv/plain secret")
+	trust := client.Options{Verifiers: n.verifiers()}
+	for _, lie := range []struct {
+		name, key string
+		tell      func(*stateproof.Value)
+	}{
+		{"plaintext", "bob", func(v *stateproof.Value) { v.Data[0] ^= 1 }},
+		{"subject", "bob", func(v *stateproof.Value) { v.Subject = "eve" }},
+		{"salt", "bob", func(v *stateproof.Value) { v.Salt[0] ^= 1 }},
+		{"encrypted value as a plain one", "bob", func(v *stateproof.Value) { v.Subject, v.Salt = "", nil }},
+		{"plain value as an encrypted one", "plain", func(v *stateproof.Value) { v.Subject, v.Salt = "bob", make([]byte, 32) }},
+	} {
+		via := &proofMeter{RoundTripper: n.http.Transport, edit: func(p *stateproof.Proof) { lie.tell(&p.Values[0]) }}
+		for _, read := range []string{"Get", "GetMany", "Tx", "Range", "reverse", "History"} {
+			if err := readsOf(t.Context(), lie.key)[read](n.connect(trust, via)); !client.Refused(err) {
+				t.Errorf("%s: %s: %v", lie.name, read, err)
+			}
+		}
+	}
+}
