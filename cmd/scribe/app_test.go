@@ -137,7 +137,7 @@ func (l *ledgerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case path == "/cluster/status":
 		response(http.StatusOK, map[string]any{"node_id": 1, "role": "leader", "tree_size": l.size,
 			"root": merkle.RootOf(l.leaves(l.size)).String()})
-	case strings.HasPrefix(path, "/checkpoint"):
+	case strings.HasPrefix(path, "/checkpoint"), path == "/v1/proof/state":
 		w.Header().Set("Content-Type", "application/problem+json")
 		response(http.StatusNotFound, map[string]any{"code": "no_route"})
 	default:

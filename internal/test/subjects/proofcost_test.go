@@ -88,7 +88,9 @@ func TestRequestsOfVerifiedCalls(t *testing.T) {
 		{"GetMany", 1, func() error { _, err := c.GetMany(ctx, keys, client.GetOptions{}); return err }},
 		{"Get", 1, func() error { _, err := c.Get(ctx, keys[0], client.GetOptions{}); return err }},
 		{"Range", 1, func() error { return list(100, c.Range(ctx, client.RangeOptions{Start: "t/8", Limit: 100})) }},
-		{"reverse Range", 1, func() error { return list(100, c.Range(ctx, client.RangeOptions{Prefix: "t/", Limit: 100, Reverse: true})) }},
+		{"reverse Range", 1, func() error {
+			return list(100, c.Range(ctx, client.RangeOptions{Prefix: "t/", Limit: 100, Reverse: true}))
+		}},
 		{"History", 1, func() error { return list(1, c.History(ctx, keys[0], client.HistoryOptions{Values: true})) }},
 		{"proven Put", 1, func() error { _, err := c.Put(ctx, "other", nil, client.PutOptions{Prove: true}); return err }},
 		{"transaction", 2, func() error {
