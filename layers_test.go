@@ -40,6 +40,7 @@ var layers = []map[string]string{
 	{
 		"internal/admin/bulk/xlsx":   "spool",
 		"internal/base/condition":    "vfs",
+		"internal/base/listwire":     "merkle wire",
 		"internal/base/position":     "merkle",
 		"internal/cluster/bootstrap": "raft vfs",
 		"internal/cluster/transport": "backoff logflow quota raft socket",
@@ -71,7 +72,7 @@ var layers = []map[string]string{
 		"internal/storage/index":       "access jsonfilter system tlog",
 	},
 	{
-		"client":                     "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign stateproof system tlog trust",
+		"client":                     "access backoff certs erasure evidence index jsonfilter listwire merkle plaintext position reload sign stateproof system tlog trust",
 		"internal/storage/keyfilter": "merkle stateproof tlog",
 		"internal/cluster/clock":     "merkle sign wire",
 		"internal/security/subject":  "erasure merkle objstore plaintext vfs watchdog wire",
@@ -82,7 +83,7 @@ var layers = []map[string]string{
 		"witness":                    "merkle metricset sign",
 	},
 	{
-		"internal/server/request":    "access command erasure jsonfilter tlog",
+		"internal/server/request":    "access command erasure jsonfilter listwire tlog",
 		"internal/storage/keybackup": "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":   "config folder objstore reload s3store vfs",
 		"ledger": `access command condition erasure hashindex index keyfilter manifest memtable merkle
@@ -112,7 +113,7 @@ var layers = []map[string]string{
 			ownership raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
+		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter listwire logflow
 			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign stateproof subject system tlog trust vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,

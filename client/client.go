@@ -47,6 +47,10 @@ type Options struct {
 	// Measure makes a client with several endpoints measure their latency before the first call. By
 	// default, it measures once a response has named a region.
 	Measure bool
+	// NoSharing gives every call a request of its own. By default, concurrent reads and small writes
+	// may share a request, which has none of the values of their contexts. Set it if HTTPClient
+	// depends on such values, or if a proxy authorizes or routes requests by their paths.
+	NoSharing bool
 	// Header is added to every request.
 	Header http.Header
 	// Name identifies the server in errors, for cases where its URL means nothing to the user. The
@@ -129,7 +133,7 @@ type Client struct {
 	state   atomic.Pointer[stateFile] // nil without Options.StateFile
 	shared  flightGroup               // proof fetches in progress
 	times   signedTimes
-	txReads readSharer
+	sharing sharing
 
 	own      ownWrites
 	limit    accessLimit
@@ -161,6 +165,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	c.records = recordReader{d: &c.dispatcher, history: &c.history, shared: &c.shared}
 	c.versions, c.ranges, c.writes = keyProver{c: c}, rangeProver{c}, writeChecker{c}
 	c.states.c = c
+	c.opts.NoSharing = opts.NoSharing || hasCallHeader(opts.Header)
 	c.needsSignature = c.verifiesReads
 	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {

@@ -1,12 +1,16 @@
 package client
 
 import (
+	"bytes"
 	"encoding/base64"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // Op is the operation of an entry.
@@ -99,12 +103,6 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 		return fmt.Errorf("client: an entry has no seq")
 	}
 	out := Entry{Seq: *w.Seq, Op: w.Op, ContentType: w.ContentType, Principal: w.Principal, Batch: w.Batch}
-	if w.Op != OpPut && w.Op != OpDelete && w.Op != OpSegment {
-		return fmt.Errorf("client: entry %d has unknown op %.20q", out.Seq, w.Op)
-	}
-	if w.Batch != (Batch{}) && !w.Batch.contains(out.Seq) {
-		return fmt.Errorf("client: entry %d is not part of its batch", out.Seq)
-	}
 	var err error
 	if out.Time, err = parseTime(w.Time); err != nil {
 		return fmt.Errorf("client: entry %d: %w", out.Seq, err)
@@ -126,9 +124,6 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	if w.Size != nil {
 		out.Size = *w.Size
 	}
-	if hasValue && out.Size != uint64(len(out.Value)) {
-		return fmt.Errorf("client: entry %d has a value of %d bytes, but its size is %d", out.Seq, len(out.Value), out.Size)
-	}
 	if out.LeafHash, err = merkle.ParseHash(w.LeafHash); err != nil {
 		return fmt.Errorf("client: entry %d: leaf_hash: %w", out.Seq, err)
 	}
@@ -142,11 +137,36 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 		return fmt.Errorf("client: entry %d: %w", out.Seq, err)
 	}
 	out.SubjectID, out.Subject, out.Salt, out.Erased = c.subjectID, c.subject, c.salt, c.erased
-	if w.KeyMissing && (hasValue || c.erased || c.subjectID == "") || w.Lost && !w.KeyMissing {
-		return fmt.Errorf("client: entry %d cannot lack its key", out.Seq)
-	}
 	out.KeyMissing, out.Lost = w.KeyMissing, w.Lost
+	if err := out.checkFields(); err != nil {
+		return err
+	}
 	*e = out
+	return nil
+}
+
+// decodedEntry returns a copy of an entry of a binary page.
+func decodedEntry(w *listwire.Entry) (*Entry, error) {
+	e := &Entry{Seq: w.Seq, Time: time.UnixMicro(w.Time).UTC(), Op: Op(tlog.Op(w.Op).String()), Key: string(w.Key),
+		Value: bytes.Clone(w.Value), HasValue: w.Flags&listwire.HasValue != 0, Size: w.Size,
+		ContentType: string(w.ContentType), Principal: string(w.Principal), LeafHash: w.Leaf, Batch: Batch{w.BatchFirst, w.BatchCount},
+		SubjectID: hex.EncodeToString(w.SubjectID), Subject: string(w.Subject), Salt: append([]byte(nil), w.Salt...),
+		Erased: w.Flags&listwire.Erased != 0, KeyMissing: w.Flags&listwire.KeyMissing != 0, Lost: w.Flags&listwire.Lost != 0}
+	return e, e.checkFields()
+}
+
+// checkFields returns an error if the fields of a decoded entry contradict each other.
+func (e *Entry) checkFields() error {
+	switch {
+	case e.Op != OpPut && e.Op != OpDelete && e.Op != OpSegment:
+		return fmt.Errorf("client: entry %d has unknown op %.20q", e.Seq, e.Op)
+	case e.Batch != (Batch{}) && !e.Batch.contains(e.Seq):
+		return fmt.Errorf("client: entry %d is not part of its batch", e.Seq)
+	case e.HasValue && e.Size != uint64(len(e.Value)):
+		return fmt.Errorf("client: entry %d has a value of %d bytes, but its size is %d", e.Seq, len(e.Value), e.Size)
+	case e.KeyMissing && (e.HasValue || e.Erased || e.SubjectID == "") || e.Lost && !e.KeyMissing:
+		return fmt.Errorf("client: entry %d cannot lack its key", e.Seq)
+	}
 	return nil
 }
 

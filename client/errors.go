@@ -45,6 +45,8 @@ const (
 	CodeCorrupt             Code = "corrupt"
 	CodeDiskFull            Code = "disk_full"
 
+	codeMediaType Code = "unsupported_media_type"
+
 	CodeIdempotencyKeyNotFound Code = "idempotency_key_not_found" // 404; see Client.Outcome
 
 	CodeErased               Code = "erased" // 410: the value's subject was erased

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 )
 
 // Limits of one request to /v1/get. JSON escaping can make a key six times as long.
@@ -93,19 +95,56 @@ func (d *dispatcher) fetchValuesAt(ctx context.Context, keys []string, at *Value
 // is.
 func (d *dispatcher) fetchValues(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
 	keys = firstRequestOf(keys)
-	var q query
-	o.Version.addTo(&q)
-	o.Consistency.addTo(&q)
-	a, err := d.do(ctx, &call{method: http.MethodPost, target: getPath + q.String(), body: encodeKeyList(keys),
-		header: map[string]string{"Content-Type": "application/json"}})
+	page, err := d.fetchKeyPage(ctx, keys, o, false)
 	if err != nil {
 		return nil, err
 	}
-	out, err := parseValues(a.body, keys)
+	out := &Values{Values: make([]*Value, len(page.Entries)), AsOf: page.size(), position: page.Position}
+	for i, e := range page.Entries {
+		if e != nil {
+			out.Values[i] = e.toValue()
+		}
+	}
+	return out, nil
+}
+
+// fetchKeyPage reads the entries of a prefix of keys, which must fit in one request. It sends the
+// keys in binary if the last response was binary, and otherwise in JSON, which every node accepts.
+// A shared request omits large values, and is not retried, because its calls can be repeated alone.
+func (d *dispatcher) fetchKeyPage(ctx context.Context, keys []string, o GetOptions, isShared bool) (*listPage, error) {
+	var q query
+	o.Version.addTo(&q)
+	o.Consistency.addTo(&q)
+	if isShared {
+		q.addUint("max_value_size", maxSharedValueBytes)
+	}
+	r := &call{method: http.MethodPost, target: getPath + q.String(), once: isShared, optional: []string{"max_value_size"}}
+	var a *response
+	var err error
+	isBinary := d.hasBinaryLists.Load()
+	if isBinary {
+		r.header = binaryKeyList
+		for _, key := range keys {
+			r.body = listwire.AppendKey(r.body, key)
+		}
+		a, err = d.do(ctx, r)
+	}
+	if !isBinary || IsCode(err, codeMediaType) {
+		r.header, r.body = jsonKeyList, encodeKeyList(keys)
+		a, err = d.do(ctx, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.hasBinaryLists.Store(a.isBinaryList())
+	page, err := a.parsePage(uint64(len(keys)))
+	if err == nil {
+		err = page.checkKeys(keys, isShared)
+	}
 	if err != nil {
 		return nil, &ProtocolError{Path: getPath, Problem: err.Error()}
 	}
-	return out, nil
+	return page, nil
 }
 
 // firstRequestOf returns the keys that fit in one request.
@@ -135,35 +174,27 @@ func encodeKeyList(keys []string) []byte {
 	return body
 }
 
-func parseValues(body []byte, keys []string) (*Values, error) {
-	var w struct {
-		AsOfSeq   *uint64  `json:"as_of_seq"`
-		Position  string   `json:"position"`
-		Entries   []*Entry `json:"entries"`
-		Remaining int      `json:"remaining"`
+// checkKeys returns an error unless p is a response to a read of keys.
+func (p *listPage) checkKeys(keys []string, mayOmitValues bool) error {
+	if p.Entries == nil || p.Remaining != uint64(len(keys)-len(p.Entries)) || len(p.Entries) == 0 && len(keys) > 0 {
+		return fmt.Errorf("response has %d entries and %d remaining for %d keys", len(p.Entries), p.Remaining, len(keys))
 	}
-	if err := json.Unmarshal(body, &w); err != nil {
-		return nil, err
+	if size, err := seqAfter(p.Position); p.Position != "" && (err != nil || size != p.size()) {
+		return errors.New("position does not match as_of_seq")
 	}
-	if w.Entries == nil || w.Remaining < 0 || len(w.Entries)+w.Remaining != len(keys) || len(w.Entries) == 0 && len(keys) > 0 {
-		return nil, fmt.Errorf("response has %d entries and %d remaining for %d keys", len(w.Entries), w.Remaining, len(keys))
-	}
-	out := &Values{Values: make([]*Value, len(w.Entries)), position: w.Position}
-	if w.AsOfSeq != nil {
-		out.AsOf = *w.AsOfSeq + 1
-	}
-	if size, err := seqAfter(w.Position); w.Position != "" && (err != nil || size != out.AsOf) {
-		return nil, errors.New("position does not match as_of_seq")
-	}
-	for i, e := range w.Entries {
+	for i, e := range p.Entries {
 		if e == nil {
 			continue
 		}
-		if e.Key != keys[i] || e.Op != OpPut || e.HasValue == (e.Erased || e.KeyMissing) || e.Seq >= out.AsOf {
-			return nil, fmt.Errorf("entry %d is not a value of key %.100q in the state that was read", e.Seq, keys[i])
+		isReadable := !e.Erased && !e.KeyMissing
+		if e.Key != keys[i] || e.Op != OpPut || e.Seq >= p.size() || e.HasValue != isReadable && (e.HasValue || !mayOmitValues) {
+			return fmt.Errorf("entry %d is not a value of key %.100q in the state that was read", e.Seq, keys[i])
 		}
-		out.Values[i] = &Value{Data: e.Value, Seq: e.Seq, Time: e.Time, ContentType: cmp.Or(e.ContentType, anyBytes),
-			Subject: e.Subject, SubjectID: e.SubjectID, Salt: e.Salt, Erased: e.Erased, KeyMissing: e.KeyMissing, Lost: e.Lost}
 	}
-	return out, nil
+	return nil
+}
+
+func (e *Entry) toValue() *Value {
+	return &Value{Data: e.Value, Seq: e.Seq, Time: e.Time, ContentType: cmp.Or(e.ContentType, anyBytes),
+		Subject: e.Subject, SubjectID: e.SubjectID, Salt: e.Salt, Erased: e.Erased, KeyMissing: e.KeyMissing, Lost: e.Lost}
 }

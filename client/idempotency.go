@@ -15,6 +15,8 @@ import (
 // A key that the caller supplies is remembered for the ledger's idempotency.retention.
 const GeneratedKeyRetention = 10 * time.Minute
 
+const retentionHeader = "X-Scribe-Idempotency-Retention"
+
 // retentionSeconds returns the retention to request for generated idempotency keys. It covers all
 // retries of a call, including those that wait for a rate limit.
 func (d *dispatcher) retentionSeconds(ctx context.Context) string {

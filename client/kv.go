@@ -161,7 +161,8 @@ func (c *Client) keyOr(given string) string {
 	return c.opts.NewKey()
 }
 
-func (c *Client) sendWrite(ctx context.Context, r *call) (Receipt, error) {
+// sendWriteAlone sends a put or delete in a request of its own.
+func (c *Client) sendWriteAlone(ctx context.Context, r *call) (Receipt, error) {
 	r.limit = 1 << 20
 	a, err := c.do(ctx, r)
 	if err != nil && r.header["X-Scribe-Subject"] != "" {
@@ -257,7 +258,7 @@ func (v *Value) toContent() content {
 // reports true for an invalid proof, and ErrUnprovable indicates that no proof exists.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	if !c.verifiesReads() {
-		return c.getUnverified(ctx, key, o)
+		return c.getShared(ctx, key, o)
 	}
 	v, err := c.versions.getProven(ctx, key, o)
 	if err == nil && v.Erased {

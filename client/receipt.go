@@ -130,7 +130,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 		r.target += "?wait=checkpoint"
 	}
 	if !wc.c.verifiesReads() {
-		return wc.c.sendWrite(ctx, r)
+		return wc.c.sendWrite(ctx, r, request.Key, prove)
 	}
 	since := wc.c.Pin().Size
 	if prove && since > 0 {
@@ -142,7 +142,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 		r.upload.hashes = true
 	}
 	if err := wc.sendChecked(ctx, w, ops, r.upload == nil || r.upload.section != nil, func() (err error) {
-		out, err = wc.c.sendWrite(ctx, r)
+		out, err = wc.c.sendWrite(ctx, r, request.Key, prove)
 		return err
 	}); err != nil {
 		return Receipt{}, err

@@ -25,6 +25,8 @@ type dispatcher struct {
 	renewal   *renewal
 	routing   routing
 	probes    flightGroup // probes and surveys in progress
+	// hasBinaryLists indicates that the last response from /v1/get was binary.
+	hasBinaryLists atomic.Bool
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
 	// rejected.
 	needsSignature func() bool
@@ -42,6 +44,7 @@ type call struct {
 	status int    // a status other than 2xx that counts as success, or 0
 	unread bool   // the caller reads the body of a 2xx response
 	probe  bool   // sent without the access key; any cluster may respond
+	once   bool   // only one attempt is made
 	// readsValue indicates that the response can be "erased".
 	readsValue bool
 	// lastsLong is an error code that each endpoint may return only once, because retries are futile.
@@ -78,7 +81,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		return nil, err
 	}
 	if r.hasGeneratedKeys {
-		r.header["X-Scribe-Idempotency-Retention"] = d.retentionSeconds(ctx)
+		r.header[retentionHeader] = d.retentionSeconds(ctx)
 	}
 	defer d.surveyIfDue(ctx, r)()
 	order := d.newRound(r, d.preferred.Load())
@@ -143,7 +146,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 			err, applied = readErr, false
 		}
 		maybeApplied = maybeApplied || applied
-		if again && !repeatable || ctx.Err() == context.DeadlineExceeded {
+		if again && (!repeatable || r.once) || ctx.Err() == context.DeadlineExceeded {
 			d.preferred.Store((at + 1) % n) // The caller's own retry starts elsewhere.
 			break
 		}

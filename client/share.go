@@ -2,6 +2,9 @@ package client
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptrace"
+	"strings"
 	"sync"
 	"time"
 )
@@ -10,11 +13,38 @@ const (
 	// maxSharedCalls and maxSharedBytes limit one shared request.
 	maxSharedCalls = 256
 	maxSharedBytes = 256 << 10
+	// maxSharedValueBytes limits a value in a shared request or response, which delays the other calls.
+	maxSharedValueBytes = 16 << 10
 	// maxUnsharedRequests is the number of requests in flight from which further calls wait to share one.
 	maxUnsharedRequests = 2
 	// maxShareWait limits how long a call waits for earlier requests, which may be stuck.
 	maxShareWait = 5 * time.Millisecond
+	// sharePause is how long calls are sent alone after a node did not support a shared request.
+	sharePause = time.Minute
 )
+
+// sharing holds a sharer for each kind of plain call.
+type sharing struct {
+	gets, staleGets sharer[string, *Value]
+	txReads         sharer[[]string, *Values]
+	writes          sharer[*sharedWrite, writeResult]
+}
+
+// canShare reports whether a call may use a request that lacks the values of ctx.
+func (d *dispatcher) canShare(ctx context.Context) bool {
+	return !d.opts.NoSharing && localOf(ctx) == nil && ctx.Value(requiredPositionKey{}) == nil && httptrace.ContextClientTrace(ctx) == nil
+}
+
+// hasCallHeader reports whether h has a header that changes the meaning of a single read or write.
+func hasCallHeader(h http.Header) bool {
+	for name := range h {
+		name = http.CanonicalHeaderKey(name)
+		if name == "Range" || strings.HasPrefix(name, "Content-") || strings.HasPrefix(name, "If-") || strings.HasPrefix(name, "X-Scribe-") {
+			return true
+		}
+	}
+	return false
+}
 
 // A sharer combines concurrent calls of one kind into requests. While few requests are in flight, a call
 // is sent immediately. Otherwise it joins the next request. A call never joins a request that was
@@ -23,11 +53,14 @@ type sharer[In, Out any] struct {
 	mu       sync.Mutex
 	inFlight int
 	next     *sharedRequest[In, Out] // accepts more calls; may be nil
+	// pausedUntil is zero unless a node has not supported a shared request.
+	pausedUntil time.Time
 }
 
 // A sharedSender sends one request, and returns one result per call. If a request of several calls
 // returns an error, each call is sent again alone, because the cause may concern only one of them. An
-// error that must not be retried therefore belongs in the results.
+// error that must not be retried therefore belongs in the results. A request of one call is always sent
+// by that caller, with its context.
 type sharedSender[In, Out any] func(context.Context, []In) ([]Out, error)
 
 // A sharedRequest is the request of several calls. Its first fields are guarded by sharer.mu.
@@ -35,9 +68,12 @@ type sharedRequest[In, Out any] struct {
 	calls   []In
 	bytes   int
 	waiting int // the calls whose context has not ended
+	// deadline is the latest deadline of the calls, or zero if one of them has none.
+	deadline time.Time
 
 	start   chan struct{} // closed once it accepts no more calls
 	cancel  context.CancelFunc
+	alone   chan struct{} // hands the request to its only call, which must then call finish
 	done    chan struct{}
 	results []Out // valid once done is closed; nil after an error
 }
@@ -46,17 +82,24 @@ type sharedRequest[In, Out any] struct {
 // the values of ctx, and ends when the contexts of all its calls have ended. The caller must not modify
 // the call's memory afterwards if do returns because ctx has ended.
 func (s *sharer[In, Out]) do(ctx context.Context, call In, bytes int, send sharedSender[In, Out]) (none Out, _ error) {
-	if r, i := s.join(call, bytes, send); r == nil {
+	if r, i := s.join(ctx, call, bytes, send); r == nil {
 		defer s.finish()
 	} else {
 		select {
+		case <-r.alone:
+			defer s.finish()
 		case <-r.done:
+			if r.results != nil {
+				return r.results[i], nil
+			}
+			if end, ok := ctx.Deadline(); ok && !time.Now().Before(end) {
+				<-ctx.Done() // The timer of the request has fired first.
+			}
 		case <-ctx.Done():
 			s.leave(r)
-			return none, context.Cause(ctx)
 		}
-		if r.results != nil {
-			return r.results[i], nil
+		if ctx.Err() != nil {
+			return none, withCause(ctx, "waiting for a shared request", ctx.Err())
 		}
 	}
 	results, err := send(ctx, []In{call})
@@ -68,19 +111,24 @@ func (s *sharer[In, Out]) do(ctx context.Context, call In, bytes int, send share
 
 // join adds a call to the next request, and returns its position there. It returns nil if the caller
 // must send the call itself, and then call finish.
-func (s *sharer[In, Out]) join(call In, bytes int, send sharedSender[In, Out]) (*sharedRequest[In, Out], int) {
+func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sharedSender[In, Out]) (*sharedRequest[In, Out], int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.inFlight < maxUnsharedRequests && s.next == nil {
+	if s.inFlight < maxUnsharedRequests && s.next == nil || ctx.Err() != nil || !s.pausedUntil.IsZero() && time.Now().Before(s.pausedUntil) {
 		s.inFlight++
 		return nil, 0
 	}
+	deadline, hasDeadline := ctx.Deadline()
 	if s.next == nil {
-		ctx, cancel := context.WithCancel(context.Background())
-		s.next = &sharedRequest[In, Out]{start: make(chan struct{}), done: make(chan struct{}), cancel: cancel}
-		go s.run(ctx, s.next, send)
+		shared, cancel := context.WithCancel(context.Background())
+		s.next = &sharedRequest[In, Out]{deadline: deadline, cancel: cancel,
+			start: make(chan struct{}), alone: make(chan struct{}), done: make(chan struct{})}
+		go s.run(shared, s.next, send)
 	}
 	r := s.next
+	if !hasDeadline || !r.deadline.IsZero() && deadline.After(r.deadline) {
+		r.deadline = deadline
+	}
 	r.calls, r.bytes, r.waiting = append(r.calls, call), r.bytes+bytes, r.waiting+1
 	if len(r.calls) == maxSharedCalls || r.bytes >= maxSharedBytes {
 		s.startNext()
@@ -109,8 +157,25 @@ func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], se
 		}
 		s.mu.Unlock()
 	}
+	if len(r.calls) == 1 {
+		select {
+		case r.alone <- struct{}{}:
+		case <-ctx.Done():
+			s.finish()
+		}
+		return
+	}
+	if !r.deadline.IsZero() { // It determines how soon a hanging endpoint is abandoned.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, r.deadline)
+		defer cancel()
+	}
 	if results, err := send(ctx, r.calls); err == nil {
 		r.results = results
+	} else if IsCode(err, CodeNoRoute, codeMediaType) {
+		s.mu.Lock()
+		s.pausedUntil = time.Now().Add(sharePause)
+		s.mu.Unlock()
 	}
 	close(r.done)
 	s.finish()

@@ -41,7 +41,7 @@ func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, err
 	if s.c.verifiesReads() {
 		state, err = s.selectProvenState(ctx, keys)
 	} else {
-		state, err = s.c.txReads.read(ctx, &s.c.dispatcher, keys)
+		state, err = s.c.readNewestState(ctx, keys)
 	}
 	switch {
 	case err != nil:

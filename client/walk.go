@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"iter"
 	"net/http"
@@ -179,24 +178,18 @@ func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begi
 // entry. The exception is a filtered page, which can be empty as long as its cursor advances.
 func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
 	// A node that does not recognize the parameter "stored" has no encrypted entries.
-	a, err := d.do(ctx, &call{method: http.MethodGet, target: path, optional: []string{"stored"}})
+	a, err := d.do(ctx, &call{method: http.MethodGet, target: path, header: acceptList, optional: []string{"stored"}})
 	if err != nil {
 		return nil, "", err
 	}
-	var page struct {
-		Entries []*Entry `json:"entries"`
-		Next    string   `json:"next"`
-	}
-	if err := json.Unmarshal(a.body, &page); err != nil {
+	page, err := a.parsePage(limit)
+	if err != nil {
 		return nil, "", &ProtocolError{Path: path, Problem: "invalid page: " + err.Error()}
 	}
 	for _, e := range page.Entries {
 		if e == nil {
 			return nil, "", &ProtocolError{Path: path, Problem: "an entry is null"}
 		}
-	}
-	if uint64(len(page.Entries)) > limit {
-		return nil, "", &ProtocolError{Path: path, Problem: "page has more entries than requested"}
 	}
 	if err := w.startPage(a.header); err != nil && len(page.Entries) > 0 {
 		return nil, "", &ProtocolError{Path: path, Problem: err.Error()}

@@ -163,8 +163,13 @@ func (a *API) registerRoutes() {
 		writes: true, batch: true})
 	get("/v1/idempotency/*key", classEntries, kv(kvHandler.getOutcome))
 	get("/v1/watch", classWatch, streams(streamHandler.serveWatch))
-	a.addRoute("/v1/stream", &route{class: classStream, method: http.MethodPost,
-		handler: streams(streamHandler.serveStream), writes: true})
+	writeList, serveStream := kv(kvHandler.writeList), streams(streamHandler.serveStream)
+	a.addRoute("/v1/stream", &route{class: classStream, method: http.MethodPost, writes: true, handler: func(c *call) error {
+		if isWriteList(c) {
+			return writeList(c)
+		}
+		return serveStream(c)
+	}})
 	get("/verify/*key", classVerify, proofs(proofHandler.proveInclusion))
 	get("/v1/proof/consistency", classConsistency, proofs(proofHandler.proveConsistency))
 	get("/v1/proof/latest/*key", classLatestProof, proofs(proofHandler.proveLatest))

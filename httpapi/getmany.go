@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"bytes"
+	"math"
 	"mime"
 	"net/http"
 	"strconv"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
@@ -16,9 +18,12 @@ import (
 // store, so a long list of cold keys would otherwise outlast the client's timeout.
 const maxLookupTime = 2 * time.Second
 
-// maxPointKeys is the largest number of keys that are read without waiting for a turn, like a single
-// key.
-const maxPointKeys = 16
+// These many keys are read without waiting for a turn, like a single key. The larger number applies
+// if max_value_size is at most smallBytes, as in a request that stands for concurrent point reads.
+const (
+	maxPointKeys      = 16
+	maxSmallPointKeys = 256
+)
 
 // getMany serves POST /v1/get.
 func (h listHandler) getMany(c *call) error {
@@ -34,6 +39,13 @@ func (h listHandler) getMany(c *call) error {
 	asJSON, err := q.getBool("json")
 	if err != nil {
 		return err
+	}
+	maxValue, isLimited, err := q.getUint("max_value_size")
+	if err != nil {
+		return err
+	}
+	if !isLimited {
+		maxValue = math.MaxUint64
 	}
 	keys, err := readKeyList(c)
 	if err != nil {
@@ -55,14 +67,15 @@ func (h listHandler) getMany(c *call) error {
 	for i := 0; i < len(keys) && err == nil && c.read.localOnly && !isSettled; i++ {
 		err = c.read.checkDecided(keys[i], append(bytes.Clone(keys[i]), 0))
 	}
-	if err == nil && len(keys) > maxPointKeys {
+	if err == nil && len(keys) > maxPointKeys && (len(keys) > maxSmallPointKeys || maxValue > smallBytes) {
 		err = c.admitScan()
 	}
 	if err != nil {
 		return err
 	}
-	w := listWriter{c: c, values: true, asJSON: asJSON, capacity: smallBytes, buf: appendReadPoint(c.resp.out[:0], c.read.pointAt(size))}
-	if err := w.addVersions(h.backend, keys, size); err != nil {
+	w := listWriter{c: c, binary: prefersMediaType(c.req.Header, listwire.MediaType), asJSON: asJSON,
+		capacity: smallBytes, buf: c.resp.out[:0]}
+	if err := w.addVersions(h.backend, keys, size, maxValue); err != nil {
 		return err
 	}
 	return w.close()
@@ -70,16 +83,19 @@ func (h listHandler) getMany(c *call) error {
 
 // readKeyList reads the keys in the body, and checks that the caller may read all of them.
 func readKeyList(c *call) ([][]byte, error) {
-	if media, _, err := mime.ParseMediaType(c.req.Header.Get("Content-Type")); err != nil || media != mediaJSON {
+	decode := request.DecodeKeyList
+	if media, _, err := mime.ParseMediaType(c.req.Header.Get("Content-Type")); media == listwire.MediaType {
+		decode = request.DecodeBinaryKeyList
+	} else if err != nil || media != mediaJSON {
 		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
-			detail: "the Content-Type of a list of keys must be " + mediaJSON}
+			detail: "the Content-Type of a list of keys must be " + mediaJSON + " or " + listwire.MediaType}
 	}
 	body, err := c.body.readAll(request.MaxKeyListBytes, request.KeyListTooLarge)
 	if err != nil {
 		return nil, err
 	}
 	c.body.unread = false
-	keys, err := request.DecodeKeyList(body)
+	keys, err := decode(body)
 	for i, key := range keys {
 		if err := c.auth.checkKey(key); err != nil {
 			return nil, classifyError(err, false).atOp(i)
@@ -101,11 +117,14 @@ func appendReadPoint(dst []byte, at resumePoint) []byte {
 	return dst
 }
 
-// addVersions completes the response with the version of each key among the first size entries, or
+// addVersions encodes the response, with the version of each key among the first size entries, or
 // null if the key is not live. Like a page of a list, it ends early if it grows too large or memory
-// is scarce, but never before the first key.
-func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) error {
-	w.buf = append(w.buf, `,"entries":[`...)
+// is scarce, but never before the first key. Values longer than maxValue are omitted.
+func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size, maxValue uint64) error {
+	at := w.c.read.pointAt(size)
+	if !w.binary {
+		w.buf = append(appendReadPoint(w.buf, at), `,"entries":[`...)
+	}
 	comma, versions, n := "", feed.NewPeeker(r, keys, size, maxLookupTime), 0
 	for ; versions.HasNext() && !w.sent; n, comma = n+1, "," {
 		if w.c.turn.mustWait(0) {
@@ -121,11 +140,12 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 			return err
 		}
 		if e == nil || system.IsRecord(&e.Record) {
-			w.buf = append(append(w.buf, comma...), "null"...)
+			w.addAbsent(comma)
 			continue
 		}
 		w.walk = &filteredWalk{Walk: feed.At(r, e), c: w.c, reader: r}
-		if !w.reserveEntry(encodedLen(w.walk.Entry(), true)) && n > 0 {
+		w.values = e.ValueSize <= maxValue
+		if !w.reserveEntry(encodedLen(w.walk.Entry(), w.values)) && n > 0 {
 			break
 		}
 		err = w.addEntry(comma, "")
@@ -133,9 +153,31 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 			return err
 		}
 	}
-	if w.walk, w.buf = nil, append(w.buf, ']'); n < len(keys) {
-		w.buf = strconv.AppendInt(append(w.buf, `,"remaining":`...), int64(len(keys)-n), 10)
+	w.walk = nil
+	w.endVersions(at, len(keys)-n)
+	return nil
+}
+
+func (w *listWriter) addAbsent(comma string) {
+	if w.binary {
+		w.buf = listwire.AppendAbsent(w.buf)
+	} else {
+		w.buf = append(append(w.buf, comma...), "null"...)
+	}
+}
+
+// endVersions completes the response for the state at, which omits the last remaining keys.
+func (w *listWriter) endVersions(at resumePoint, remaining int) {
+	if w.binary {
+		t := listwire.Trailer{Size: at.Size, Remaining: uint64(remaining)}
+		if at.tagged {
+			t.Position = at.String()
+		}
+		w.buf = listwire.AppendTrailer(w.buf, &t)
+		return
+	}
+	if w.buf = append(w.buf, ']'); remaining > 0 {
+		w.buf = strconv.AppendInt(append(w.buf, `,"remaining":`...), int64(remaining), 10)
 	}
 	w.buf = append(w.buf, "}\n"...)
-	return nil
 }

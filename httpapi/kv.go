@@ -203,11 +203,7 @@ func (h kvHandler) deleteKey(c *call) error {
 // prepareWrite parses a put or delete request, except for its body.
 func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 	// The command retains the key, so it must not be decoded into scratch space.
-	maxKeyBytes := ledger.MaxKeyBytes
-	if op == tlog.OpPut {
-		maxKeyBytes = h.opt.MaxKeyBytes
-	}
-	key, err := decodeKey(make([]byte, 0, len(c.req.rawKey)), c.req.rawKey, maxKeyBytes)
+	key, err := decodeKey(make([]byte, 0, len(c.req.rawKey)), c.req.rawKey, h.maxKeyBytes(op))
 	if err != nil {
 		return nil, err
 	}
@@ -222,21 +218,37 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 	if err != nil {
 		return nil, err
 	}
-	header := c.req.Header
-	if len(header["Content-Range"]) > 0 {
+	if len(c.req.Header["Content-Range"]) > 0 {
 		return nil, badRequest("Content-Range is not supported, because a value must be written in full") // RFC 9110 §14.5
 	}
-	conds, err := c.req.parseConditions()
+	s, err := h.parseWriteHeaders(c, &c.req, ledger.WriteOp{Op: op, Key: key})
 	if err != nil {
 		return nil, err
 	}
-	s := &singleWrite{wait: wait}
-	s.ops[0] = ledger.WriteOp{Op: op, Key: key, Conditions: conds}
-	s.cmd.Ops = s.ops[:]
-	if err := h.addUnchangedCondition(c, s.cmd.Ops); err != nil {
+	s.wait = wait
+	return s, nil
+}
+
+// maxKeyBytes returns the limit for the key of op. A key that predates a lower limit can be deleted.
+func (h kvHandler) maxKeyBytes(op tlog.Op) int {
+	if op == tlog.OpPut {
+		return h.opt.MaxKeyBytes
+	}
+	return ledger.MaxKeyBytes
+}
+
+// parseWriteHeaders returns the write of op that the headers of ri describe. ri is the request of c,
+// or an item of its list of writes.
+func (h kvHandler) parseWriteHeaders(c *call, ri *requestInfo, op ledger.WriteOp) (_ *singleWrite, err error) {
+	if op.Conditions, err = ri.parseConditions(); err != nil {
 		return nil, err
 	}
-	if op == tlog.OpPut {
+	s, header := &singleWrite{ops: [1]ledger.WriteOp{op}}, ri.Header
+	s.cmd.Ops = s.ops[:]
+	if err := h.addUnchangedCondition(c, header, s.cmd.Ops); err != nil {
+		return nil, err
+	}
+	if op.Op == tlog.OpPut {
 		s.ops[0].ContentType = header.Get("Content-Type")
 		if err := request.CheckContentType(s.ops[0].ContentType); err != nil {
 			return nil, err
@@ -260,23 +272,28 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 			return ledger.Receipt{}, err
 		}
 	}
-	err := c.read.awaitRequiredPosition()
-	if err != nil {
+	if err := c.read.awaitRequiredPosition(); err != nil {
 		return ledger.Receipt{}, err
 	}
-	if cmd.Retention, err = h.opt.keyRetention(c.req.Header); err != nil {
+	if err := h.completeCommand(c, &c.req, cmd); err != nil {
 		return ledger.Receipt{}, err
 	}
-	c.req.setSubjectRules(cmd)
 	if len(cmd.Ops) > maxKeysPerTimeout {
 		if err := prepareKeys(c.req.Context(), h.backend, h.opt.RequestTimeout, cmd); err != nil {
 			return ledger.Receipt{}, err
 		}
 	}
-	c.auth.setPrincipal(cmd)
-	cmd.RowMeter = &c.usage.expansion
 	defer c.usage.expansion.release()
 	return h.backend.Write(c.req.deadlineContext(), cmd)
+}
+
+// completeCommand sets the fields of cmd that depend on the caller and on the headers of ri.
+func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command) (err error) {
+	ri.setSubjectRules(cmd)
+	c.auth.setPrincipal(cmd)
+	cmd.RowMeter = &c.usage.expansion
+	cmd.Retention, err = h.opt.keyRetention(ri.Header)
+	return err
 }
 
 // setPrincipal records the caller in cmd and scopes its idempotency key to the caller.

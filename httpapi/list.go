@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
@@ -13,6 +14,7 @@ type page struct {
 	limit  int  // maximum number of entries; 0 means no limit (NDJSON only)
 	values bool // include values
 	ndjson bool
+	binary bool
 	asJSON bool // embed JSON values instead of quoting them
 	// next returns the cursor for the page that starts after the entry with the given key and seq.
 	next func(lastKey []byte, lastSeq uint64) string
@@ -46,6 +48,7 @@ func (list listRoute) serve(h listHandler, c *call) error {
 // If keysParam is empty, values are omitted unless the "values" or "json" flag is set.
 func parsePage(c *call, q *query, keysParam string) (page, error) {
 	p := page{ndjson: c.resp.negotiate(mediaNDJSON)}
+	p.binary = !p.ndjson && prefersMediaType(c.req.Header, listwire.MediaType)
 	var err error
 	if p.limit, err = q.parseLimit(); err != nil {
 		return p, err
@@ -93,7 +96,8 @@ func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error 
 	} else {
 		it.filter = nil
 	}
-	w := listWriter{c: c, walk: it, ndjson: p.ndjson, values: p.values, asJSON: p.asJSON, capacity: smallBytes, buf: c.resp.out[:0]}
+	w := listWriter{c: c, walk: it, ndjson: p.ndjson, binary: p.binary, values: p.values, asJSON: p.asJSON,
+		capacity: smallBytes, buf: c.resp.out[:0]}
 	var err error
 	switch {
 	case !p.ndjson:
@@ -137,11 +141,13 @@ func (w *listWriter) addLines(limit int) error {
 	return w.walk.Err()
 }
 
-// addPage adds a JSON page. The page ends before its limit if it grows too large or memory is
+// addPage adds a JSON or binary page. The page ends before its limit if it grows too large or memory is
 // scarce.
 func (w *listWriter) addPage(p *page) error {
 	c, it := w.c, w.walk
-	w.buf = append(w.buf, `{"entries":[`...)
+	if !w.binary {
+		w.buf = append(w.buf, `{"entries":[`...)
+	}
 	w.positions = p.positions && c.read.issuesPositions()
 	var comma, next string
 	for n := 0; it.Next(); n++ {
@@ -160,6 +166,10 @@ func (w *listWriter) addPage(p *page) error {
 	if it.truncated {
 		e := it.Entry()
 		next, w.last = p.next(e.Key, e.Seq), position.After(e.Seq, e.Leaf)
+	}
+	if w.binary {
+		w.buf = listwire.AppendTrailer(w.buf, p.binaryTrailer(next))
+		return it.Err()
 	}
 	w.buf = append(w.buf, ']')
 	if next != "" {

@@ -123,8 +123,8 @@ func canEmbed(value []byte, oneLine bool) bool {
 		json.Valid(value) && utf8.Valid(value)
 }
 
-func (w *listWriter) embedValue(value []byte) error {
-	w.buf = append(w.buf, `,"json":`...)
+// addBytes adds a value, or a part of one, without encoding it.
+func (w *listWriter) addBytes(value []byte) error {
 	for chunk := range slices.Chunk(value, valueChunkSize) {
 		w.buf = append(w.buf, chunk...)
 		if err := w.flushIfFull(); err != nil {
@@ -139,7 +139,8 @@ func (w *listWriter) addValue() error {
 	f := w.walk
 	whole, text := f.value(), f.isText
 	if w.asJSON && canEmbed(whole, w.ndjson) {
-		return w.embedValue(whole)
+		w.buf = append(w.buf, `,"json":`...)
+		return w.addBytes(whole)
 	}
 	if f.chunked == nil {
 		text = utf8.Valid(whole)

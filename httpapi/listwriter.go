@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -25,6 +26,7 @@ type listWriter struct {
 	buf        []byte
 	capacity   int // limit for buf; anything above smallBytes is reserved in the budget
 	ndjson     bool
+	binary     bool
 	values     bool
 	asJSON     bool // see canEmbed
 	entryFits  bool // the current entry fits in the page
@@ -63,12 +65,24 @@ func encodedLen(e *ledger.Entry, values bool) int {
 	return n
 }
 
-// addEntry encodes the current entry between prefix and suffix.
-func (w *listWriter) addEntry(prefix, suffix string) error {
+// addEntry encodes the current entry between prefix and suffix, which apply only to JSON.
+func (w *listWriter) addEntry(prefix, suffix string) (err error) {
 	if err := w.prepareEntry(); err != nil {
 		return err
 	}
-	w.hasEntries = true
+	if w.hasEntries = true; w.binary {
+		err = w.addBinaryEntry()
+	} else {
+		err = w.addJSONEntry(prefix, suffix)
+	}
+	if err != nil {
+		return err
+	}
+	w.walk.releaseValue()
+	return w.flushIfFull()
+}
+
+func (w *listWriter) addJSONEntry(prefix, suffix string) error {
 	e, contentType := w.walk.Entry(), w.walk.Entry().ContentType
 	w.buf = appendEntryHead(append(w.buf, prefix...), e)
 	if w.values && e.Op != tlog.OpDelete && !w.walk.isUnreadable() {
@@ -79,9 +93,8 @@ func (w *listWriter) addEntry(prefix, suffix string) error {
 	if v := w.walk.protected; v != nil {
 		w.buf, contentType = v.appendFields(w.buf, w.values), v.ContentType
 	}
-	w.walk.releaseValue()
 	w.buf = append(appendEntryTail(w.buf, e, contentType), suffix...)
-	return w.flushIfFull()
+	return nil
 }
 
 func (w *listWriter) flushIfFull() error {
@@ -126,6 +139,8 @@ func (w *listWriter) addHeaders() {
 	media := "application/json"
 	if w.ndjson {
 		media = mediaNDJSON
+	} else if w.binary {
+		media = listwire.MediaType
 	}
 	w.c.resp.head.add("Content-Type", media)
 	if w.positions && w.last.Size > 0 {

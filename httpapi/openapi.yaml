@@ -199,12 +199,14 @@ paths:
       requestBody:
         content:
           application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamOperation'}}
+          application/vnd.scribe.writes: {schema: {$ref: '#/components/schemas/BinaryList'}}
           application/x-scribe-batch: {schema: {$ref: '#/components/schemas/BinaryOperations'}}
       responses:
         '200':
           description: One line per operation, sent as soon as the operation is durable.
           content:
             application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamResult'}}
+            application/vnd.scribe.writes: {schema: {$ref: '#/components/schemas/BinaryList'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/idempotency/{key}:
     get:
@@ -254,12 +256,14 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/List'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+            application/vnd.scribe.list: {schema: {$ref: '#/components/schemas/BinaryList'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/get:
     post:
       operationId: getMany
       summary: Read many keys at one seq
       parameters:
+        - {name: max_value_size, in: query, schema: {type: integer, minimum: 0}, description: Omit the values that have more bytes.}
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/as_of_seq'
         - $ref: '#/components/parameters/as_of_time'
@@ -270,6 +274,7 @@ paths:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/KeyList'}}
+          application/vnd.scribe.list: {schema: {$ref: '#/components/schemas/BinaryList'}}
       responses:
         '200':
           description: The live version of each key, in the order of the request.
@@ -278,6 +283,7 @@ paths:
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Versions'}}
+            application/vnd.scribe.list: {schema: {$ref: '#/components/schemas/BinaryList'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/range:
     get:
@@ -315,6 +321,7 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/List'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+            application/vnd.scribe.list: {schema: {$ref: '#/components/schemas/BinaryList'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/index:
     get:
@@ -372,6 +379,7 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/List'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+            application/vnd.scribe.list: {schema: {$ref: '#/components/schemas/BinaryList'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/entries:
     get:
@@ -408,6 +416,7 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/List'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+            application/vnd.scribe.list: {schema: {$ref: '#/components/schemas/BinaryList'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/watch:
     get:
@@ -1834,6 +1843,10 @@ components:
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
         subject_erased]
+    BinaryList:
+      type: string
+      format: binary
+      description: Entries, keys, writes or their results, as specified in docs/reference/format/lists.md.
     BinaryOperations:
       type: string
       format: binary

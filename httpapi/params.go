@@ -36,7 +36,7 @@ func paramsOf(method, path string) []string {
 	}
 	return strings.Fields(map[string]string{
 		"GET /v1/kv/*key":              "proof stored" + version + fresh,
-		"POST /v1/get":                 "as_of_seq as_of_time json" + fresh,
+		"POST /v1/get":                 "as_of_seq as_of_time json max_value_size" + fresh,
 		"PUT /v1/kv/*key":              "wait since",
 		"PUT /v1/erasable/*key":        "wait since",
 		"DELETE /v1/kv/*key":           "wait since",

@@ -198,8 +198,8 @@ const ifUnchanged = "X-Scribe-If-Unchanged-Since"
 
 // addUnchangedCondition adds the condition from the ifUnchanged header to the only operation of a
 // write.
-func (h kvHandler) addUnchangedCondition(c *call, ops []ledger.WriteOp) error {
-	lines := c.req.Header[ifUnchanged]
+func (h kvHandler) addUnchangedCondition(c *call, header http.Header, ops []ledger.WriteOp) error {
+	lines := header[ifUnchanged]
 	if len(lines) == 0 {
 		return nil
 	}

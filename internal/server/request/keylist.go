@@ -1,8 +1,10 @@
 package request
 
 import (
+	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
@@ -55,4 +57,25 @@ func DecodeKeyList(body []byte) (keys [][]byte, err error) {
 		return nil, errMalformed(`the body must have either "keys" or "keys_b64"`)
 	}
 	return keys, nil
+}
+
+// DecodeBinaryKeyList is like DecodeKeyList for the binary form. It does not modify body.
+func DecodeBinaryKeyList(body []byte) (keys [][]byte, err error) {
+	err = listwire.DecodeKeys(body, func(key []byte) error {
+		if len(keys) == MaxListedKeys {
+			return KeyListTooLarge()
+		}
+		if err := CheckKeyLength(len(key), command.MaxKeyBytes); err != nil {
+			return atOp(err, len(keys))
+		}
+		keys = append(keys, key)
+		return nil
+	})
+	switch {
+	case err == nil:
+		return keys, nil
+	case errors.As(err, new(*Error)):
+		return nil, err
+	}
+	return nil, errMalformed(err.Error())
 }

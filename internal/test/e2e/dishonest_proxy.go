@@ -61,6 +61,7 @@ func (p *DishonestProxy) RoundTrip(r *http.Request) (*http.Response, error) {
 		return p.Transport.RoundTrip(r)
 	}
 	r = r.Clone(r.Context())
+	r.Header.Del("Accept") // Lists are then in JSON, which rewriteBody understands.
 	p.Log = append(p.Log, fmt.Sprintf("%s %.200s", r.Method, r.URL.RequestURI()))
 	x, err := p.respond(r)
 	if err != nil {

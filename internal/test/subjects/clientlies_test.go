@@ -36,7 +36,9 @@ type message struct {
 }
 
 func (l liar) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r = r.Clone(r.Context()); l.request != nil && r.Body != nil {
+	r = r.Clone(r.Context())
+	r.Header.Del("Accept") // The lies edit lists in JSON.
+	if l.request != nil && r.Body != nil {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			return nil, err

@@ -62,6 +62,7 @@ func TestConcurrentReadsShareALaterRequest(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+				c.sharing.txReads.inFlight = maxUnsharedRequests - 1 // as if other requests were stuck
 				var reads sync.WaitGroup
 				for i, list := range tt.reads {
 					reads.Go(func() { checkSharedRead(t, c, strings.Fields(list), i == 0) })
@@ -78,7 +79,7 @@ func TestConcurrentReadsShareALaterRequest(t *testing.T) {
 
 func checkSharedRead(t *testing.T, c *Client, keys []string, isFirst bool) {
 	began := time.Now()
-	state, err := c.txReads.read(t.Context(), &c.dispatcher, keys)
+	state, err := c.readNewestState(t.Context(), keys)
 	if keys[0] == "forbidden" {
 		if !IsCode(err, CodeForbidden) {
 			t.Errorf("%q: %v", keys, err)

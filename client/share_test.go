@@ -1,0 +1,185 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptrace"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A shareFixture echoes calls through a sharer. A request takes a millisecond, or an hour if it has
+// the call "stuck". It fails if it has the call "bad", or shares the call "new".
+type shareFixture struct {
+	*testing.T
+	sharer[string, string]
+	callers sync.WaitGroup
+
+	log      sync.Mutex
+	requests []string
+	contexts map[string]context.Context // by request
+}
+
+var errBadCall = errors.New("bad call")
+
+func (f *shareFixture) send(ctx context.Context, calls []string) ([]string, error) {
+	request, duration := strings.Join(calls, " "), time.Millisecond
+	f.log.Lock()
+	f.requests, f.contexts[request] = append(f.requests, request), ctx
+	f.log.Unlock()
+	if slices.Contains(calls, "stuck") {
+		duration = time.Hour
+	}
+	switch err := sleep(ctx, duration); {
+	case err != nil:
+		return nil, err
+	case slices.Contains(calls, "bad"):
+		return nil, errBadCall
+	case slices.Contains(calls, "new") && len(calls) > 1:
+		return nil, &Error{Code: CodeNoRoute}
+	}
+	return calls, nil
+}
+
+// start starts a call, which must end with the error want after that much time.
+func (f *shareFixture) start(ctx context.Context, call string, want error, after time.Duration) {
+	f.callers.Go(func() {
+		began := time.Now()
+		got, err := f.do(ctx, call, len(call), f.send)
+		if took := time.Since(began); !errors.Is(err, want) || err == nil && got != call || took != after {
+			f.Errorf("%.20s: got %.20q, %v after %v, want %v after %v", call, got, err, took, want, after)
+		}
+	})
+	synctest.Wait()
+}
+
+// occupy starts as many calls as are sent without waiting.
+func (f *shareFixture) occupy(call string, duration time.Duration) {
+	for range maxUnsharedRequests {
+		f.start(f.Context(), call, nil, duration)
+	}
+}
+
+func (f *shareFixture) within(d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(f.Context(), d)
+	f.Cleanup(cancel)
+	return ctx
+}
+
+func TestSharer(t *testing.T) {
+	const ms = time.Millisecond
+	large := strings.Repeat("x", maxSharedBytes)
+	for name, tt := range map[string]struct {
+		requests []string
+		run      func(f *shareFixture)
+	}{
+		"later calls share the next request": {[]string{"1", "1", "a b c"}, func(f *shareFixture) {
+			f.occupy("1", ms)
+			for _, call := range []string{"a", "b", "c"} {
+				f.start(f.Context(), call, nil, 2*ms)
+			}
+		}},
+		"a call never joins a request that was sent": {[]string{"stuck", "stuck", "a b", "c"}, func(f *shareFixture) {
+			f.occupy("stuck", time.Hour)
+			f.start(f.Context(), "a", nil, maxShareWait+ms)
+			f.start(f.Context(), "b", nil, maxShareWait+ms)
+			time.Sleep(maxShareWait + ms/2)
+			f.start(f.Context(), "c", nil, ms/2+ms)
+		}},
+		"a request of one call has its context": {[]string{"1", "1", "a"}, func(f *shareFixture) {
+			f.occupy("1", ms)
+			ctx := f.within(time.Hour)
+			f.start(ctx, "a", nil, 2*ms)
+			if f.callers.Wait(); f.contexts["a"] != ctx {
+				f.Error("the request has another context")
+			}
+		}},
+		"a failed request is repeated for each call": {[]string{"1", "1", "a bad", "a", "bad"}, func(f *shareFixture) {
+			f.occupy("1", ms)
+			f.start(f.Context(), "a", nil, 3*ms)
+			f.start(f.Context(), "bad", errBadCall, 3*ms)
+		}},
+		"each call has its own deadline": {[]string{"1", "1", "a stuck"}, func(f *shareFixture) {
+			f.occupy("1", ms)
+			f.start(f.within(time.Second), "a", context.DeadlineExceeded, time.Second)
+			f.start(f.Context(), "stuck", nil, time.Hour+ms)
+		}},
+		"a request has the latest deadline": {[]string{"1", "1", "a stuck"}, func(f *shareFixture) {
+			f.occupy("1", ms)
+			want := time.Now().Add(time.Minute)
+			f.start(f.within(time.Second), "a", context.DeadlineExceeded, time.Second)
+			f.start(f.within(time.Minute), "stuck", context.DeadlineExceeded, time.Minute)
+			f.callers.Wait()
+			if got, _ := f.contexts["a stuck"].Deadline(); !got.Equal(want) {
+				f.Errorf("deadline %v, want %v", got, want)
+			}
+		}},
+		"a request ends with its last call": {[]string{"1", "1", "a stuck"}, func(f *shareFixture) {
+			f.occupy("1", ms)
+			ctx, cancel := context.WithCancel(f.Context())
+			time.AfterFunc(time.Second, cancel)
+			f.start(ctx, "a", context.Canceled, time.Second)
+			f.start(ctx, "stuck", context.Canceled, time.Second)
+		}},
+		"an abandoned call is not sent": {[]string{"1", "1"}, func(f *shareFixture) {
+			f.occupy("1", ms)
+			f.start(f.within(ms/2), "a", context.DeadlineExceeded, ms/2)
+		}},
+		"a full request does not wait": {[]string{"stuck", "stuck", "a " + large, strings.Repeat("b ", maxSharedCalls-1) + "b"}, func(f *shareFixture) {
+			f.occupy("stuck", time.Hour)
+			for _, call := range append([]string{"a", large}, slices.Repeat([]string{"b"}, maxSharedCalls)...) {
+				f.start(f.Context(), call, nil, ms)
+			}
+		}},
+		"sharing pauses for an older node": {[]string{"stuck", "stuck", "a new", "a", "new", "b", "c d"}, func(f *shareFixture) {
+			f.occupy("stuck", time.Hour)
+			f.start(f.Context(), "a", nil, maxShareWait+2*ms)
+			f.start(f.Context(), "new", nil, maxShareWait+2*ms)
+			time.Sleep(sharePause)
+			f.start(f.Context(), "b", nil, ms)
+			time.Sleep(time.Second)
+			f.start(f.Context(), "c", nil, maxShareWait+ms)
+			f.start(f.Context(), "d", nil, maxShareWait+ms)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := &shareFixture{T: t, contexts: make(map[string]context.Context)}
+				tt.run(f)
+				f.callers.Wait()
+				synctest.Wait()
+				if got, want := slices.Sorted(slices.Values(f.requests)), slices.Sorted(slices.Values(tt.requests)); !slices.Equal(got, want) {
+					t.Errorf("requests %.20q, want %.20q", got, want)
+				}
+				if f.inFlight != 0 || f.next != nil {
+					t.Errorf("%d requests are in flight, and the next is %v", f.inFlight, f.next)
+				}
+			})
+		})
+	}
+}
+
+func TestCallsThatCannotShare(t *testing.T) {
+	plain := t.Context()
+	for name, tt := range map[string]struct {
+		o    Options
+		ctx  context.Context
+		want bool
+	}{
+		"a plain call":      {Options{Header: http.Header{"User-Agent": {"x"}}}, plain, true},
+		"NoSharing":         {Options{NoSharing: true}, plain, false},
+		"a default subject": {Options{Header: http.Header{"x-scribe-subject": {"ann"}}}, plain, false},
+		"a position":        {Options{}, withRequiredPosition(plain, "1-00"), false},
+		"a local read":      {Options{}, new(localRead).attachTo(plain), false},
+		"a trace":           {Options{}, httptrace.WithClientTrace(plain, new(httptrace.ClientTrace)), false},
+	} {
+		if c, err := New(nil, tt.o); err != nil || c.canShare(tt.ctx) != tt.want {
+			t.Errorf("%s: canShare is not %t, or %v", name, tt.want, err)
+		}
+	}
+}

@@ -1,0 +1,140 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A list of writes is a stream whose items stand for PUT and DELETE requests. Unlike an operation
+// of other streams, an item has the request hash, retention and problem of such a request, so a
+// client can repeat either one as the other. The list is short, and is read before it is committed.
+
+// isWriteList reports whether the body of a stream is a list of writes.
+func isWriteList(c *call) bool { return c.req.Header.Get("Content-Type") == listwire.WritesMediaType }
+
+// A listedWrite is a command, or the reason why a write has none.
+type listedWrite struct {
+	cmd      *ledger.Command
+	rejected error
+}
+
+// writeList serves POST /v1/stream for a list of writes.
+func (h kvHandler) writeList(c *call) error {
+	c.body.unread = true // until the body has been read
+	if err := checkWriteListRequest(c); err != nil {
+		return err
+	}
+	body, err := c.body.readAll(listwire.MaxWritesBytes, writeListTooLarge)
+	if err != nil {
+		return err
+	}
+	c.body.unread = false
+	defer c.usage.expansion.release()
+	writes, err := h.decodeWriteList(c, body)
+	if err != nil {
+		return err
+	}
+	commands := make([]*ledger.Command, 0, len(writes))
+	for _, w := range writes {
+		if w.rejected == nil {
+			commands = append(commands, w.cmd)
+		}
+	}
+	var results []ledger.Result
+	if len(commands) > 0 {
+		results = h.backend.WriteAll(c.req.deadlineContext(), commands)
+	}
+	c.usage.expansion.release() // before the response, which the client may be slow to read
+	c.resp.out = c.resp.out[:0]
+	for _, w := range writes {
+		result := ledger.Result{Err: w.rejected}
+		if w.rejected == nil {
+			result, results = results[0], results[1:]
+		}
+		c.resp.out = appendWriteResult(c, c.resp.out, w.cmd, &result)
+	}
+	c.resp.head.add("Content-Type", listwire.WritesMediaType)
+	c.resp.send(http.StatusOK, c.resp.out)
+	return nil
+}
+
+// checkWriteListRequest rejects the parameters and headers that would apply to another stream.
+func checkWriteListRequest(c *call) error {
+	if c.req.rawQuery() != "" {
+		return badRequest("a list of writes has no parameters")
+	}
+	for name := range c.req.Header {
+		if name != "Content-Type" && slices.Contains(listwire.WriteHeaders[:], name) || strings.HasPrefix(name, "If-") ||
+			name == ifPosition || name == unlessErasedHeader || name == subjectIDHeader {
+			return badRequest("a list of writes does not support the header " + name)
+		}
+	}
+	return nil
+}
+
+func writeListTooLarge() error {
+	return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge,
+		detail: fmt.Sprintf("a list can have at most %d writes and %d bytes", listwire.MaxWrites, listwire.MaxWritesBytes)}
+}
+
+func (h kvHandler) decodeWriteList(c *call, body []byte) (writes []listedWrite, err error) {
+	item := requestInfo{Request: &http.Request{Header: make(http.Header)}}
+	err = listwire.DecodeWrites(body, func(w *listwire.Write) error {
+		if len(writes) == listwire.MaxWrites {
+			return writeListTooLarge()
+		}
+		for i, name := range listwire.WriteHeaders {
+			if w.Headers[i] == "" {
+				delete(item.Header, name)
+			} else {
+				item.Header[name] = w.Headers[i : i+1]
+			}
+		}
+		cmd, err := h.prepareListedWrite(c, &item, w)
+		writes = append(writes, listedWrite{cmd, err})
+		return nil
+	})
+	if _, isProblem := err.(*problem); err != nil && !isProblem {
+		err = badRequest(err.Error())
+	}
+	return writes, err
+}
+
+// prepareListedWrite returns the command of the request that w stands for. item has its headers.
+func (h kvHandler) prepareListedWrite(c *call, item *requestInfo, w *listwire.Write) (*ledger.Command, error) {
+	op := ledger.WriteOp{Op: tlog.OpPut, Key: w.Key, Value: w.Value}
+	if item.Method = http.MethodPut; w.IsDelete {
+		item.Method, op = http.MethodDelete, ledger.WriteOp{Op: tlog.OpDelete, Key: w.Key}
+	}
+	if err := request.CheckKeyLength(len(op.Key), h.maxKeyBytes(op.Op)); err != nil {
+		return nil, err
+	}
+	if err := c.auth.checkWritable(op.Key); err != nil {
+		return nil, err
+	}
+	s, err := h.parseWriteHeaders(c, item, op)
+	if err != nil {
+		return nil, err
+	}
+	item.setRequestHash(&s.cmd, op.Key, op.Value)
+	return &s.cmd, h.completeCommand(c, item, &s.cmd)
+}
+
+func appendWriteResult(c *call, dst []byte, cmd *ledger.Command, r *ledger.Result) []byte {
+	if r.Err != nil {
+		p := c.explain(problemOf(r.Err, true, false))
+		c.logFailure(p, r.Err)
+		return listwire.AppendResult(dst, &listwire.Result{Status: p.status, Seq: p.seq, HasSeq: p.hasSeq,
+			SubjectID: []byte(p.subjectID), Problem: appendProblem(nil, p, c.req.id)})
+	}
+	rc, op := &r.Receipt, &cmd.Ops[0]
+	return listwire.AppendResult(dst, &listwire.Result{Seq: rc.FirstSeq, Time: rc.Time, Leaf: rc.LeafHash, Size: uint64(len(op.Value)),
+		Principal: []byte(cmd.Principal), IsEncrypted: rc.Inherited || op.Subject != "" && !cmd.CannotInherit})
+}

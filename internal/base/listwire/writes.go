@@ -1,0 +1,91 @@
+package listwire
+
+import (
+	"encoding/binary"
+	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// Limits of a list of writes.
+const (
+	MaxWrites      = 256
+	MaxWritesBytes = 1 << 20
+)
+
+// WriteHeaders names the elements of Write.Headers. It must not be modified.
+var WriteHeaders = [...]string{"Idempotency-Key", "X-Scribe-Idempotency-Retention", "Content-Type", "If-Match", "If-None-Match",
+	"X-Scribe-If-Unchanged-Since", "X-Scribe-Subject", "X-Scribe-No-Subject", "X-Scribe-Inherit-Subject"}
+
+// A Write stands for one PUT or DELETE request.
+type Write struct {
+	IsDelete   bool
+	Key, Value []byte
+	Headers    [len(WriteHeaders)]string // an empty header is absent
+}
+
+// AppendWrite appends an item of a list of writes.
+func AppendWrite(b []byte, w *Write) []byte {
+	b = appendBytes(appendBytes(wire.AppendBool(b, w.IsDelete), w.Key), w.Value)
+	for _, value := range w.Headers {
+		b = appendBytes(b, value)
+	}
+	return b
+}
+
+// DecodeWrites calls each for every write of a list, and returns its first error.
+func DecodeWrites(b []byte, each func(*Write) error) error {
+	var w Write
+	return decodeAll(b, func(d *decoder) {
+		w.IsDelete, w.Key, w.Value = d.Bool(), d.bytes(), d.bytes()
+		d.FailIf(w.IsDelete && len(w.Value) > 0)
+		for i := range w.Headers {
+			if value := d.bytes(); string(value) != w.Headers[i] { // Most headers repeat.
+				w.Headers[i] = string(value)
+			}
+		}
+	}, func() error { return each(&w) })
+}
+
+// A Result is the receipt of a write, or its problem.
+type Result struct {
+	Status int // 0 for a receipt
+	// Seq is that of the receipt. With HasSeq, it is the X-Scribe-Seq of the problem.
+	Seq uint64
+
+	Time        int64 // microseconds since the Unix epoch
+	Leaf        merkle.Hash
+	Size        uint64
+	Principal   []byte
+	IsEncrypted bool
+
+	HasSeq    bool
+	SubjectID []byte // X-Scribe-Subject-Id
+	Problem   []byte // the JSON document
+}
+
+// AppendResult appends an item of a list of results.
+func AppendResult(b []byte, r *Result) []byte {
+	if b = appendUint(appendUint(b, uint64(r.Status)), r.Seq); r.Status != 0 {
+		return appendBytes(appendBytes(wire.AppendBool(b, r.HasSeq), r.SubjectID), r.Problem)
+	}
+	b = append(binary.AppendVarint(b, r.Time), r.Leaf[:]...)
+	return wire.AppendBool(appendBytes(appendUint(b, r.Size), r.Principal), r.IsEncrypted)
+}
+
+// DecodeResults calls each for every result of a list, and returns its first error.
+func DecodeResults(b []byte, each func(*Result) error) error {
+	var r Result
+	return decodeAll(b, func(d *decoder) {
+		status := d.Uvarint()
+		if r = (Result{Status: int(status), Seq: d.Uvarint()}); status != 0 {
+			d.FailIf(status < http.StatusBadRequest || status > 599)
+			r.HasSeq, r.SubjectID, r.Problem = d.Bool(), d.bytes(), d.bytes()
+			return
+		}
+		r.Time = d.Varint()
+		d.Copy(r.Leaf[:])
+		r.Size, r.Principal, r.IsEncrypted = d.Uvarint(), d.bytes(), d.Bool()
+	}, func() error { return each(&r) })
+}
