@@ -201,8 +201,3 @@ func (s *sharer[In, Out]) leave(r *sharedRequest[In, Out]) {
 		s.startNext()
 	}
 }
-
-// canShare reports whether a call may be sent without the values of its context.
-func (d *dispatcher) canShare(ctx context.Context) bool {
-	return localOf(ctx) == nil && ctx.Value(requiredPositionKey{}) == nil
-}

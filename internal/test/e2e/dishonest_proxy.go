@@ -19,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 )
 
@@ -61,7 +62,6 @@ func (p *DishonestProxy) RoundTrip(r *http.Request) (*http.Response, error) {
 		return p.Transport.RoundTrip(r)
 	}
 	r = r.Clone(r.Context())
-	r.Header.Del("Accept") // Lists are then in JSON, which rewriteBody understands.
 	p.Log = append(p.Log, fmt.Sprintf("%s %.200s", r.Method, r.URL.RequestURI()))
 	x, err := p.respond(r)
 	if err != nil {
@@ -127,6 +127,10 @@ func (p *DishonestProxy) respond(r *http.Request) (exchange, error) {
 
 // Forward sends a request to the node, and remembers the response.
 func (p *DishonestProxy) Forward(r *http.Request) (x exchange, err error) {
+	if strings.Contains(r.Header.Get("Accept"), listwire.MediaType) {
+		r = r.Clone(r.Context())
+		r.Header.Del("Accept") // The lies edit lists in JSON.
+	}
 	resp, err := p.Transport.RoundTrip(r)
 	if err != nil {
 		return x, err

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/sign"
@@ -36,8 +37,9 @@ type message struct {
 }
 
 func (l liar) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Header.Del("Accept") // The lies edit lists in JSON.
+	if r = r.Clone(r.Context()); strings.Contains(r.Header.Get("Accept"), listwire.MediaType) {
+		r.Header.Del("Accept") // The lies edit lists in JSON.
+	}
 	if l.request != nil && r.Body != nil {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
