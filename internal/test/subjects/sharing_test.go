@@ -43,7 +43,7 @@ func (c *caller) whileBusy(o client.Options, via transportFunc, f func(*busyClie
 				<-r.Context().Done()
 				return nil, r.Context().Err()
 			}
-			if r.Method != http.MethodGet || len(o.Verifiers) == 0 {
+			if len(o.Verifiers) == 0 || r.Method != http.MethodGet && !strings.HasPrefix(r.URL.Path, "/v1/proof/") {
 				b.mu.Lock()
 				b.requests = append(b.requests, r.Method+" "+r.URL.RequestURI())
 				b.mu.Unlock()
