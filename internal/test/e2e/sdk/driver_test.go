@@ -53,8 +53,11 @@ func TestSDK(t *testing.T) {
 	})
 	for name, scenario := range map[string]func(*testing.T){
 		"one-node": sdkOneNode, "leader-killed": sdkLeaderKilled, "lost-responses": sdkLostResponses,
-		"access": sdkAccess, "forged": sdkForged, "tampered": sdkTampered, "rotation": sdkRotation,
-		"trust-file": sdkTrustFile, "evidence": sdkEvidence,
+		"access": sdkAccess, "rotation": sdkRotation, "trust-file": sdkTrustFile, "evidence": sdkEvidence,
+		"forged":        func(t *testing.T) { sdkForged(t, false) },
+		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
+		"tampered":      func(t *testing.T) { sdkTampered(t, false) },
+		"tampered-json": func(t *testing.T) { sdkTampered(t, true) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -26,7 +26,7 @@ const genuineValue, forgedValue = "genuine-value", "invented-text"
 
 // sdkForged tries each kind of lie on every read and write. A verifying client must fail or return
 // the truth. To show that a lie works, it must deceive a client that does not verify.
-func sdkForged(t *testing.T) {
+func sdkForged(t *testing.T, jsonOnly bool) {
 	node := e2e.Start(t, e2e.Options{})
 	verify := sdkRequest{"verify": []string{node.VerifierKey()}, "attempts": 1}
 	large := strings.Repeat(genuineValue, 4000) // too large to be part of a proof
@@ -43,6 +43,7 @@ func sdkForged(t *testing.T) {
 	forked.Put("f/k", forgedValue)
 	forked.Put("f/large", forgedValue)
 	ledger, g := newLedgerReader(t, client.Options{}, node.URL("")), startGateway(t, node)
+	g.jsonOnly = jsonOnly
 	pad := func(s *e2e.Process, count int) {
 		if _, err := (&goDriver{t, newLedgerReader(t, client.Options{}, s.URL("")).Client}).bulk(t.Context(), "pad/", count); err != nil {
 			t.Fatal(err)

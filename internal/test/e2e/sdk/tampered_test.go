@@ -23,11 +23,12 @@ var (
 )
 
 // sdkTampered is TestDishonestProxy for every client.
-func sdkTampered(t *testing.T) {
+func sdkTampered(t *testing.T, jsonOnly bool) {
 	forEachLanguage(t, func(t *testing.T, d *driver) {
 		seed := *tamperedSeed + uint64(slices.Index(languages, d.language))
 		w := &tamperedSession{ProxiedLedger: e2e.NewProxiedLedger(t, seed), dir: t.TempDir()}
 		g := startGateway(t, w.Node)
+		g.jsonOnly = jsonOnly
 		g.use(roundTripFunc(func(r *http.Request) (*http.Response, error) {
 			if w.requests++; w.requests > 8 { // A watch retries without a limit.
 				w.Proxy.Rate, w.Proxy.Frozen = 0, false
