@@ -1,11 +1,13 @@
 import os
 import uuid
 from collections.abc import Iterator
+from unittest.mock import AsyncMock
 
 import pytest
 
 from proxy import Proxy
 from scribe_ledger import Client
+from scribe_ledger._state_prover import StateProver
 from scribe_ledger.testing import Node, run_node
 
 os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # for every process that a test starts
@@ -23,9 +25,13 @@ def prefix() -> str:
     return f"{uuid.uuid4().hex}/"
 
 
-@pytest.fixture(params=["unverified", "verified"])
-def client(request: pytest.FixtureRequest, node: Node) -> Iterator[Client]:
-    verify = node.verifier_key if request.param == "verified" else None
+@pytest.fixture(params=["unverified", "verified", "verified with JSON proofs"])
+def client(
+    request: pytest.FixtureRequest, node: Node, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Client]:
+    verify = None if request.param == "unverified" else node.verifier_key
+    if "JSON" in request.param:
+        monkeypatch.setattr(StateProver, "_send", AsyncMock(return_value=None))
     with Client(node.url, verify=verify) as client:
         yield client
 

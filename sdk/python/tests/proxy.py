@@ -41,11 +41,16 @@ def problem(status: int, code: str) -> Reply:
 
 
 class Proxy:
-    """`handle` returns the reply to a call, or None to drop its connection."""
+    """`handle` returns the reply to a call, or None to drop its connection.
+
+    Unless `has_state_proofs` is set, the proxy declines them like an older node, and omits those
+    requests from `calls`. A client then uses the JSON proofs.
+    """
 
     def __init__(self, upstream: str) -> None:
         self.upstream = upstream
         self.handle: Callable[[Call], Reply | None] = Call.forward
+        self.has_state_proofs = False
         self.calls: list[Call] = []
         proxy = self
 
@@ -53,8 +58,7 @@ class Proxy:
             def do_GET(self) -> None:
                 body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 call = Call(self.command, self.path, dict(self.headers), body, proxy.upstream)
-                proxy.calls.append(call)
-                if reply := proxy.handle(call):
+                if reply := proxy._respond(call):
                     self.send_response_only(reply.status)
                     for item in ({"Content-Length": str(len(reply.body))} | reply.headers).items():
                         self.send_header(*item)
@@ -65,6 +69,13 @@ class Proxy:
 
         self._server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self._server.server_port}"
+
+    def _respond(self, call: Call) -> Reply | None:
+        wants_state = call.target.startswith("/v1/proof/state") or "&view=" in call.target
+        if wants_state and not self.has_state_proofs:
+            return problem(404, "no_route")
+        self.calls.append(call)
+        return self.handle(call)
 
     def __enter__(self) -> "Proxy":
         threading.Thread(target=self._server.serve_forever, args=(0.01,), daemon=True).start()

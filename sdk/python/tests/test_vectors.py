@@ -13,6 +13,7 @@ from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_ti
 from scribe_ledger._evidence import accept_statement
 from scribe_ledger._expression import compile_filter
 from scribe_ledger._proofs import evidence, inclusion, query, ranges, versions
+from scribe_ledger._proofs.binary import Proof
 from scribe_ledger._proofs.definition import parse_definition
 from scribe_ledger._proofs.document import parse_document
 from scribe_ledger._proofs.erasure import check_erased
@@ -21,6 +22,7 @@ from scribe_ledger._proofs.note import check_signature, parse_checkpoint, parse_
 from scribe_ledger._proofs.record import PUT, Record, parse_record
 from scribe_ledger._proofs.state import encode_state, parse_state
 from scribe_ledger._proofs.statement import Head
+from scribe_ledger._proofs.stateproof import ShownState, View
 
 Fields = dict[str, Any]
 Result = tuple[scribe.Checkpoint, Fields]
@@ -181,6 +183,28 @@ def run_index(proof: str, keys: list[str], request: Fields) -> Result:
         "other_rows": str(file.other_rows),
         "uncovered": f"{file.claim.coverage.uncovered}{'' if file.claim.coverage.exact else '+'}",
     }
+
+
+def run_stateproof(proof: str, keys: list[str], request: Fields) -> Result:
+    def verify(text: str, view: View) -> ShownState:
+        decoded = Proof(b64decode(text))
+        check_signature(decoded.checkpoint, map(parse_verifier, keys))
+        return ShownState(decoded, view)
+
+    view = verify(request["earlier"], View()).view if "earlier" in request else View()
+    state = verify(proof, view)
+    result: Fields = {"as_of": str(state.size)}
+    if "key_b64" in request:
+        key = b64decode(request["key_b64"])
+        records, result["all"] = state.find_versions(key)
+        assert state.find_newest(key) == next(iter(records), None)
+        if records and (opened := state.open(records[0])):
+            result["value_b64"] = encode(opened[0])
+    else:
+        wanted = KeyRange(b64decode(request["start_b64"]), b64decode(request["end_b64"]))
+        span, records = state.find_range(wanted, request.get("reverse", False))
+        result |= {"start_b64": encode(span.start), "end_b64": encode(span.end)}
+    return state.checkpoint, result | {"records": [describe(record) for record in records]}
 
 
 def run_trust(proof: str, keys: list[str], request: Fields) -> Result:

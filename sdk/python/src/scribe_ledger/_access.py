@@ -42,12 +42,16 @@ class AccessLimit:
                     raise
                 self._limited_until = time.monotonic() + _LIMIT_LIFETIME
             else:
-                self._allowed_at = size
+                self.note_allowed(size)
                 return result
         raise InclusionOnlyError(
             "the server found no such version, but an access key with prefixes may not fetch "
             "proofs of absence; use an access key that was added with --neighbor-proofs"
         )
+
+    def note_allowed(self, size: int) -> None:
+        """Record that a request for a stronger proof succeeded when the pin had that size."""
+        self._allowed_at = size
 
     async def _prove_limit(self) -> bool:
         body = await self._trust.fetch("/v1/proof/access")

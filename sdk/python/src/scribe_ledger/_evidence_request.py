@@ -9,7 +9,7 @@ from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
 from ._proofs.claim import end_of
 from ._proofs.evidence import RangeStatement, check_document
 from ._proofs.query import Search
-from ._proven_queries import ProofRequest, prove_current
+from ._proven_queries import ProofRequest, fetch_document, prove_current
 from ._prover import Prover
 from ._reads import Reads
 from ._results import EvidenceClaim, EvidenceFile
@@ -68,7 +68,7 @@ async def request_index_evidence(
         text = await _fetch(transport, f"/v1/proof/index/{search.index}", request.params(size))
         statement = request.check(text, size)
         return accept_statement(text, statement, [statement.head.named_key])
-    page, _ = await prove_current(prover, request, size)
+    page, _ = await prove_current(prover, request, fetch_document, size)
     trusted = prover.trust.keys.valid_at(datetime.now(timezone.utc))
     return accept_statement(page.body.decode(), page.proof, trusted)
 

@@ -1,7 +1,9 @@
-"""Verified queries of an index. Each page is a proof, which has the values too."""
+"""Verified queries of an index. Each page is a proof, which has most values too."""
 
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from typing import TypeVar
 
 from ._encoding import AsOf
 from ._errors import ScribeError, require
@@ -10,13 +12,18 @@ from ._indexes import OnCoverage, search_params
 from ._proofs.chain import Page
 from ._proofs.definition import definition_key
 from ._proofs.document import parse_document
-from ._proofs.query import QueryStatement, Search, check_query
+from ._proofs.envelope import NO_SUBJECT
+from ._proofs.query import Answer, QueryStatement, Search, check_query, check_state_query
 from ._proofs.record import Record
-from ._proofs.statement import Head
+from ._proofs.statement import Head, Rows
 from ._prover import Prover
 from ._reads import Entries, Listing
-from ._results import IndexCoverage, Proven
+from ._results import Entry, IndexCoverage, Proven
+from ._values import read_value
 from ._wire import Params
+
+# The most values of a page that are read one by one. The JSON proof has all values and erasures.
+_MAX_OMITTED_VALUES = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +34,14 @@ class ProofRequest:
     values: bool
     as_of: int | None
     paging: Params = field(default_factory=dict)
+
+    @property
+    def path(self) -> str:
+        return f"/v1/proof/index/{self.search.index}"
+
+    def size_in(self, as_of: int) -> int:
+        """Return the size of the requested state in a proof of as_of entries."""
+        return as_of if self.as_of is None else min(as_of, self.as_of + 1)
 
     def params(self, at_least: int) -> Params:
         state: Params = {"values": self.values, "as_of_seq": self.as_of, "as_of": at_least or None}
@@ -39,8 +54,9 @@ class ProofRequest:
         is_requested = (proof.search, proof.values) == (self.search, self.values)
         require(is_requested, "the proof answers another query than requested")
         require(proof.as_of >= at_least, "the proof covers too few entries")
-        size = proof.as_of if self.as_of is None else min(proof.as_of, self.as_of + 1)
-        require(proof.size == size, "the proof is for another state than requested")
+        require(
+            proof.size == self.size_in(proof.as_of), "the proof is for another state than requested"
+        )
         is_whole = proof.covered == proof.span
         require(self.paging or is_whole, "the proof covers only a part of the query")
         return proof
@@ -48,8 +64,19 @@ class ProofRequest:
 
 @dataclass(slots=True)
 class QueryPage(Page):
+    answer: Answer
+    rows: Rows
+
+
+@dataclass(slots=True)
+class DocumentPage(QueryPage):
+    """A page from a JSON proof."""
+
     proof: QueryStatement
     body: bytes
+
+
+P = TypeVar("P", bound=QueryPage)
 
 
 async def prove_query(
@@ -69,57 +96,85 @@ async def prove_query(
     request = ProofRequest(
         search, not listing.keys_only, as_of, {"limit": limit, "reverse": reverse}
     )
-    page, proven = await prove_current(prover, request)
-    first = proof = page.proof
+    page, proven = await prove_current(prover, request, _fetch_page)
+    first = proof = page.answer
     if on_coverage:
         on_coverage(IndexCoverage(0, True) if is_empty else first.coverage)
     near, far = ("end", "start") if reverse else ("start", "end")
     edge, returned = getattr(first.span, near), set()
     while not is_empty:
         require(getattr(proof.covered, near) == edge, "a page does not continue the previous one")
-        by_seq = {r.seq: r.to_entry(value, proven, claim) for r, value, claim in proof.rows}
+        by_seq = {row[0].seq: row for row in page.rows}
         for row in reversed(proof.matches) if reverse else proof.matches:
             if row.seq not in returned:
-                yield by_seq[row.seq]
+                record, value, claim = by_seq[row.seq]
+                if request.values and value is None and not claim.erased:
+                    yield await _read_result(prover, record, proven)
+                else:
+                    yield record.to_entry(value, proven, claim)
             if row.has_siblings:
                 returned.add(row.seq)
         if (edge := getattr(proof.covered, far)) == getattr(first.span, far):
             return
         # The limit also counts documents that no longer match, and there may be many of those.
-        if len(proof.rows) < limit < Listing().page_size:
+        if len(page.rows) < limit < Listing().page_size:
             limit *= 2
         paging = request.paging | {"limit": limit, near: edge}
         rest = replace(request, as_of=first.size - 1, paging=paging)
-        proof = (await _fetch_page(prover, rest, first.as_of)).proof
+        page = await _fetch_page(prover, rest, first.as_of)
+        proof = page.answer
         require(proof.definition == first.definition, "the index was replaced during the query")
         if first.clear not in (None, proof.clear):
             raise ScribeError("the index was rebuilt during the query; repeat it")
 
 
 async def prove_current(
-    prover: Prover, request: ProofRequest, min_size: int = 0
-) -> tuple[QueryPage, Proven]:
+    prover: Prover,
+    request: ProofRequest,
+    fetch_page: Callable[[Prover, ProofRequest, int], Awaitable[P]],
+    min_size: int = 0,
+) -> tuple[P, Proven]:
     """Return a proof of at least min_size entries that no known entry changes."""
     end = None if request.as_of is None else request.as_of + 1
 
-    async def fetch(at_least: int) -> QueryPage:
-        return await _fetch_page(prover, request, max(at_least, min_size))
+    async def fetch(at_least: int) -> P:
+        return await fetch_page(prover, request, max(at_least, min_size))
 
-    def changes(record: Record, page: QueryPage) -> bool:
+    def changes(record: Record, page: P) -> bool:
         # The definition must be current even for an earlier state, or a dropped index of the same
         # name could answer with other fields.
         if not record.is_client:
             return record.key == definition_key(request.search.index)
         is_selected = end is None or record.seq < end
-        return is_selected and record.key.startswith(page.proof.definition.prefix)
+        return is_selected and record.key.startswith(page.answer.definition.prefix)
 
     page, _, proven = await prover.cover(fetch, end, changes)
     return page, proven
 
 
-async def _fetch_page(prover: Prover, request: ProofRequest, at_least: int) -> QueryPage:
-    path, params = f"/v1/proof/index/{request.search.index}", request.params(at_least)
-    body = await prover.trust.fetch(path, params=params, limit=MAX_EVIDENCE_BYTES)
+async def fetch_document(prover: Prover, request: ProofRequest, at_least: int) -> DocumentPage:
+    params = request.params(at_least)
+    body = await prover.trust.fetch(request.path, params=params, limit=MAX_EVIDENCE_BYTES)
     proof = request.check(body, at_least)
-    await prover.trust.accept(proof.head.chain.checkpoint)
-    return QueryPage(proof.head.chain.checkpoint, proof.as_of, [], proof, body)
+    checkpoint = proof.head.chain.checkpoint
+    await prover.trust.accept(checkpoint)
+    return DocumentPage(checkpoint, proof.as_of, [], proof, proof.rows, proof, body)
+
+
+async def _fetch_page(prover: Prover, request: ProofRequest, at_least: int) -> QueryPage:
+    params = request.params(at_least)
+    if state := await prover.states.fetch_query(request.path, params, MAX_EVIDENCE_BYTES):
+        require(state.size >= at_least, "the proof covers too few entries")
+        answer = check_state_query(state, request.search, request.size_in(state.size))
+        rows: Rows = []
+        for record in answer.results:
+            opened = state.open(record) if request.values else None
+            rows.append((record, *opened) if opened else (record, None, NO_SUBJECT))
+        if not request.values or sum(value is None for _, value, _ in rows) <= _MAX_OMITTED_VALUES:
+            return QueryPage(state.checkpoint, state.size, [], answer, rows)
+    return await fetch_document(prover, request, at_least)
+
+
+async def _read_result(prover: Prover, record: Record, proven: Proven) -> Entry:
+    entry = await read_value(prover, prover.reads, record, proven)
+    return entry if record.plain_type else replace(entry, content_type="")

@@ -1,12 +1,12 @@
 """Reads of a verifying client. Proofs select the versions, and the server supplies their values."""
 
-from collections.abc import AsyncIterator
-from contextlib import aclosing
+from collections.abc import Callable
+from contextlib import aclosing, suppress
 from dataclasses import replace
 from datetime import datetime
 
 from ._access import InclusionOnlyError
-from ._encoding import AsOf, KeyRange, to_micros
+from ._encoding import AsOf, KeyRange, seq_after, to_micros
 from ._errors import ServerError, VerificationError, require
 from ._feed import Feed
 from ._filter import apply_filter, without_filter
@@ -14,12 +14,12 @@ from ._indexes import OnCoverage
 from ._proofs.query import Search
 from ._proofs.record import PUT, Record
 from ._proven_queries import prove_query
-from ._prover import Opened, Prover, check_not_lost
+from ._prover import Newest, Prover, Selected, check_not_lost
 from ._reads import Entries, Listing, Reads, Snapshot
-from ._results import Entry, Proven, check_readable
+from ._results import Entry, check_readable
 from ._streams import Spool
 from ._transport import Transport
-from ._values import check_entry, check_read, to_value
+from ._values import check_entry, check_read, read_value, to_value
 from ._watch import OnErasure, watch
 from ._wire import ANY_BYTES, Params
 
@@ -41,12 +41,22 @@ class ProvenReads(Reads):
     async def get_many(
         self, keys: list[bytes], as_of: AsOf, snapshot: Snapshot | None = None
     ) -> tuple[list[Entry | None], Snapshot]:
-        if snapshot is None:
+        size = snapshot.size if snapshot else None
+        if size is None and isinstance(as_of, datetime):
             size, _ = await self._prover.prove_size(as_of)
-            _, snapshot = await super().get_many([], max(size, 1) - 1)
-            require(snapshot.size >= size, "the server lacks entries of its checkpoint")
-            snapshot = Snapshot(size, snapshot.position if size else "start")
-        return [await self._get_listed(key, snapshot.size) for key in keys], snapshot
+        seq = size - 1 if size else as_of if isinstance(as_of, int) else None
+        if size == 0 or (snapshot and not keys):
+            return [None] * len(keys), snapshot or Snapshot(0, "start")
+        if found := await self._prover.prove_keys(keys, seq, values=True, whole=True):
+            versions, state = found
+            require(size in (None, state.size), "the proof covers too few entries")
+            snapshot = snapshot or await self._locate(state.size, state.proof.position)
+            pairs = zip(keys, versions, strict=True)
+            return [await self._get_listed(k, state.size, v) for k, v in pairs], snapshot
+        if size is None:
+            size, _ = await self._prover.prove_size(as_of)
+        snapshot = snapshot or await self._locate(size, "")
+        return [await self._get_listed(key, size) for key in keys], snapshot
 
     def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
         entries = self._list_versions(key, as_of, without_filter(listing))
@@ -97,26 +107,32 @@ class ProvenReads(Reads):
         # Inclusion is all there is to prove about an exact version. Absence always needs more.
         if seq is not None and (entry := await self._get_included(key, seq, None, sink)):
             return entry
-        value = None
         try:
-            if seq is None and as_of is None:
-                record, value, proven = await self._prover.prove_latest(key, with_value=not sink)
-            else:
-                record, proven = await self._prover.prove_version(
-                    key, as_of if seq is None else seq
-                )
+            until = as_of if seq is None else seq
+            newest = await self._prover.prove_version(key, until, with_value=not sink)
         except InclusionOnlyError:
             if seq is None and (entry := await self._get_included(key, None, as_of, sink)):
                 return entry
             raise
-        if record is None or seq not in (None, record.seq):
+        if newest.record and seq not in (None, newest.record.seq):
             return None
-        return await self._load_value(record, value, proven, sink)
+        return await self._load_value(newest, sink)
 
-    async def _get_listed(self, key: bytes, size: int) -> Entry | None:
+    async def _locate(self, size: int, position: str) -> Snapshot:
+        """Return the snapshot of size entries. Ask for its position unless it is given."""
+        with suppress(ValueError):
+            if seq_after(position) == size:
+                return Snapshot(size, position)
+        _, snapshot = await super().get_many([], max(size, 1) - 1)
+        require(snapshot.size >= size, "the server lacks entries of its checkpoint")
+        return Snapshot(size, snapshot.position if size else "start")
+
+    async def _get_listed(
+        self, key: bytes, size: int, newest: Newest | None = None
+    ) -> Entry | None:
         """Like `_get_in`, but return a version whose encryption key is missing or corrupt too."""
         try:
-            return await self._get_in(key, size)
+            return await (self._load_value(newest, None) if newest else self._get_in(key, size))
         except ServerError as error:
             if error.code not in ("subject_key_missing", "subject_key_lost", "corrupt"):
                 raise
@@ -130,13 +146,12 @@ class ProvenReads(Reads):
         if size == 0:
             return None
         try:
-            record, value, proven = await self._prover.prove_latest(key, with_value=True)
+            record, value, proven = await self._prover.prove_version(key, with_value=True)
         except InclusionOnlyError:
             return await self._get(key, None, size - 1)
         if record and record.seq >= size:
             return await self._get(key, None, size - 1)
-        proven = replace(proven, as_of=size)
-        return await self._load_value(record, value, proven, None) if record else None
+        return await self._load_value(Newest(record, value, replace(proven, as_of=size)), None)
 
     async def _get_included(
         self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None
@@ -152,25 +167,23 @@ class ProvenReads(Reads):
             await self._prover.check_age(proven.checkpoint, None)
         return await check_read(self._prover, read, sink, record, proven)
 
-    async def _load_value(
-        self, record: Record, opened: Opened | None, proven: Proven, sink: Spool | None
-    ) -> Entry | None:
-        if record.op != PUT or record.is_system:
+    async def _load_value(self, newest: Newest, sink: Spool | None) -> Entry | None:
+        record, opened, proven = newest
+        if not record or record.op != PUT or record.is_system:
             return None
-        if opened:
+        if opened and not sink:
             return to_value(record, opened[0], proven, opened[1])
-        if not (read := await self.fetch_value(record.key, record.seq, None, sink)):
-            raise VerificationError(f"the server withholds the value of entry {record.seq}")
-        return await check_read(self._prover, read, sink, record, proven)
+        return await read_value(self._prover, self, record, proven, sink)
 
     async def _list_versions(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
+        def list_run(run: list[Record], page: Listing) -> Entries:
+            return Reads.history(self, key, run[0].seq, page)
+
         try:
-            pages = self._prover.prove_versions(key, as_of, listing.first_page_size)
-            async for records, proven in pages:
-                if records and not records[0].is_system:
-                    page = Listing(keys_only=listing.keys_only, page_size=len(records))
-                    listed = super().history(key, records[0].seq, page)
-                    async for entry in self._join_values(records, proven, listed, listing):
+            limit, values = listing.first_page_size, not listing.keys_only
+            async for page in self._prover.prove_versions(key, as_of, limit, values=values):
+                if page.records and not page.records[0].is_system:
+                    async for entry in self._join_values(page, list_run, listing):
                         yield entry
         except InclusionOnlyError:
             last = None
@@ -189,25 +202,47 @@ class ProvenReads(Reads):
     ) -> Entries:
         if keys.is_empty:
             return
-        if reverse or isinstance(as_of, datetime):
+        if isinstance(as_of, datetime):
             size, _ = await self._prover.prove_size(as_of)
             if size == 0:
                 return
             as_of = size - 1
-        if reverse:
-            async for entry in self._list_backward(keys, as_of, listing):
+        limit, values = listing.first_page_size, not listing.keys_only
+        while found := await self._prover.prove_span(
+            keys, as_of, limit, reverse=reverse, values=values
+        ):
+            page, span = found
+            async for entry in self._list_live(page, span, listing, reverse):
                 yield entry
-            return
-        async for records, proven in self._prover.prove_range(keys, as_of, listing.first_page_size):
-            if live := [record for record in records if record.op == PUT]:
-                rest = KeyRange(live[0].key, keys.end)
-                page = Listing(keys_only=listing.keys_only, page_size=len(live))
-                listed = super().range(rest, (proven.as_of or 1) - 1, page)
-                async for entry in self._join_values(live, proven, listed, listing):
+            if span == keys or not page.proven.as_of:
+                return
+            keys = KeyRange(keys.start, span.start) if reverse else KeyRange(span.end, keys.end)
+            as_of = page.proven.as_of - 1
+        if reverse:
+            size, _ = await self._prover.prove_size(as_of)
+            if size > 0:
+                async for entry in self._list_backward(keys, size - 1, listing):
                     yield entry
+            return
+        async for page in self._prover.prove_range(keys, as_of, limit):
+            async for entry in self._list_live(page, keys, listing, reverse):
+                yield entry
+
+    def _list_live(
+        self, page: Selected, keys: KeyRange, listing: Listing, reverse: bool
+    ) -> Entries:
+        """List the puts of a page, which is in key order and within keys."""
+
+        def list_run(run: list[Record], options: Listing) -> Entries:
+            first, as_of = run[0].key, (page.proven.as_of or 1) - 1
+            rest = KeyRange(run[-1].key, first + b"\x00") if reverse else KeyRange(first, keys.end)
+            return Reads.range(self, rest, as_of, options, reverse=reverse)
+
+        live = [record for record in page.records[:: -1 if reverse else 1] if record.op == PUT]
+        return self._join_values(page._replace(records=live), list_run, listing)
 
     async def _list_backward(self, keys: KeyRange, as_of: int | None, listing: Listing) -> Entries:
-        """Proofs only run forward, so read a page of the list and prove the keys that it spans."""
+        """JSON proofs only run forward, so read a page of the list and prove its span."""
         listed = super().range(keys, as_of, listing, reverse=True)
         while not keys.is_empty:
             page, held, start = [], 0, keys.start
@@ -220,7 +255,7 @@ class ProvenReads(Reads):
                     break
             checked = []
             pages = self._prover.prove_range(KeyRange(start, keys.end), as_of, Listing().page_size)
-            async for records, proven in pages:
+            async for records, proven, _ in pages:
                 for record in records:
                     if record.op == PUT:
                         require(page, "the list omits a key")
@@ -264,15 +299,31 @@ class ProvenReads(Reads):
                 yield entry
 
     async def _join_values(
-        self, records: list[Record], proven: Proven, listed: AsyncIterator[Entry], listing: Listing
+        self, page: Selected, list_run: Callable[[list[Record], Listing], Entries], listing: Listing
     ) -> Entries:
-        """Yield the entries of records, with the values from a list of the same versions."""
-        # Only the list says which of the encrypted values are erased.
-        needs_list = not listing.keys_only or any(record.envelope for record in records)
-        for record in records:
-            if not needs_list:
-                yield record.to_entry(None, proven)
-            elif entry := await anext(listed, None):
+        """Yield the entries of a page. One list supplies the values that the proof lacks."""
+        records, proven, state = page
+
+        def needs_list(record: Record) -> bool:
+            if listing.keys_only:  # Only the list says which of the encrypted values are erased.
+                return record.envelope is not None
+            return not state or (record.op == PUT and not state.has_value(record))
+
+        lacking = [i for i, record in enumerate(records) if needs_list(record)]
+        first, end = (lacking[0], lacking[-1] + 1) if lacking else (0, 0)
+        for record in records[:first]:
+            yield _to_entry(record, page, listing)
+        if run := records[first:end]:
+            listed = list_run(run, Listing(keys_only=listing.keys_only, page_size=len(run)))
+            for record in run:
+                if not (entry := await anext(listed, None)):
+                    raise VerificationError(f"invalid proof: the list omits entry {record.seq}")
                 yield await check_entry(self._prover, entry, record, proven, listing)
-            else:
-                raise VerificationError(f"invalid proof: the list omits entry {record.seq}")
+        for record in records[end:]:
+            yield _to_entry(record, page, listing)
+
+
+def _to_entry(record: Record, page: Selected, listing: Listing) -> Entry:
+    if page.state and not listing.keys_only and (opened := page.state.open(record)):
+        return record.to_entry(opened[0], page.proven, opened[1])
+    return record.to_entry(None, page.proven)

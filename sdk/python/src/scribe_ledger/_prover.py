@@ -1,9 +1,11 @@
 """Fetches proofs, and makes them current: they cover the pin and the client's own writes."""
 
+from bisect import bisect_right
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
-from typing import TypeVar
+from itertools import accumulate
+from typing import NamedTuple, TypeVar
 
 from ._access import AccessLimit
 from ._encoding import AsOf, KeyRange
@@ -17,23 +19,45 @@ from ._errors import (
     require,
 )
 from ._own_writes import OwnWrites
+from ._proofs.binary import Question
 from ._proofs.chain import Page
-from ._proofs.envelope import SubjectClaim
 from ._proofs.inclusion import check_inclusion, check_requested
 from ._proofs.ranges import RangePage, check_range, select_newest
 from ._proofs.record import Record
+from ._proofs.stateproof import Opened, ShownState
 from ._proofs.versions import HistoryPage, LatestPage, check_history, check_latest
 from ._reads import Listing, Reads
 from ._records import MAX_RUN, Records, is_recent
 from ._results import Checkpoint, Proven
+from ._state_prover import StateProver
 from ._subjects import Subjects
 from ._transport import Transport
-from ._trust import Trust
+from ._trust import Trust, link_sizes
 from ._wire import Params, as_of_param
 
 P = TypeVar("P", bound=Page)
-Pages = AsyncGenerator[tuple[list[Record], Proven], None]
-Opened = tuple[bytes, SubjectClaim]  # a checked value with its subject
+
+_MAX_KEYS = 1000  # of one state proof
+_MAX_BYTES_OF_KEYS = 1 << 20
+
+
+class Selected(NamedTuple):
+    """Proven versions. `state` has some of their values, if a state proof has selected them."""
+
+    records: list[Record]
+    proven: Proven
+    state: ShownState | None = None
+
+
+class Newest(NamedTuple):
+    """A key's newest version, which may be a tombstone. Only a small value comes with it."""
+
+    record: Record | None
+    opened: Opened | None
+    proven: Proven
+
+
+Pages = AsyncGenerator[Selected, None]
 
 
 class Prover:
@@ -41,6 +65,7 @@ class Prover:
         self.trust = trust
         self.own = OwnWrites(trust)
         self.records = Records(trust)
+        self.states = StateProver(transport, trust)
         self.subjects = Subjects(transport, trust)
         self._limit = AccessLimit(trust, transport.credentials)
         self.reads = Reads(transport)
@@ -53,18 +78,53 @@ class Prover:
         self.records.remember(record)
         return record, Proven("inclusion", checkpoint)
 
-    async def prove_latest(
-        self, key: bytes, *, with_value: bool = False
-    ) -> tuple[Record | None, Opened | None, Proven]:
-        """Prove the newest version, which may be a tombstone. Only a small value comes with it."""
+    async def prove_keys(
+        self, keys: list[bytes], as_of: int | None, *, values: bool = False, whole: bool = False
+    ) -> tuple[list[Newest], ShownState] | None:
+        """Prove keys in one state, which includes all committed entries if whole is set.
 
+        Return None if there is no state proof.
+        """
+        own_seqs, end = [self.own.last_seq_of(key) for key in keys], _size_at(as_of)
+        whole = whole and not (end and end <= self.trust.size)
+        found: list[Newest] = []
+        while True:
+            wanted = _take_keys(keys[len(found) : len(found) + _MAX_KEYS])
+            question = Question(end, wanted, values=values, whole_ledger=whole)
+            if not (shown := await self._prove_state(question)):
+                return None
+            state, proven = shown
+            for key in wanted if state.size else keys:
+                record = state.find_newest(key)
+                check_not_lost(own_seqs[len(found)], record, as_of)
+                found.append(Newest(record, record and state.open(record), proven))
+            if len(found) == len(keys):
+                return found, state
+            end, whole = state.size, False
+
+    async def prove_version(
+        self, key: bytes, as_of: AsOf = None, *, with_value: bool = False
+    ) -> Newest:
+        """Prove the version that is newest, or was at a seq or time."""
+        if not isinstance(as_of, datetime) and (
+            found := await self.prove_keys([key], as_of, values=with_value)
+        ):
+            return found[0][0]
+        if as_of is None:
+            return await self._prove_latest(key, with_value)
+        pages = self.prove_versions(key, as_of, 1)
+        records, proven, _ = await anext(pages)
+        await pages.aclose()
+        return Newest(next(iter(records), None), None, proven)
+
+    async def _prove_latest(self, key: bytes, with_value: bool) -> Newest:
         async def fetch(at_least: int) -> LatestPage:
             since = self.trust.size
             params: Params = {"as_of": at_least or None, "since": since or None, "tail": True}
             body = await self.trust.fetch("/v1/proof/latest/", key, params | {"value": with_value})
             page = check_latest(body, key)
-            sizes = min(since, page.checkpoint.size), max(since, page.checkpoint.size)
-            await self.trust.accept(page.checkpoint, {sizes: page.consistency or []})
+            paths = link_sizes(since, page.checkpoint, page.consistency or [])
+            await self.trust.accept(page.checkpoint, paths)
             if page.last:
                 self.records.remember(page.last)
             return page
@@ -75,10 +135,12 @@ class Prover:
         newest = next(reversed(page.records + versions), None)
         check_not_lost(own_seq, newest, None)
         if versions or page.value is None:
-            return newest, None, proven
-        return newest, (page.value, page.subject), proven
+            return Newest(newest, None, proven)
+        return Newest(newest, (page.value, page.subject), proven)
 
-    async def prove_versions(self, key: bytes, as_of: AsOf, page_size: int) -> Pages:
+    async def prove_versions(
+        self, key: bytes, as_of: AsOf, page_size: int, *, values: bool = False
+    ) -> Pages:
         """Yield the versions up to as_of, newest first. The only page is empty if there is none."""
 
         async def fetch(at_least: int, until: AsOf = as_of) -> HistoryPage:
@@ -88,34 +150,52 @@ class Prover:
             await self.trust.accept(page.checkpoint)
             return page
 
-        own_seq, end = self.own.last_seq_of(key), _size_at(as_of)
-        page, later, proven = await self._limit.guard(lambda: self.cover(fetch, end))
-        records = [record for record in reversed(later) if record.is_version_of(key)] + page.records
-        rest, is_first = min(page.from_seq, end or page.from_seq), True
+        async def fetch_state(end: int | None) -> tuple[Selected, int] | None:
+            """Also return the number of entries that may have older versions."""
+            question = Question(end, histories=[(key, page_size)], values=values)
+            if not (shown := await self._prove_state(question)):
+                return None
+            records, is_all = shown[0].find_versions(key)
+            return Selected(records, shown[1], shown[0]), 0 if is_all else records[-1].seq
+
+        own_seq, end, is_first = self.own.last_seq_of(key), _size_at(as_of), True
+        if not isinstance(as_of, datetime) and (found := await fetch_state(end)):
+            (records, proven, state), rest = found
+        else:
+            page, later, proven = await self._limit.guard(lambda: self.cover(fetch, end))
+            records = [r for r in reversed(later) if r.is_version_of(key)] + page.records
+            rest, state = min(page.from_seq, end or page.from_seq), None
         while True:
             records = [record for record in records if record.is_within(as_of)]
             if records or (is_first and rest == 0):
                 if is_first:
                     check_not_lost(own_seq, next(iter(records), None), as_of)
                 is_first = False
-                yield records, proven
+                yield Selected(records, proven, state)
             if rest == 0:
                 return
+            if state and (found := await fetch_state(rest)):
+                require(found[0].proven.as_of == rest, "the proof covers too few entries")
+                (records, _, state), rest = found
+                continue
             page = await fetch(rest, rest - 1)
             require(page.as_of >= rest, "the proof covers too few entries")
             if page.from_seq >= rest:
                 raise UnprovableError(f"the server proves no versions before entry {rest}")
-            records, rest = page.records, page.from_seq
+            records, rest, state = page.records, page.from_seq, None
 
-    async def prove_version(self, key: bytes, as_of: AsOf) -> tuple[Record | None, Proven]:
-        """Prove the version that was newest at a seq or time, which may be a tombstone."""
-        pages = self.prove_versions(key, as_of, 1)
-        records, proven = await anext(pages)
-        await pages.aclose()
-        return next(iter(records), None), proven
+    async def prove_span(
+        self, keys: KeyRange, as_of: int | None, limit: int, *, reverse: bool, values: bool
+    ) -> tuple[Selected, KeyRange] | None:
+        """Prove the first or last part of a range. Return None if there is no state proof."""
+        question = Question(_size_at(as_of), ranges=[(keys, reverse, limit)], values=values)
+        if not (shown := await self._prove_state(question)):
+            return None
+        span, records = shown[0].find_range(keys, reverse)
+        return Selected(records, shown[1], shown[0]), span
 
     async def prove_range(self, keys: KeyRange, as_of: int | None, page_size: int) -> Pages:
-        """Yield the newest version of each key in key order, including tombstones."""
+        """Yield the newest version of each key in key order, including tombstones, from JSON."""
         params: Params = {"start": keys.start, "end": keys.end, "as_of_seq": as_of}
         params |= {"limit": page_size, "compact": True}
 
@@ -129,7 +209,7 @@ class Prover:
 
         page, later, proven = await self.cover(fetch, _size_at(as_of))
         while True:
-            yield select_newest(page.records + later, page.keys), proven
+            yield Selected(select_newest(page.records + later, page.keys), proven)
             if page.cursor is None:
                 return
             page = await fetch(page.as_of, page)
@@ -185,6 +265,30 @@ class Prover:
             chosen = entry
         return (await self.prove_included(chosen.key_bytes, chosen.seq))[0] if chosen else None
 
+    async def _prove_state(self, question: Question) -> tuple[ShownState, Proven] | None:
+        """Fetch a state proof that covers the pin and the client's own writes, up to as_of."""
+        pinned, known, end = self.trust.size, self.own.known_size, question.as_of
+        had_pin, at_least = self.trust.pin is not None, min(known, end or known)
+        try:
+            state = await self.states.fetch(question, at_least)
+        except UnsignedError:
+            if had_pin:
+                raise
+            await self.trust.fetch_current()  # as in cover
+            return await self._prove_state(question)
+        if not state:
+            return None
+        under = state.checkpoint
+        require(under.size >= at_least, "the proof covers too few entries")
+        is_requested = state.size == min(under.size, end or under.size)
+        require(is_requested, "the proof is for another state than requested")
+        self._limit.note_allowed(pinned)
+        if state.size != end:  # Otherwise later entries cannot change the result.
+            if state.tail:
+                self.records.remember(state.tail[-1])
+            await self.check_age(under, state.size)
+        return state, Proven("current", under, state.size)
+
     async def cover(
         self,
         fetch: Callable[[int], Awaitable[P]],
@@ -224,7 +328,9 @@ class Prover:
         target = min(max(pinned, under.size), pin.size, reach or pin.size)
         if 0 < target - page.as_of <= MAX_RUN:
             with suppress(ProofDeniedError):
-                later, under = await self.records.read(pin, page.as_of, target), pin
+                held = self.states.find_records(pin, page.as_of, target)
+                later, under = held or await self.records.read(pin, page.as_of, target), pin
+                self.records.remember(later[-1])
         if changes and any(changes(record, page) for record in later):
             later = []
         if page.as_of + len(later) < target:
@@ -242,6 +348,11 @@ def check_not_lost(own_seq: int | None, selected: Record | None, as_of: AsOf) ->
     """Check that a read does not precede the client's own write, whose receipt was then forged."""
     if own_seq is not None and (as_of is None or (isinstance(as_of, int) and as_of >= own_seq)):
         require(selected and selected.seq >= own_seq, "the response omits this client's write")
+
+
+def _take_keys(keys: list[bytes]) -> list[bytes]:
+    """Return the first keys, as many as fit a request."""
+    return keys[: bisect_right(list(accumulate(map(len, keys))), _MAX_BYTES_OF_KEYS)]
 
 
 def _size_at(as_of: AsOf) -> int | None:

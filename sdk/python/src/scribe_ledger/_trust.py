@@ -33,7 +33,9 @@ from ._wire import Params, Request, build_target, parsing
 # Consistency proofs that arrived with another response, by their two sizes.
 Paths = Mapping[tuple[int, int], list[bytes]]
 
-_MAX_PROOF_BYTES = 64 << 20
+MAX_PROOF_BYTES = 64 << 20
+REQUIRE_SIGNATURE = {"X-Scribe-Signature": "required"}
+
 _MAX_PREFIXES = 64
 _CHECKPOINT_ATTEMPTS = 5
 _MAX_LOST_PINS = 3  # The client and its state file can each have one.
@@ -50,6 +52,7 @@ class Trust:
         self.keys = stored.with_given(given)
         self.pin = self._saved.pin if self._saved else None
         self._prefixes: set[Checkpoint] = set()  # known to be consistent with the pin
+        self._era = 0
         self._refreshed_for: set[Signer] | None = None
         if not self.keys.current:
             raise ValueError("state_file has no keys yet; pass verify= too")
@@ -58,15 +61,21 @@ class Trust:
     def size(self) -> int:
         return pin.size if (pin := self.pin) else 0
 
+    @property
+    def era(self) -> int:
+        """Changes whenever the pin is replaced without a proof of consistency."""
+        with self._lock:
+            return self._era
+
     async def fetch(
         self,
         path: str,
         key: bytes = b"",
         params: Params | None = None,
-        limit: int = _MAX_PROOF_BYTES,
+        limit: int = MAX_PROOF_BYTES,
     ) -> bytes:
         """Fetch a proof, which must have a signed checkpoint."""
-        target, headers = build_target(path, key, params), {"X-Scribe-Signature": "required"}
+        target, headers = build_target(path, key, params), dict(REQUIRE_SIGNATURE)
         try:
             request = Request("GET", target, headers, limit=limit)
             return (await self._transport.send(request)).body
@@ -126,8 +135,12 @@ class Trust:
             await self._file.swap(found, state, self._transport.io, keeps_audit=False)
         with self._lock:
             if self.pin == lost:
-                self.pin = seen
-                self._prefixes.clear()
+                self._start_era(seen)
+
+    def _start_era(self, pin: Checkpoint) -> None:
+        """The caller holds the lock."""
+        self.pin, self._era = pin, self._era + 1
+        self._prefixes.clear()
 
     async def _check_signature(self, seen: Checkpoint) -> None:
         signers = {signer for signer in signers_of(seen.note) if signer.name == seen.origin}
@@ -194,7 +207,7 @@ class Trust:
     async def _advance(self, seen: Checkpoint, paths: Paths) -> Checkpoint:
         """Pin the newer of seen and the pin, if they are consistent."""
         while True:
-            pin = self.pin
+            era, pin = self.era, self.pin
             if pin and (seen == pin or seen in self._prefixes):
                 return self.pin or pin
             if pin and pin.origin == seen.origin:
@@ -202,6 +215,8 @@ class Trust:
             elif pin:
                 await self._check_across_origins(pin, seen)
             with self._lock:
+                if era != self._era:
+                    continue
                 if pin and not _is_newer(seen, pin):
                     if len(self._prefixes) >= _MAX_PREFIXES:
                         self._prefixes.clear()
@@ -284,8 +299,12 @@ class Trust:
                 return
             self.keys = keys
             if self.pin and self.pin.size > found.pin.size and not self._is_signed(self.pin):
-                self.pin = found.pin  # A retired key had signed the pin.
-                self._prefixes.clear()
+                self._start_era(found.pin)  # A retired key had signed the pin.
+
+
+def link_sizes(since: int, seen: Checkpoint, path: list[bytes]) -> Paths:
+    """Return the consistency proof of a response to a request that named the size since."""
+    return {(min(since, seen.size), max(since, seen.size)): path}
 
 
 def _is_newer(a: Checkpoint, b: Checkpoint) -> bool:

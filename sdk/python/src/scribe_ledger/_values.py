@@ -3,11 +3,11 @@
 from dataclasses import replace
 from hashlib import sha256
 
-from ._errors import ErasedError, UnprovableError, require
+from ._errors import ErasedError, UnprovableError, VerificationError, require
 from ._proofs.envelope import NO_SUBJECT, SubjectClaim
 from ._proofs.record import PUT, Record
 from ._prover import Prover
-from ._reads import Listing
+from ._reads import Listing, Reads
 from ._results import Entry, Proven
 from ._streams import Spool
 from ._wire import ANY_BYTES
@@ -33,6 +33,15 @@ async def check_entry(
             "key may not read values"
         )
     return entry
+
+
+async def read_value(
+    prover: Prover, reads: Reads, record: Record, proven: Proven, sink: Spool | None = None
+) -> Entry:
+    """Return the entry of a put whose value did not come with its proof."""
+    if not (read := await reads.fetch_value(record.key, record.seq, None, sink)):
+        raise VerificationError(f"the server withholds the value of entry {record.seq}")
+    return await check_read(prover, read, sink, record, proven)
 
 
 async def check_read(

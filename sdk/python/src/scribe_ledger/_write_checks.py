@@ -24,6 +24,7 @@ from ._proofs.record import PUT, Record, compute_leaf
 from ._prover import Prover
 from ._results import Checkpoint, Proven, Receipt
 from ._streams import Spool
+from ._trust import link_sizes
 from ._wire import parse_uint
 
 
@@ -37,6 +38,7 @@ class Claim(NamedTuple):
     leaf: bytes
     proof: str | None
     is_encrypted: bool
+    consistency: list[bytes]  # between the requested size and the proof's checkpoint
 
     def appended(self, op: Operation, spool: Spool | None = None) -> Appended:
         return Appended(op, self.seq, self.time, spool, self.is_encrypted)
@@ -48,17 +50,25 @@ def parse_claim(fields: dict[str, Any]) -> Claim:
         raise ValueError("invalid principal or proof")
     seq, time, leaf = fields["seq"], fields["time"], bytes.fromhex(fields["leaf_hash"])
     size, is_encrypted = fields.get("size", 0), fields.get("encrypted") is True
-    return Claim(parse_uint(seq), parse_time(time), size, principal, leaf, proof, is_encrypted)
+    path = [bytes.fromhex(text) for text in fields.get("consistency", ())]
+    return Claim(
+        parse_uint(seq), parse_time(time), size, principal, leaf, proof, is_encrypted, path
+    )
 
 
 class WriteChecks:
     def __init__(self, prover: Prover, *, has_secret: bool) -> None:
-        self.own = prover.own
+        self.own, self.trust = prover.own, prover.trust
         self._prover = prover
         self._has_secret = has_secret  # Otherwise the principal can change.
 
     async def check_receipt(
-        self, write: Pending, op: Operation, claim: Claim, spool: Spool | None = None
+        self,
+        write: Pending,
+        op: Operation,
+        claim: Claim,
+        spool: Spool | None = None,
+        since: int = 0,
     ) -> Receipt:
         """Check that the receipt of a put or delete matches the request and is new.
 
@@ -78,7 +88,8 @@ class WriteChecks:
                 is_same and record.principal == claim.principal,
                 "the proof in the receipt is of another entry",
             )
-            await self._prover.trust.accept(checkpoint)
+            paths = link_sizes(since, checkpoint, claim.consistency)
+            await self.trust.accept(checkpoint, paths)
             await check_appended(self._prover, [appended], [record], checkpoint)
             self.own.check_principal(
                 claim.principal, is_proven=self._has_secret and not is_repeated
@@ -98,7 +109,7 @@ class WriteChecks:
         principal = claims[0].principal
         self.own.check_principal(principal, is_proven=False)
         micros = {time: to_micros(time) for time in {claim.time for claim in claims}}
-        for op, (seq, time, size, _, leaf, _, is_encrypted) in zip(ops, claims, strict=True):
+        for op, (seq, time, size, _, leaf, _, is_encrypted, _) in zip(ops, claims, strict=True):
             fields = op.key, op.content_type.encode(), principal, len(op.value)
             computed = compute_leaf(PUT, seq, micros[time], *fields, sha256(op.value).digest())
             is_unpredictable = op.subject or (is_encrypted and op.can_inherit)
@@ -118,7 +129,7 @@ class WriteChecks:
         seqs = enumerate(writes, receipt.seq)
         appended = (Appended(op, seq, receipt.time) for seq, op in seqs if receipt.time)
         if prove:
-            under = await self._prover.trust.fetch_current(receipt.seq + len(writes))
+            under = await self.trust.fetch_current(receipt.seq + len(writes))
             is_proven = self._has_secret and not receipt.repeated
             for record in await prove_appended(self._prover, list(appended), under):
                 self.own.check_principal(record.principal, is_proven=is_proven)
@@ -144,7 +155,7 @@ class WriteChecks:
         if isinstance(op, RangeCheck):
             return await self._is_range_changed(op, rejection.seq)
         try:
-            state, _, _ = await self._prover.prove_latest(op.key)
+            state, _, _ = await self._prover.prove_version(op.key)
             while not _is_rejected(op, rejection, state):
                 if since is None or state is None or state.seq < since:
                     return False
@@ -167,8 +178,8 @@ class WriteChecks:
             return self.own.check_new(write, first)
         except VerificationError:
             # A failover or a restore may have reassigned the seq, which the checkpoint then shows.
-            origins, pinned = self.own.origins, self._prover.trust.size
-            pin = await self._prover.trust.fetch_current()
+            origins, pinned = self.own.origins, self.trust.size
+            pin = await self.trust.fetch_current()
             if first < pinned or pin.origin in origins:
                 raise
         return False
@@ -187,12 +198,17 @@ class WriteChecks:
         """A record does not contain its condition, so a proxy could remove it unnoticed."""
         conditional = [op for op in ops if has_condition(op)]
         try:
-            for op in conditional:
-                state = await self._prove_state(op.key, first)
+            states = await self._prove_states([op.key for op in conditional], first)
+            for op, state in zip(conditional, states, strict=True):
                 require(_holds(op, state), "the write was applied although a condition failed")
         except InclusionOnlyError:
             return Proven("inclusion", under)
         return Proven("current", under, first) if conditional else Proven("inclusion", under)
+
+    async def _prove_states(self, keys: list[bytes], size: int) -> list[Record | None]:
+        if len(keys) > 1 and size and (found := await self._prover.prove_keys(keys, size - 1)):
+            return [newest.record for newest in found[0]]
+        return [await self._prove_state(key, size) for key in keys]
 
     async def _prove_state(self, key: bytes, size: int) -> Record | None:
         return (await self._prover.prove_version(key, size - 1))[0] if size else None
@@ -200,7 +216,7 @@ class WriteChecks:
     async def _is_range_changed(self, check: RangeCheck, seq: int | None) -> bool:
         if seq is None or seq < check.size:
             return False
-        under = await self._prover.trust.fetch_current(seq + 1)
+        under = await self.trust.fetch_current(seq + 1)
         try:
             [record] = await self._prover.records.read(under, seq, seq + 1)
         except ProofDeniedError:  # The access key has prefixes.

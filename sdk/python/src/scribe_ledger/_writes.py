@@ -19,7 +19,7 @@ from ._own_writes import Pending
 from ._results import Receipt
 from ._streams import Spool
 from ._transport import Transport
-from ._wire import Request, Response, build_target, parse_uint, parsing, position_header
+from ._wire import Params, Request, Response, build_target, parse_uint, parsing, position_header
 from ._write_checks import WriteChecks, parse_claim
 
 _MAX_RECEIPT_BYTES = 1 << 20
@@ -45,8 +45,9 @@ class Writes:
         """Send a put or a delete. A spool replaces the value."""
         # A server or proxy that ignored the header would store plaintext, but not on this route.
         route = "/v1/erasable/" if op.subject else "/v1/kv/"
-        target = build_target(route, op.key, {"wait": "checkpoint" if prove else None})
-        request = Request(op.kind.upper(), target)
+        since = self.checks.trust.size if self.checks else 0
+        params: Params = {"wait": "checkpoint", "since": since or None} if prove else {}
+        request = Request(op.kind.upper(), build_target(route, op.key, params))
         if op.kind == "put":
             request.body = spool or op.value
         if op.content_type:
@@ -73,7 +74,7 @@ class Writes:
             if self.checks:
                 if not claim.proof:
                     await self.checks.prove_encrypted([claim.appended(op, spool)])
-                return await self.checks.check_receipt(write, op, claim, spool)
+                return await self.checks.check_receipt(write, op, claim, spool, since)
             return Receipt(claim.seq, claim.time, proof=claim.proof)
         except ScribeError as error:
             raise self._unknown(write, error) from error

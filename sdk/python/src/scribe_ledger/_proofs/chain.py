@@ -14,7 +14,7 @@ from .document import Document
 from .note import parse_checkpoint
 from .record import SEGMENT, Record
 
-_DESCRIPTOR = struct.Struct(">QQQ32s")
+DESCRIPTOR = struct.Struct(">QQQ32s")
 
 
 @dataclass(slots=True)
@@ -33,15 +33,22 @@ class Segment(NamedTuple):
     root: bytes
     entry: Record  # records the segment
 
+    @property
+    def identity(self) -> tuple[int, int, bytes]:
+        return self.first_seq, self.last_seq, self.root
+
     def check_seq(self, record: Record) -> None:
         require(self.first_seq <= record.seq <= self.last_seq, "a record is outside its segment")
+
+    def check_records(self, records: list[Record]) -> None:
+        for record in records:
+            self.check_seq(record)
+        require(all(_is_ordered(a, b) for a, b in pairwise(records)), "records are out of order")
 
     def take_run(self, fields: Document, *, compact: bool) -> tuple[list[Record], Sequence[int]]:
         """Check the records that a proof shows of the segment. Return them with their ordinals."""
         records = fields.take_records()
-        for record in records:
-            self.check_seq(record)
-        require(all(_is_ordered(a, b) for a, b in pairwise(records)), "records are out of order")
+        self.check_records(records)
         leaves = [record.leaf for record in records]
         if compact:
             ordinals, hashes = fields.take_list("ordinals", int), fields.take_hashes("hashes")
@@ -66,24 +73,28 @@ class Chain:
         record, index = entry.take_record(), entry.take("index", int)
         path = entry.take_hashes("proof")
         entry.finish()
-        require(len(descriptor) == _DESCRIPTOR.size, "a segment descriptor is malformed")
-        first, last, size, root = _DESCRIPTOR.unpack(descriptor)
-        require(record.op == SEGMENT, "a segment is not recorded by a segment record")
+        segment = parse_segment(record, descriptor)
         require(record.seq == index, "the index is not the seq of the segment record")
-        require(record.size == len(descriptor), "a segment record has the wrong value length")
-        require(
-            record.digest == sha256(descriptor).digest(), "a descriptor is not the recorded one"
-        )
-        require(record.key == b"%016x-%016x" % (first, last), "a segment record has the wrong key")
         merkle.check_inclusion(record.leaf, index, self.checkpoint.size, path, self.checkpoint.root)
-        require(first <= last < index, "a segment is recorded before its entries")
-        require(size == last - first + 1, "the size of a segment contradicts its seqs")
-        require(last + 1 == self.rest, "the segments are not contiguous")
-        self.rest = first
-        return Segment(first, last, size, root, record)
+        require(segment.last_seq + 1 == self.rest, "the segments are not contiguous")
+        self.rest = segment.first_seq
+        return segment
 
     def check_complete(self) -> None:
         require(self.rest == 0, "the segments do not reach the start of the ledger")
+
+
+def parse_segment(record: Record, descriptor: bytes) -> Segment:
+    """Check a descriptor against its segment record."""
+    require(len(descriptor) == DESCRIPTOR.size, "a segment descriptor is malformed")
+    first, last, size, root = DESCRIPTOR.unpack(descriptor)
+    require(record.op == SEGMENT, "a segment is not recorded by a segment record")
+    require(record.size == len(descriptor), "a segment record has the wrong value length")
+    require(record.digest == sha256(descriptor).digest(), "a descriptor is not the recorded one")
+    require(record.key == b"%016x-%016x" % (first, last), "a segment record has the wrong key")
+    require(first <= last < record.seq, "a segment is recorded before its entries")
+    require(size == last - first + 1, "the size of a segment contradicts its seqs")
+    return Segment(first, last, size, root, record)
 
 
 def take_paths(fields: Document) -> tuple[list[bytes], list[bytes]]:

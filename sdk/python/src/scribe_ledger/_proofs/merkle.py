@@ -71,8 +71,10 @@ def check_run(
 def check_multi(
     leaves: list[bytes], ordinals: list[int], size: int, hashes: list[bytes], root: bytes
 ) -> None:
-    """Check leaves at any ordinals, given the hashes of the subtrees around them."""
+    """Check leaves at any ordinals, given the hashes of the subtrees around them, if any."""
     require(len(leaves) == len(ordinals), "the numbers of records and ordinals differ")
+    if not leaves:
+        return require(not hashes, "a hash is left over")
     require(all(a < b for a, b in pairwise(ordinals)), "the ordinals do not ascend")
     require(ordinals[-1] < size, "an ordinal is outside the tree")
     unused = hashes[::-1]

@@ -4,6 +4,7 @@ The evidence file of a query is a proof that has no page.
 """
 
 from base64 import b64encode
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -23,8 +24,9 @@ from .definition import (
 from .document import Document
 from .erasure import check_erasures
 from .record import PUT, SEGMENT, Record
-from .shown import ShownLeaves
+from .shown import ShownLeaves, take_leaves
 from .statement import QUERY_FORMAT, Head, Statement, take_rows
+from .stateproof import ShownState
 
 _Match = tuple[Row, Record]  # a row and the version that it names
 _Gap = tuple[Row, Row]  # the shown rows on both sides of omitted rows of their group
@@ -41,20 +43,28 @@ class Search:
     history: bool
 
 
-@dataclass(slots=True)
-class QueryStatement(Statement):
-    search: Search
-    values: bool
+@dataclass
+class Answer:
+    """What the rules derive from the leaves of a proof."""
+
     size: int  # the documents are those of the first size entries
     as_of: int  # the definition is the newest among the first as_of entries
     definition: Definition
     span: KeyRange  # the rows of the whole query
     covered: KeyRange  # the part of the span that the proof covers
     matches: list[Row]  # the rows of the results in ascending order; a version can have several
+    results: list[Record]
+    clear: int | None  # identifies the supplement, if the proof covers one
+    supplement: KeyRange | None  # its selected rows
+    coverage: IndexCoverage
+
+
+@dataclass
+class QueryStatement(Statement, Answer):
+    search: Search
+    values: bool
     complete_before: int | None  # every entry with an earlier time is among the first size
     other_rows: int
-    clear: int | None  # identifies the supplement, if the proof covers one
-    coverage: IndexCoverage
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,21 +122,11 @@ def check_query(document: Document, head: Head) -> QueryStatement:
     search, values, size = _take_claim(document.take("claim", Document))
     page = _take_page(document.take("page", Document)) if "page" in document else None
     head.check_id(_describe_claim(search, values, size, page or KeyRange()), "query")
-    shown, as_of = ShownLeaves(head.chain), head.chain.as_of
-    require(0 < size <= as_of, "the proof does not cover the claimed entries")
-    definition = _check_definition(document.take("definition", str), search.index, shown, as_of)
-    span = definition.compute_span(search.eq, search.from_, search.to)
-    is_part = not page or (span.start <= page.start < page.end <= span.end and page != span)
-    require(is_part, "the page is not a part of the query")
-
-    covered = page or span
-    rows = _Rows(shown, definition, size, search.history)
-    is_required = "supplement" in document
-    require(not is_required or document.take("supplement", bool), "supplement is false")
-    matches = rows.match_all(covered)
-    extra = _check_supplement(rows, search, covered, as_of, is_required)
-    matches = sorted(matches + extra.matches, key=lambda match: match[0])
-    results = list(dict.fromkeys(version for _, version in matches))
+    shown, text = take_leaves(head.chain), _to_utf8(document.take("definition", str))
+    has_extra = "supplement" in document
+    require(not has_extra or document.take("supplement", bool), "supplement is false")
+    answer = _derive_answer(shown, head.chain.as_of, search, size, page, lambda _: text, has_extra)
+    definition, results, extra = answer.definition, answer.results, answer.supplement
     listed = take_rows(document, results, values)
     check_erasures(document, listed, head.chain.checkpoint)
     document.finish()
@@ -134,7 +134,7 @@ def check_query(document: Document, head: Head) -> QueryStatement:
     keys = {record.key for record in results}
     versions = [record.key for record in shown.records if record.is_client]
     named = {row.key for row in map(definition.parse_row, shown.records) if row and row.key}
-    all_rows = (r.key for r in shown.records if is_row(r) and not extra.selects(r.key))
+    all_rows = (r.key for r in shown.records if is_row(r) and not (extra and r.key in extra))
     times = (record.micros for record in shown.records + shown.entries if record.seq <= size)
     return QueryStatement(
         head=head,
@@ -143,15 +143,56 @@ def check_query(document: Document, head: Head) -> QueryStatement:
         other_records=sum(key in keys for key in versions) - len(results),
         search=search,
         values=values,
+        complete_before=max(times, default=None),
+        other_rows=sum(key not in answer.covered for key in all_rows),
+        **vars(answer),
+    )
+
+
+def check_state_query(state: ShownState, search: Search, size: int) -> Answer:
+    """Answer a query as of size entries from a state proof."""
+    spans = state.proof.spans
+    require(state.proof.sorted == state.size, "the segments do not end with the state")
+    require(len(spans) <= 1, "the proof has several pages")
+    state.check_complete()
+
+    def read(record: Record) -> bytes:
+        return opened[0] if (opened := state.open(record)) else b""
+
+    return _derive_answer(
+        state.leaves, state.size, search, size, next(iter(spans), None), read, None
+    )
+
+
+def _derive_answer(
+    shown: ShownLeaves,
+    as_of: int,
+    search: Search,
+    size: int,
+    page: KeyRange | None,
+    read_definition: Callable[[Record], bytes],
+    has_extra: bool | None,
+) -> Answer:
+    """has_extra is whether the proof says that the supplement has a result, if it says either."""
+    require(0 < size <= as_of, "the proof does not cover the claimed entries")
+    definition = _check_definition(read_definition, search.index, shown, as_of)
+    span = definition.compute_span(search.eq, search.from_, search.to)
+    is_part = not page or (span.start <= page.start < page.end <= span.end and page != span)
+    require(is_part, "the page is not a part of the query")
+    covered, rows = page or span, _Rows(shown, definition, size, search.history)
+    matches = rows.match_all(covered)
+    extra = _check_supplement(rows, search, covered, as_of, has_extra)
+    matches = sorted(matches + extra.matches, key=lambda match: match[0])
+    return Answer(
         size=size,
         as_of=as_of,
         definition=definition,
         span=span,
         covered=covered,
         matches=[row for row, _ in matches],
-        complete_before=max(times, default=None),
-        other_rows=sum(key not in covered for key in all_rows),
+        results=list(dict.fromkeys(version for _, version in matches)),
         clear=extra.clear,
+        supplement=extra.selected,
         coverage=extra.coverage,
     )
 
@@ -162,12 +203,9 @@ class _Supplement(NamedTuple):
     matches: list[_Match]
     coverage: IndexCoverage
 
-    def selects(self, key: bytes) -> bool:
-        return self.selected is not None and key in self.selected
-
 
 def _check_supplement(
-    rows: _Rows, search: Search, covered: KeyRange, as_of: int, is_required: bool
+    rows: _Rows, search: Search, covered: KeyRange, as_of: int, is_required: bool | None
 ) -> _Supplement:
     """Return what the supplement adds. Unless it is required, a proof need not cover it."""
     definition, is_bounded = rows.definition, bool(search.from_ or search.to)
@@ -175,7 +213,7 @@ def _check_supplement(
         clear = parse_declaration(rows.shown.find_newest(definition.declaration_key, as_of))
         selected, uncovered = definition.compute_reach(clear, search.eq, is_bounded, covered)
         matches = rows.match_all(selected)
-        require(bool(matches) == is_required, "no row of the supplement has a result")
+        require(is_required in (None, bool(matches)), "no row of the supplement has a result")
     except VerificationError:
         if is_required:
             raise
@@ -219,12 +257,14 @@ def _to_utf8(text: str) -> bytes:
         raise VerificationError("invalid proof: a text has a lone surrogate") from None
 
 
-def _check_definition(text: str, name: str, shown: ShownLeaves, as_of: int) -> Definition:
+def _check_definition(
+    read: Callable[[Record], bytes], name: str, shown: ShownLeaves, as_of: int
+) -> Definition:
     record = shown.find_newest(definition_key(name), as_of)
     if not record or not record.is_index or record.op != PUT:
         raise VerificationError("invalid proof: the ledger does not have the index")
-    record.check_value(_to_utf8(text))
-    definition = parse_definition(text)
+    record.check_value(value := read(record))
+    definition = parse_definition(value.decode(errors="replace"))
     require(definition.name == name, "the definition is that of another index")
     require(definition.is_ready, "the index was not complete yet")
     return definition

@@ -1,0 +1,169 @@
+"""The encoding of state proofs and their requests: see docs/reference/format/state-proof.md."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, TypeVar
+
+from .._encoding import KeyRange
+from .._errors import VerificationError, require
+from .._results import Checkpoint
+from .chain import DESCRIPTOR
+from .note import parse_checkpoint
+from .record import SEGMENT, Record, parse_record
+
+T = TypeVar("T")
+
+MEDIA_TYPE = "application/vnd.scribe.state-proof"
+MAX_UINT = (1 << 53) - 1
+BLOCK_BYTES = 64
+
+_VERSION = 1
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """What a request asks about the first `as_of` entries, or with None about all."""
+
+    as_of: int | None = None
+    keys: Sequence[bytes] = ()
+    ranges: Sequence[tuple[KeyRange, bool, int]] = ()  # with the direction and the limit
+    histories: Sequence[tuple[bytes, int]] = ()  # with the limit
+    values: bool = False
+    whole_ledger: bool = False
+
+    def encode(self, at_least: int, view: bytes) -> bytes:
+        fields = [bytes([_VERSION, self.values | self.whole_ledger << 1])]
+        fields += _uint(min(at_least, MAX_UINT)), _uint(min(self.as_of or 0, MAX_UINT))
+        fields += _bytes(view), _uint(len(self.keys)), *map(_bytes, self.keys)
+        fields.append(_uint(len(self.ranges)))
+        for keys, reverse, limit in self.ranges:
+            fields += bytes([reverse]), _bytes(keys.start), _bytes(keys.end), _uint(limit)
+        fields.append(_uint(len(self.histories)))
+        for key, limit in self.histories:
+            fields += _bytes(key), _uint(limit)
+        return b"".join(fields)
+
+
+def encode_view(pinned: int, runs: bytes) -> bytes:
+    return _uint(pinned) + runs
+
+
+def encode_runs(seqs: Iterable[int]) -> bytes:
+    """Encode ascending seqs."""
+    numbers: list[int] = []
+    end = 0
+    for seq in seqs:
+        if numbers and seq == end:
+            numbers[-1] += 1
+        else:
+            numbers += seq - end, 1
+        end = seq + 1
+    return b"".join(map(_uint, [len(numbers) // 2, *numbers]))
+
+
+class Part(NamedTuple):
+    record_seq: int
+    leaves: dict[int, Record]  # by ascending ordinal
+    hashes: list[bytes]
+    blocks: dict[int, bytes]  # by ascending index
+    filter_seq: int
+    block_hashes: list[bytes]
+
+
+class ClaimedValue(NamedTuple):
+    subject: bytes
+    salt: bytes | None
+    data: bytes
+
+
+class Proof:
+    """A well-formed response, of which nothing is verified yet."""
+
+    def __init__(self, data: bytes) -> None:
+        reader = _Reader(data)
+        require(reader.take(1)[0] == _VERSION, "the state proof has an unknown version")
+        note = reader.take_bytes().decode(errors="surrogateescape")
+        self.checkpoint: Checkpoint = parse_checkpoint(note)
+        self.consistency = reader.take_hashes()
+        self.position = reader.take_bytes().decode(errors="replace")
+        self.size, self.sorted = reader.take_uint(), reader.take_uint()
+        self.entries = [reader.take_entry() for _ in reader.take_count()]
+        self.hashes = reader.take_hashes()
+        self.parts = [reader.take_part() for _ in reader.take_count()]
+        self.spans = [
+            KeyRange(reader.take_bytes(), reader.take_bytes()) for _ in reader.take_count()
+        ]
+        self.values = dict(reader.take_steps(reader.take_value))
+        for _ in reader.take_count():  # An Entry does not name its batch.
+            reader.take_uint()
+            reader.take_uint()
+        require(reader.offset == len(data), "the state proof has trailing bytes")
+
+
+class _Reader:
+    def __init__(self, data: bytes) -> None:
+        self._data, self.offset = data, 0
+
+    def take(self, size: int) -> bytes:
+        start, self.offset = self.offset, self.offset + size
+        require(self.offset <= len(self._data), "the state proof is truncated")
+        return self._data[start : self.offset]
+
+    def take_uint(self) -> int:
+        number = 0
+        for shift in range(0, 56, 7):
+            byte = self.take(1)[0]
+            number |= (byte & 0x7F) << shift
+            if byte < 0x80 and (byte or not shift) and number <= MAX_UINT:
+                return number
+            if byte < 0x80:
+                break
+        raise VerificationError("invalid proof: a number is too large or not in its shortest form")
+
+    def take_count(self) -> range:
+        """Take the length of a list. Each element has a byte, so the input bounds the work."""
+        return range(self.take_uint())
+
+    def take_bytes(self) -> bytes:
+        return self.take(self.take_uint())
+
+    def take_hashes(self) -> list[bytes]:
+        data = self.take(32 * self.take_uint())
+        return [data[i : i + 32] for i in range(0, len(data), 32)]
+
+    def take_steps(self, take_item: Callable[[], T]) -> Iterator[tuple[int, T]]:
+        number = -1
+        for _ in self.take_count():
+            number += self.take_uint() + 1
+            yield number, take_item()
+
+    def take_record(self) -> Record:
+        return parse_record(self.take_bytes())
+
+    def take_entry(self) -> tuple[Record, bytes]:
+        record = self.take_record()
+        return record, self.take(DESCRIPTOR.size if record.op == SEGMENT else 0)
+
+    def take_part(self) -> Part:
+        seq, leaves = self.take_uint(), dict(self.take_steps(self.take_record))
+        hashes, blocks = self.take_hashes(), dict(self.take_steps(lambda: self.take(BLOCK_BYTES)))
+        if not blocks:
+            return Part(seq, leaves, hashes, blocks, 0, [])
+        return Part(seq, leaves, hashes, blocks, self.take_uint(), self.take_hashes())
+
+    def take_value(self) -> ClaimedValue:
+        subject = self.take_bytes()
+        return ClaimedValue(subject, self.take(32) if subject else None, self.take_bytes())
+
+
+def _uint(number: int) -> bytes:
+    data = bytearray()
+    while number >= 0x80:
+        data.append(number & 0x7F | 0x80)
+        number >>= 7
+    data.append(number)
+    return bytes(data)
+
+
+def _bytes(data: bytes) -> bytes:
+    return _uint(len(data)) + data
