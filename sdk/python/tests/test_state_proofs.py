@@ -3,6 +3,7 @@
 import asyncio
 import os
 import re
+import time
 from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -134,7 +135,8 @@ def test_query(client: Client, proxy: Proxy) -> None:
     proxy.calls.clear()
     assert [entry.key for entry in client.query("by-n", eq=0)] == ["d/0", "d/1", "d/2"]
     assert "view=" in proxy.calls[0].target
-    assert take_routes(proxy) == [INDEX]
+    # Tiles are read only if the node has appended entries of its own in the meantime.
+    assert [route for route in take_routes(proxy) if "/tile/" not in route] == [INDEX]
 
 
 def test_requests_of_writes(client: Client, proxy: Proxy, prefix: str) -> None:
@@ -293,6 +295,29 @@ def test_query_without_the_oldest_segment(node: Node) -> None:
     proof.parts.pop()
     with pytest.raises(VerificationError, match="do not reach the start"):
         check_state_query(ShownState(proof, View()), search, proof.size)
+
+
+def test_key_filter(scribe_node: Node) -> None:
+    node, parts = scribe_node, []
+
+    def record(call: Call) -> Reply:
+        parts.extend(Proof((reply := call.forward()).body).parts)
+        return reply
+
+    with Client(node.url) as writer:
+        for first in 0, 600:
+            writer.batch([Put(key, "v") for key in KEYS[first : first + 600]])
+    httpx.post(f"{node.url}/v1/admin/seal", timeout=60).raise_for_status()
+    with Proxy(node.url) as proxy, Client(proxy.url, verify=node.verifier_key) as client:
+        proxy.has_state_proofs, proxy.handle = True, record
+        while not any(part.blocks for part in parts):  # The node records the filter on demand.
+            assert len(proxy.calls) < 1200
+            assert client.get("absent") is None
+            time.sleep(0.05)
+        found = client.get_many(key + suffix for key in KEYS[:500] for suffix in ("", "x"))
+        assert [entry and entry.seq for entry in found] == [
+            s for i in range(500) for s in (i, None)
+        ]
 
 
 def test_removed_condition(client: Client, proxy: Proxy) -> None:

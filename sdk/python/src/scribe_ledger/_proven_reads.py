@@ -207,17 +207,19 @@ class ProvenReads(Reads):
             if size == 0:
                 return
             as_of = size - 1
-        limit, values = listing.first_page_size, not listing.keys_only
+        limit, values, first_size = listing.first_page_size, not listing.keys_only, None
         while found := await self._prover.prove_span(
             keys, as_of, limit, reverse=reverse, values=values
         ):
             page, span = found
+            first_size = first_size or page.proven.as_of
+            require(page.proven.as_of == first_size, "the proof covers too few entries")
             async for entry in self._list_live(page, span, listing, reverse):
                 yield entry
-            if span == keys or not page.proven.as_of:
+            if span == keys or not first_size:
                 return
             keys = KeyRange(keys.start, span.start) if reverse else KeyRange(span.end, keys.end)
-            as_of = page.proven.as_of - 1
+            as_of = first_size - 1
         if reverse:
             size, _ = await self._prover.prove_size(as_of)
             if size > 0:

@@ -94,6 +94,7 @@ class Prover:
             if not (shown := await self._prove_state(question)):
                 return None
             state, proven = shown
+            require(not found or state.size == end, "the proof covers too few entries")
             for key in wanted if state.size else keys:
                 record = state.find_newest(key)
                 check_not_lost(own_seqs[len(found)], record, as_of)
