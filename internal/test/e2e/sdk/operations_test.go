@@ -147,8 +147,24 @@ func (s *session) checkLists() {
 		keys, keys.with("reverse", true), keys.with("as_of", seqs[4]), keys.with("as_of", seqs[7]).with("reverse", true),
 		keys.with("as_of_time", at), prefixRequest("range", s.prefix+"none"),
 		sdkRequest{"op": "range", "start": []byte(s.prefix + "b"), "end": []byte(s.prefix + "g")},
-		s.list("entries").with("from", seqs[0]).with("page_size", 4), sdkRequest{"op": "entries", "from": seqs[3]},
+		s.list("entries").with("from", seqs[0]).with("page_size", 4),
 		s.list("watch").with("from", seqs[2]).with("count", 13))
+	s.checkGrowing(sdkRequest{"op": "entries", "from": seqs[3]})
+}
+
+// checkGrowing is like check for a read that also sees the key filters, which the node records in
+// the background. The result must be correct for a state that the ledger had during the read.
+func (s *session) checkGrowing(r sdkRequest) {
+	s.t.Helper()
+	before := len(s.ledger.entries(s.t))
+	got, a := s.read(r)
+	entries := s.ledger.entries(s.t)
+	for size := before; size <= len(entries); size++ {
+		if a.Kind == "" && slices.Equal(got, r.correctResult(entries[:size])) {
+			return
+		}
+	}
+	s.t.Errorf("%v: %v\ngot  %.200q\nwant %.200q", r, a, got, r.correctResult(entries))
 }
 
 func (s *session) checkFilters() {
