@@ -53,6 +53,10 @@ def test_state_file_is_shared_with_scribe(scribe_node: Node, tmp_path: Path) -> 
 
 @pytest.mark.parametrize("is_pinned", [False, True])
 def test_response_from_before_a_rotation_is_stale(scribe_node: Node, is_pinned: bool) -> None:
+    def deny_consistency(call: Call) -> Reply:
+        call.target = call.target.partition("&since=")[0]
+        return problem(403, "forbidden") if "/consistency" in call.target else call.forward()
+
     node = scribe_node
     with Proxy(node.url) as proxy, Client(proxy.url, verify=node.verifier_key) as client:
         client.put("a", "1", prove=True)
@@ -61,8 +65,7 @@ def test_response_from_before_a_rotation_is_stale(scribe_node: Node, is_pinned: 
         if is_pinned:
             client.put("b", "2", prove=True)
         else:  # The client learns the new key, but does not get to move its pin.
-            denied = problem(403, "forbidden")
-            proxy.handle = lambda c: denied if "/consistency" in c.target else c.forward()
+            proxy.handle = deny_consistency
             with pytest.raises(scribe.OutcomeUnknownError):
                 client.put("b", "2", prove=True)
         proxy.handle = lambda c: delayed if "/latest/" in c.target else c.forward()
