@@ -22,7 +22,9 @@
 // who is not an administrator, and members use mutual TLS (secure.go).
 //
 // The rows verified-get and verified-put have no peer, because etcd and Redis offer no proofs. The
-// Go client checks each result against a signed checkpoint (verified.go).
+// Go client checks each result against a signed checkpoint. In the rows go-*, every system is driven by
+// its own Go client with TLS and authentication, and reads run beside 1,000 writes per second. The
+// peers of go-verified-* make the same call without a proof (goclients.go).
 //
 // A measurement window starts once the previous system is idle. The report shows the CPU time that
 // a system used until it became idle ("after"), the most that the idle systems used in a window

@@ -55,8 +55,11 @@ func driverFor(r row, name string, o Options, dir string) (driver, error) {
 		return catchUp(watchEtcd), err
 	case r.name == "watch":
 		return catchUp(watchScribe), err
+	case r.isGo(): // The peers of a verified row make the plain call.
+		return goClients{system: systemOf(name), op: r.op(), verifies: r.isVerified() && name == "scribe", isBusy: r.op() != "put",
+			conns: loop.conns}, err
 	case r.isVerified():
-		return verified{}, err
+		return goClients{op: r.op(), verifies: true}, err
 	case !isLoop || r.name != "transfer":
 		return d, err
 	case systemOf(name) == "etcd":
@@ -77,6 +80,8 @@ func takesPart(name string, r row) bool {
 	switch {
 	case strings.Contains(name, "-"): // a client other than the event loop
 		return (r.name == "put" || r.name == "get") && !r.half
+	case r.op() == "many", r.op() == "transact":
+		return isNode(system)
 	case r.name == "transfer", r.setup().secure, r.setup().versions > 0:
 		return isNode(system) || system == "etcd"
 	case r.isVerified():

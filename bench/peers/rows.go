@@ -11,7 +11,8 @@ import (
 
 const (
 	rowNames = "tls-put, tls-get, put, get, stale, stream, one-put, one-get, range, range-100, watch, transfer, " +
-		"verified-get, verified-put, raft"
+		"verified-get, verified-put, raft, go-get, go-many, go-range, go-transact, go-put, go-one-put, go-verified-get, " +
+		"go-verified-many, go-verified-range, go-verified-transact, go-verified-put, go-verified-one-put"
 	// goalRows lists the rows that have goals, in the order of the table. The stream runs last on
 	// its node, because it leaves millions of entries.
 	goalRows = "tls-put@1,tls-get@1,tls-put@3,tls-get@3," +
@@ -36,13 +37,19 @@ type setup struct {
 }
 
 func (r row) setup() setup {
-	return setup{members: r.members, secure: strings.HasPrefix(r.name, "tls-"),
+	return setup{members: r.members, secure: strings.HasPrefix(r.name, "tls-") || r.isGo(),
 		versions: map[string]int{"range": 1, "range-100": 100, "watch": 100}[r.name]}
 }
 
 func (r row) isRange() bool { return strings.HasPrefix(r.name, "range") }
 
-func (r row) isVerified() bool { return strings.HasPrefix(r.name, "verified-") }
+func (r row) isVerified() bool { return strings.Contains(r.name, "verified-") }
+
+// isGo reports whether each system's own Go client drives the row, with TLS and authentication.
+func (r row) isGo() bool { return strings.HasPrefix(r.name, "go-") }
+
+// op returns the last word of the row's name.
+func (r row) op() string { return r.name[strings.LastIndexByte(r.name, '-')+1:] }
 
 // parseRows parses -rows and -members. A row without its own size is measured at each size in
 // members.
@@ -95,6 +102,7 @@ func (r row) title() string {
 		"range": "range page, 1 version", "range-100": "range page, 100 versions", "watch": "watch from the start",
 		"verified-get": "verified read", "verified-put": "verified write",
 		"one-put": "PUT, one connection", "one-get": "GET, one connection", "transfer": "transfers", "raft": "raft core"}[r.name]
+	title = cmp.Or(title, r.name)
 	switch r.members {
 	case 0:
 		return title
@@ -107,20 +115,19 @@ func (r row) title() string {
 func (r row) load(o Options) load {
 	l := load{kind: put, conns: o.Conns, keys: o.Keys, value: o.Value, warm: o.Warm, measured: o.Measured,
 		stale: r.name == "stale", pipelined: r.name == "stream"}
-	if l.stale || strings.HasSuffix(r.name, "get") {
+	if l.stale || r.op() == "get" || r.isGo() && r.op() != "put" {
 		l.kind = get
 	}
 	if l.versions = r.setup().versions; l.versions > 0 {
 		l.kind, l.keys, l.sorted = page, rangeKeys, sortedKeys(rangeKeys)
 	}
-	if strings.HasPrefix(r.name, "one-") {
+	switch {
+	case strings.Contains(r.name, "one-"):
 		l.conns = 1
-	}
-	if r.name == "transfer" {
+	case r.name == "transfer":
 		l.conns = transferWorkers
-	}
-	if r.isVerified() {
-		l.conns = verifiedWorkers
+	case r.isVerified(), r.isGo():
+		l.conns = goCallers
 	}
 	return l
 }
