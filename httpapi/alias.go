@@ -6,6 +6,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
@@ -54,4 +55,21 @@ type (
 	IndexTuple       = index.Tuple
 	IndexType        = index.Type
 	IndexValue       = index.Value
+)
+
+// These aliases name the types of state proofs.
+type (
+	StateProofBlock        = stateproof.Block
+	StateProofEntry        = stateproof.Entry
+	StateProofFilterRecord = stateproof.FilterRecord
+	StateProofHeld         = stateproof.Held
+	StateProofHistory      = stateproof.History
+	StateProofKeyDigest    = stateproof.KeyDigest
+	StateProofPart         = stateproof.Part
+	StateProofRange        = stateproof.Range
+	StateProofRequest      = stateproof.Request
+	StateProofRun          = stateproof.Run
+	StateProofSpan         = stateproof.Span
+	StateProofValue        = stateproof.Value
+	StateProofResponse     = stateproof.Proof
 )
