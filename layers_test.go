@@ -4,8 +4,10 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,7 +74,10 @@ var layers = []map[string]string{
 		"internal/storage/index":       "access jsonfilter system tlog",
 	},
 	{
-		"client":                     "access backoff certs erasure evidence index jsonfilter listwire merkle plaintext position reload sign stateproof system tlog trust",
+		"internal/security/verify": "access erasure evidence index merkle sign stateproof system tlog",
+	},
+	{
+		"client":                     "access backoff certs erasure evidence jsonfilter listwire merkle plaintext position reload sign stateproof system tlog trust verify",
 		"internal/storage/keyfilter": "merkle stateproof tlog",
 		"internal/cluster/clock":     "merkle sign wire",
 		"internal/security/subject":  "erasure merkle objstore plaintext vfs watchdog wire",
@@ -289,6 +294,29 @@ func TestPureCores(t *testing.T) {
 		if !f.isTest && isUnder(f.name, pure) && !isUnder(f.name, exempt) {
 			f.forbidImports(t, "the package must stay pure",
 				"context", "log/slog", "net", "os", "time", "golang.org/x/sys/unix")
+		}
+	}
+}
+
+// TestVerifiersArePure checks that the verdict on a proof depends on no file, network, context or
+// clock. The layer table limits the imports from this module.
+func TestVerifiersArePure(t *testing.T) {
+	allowed := strings.Fields(`bytes cmp crypto/sha256 encoding/base64 encoding/binary encoding/hex encoding/json errors fmt
+		maps reflect regexp slices sort strconv strings time unicode/utf8 golang.org/x/mod/sumdb/note`)
+	impure := regexp.MustCompile(`\b(time\.(Now|Since|Until|After|Sleep|Tick|New|Lo)|fmt\.(Print|Scan))\w*`)
+	for _, f := range sourceFiles(t) {
+		if f.isTest || f.pkg != "internal/security/verify" && f.pkg != "internal/security/stateproof" {
+			continue
+		}
+		for _, imp := range f.imports {
+			if !strings.HasPrefix(imp, module) && !slices.Contains(allowed, imp) {
+				t.Errorf("%s imports %s, which is not known to be pure", f.name, imp)
+			}
+		}
+		if text, err := os.ReadFile(f.name); err != nil {
+			t.Error(err)
+		} else if name := impure.Find(text); name != nil {
+			t.Errorf("%s uses %s: a verifier must stay pure", f.name, name)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -169,7 +170,7 @@ func (s *provenState) contentOf(r *tlog.Record) (c content, _ error) {
 	if v == nil || r.Op != tlog.OpPut {
 		return c, nil
 	}
-	c = content{value: append([]byte{}, v.Data...), hasValue: true, subject: v.Subject, salt: bytes.Clone(v.Salt)}
-	_, c.subjectID = describeValue(r)
-	return c, c.check(r)
+	c = content{Value: append([]byte{}, v.Data...), HasValue: true, Subject: v.Subject, Salt: bytes.Clone(v.Salt)}
+	_, c.SubjectID = verify.DescribeValue(r)
+	return c, convertError(c.Check(r))
 }

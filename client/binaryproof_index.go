@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -15,7 +15,7 @@ import (
 const maxListedResults = 8
 
 // proveQuery is like queryProver.fetchStatement with a state proof. It also accepts the checkpoint.
-func (sp *stateProver) proveQuery(ctx context.Context, p *queryProver, atLeast uint64) (*indexStatement, error) {
+func (sp *stateProver) proveQuery(ctx context.Context, p *queryProver, atLeast uint64) (*verify.IndexStatement, error) {
 	state, seen, err := sp.exchange(ctx, func(held stateproof.Held) *call {
 		view := "&view=" + base64.RawURLEncoding.EncodeToString(held.Append(nil))
 		return &call{method: http.MethodGet, target: p.target(ctx, atLeast) + view, limit: maxEvidenceBytes, optional: []string{"supplement", "view"}}
@@ -23,42 +23,24 @@ func (sp *stateProver) proveQuery(ctx context.Context, p *queryProver, atLeast u
 	if err != nil {
 		return nil, err
 	}
-	proof := state.proof
-	if !state.IsComplete() || proof.Sorted != state.Size || state.Size == 0 || len(proof.Spans) > 1 {
-		return nil, invalidProof("segment", "the segments do not cover exactly the first %d entries", state.Size)
-	}
-	s := &indexStatement{claim: p.want, asOf: state.Size, segments: state.Segments, contents: make(map[uint64]content)}
-	s.chain = &segmentChain{checkpoint: seen, note: proof.Checkpoint}
-	if s.claim.PageStart, s.claim.PageEnd = nil, nil; s.claim.Size == 0 || s.claim.Size > s.asOf {
-		s.claim.Size = s.asOf
-	}
-	if len(proof.Spans) > 0 {
-		s.claim.PageStart, s.claim.PageEnd = proof.Spans[0].Start, proof.Spans[0].End
-	}
-	var definition []byte
-	if r, _ := s.newest(index.DefinitionKey(s.claim.Index), s.asOf); r != nil && state.ClaimedValue(r.Seq) != nil {
-		definition = state.ClaimedValue(r.Seq).Data // checkRows verifies it, and reports any error
-	}
-	if err := s.checkRows(definition, len(proof.Spans) > 0); err != nil {
+	s, err := converted(verify.CheckIndexState(state.State, state.proof, seen, p.want))
+	if err != nil {
 		return nil, err
 	}
-	if supplement, rows, err := s.collectSupplement(); err == nil {
-		s.addSupplement(supplement, rows)
-	}
-	return s, s.takeContents(state)
+	return s, takeContents(s, state)
 }
 
 // takeContents verifies the values of the results. It returns errNoStateProof if too many are missing.
-func (s *indexStatement) takeContents(state *provenState) error {
+func takeContents(s *verify.IndexStatement, state *provenState) error {
 	listed := 0
-	for _, row := range firstOfEachVersion(withResults(s.rows), make(map[uint64]bool), true) {
-		c, err := state.contentOf(row.result)
+	for _, r := range s.Results() {
+		c, err := state.contentOf(&r)
 		switch {
 		case err != nil:
 			return err
-		case c.hasValue && s.claim.Values:
-			s.contents[row.Seq] = c
-		case needsList([]tlog.Record{*row.result}, s.claim.Values):
+		case c.HasValue && s.Claim.Values:
+			s.Contents[r.Seq] = c
+		case needsList([]tlog.Record{r}, s.Claim.Values):
 			listed++
 		}
 	}

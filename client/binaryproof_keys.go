@@ -129,7 +129,7 @@ func (sp *stateProver) readValues(ctx context.Context, keys []string, r statepro
 	for i := range found.selections {
 		switch s := &found.selections[i]; {
 		case !isLive(s.record):
-		case s.content.hasValue:
+		case s.content.HasValue:
 			out.Values[i] = valueOf(s.record, s.content, s.proven)
 		default:
 			omitted = append(omitted, i)

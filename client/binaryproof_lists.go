@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -76,7 +77,7 @@ func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest state
 func (s *provenState) entriesOf(records []tlog.Record, values, canListRuns bool,
 	list func([]tlog.Record) iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
 	isComplete := func(r tlog.Record) bool {
-		return r.Op != tlog.OpPut || values && s.ClaimedValue(r.Seq) != nil || !values && !isEncrypted(&r)
+		return r.Op != tlog.OpPut || values && s.ClaimedValue(r.Seq) != nil || !values && !verify.IsEncrypted(&r)
 	}
 	return listOf(func(yield func(*Entry) bool) error {
 		for len(records) > 0 {
@@ -111,7 +112,7 @@ func (s *provenState) entryOf(r *tlog.Record, withValue bool) (*Entry, error) {
 	}
 	c, err := s.contentOf(r)
 	batch := s.ClaimedBatch(r.Seq)
-	e.Value, e.HasValue, e.Subject, e.Salt = c.value, c.hasValue, c.subject, c.salt
+	e.Value, e.HasValue, e.Subject, e.Salt = c.Value, c.HasValue, c.Subject, c.Salt
 	e.Batch = Batch{FirstSeq: batch.First, Count: batch.End - batch.First}
 	return e, err
 }

@@ -1,11 +1,7 @@
 package client
 
 import (
-	"bytes"
-	"cmp"
-	"errors"
-	"slices"
-
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -33,145 +29,11 @@ type Complete struct {
 	note string // the signed note of Checkpoint
 }
 
-type wireComplete struct {
-	Start      *string       `json:"start"`
-	StartB64   *string       `json:"start_b64"`
-	End        *string       `json:"end"`
-	EndB64     *string       `json:"end_b64"`
-	AsOf       *uint64       `json:"as_of"`
-	Checkpoint *string       `json:"checkpoint"`
-	Segments   []wireSegment `json:"segments"`
-	Next       *string       `json:"next"`
-}
-
-type wireSegment struct {
-	wireRecorded
-	wireRun
-}
-
 // CheckComplete verifies a response from /v1/proof/range offline, in the default or the compact
 // form, using only the ledger's verifier keys. docs/guides/proofs.md describes what it proves.
 // [Refused] reports true for its verification errors.
 func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
-	var w wireComplete
-	if err := decodeStrict(answer, &w); err != nil {
-		return nil, invalidProof("document", "%w", err)
-	}
-	p, err := w.coveredPart(&claim)
-	if err != nil {
-		return nil, err
-	}
-	s, err := openSegments(w.Checkpoint, w.AsOf, claim.Verifiers)
-	if err != nil {
-		return nil, err
-	}
-	if p.AsOf = claim.AsOf; p.AsOf == 0 {
-		p.AsOf = min(s.next, cmp.Or(claim.atMost, s.next))
-	}
-	if s.next < p.AsOf {
-		return nil, invalidProof("document", "proof is as of %d entries, want %d", s.next, p.AsOf)
-	}
-	if p.AsOf == 0 && p.Next != "" { // The next part could not be bound to the same entries.
-		return nil, invalidProof("document", "proof covers 0 entries but has a next page")
-	}
-	p.Checkpoint, p.note = s.checkpoint, s.note
-	for i := range w.Segments {
-		d, err := s.verifyNext(&w.Segments[i].wireRecorded)
-		if err != nil {
-			return nil, err
-		}
-		if err := p.addRun(&w.Segments[i].wireRun, &d); err != nil {
-			return nil, err
-		}
-	}
-	if s.next != 0 {
-		return nil, invalidProof("segment", "no segment covers the entries below %d", s.next)
-	}
-	p.Newest = newestByKey(p.Newest)
-	return p, nil
-}
-
-// coveredPart returns the part of the claimed range that the proof covers.
-func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
-	start, hasStart, err := joinBytes(w.Start, w.StartB64)
-	if err != nil {
-		return nil, invalidProof("document", "start: %w", err)
-	}
-	end, hasEnd, err := joinBytes(w.End, w.EndB64)
-	if err != nil {
-		return nil, invalidProof("document", "end: %w", err)
-	}
-	p := &Complete{Start: start, End: end}
-	switch {
-	case !hasStart || w.Segments == nil || hasEnd && end == "" || w.Next != nil && (*w.Next == "" || !hasEnd):
-		return nil, invalidProof("document", "a required field is missing: start, end, segments or next")
-	case start != claim.Start || hasEnd && end <= start:
-		return nil, invalidProof("document", "proof covers keys from %.100q to %.100q, want start %.100q", start, end, claim.Start)
-	case w.Next == nil && end != claim.End, w.Next != nil && claim.End != "" && end >= claim.End:
-		return nil, invalidProof("document", "proof covers keys up to %.100q, want %.100q", end, claim.End)
-	}
-	if w.Next != nil {
-		p.Next = *w.Next
-	}
-	return p, nil
-}
-
-var errOpenEnded = errors.New("the range may have more records")
-
-// addRun verifies that a run of leaves includes every relevant record of its segment, and collects
-// the records in the range.
-func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
-	records, ordinals, err := w.verify(d)
-	if err != nil {
-		return err
-	}
-	if ordinals[0] > 0 && !p.startsAfter(&records[0]) {
-		return invalidProof("leaf", "the range may have more records before leaf %d of segment %s", ordinals[0], d.ID())
-	}
-	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !p.endsBefore(&records[last]) {
-		return invalidProof("leaf", "%w after leaf %d of segment %s", errOpenEnded, ordinals[last], d.ID())
-	}
-	for i, r := range records {
-		if i > 0 && ordinals[i] != ordinals[i-1]+1 && !p.canSkipBetween(&records[i-1], &r) {
-			return invalidProof("leaf", "the range may have more records between leaves %d and %d of segment %s",
-				ordinals[i-1], ordinals[i], d.ID())
-		}
-		if r.Seq < p.AsOf && isClientVersionIn(&r, p.Start, p.End) {
-			p.Newest = append(p.Newest, r)
-		}
-	}
-	return nil
-}
-
-// canSkipBetween reports whether a gap between the records a and b hides no newest version. Between
-// two versions of one key lie only other versions of it. Those versions are superseded if a is
-// among the first AsOf entries. They are too new if b is not among those entries.
-func (p *Complete) canSkipBetween(a, b *tlog.Record) bool {
-	return a.Op != tlog.OpSegment && bytes.Equal(a.Key, b.Key) && (a.Seq < p.AsOf || b.Seq >= p.AsOf)
-}
-
-// startsAfter reports whether a run that starts at r misses no newest version in the range. If r
-// has the range's first key, any earlier records of that key are versions past AsOf.
-func (p *Complete) startsAfter(r *tlog.Record) bool {
-	return isBefore(r, p.Start) || string(r.Key) == p.Start && r.Seq >= p.AsOf
-}
-
-// endsBefore reports whether a run that ends at r misses no newest version in the range. If r has
-// the range's last possible key, any later records of that key are older versions.
-func (p *Complete) endsBefore(r *tlog.Record) bool {
-	if isSystemRecord(r) {
-		return true
-	}
-	if r.Op == tlog.OpSegment || p.End == "" {
-		return false
-	}
-	return string(r.Key) >= p.End || string(r.Key)+"\x00" >= p.End && r.Seq < p.AsOf
-}
-
-// newestByKey sorts the versions and keeps only the newest of each key.
-func newestByKey(versions []tlog.Record) []tlog.Record {
-	slices.SortFunc(versions, func(a, b tlog.Record) int {
-		return cmp.Or(bytes.Compare(a.Key, b.Key), cmp.Compare(b.Seq, a.Seq))
-	})
-	return slices.CompactFunc(versions, func(a, b tlog.Record) bool { return bytes.Equal(a.Key, b.Key) })
+	p, err := verify.CheckComplete(answer, verify.CompleteClaim{Start: claim.Start, End: claim.End,
+		Verifiers: claim.Verifiers, AsOf: claim.AsOf, AtMost: claim.atMost})
+	return completeOf(p), convertError(err)
 }

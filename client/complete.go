@@ -8,6 +8,8 @@ import (
 	"iter"
 	"net/http"
 	"strconv"
+
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // CompleteOptions selects the range for [Client.VerifyRange].
@@ -65,7 +67,7 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 			rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
 			p.AsOf, p.Checkpoint = x.asOf, x.checkpoint
 			p.Newest = append(p.Newest, x.versionsIn(p.Start, p.End)...)
-			p.Newest = newestByKey(p.Newest)
+			p.Newest = verify.NewestByKey(p.Newest)
 			if !yield(p, nil) || cursor == "" {
 				return
 			}
@@ -108,7 +110,7 @@ func (rp *rangeProver) fetchPastPart(ctx context.Context, r call, seq uint64, cl
 	if !IsCode(err, CodeBadRequest) {
 		return p, err
 	}
-	if p, err = rp.fetchCheckedPart(ctx, &r, claim, asOf); errors.Is(err, errOpenEnded) {
+	if p, err = rp.fetchCheckedPart(ctx, &r, claim, asOf); errors.Is(err, verify.ErrOpenEnded) {
 		return nil, fmt.Errorf("%w: the server is too old to prove a key with this many versions as of a past seq", ErrUnprovable)
 	}
 	return p, err

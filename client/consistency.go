@@ -2,10 +2,10 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -63,29 +63,5 @@ func (d *dispatcher) fetchConsistency(ctx context.Context, from, to uint64) ([]m
 	if err != nil {
 		return nil, err
 	}
-	return parseConsistency(a.body, from, to)
-}
-
-// parseConsistency parses a consistency proof as strictly as ParseProof parses an inclusion proof.
-func parseConsistency(data []byte, from, to uint64) ([]merkle.Hash, error) {
-	var w struct {
-		From  *uint64    `json:"from"`
-		To    *uint64    `json:"to"`
-		Root  wireHash   `json:"to_root"`
-		Proof []wireHash `json:"proof"`
-	}
-	if len(data) > maxProofBytes {
-		return nil, invalidProof("history", "response has %d bytes, want at most %d", len(data), maxProofBytes)
-	}
-	if err := json.Unmarshal(data, &w); err != nil {
-		return nil, invalidProof("history", "invalid response: %w", err)
-	}
-	if w.From == nil || w.To == nil || *w.From != from || *w.To != to {
-		return nil, invalidProof("history", "response is not a proof from %d to %d", from, to)
-	}
-	_, hashes, err := parsePath(w.Root, w.Proof)
-	if err != nil {
-		return nil, invalidProof("history", "%w", err)
-	}
-	return hashes, nil
+	return converted(verify.ParseConsistency(a.body, from, to))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -82,8 +83,8 @@ func (e *Entry) MarshalJSON() ([]byte, error) {
 		ContentType: e.ContentType, Principal: e.Principal, Batch: e.Batch, LeafHash: e.LeafHash.String(),
 		KeyMissing: e.KeyMissing, Lost: e.Lost}
 	w.Key, w.KeyB64 = splitBytes(e.Key)
-	w.wireSubject = wireSubject{nilIfZero(e.SubjectID), nilIfZero(e.Subject),
-		nilIfZero(base64.StdEncoding.EncodeToString(e.Salt)), nilIfZero(e.Erased)}
+	w.wireSubject = wireSubject{SubjectID: nilIfZero(e.SubjectID), Subject: nilIfZero(e.Subject),
+		Salt: nilIfZero(base64.StdEncoding.EncodeToString(e.Salt)), Erased: nilIfZero(e.Erased)}
 	if e.HasValue {
 		w.Value, w.ValueB64 = splitBytes(string(e.Value))
 	}
@@ -108,13 +109,13 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 		return fmt.Errorf("client: entry %d: %w", out.Seq, err)
 	}
 	var hasKey bool
-	if out.Key, hasKey, err = joinBytes(w.Key, w.KeyB64); err != nil {
+	if out.Key, hasKey, err = verify.JoinBytes(w.Key, w.KeyB64); err != nil {
 		return fmt.Errorf("client: entry %d has an invalid key: %w", out.Seq, err)
 	}
 	if !hasKey {
 		return fmt.Errorf("client: entry %d has no key", out.Seq)
 	}
-	value, hasValue, err := joinBytes(w.Value, w.ValueB64)
+	value, hasValue, err := verify.JoinBytes(w.Value, w.ValueB64)
 	if err != nil {
 		return fmt.Errorf("client: entry %d has an invalid value: %w", out.Seq, err)
 	}
@@ -132,11 +133,11 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	} else if w.Subject != nil && !w.KeyMissing {
 		return fmt.Errorf("client: entry %d has an invalid subject", out.Seq)
 	}
-	c, err := w.toContent()
+	c, err := w.ToContent()
 	if err != nil {
 		return fmt.Errorf("client: entry %d: %w", out.Seq, err)
 	}
-	out.SubjectID, out.Subject, out.Salt, out.Erased = c.subjectID, c.subject, c.salt, c.erased
+	out.SubjectID, out.Subject, out.Salt, out.Erased = c.SubjectID, c.Subject, c.Salt, c.Erased
 	out.KeyMissing, out.Lost = w.KeyMissing, w.Lost
 	if err := out.checkFields(); err != nil {
 		return err
@@ -171,5 +172,5 @@ func (e *Entry) checkFields() error {
 }
 
 func (e *Entry) toContent() content {
-	return content{e.Value, e.HasValue, e.SubjectID, e.Subject, e.Salt, e.Erased}
+	return content{Value: e.Value, HasValue: e.HasValue, SubjectID: e.SubjectID, Subject: e.Subject, Salt: e.Salt, Erased: e.Erased}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // EvidenceOptions selects the records of an evidence file: those of a key range and a period.
@@ -52,30 +53,30 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 	if err != nil {
 		return nil, err
 	}
-	s, err := checkStatement(string(a.body))
+	s, err := converted(verify.CheckStatement(string(a.body)))
 	if err != nil {
 		return nil, err
 	}
-	got := s.claim
+	got := s.Claim
 	if got.To = max(got.To, want.To); got != want {
 		return nil, invalidProof("claim", "the evidence is not for the requested keys and period")
 	}
-	if _, err := c.Accept(ctx, s.chain.note); err != nil {
+	if _, err := c.Accept(ctx, s.Note); err != nil {
 		return nil, err
 	}
-	if s.claim.To < want.To {
+	if s.Claim.To < want.To {
 		if err := c.checkChosenEnd(s, began, min(written, c.own.receiptSize())); err != nil { // a failover voids receipts
 			return nil, err
 		}
 	}
-	return c.trustFile(ctx, &s.attestation)
+	return c.trustFile(ctx, rangeAttestation(s))
 }
 
 // trustFile verifies a file with the client's verifier keys, if it has any, and adds its key chain.
 func (c *Client) trustFile(ctx context.Context, a *attestation) (*EvidenceFile, error) {
 	verifiers := []string{a.file.VerifierKey}
 	if c.verifiesReads() {
-		verifiers = c.verifiersOf(a.chain.checkpoint.Origin)
+		verifiers = c.verifiersOf(a.file.Checkpoint.Origin)
 	}
 	f, err := a.trust(verifiers)
 	if err == nil {
@@ -88,16 +89,16 @@ func (c *Client) trustFile(ctx context.Context, a *attestation) (*EvidenceFile, 
 // made. The period must end at the time of the entry that bounds it, and that time must be recent.
 // The bounding entry must also have a seq of at least written. Otherwise a proxy could omit the
 // newest records by sending older evidence.
-func (c *Client) checkChosenEnd(s *statement, began time.Time, written uint64) error {
-	stale := &StaleError{Checkpoint: s.chain.checkpoint, Newest: time.UnixMicro(s.after.Time).UTC(), MaxAge: maxClockSkew}
+func (c *Client) checkChosenEnd(s *verify.Statement, began time.Time, written uint64) error {
+	stale := &StaleError{Checkpoint: s.Checkpoint, Newest: time.UnixMicro(s.After.Time).UTC(), MaxAge: maxClockSkew}
 	if c.opts.MaxAge > 0 {
 		stale.MaxAge = min(stale.MaxAge, c.opts.MaxAge)
 	}
-	if s.claim.To == s.after.Time && began.Sub(stale.Newest) <= stale.MaxAge && s.after.Seq >= written {
+	if s.Claim.To == s.After.Time && began.Sub(stale.Newest) <= stale.MaxAge && s.After.Seq >= written {
 		return nil
 	}
 	stale.Err = fmt.Errorf("the period ends earlier than requested, at %s; if the server is an archive or a clock is wrong, "+
-		"request a period that ends by then", evidence.FormatTime(s.claim.To-1))
+		"request a period that ends by then", evidence.FormatTime(s.Claim.To-1))
 	return stale
 }
 

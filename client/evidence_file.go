@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -58,57 +59,32 @@ type EvidenceFile struct {
 }
 
 // An attestation is a file that is valid under the key that it names, which need not be trusted.
-type attestation struct {
-	file  EvidenceFile // without its checkpoint and cosigners
-	chain *segmentChain
-}
+type attestation struct{ file EvidenceFile }
 
 // checkDocument verifies a document in either format with the key that it names.
 func checkDocument(document string) (*attestation, error) {
-	s, err := checkStatement(document)
+	s, err := converted(verify.CheckStatement(document))
 	if err == nil {
-		return &s.attestation, nil
+		return rangeAttestation(s), nil
 	}
-	answer, indexErr := checkIndexStatement(document)
+	answer, indexErr := converted(verify.CheckIndexStatement(document))
 	switch {
-	case errors.Is(indexErr, errOtherFormat):
+	case errors.Is(indexErr, verify.ErrOtherFormat):
 		return nil, err
 	case indexErr != nil:
 		return nil, indexErr
 	}
-	return answer.toAttestation()
+	return wholeAnswer(answer)
 }
 
 // trust returns the file if one of the verifier keys has signed its checkpoint.
 func (a *attestation) trust(verifiers []string) (*EvidenceFile, error) {
-	f := a.toFile()
+	f := new(a.file)
 	var err error
 	if f.VerifierKey, err = trustedSigner(f.Checkpoint, f.VerifierKey, verifiers); err != nil {
 		return nil, err
 	}
 	return f, nil
-}
-
-// trustedSigner returns one of the verifier keys that has signed s. It prefers the key named, which
-// is known to have signed s.
-func trustedSigner(s SignedCheckpoint, named string, verifiers []string) (string, error) {
-	if err := openSigned(s.Note, s.Checkpoint, verifiers); err != nil || slices.Contains(verifiers, named) {
-		return named, err
-	}
-	// During a rotation, two keys sign.
-	return verifiers[slices.IndexFunc(verifiers, func(v string) bool { return openSigned(s.Note, s.Checkpoint, []string{v}) == nil })], nil
-}
-
-func (a *attestation) toFile() *EvidenceFile {
-	f := a.file
-	f.Checkpoint = SignedCheckpoint{a.chain.checkpoint, a.chain.note}
-	signers, _ := signersOf(a.chain.note)
-	for _, signer := range signers {
-		if name, _, _ := strings.Cut(signer, "+"); name != f.Checkpoint.Origin && !slices.Contains(f.Cosigners, name) {
-			f.Cosigners = append(f.Cosigners, name)
-		}
-	}
-	return &f
 }
 
 // An EvidenceRecord is a put or a delete in an evidence file.
@@ -136,9 +112,9 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	verifiers = trust.FollowChain(a.chain.note, strings.Fields(strings.Join(verifiers, " ")))
+	verifiers = trust.FollowChain(a.file.Checkpoint.Note, strings.Fields(strings.Join(verifiers, " ")))
 	f, err := a.trust(verifiers)
-	return f, excuseSigner(err, a.chain.note, verifiers)
+	return f, excuseSigner(err, a.file.Checkpoint.Note, verifiers)
 }
 
 // EvidenceKey returns the verifier key that an evidence file or a receipt of erasure names, without
@@ -149,19 +125,7 @@ func EvidenceKey(data []byte) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if w, err := decodeErasureReceipt(document); err == nil {
-		return *w.VerifierKey, nil
-	}
-	if w, err := decodeIndexProof(document); err == nil {
-		return *w.VerifierKey, nil
-	} else if !errors.Is(err, errOtherFormat) {
-		return "", err
-	}
-	w, err := decodeEvidence(document)
-	if err != nil {
-		return "", err
-	}
-	return *w.VerifierKey, nil
+	return converted(verify.NamedKey(document))
 }
 
 // documentOf returns the JSON document of a file. It accepts only an unaltered page, because any
@@ -212,11 +176,11 @@ func (f *EvidenceFile) HTML() ([]byte, error) {
 // feature level 5 call any newer page altered. That template lacks key chains, restores and the
 // coverage of indexes.
 func templateFor(document string) string {
-	w, err := decodeEvidence(document)
-	if err != nil || w.Checkpoint == nil {
+	note := verify.NamedCheckpoint(document)
+	if note == nil {
 		return evidencePage
 	}
-	if origin, _, _ := strings.Cut(*w.Checkpoint, "\n"); trust.IsRestored(origin) || len(trust.ChainKeys(*w.Checkpoint)) > 0 {
+	if origin, _, _ := strings.Cut(*note, "\n"); trust.IsRestored(origin) || len(trust.ChainKeys(*note)) > 0 {
 		return evidencePage
 	}
 	return compatiblePage

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -368,8 +369,8 @@ func (f *fake) batch(w http.ResponseWriter, r *http.Request) {
 	}
 	first := len(f.all)
 	for i, o := range body.Ops {
-		key, _, _ := joinBytes(o.Key, o.KeyB64)
-		value, _, _ := joinBytes(o.Value, o.ValueB64)
+		key, _, _ := verify.JoinBytes(o.Key, o.KeyB64)
+		value, _, _ := verify.JoinBytes(o.Value, o.ValueB64)
 		if e := f.newest(key); o.IfNoneMatch == "*" && e != nil || o.IfMatch != nil && (e == nil || fmt.Sprint(e.Seq) != string(o.IfMatch)) {
 			f.all, f.leaves = f.all[:first], f.leaves[:first]
 			w.Header().Set("Content-Type", "application/problem+json")

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -73,7 +71,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.toAttestation()
+	a, err := wholeAnswer(s)
 	if err != nil {
 		return nil, err
 	}
@@ -89,59 +87,11 @@ func (c *Client) coverOwnWrites(ctx context.Context) (tlog.Checkpoint, error) {
 	return now, err
 }
 
-// toAttestation returns the statement as an evidence file. It fails if the statement covers only
+// wholeAnswer returns the statement as an evidence file. It fails if the statement covers only
 // one page of the results.
-func (s *indexStatement) toAttestation() (*attestation, error) {
-	if s.claim.PageEnd != nil {
-		return nil, invalidProof("claim", "the file is one page of an answer, and not all of it")
+func wholeAnswer(s *verify.IndexStatement) (*attestation, error) {
+	if err := s.CheckWhole(); err != nil {
+		return nil, convertError(err)
 	}
-	s.describe()
-	return &s.attestation, nil
-}
-
-// describe sets the fields of s.file.
-func (s *indexStatement) describe() {
-	c := &s.claim
-	answer := &IndexEvidence{Prefix: s.definition.Prefix, Size: c.Size, Coverage: s.coverageOf(s.uncovered)}
-	for _, f := range s.definition.Fields {
-		answer.Fields = append(answer.Fields, IndexField{Path: f.Path, Type: string(f.Type)})
-	}
-	neighbors := make(map[string]bool)
-	shown := [][]tlog.Record{s.chain.entries}
-	for i := range s.segments {
-		shown = append(shown, s.segments[i].Records)
-	}
-	for _, records := range shown {
-		for i := range records {
-			s.reveal(&records[i], answer, neighbors)
-		}
-	}
-	for i := range s.records {
-		delete(neighbors, string(s.records[i].Key))
-	}
-	s.file.ID, s.file.Records, s.file.Index = c.ID(&s.chain.checkpoint), s.records, answer
-	s.file.NeighborKeys = slices.Sorted(maps.Keys(neighbors))
-	s.file.Claim = EvidenceOptions{History: c.History, NoValues: !c.Values,
-		Query: &IndexQuery{Index: c.Index, Eq: c.Eq, From: c.From, To: c.To, AsOfSeq: new(c.Size - 1)}}
-}
-
-// reveal notes that the document shows r.
-func (s *indexStatement) reveal(r *tlog.Record, answer *IndexEvidence, keys map[string]bool) {
-	if at := time.UnixMicro(r.Time).UTC(); r.Seq <= answer.Size && (answer.CompleteBefore.IsZero() || at.After(answer.CompleteBefore)) {
-		answer.CompleteBefore = at
-	}
-	if !isSystemRecord(r) {
-		if r.Op != tlog.OpSegment {
-			keys[string(r.Key)] = true
-		}
-		return
-	}
-	var other OtherRow
-	if row, ok := s.definition.ParseRow(r.Key); ok && len(row.Key) > 0 {
-		keys[string(row.Key)] = true
-		other = OtherRow{Key: string(row.Key), Values: s.definition.Values(&row)}
-	}
-	if _, isDeclaration := index.DeclaredIndex(r.Key); index.IsRow(r.Key) && !isDeclaration && !s.isSelectedRow(r.Key) {
-		answer.OtherRows = append(answer.OtherRows, other)
-	}
+	return indexAttestation(s), nil
 }

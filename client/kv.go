@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -246,7 +247,7 @@ type Value struct {
 }
 
 func (v *Value) toContent() content {
-	return content{v.Data, !v.Erased && !v.KeyMissing, v.SubjectID, v.Subject, v.Salt, v.Erased}
+	return content{Value: v.Data, HasValue: !v.Erased && !v.KeyMissing, SubjectID: v.SubjectID, Subject: v.Subject, Salt: v.Salt, Erased: v.Erased}
 }
 
 // Get reads a version of a key. If there is none, it returns an *Error with CodeKeyNotFound or
@@ -287,7 +288,7 @@ func (c *Client) getUnverified(ctx context.Context, key string, o GetOptions) (*
 func (a *response) parseValue(target string) (_ *Value, err error) {
 	v := &Value{Data: a.body, ContentType: a.header.Get("Content-Type"),
 		Subject: a.header.Get("X-Scribe-Subject"), SubjectID: a.header.Get("X-Scribe-Subject-Id")}
-	if v.Salt, err = decodeSalt(a.header.Get("X-Scribe-Salt")); err != nil {
+	if v.Salt, err = verify.DecodeSalt(a.header.Get("X-Scribe-Salt")); err != nil {
 		return nil, &ProtocolError{Path: target, Problem: err.Error()}
 	}
 	if v.Seq, err = strconv.ParseUint(a.header.Get("X-Scribe-Seq"), 10, 64); err != nil {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -139,7 +140,7 @@ func (rr *recordReader) reachPin(ctx context.Context, x *extent, keys span) erro
 			continue
 		}
 		for i := x.asOf - first; i < width; i++ {
-			if isVersionIn(&records[i], keys.start, keys.end) {
+			if verify.IsVersionIn(&records[i], keys.start, keys.end) {
 				x.unsealed = append(x.unsealed, records[i])
 			}
 		}

@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // A request that was never sent is known not to be applied. One with an unreadable 2xx response may
@@ -56,8 +58,8 @@ func TestOperationsGrowByAThirdAtMost(t *testing.T) {
 		if b, err := json.Marshal(w); err != nil || len(b) > 2*len(text)*4/3+200 {
 			t.Errorf("%q: %d bytes become %d, %v", unit, 2*len(text), len(b), err)
 		}
-		key, _, _ := joinBytes(w.Key, w.KeyB64)
-		if value, _, _ := joinBytes(w.Value, w.ValueB64); key != text || value != text || unit == "a" && w.Value == nil {
+		key, _, _ := verify.JoinBytes(w.Key, w.KeyB64)
+		if value, _, _ := verify.JoinBytes(w.Value, w.ValueB64); key != text || value != text || unit == "a" && w.Value == nil {
 			t.Errorf("%q becomes %+v", unit, w)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
-	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -48,42 +48,18 @@ func CheckPortable(text string, verifiers ...string) (*Evidence, error) {
 
 // checkPortable is like CheckPortable, but follows no key chain.
 func checkPortable(text string, verifiers []string) (*Evidence, error) {
-	p, c, err := parsePortable(text)
-	if err != nil {
+	p, v, err := verify.CheckPortable(text, verifiers)
+	if err = convertError(err); v == nil {
 		return &Evidence{}, err
 	}
-	if err := openSigned(p.Ledger.Checkpoint, c, verifiers); err != nil {
-		return &Evidence{}, err
-	}
-	e, err := p.Check(Claim{Key: p.Key})
+	e := evidenceOf(proofOf(p), v, Claim{})
+	c, _, _ := tlog.ParseCheckpoint(p.Ledger.Checkpoint) // Its signature is valid.
 	signature := Step{"signature", fmt.Sprintf("of %s, %d entries, by %s", c.Origin, c.Size, strings.Join(trustedOf(p.Ledger.Checkpoint, verifiers), ", "))}
 	e.Steps = append([]Step{signature}, e.Steps...)
 	if err == nil {
 		e.markSigned()
 	}
 	return e, err
-}
-
-// parsePortable converts a portable proof to the Proof of the entry whose record it contains,
-// without verifying it.
-func parsePortable(text string) (*Proof, tlog.Checkpoint, error) {
-	t, err := tlog.ParseProof(text)
-	if err != nil {
-		return nil, tlog.Checkpoint{}, invalidProof("document", "%w", err)
-	}
-	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
-	if err != nil {
-		return nil, c, invalidProof("checkpoint", "%w", err)
-	}
-	if t.Extra == nil {
-		return nil, c, invalidProof("record", "proof has no record, so the proven entry is unknown")
-	}
-	r, err := tlog.ParseRecord(t.Extra)
-	if err != nil {
-		return nil, c, invalidProof("record", "%w", err)
-	}
-	return &Proof{Key: string(r.Key), Seq: r.Seq, Record: t.Extra, LeafHash: merkle.LeafHash(t.Extra), ValueHash: r.ValueHash,
-		Ledger: LedgerProof{Index: t.Index, TreeSize: c.Size, Root: c.Root, Proof: t.Path, Checkpoint: t.Checkpoint}}, c, nil
 }
 
 // CheckValue checks that value is the value of the proven entry.
@@ -95,5 +71,8 @@ func (e *Evidence) CheckPlaintext(value []byte, subject string, salt []byte) err
 	if e.proof == nil {
 		return errNothingProven
 	}
-	return checkValue(e.proof, e, Claim{Value: value, HasValue: true, Subject: subject, Salt: salt})
+	claim, v := Claim{Value: value, HasValue: true, Subject: subject, Salt: salt}, verify.Inclusion{Record: e.Record}
+	err := verify.CheckValue(e.proof.toVerifier(), &v, verify.Claim(claim))
+	e.addChecks(&v, claim)
+	return convertError(err)
 }

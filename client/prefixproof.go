@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -18,14 +19,14 @@ func (c *Client) ConsistencyProof(ctx context.Context, from, to uint64) (root me
 	if err != nil {
 		return root, nil, err
 	}
-	if proof, err = parseConsistency(a.body, from, to); err != nil {
+	if proof, err = converted(verify.ParseConsistency(a.body, from, to)); err != nil {
 		return root, nil, err
 	}
 	var w struct {
 		Root wireHash `json:"from_root"`
 	}
 	if err = json.Unmarshal(a.body, &w); err == nil {
-		root, err = w.Root.toHash()
+		root, err = w.Root.Decode()
 	}
 	if err != nil {
 		err = invalidProof("history", "from_root: %w", err)

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -37,16 +38,16 @@ func (p *provenErasures) add(id erasure.SubjectID, through uint32, era uint64) {
 
 // checkContent verifies what a response claims about the value of a proven record.
 func (c *Client) checkContent(ctx context.Context, claimed content, r *tlog.Record) error {
-	if err := claimed.check(r); err != nil || !claimed.erased {
+	if err := convertError(claimed.Check(r)); err != nil || !claimed.Erased {
 		return err
 	}
-	envelope, _, _ := envelopeOf(r)
+	envelope, _, _ := verify.EnvelopeOf(r)
 	_, era := c.history.currentPin()
 	if c.erasures.covers(envelope.Key, era) {
 		return nil
 	}
 	// A node that serves stale reads may lag behind the node that reported the value as erased.
-	receipt, err := c.fetchErasureReceipt((*localRead)(nil).attachTo(ctx), claimed.subjectID)
+	receipt, err := c.fetchErasureReceipt((*localRead)(nil).attachTo(ctx), claimed.SubjectID)
 	switch {
 	case IsCode(err, CodeSubjectNotFound, CodeNoRoute):
 		return invalidProof("status", "the server calls entry %d erased, but has no receipt: %v", r.Seq, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -61,7 +62,7 @@ func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*
 // readSelected returns a selected put. It reads the value unless the proof had it.
 func (kp *keyProver) readSelected(ctx context.Context, s *selection, consistency Consistency) (_ *Value, err error) {
 	read := new(Value)
-	if !s.content.hasValue {
+	if !s.content.HasValue {
 		if read, err = kp.fetchValue(ctx, s.record, consistency); err != nil {
 			return nil, err
 		}
@@ -195,7 +196,7 @@ func (kp *keyProver) getIncluded(ctx context.Context, key string, o GetOptions) 
 		if err != nil {
 			return err
 		}
-		claim := Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: read.toContent().hasValue, Subject: read.Subject, Salt: read.Salt}
+		claim := Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: read.toContent().HasValue, Subject: read.Subject, Salt: read.Salt}
 		e, err := kp.c.proveClaim(ctx, claim, o.Consistency)
 		if err == nil {
 			err = kp.checkVersion(ctx, read, &e.Record)
@@ -219,12 +220,12 @@ func (kp *keyProver) getIncluded(ctx context.Context, key string, o GetOptions) 
 
 // valueOf returns the version with a proven record and verified content.
 func valueOf(r *tlog.Record, c content, proven Proven) *Value {
-	if c.value == nil && !c.erased {
-		c.value = []byte{}
+	if c.Value == nil && !c.Erased {
+		c.Value = []byte{}
 	}
-	contentType, subjectID := describeValue(r)
-	return &Value{Data: c.value, Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), ContentType: cmp.Or(contentType, anyBytes),
-		Principal: r.Principal, Proven: proven, Subject: c.subject, SubjectID: subjectID, Salt: c.salt, Erased: c.erased}
+	contentType, subjectID := verify.DescribeValue(r)
+	return &Value{Data: c.Value, Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), ContentType: cmp.Or(contentType, anyBytes),
+		Principal: r.Principal, Proven: proven, Subject: c.Subject, SubjectID: subjectID, Salt: c.Salt, Erased: c.Erased}
 }
 
 // withKeyStateOf marks v as lacking its key, if read does.
@@ -237,7 +238,7 @@ func (v *Value) withKeyStateOf(read *Value) *Value {
 
 // matchRecord compares the metadata in a response with the version's proven record.
 func (v *Value) matchRecord(r *tlog.Record) error {
-	contentType, _ := describeValue(r)
+	contentType, _ := verify.DescribeValue(r)
 	switch want := inHeader(contentType); {
 	case r.Time != v.Time.UnixMicro():
 		return invalidProof("record", "record has time %d µs, but the response has %d", r.Time, v.Time.UnixMicro())

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -24,7 +25,7 @@ func listOf(walk func(yield func(*Entry) bool) error) iter.Seq2[*Entry, error] {
 
 // entryOf converts a record to an Entry without its value.
 func entryOf(r *tlog.Record) *Entry {
-	contentType, subjectID := describeValue(r)
+	contentType, subjectID := verify.DescribeValue(r)
 	return &Entry{Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), Op: Op(r.Op.String()), Key: string(r.Key), Size: r.ValueSize,
 		ContentType: contentType, Principal: r.Principal, LeafHash: r.LeafHash(), SubjectID: subjectID}
 }
@@ -32,7 +33,7 @@ func entryOf(r *tlog.Record) *Entry {
 // needsList reports whether the entries of records must be listed by the server. A record has no
 // value, and does not show whether its value is erased.
 func needsList(records []tlog.Record, values bool) bool {
-	return values && len(records) > 0 || slices.ContainsFunc(records, func(r tlog.Record) bool { return isEncrypted(&r) })
+	return values && len(records) > 0 || slices.ContainsFunc(records, func(r tlog.Record) bool { return verify.IsEncrypted(&r) })
 }
 
 // yieldRecords yields the entries of records, without their values.
@@ -61,7 +62,7 @@ func checkStoredEntry(e *Entry, r *tlog.Record, wantValue bool) error {
 		return err
 	}
 	e.SubjectID, e.Subject, e.Salt, e.Erased, e.KeyMissing, e.Lost = want.SubjectID, "", nil, false, false, false
-	return (&content{value: e.Value, hasValue: e.HasValue}).check(&opaque)
+	return convertError((&content{Value: e.Value, HasValue: e.HasValue}).Check(&opaque))
 }
 
 // matchFields compares e with the entry of its record, except for the value's content.

@@ -10,8 +10,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
-	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // A queryProver fetches and verifies the proofs of one index query.
@@ -29,39 +28,33 @@ type queryProver struct {
 // fetchFirst returns the first page, which covers at least atLeast entries, and its extension to
 // the pin. The index definition must be the current one at the pin, even for a query of the past,
 // because an earlier index of the same name may have had other fields.
-func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *indexStatement, x extent, err error) {
+func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *verify.IndexStatement, x extent, err error) {
 	fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
 		page, err := p.fetch(ctx, atLeast)
 		if err != nil {
 			return "", 0, err
 		}
 		s = page
-		return s.chain.note, s.asOf, nil
+		return s.Note, s.AsOf, nil
 	}
 	x, err = p.c.extendToPin(ctx, fetch, span{}, atLeast, false)
-	if s != nil && IsCode(err, CodePeriodNotProvable) && p.c.Pin().Size <= s.asOf+maxUnsealed {
+	if s != nil && IsCode(err, CodePeriodNotProvable) && p.c.Pin().Size <= s.AsOf+maxUnsealed {
 		x, err = p.readToPin(ctx, s)
 	}
 	if err != nil {
 		return nil, x, err
 	}
-	if slices.ContainsFunc(x.unsealed, s.isRedefinedBy) {
+	if slices.ContainsFunc(x.unsealed, s.IsRedefinedBy) {
 		// Fetch again without a localRead, so that the server sorts the unsealed entries.
 		x, err = p.c.extendToPin((*localRead)(nil).attachTo(ctx), fetch, span{}, x.asOf, true)
 	}
 	return s, x, err
 }
 
-// isRedefinedBy reports whether r changes the definition or the supplement of the index.
-func (s *indexStatement) isRedefinedBy(r tlog.Record) bool {
-	id, isDeclaration := index.DeclaredIndex(r.Key)
-	return isDeclaration && id == s.definition.ID || bytes.Equal(r.Key, index.DefinitionKey(s.claim.Index))
-}
-
 // readToPin extends an accepted proof with entry bundles, however many that takes. An archive
 // cannot prove its last segment otherwise.
-func (p *queryProver) readToPin(ctx context.Context, s *indexStatement) (extent, error) {
-	x := extent{checkpoint: p.c.Pin(), asOf: s.asOf}
+func (p *queryProver) readToPin(ctx context.Context, s *verify.IndexStatement) (extent, error) {
+	x := extent{checkpoint: p.c.Pin(), asOf: s.AsOf}
 	for x.asOf < x.checkpoint.Size {
 		end := min(x.asOf+maxRun, x.checkpoint.Size)
 		records, err := p.c.records.provenRecords(ctx, x.checkpoint, x.asOf, end)
@@ -69,7 +62,7 @@ func (p *queryProver) readToPin(ctx context.Context, s *indexStatement) (extent,
 			return x, err
 		}
 		for _, r := range records {
-			if s.definition.Covers(r.Key) || s.whole.Contains(index.Position(r.Key)) || s.isUncoveredRow(r.Key) || s.isRedefinedBy(r) {
+			if s.IsAffectedBy(r) {
 				x.unsealed = append(x.unsealed, r)
 			}
 		}
@@ -80,16 +73,16 @@ func (p *queryProver) readToPin(ctx context.Context, s *indexStatement) (extent,
 
 // fetchAgain is like fetch, for a query that has already returned s. It also accepts the
 // checkpoint.
-func (p *queryProver) fetchAgain(ctx context.Context, s *indexStatement, atLeast uint64) (*indexStatement, error) {
+func (p *queryProver) fetchAgain(ctx context.Context, s *verify.IndexStatement, atLeast uint64) (*verify.IndexStatement, error) {
 	p.consistency = Consistency{}
 	next, err := p.fetch(ctx, atLeast)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := p.c.acceptCosigned(ctx, next.chain.note); err != nil {
+	if _, err := p.c.acceptCosigned(ctx, next.Note); err != nil {
 		return nil, err
 	}
-	if next.definition.ID != s.definition.ID || s.supplement.Exists && next.supplement != s.supplement {
+	if next.Definition.ID != s.Definition.ID || s.Supplement.Exists && next.Supplement != s.Supplement {
 		return nil, fmt.Errorf("%w: index %s was created again or rebuilt during the query; repeat it", ErrUnprovable, p.want.Index)
 	}
 	return next, nil
@@ -97,18 +90,18 @@ func (p *queryProver) fetchAgain(ctx context.Context, s *indexStatement, atLeast
 
 // fetch returns a proof for p.want that covers at least atLeast entries. The caller must still
 // accept its checkpoint.
-func (p *queryProver) fetch(ctx context.Context, atLeast uint64) (*indexStatement, error) {
+func (p *queryProver) fetch(ctx context.Context, atLeast uint64) (*verify.IndexStatement, error) {
 	s, err := p.fetchStatement(ctx, atLeast)
 	if err != nil {
 		return nil, proofRequestError("proving the query", err)
 	}
 	// A page begins where the previous one ended, and only a limit may end it early.
-	start, end := cmp.Or(string(p.want.PageStart), string(s.whole.Start)), cmp.Or(string(p.want.PageEnd), string(s.whole.End))
-	hasStart, hasEnd := string(s.span.Start) == start, string(s.span.End) == end
+	start, end := cmp.Or(string(p.want.PageStart), string(s.Whole.Start)), cmp.Or(string(p.want.PageEnd), string(s.Whole.End))
+	hasStart, hasEnd := string(s.Span.Start) == start, string(s.Span.End) == end
 	switch {
-	case s.asOf < atLeast:
-		return nil, shortProofError(s.asOf, atLeast)
-	case !isSameQuery(&s.claim, &p.want) || s.claim.Size != min(s.asOf, cmp.Or(p.want.Size, s.asOf)):
+	case s.AsOf < atLeast:
+		return nil, shortProofError(s.AsOf, atLeast)
+	case !isSameQuery(&s.Claim, &p.want) || s.Claim.Size != min(s.AsOf, cmp.Or(p.want.Size, s.AsOf)):
 		return nil, invalidProof("claim", "the proof is not for the requested query")
 	case !hasStart && (p.limit == 0 || !p.reverse), !hasEnd && (p.limit == 0 || p.reverse):
 		return nil, invalidProof("claim", "the proof is not for the requested page")
@@ -117,7 +110,7 @@ func (p *queryProver) fetch(ctx context.Context, atLeast uint64) (*indexStatemen
 }
 
 // fetchStatement fetches and verifies a proof, without comparing it with the request.
-func (p *queryProver) fetchStatement(ctx context.Context, atLeast uint64) (*indexStatement, error) {
+func (p *queryProver) fetchStatement(ctx context.Context, atLeast uint64) (*verify.IndexStatement, error) {
 	if p.mayUseState {
 		if s, err := p.c.states.proveQuery(ctx, p, atLeast); !errors.Is(err, errNoStateProof) {
 			return s, err
@@ -132,7 +125,7 @@ func (p *queryProver) fetchStatement(ctx context.Context, atLeast uint64) (*inde
 	if err != nil {
 		return nil, err
 	}
-	return checkIndexStatement(string(a.body))
+	return converted(verify.CheckIndexStatement(string(a.body)))
 }
 
 func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
@@ -162,13 +155,13 @@ func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
 }
 
 // turnPage selects the rows that follow s, and reports whether there are any.
-func (p *queryProver) turnPage(s *indexStatement) bool {
+func (p *queryProver) turnPage(s *verify.IndexStatement) bool {
 	if p.reverse {
-		p.want.PageEnd = s.span.Start
-		return !bytes.Equal(s.span.Start, s.whole.Start)
+		p.want.PageEnd = s.Span.Start
+		return !bytes.Equal(s.Span.Start, s.Whole.Start)
 	}
-	p.want.PageStart = s.span.End
-	return !bytes.Equal(s.span.End, s.whole.End)
+	p.want.PageStart = s.Span.End
+	return !bytes.Equal(s.Span.End, s.Whole.End)
 }
 
 // isSameQuery reports whether two claims are equal, except for their sizes and pages.

@@ -1,12 +1,11 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -38,20 +37,16 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 	ctx, proven := withMinEntries(ctx, x.asOf), Proven{Guarantee: Current, AsOf: p.want.Size, Checkpoint: x.checkpoint}
 	seen, count := make(map[uint64]bool), uint64(0)
 	for isFirst := true; ; isFirst = false {
-		if s.claim.Size < p.want.Size && s.endsInsideWrite() {
+		if s.Claim.Size < p.want.Size && s.EndsInsideWrite() {
 			if s, err = p.fetchAgain(ctx, s, p.want.Size); err != nil {
 				return err
 			}
 		}
 		if isFirst {
-			o.reportCoverage(s.coverageOf(s.extend(s.uncovered, s.isUncoveredRow, x.unsealed, p.want.Size)))
+			o.reportCoverage(IndexCoverage(s.CoverageAsOf(x.unsealed, p.want.Size)))
 		}
-		rows := withResults(s.extend(s.rows, s.isSelectedRow, x.unsealed, p.want.Size))
-		if o.Reverse {
-			slices.Reverse(rows)
-		}
-		for _, row := range firstOfEachVersion(rows, seen, false) {
-			e, err := p.entryOf(ctx, row.result, s.contents)
+		for _, r := range s.ResultsAsOf(x.unsealed, p.want.Size, o.Reverse, seen) {
+			e, err := p.entryOf(ctx, &r, s.Contents)
 			if err != nil {
 				return err
 			}
@@ -64,14 +59,14 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 			return nil
 		}
 		p.limit = min(pageSize, 2*p.limit) // some candidates were not results
-		if s, err = p.fetchAgain(ctx, s, s.asOf); err != nil {
+		if s, err = p.fetchAgain(ctx, s, s.AsOf); err != nil {
 			return err
 		}
 	}
 }
 
 // fetchCurrent is like fetchFirst, and also covers the client's own writes.
-func (p *queryProver) fetchCurrent(ctx context.Context) (s *indexStatement, x extent, err error) {
+func (p *queryProver) fetchCurrent(ctx context.Context) (s *verify.IndexStatement, x extent, err error) {
 	err = p.c.coveringOwnWrites(ctx, 0, func(atLeast uint64) (err error) {
 		s, x, err = p.fetchFirst(ctx, atLeast)
 		return err
@@ -94,7 +89,7 @@ func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error
 func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, contents map[uint64]content) (*Entry, error) {
 	if c, ok := contents[r.Seq]; ok || !needsList([]tlog.Record{*r}, p.want.Values) {
 		e := entryOf(r)
-		e.Value, e.HasValue, e.Subject, e.Salt, e.Erased = c.value, p.want.Values && !c.erased, c.subject, c.salt, c.erased
+		e.Value, e.HasValue, e.Subject, e.Salt, e.Erased = c.Value, p.want.Values && !c.Erased, c.Subject, c.Salt, c.Erased
 		return e, nil
 	}
 	for e, err := range p.c.listEntries(ctx, EntriesOptions{From: r.Seq, Limit: 1, KeysOnly: !p.want.Values}) {
@@ -104,38 +99,4 @@ func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, contents map[
 		return e, p.c.checkEntry(ctx, e, r, p.want.Values)
 	}
 	return nil, invalidProof("record", "list omits entry %d", r.Seq)
-}
-
-// endsInsideWrite reports whether the segments end between a row of the query and its document.
-// The last row of each group is shown, so the proof cannot hide that.
-func (s *indexStatement) endsInsideWrite() bool {
-	isEarly := func(row *shownRow) bool { return row.Seq >= s.asOf }
-	return slices.ContainsFunc(s.rows, isEarly) || slices.ContainsFunc(s.uncovered, isEarly)
-}
-
-// extend returns the shown rows and those of later that isWanted accepts, in order and with their
-// results as of size entries. The argument later must hold all versions from s.claim.Size up to size,
-// and s must not end inside a write.
-func (s *indexStatement) extend(shown []*shownRow, isWanted func(key []byte) bool, later []tlog.Record, size uint64) []*shownRow {
-	bySeq, newest := make(map[uint64]*tlog.Record), make(map[string]uint64)
-	var added []*shownRow
-	for i := range later {
-		switch r := &later[i]; {
-		case r.Seq < s.claim.Size || r.Seq >= size || r.Op == tlog.OpSegment:
-		case !isSystemRecord(r):
-			bySeq[r.Seq], newest[string(r.Key)] = r, r.Seq
-		case isWanted(r.Key):
-			if row := s.parseRow(r); row != nil {
-				added = append(added, row)
-			}
-		}
-	}
-	for _, row := range added {
-		if r := bySeq[row.Seq]; r != nil && r.Op == tlog.OpPut && (len(row.Key) == 0 || bytes.Equal(r.Key, row.Key)) {
-			row.Key, row.result = r.Key, r
-		}
-	}
-	rows := slices.Concat(shown, added)
-	slices.SortFunc(rows, func(a, b *shownRow) int { return bytes.Compare(a.position, b.position) })
-	return slices.DeleteFunc(rows, func(row *shownRow) bool { return !s.claim.History && newest[string(row.Key)] > row.Seq })
 }

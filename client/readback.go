@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -106,7 +107,7 @@ func (wc *writeChecker) proveStored(ctx context.Context, ops []appendedOp, size 
 // checkStoredValue compares a put with its stored record. v is a version of its key, or nil.
 func (wc *writeChecker) checkStoredValue(ctx context.Context, op appendedOp, v *Value) (err error) {
 	r, want := op.stored, &op.record
-	if contentType, subjectID := describeValue(r); subjectID == "" {
+	if contentType, subjectID := verify.DescribeValue(r); subjectID == "" {
 		return invalidProof("record", "entry %d was stored without its subject, so it is not encrypted and cannot be erased", r.Seq)
 	} else if r.Op != tlog.OpPut || string(r.Key) != string(want.Key) || r.ValueSize != want.ValueSize || contentType != want.ContentType {
 		return invalidProof("record", "entry %d does not match the request", r.Seq)

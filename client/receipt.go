@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -113,7 +114,7 @@ func (wc *writeChecker) checkNew(ctx context.Context, w pendingWrite, ops []requ
 // ciphertext of an encrypted value cannot be predicted, so only its key is compared.
 func (wc *writeChecker) proveRepeated(ctx context.Context, want *tlog.Record, seq uint64) error {
 	e, err := wc.c.proveClaim(ctx, Claim{Key: string(want.Key), Seq: &seq}, Consistency{})
-	if err == nil && (e.Record.Op != want.Op || !isEncrypted(&e.Record) && e.Record.ValueHash != want.ValueHash) {
+	if err == nil && (e.Record.Op != want.Op || !verify.IsEncrypted(&e.Record) && e.Record.ValueHash != want.ValueHash) {
 		return invalidProof("record", "entry %d does not match the request", seq)
 	}
 	return err
@@ -186,7 +187,7 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 	if e.Leaf != out.LeafHash {
 		return invalidProof("record", "receipt does not match the record of entry %d", out.Seq)
 	}
-	if hashes, err := parseHashes(consistency); err != nil {
+	if hashes, err := verify.ParseHashes(consistency); err != nil {
 		return invalidProof("history", "%w", err)
 	} else if len(hashes) > 0 {
 		ctx = withConsistencyProof(ctx, since, e.Checkpoint.Size, hashes)
@@ -287,7 +288,7 @@ func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp,
 			}
 		}
 		if err == nil {
-			if _, subjectID := describeValue(&records[0]); ops[i].canInherit && subjectID != "" {
+			if _, subjectID := verify.DescribeValue(&records[0]); ops[i].canInherit && subjectID != "" {
 				ops[i].isInherited, ops[i].stored = true, new(records[0])
 				inherited = append(inherited, appendedOp{&ops[i], seq})
 			}

@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/mod/sumdb/note"
-
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -145,23 +143,6 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 		err = c.checkPolicy(text, seen)
 	}
 	return err == nil, err
-}
-
-// openSigned checks that one of the verifier keys has signed a checkpoint, and that all signatures
-// by those keys are valid. It returns an *UnsignedError or a *SignatureError.
-func openSigned(text string, seen tlog.Checkpoint, verifiers []string) error {
-	_, err := sign.Open(text, verifiers...)
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, new(*note.InvalidSignatureError)):
-		return &SignatureError{Checkpoint: seen, Err: err}
-	}
-	by, readable := signersOf(text)
-	if !readable {
-		return invalidProof("checkpoint", "%w", err)
-	}
-	return &UnsignedError{Checkpoint: seen, By: by}
 }
 
 // signersOf returns the name and key ID of each signature on a checkpoint. It reports false if a

@@ -150,30 +150,6 @@ func splitBytes(s string) (text, b64 *string) {
 	return nil, &encoded
 }
 
-var errBothForms = errors.New("both the text and the base64 form are given")
-
-func joinBytes(text, b64 *string) (s string, ok bool, err error) {
-	switch {
-	case text != nil && b64 != nil:
-		return "", false, errBothForms
-	case text != nil:
-		return *text, true, nil
-	case b64 != nil:
-		b, err := decodeBase64(*b64)
-		return string(b), err == nil, err
-	}
-	return "", false, nil
-}
-
-// decodeBase64 accepts only the canonical encoding of RFC 4648 §4: padded, without line breaks or
-// trailing bits.
-func decodeBase64(s string) ([]byte, error) {
-	if strings.Contains(s, "\r") || strings.Contains(s, "\n") { // The decoder would skip them.
-		return nil, errors.New("line break in base64")
-	}
-	return base64.StdEncoding.Strict().DecodeString(s)
-}
-
 // timeLayout is the API's time format.
 const timeLayout = "2006-01-02T15:04:05.000000Z"
 
@@ -183,4 +159,11 @@ func parseTime(s string) (time.Time, error) {
 		err = errors.New("time is not a whole number of microseconds")
 	}
 	return t.UTC(), err
+}
+
+func nilIfZero[T comparable](v T) *T {
+	if v == *new(T) {
+		return nil
+	}
+	return &v
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -22,11 +23,8 @@ type TxRangeOptions struct {
 type readRange struct{ start, end string }
 
 // rangeOf returns the keys in [start, end) that have the prefix.
-func rangeOf(prefix, start, end string) readRange {
-	r := readRange{max(prefix, start), string(access.After(prefix))}
-	if r.end == "" || end != "" && end < r.end {
-		r.end = end
-	}
+func rangeOf(prefix, start, end string) (r readRange) {
+	r.start, r.end = verify.KeyRange(prefix, start, end)
 	return r
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -34,11 +35,6 @@ func (s span) isCoveredBy(size uint64) bool { return s.before > 0 && size >= s.b
 // A sealedProof fetches and verifies a proof that covers atLeast entries or more. It returns the
 // proof's checkpoint and as_of.
 type sealedProof func(atLeast uint64) (note string, asOf uint64, err error)
-
-// shortProofError returns the error for a proof that covers fewer entries than were requested.
-func shortProofError(asOf, atLeast uint64) error {
-	return invalidProof("document", "proof is as of %d entries, want at least %d", asOf, atLeast)
-}
 
 // extendToPin fetches a proof and accepts its checkpoint. Unless sealedOnly is set, it then extends
 // the proof to the pin, or to keys.before if that is less. It checks the result against
@@ -93,20 +89,11 @@ func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, 
 // is unbounded.
 func (x *extent) versionsIn(start, end string) (out []tlog.Record) {
 	for _, r := range x.unsealed {
-		if isClientVersionIn(&r, start, end) {
+		if verify.IsClientVersionIn(&r, start, end) {
 			out = append(out, r)
 		}
 	}
 	return out
-}
-
-func isVersionIn(r *tlog.Record, start, end string) bool {
-	return r.Op != tlog.OpSegment && string(r.Key) >= start && (end == "" || string(r.Key) < end)
-}
-
-// isClientVersionIn is like isVersionIn, but excludes index entries, which no range contains.
-func isClientVersionIn(r *tlog.Record, start, end string) bool {
-	return isVersionIn(r, start, end) && !isSystemRecord(r)
 }
 
 // addAsOf requests a proof that covers at least size entries. In a localRead, a size of 0 keeps the

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -55,7 +56,7 @@ type vector struct {
 type vectorResult = map[string]any
 
 func TestVectors(t *testing.T) {
-	for kind, verify := range map[string]func(*vector) (vectorResult, error){
+	for kind, check := range map[string]func(*vector) (vectorResult, error){
 		"checkpoint": (*vector).checkpoint, "inclusion": (*vector).inclusion, "portable": (*vector).portable,
 		"consistency": (*vector).consistency, "latest": (*vector).latest, "history": (*vector).history,
 		"range": (*vector).keyRange, "trust": (*vector).trust, "evidence": (*vector).evidence, "index": (*vector).index,
@@ -68,7 +69,7 @@ func TestVectors(t *testing.T) {
 		}
 		for _, v := range vectors {
 			v.t = t
-			switch got, err := verify(v); {
+			switch got, err := check(v); {
 			case v.Reject && (err == nil || !strings.Contains(err.Error(), v.Reason)):
 				t.Errorf("%s: %s: got %v, want an error with %q", kind, v.Name, err, v.Reason)
 			case errors.Is(err, ErrClientTooOld) != v.TooOld:
@@ -155,12 +156,12 @@ func (v *vector) encrypted() (vectorResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := v.Request.toContent()
-	if _, _, malformed := envelopeOf(&p.Record); err != nil || malformed != nil {
+	c, err := v.Request.ToContent()
+	if _, _, malformed := verify.EnvelopeOf(&p.Record); err != nil || malformed != nil {
 		return nil, invalidProof("value", "%w", cmp.Or(err, malformed))
 	}
 	e := entryOf(&p.Record)
-	e.Value, e.HasValue, e.SubjectID, e.Subject, e.Salt = v.Request.Value, true, c.subjectID, c.subject, c.salt
+	e.Value, e.HasValue, e.SubjectID, e.Subject, e.Salt = v.Request.Value, true, c.SubjectID, c.Subject, c.Salt
 	if err := v.newClient().checkEntry(v.t.Context(), e, &p.Record, true); err != nil {
 		return nil, err
 	}
@@ -198,7 +199,7 @@ func (v *vector) consistency() (vectorResult, error) {
 		return nil, err
 	}
 	// Accept requests no proof if it must be empty.
-	proof, err := parseConsistency([]byte(v.Proof), from.Size, to.Size)
+	proof, err := converted(verify.ParseConsistency([]byte(v.Proof), from.Size, to.Size))
 	if err := cmp.Or(err, merkle.VerifyConsistency(from.Size, to.Size, from.Root, to.Root, proof)); err != nil {
 		return nil, invalidProof("history", "%w", err)
 	}
@@ -219,8 +220,8 @@ func (v *vector) latest() (_ vectorResult, err error) {
 		return nil, err
 	}
 	got := vectorResult{"checkpoint": describeCheckpoint(l.Checkpoint), "as_of": fmt.Sprint(l.AsOf), "record": describeRecord(l.Newest)}
-	if l.content.hasValue {
-		got["value_b64"] = base64.StdEncoding.EncodeToString(l.content.value)
+	if l.content.HasValue {
+		got["value_b64"] = base64.StdEncoding.EncodeToString(l.content.Value)
 	}
 	return got, nil
 }
@@ -232,13 +233,13 @@ func (v *vector) history() (vectorResult, error) {
 	} else if r.AsOfTime != nil {
 		sel = AsOfTime(time.UnixMicro(*r.AsOfTime))
 	}
-	page, err := checkVersions([]byte(v.Proof), string(v.Request.Key), sel)
+	page, err := converted(verify.CheckVersions([]byte(v.Proof), string(v.Request.Key), sel.canSelect))
 	if err != nil {
 		return nil, err
 	}
-	c, err := v.newClient().Accept(v.t.Context(), page.note)
-	return vectorResult{"checkpoint": describeCheckpoint(c), "as_of": fmt.Sprint(page.asOf), "from": fmt.Sprint(page.from),
-		"records": describeRecords(page.records)}, err
+	c, err := v.newClient().Accept(v.t.Context(), page.Note)
+	return vectorResult{"checkpoint": describeCheckpoint(c), "as_of": fmt.Sprint(page.AsOf), "from": fmt.Sprint(page.From),
+		"records": describeRecords(page.Records)}, err
 }
 
 func (v *vector) keyRange() (vectorResult, error) {
@@ -281,12 +282,11 @@ func (v *vector) index() (vectorResult, error) {
 	if !v.Request.Page {
 		return v.evidence()
 	}
-	s, err := checkIndexStatement(v.Proof)
+	s, err := converted(verify.CheckIndexStatement(v.Proof))
 	if err != nil {
 		return nil, err
 	}
-	s.describe()
-	f, err := s.trust(v.Keys)
+	f, err := indexAttestation(s).trust(v.Keys)
 	if err != nil {
 		return nil, err
 	}

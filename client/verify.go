@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -73,7 +74,7 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 		return nil, err
 	}
 	claim := Claim{Key: key, Seq: o.Seq, Value: o.Value, HasValue: o.HasValue}
-	if r, _ := tlog.ParseRecord(p.Record); isEncrypted(&r) {
+	if r, _ := tlog.ParseRecord(p.Record); verify.IsEncrypted(&r) {
 		claim.HasValue = false // until a read has supplied the salt
 	}
 	e, err := p.Check(claim)

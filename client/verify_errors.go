@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -31,17 +30,6 @@ func Refused(err error) bool {
 
 // isVerdict reports whether err is the result of a verification, rather than of a failed request.
 func isVerdict(err error) bool { return Refused(err) || errors.Is(err, ErrInconclusive) }
-
-// laterFormat matches the name of a later version of a file format.
-var laterFormat = regexp.MustCompile(`^scribe-[a-z-]{1,40}-v([2-9]|[1-9][0-9])$`)
-
-// formatError returns the error for a file whose format is not the expected one.
-func formatError(format, expected string) error {
-	if laterFormat.MatchString(format) {
-		return fmt.Errorf("%w for the format %s; upgrade it", ErrClientTooOld, format)
-	}
-	return invalidProof("document", "the file has the format %.40q, but %s", format, expected)
-}
 
 // A ProofError indicates an invalid proof.
 type ProofError struct {

@@ -15,6 +15,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -496,7 +497,7 @@ func FuzzParseProof(f *testing.F) {
 			}
 			return
 		}
-		if len(p.Record) > tlog.MaxRecordBytes || len(p.Ledger.Proof) > maxProofHashes {
+		if len(p.Record) > tlog.MaxRecordBytes || len(p.Ledger.Proof) > verify.MaxProofHashes {
 			t.Fatal("beyond the bounds of a proof")
 		}
 		e, err := p.Check(Claim{Key: p.Key})
@@ -516,11 +517,11 @@ func FuzzParseConsistency(f *testing.F) {
 	f.Add([]byte(`{"from":3,"to":9,"to_root":"`+h+`","proof":["`+h+`"]}`), uint64(3), uint64(9))
 	f.Add([]byte(`{"from":3}`), uint64(3), uint64(9))
 	f.Fuzz(func(t *testing.T, data []byte, from, to uint64) {
-		hashes, err := parseConsistency(data, from, to)
+		hashes, err := converted(verify.ParseConsistency(data, from, to))
 		if err != nil {
 			return
 		}
-		if len(hashes) > maxProofHashes {
+		if len(hashes) > verify.MaxProofHashes {
 			t.Fatal("beyond the bounds of a proof")
 		}
 		if err := merkle.VerifyConsistency(from, to, merkle.Hash{1}, merkle.Hash{2}, hashes); err == nil && from != 0 {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -39,14 +40,14 @@ func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err err
 		}
 	}
 	c, keys := w.c, span{start: w.key, end: w.key + "\x00", before: w.sel.before()}
-	var page *versionPage
+	var page *verify.VersionPage
 	var x extent
 	err = c.coveringOwnWrites(ctx, 0, func(atLeast uint64) (err error) {
 		x, err = c.extendToPin(ctx, func(atLeast uint64) (_ string, _ uint64, err error) {
 			if page, err = w.fetchPage(ctx, w.sel, w.consistency, atLeast); err != nil {
 				return "", 0, err
 			}
-			return page.note, page.asOf, nil
+			return page.Note, page.AsOf, nil
 		}, keys, min(atLeast, cmp.Or(keys.before, atLeast)), false)
 		return err
 	})
@@ -56,11 +57,11 @@ func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err err
 	if err != nil {
 		return nil, err
 	}
-	w.proven, w.rest = Proven{Current, x.asOf, x.checkpoint}, min(page.from, x.asOf)
+	w.proven, w.rest = Proven{Current, x.asOf, x.checkpoint}, min(page.From, x.asOf)
 	if pin := c.Pin(); pin.Size > x.checkpoint.Size {
 		w.proven.Checkpoint = pin
 	}
-	if records = append(w.selectFrom(x.unsealed), page.records...); len(records) > 0 {
+	if records = append(w.selectFrom(x.unsealed), page.Records...); len(records) > 0 {
 		return records, nil
 	}
 	return w.next(ctx)
@@ -95,21 +96,21 @@ func (w *versionWalk) startWithoutSealing(ctx context.Context, cause error) ([]t
 	// A stale read seals nothing. Without such a proof, the walk reads all entries.
 	page, err := w.fetchPage(ctx, w.sel, Consistency{Stale: true}, 0)
 	if err == nil {
-		_, err = c.acceptCosigned(ctx, page.note)
+		_, err = c.acceptCosigned(ctx, page.Note)
 	}
-	if isUnsealable(err) || err == nil && page.asOf > pin.Size {
+	if isUnsealable(err) || err == nil && page.AsOf > pin.Size {
 		w.scans = true
 		return w.next(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if records, err := w.scanDownTo(ctx, page.asOf); err != nil || len(records) > 0 {
-		w.scans = w.rest > page.asOf
+	if records, err := w.scanDownTo(ctx, page.AsOf); err != nil || len(records) > 0 {
+		w.scans = w.rest > page.AsOf
 		return records, err
 	}
-	if w.rest = page.from; len(page.records) > 0 {
-		return page.records, nil
+	if w.rest = page.From; len(page.Records) > 0 {
+		return page.Records, nil
 	}
 	return w.next(ctx)
 }
@@ -138,17 +139,17 @@ func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
 	for w.rest > 0 && !w.scans {
 		page, err := w.fetchPage(ctx, AsOfSeq(w.rest-1), Consistency{}, w.rest)
 		if err == nil {
-			_, err = w.c.acceptCosigned(ctx, page.note)
+			_, err = w.c.acceptCosigned(ctx, page.Note)
 		}
 		if err != nil && !isUnsealable(err) {
 			return nil, err
 		}
 		// The range proof of an older server shows only one version of a key that has very many.
-		if w.scans = err != nil || page.from > 0 && len(page.records) == 0; w.scans {
+		if w.scans = err != nil || page.From > 0 && len(page.Records) == 0; w.scans {
 			break
 		}
-		w.rest = page.from
-		if records := slices.DeleteFunc(page.records, func(r tlog.Record) bool { return !w.sel.canSelect(&r) }); len(records) > 0 {
+		w.rest = page.From
+		if records := slices.DeleteFunc(page.Records, func(r tlog.Record) bool { return !w.sel.canSelect(&r) }); len(records) > 0 {
 			return records, nil
 		}
 	}
@@ -182,7 +183,7 @@ func (w *versionWalk) scanDownTo(ctx context.Context, floor uint64) (records []t
 // selectFrom returns the selected versions among records, which are in seq order, newest first.
 func (w *versionWalk) selectFrom(records []tlog.Record) (out []tlog.Record) {
 	for _, r := range slices.Backward(records) {
-		if isVersionIn(&r, w.key, w.key+"\x00") && w.sel.canSelect(&r) {
+		if verify.IsVersionIn(&r, w.key, w.key+"\x00") && w.sel.canSelect(&r) {
 			out = append(out, r)
 		}
 	}
@@ -190,7 +191,7 @@ func (w *versionWalk) selectFrom(records []tlog.Record) (out []tlog.Record) {
 }
 
 // fetchPage fetches and verifies a proof that covers atLeast entries or more.
-func (w *versionWalk) fetchPage(ctx context.Context, sel Selector, consistency Consistency, atLeast uint64) (*versionPage, error) {
+func (w *versionWalk) fetchPage(ctx context.Context, sel Selector, consistency Consistency, atLeast uint64) (*verify.VersionPage, error) {
 	var q query
 	consistency.addTo(&q)
 	q.addAsOf(ctx, atLeast)
@@ -213,9 +214,9 @@ func (w *versionWalk) fetchPage(ctx context.Context, sel Selector, consistency C
 	case err != nil:
 		return nil, err
 	}
-	page, err := checkVersions(a.body, w.key, sel)
-	if err == nil && page.asOf < atLeast {
-		return nil, shortProofError(page.asOf, atLeast)
+	page, err := converted(verify.CheckVersions(a.body, w.key, sel.canSelect))
+	if err == nil && page.AsOf < atLeast {
+		return nil, shortProofError(page.AsOf, atLeast)
 	}
 	return page, err
 }

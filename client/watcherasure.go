@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // An Erasure tells a watcher to drop the values with this Entry.SubjectID that it has received so far.
@@ -52,9 +53,9 @@ func (f *feedChecker) checkErasure(ctx context.Context, seq uint64, status strin
 	if err != nil {
 		return Erasure{}, err
 	}
-	id, s, err := checkStatus(r, status)
+	id, s, err := verify.CheckStatus(r, status)
 	if err != nil {
-		return Erasure{}, err
+		return Erasure{}, convertError(err)
 	}
 	f.advance()
 	return Erasure{id.String(), s.Erased, seq, time.UnixMicro(r.Time).UTC(), position.After(seq, r.LeafHash()).String()}, nil

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // stream serves /v1/stream. Like the ledger, it remembers receipts but not rejections.
@@ -24,8 +26,8 @@ func (f *fake) stream(w http.ResponseWriter, r *http.Request) {
 		if err := json.Unmarshal(line, &op); err != nil {
 			f.t.Error(err)
 		}
-		key, _, _ := joinBytes(op.Key, op.KeyB64)
-		value, _, _ := joinBytes(op.Value, op.ValueB64)
+		key, _, _ := verify.JoinBytes(op.Key, op.KeyB64)
+		value, _, _ := verify.JoinBytes(op.Value, op.ValueB64)
 		if f.receipts[op.Idempotency] == nil {
 			if op.Op == OpDelete && f.newest(key) == nil {
 				fmt.Fprintln(w, `{"status":404,"code":"key_not_found"}`)

@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"bytes"
@@ -29,7 +29,7 @@ func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog
 		if err != nil {
 			return invalidProof("status", "erasure %d: %w", i+1, err)
 		}
-		id, status, err := checkStatus(&r, *w.Status)
+		id, status, err := CheckStatus(&r, *w.Status)
 		if err != nil {
 			return err
 		}
@@ -41,7 +41,7 @@ func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog
 	used := make(map[erasure.SubjectID]bool, len(proven))
 	for i := range records {
 		if r := &records[i]; r.Erased {
-			envelope, _, _ := envelopeOf(&r.Record)
+			envelope, _, _ := EnvelopeOf(&r.Record)
 			if used[envelope.Key.Subject] = true; !proven[envelope.Key.Subject].IsErased(envelope.Key) {
 				return invalidProof("status", "the file does not prove that entry %d is erased", r.Seq)
 			}

@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"github.com/scribe-ledger/scribe/merkle"
@@ -8,8 +8,8 @@ import (
 // wireTail is the run of entries from a proof's as_of to the end of its checkpoint.
 type wireTail struct {
 	Records    []string   `json:"records"`
-	FirstProof []wireHash `json:"first_proof"`
-	LastProof  []wireHash `json:"last_proof"`
+	FirstProof []WireHash `json:"first_proof"`
+	LastProof  []WireHash `json:"last_proof"`
 }
 
 // addTail verifies a tail and extends l to its checkpoint. If the tail has a version of key, the
@@ -22,26 +22,27 @@ func (l *Latest) addTail(key string, w *wireTail) error {
 		return invalidProof("ledger", "the tail has %d records, want the entries from %d to %d", n, l.AsOf, l.Checkpoint.Size)
 	}
 	leaves := make([]merkle.Hash, len(w.Records))
+	l.Last = new(tlog.Record)
 	for i, text := range w.Records {
 		record, err := decodeRecord(text)
 		if err != nil {
 			return invalidProof("record", "%w", err)
 		}
-		if l.last, err = tlog.ParseRecord(record); err != nil {
+		if *l.Last, err = tlog.ParseRecord(record); err != nil {
 			return invalidProof("record", "%w", err)
 		}
-		if want := l.AsOf + uint64(i); l.last.Seq != want {
-			return invalidProof("record", "got entry %d, want %d", l.last.Seq, want)
+		if want := l.AsOf + uint64(i); l.Last.Seq != want {
+			return invalidProof("record", "got entry %d, want %d", l.Last.Seq, want)
 		}
-		if leaves[i] = merkle.LeafHash(record); l.last.Op != tlog.OpSegment && string(l.last.Key) == key {
-			l.Newest = new(l.last)
+		if leaves[i] = merkle.LeafHash(record); l.Last.Op != tlog.OpSegment && string(l.Last.Key) == key {
+			l.Newest = new(*l.Last)
 		}
 	}
-	first, err := parseHashes(w.FirstProof)
+	first, err := ParseHashes(w.FirstProof)
 	if err != nil {
 		return invalidProof("ledger", "%w", err)
 	}
-	last, err := parseHashes(w.LastProof)
+	last, err := ParseHashes(w.LastProof)
 	if err == nil {
 		err = merkle.VerifyRun(leaves, l.AsOf, l.Checkpoint.Size, first, last, l.Checkpoint.Root)
 	}
@@ -53,17 +54,17 @@ func (l *Latest) addTail(key string, w *wireTail) error {
 }
 
 // addContent verifies the base64 value of l.Newest, which may be nil, and stores it in l.
-func (l *Latest) addContent(data *string, subject *wireSubject) error {
-	c, err := subject.toContent()
-	if c.hasValue = data != nil; err == nil && c.hasValue {
-		c.value, err = decodeBase64(*data)
+func (l *Latest) addContent(data *string, subject *WireSubject) error {
+	c, err := subject.ToContent()
+	if c.HasValue = data != nil; err == nil && c.HasValue {
+		c.Value, err = decodeBase64(*data)
 	}
 	switch {
 	case err != nil:
 		return invalidProof("value", "%w", err)
-	case !l.Live() || c.hasValue && uint64(len(c.value)) != l.Newest.ValueSize || c.check(l.Newest) != nil:
+	case !l.Live() || c.HasValue && uint64(len(c.Value)) != l.Newest.ValueSize || c.Check(l.Newest) != nil:
 		return invalidProof("value", "content is not the value of the newest version")
 	}
-	l.content = c
+	l.Content = c
 	return nil
 }

@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"crypto/sha256"
@@ -25,7 +25,7 @@ type wireRecorded struct {
 type wireIncluded struct {
 	Record *string    `json:"record"`
 	Index  *uint64    `json:"index"`
-	Proof  []wireHash `json:"proof"`
+	Proof  []WireHash `json:"proof"`
 }
 
 // verify checks that the record is included in a checkpoint, and returns it.
@@ -43,7 +43,7 @@ func (w *wireIncluded) verify(c *tlog.Checkpoint) (r tlog.Record, err error) {
 	if r.Seq != *w.Index {
 		return r, fmt.Errorf("record has seq %d, but the response names %d", r.Seq, *w.Index)
 	}
-	proof, err := parseHashes(w.Proof)
+	proof, err := ParseHashes(w.Proof)
 	if err != nil {
 		return r, err
 	}
@@ -69,7 +69,7 @@ func openSegments(note *string, asOf *uint64, verifiers []string) (*segmentChain
 		return nil, invalidProof("checkpoint", "%w", err)
 	}
 	if len(verifiers) > 0 {
-		if err := openSigned(*note, c, verifiers); err != nil {
+		if err := CheckSignature(*note, c, verifiers); err != nil {
 			return nil, err
 		}
 	}
@@ -136,22 +136,4 @@ func parseSegmentLeaf(text string, d *tlog.Descriptor) (r tlog.Record, leaf merk
 		return r, leaf, invalidProof("leaf", "entry %d is not in segment %s", r.Seq, d.ID())
 	}
 	return r, merkle.LeafHash(record), nil
-}
-
-func parseHashes(texts []wireHash) ([]merkle.Hash, error) {
-	if len(texts) > maxProofHashes {
-		return nil, fmt.Errorf("proof has %d hashes, want at most %d", len(texts), maxProofHashes)
-	}
-	return decodeHashes(texts)
-}
-
-func decodeHashes(texts []wireHash) ([]merkle.Hash, error) {
-	hashes := make([]merkle.Hash, len(texts))
-	for i, w := range texts {
-		var err error
-		if hashes[i], err = w.toHash(); err != nil {
-			return nil, err
-		}
-	}
-	return hashes, nil
 }

@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"bytes"
@@ -7,40 +7,66 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A statement is what an evidence document proves to someone who trusts its checkpoint. The rules
-// are those of docs/reference/format/evidence.md.
-type statement struct {
-	attestation
-	claim evidence.Claim
-	keys  readRange
-	after tlog.Record
+// An Attestation holds what both formats of evidence prove to someone who trusts VerifierKey, the
+// key that the document names.
+type Attestation struct {
+	ID                merkle.Hash
+	Records           []EvidenceRecord // all that the claim selects
+	NeighborKeys      []string         // the other revealed keys, sorted; for a range, those outside it
+	Checkpoint        tlog.Checkpoint
+	Note, VerifierKey string
+	Document          string
 
+	chain *segmentChain
+}
+
+// An EvidenceRecord is a put or a delete in an evidence file.
+type EvidenceRecord struct {
+	tlog.Record
+	Value []byte // nil for a delete, for an erased value, and if the claim has no values
+	// ContentType is that of Value. If the value is encrypted, SubjectID is set, Record.ContentType
+	// is the envelope, and Record.ValueHash is that of the ciphertext.
+	ContentType string
+	SubjectID   string
+	Subject     string // set together with Value
+	Erased      bool   // proven; set only if the claim has values
+}
+
+// A Statement is what an evidence document proves to someone who trusts its checkpoint. The rules
+// are those of docs/reference/format/evidence.md.
+type Statement struct {
+	Attestation
+	Claim        evidence.Claim
+	After        tlog.Record // the entry that bounds the end of the period
+	OtherRecords int         // revealed versions in the range that are not in Records
+
+	keys      struct{ start, end string }
 	inside    map[uint64]bool // the seqs of the revealed versions in keys
 	neighbors map[string]bool // the keys of the other revealed versions
 }
 
-// checkStatement verifies a document with the key that it names.
-func checkStatement(document string) (_ *statement, err error) {
+// CheckStatement verifies a document with the key that it names.
+func CheckStatement(document string) (_ *Statement, err error) {
 	w, err := decodeEvidence(document)
 	if err != nil {
 		return nil, err
 	}
-	s := &statement{inside: make(map[uint64]bool), neighbors: make(map[string]bool)}
-	if s.claim, err = w.Claim.parse(); err != nil {
+	s := &Statement{inside: make(map[uint64]bool), neighbors: make(map[string]bool)}
+	if s.Claim, err = w.Claim.parse(); err != nil {
 		return nil, invalidProof("claim", "%w", err)
 	}
-	s.keys = rangeOf(s.claim.Prefix, s.claim.Start, s.claim.End)
+	s.keys.start, s.keys.end = KeyRange(s.Claim.Prefix, s.Claim.Start, s.Claim.End)
 	if s.keys.end != "" && s.keys.start >= s.keys.end {
 		return nil, invalidProof("claim", "the key range is empty")
 	}
-	if s.attestation, err = w.open(document); err != nil {
+	if s.Attestation, err = w.open(document); err != nil {
 		return nil, err
 	}
-	f := &s.file
-	if f.ID = s.claim.ID(&s.chain.checkpoint); *w.ID != f.ID.String() {
+	if s.ID = s.Claim.ID(&s.chain.checkpoint); *w.ID != s.ID.String() {
 		return nil, invalidProof("claim", "the keys, period or checkpoint differ from the file's id")
 	}
 	var versions []tlog.Record
@@ -52,18 +78,18 @@ func checkStatement(document string) (_ *statement, err error) {
 	if err := s.checkPeriod(w); err != nil {
 		return nil, err
 	}
-	if f.Records, err = matchRecords(w.Records, s.selectResult(versions), s.claim.Values); err != nil {
+	if s.Records, err = matchRecords(w.Records, s.selectResult(versions), s.Claim.Values); err != nil {
 		return nil, err
 	}
-	if err := checkErasures(w.Erasures, f.Records, &s.chain.checkpoint); err != nil {
+	if err := checkErasures(w.Erasures, s.Records, &s.chain.checkpoint); err != nil {
 		return nil, err
 	}
-	f.Claim, f.NeighborKeys, f.OtherRecords = optionsOf(&s.claim), slices.Sorted(maps.Keys(s.neighbors)), len(s.inside)-len(f.Records)
+	s.NeighborKeys, s.OtherRecords = slices.Sorted(maps.Keys(s.neighbors)), len(s.inside)-len(s.Records)
 	return s, nil
 }
 
 // appendVersions verifies the next segment, and appends its versions in the range and the period.
-func (s *statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Record, error) {
+func (s *Statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Record, error) {
 	d, records, ordinals, err := s.chain.verifyCompact(w)
 	if err != nil {
 		return nil, err
@@ -73,7 +99,7 @@ func (s *statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 	}
 	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !isSystemRecord(&records[last]) &&
 		(s.keys.end == "" || isBefore(&records[last], s.keys.end)) {
-		return nil, invalidProof("leaf", "%w after leaf %d of segment %s", errOpenEnded, ordinals[last], d.ID())
+		return nil, invalidProof("leaf", "%w after leaf %d of segment %s", ErrOpenEnded, ordinals[last], d.ID())
 	}
 	for i := range records {
 		r := &records[i]
@@ -81,7 +107,7 @@ func (s *statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 			return nil, invalidProof("leaf", "the range may have more records between leaves %d and %d of segment %s",
 				ordinals[i-1], ordinals[i], d.ID())
 		}
-		if s.reveal(r); isClientVersionIn(r, s.keys.start, s.keys.end) && r.Time >= s.claim.From && r.Time < s.claim.To {
+		if s.reveal(r); IsClientVersionIn(r, s.keys.start, s.keys.end) && r.Time >= s.Claim.From && r.Time < s.Claim.To {
 			dst = append(dst, *r)
 		}
 	}
@@ -90,17 +116,17 @@ func (s *statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 
 // canSkipBetween reports whether a gap between the records a and b hides nothing of the result.
 // Between two versions of one key lie only other versions of it, with times between theirs.
-func (s *statement) canSkipBetween(a, b *tlog.Record) bool {
-	c := &s.claim
+func (s *Statement) canSkipBetween(a, b *tlog.Record) bool {
+	c := &s.Claim
 	return a.Op != tlog.OpSegment && bytes.Equal(a.Key, b.Key) && (b.Time >= c.To || a.Time < c.From || !c.History && a.Time < c.To)
 }
 
 // checkPeriod verifies that the entries which the chain does not cover are outside the period.
-func (s *statement) checkPeriod(w *wireEvidence) (err error) {
-	if s.after, err = w.After.verify(&s.chain.checkpoint); err != nil {
+func (s *Statement) checkPeriod(w *wireEvidence) (err error) {
+	if s.After, err = w.After.verify(&s.chain.checkpoint); err != nil {
 		return invalidProof("period", "after: %w", err)
 	}
-	if s.reveal(&s.after); s.after.Seq > *w.AsOf || s.after.Time < s.claim.To {
+	if s.reveal(&s.After); s.After.Seq > *w.AsOf || s.After.Time < s.Claim.To {
 		return invalidProof("period", "the end of the period may have more records")
 	}
 	rest := s.chain.next
@@ -114,7 +140,7 @@ func (s *statement) checkPeriod(w *wireEvidence) (err error) {
 		if err != nil {
 			return invalidProof("period", "before: %w", err)
 		}
-		if s.reveal(&before); before.Seq >= rest-1 && before.Time < s.claim.From {
+		if s.reveal(&before); before.Seq >= rest-1 && before.Time < s.Claim.From {
 			return nil
 		}
 	}
@@ -122,10 +148,10 @@ func (s *statement) checkPeriod(w *wireEvidence) (err error) {
 }
 
 // reveal notes that the document shows r.
-func (s *statement) reveal(r *tlog.Record) {
+func (s *Statement) reveal(r *tlog.Record) {
 	switch key := string(r.Key); {
 	case r.Op == tlog.OpSegment || isSystemRecord(r):
-	case s.keys.contains(key):
+	case IsVersionIn(r, s.keys.start, s.keys.end):
 		s.inside[r.Seq] = true
 	default:
 		s.neighbors[key] = true
@@ -134,10 +160,10 @@ func (s *statement) reveal(r *tlog.Record) {
 
 // selectResult returns the records that the document must list, given all versions that it shows in
 // the range and the period.
-func (s *statement) selectResult(versions []tlog.Record) []tlog.Record {
-	if s.claim.History {
+func (s *Statement) selectResult(versions []tlog.Record) []tlog.Record {
+	if s.Claim.History {
 		slices.SortFunc(versions, func(a, b tlog.Record) int { return cmp.Compare(a.Seq, b.Seq) })
 		return versions
 	}
-	return slices.DeleteFunc(newestByKey(versions), func(r tlog.Record) bool { return r.Op == tlog.OpDelete })
+	return slices.DeleteFunc(NewestByKey(versions), func(r tlog.Record) bool { return r.Op == tlog.OpDelete })
 }

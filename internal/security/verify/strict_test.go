@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"encoding/json"

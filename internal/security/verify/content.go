@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"crypto/sha256"
@@ -12,35 +12,35 @@ import (
 // The record of a value with a subject has an envelope as its content type. The envelope commits to
 // the plaintext, and replaces the record's value hash. See docs/reference/format/erasure.md.
 
-// A content is what a response claims about the value of a record.
-type content struct {
-	value     []byte
-	hasValue  bool
-	subjectID string
-	subject   string
-	salt      []byte
-	erased    bool
+// A Content is what a response claims about the value of a record.
+type Content struct {
+	Value     []byte
+	HasValue  bool
+	SubjectID string
+	Subject   string
+	Salt      []byte
+	Erased    bool
 }
 
-// check verifies the claims in c against r. If c claims that the value is erased, check verifies
+// Check verifies the claims in c against r. If c claims that the value is erased, Check verifies
 // only that r is encrypted for the claimed subject. The erasure itself is proven by a receipt,
-// which Client.checkContent fetches and verifies.
-func (c *content) check(r *tlog.Record) error {
-	envelope, isEncrypted, err := envelopeOf(r)
+// which the caller must fetch; see CheckErased.
+func (c *Content) Check(r *tlog.Record) error {
+	envelope, isEncrypted, err := EnvelopeOf(r)
 	switch {
 	case err != nil:
 		return err
-	case !isEncrypted && (c.subjectID != "" || c.subject != "" || c.salt != nil || c.erased):
+	case !isEncrypted && (c.SubjectID != "" || c.Subject != "" || c.Salt != nil || c.Erased):
 		return invalidProof("value", "entry %d is not encrypted, so it has no subject and cannot be erased", r.Seq)
-	case isEncrypted && c.subjectID != envelope.Key.Subject.String():
-		return invalidProof("value", "entry %d has subject id %s, but the response has %.40q", r.Seq, envelope.Key.Subject, c.subjectID)
-	case c.hasValue && c.erased || !c.hasValue && (c.subject != "" || c.salt != nil):
+	case isEncrypted && c.SubjectID != envelope.Key.Subject.String():
+		return invalidProof("value", "entry %d has subject id %s, but the response has %.40q", r.Seq, envelope.Key.Subject, c.SubjectID)
+	case c.HasValue && c.Erased || !c.HasValue && (c.Subject != "" || c.Salt != nil):
 		return invalidProof("value", "the value of entry %d is missing or unexpected", r.Seq)
-	case !c.hasValue:
+	case !c.HasValue:
 		return nil
 	case isEncrypted:
-		return checkPlaintext(r, &envelope, c.value, c.subject, c.salt)
-	case sha256.Sum256(c.value) != r.ValueHash:
+		return checkPlaintext(r, &envelope, c.Value, c.Subject, c.Salt)
+	case sha256.Sum256(c.Value) != r.ValueHash:
 		return invalidProof("value", "content of entry %d does not match the record's hash %s", r.Seq, r.ValueHash)
 	}
 	return nil
@@ -57,46 +57,47 @@ func checkPlaintext(r *tlog.Record, envelope *erasure.Envelope, value []byte, su
 	return nil
 }
 
-func isEncrypted(r *tlog.Record) bool { return erasure.IsEnvelope(r.ContentType) }
+// IsEncrypted reports whether r has an envelope, even a malformed one.
+func IsEncrypted(r *tlog.Record) bool { return erasure.IsEnvelope(r.ContentType) }
 
-// envelopeOf returns the envelope of r, and reports whether r has one.
-func envelopeOf(r *tlog.Record) (e erasure.Envelope, ok bool, err error) {
-	if e, ok = erasure.ParseEnvelope(r.ContentType); !ok && isEncrypted(r) {
+// EnvelopeOf returns the envelope of r, and reports whether r has one.
+func EnvelopeOf(r *tlog.Record) (e erasure.Envelope, ok bool, err error) {
+	if e, ok = erasure.ParseEnvelope(r.ContentType); !ok && IsEncrypted(r) {
 		err = invalidProof("record", "entry %d is encrypted, but its envelope is malformed", r.Seq)
 	}
 	return e, ok, err
 }
 
-// describeValue returns the content type that a read of r has, and the id of its subject, if any.
-func describeValue(r *tlog.Record) (contentType, subjectID string) {
+// DescribeValue returns the content type that a read of r has, and the id of its subject, if any.
+func DescribeValue(r *tlog.Record) (contentType, subjectID string) {
 	if e, ok := erasure.ParseEnvelope(r.ContentType); ok {
 		return e.ContentType, e.Key.Subject.String()
 	}
 	return r.ContentType, ""
 }
 
-// wireSubject holds the JSON fields of an encrypted value.
-type wireSubject struct {
+// WireSubject holds the JSON fields of an encrypted value.
+type WireSubject struct {
 	SubjectID *string `json:"subject_id,omitempty"`
 	Subject   *string `json:"subject,omitempty"`
 	Salt      *string `json:"salt,omitempty"`
 	Erased    *bool   `json:"erased,omitempty"`
 }
 
-// toContent returns the claims of w, without a value.
-func (w *wireSubject) toContent() (c content, err error) {
+// ToContent returns the claims of w, without a value.
+func (w *WireSubject) ToContent() (c Content, err error) {
 	for _, field := range []*string{w.SubjectID, w.Subject, w.Salt} {
 		if field != nil && *field == "" {
 			return c, errors.New("an empty subject_id, subject or salt must be omitted")
 		}
 	}
-	c = content{subjectID: valueOrZero(w.SubjectID), subject: valueOrZero(w.Subject), erased: valueOrZero(w.Erased)}
-	c.salt, err = decodeSalt(valueOrZero(w.Salt))
+	c = Content{SubjectID: valueOrZero(w.SubjectID), Subject: valueOrZero(w.Subject), Erased: valueOrZero(w.Erased)}
+	c.Salt, err = DecodeSalt(valueOrZero(w.Salt))
 	return c, err
 }
 
-// decodeSalt returns nil for an empty text.
-func decodeSalt(text string) ([]byte, error) {
+// DecodeSalt decodes a salt in base64. It returns nil for an empty text.
+func DecodeSalt(text string) ([]byte, error) {
 	if text == "" {
 		return nil, nil
 	}
@@ -105,18 +106,4 @@ func decodeSalt(text string) ([]byte, error) {
 		return nil, fmt.Errorf("the salt is not %d bytes in base64", len(erasure.Salt{}))
 	}
 	return salt, nil
-}
-
-func valueOrZero[T any](p *T) (v T) {
-	if p != nil {
-		v = *p
-	}
-	return v
-}
-
-func nilIfZero[T comparable](v T) *T {
-	if v == *new(T) {
-		return nil
-	}
-	return &v
 }

@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"encoding/binary"
@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// maxProofPageBytes limits a proof that spans many segments or a whole page.
-const maxProofPageBytes = 64 << 20
+// MaxProofPageBytes limits a proof that spans many segments or a whole page.
+const MaxProofPageBytes = 64 << 20
 
 // decodeStrict decodes a JSON document into the struct that to points to, rejecting unknown and
 // duplicate fields. A verifier that ignored unknown fields could miss one that makes the proof
@@ -23,8 +23,8 @@ const maxProofPageBytes = 64 << 20
 // and must not be recursive. Decoding takes one pass and copies no string separately. With
 // encoding/json, decoding would cost several times as much as verifying the proof.
 func decodeStrict(data []byte, to any) error {
-	if len(data) > maxProofPageBytes {
-		return fmt.Errorf("document has %d bytes, want at most %d", len(data), maxProofPageBytes)
+	if len(data) > MaxProofPageBytes {
+		return fmt.Errorf("document has %d bytes, want at most %d", len(data), MaxProofPageBytes)
 	}
 	return (&strictDecoder{rest: string(data)}).decodeDocument(to)
 }

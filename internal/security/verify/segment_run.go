@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"bytes"
@@ -12,11 +12,11 @@ type wireRun struct {
 	Records []string `json:"records"`
 	// In the default form, the records are consecutive.
 	First      *uint64    `json:"first"`
-	FirstProof []wireHash `json:"first_proof"`
-	LastProof  []wireHash `json:"last_proof"`
+	FirstProof []WireHash `json:"first_proof"`
+	LastProof  []WireHash `json:"last_proof"`
 	// In the compact form, they may have gaps.
 	Ordinals []uint64   `json:"ordinals"`
-	Hashes   []wireHash `json:"hashes"`
+	Hashes   []WireHash `json:"hashes"`
 }
 
 // isCompact reports whether the run has a field of the compact form.
@@ -60,11 +60,11 @@ func (w *wireRun) verifyLeaves(leaves []merkle.Hash, d *tlog.Descriptor) ([]uint
 		}
 		return w.Ordinals, merkle.VerifyMulti(leaves, w.Ordinals, d.Entries, proof, d.Root)
 	}
-	first, err := parseHashes(w.FirstProof)
+	first, err := ParseHashes(w.FirstProof)
 	if err != nil {
 		return nil, err
 	}
-	last, err := parseHashes(w.LastProof)
+	last, err := ParseHashes(w.LastProof)
 	if err != nil {
 		return nil, err
 	}

@@ -1,15 +1,12 @@
-package client
+package verify
 
 import (
 	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 	"unicode/utf8"
-
-	"golang.org/x/mod/sumdb/note"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -63,7 +60,7 @@ type wireEvidenceRecord struct {
 	ValueHash      *string `json:"value_sha256"`
 	Value          *string `json:"value"`
 	ValueB64       *string `json:"value_b64"`
-	wireSubject
+	WireSubject
 }
 
 // decodeEvidence decodes a document, and checks its format and its required top-level fields.
@@ -88,19 +85,13 @@ func (w *wireStatement) checkFields() error {
 	return checkNamedKey(*w.VerifierKey)
 }
 
-// checkNamedKey checks the syntax of the verifier key that a document names.
-func checkNamedKey(key string) error {
-	if _, err := note.NewVerifier(key); err != nil || strings.ContainsAny(key, "\r\n") {
-		return invalidProof("document", "verifier_key is malformed")
-	}
-	return nil
-}
-
 // open verifies a document's checkpoint with the key in the document's verifier_key field.
-func (w *wireStatement) open(document string) (a attestation, err error) {
-	a.file.document, a.file.VerifierKey = document, *w.VerifierKey
-	a.chain, err = openSegments(w.Checkpoint, w.AsOf, []string{*w.VerifierKey})
-	return a, err
+func (w *wireStatement) open(document string) (a Attestation, err error) {
+	chain, err := openSegments(w.Checkpoint, w.AsOf, []string{*w.VerifierKey})
+	if err != nil {
+		return a, err
+	}
+	return Attestation{Checkpoint: chain.checkpoint, Note: chain.note, VerifierKey: *w.VerifierKey, Document: document, chain: chain}, nil
 }
 
 func (w *wireClaim) parse() (c evidence.Claim, err error) {
@@ -136,9 +127,9 @@ func exactTime(text string) (micros int64, err error) {
 	return t.UnixMicro(), nil
 }
 
-// exactBytes is like joinBytes, but accepts base64 only for bytes that are not UTF-8.
+// exactBytes is like JoinBytes, but accepts base64 only for bytes that are not UTF-8.
 func exactBytes(text, b64 *string) (s string, ok bool, err error) {
-	if s, ok, err = joinBytes(text, b64); ok && b64 != nil && utf8.ValidString(s) {
+	if s, ok, err = JoinBytes(text, b64); ok && b64 != nil && utf8.ValidString(s) {
 		return "", false, errors.New("text is encoded as base64")
 	}
 	return s, ok, err
@@ -173,30 +164,56 @@ func (w *wireEvidenceRecord) match(r *tlog.Record, values bool) (e EvidenceRecor
 	contentType, typeErr := optionalBytes(w.ContentType, w.ContentTypeB64)
 	principal, principalErr := optionalBytes(w.Principal, w.PrincipalB64)
 	value, hasValue, valueErr := exactBytes(w.Value, w.ValueB64)
-	c, subjectErr := w.toContent()
-	_, _, envelopeErr := envelopeOf(r)
+	c, subjectErr := w.ToContent()
+	_, _, envelopeErr := EnvelopeOf(r)
 	if err := cmp.Or(keyErr, typeErr, principalErr, valueErr, subjectErr, envelopeErr); err != nil {
 		return e, err
 	}
-	if c.hasValue = hasValue; hasValue {
-		c.value = []byte(value)
+	if c.HasValue = hasValue; hasValue {
+		c.Value = []byte(value)
 	}
-	e = EvidenceRecord{Record: *r, Value: c.value, Subject: c.subject, Erased: c.erased}
-	e.ContentType, e.SubjectID = describeValue(r)
+	e = EvidenceRecord{Record: *r, Value: c.Value, Subject: c.Subject, Erased: c.Erased}
+	e.ContentType, e.SubjectID = DescribeValue(r)
 	switch {
 	case w.Seq == nil || w.Time == nil || w.Op == nil || !hasKey || w.Size == nil || w.ValueHash == nil:
 		return e, errors.New("a field is missing")
 	case *w.Seq != r.Seq || *w.Time != evidence.FormatTime(r.Time) || *w.Op != r.Op.String() || key != string(r.Key) ||
 		*w.Size != r.ValueSize || contentType != e.ContentType || principal != r.Principal || *w.ValueHash != r.ValueHash.String() ||
-		c.subjectID != e.SubjectID:
+		c.SubjectID != e.SubjectID:
 		return e, errors.New("it differs from that entry")
-	case (hasValue || c.erased) != (values && r.Op == tlog.OpPut) || w.Erased != nil && !c.erased ||
-		!isEncrypted(r) && w.wireSubject != wireSubject{}:
+	case (hasValue || c.Erased) != (values && r.Op == tlog.OpPut) || w.Erased != nil && !c.Erased ||
+		!IsEncrypted(r) && w.WireSubject != WireSubject{}:
 		return e, errors.New("its value is missing or unexpected")
-	case isEncrypted(r):
-		return e, errors.Unwrap(c.check(r))
+	case IsEncrypted(r):
+		return e, errors.Unwrap(c.Check(r))
 	case hasValue && (uint64(len(value)) != r.ValueSize || sha256.Sum256(e.Value) != r.ValueHash):
 		return e, errors.New("its value was altered")
 	}
 	return e, nil
+}
+
+// NamedKey returns the verifier key that evidence or a receipt names, without verifying the document.
+func NamedKey(document string) (string, error) {
+	if w, err := decodeErasureReceipt(document); err == nil {
+		return *w.VerifierKey, nil
+	}
+	if w, err := decodeIndexProof(document); err == nil {
+		return *w.VerifierKey, nil
+	} else if !errors.Is(err, ErrOtherFormat) {
+		return "", err
+	}
+	w, err := decodeEvidence(document)
+	if err != nil {
+		return "", err
+	}
+	return *w.VerifierKey, nil
+}
+
+// NamedCheckpoint returns the signed note in the evidence of a key range without verifying it, or
+// nil for any other document.
+func NamedCheckpoint(document string) *string {
+	if w, err := decodeEvidence(document); err == nil {
+		return w.Checkpoint
+	}
+	return nil
 }

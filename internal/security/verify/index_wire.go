@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"cmp"
@@ -31,15 +31,15 @@ type wireIndexPage struct {
 	End   *string `json:"end"`
 }
 
-// errOtherFormat indicates that a document is not known to be the proof of an index query.
-var errOtherFormat = errors.New("the format is missing or is not " + evidence.IndexFormat)
+// ErrOtherFormat indicates that a document is not known to be the proof of an index query.
+var ErrOtherFormat = errors.New("the format is missing or is not " + evidence.IndexFormat)
 
 // decodeIndexProof decodes a document, and checks its format and its required top-level fields.
 func decodeIndexProof(document string) (*wireIndexProof, error) {
 	var w wireIndexProof
 	switch err := decodeExact(document, &w); {
 	case w.Format == nil || *w.Format != evidence.IndexFormat:
-		return nil, invalidProof("document", "%w", errors.Join(errOtherFormat, err))
+		return nil, invalidProof("document", "%w", errors.Join(ErrOtherFormat, err))
 	case err != nil:
 		return nil, invalidProof("document", "%w", err)
 	case w.Claim == nil || w.Definition == nil:

@@ -1,20 +1,18 @@
-package client
+package verify
 
-import (
-	"github.com/scribe-ledger/scribe/tlog"
-)
+import "github.com/scribe-ledger/scribe/tlog"
 
-// A versionPage is a proven part of a key's history: every version that a selector admits, among
-// the entries from seq from up to asOf.
-type versionPage struct {
-	records    []tlog.Record // newest first
-	from, asOf uint64
-	note       string // the signed checkpoint; the caller must accept it
+// A VersionPage is a proven part of a key's history: every version that a selector admits, among
+// the entries from seq From up to AsOf.
+type VersionPage struct {
+	Records    []tlog.Record // newest first
+	From, AsOf uint64
+	Note       string // the signed checkpoint; the caller must accept it
 }
 
-// checkVersions verifies a response from /v1/proof/history, or a range proof of the key alone. The
+// CheckVersions verifies a response from /v1/proof/history, or a range proof of the key alone. The
 // page ends with the first segment that may hold more versions than the response shows.
-func checkVersions(answer []byte, key string, sel Selector) (*versionPage, error) {
+func CheckVersions(answer []byte, key string, canSelect func(*tlog.Record) bool) (*VersionPage, error) {
 	var w wireComplete
 	if err := decodeStrict(answer, &w); err != nil {
 		return nil, invalidProof("document", "%w", err)
@@ -26,8 +24,8 @@ func checkVersions(answer []byte, key string, sel Selector) (*versionPage, error
 	if err != nil {
 		return nil, err
 	}
-	p := &versionPage{from: s.next, asOf: s.next, note: s.note}
-	isVersion := func(r *tlog.Record) bool { return isVersionIn(r, key, key+"\x00") }
+	p := &VersionPage{From: s.next, AsOf: s.next, Note: s.note}
+	isVersion := func(r *tlog.Record) bool { return IsVersionIn(r, key, key+"\x00") }
 	for i := range w.Segments {
 		run := &w.Segments[i].wireRun
 		d, err := s.verifyNext(&w.Segments[i].wireRecorded)
@@ -43,19 +41,19 @@ func checkVersions(answer []byte, key string, sel Selector) (*versionPage, error
 		}
 		// Versions are sorted newest first, so if one is too new, those before it are too.
 		first, last := &records[0], &records[len(records)-1]
-		if *run.First > 0 && !isBefore(first, key) && (!isVersion(first) || sel.canSelect(first)) {
+		if *run.First > 0 && !isBefore(first, key) && (!isVersion(first) || canSelect(first)) {
 			return nil, invalidProof("leaf", "the key may have versions before leaf %d of segment %s", *run.First, d.ID())
 		}
 		for _, r := range records {
-			if isVersion(&r) && sel.canSelect(&r) {
-				p.records = append(p.records, r)
+			if isVersion(&r) && canSelect(&r) {
+				p.Records = append(p.Records, r)
 			}
 		}
 		switch end := *run.First + uint64(len(records)); {
 		case end == d.Entries, !isBefore(last, key) && !isVersion(last):
-			p.from = d.FirstSeq
+			p.From = d.FirstSeq
 		case isVersion(last):
-			p.from = last.Seq
+			p.From = last.Seq
 			return p, nil
 		default:
 			return nil, invalidProof("leaf", "the key may have versions after leaf %d of segment %s", end-1, d.ID())

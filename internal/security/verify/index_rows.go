@@ -1,4 +1,4 @@
-package client
+package verify
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ type shownRow struct {
 
 // collectRows verifies that the segments omit no row of a span that matters. It returns the shown
 // rows in order, with their results.
-func (s *indexStatement) collectRows(span index.Span) (rows []*shownRow, err error) {
+func (s *IndexStatement) collectRows(span index.Span) (rows []*shownRow, err error) {
 	if bytes.Compare(span.Start, span.End) >= 0 {
 		return nil, nil
 	}
@@ -41,8 +41,8 @@ func (s *indexStatement) collectRows(span index.Span) (rows []*shownRow, err err
 }
 
 // resolve sets the result of a row, if it has one.
-func (s *indexStatement) resolve(row *shownRow) error {
-	if row.Seq >= s.claim.Size { // The same holds for the rows in its gap.
+func (s *IndexStatement) resolve(row *shownRow) error {
+	if row.Seq >= s.Claim.Size { // The same holds for the rows in its gap.
 		return nil
 	}
 	if len(row.Key) == 0 {
@@ -51,7 +51,7 @@ func (s *indexStatement) resolve(row *shownRow) error {
 		}
 	}
 	find := s.resolveCurrent
-	if s.claim.History {
+	if s.Claim.History {
 		find = s.resolveVersion
 	}
 	version, err := find(row)
@@ -70,7 +70,7 @@ func (s *indexStatement) resolve(row *shownRow) error {
 }
 
 // findKey gives a marker without a key that of the version that it names.
-func (s *indexStatement) findKey(row *shownRow) error {
+func (s *IndexStatement) findKey(row *shownRow) error {
 	g := s.segmentOf(row.Seq)
 	i := slices.IndexFunc(g.Records, func(r tlog.Record) bool { return r.Seq == row.Seq })
 	if i < 0 || row.gapEnd != 0 {
@@ -80,7 +80,7 @@ func (s *indexStatement) findKey(row *shownRow) error {
 	return nil
 }
 
-func (s *indexStatement) segmentOf(seq uint64) *stateproof.Segment {
+func (s *IndexStatement) segmentOf(seq uint64) *stateproof.Segment {
 	return &s.segments[slices.IndexFunc(s.segments, func(g stateproof.Segment) bool { return g.FirstSeq <= seq })]
 }
 
@@ -90,7 +90,7 @@ func withResults(rows []*shownRow) []*shownRow {
 }
 
 // rowIn returns the row that r states, or nil unless r is a valid row in span.
-func (s *indexStatement) rowIn(span index.Span, r *tlog.Record) *shownRow {
+func (s *IndexStatement) rowIn(span index.Span, r *tlog.Record) *shownRow {
 	if !span.Contains(r.Key) {
 		return nil
 	}
@@ -98,21 +98,21 @@ func (s *indexStatement) rowIn(span index.Span, r *tlog.Record) *shownRow {
 }
 
 // parseRow returns the row that r states, or nil unless r is a row of the index.
-func (s *indexStatement) parseRow(r *tlog.Record) *shownRow {
-	if row, ok := s.definition.ParseRow(r.Key); ok && isIndexPut(r) {
+func (s *IndexStatement) parseRow(r *tlog.Record) *shownRow {
+	if row, ok := s.Definition.ParseRow(r.Key); ok && isIndexPut(r) {
 		return &shownRow{Row: row, position: index.Position(r.Key)}
 	}
 	return nil
 }
 
 // appendRows appends the rows that a segment shows in span, and verifies its gaps.
-func (s *indexStatement) appendRows(rows []*shownRow, g *stateproof.Segment, span index.Span) ([]*shownRow, error) {
+func (s *IndexStatement) appendRows(rows []*shownRow, g *stateproof.Segment, span index.Span) ([]*shownRow, error) {
 	var previous *shownRow // the record before records[i], if it is a row in the span
 	for i := 0; i <= len(g.Records); i++ {
 		var row *shownRow
 		if i < len(g.Records) && g.Records[i].Op != tlog.OpSegment && span.Contains(g.Records[i].Key) {
 			if row = s.parseRow(&g.Records[i]); row == nil {
-				return nil, invalidProof("row", "entry %d is not a row of index %s", g.Records[i].Seq, s.definition.Name)
+				return nil, invalidProof("row", "entry %d is not a row of index %s", g.Records[i].Seq, s.Definition.Name)
 			}
 			rows = append(rows, row)
 		}
@@ -136,8 +136,8 @@ func mayHide(g *stateproof.Segment, span index.Span, i int) bool {
 
 // resolveCurrent returns the newest version of a row's key, and verifies that the row's gap does
 // not hide the row of that version.
-func (s *indexStatement) resolveCurrent(row *shownRow) (*tlog.Record, error) {
-	version, err := s.newest(row.Key, s.claim.Size)
+func (s *IndexStatement) resolveCurrent(row *shownRow) (*tlog.Record, error) {
+	version, err := s.newest(row.Key, s.Claim.Size)
 	switch {
 	case err != nil:
 		return nil, err
@@ -150,7 +150,7 @@ func (s *indexStatement) resolveCurrent(row *shownRow) (*tlog.Record, error) {
 }
 
 // resolveVersion returns the version that a row names, and verifies that the row has no gap.
-func (s *indexStatement) resolveVersion(row *shownRow) (*tlog.Record, error) {
+func (s *IndexStatement) resolveVersion(row *shownRow) (*tlog.Record, error) {
 	if row.gapEnd != 0 {
 		return nil, invalidProof("leaf", "the proof may omit a row of key %.100q after entry %d", row.Key, row.Seq)
 	}
@@ -170,4 +170,17 @@ func firstOfEachVersion(rows []*shownRow, seen map[uint64]bool, all bool) []*sho
 		}
 		return isRepeated
 	})
+}
+
+// Results returns the results of the query in the proof's span, in the order of the index.
+func (s *IndexStatement) Results() []tlog.Record {
+	return resultsOf(firstOfEachVersion(withResults(s.rows), make(map[uint64]bool), true))
+}
+
+func resultsOf(rows []*shownRow) []tlog.Record {
+	results := make([]tlog.Record, len(rows))
+	for i, row := range rows {
+		results[i] = *row.result
+	}
+	return results
 }
