@@ -24,7 +24,7 @@ func transactionMutations() []Mutation {
 			Tests: []string{"./ledger"}, SkipSim: noTransactions},
 		{Bug: 124, Name: "batch-ignores-position", What: "a batch is judged by seqs that a restore has reassigned",
 			Edits: []Edit{{File: "httpapi/kv.go", In: "func (h kvHandler) commitCommand(",
-				Old: "err := c.read.awaitRequiredPosition()", New: "var err error"}},
+				Old: "err := c.read.awaitRequiredPosition()", New: "err := error(nil)"}},
 			Tests: []string{"./httpapi"}, SkipSim: noHTTP},
 	}
 }
