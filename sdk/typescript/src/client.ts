@@ -393,7 +393,7 @@ export class Client {
     const key = toWriteKey(options.idempotencyKey);
     const send =
       isDotSegment(op.key) && !upload
-        ? prepareBatch(this.#transport, [op], key, { signal })
+        ? prepareBatch(this.#transport, [op], key, prove, { signal })
         : prepareOne(this.#transport, op, key, prove, { signal }, upload);
     return toReceipt(await this.#send({ ops: [op], key, prove, upload, send }, { signal }));
   }
@@ -404,7 +404,7 @@ export class Client {
     context: Context,
     prove = false,
   ): Promise<BatchReceipt> {
-    const send = prepareBatch(this.#transport, ops, key, context);
+    const send = prepareBatch(this.#transport, ops, key, prove, context);
     const { seq, time } = await this.#send({ ops, key, prove, send }, context);
     const count = countWrites(ops);
     return { firstSeq: seq, count, time: count > 0 ? formatNanos(time) : undefined };

@@ -3,7 +3,6 @@ import { Fields } from "./base/fields.js";
 import type { Hash } from "./base/sha256.js";
 import { formatNanos, parseNanos } from "./base/time.js";
 import { ProtocolError, checkArgument } from "./errors.js";
-import type { Exchange } from "./http/exchange.js";
 import type { Context, Request, Transport, Upload } from "./http/transport.js";
 import { keyPath, toHeaderValue, withQuery } from "./http/url.js";
 import {
@@ -13,6 +12,7 @@ import {
   conditionHeaders,
   encodeOperation,
 } from "./operation.js";
+import type { Hint } from "./proven/lineage.js";
 
 const MAX_RECEIPT_BYTES = 1 << 20;
 const PLAIN_RECEIPT =
@@ -44,7 +44,14 @@ export interface Claim {
   /** Set if the value of a single write has a subject, which it may have inherited. */
   encrypted?: boolean;
   proof?: string;
+  /** For a batch with `prove`: a signed checkpoint that covers it. */
+  checkpoint?: string;
+  /** Links the checkpoint that came with the receipt to the client's pin. */
+  hint?: Hint;
 }
+
+/** Sends a write. `pinSize` lets the response to a proven write include a consistency proof. */
+export type Send = (pinSize?: bigint) => Promise<Claim>;
 
 export interface WriteKey {
   idempotencyKey: ByteString;
@@ -104,13 +111,13 @@ export function prepareOne(
   prove: boolean,
   context: Context,
   upload?: Upload,
-): () => Promise<Claim> {
+): Send {
   const isPut = op.op === "put";
   // A server or proxy that ignored the header would store the plaintext, but not on this route.
   const route = op.subject ? "/v1/erasable/" : "/v1/kv/";
   const request: Request = {
     method: isPut ? "PUT" : "DELETE",
-    path: withQuery(keyPath(route, op.key), { wait: prove && "checkpoint" }),
+    path: keyPath(route, op.key),
     headers: {
       ...conditionHeaders(op),
       ...(op.contentType && { "content-type": op.contentType }),
@@ -122,11 +129,10 @@ export function prepareOne(
     upload,
     write,
   };
-  const read = async (exchange: Exchange) => {
-    const claim = parseReceipt(Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES)));
+  return prepare(transport, request, prove, context, (fields) => {
+    const claim = parseReceipt(fields);
     return prove ? claim : { ...claim, proof: undefined };
-  };
-  return () => transport.send(request, context, read);
+  });
 }
 
 /** Is like `prepareOne` for a batch. */
@@ -134,8 +140,9 @@ export function prepareBatch(
   transport: Transport,
   ops: readonly Operation[],
   write: WriteKey,
+  prove: boolean,
   context: Context,
-): () => Promise<Claim> {
+): Send {
   const count = BigInt(countWrites(ops));
   const request: Request = {
     method: "POST",
@@ -144,12 +151,30 @@ export function prepareBatch(
     body: toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`),
     write: count > 0n ? write : undefined,
   };
-  const read = async (exchange: Exchange) => {
-    const fields = Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES));
+  return prepare(transport, request, prove && count > 0n, context, (fields) => {
     if (fields.uint("count") !== count)
       throw new ProtocolError("the receipt does not match the batch");
     if (count === 0n) return { seq: fields.uint("tree_size"), time: 0n };
-    return { seq: fields.uint("first_seq"), time: fields.time("time") };
+    const checkpoint = prove ? fields.string("checkpoint", "") : undefined;
+    return { seq: fields.uint("first_seq"), time: fields.time("time"), checkpoint };
+  });
+}
+
+function prepare(
+  transport: Transport,
+  request: Request,
+  prove: boolean,
+  context: Context,
+  parse: (fields: Fields) => Claim,
+): Send {
+  return (pinSize) => {
+    const since = prove && pinSize ? pinSize : undefined;
+    const path = withQuery(request.path, { wait: prove && "checkpoint", since });
+    return transport.send({ ...request, path }, context, async (exchange) => {
+      const fields = Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES));
+      const claim = parse(fields);
+      const proof = since && fields.has("consistency") ? fields.hashes("consistency") : [];
+      return since && proof.length > 0 ? { ...claim, hint: { since, proof } } : claim;
+    });
   };
-  return () => transport.send(request, context, read);
 }

@@ -102,11 +102,18 @@ describe.skipIf(skipsChromium)("in Chromium", () => {
     });
   });
 
-  test("a forged value is rejected", async () => {
+  test.each(["state", "JSON"])("a forged value in a %s proof is rejected", async (kind) => {
     const error = await page.evaluate(
-      async ({ url, key }) => {
+      async ({ url, key, kind }) => {
         const forge: Scribe.Fetch = async (target, init) => {
+          const isState = target.endsWith("/v1/proof/state");
+          if (isState && kind === "JSON") throw new TypeError("the preflight has failed");
           const response = await fetch(target, init);
+          if (isState) {
+            const body = String.fromCharCode(...new Uint8Array(await response.arrayBuffer()));
+            const forged = Uint8Array.from(body.replace("true", "fake"), (c) => c.charCodeAt(0));
+            return new Response(forged, response);
+          }
           return new Response(
             (await response.text()).replace(btoa("true"), btoa("fake")),
             response,
@@ -116,7 +123,7 @@ describe.skipIf(skipsChromium)("in Chromium", () => {
         await client.put("forged", "true");
         return client.get("forged").catch(String);
       },
-      { url: ledger.url, key: ledger.key },
+      { url: ledger.url, key: ledger.key, kind },
     );
     expect(error).toMatch(/^VerificationError: .*value's hash/);
   });

@@ -14,7 +14,7 @@ import {
   checkProof,
 } from "scribe-ledger";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Ledger, collect, tampering } from "./harness.js";
+import { Ledger, collect, jsonOnly, tampering } from "./harness.js";
 
 /** Its last byte is 0xA0, which is white space in Latin-1. */
 const NAME = '<b>"Zoë" 山田 voilà';
@@ -167,7 +167,7 @@ describe("a lying server", () => {
   ];
 
   test("is believed while it is honest", async () => {
-    const client = verifying(rewriting((text) => text));
+    const client = verifying(jsonOnly(rewriting((text) => text)));
     for (const read of reads(client, "lie/live")) expect(await read()).toBeTruthy();
   });
 
@@ -179,7 +179,7 @@ describe("a lying server", () => {
     ["subject", (s) => s.replaceAll("alice", "carol")],
     ["subject id", (s) => s.replaceAll(earlier.subjectId, "0".repeat(32))],
   ])("cannot change the %s", async (_, edit) => {
-    const client = verifying(rewriting(edit));
+    const client = verifying(jsonOnly(rewriting(edit)));
     for (const read of [...reads(client, "lie/live"), () => client.evidence({ prefix: "lie/" })]) {
       await expect(read()).rejects.toThrow(VerificationError);
     }
@@ -212,7 +212,7 @@ describe("a lying server", () => {
         };
         return Response.json({ entries: page.entries.map((entry) => ({ ...entry, ...erased })) });
       };
-      const client = verifying(lying);
+      const client = verifying(jsonOnly(lying));
       for (const read of ["lie/live", "lie/plain"].flatMap((key) => reads(client, key))) {
         await expect(read()).rejects.toThrow(VerificationError);
       }

@@ -69,6 +69,15 @@ export function tampering(pattern: RegExp, edit: (body: string) => string): Fetc
   };
 }
 
+/** Returns a fetch that has no state proofs, like an older node. Clients then use the JSON proofs. */
+export function jsonOnly(next: Fetch = fetch): Fetch {
+  return async (url, init) => {
+    if (!url.includes("/v1/proof/state")) return next(url.replace(/&view=[\w-]*/, ""), init);
+    const headers = { "content-type": "application/problem+json" };
+    return new Response('{"code":"no_route"}', { status: 404, headers });
+  };
+}
+
 /** Adds a made-up signature to the checkpoint of an evidence document. */
 export function cosigned(json: string, name: string): string {
   const document = JSON.parse(json) as { checkpoint: string };

@@ -11,7 +11,7 @@ import {
   evidenceHtml,
 } from "scribe-ledger";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Ledger, collect, tampering } from "./harness.js";
+import { Ledger, collect, jsonOnly, tampering } from "./harness.js";
 
 const ledger = new Ledger();
 let writer: Client;
@@ -150,17 +150,19 @@ describe("a proxy is caught if it", () => {
     );
 
   /** Returns a fetch that requests genuine proofs with other parameters. */
-  const misleading =
-    (edit: (query: string) => string): Fetch =>
-    (url, init) =>
-      fetch(url.includes("/proof/index/") ? edit(url) : url, init);
+  const misleading = (edit: (query: string) => string): Fetch =>
+    jsonOnly((url, init) => fetch(url.includes("/proof/index/") ? edit(url) : url, init));
 
   test("omits a document", async () => {
     const omit = tampering(/proof\/index/, (body) => {
       const proof = JSON.parse(body) as { records: unknown[] };
       return JSON.stringify({ ...proof, records: proof.records.slice(1) });
     });
-    await expectCaught(verifying(omit), { eq: 42 }, "lists 2 records, but its proofs show 3");
+    await expectCaught(
+      verifying(jsonOnly(omit)),
+      { eq: 42 },
+      "lists 2 records, but its proofs show 3",
+    );
     await expect(verifying(omit).evidence({ index: "by-tag" })).rejects.toThrow(VerificationError);
   });
 
@@ -175,12 +177,14 @@ describe("a proxy is caught if it", () => {
   test("replays a proof from before a write, or of a dropped index", async () => {
     await writer.addIndex("again", { prefix: "r/", fields: ["n"] });
     const saved = new Map<boolean, string>();
-    const client = verifying(async (url, init) => {
-      if (!url.includes("/proof/index/")) return fetch(url, init);
-      const isPast = url.includes("as_of_seq");
-      if (!saved.has(isPast)) saved.set(isPast, await (await fetch(url, init)).text());
-      return new Response(saved.get(isPast));
-    });
+    const client = verifying(
+      jsonOnly(async (url, init) => {
+        if (!url.includes("/proof/index/")) return fetch(url, init);
+        const isPast = url.includes("as_of_seq");
+        if (!saved.has(isPast)) saved.set(isPast, await (await fetch(url, init)).text());
+        return new Response(saved.get(isPast));
+      }),
+    );
     for (const asOf of [undefined, 0])
       expect(await keysOf(client.query("again", { asOf }))).toBe("");
     await client.putJson("other", { n: 1 });

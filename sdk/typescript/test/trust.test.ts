@@ -17,7 +17,7 @@ import {
 } from "scribe-ledger";
 import { tlsFetch, trustFile } from "scribe-ledger/node";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Ledger, collect, tampering } from "./harness.js";
+import { Ledger, collect, jsonOnly, tampering } from "./harness.js";
 
 let ledger: Ledger;
 beforeEach(() => void (ledger = new Ledger()));
@@ -84,6 +84,9 @@ test("the loss of a restore is named, and can be accepted", async () => {
   await ledger.scribe("backup", "backup");
   await Promise.all(Array.from({ length: 9 }, () => connect().put("b", "lost")));
   const [{ size }, old] = [await connect().checkpoint(), connect()];
+  // Its view has the entries that will be lost.
+  const viewer = new Client(ledger.url, { trust: trustFile(path("trust")) });
+  await viewer.get("b");
   await ledger.kill();
   rmSync(path("data"), { recursive: true });
   await ledger.scribe("restore", "backup", "data");
@@ -98,6 +101,9 @@ test("the loss of a restore is named, and can be accepted", async () => {
   await clients[1].acceptLoss();
   for (const client of clients) expect((await client.get("a"))?.proven).toBe("current");
   expect(await connect().acceptLoss()).toBeNull();
+  await Promise.all(Array.from({ length: 9 }, () => connect().put("d", "new")));
+  await viewer.acceptLoss();
+  expect(await viewer.getMany(["b", "d"])).toMatchObject([null, { proven: "current" }]);
 });
 
 test("a client that has missed two restores reports a loss", async () => {
@@ -138,7 +144,7 @@ test("false values, omissions, receipts and old states are rejected", async () =
   await honest.put("a", "x".repeat(200_000));
   await honest.put("b", "x");
   const lying = (pattern: RegExp, edit: (body: string) => string) =>
-    new Client(ledger.url, { verify: ledger.key, fetch: tampering(pattern, edit) });
+    new Client(ledger.url, { verify: ledger.key, fetch: jsonOnly(tampering(pattern, edit)) });
 
   const altering = lying(/\/v1\/kv\//, (body) => "y" + body.slice(1));
   await expect(altering.get("a")).rejects.toThrow(VerificationError);
@@ -225,7 +231,7 @@ test("a client certificate with prefixes gets inclusion proofs over a private CA
 test("a response from before a rotation is stale", async () => {
   await ledger.start();
   let delayed: string | undefined = undefined;
-  const fetch = tampering(/\/proof\/latest\//, (body) => delayed ?? body);
+  const fetch = jsonOnly(tampering(/\/proof\/latest\//, (body) => delayed ?? body));
   const client = new Client(ledger.url, { verify: ledger.key, fetch });
   await client.put("a", "1", { prove: true });
   const before = await ledger.read("/v1/proof/latest/a?value=1");

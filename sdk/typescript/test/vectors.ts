@@ -21,6 +21,8 @@ import { verifyQuery } from "../dist/verify/query.js";
 import { verifyRange } from "../dist/verify/range.js";
 import { type LedgerRecord, parseRecord, verifyPlaintext } from "../dist/verify/record.js";
 import { parseState } from "../dist/verify/state.js";
+import { decodeProof } from "../dist/verify/stateproof/codec.js";
+import { type View, verifyState } from "../dist/verify/stateproof/view.js";
 import type { Vector } from "./harness.js";
 
 const binary = (base64 = "") => atob(base64) as ByteString;
@@ -126,6 +128,27 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
       next: page.next ?? null,
       records: page.records.map((record) => recordOf(new ProvenEntry(record))),
     };
+  },
+  async stateproof({ proof, keys, request }) {
+    const verify = async (base64: string, view: View) => {
+      const decoded = decodeProof(fromByteString(binary(base64)));
+      await verifySigned(decoded.checkpoint, keys);
+      return verifyState(decoded, view);
+    };
+    const earlier = request.earlier ? await verify(request.earlier, new Map()) : undefined;
+    const { state } = await verify(proof, earlier?.view ?? new Map());
+    const head = { checkpoint: summarize(state.proof.checkpoint), as_of: String(state.size) };
+    if (request.key_b64) {
+      const { records, isAll } = state.findVersions(binary(request.key_b64));
+      const newest = state.findNewest(binary(request.key_b64));
+      const value = newest && (await state.withValue(newest)).value;
+      const value_b64 = value && btoa(toByteString(value));
+      return { ...head, all: isAll, records: records.map(storedOf), value_b64 };
+    }
+    const [start, end] = [binary(request.start_b64), binary(request.end_b64)];
+    const { span, records } = state.findRange({ start, end, reverse: !!request.reverse });
+    const [start_b64, end_b64] = [btoa(span.start), btoa(span.end)];
+    return { ...head, start_b64, end_b64, records: records.map(storedOf) };
   },
   async index({ proof, keys, request }) {
     const checkPage = async () => {

@@ -25,6 +25,18 @@ const splitTemplate = {
   },
 };
 
+// esbuild cannot drop the methods of Client that the console never calls. This omits the code behind
+// the two largest, to keep the bundle within its budget.
+const omitUnused = {
+  name: "omit-unused",
+  setup({ onLoad }) {
+    onLoad({ filter: /typescript[\\/]src[\\/](writer|transact)\.ts$/ }, () => ({
+      contents: `function omitted() { throw new Error("build.js omits this part of the SDK"); }
+        export { omitted as Writer, omitted as transact };`,
+    }));
+  },
+};
+
 const { outputFiles } = await build({
   absWorkingDir: ROOT,
   entryPoints: { console: "src/main.tsx" },
@@ -35,7 +47,7 @@ const { outputFiles } = await build({
   format: "esm",
   target: ["chrome111", "firefox115", "safari16.4"],
   legalComments: "none",
-  plugins: [splitTemplate],
+  plugins: [splitTemplate, omitUnused],
   write: false,
 });
 

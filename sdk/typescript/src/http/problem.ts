@@ -95,6 +95,11 @@ export function mayHaveApplied(error: unknown): boolean {
   return !isUnsent && !isHandshakeFailure(error);
 }
 
+/** Reports whether a browser may have blocked a request, which it reports like a network error. */
+export function mayBeBlocked(error: unknown): boolean {
+  return "location" in globalThis && error instanceof TypeError;
+}
+
 export function isHandshakeFailure(error: unknown): boolean {
   return !(error instanceof ServerError) && BAD_HANDSHAKE.test(rootCause(error).code ?? "");
 }

@@ -15,6 +15,7 @@ import {
   errorOfResponse,
   isHandshakeFailure,
   isTemporary,
+  mayBeBlocked,
   mayHaveApplied,
   rejectStrayStatement,
 } from "./problem.js";
@@ -67,6 +68,8 @@ export interface Request {
   staysOpen?: boolean;
   /** A status of an error that is passed to `read` like a success. */
   readsStatus?: number;
+  /** Set if a request that may have failed its CORS preflight is not retried. */
+  hasFallback?: boolean;
 }
 
 const MIN_BACKOFF_MS = 50;
@@ -143,6 +146,7 @@ export class Transport {
           if (error instanceof ServerError ? !isTemporary(error) : isInvalid) throw error;
           this.avoid(exchange.endpoint);
           signal?.throwIfAborted();
+          if (request.hasFallback && mayBeBlocked(error)) throw error;
           failures.set(exchange.endpoint, error);
           if (upload && !upload.canRepeat()) throw unavailable(failures);
           if ((attempt + 1) % length > 0) continue;
@@ -269,9 +273,8 @@ function unavailable(failures: Map<string, unknown>): UnavailableError {
   );
   const errors = [...failures.values()];
   const cause = errors.findLast((error) => error instanceof ServerError) ?? errors.at(-1);
-  const hint =
-    "location" in globalThis && cause instanceof TypeError
-      ? "; if the node is running, check that access.cors_origins lists this page's origin"
-      : "";
+  const hint = mayBeBlocked(cause)
+    ? "; if the node is running, check that access.cors_origins lists this page's origin"
+    : "";
   return new UnavailableError(`the ledger is unavailable: ${reasons.join("; ")}${hint}`, { cause });
 }

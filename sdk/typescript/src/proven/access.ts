@@ -35,13 +35,22 @@ export class AccessLimit {
     readonly identity: Identity,
   ) {}
 
+  get isLimitProven(): boolean {
+    return performance.now() - this.provenAt < LIMIT_LIFETIME_MS;
+  }
+
+  /** Records that a stronger proof was served after the ledger had `size` entries. */
+  markAllowed(size: bigint): void {
+    this.allowedAt = size;
+  }
+
   /** Returns the result of `prove`, or LIMITED if the access key is proven not to allow it. */
   async unlessLimited<T>(prove: () => Promise<T>, context: Context): Promise<T | typeof LIMITED> {
-    if (performance.now() - this.provenAt < LIMIT_LIFETIME_MS) return LIMITED;
+    if (this.isLimitProven) return LIMITED;
     const { size } = this.trust;
     try {
       const result = await prove();
-      this.allowedAt = size;
+      this.markAllowed(size);
       return result;
     } catch (error) {
       if (!(error instanceof ForbiddenError)) throw error;

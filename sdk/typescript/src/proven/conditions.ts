@@ -8,7 +8,7 @@ import { type LedgerRecord, isVersionIn } from "../verify/record.js";
 import { LIMITED } from "./access.js";
 import type { Prover } from "./prover.js";
 import { MAX_RUN, min } from "./records.js";
-import { select } from "./versions.js";
+import { select, selectAll } from "./versions.js";
 
 /** Proves the conditions of `ops` among the first `size` entries, as far as the access key allows. */
 export async function proveConditions(
@@ -21,8 +21,14 @@ export async function proveConditions(
   const since = ranges.reduce((seq, op) => min(seq, op.ifUnchangedSince), size);
   const isChanged = await hasChange(prover, ranges, since, size, context);
   check(isChanged !== true, "the batch was accepted although a checked range had changed");
-  for (const op of ops.filter((op) => !op.range && hasCondition(op))) {
-    const state = size > 0n ? await select(prover, op.key, { seq: size - 1n }, false, context) : {};
+  const guarded = ops.filter((op) => !op.range && hasCondition(op));
+  const [keys, request] = [guarded.map((op) => op.key), { values: false, asOf: size }];
+  const found =
+    size > 0n && keys.length > 1 ? await selectAll(prover, keys, request, context) : undefined;
+  for (const [i, op] of guarded.entries()) {
+    const state =
+      found?.selections[i] ??
+      (size > 0n ? await select(prover, op.key, { seq: size - 1n }, false, context) : {});
     if (state === LIMITED) return;
     check(holds(op, state.record), "the write was accepted although a condition did not hold");
   }

@@ -1,7 +1,7 @@
-// Verified lists. The records come from proofs, and the server's lists supply only the values.
+// Verified lists. The records come from proofs. The server's lists supply only missing values.
 
 import { type ByteString, EMPTY, toText } from "../base/bytes.js";
-import { type KeyRange, isEmpty } from "../base/keyrange.js";
+import { type KeyRange, isEmpty, rangeOfKey } from "../base/keyrange.js";
 import { type Listed, positionOf } from "../entry.js";
 import { UnprovableError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
@@ -20,9 +20,9 @@ import {
   verifyPlaintext,
 } from "../verify/record.js";
 import { LIMITED, unprovableAbsence } from "./access.js";
-import { MAX_PAGE_BYTES, type Prover } from "./prover.js";
-import { MAX_RUN, min } from "./records.js";
-import { proveVersions } from "./versions.js";
+import type { Prover } from "./prover.js";
+import { MAX_PAGE_BYTES, MAX_RUN, min } from "./records.js";
+import { type Page, atMostOf, proveVersions } from "./versions.js";
 
 /** Limits the values that a reversed range holds while it waits for their proof. */
 const MAX_HELD_BYTES = 16 << 20;
@@ -63,15 +63,14 @@ export async function* proveHistory(
   listing: Listing,
   context: Context,
 ): AsyncGenerator<Listed> {
-  const pages = proveVersions(prover, key, selector, listing.pageSize, context);
+  const pages = proveVersions(prover, key, selector, listing, context);
   let page = await prover.access.unlessLimited(() => pages.next(), context);
   if (page === LIMITED) return yield* includedVersions(prover, key, selector, listing, context);
   for (; !page.done; page = await pages.next()) {
-    const records = page.value;
-    if (records.some(isSystemRecord)) return;
-    const list = (part: Listing) =>
-      prover.plain.history(key, { seq: records[0].seq }, part, context);
-    yield* withValues(prover, records, list, listing.keysOnly, context);
+    if (page.value.records.some(isSystemRecord)) return;
+    const list = ({ seq }: LedgerRecord, part: Listing) =>
+      prover.plain.history(key, { seq }, part, context);
+    yield* withValues(prover, page.value, list, listing.keysOnly, context);
   }
 }
 
@@ -84,17 +83,35 @@ export async function* proveRange(
   context: Context,
 ): AsyncGenerator<Listed> {
   if (isEmpty(range)) return;
-  let atMost = selector.seq === undefined ? undefined : selector.seq + 1n;
-  if (reverse || selector.time !== undefined) atMost = await proveSize(prover, selector, context);
-  if (atMost === 0n) return;
-  if (reverse && atMost) return yield* proveBackward(prover, range, atMost, listing, context);
-  for await (const { live, size } of proveLive(prover, range, atMost, listing.pageSize, context)) {
-    if (live.length === 0) continue;
-    const rest = { start: live[0].key, end: range.end };
-    const list = (part: Listing) =>
-      prover.plain.range(rest, { seq: size - 1n }, false, part, context);
-    yield* withValues(prover, live, list, listing.keysOnly, context);
+  const { pageSize: limit, keysOnly } = listing;
+  const complete = (page: Page, size: bigint) => {
+    const list = ({ key }: LedgerRecord, part: Listing) => {
+      const rest = reverse ? { ...range, end: rangeOfKey(key).end } : { ...range, start: key };
+      return prover.plain.range(rest, { seq: size - 1n }, reverse, part, context);
+    };
+    return withValues(prover, page, list, keysOnly, context);
+  };
+  let atMost = atMostOf(selector);
+  if (selector.time !== undefined) atMost = await proveSize(prover, selector, context);
+  while (atMost !== 0n) {
+    const wanted = { ...range, reverse, limit };
+    const request = { values: !keysOnly, asOf: atMost, ranges: [wanted] };
+    const state = await prover.states.prove(request, context);
+    if (!state) break;
+    const { records, rest } = state.findRange(wanted);
+    const live = records.filter((record) => record.op === "put");
+    yield* complete({ records: reverse ? live.reverse() : live, state }, state.size);
+    if (!rest) return;
+    [range, atMost] = [rest, state.size];
   }
+  if (atMost === 0n) return;
+  if (reverse) {
+    const size = await proveSize(prover, { seq: atMost && atMost - 1n }, context);
+    if (size > 0n) yield* proveBackward(prover, range, size, listing, context);
+    return;
+  }
+  for await (const { live, size } of proveLive(prover, range, atMost, limit, context))
+    yield* complete({ records: live }, size);
 }
 
 /** Returns the number of entries in the state that a selector chooses. The pin covers them. */
@@ -213,7 +230,7 @@ async function* proveLive(
   }
 }
 
-/** Range proofs only run forward, so each page of a reversed list is proven after it is read. */
+/** JSON range proofs only run forward, so each page of a reversed list is proven after it is read. */
 async function* proveBackward(
   prover: Prover,
   range: KeyRange,
@@ -276,23 +293,32 @@ async function* includedVersions(
   if (isFirst) throw unprovableAbsence();
 }
 
-/** Yields proven records with the values from a list that must begin with the same entries. */
+/**
+ * Yields proven records with their values. Those that the proof lacks come from `list`, which must
+ * have the same entries from the given one on.
+ */
 async function* withValues(
   prover: Prover,
-  records: LedgerRecord[],
-  list: (listing: Listing) => AsyncIterable<Listed>,
+  { records, state }: Page,
+  list: (first: LedgerRecord, listing: Listing) => AsyncIterable<Listed>,
   keysOnly: boolean,
   context: Context,
 ): AsyncGenerator<Listed> {
   // Only the list says which of the encrypted values are erased.
-  if (keysOnly && !records.some(envelopeOf)) {
-    yield* records.map((record) => ({ record }));
-    return;
+  const needsList = (record: LedgerRecord) =>
+    keysOnly ? envelopeOf(record) : !state || (record.op === "put" && !state.hasValue(record));
+  const end = records.findLastIndex(needsList) + 1;
+  for (let i = 0; i < records.length;) {
+    if (!needsList(records[i])) {
+      const record = records[i++];
+      yield state && !keysOnly ? await state.withValue(record) : { record };
+      continue;
+    }
+    const listing = { pageSize: Math.min(end - i, 10_000), keysOnly };
+    for await (const listed of list(records[i], listing)) {
+      yield await verifyListed(prover, listed, records[i], keysOnly, context);
+      if (++i === end) break;
+    }
+    check(i === end, "the list omits an entry");
   }
-  let count = 0;
-  for await (const listed of list({ pageSize: Math.min(records.length, 10_000), keysOnly })) {
-    yield await verifyListed(prover, listed, records[count], keysOnly, context);
-    if (++count === records.length) break;
-  }
-  check(count === records.length, "the list omits an entry");
 }

@@ -20,15 +20,16 @@ import { Erasures } from "./erasures.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { OwnWrites } from "./ownwrites.js";
 import { MAX_RUN, RecordReader, max, min } from "./records.js";
+import { StateProver } from "./states.js";
 import type { TrustStore } from "./store.js";
 import { Trust } from "./trust.js";
 
-export const MAX_PAGE_BYTES = 64 << 20;
-
 /** A verified proof about the first `asOf` entries, whose checkpoint has been accepted. */
-interface Covering {
+export interface Covering {
   checkpoint: Checkpoint;
   asOf: bigint;
+  /** The consecutive entries from `asOf` on that are already proven. */
+  following?: LedgerRecord[];
 }
 
 /** A proof together with the entries that follow it. Both cover the first `size` entries. */
@@ -45,6 +46,7 @@ export class Prover {
   readonly access: AccessLimit;
   readonly erasures: Erasures;
   readonly plain: PlainReader;
+  readonly states = new StateProver(this);
   private ownWrites: OwnWrites;
   /** The newest entry whose time is proven. */
   private newest?: LedgerRecord;
@@ -141,8 +143,8 @@ export class Prover {
       proof = await fetch();
     }
     const target = min(max(min(known, this.knownSize), proof.checkpoint.size), reach);
-    let later: LedgerRecord[] | undefined = [];
-    if (proof.asOf < target) later = await this.readGap(proof.asOf, target, context);
+    let later: LedgerRecord[] | undefined = (proof.following ?? []).filter((r) => r.seq < target);
+    if (later.length < target - proof.asOf) later = await this.readGap(proof.asOf, target, context);
     if (!later || later.some((record) => changes?.(record, proof))) {
       later = [];
       proof = await fetch(target).catch(async (error: unknown) => {

@@ -1,6 +1,6 @@
 // Verified queries of an index. Each page is a proof, which has the values too.
 
-import { toExactText } from "../base/bytes.js";
+import { type ByteString, toExactText } from "../base/bytes.js";
 import type { Listed } from "../entry.js";
 import { ScribeError, check } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
@@ -12,9 +12,11 @@ import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
 import { parseProof } from "../verify/inclusion.js";
 import { type QueryStatement, verifyQuery } from "../verify/query.js";
 import { type LedgerRecord, type Selector, isClientRecord } from "../verify/record.js";
+import { type QueryPage, findQueryPage } from "../verify/stateproof/query.js";
 import { proveSize } from "./lists.js";
-import type { Prover } from "./prover.js";
+import type { Covering, Prover } from "./prover.js";
 import { max, min } from "./records.js";
+import { atMostOf } from "./versions.js";
 
 const USUAL_PAGE_SIZE = 1000;
 
@@ -28,6 +30,9 @@ interface ProofRequest extends Search {
 
 type QueryProof = QueryStatement & { json: string };
 
+/** A verified page whose checkpoint has been accepted. */
+type ProvenPage = QueryPage & Covering & { rows: Listed[] };
+
 export async function* proveQuery(
   prover: Prover,
   search: Search,
@@ -36,12 +41,13 @@ export async function* proveQuery(
   { pageSize, keysOnly }: Listing,
   context: Context,
 ): AsyncGenerator<Listed> {
-  let atMost = selector.seq === undefined ? undefined : selector.seq + 1n;
+  let atMost = atMostOf(selector);
   if (selector.time !== undefined) atMost = await proveSize(prover, selector, context);
   const paging = { limit: pageSize, reverse };
   // Even a state without entries needs a proof, which shows that the index exists.
   const request = { ...search, values: !keysOnly, atMost: atMost === 0n ? 1n : atMost, paging };
-  let proof = await proveCurrentQuery(prover, request, context);
+  const fetch = (atLeast?: bigint) => provePage(prover, request, atLeast, context);
+  let { proof } = await prover.proveCurrent(fetch, request.atMost, context, changesOf(request));
   search.onCoverage?.(atMost === 0n ? toCoverage(0, true) : proof.coverage);
   if (atMost === 0n) return;
   const { span, definition, query, clear } = proof;
@@ -61,8 +67,7 @@ export async function* proveQuery(
     // The limit also counts documents that no longer match, and there may be many of those.
     if (proof.rows.length < paging.limit && paging.limit < USUAL_PAGE_SIZE) paging.limit *= 2;
     const next = { ...request, atMost: query.size, paging: { ...paging, [near]: edge } };
-    proof = await fetchQuery(prover.transport, next, proof.asOf, context);
-    await prover.trust.accept(proof.checkpoint, context);
+    proof = await provePage(prover, next, proof.asOf, context);
     check(proof.query.size === query.size, "a page covers fewer entries than the first");
     check(proof.definition.id === definition.id, "the index was replaced during the query");
     if (clear !== undefined && proof.clear !== clear) {
@@ -71,29 +76,74 @@ export async function* proveQuery(
   }
 }
 
-/**
- * Obtains a proof of at least `minSize` entries that no known entry changes. The definition must be
- * current even for an earlier state, or a dropped index of the same name could answer with other
- * fields.
- */
+/** Obtains a JSON proof of at least `minSize` entries that no known entry changes. */
 export async function proveCurrentQuery(
   prover: Prover,
   request: ProofRequest,
   context: Context,
   minSize?: bigint,
 ): Promise<QueryProof> {
-  const { index, atMost } = request;
-  const fetch = async (atLeast?: bigint) => {
+  const fetch = (atLeast?: bigint) => {
     const size = atLeast === undefined ? minSize : max(atLeast, minSize ?? 0n);
-    const proof = await fetchQuery(prover.transport, request, size, context);
-    await prover.trust.accept(proof.checkpoint, context);
-    return proof;
+    return proveJsonPage(prover, request, size, context);
   };
-  const changes = (record: LedgerRecord, { definition }: QueryProof) =>
+  return (await prover.proveCurrent(fetch, request.atMost, context, changesOf(request))).proof;
+}
+
+/**
+ * Returns a function that reports whether a later entry outdates a proof. The definition must be
+ * current even for an earlier state, or a dropped index of the same name could answer with other
+ * fields.
+ */
+function changesOf({ index, atMost }: ProofRequest) {
+  return (record: LedgerRecord, { definition }: QueryPage) =>
     isClientRecord(record)
       ? record.key.startsWith(definition.prefix) && (atMost === undefined || record.seq < atMost)
       : record.key === definitionKey(index);
-  return (await prover.proveCurrent(fetch, atMost, context, changes)).proof;
+}
+
+async function provePage(
+  prover: Prover,
+  request: ProofRequest,
+  atLeast: bigint | undefined,
+  context: Context,
+): Promise<ProvenPage> {
+  const newRequest = (held: ByteString) => {
+    const view = btoa(held).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+    return { path: `${pathOf(request, atLeast)}&view=${view}` };
+  };
+  const state = await prover.states.exchange(newRequest, context, MAX_EVIDENCE_BYTES);
+  if (state) {
+    const { values, atMost } = request;
+    const { results, ...page } = findQueryPage(state, {
+      ...request,
+      size: min(state.size, atMost),
+    });
+    const rows: Listed[] = [];
+    for (const record of results) rows.push(values ? await state.withValue(record) : { record });
+    // Only the JSON proof has large values, and the proofs of erasures.
+    if (!values || rows.every((row) => row.value))
+      return { ...page, rows, checkpoint: state.proof.checkpoint, following: state.unsorted };
+  }
+  return proveJsonPage(prover, request, atLeast, context);
+}
+
+async function proveJsonPage(
+  prover: Prover,
+  request: ProofRequest,
+  atLeast: bigint | undefined,
+  context: Context,
+): Promise<QueryProof> {
+  const proof = await fetchQuery(prover.transport, request, atLeast, context);
+  await prover.trust.accept(proof.checkpoint, context);
+  return proof;
+}
+
+function pathOf(request: ProofRequest, atLeast: bigint | undefined): string {
+  const { index, values, atMost, paging } = request;
+  const bounds = { as_of: atLeast, as_of_seq: atMost && atMost - 1n };
+  const parameters = { ...searchQuery(request), values, supplement: true, ...bounds, ...paging };
+  return withQuery(`/v1/proof/index/${index}`, parameters);
 }
 
 /** Returns a proof that answers the request. The caller must decide whether to trust its key. */
@@ -103,10 +153,8 @@ export async function fetchQuery(
   atLeast: bigint | undefined,
   context: Context,
 ): Promise<QueryProof> {
-  const { index, eq, values, atMost, paging } = request;
-  const bounds = { as_of: atLeast, as_of_seq: atMost && atMost - 1n };
-  const parameters = { ...searchQuery(request), values, supplement: true, ...bounds, ...paging };
-  const path = withQuery(`/v1/proof/index/${index}`, parameters);
+  const { eq, atMost, paging } = request;
+  const path = pathOf(request, atLeast);
   const json = toExactText(await transport.get(path, context, MAX_EVIDENCE_BYTES)) ?? "";
   const proof = await verifyQuery(parseProof(json));
   const { query } = proof;

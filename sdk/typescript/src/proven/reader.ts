@@ -30,7 +30,7 @@ import { returnIfErased } from "./erasures.js";
 import { FeedChecker, proveHistory, proveRange, proveSize } from "./lists.js";
 import { type Prover, proofFailure } from "./prover.js";
 import { proveQuery } from "./queries.js";
-import { type Selection, select } from "./versions.js";
+import { type Selection, atMostOf, select, selectAll } from "./versions.js";
 
 const MAX_CONCURRENT_PROOFS = 8;
 
@@ -75,12 +75,21 @@ export class ProvenReader implements Reader {
 
   getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
     return this.run(context, async () => {
-      const size = await proveSize(this.prover, selector, context).catch((error: unknown) => {
-        throw proofFailure(error);
-      });
+      const { prover } = this;
+      const findSize = () =>
+        proveSize(prover, selector, context).catch((error: unknown) => {
+          throw proofFailure(error);
+        });
+      const known = selector.time === undefined ? undefined : await findSize();
+      const asOf = known ?? atMostOf(selector);
+      const request = { values: true, asOf, wholeLedger: !asOf || asOf > prover.trust.size };
+      const found = asOf === 0n ? undefined : await selectAll(prover, keys, request, context);
+      const size = found?.size ?? known ?? (await findSize());
       if (size === 0n) return { size, versions: keys.map(() => null) };
-      const get = (key: ByteString) => this.getListed(key, { seq: size - 1n }, context);
-      return { size, versions: await mapConcurrently(keys, MAX_CONCURRENT_PROOFS, get) };
+      const get = ([i, key]: [number, ByteString]) =>
+        this.getListed(key, { seq: size - 1n }, context, found?.selections[i]);
+      const versions = await mapConcurrently([...keys.entries()], MAX_CONCURRENT_PROOFS, get);
+      return { size, position: found?.position, versions };
     });
   }
 
@@ -111,9 +120,9 @@ export class ProvenReader implements Reader {
   }
 
   /** Is like `getVersion`, but returns a version whose encryption key is missing or corrupt too. */
-  private async getListed(key: ByteString, at: Selector, context: Context) {
+  private async getListed(key: ByteString, at: Selector, context: Context, known?: Selection) {
     try {
-      return await this.getVersion(key, at, context);
+      return await this.getVersion(key, at, context, known);
     } catch (error) {
       if (!hasCode(error, "subject_key_missing", "subject_key_lost", "corrupt")) throw error;
       for await (const listed of this.history(key, at, { pageSize: 1, keysOnly: false }, context)) {
@@ -125,10 +134,15 @@ export class ProvenReader implements Reader {
   }
 
   /** Is like `get`, but returns an erased version too. */
-  private getVersion(key: ByteString, target: Target, context: Context): Promise<Version | null> {
+  private getVersion(
+    key: ByteString,
+    target: Target,
+    context: Context,
+    known?: Selection,
+  ): Promise<Version | null> {
     return this.run(context, async () => {
       const fetch = (at: Target) => this.prover.plain.fetchValue(key, at, context);
-      const found = await this.locate(key, target, true, context, fetch);
+      const found = await this.locate(key, target, true, context, fetch, known);
       if (!found?.response) return found && toVersion(found);
       const { value } = found.response;
       await verifyPlaintext(found.record, value, found.subject);
@@ -162,13 +176,17 @@ export class ProvenReader implements Reader {
     yield* watch(this.prover.transport, { ...request, from, verify, verifyErasure }, context);
   }
 
-  /** Proves the live version that a target selects, and calls `fetch` if it needs the value. */
+  /**
+   * Proves the live version that a target selects, unless that is `known`, and calls `fetch` if it
+   * needs the value.
+   */
   private async locate<R extends Described>(
     key: ByteString,
     target: Target,
     withValue: boolean,
     context: Context,
     fetch: (target: Target) => Promise<R | null>,
+    known?: Selection,
   ): Promise<Located<R> | null> {
     const { prover } = this;
     const checkNotLost = prover.own.expect(key, target);
@@ -177,7 +195,7 @@ export class ProvenReader implements Reader {
     let response = target.isExact ? await read(target) : null;
     const selection: Selection | typeof LIMITED = response
       ? LIMITED
-      : await select(prover, key, target, withValue, context);
+      : (known ?? (await select(prover, key, target, withValue, context)));
     let record: LedgerRecord;
     if (selection === LIMITED) {
       response ??= await read(target);

@@ -9,6 +9,8 @@ import { ByteReader, type LedgerRecord, parseRecord } from "../verify/record.js"
 const TILE_WIDTH = 256n;
 const MAX_BUNDLE_BYTES = 256 * (2 + 4668);
 
+export const MAX_PAGE_BYTES = 64 << 20;
+
 /** The most records that are read and proven together. */
 export const MAX_RUN = 8n * TILE_WIDTH;
 

@@ -59,6 +59,8 @@ const MAX_LOST_PINS = 3;
  */
 export class Trust {
   pin?: Checkpoint;
+  /** Increases whenever the pin is replaced by one that is not proven to be consistent with it. */
+  era = 0;
   private keys: Keyring;
   private readonly accepted = new RecentMap<string, true>(32);
   /** Held while the keys or the pin change. */
@@ -143,6 +145,7 @@ export class Trust {
   /** The next accepted checkpoint overwrites a lost one in the store, with its audit progress. */
   private async replacePin({ pinnedNote, seenNote }: LostTailError): Promise<void> {
     if (this.pin?.note === pinnedNote) this.pin = parseCheckpoint(seenNote);
+    this.era++;
     this.accepted.clear();
     const text = textOf(await this.store?.load());
     if (text && (await parseState(text)).pin.note === pinnedNote) this.merged = { text };
@@ -267,6 +270,7 @@ export class Trust {
         await this.verifyConsistent(older, newer, context);
         this.pin = newer;
       } else {
+        if (pin) this.era++;
         this.pin = state.pin;
       }
     }

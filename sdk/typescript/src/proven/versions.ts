@@ -5,18 +5,68 @@ import { rangeOfKey } from "../base/keyrange.js";
 import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { isDotSegment, keyPath, selectorQuery, withQuery } from "../http/url.js";
+import type { Listing } from "../reader.js";
 import type { SubjectClaim } from "../verify/envelope.js";
 import { verifyLatest } from "../verify/latest.js";
 import { type HistoryPage, verifyHistory } from "../verify/range.js";
 import { type LedgerRecord, type Selector, isSelected, isVersionOf } from "../verify/record.js";
+import type { StateRequest } from "../verify/stateproof/codec.js";
+import type { State } from "../verify/stateproof/state.js";
 import { LIMITED } from "./access.js";
-import { MAX_PAGE_BYTES, type Prover } from "./prover.js";
+import type { Prover } from "./prover.js";
+import { MAX_PAGE_BYTES } from "./records.js";
+
+/** The most keys in a request for a state proof, and the most bytes that they have together. */
+const MAX_KEYS = 1000;
+const MAX_KEYS_BYTES = 1 << 20;
 
 /** The version that a selector is proven to select, if any, and its value if the proof had it. */
 export interface Selection {
   record?: LedgerRecord;
   value?: Bytes;
   subject?: SubjectClaim;
+}
+
+/** Proven records, and the state that may have their values. */
+export interface Page {
+  records: LedgerRecord[];
+  state?: State;
+}
+
+/** Returns the most entries that a selector admits by its seq. */
+export function atMostOf({ seq }: Selector): bigint | undefined {
+  return seq === undefined ? undefined : seq + 1n;
+}
+
+/** Proves the newest version of each key in one state, or returns undefined without state proofs. */
+export async function selectAll(
+  prover: Prover,
+  keys: readonly ByteString[],
+  request: Pick<StateRequest, "values" | "wholeLedger" | "asOf">,
+  context: Context,
+): Promise<{ selections: Selection[]; size: bigint; position?: string } | undefined> {
+  let { asOf } = request;
+  const checks = keys.map((key) => prover.own.expect(key, { seq: asOf && asOf - 1n }));
+  const selections: Selection[] = [];
+  for (;;) {
+    let bytes = 0;
+    const page = keys
+      .slice(selections.length, selections.length + MAX_KEYS)
+      .filter((key) => (bytes += key.length) <= MAX_KEYS_BYTES);
+    const state = await prover.states.prove({ ...request, asOf, keys: page }, context);
+    if (!state) return undefined;
+    const { size, position } = state.proof;
+    for (const key of size > 0n ? page : keys) {
+      const record = state.findNewest(key);
+      checks[selections.length](record);
+      selections.push(record ? await state.withValue(record) : {});
+    }
+    if (selections.length === keys.length) {
+      const isOfState = position.startsWith(`${size - 1n}-`);
+      return { selections, size, position: isOfState ? position : undefined };
+    }
+    asOf = size;
+  }
 }
 
 /** Proves the newest version that a selector admits, which may be a delete. */
@@ -28,10 +78,15 @@ export async function select(
   context: Context,
 ): Promise<Selection | typeof LIMITED> {
   return prover.access.unlessLimited(async () => {
+    if (selector.time === undefined) {
+      const request = { values: withValue, asOf: atMostOf(selector) };
+      const found = await selectAll(prover, [key], request, context);
+      if (found) return found.selections[0];
+    }
     if (selector.seq === undefined && selector.time === undefined && !isDotSegment(key)) {
       return proveLatest(prover, key, withValue, context);
     }
-    for await (const [record] of proveVersions(prover, key, selector, 1, context))
+    for await (const [record] of proveJsonVersions(prover, key, selector, 1, context))
       return { record };
     return {};
   }, context);
@@ -39,6 +94,30 @@ export async function select(
 
 /** Yields the versions that a selector admits, newest first and without gaps, in nonempty pages. */
 export async function* proveVersions(
+  prover: Prover,
+  key: ByteString,
+  selector: Selector,
+  { pageSize: limit, keysOnly }: Listing,
+  context: Context,
+): AsyncGenerator<Page, void> {
+  while (selector.time === undefined) {
+    const checkNotLost = prover.own.expect(key, selector);
+    const request = { values: !keysOnly, asOf: atMostOf(selector), histories: [{ key, limit }] };
+    const state = await prover.states.prove(request, context);
+    if (!state) break;
+    const { records, isAll } = state.findVersions(key);
+    checkNotLost(records.at(0));
+    if (records.length > 0) yield { records, state };
+    const oldest = records.at(-1)?.seq;
+    if (isAll || !oldest) return;
+    selector = { seq: oldest - 1n };
+  }
+  for await (const records of proveJsonVersions(prover, key, selector, limit, context))
+    yield { records };
+}
+
+/** Is like `proveVersions` with the JSON proofs. */
+async function* proveJsonVersions(
   prover: Prover,
   key: ByteString,
   selector: Selector,
@@ -63,10 +142,9 @@ export async function* proveVersions(
     return page;
   };
   const checkNotLost = prover.own.expect(key, selector);
-  const atMost = selector.seq === undefined ? undefined : selector.seq + 1n;
   const { proof, later, size } = await prover.proveCurrent(
     (atLeast) => fetchPage(selector, atLeast),
-    atMost,
+    atMostOf(selector),
     context,
   );
   let records = [...later.filter((record) => isVersionOf(record, key)).reverse(), ...proof.records];

@@ -12,7 +12,8 @@ import type { ValueUpload } from "../http/upload.js";
 import { type Operation, isEncrypted } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
 import { verifyPortable } from "../verify/inclusion.js";
-import type { Claim, WriteKey } from "../writes.js";
+import { parseCheckpoint } from "../verify/note.js";
+import type { Claim, Send, WriteKey } from "../writes.js";
 import { type Digest, expectedLeaf, proveAppended } from "./appended.js";
 import { isJustified, proveConditions } from "./conditions.js";
 import type { PendingWrite } from "./ownwrites.js";
@@ -24,7 +25,7 @@ export interface CheckedWrite {
   key: WriteKey;
   prove: boolean;
   upload?: ValueUpload;
-  send: () => Promise<Claim>;
+  send: Send;
 }
 
 export function digestOf({ value }: Operation): Digest {
@@ -62,7 +63,7 @@ export async function sendChecked(
   let claim: Claim | undefined;
   for (let since: bigint | undefined; !claim; since = prover.knownSize) {
     try {
-      claim = await send();
+      claim = await send(prover.trust.size);
     } catch (error) {
       if (!isRejection(error)) throw error instanceof OutcomeUnknownError ? unknown(error) : error;
       if (upload && !upload.canRepeat()) since ??= pending.known;
@@ -183,7 +184,7 @@ async function proveEntries(
   isNew: boolean,
   context: Context,
 ): Promise<void> {
-  const { seq, time, proof } = claim;
+  const { seq, time, proof, hint } = claim;
   const writes = ops
     .filter((op) => op.op !== "check")
     .flatMap((op, i) => {
@@ -193,7 +194,8 @@ async function proveEntries(
         : [];
     });
   const first = proof ? verifyPortable(proof) : undefined;
-  if (first) await prover.trust.accept(first.checkpoint, context);
+  const checkpoint = claim.checkpoint ? parseCheckpoint(claim.checkpoint) : first?.checkpoint;
+  if (checkpoint) await prover.trust.accept(checkpoint, context, hint);
   if (prove) await prover.trust.cover(seq + BigInt(writes.length), context);
   check(!first || first.record.seq === seq, "the proof in the receipt is that of another entry");
   const records = await proveAppended(prover, writes, context, first?.record);

@@ -27,7 +27,7 @@ import { QUERY_FORMAT, type Signed, verifyHead, verifyRows } from "./document.js
 import { envelopeOf } from "./envelope.js";
 import { verifyErasures } from "./erasure.js";
 import { type LedgerRecord, isClientRecord, isIndexRecord, verifyValue } from "./record.js";
-import { ShownLeaves } from "./shown.js";
+import { type Leaves, ShownLeaves } from "./shown.js";
 
 /** The documents are those of the ledger's first `size` entries. */
 export interface QueryClaim extends Terms {
@@ -130,9 +130,9 @@ export async function verifyQuery(document: Fields): Promise<QueryStatement> {
 }
 
 /** Finds the versions that the shown rows of an index name. */
-class Rows {
+export class Rows {
   constructor(
-    private readonly shown: ShownLeaves,
+    private readonly shown: Leaves,
     private readonly definition: Definition,
     private readonly query: QueryClaim,
   ) {}
@@ -187,7 +187,7 @@ class Rows {
 }
 
 /** Returns the result of `prove`, or undefined if the proof does not show it. */
-function ifProven<T>(prove: () => T): T | undefined {
+export function ifProven<T>(prove: () => T): T | undefined {
   try {
     return prove();
   } catch (error) {
@@ -225,7 +225,7 @@ function linesOf({ index, eq, from, to, history, values, size }: QueryClaim, pag
   ];
 }
 
-function verifyDefinition(text: string, name: string, shown: ShownLeaves, asOf: bigint) {
+export function verifyDefinition(text: string, name: string, shown: Leaves, asOf: bigint) {
   const record = shown.findNewest(definitionKey(name), asOf);
   check(record?.op === "put" && isIndexRecord(record), "the ledger does not have the index");
   check(text.isWellFormed(), "the index's definition is malformed");
@@ -238,7 +238,7 @@ function verifyDefinition(text: string, name: string, shown: ShownLeaves, asOf: 
 }
 
 /** Returns the gaps that may hold rows of the span. Each must be within one group. */
-function findGaps(shown: ShownLeaves, definition: Definition, { start, end }: Span): RowGap[] {
+function findGaps(shown: Leaves, definition: Definition, { start, end }: Span): RowGap[] {
   if (start >= end) return [];
   return shown.gaps().flatMap<RowGap>(([before, after]) => {
     if (before && before.op !== "segment" && before.key >= end) return [];
@@ -252,7 +252,7 @@ function findGaps(shown: ShownLeaves, definition: Definition, { start, end }: Sp
   });
 }
 
-function matchVersions(rows: IndexRow[], gaps: RowGap[], shown: ShownLeaves, size: bigint) {
+function matchVersions(rows: IndexRow[], gaps: RowGap[], shown: Leaves, size: bigint) {
   const areTooNew = gaps.every(([a]) => a.seq >= size);
   check(areTooNew, "versions of a document may be omitted");
   return rows.map<Match>((row) => {
@@ -262,7 +262,7 @@ function matchVersions(rows: IndexRow[], gaps: RowGap[], shown: ShownLeaves, siz
   });
 }
 
-function matchNewest(rows: IndexRow[], gaps: RowGap[], shown: ShownLeaves, size: bigint) {
+function matchNewest(rows: IndexRow[], gaps: RowGap[], shown: Leaves, size: bigint) {
   const newest = (key: ByteString) => {
     const version = shown.findNewest(key, size);
     check(version, "the document of a row has no version");

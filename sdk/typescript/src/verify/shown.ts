@@ -7,6 +7,9 @@ import { type Run, type Segment, type SegmentChain, verifyCompact } from "./segm
 /** The shown records before and after omitted leaves. At the ends of a segment, one is missing. */
 export type Gap = [LedgerRecord | undefined, LedgerRecord | undefined];
 
+/** What the rules of an index query need from a proof. */
+export type Leaves = Pick<ShownLeaves, "records" | "bySeq" | "gaps" | "findNewest">;
+
 /** The leaves that a proof shows of a complete chain of segments, and the gaps between them. */
 export class ShownLeaves {
   readonly records: LedgerRecord[];
@@ -53,7 +56,15 @@ export class ShownLeaves {
   }
 }
 
+/** Is like `ShownLeaves.gaps` for one segment. That method is part of the released evidence page. */
+export function gapsOf(run: Run & Segment): Gap[] {
+  const gaps: Gap[] = [];
+  for (let i = 0; i <= run.records.length; i++)
+    if (hasGapAt(run, i)) gaps.push([run.records[i - 1], run.records[i]]);
+  return gaps;
+}
+
 /** Reports whether leaves are omitted just before record `i`, or after the last record. */
-function hasGapAt({ ordinals, size }: Run & Segment, i: number): boolean {
+export function hasGapAt({ ordinals, size }: Run & Segment, i: number): boolean {
   return (ordinals.at(i) ?? size) !== (i > 0 ? ordinals[i - 1] + 1n : 0n);
 }

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { Client, checkErasureReceipt } from "scribe-ledger";
 import { expect, onTestFinished, test } from "vitest";
 import { Ledger, checkView, open } from "./harness.js";
+import { NO_STATE_PROOF } from "./proxy.js";
 import { button, download, field, go, names, seeText } from "./sample.js";
 
 const NAME = "<img src=x> Zoë 山田";
@@ -70,6 +71,7 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   await seeText(page, "Rejected");
 
   // A node that calls a live value erased has no receipt for that.
+  await page.route(NO_STATE_PROOF.url, (route) => route.fulfill(NO_STATE_PROOF.reject));
   await page.route(/\/v1\/(range|entries)/, async (route) => {
     const body = await (await route.fetch()).text();
     const json = JSON.parse(body) as { entries: object[] };

@@ -10,6 +10,12 @@ export interface Lie {
   reject?: { status: number; code: string };
 }
 
+/** Makes the console use the JSON proofs, and read values from lists. */
+export const NO_STATE_PROOF = {
+  url: /\/v1\/proof\/state/,
+  reject: { status: 409, code: "proof_unavailable" },
+} satisfies Lie;
+
 /** Starts a proxy on loopback for the current test. It is honest while `lies` is empty. */
 export async function startProxy(target: Ledger) {
   const proxy = { lies: [] as Lie[] };

@@ -4,7 +4,7 @@ import { Client, checkProof, evidenceHtml, fingerprint } from "scribe-ledger";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { call } from "./cluster.js";
 import { INSECURE_HOST, Ledger, addKey, checkView, open, signIn } from "./harness.js";
-import { type Lie, startProxy } from "./proxy.js";
+import { type Lie, NO_STATE_PROOF, startProxy } from "./proxy.js";
 import { ORDER, button, download, field, go, link, names, seeText, writeSample } from "./sample.js";
 
 const [ledger, guarded] = [new Ledger(), new Ledger()];
@@ -161,6 +161,7 @@ describe.each(["127.0.0.1", INSECURE_HOST])("through a proxy at %s", (host) => {
   ];
   if (host !== INSECURE_HOST) {
     lies.push(
+      ["prefix=gree", replacing(NO_STATE_PROOF.url, "hello", "FORGE")],
       ["prefix=greet", replacing(/^\/v1\/range/, "hello", "FORGE")],
       ["prefix=customers/", replacing(/^\/v1\/range/, /\{[^{]*customers\/41.*?\},(?=\{)/, "")],
       ["view=changes", replacing(/^\/v1\/entries/, '"greeting"', '"FORGE"')],
@@ -173,7 +174,7 @@ describe.each(["127.0.0.1", INSECURE_HOST])("through a proxy at %s", (host) => {
     expect(await page.evaluate(() => "subtle" in crypto)).toBe(host !== INSECURE_HOST);
     await seeText(page, host === INSECURE_HOST ? "A JavaScript library" : "WebCrypto");
     for (const [query, lie] of lies) {
-      proxy.lies = [lie];
+      proxy.lies = [lie, NO_STATE_PROOF];
       await go(page, `browse?${query}`);
       await seeText(page, "Verification failed");
       expect(await mainText(page), query).not.toMatch(/FORGE|Verified: /);
