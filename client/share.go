@@ -6,6 +6,7 @@ import (
 	"net/http/httptrace"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,6 +20,10 @@ const (
 	maxUnsharedRequests = 2
 	// maxShareWait limits how long a call waits for earlier requests, which may be stuck.
 	maxShareWait = 5 * time.Millisecond
+	// A shared request is as slow as its slowest call, which may wait for an object store. Its calls are
+	// therefore also sent alone after patienceFactor times the usual duration, within these bounds.
+	patienceFactor           = 4
+	minPatience, maxPatience = 250 * time.Millisecond, time.Second
 	// sharePause is how long calls are sent alone after a node did not support a shared request.
 	sharePause = time.Minute
 )
@@ -50,6 +55,12 @@ func hasCallHeader(h http.Header) bool {
 // is sent immediately. Otherwise it joins the next request. A call never joins a request that was
 // already sent, so a shared read is linearizable for each of its calls.
 type sharer[In, Out any] struct {
+	// isTentative, if set, reports whether an overdue shared request can still overturn the result of a
+	// call that was also sent alone.
+	isTentative func(Out) bool
+
+	usual atomic.Int64 // the smoothed duration of successful requests
+
 	mu       sync.Mutex
 	inFlight int
 	next     *sharedRequest[In, Out] // accepts more calls; may be nil
@@ -70,10 +81,12 @@ type sharedRequest[In, Out any] struct {
 	waiting int // the calls whose context has not ended
 	// deadline is the latest deadline of the calls, or zero if one of them has none.
 	deadline time.Time
+	earliest time.Time // of the calls' deadlines; zero if there is none
 
 	start   chan struct{} // closed once it accepts no more calls
 	cancel  context.CancelFunc
 	alone   chan struct{} // hands the request to its only call, which must then call finish
+	overdue chan struct{} // closed if it takes too long
 	done    chan struct{}
 	results []Out // valid once done is closed; nil after an error
 }
@@ -82,10 +95,19 @@ type sharedRequest[In, Out any] struct {
 // the values of ctx, and ends when the contexts of all its calls have ended. The caller must not modify
 // the call's memory afterwards if do returns because ctx has ended.
 func (s *sharer[In, Out]) do(ctx context.Context, call In, bytes int, send sharedSender[In, Out]) (none Out, _ error) {
-	if r, i := s.join(ctx, call, bytes, send); r == nil {
+	r, i := s.join(ctx, call, bytes, send)
+	if r == nil {
 		defer s.finish()
-	} else {
+		return s.sendAlone(ctx, call, send)
+	}
+	for overdue := r.overdue; ; overdue = nil {
 		select {
+		case <-overdue:
+			if result, err := s.sendAlone(ctx, call, send); err != nil || s.isTentative == nil || !s.isTentative(result) {
+				s.leave(r)
+				return result, err
+			}
+			continue
 		case <-r.alone:
 			defer s.finish()
 		case <-r.done:
@@ -101,12 +123,35 @@ func (s *sharer[In, Out]) do(ctx context.Context, call In, bytes int, send share
 		if ctx.Err() != nil {
 			return none, withCause(ctx, "waiting for a shared request", ctx.Err())
 		}
+		return s.sendAlone(ctx, call, send)
 	}
-	results, err := send(ctx, []In{call})
+}
+
+func (s *sharer[In, Out]) sendAlone(ctx context.Context, call In, send sharedSender[In, Out]) (none Out, _ error) {
+	results, err := s.sendTimed(ctx, []In{call}, send)
 	if err != nil {
 		return none, err
 	}
 	return results[0], nil
+}
+
+// sendTimed sends a request, and notes its duration. Concurrent requests may lose each other's samples.
+func (s *sharer[In, Out]) sendTimed(ctx context.Context, calls []In, send sharedSender[In, Out]) ([]Out, error) {
+	began := time.Now()
+	results, err := send(ctx, calls)
+	if err == nil && ctx.Err() == nil {
+		s.usual.Store((7*s.usual.Load() + int64(min(time.Since(began), maxPatience))) / 8)
+	}
+	return results, err
+}
+
+// patience returns the time after which r is overdue. It leaves each call half of its remaining time.
+func (s *sharer[In, Out]) patience(r *sharedRequest[In, Out]) time.Duration {
+	patience := min(max(patienceFactor*time.Duration(s.usual.Load()), minPatience), maxPatience)
+	if !r.earliest.IsZero() {
+		patience = min(patience, time.Until(r.earliest)/2)
+	}
+	return patience
 }
 
 // join adds a call to the next request, and returns its position there. It returns nil if the caller
@@ -122,12 +167,15 @@ func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sha
 	if s.next == nil {
 		shared, cancel := context.WithCancel(context.Background())
 		s.next = &sharedRequest[In, Out]{deadline: deadline, cancel: cancel,
-			start: make(chan struct{}), alone: make(chan struct{}), done: make(chan struct{})}
+			start: make(chan struct{}), alone: make(chan struct{}), overdue: make(chan struct{}), done: make(chan struct{})}
 		go s.run(shared, s.next, send)
 	}
 	r := s.next
 	if !hasDeadline || !r.deadline.IsZero() && deadline.After(r.deadline) {
 		r.deadline = deadline
+	}
+	if hasDeadline && (r.earliest.IsZero() || deadline.Before(r.earliest)) {
+		r.earliest = deadline
 	}
 	r.calls, r.bytes, r.waiting = append(r.calls, call), r.bytes+bytes, r.waiting+1
 	if len(r.calls) == maxSharedCalls || r.bytes >= maxSharedBytes {
@@ -170,7 +218,8 @@ func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], se
 		ctx, cancel = context.WithDeadline(ctx, r.deadline)
 		defer cancel()
 	}
-	if results, err := send(ctx, r.calls); err == nil {
+	defer time.AfterFunc(s.patience(r), func() { close(r.overdue) }).Stop()
+	if results, err := s.sendTimed(ctx, r.calls, send); err == nil {
 		r.results = results
 	} else if IsCode(err, CodeNoRoute, codeMediaType) {
 		s.mu.Lock()

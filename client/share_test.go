@@ -104,27 +104,38 @@ func TestSharer(t *testing.T) {
 			f.start(f.Context(), "a", nil, 3*ms)
 			f.start(f.Context(), "bad", errBadCall, 3*ms)
 		}},
-		"each call has its own deadline": {[]string{"1", "1", "a stuck"}, func(f *shareFixture) {
+		"a stuck call delays the others only briefly": {[]string{"1", "1", "a stuck", "a", "stuck"}, func(f *shareFixture) {
 			f.occupy("1", ms)
-			f.start(f.within(time.Second), "a", context.DeadlineExceeded, time.Second)
-			f.start(f.Context(), "stuck", nil, time.Hour+ms)
+			f.start(f.Context(), "a", nil, minPatience+2*ms)
+			f.start(f.Context(), "stuck", nil, minPatience+time.Hour+ms)
 		}},
-		"a request has the latest deadline": {[]string{"1", "1", "a stuck"}, func(f *shareFixture) {
+		"a call keeps half of its time": {[]string{"1", "1", "a stuck", "a", "stuck"}, func(f *shareFixture) {
+			f.occupy("1", ms)
+			f.start(f.within(21*ms), "a", nil, 12*ms)
+			f.start(f.Context(), "stuck", nil, 11*ms+time.Hour)
+		}},
+		"a tentative result waits for the shared request": {[]string{"1", "1", "a stuck", "a", "stuck"}, func(f *shareFixture) {
+			f.isTentative = func(result string) bool { return result == "a" }
+			f.occupy("1", ms)
+			f.start(f.Context(), "a", nil, time.Hour+ms)
+			f.start(f.Context(), "stuck", nil, minPatience+time.Hour+ms)
+		}},
+		"a request has the latest deadline, and each call its own": {[]string{"1", "1", "stuck stuck", "stuck", "stuck"}, func(f *shareFixture) {
 			f.occupy("1", ms)
 			want := time.Now().Add(time.Minute)
-			f.start(f.within(time.Second), "a", context.DeadlineExceeded, time.Second)
+			f.start(f.within(time.Second), "stuck", context.DeadlineExceeded, time.Second)
 			f.start(f.within(time.Minute), "stuck", context.DeadlineExceeded, time.Minute)
 			f.callers.Wait()
-			if got, _ := f.contexts["a stuck"].Deadline(); !got.Equal(want) {
+			if got, _ := f.contexts["stuck stuck"].Deadline(); !got.Equal(want) {
 				f.Errorf("deadline %v, want %v", got, want)
 			}
 		}},
 		"a request ends with its last call": {[]string{"1", "1", "a stuck"}, func(f *shareFixture) {
 			f.occupy("1", ms)
 			ctx, cancel := context.WithCancel(f.Context())
-			time.AfterFunc(time.Second, cancel)
-			f.start(ctx, "a", context.Canceled, time.Second)
-			f.start(ctx, "stuck", context.Canceled, time.Second)
+			time.AfterFunc(10*ms, cancel)
+			f.start(ctx, "a", context.Canceled, 10*ms)
+			f.start(ctx, "stuck", context.Canceled, 10*ms)
 		}},
 		"an abandoned call is not sent": {[]string{"1", "1"}, func(f *shareFixture) {
 			f.occupy("1", ms)

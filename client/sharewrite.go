@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 	"sync"
@@ -26,6 +27,7 @@ type sharedWrite struct {
 
 	mu           sync.Mutex // held while the sender of a list reads call
 	maybeApplied bool       // by a list
+	isOver       bool       // the call has returned, or is about to
 }
 
 // A writeResult is the result of a sharedWrite. Unless it is final, the write must be sent alone.
@@ -33,6 +35,11 @@ type writeResult struct {
 	receipt Receipt
 	err     error
 	isFinal bool
+}
+
+// isRejection reports whether the request for r has applied nothing.
+func (r writeResult) isRejection() bool {
+	return r.err != nil && !errors.As(r.err, new(*OutcomeUnknownError))
 }
 
 // sendWrite sends r, which is a put or delete of key.
@@ -46,10 +53,10 @@ func (c *Client) sendWrite(ctx context.Context, r *call, key string, prove bool)
 	if err == nil && !result.isFinal {
 		result.receipt, result.err = c.sendWriteAlone(ctx, r)
 	}
-	// After an error from do, ctx has ended, so no sender that locks w later reads the caller's value.
+	// No sender that locks w later reads the caller's value.
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err == nil {
+	if w.isOver = true; err == nil {
 		err = result.err
 	}
 	if err != nil && w.maybeApplied && !errors.As(err, new(*OutcomeUnknownError)) {
@@ -69,7 +76,9 @@ func (r *call) isListable() bool {
 func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]writeResult, error) {
 	results := make([]writeResult, len(writes))
 	if len(writes) == 1 {
-		receipt, err := c.sendWriteAlone(ctx, writes[0].call)
+		own := *writes[0].call // An overdue list may be reading the original.
+		own.header = maps.Clone(own.header)
+		receipt, err := c.sendWriteAlone(ctx, &own)
 		results[0] = writeResult{receipt, err, true}
 		return results, nil
 	}
@@ -100,7 +109,7 @@ func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]write
 func (d *dispatcher) appendWrite(list []byte, w *sharedWrite) (_ []byte, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.ctx.Err() != nil {
+	if w.isOver || w.ctx.Err() != nil {
 		return nil, false
 	}
 	w.maybeApplied = true

@@ -15,9 +15,14 @@ import (
 // the request, which the function may have changed.
 type Meddler struct {
 	Answer func(*http.Request) *http.Response
+	// hidesStateProofs makes the client use the JSON proofs. DishonestProxy tampers with both kinds.
+	hidesStateProofs bool
 }
 
 func (m *Meddler) RoundTrip(r *http.Request) (*http.Response, error) {
+	if m.hidesStateProofs && r.URL.Path == "/v1/proof/state" {
+		return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody}, nil
+	}
 	if r = r.Clone(r.Context()); m.Answer != nil {
 		if resp := m.Answer(r); resp != nil {
 			return resp, nil
@@ -62,7 +67,7 @@ func (m *Meddler) ReplayWrites(t *testing.T) {
 
 func MeddledClient(t *testing.T, s *Process, o client.Options) (*client.Client, *Meddler) {
 	t.Helper()
-	m := &Meddler{}
+	m := &Meddler{hidesStateProofs: true}
 	o.HTTPClient = &http.Client{Transport: m}
 	c, err := client.New([]string{s.URL("")}, o)
 	if err != nil {
