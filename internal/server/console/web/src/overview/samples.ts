@@ -9,6 +9,7 @@ const WRITE_ROUTES = ["kv_put", "kv_delete", "batch"];
 const READ_ROUTES = [
   "kv_get",
   "get_many",
+  "state_proof",
   "history",
   "range",
   "entries",
