@@ -249,3 +249,28 @@ func TestMetadataFetchesOverlap(t *testing.T) {
 		}), maxOpens, maxOpens, maxOpens, 1)
 	})
 }
+
+// After a restart, the first proof reads each segment's record from the segment that follows it.
+func TestColdRecordsOverlap(t *testing.T) {
+	withEvicted(t, func(t *testing.T, store *roundStore, r *replica) {
+		v, err := r.l.acquire()
+		testkit.NoError(t, err)
+		defer v.release()
+		for _, table := range v.tables {
+			table.record.Store(nil)
+			table.searched.Store(false)
+			if table != v.tables[len(v.tables)-1] {
+				delete(v.records.seqs, manifest.Range{FirstSeq: table.first, LastSeq: table.last})
+			}
+			v.records.bounds[table.last+1] = true
+		}
+		got := store.measure(func() {
+			if records, err := v.leadingRecords(); err != nil || len(records) != overlapSegments {
+				t.Errorf("%d records: %v", len(records), err)
+			}
+		})
+		if len(got) == 0 || len(got) > 3 {
+			t.Errorf("reads per round are %v", got)
+		}
+	})
+}

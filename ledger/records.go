@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -131,9 +132,12 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 func (v *view) leadingRecords() ([]*segmentRecord, error) {
 	records := make([]*segmentRecord, 0, len(v.tables))
 	for i := range v.tables {
-		r, err := v.recordOf(i)
-		if err != nil {
-			return nil, err
+		r := v.tables[i].record.Load()
+		if r == nil {
+			if err := v.loadRecords(i); err != nil {
+				return nil, err
+			}
+			r = v.tables[i].record.Load()
 		}
 		if r == nil {
 			break
@@ -141,4 +145,17 @@ func (v *view) leadingRecords() ([]*segmentRecord, error) {
 		records = append(records, r)
 	}
 	return records, nil
+}
+
+// loadRecords loads the record of segment i. If that needs the object store, as after a restart, it
+// loads those of the later segments at the same time.
+func (v *view) loadRecords(i int) error {
+	n := 1
+	if slices.ContainsFunc(v.tables[i+1:], (*table).isCold) {
+		n = len(v.tables) - i
+	}
+	return v.tables[i].owner.forEach(n, n > 1, func(j int) error {
+		_, err := v.recordOf(i + j)
+		return err
+	})
 }
