@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -123,6 +124,31 @@ func TestRejectionsDoNotFloodLog(t *testing.T) {
 		lines := strings.Count(log.String(), "\n")
 		if want := fmt.Sprintf(`source="anonymous requests" count=%d`, 2*2000-(lines-1)); lines > 250 || log.Len() > 100_000 || !strings.Contains(log.String(), want) {
 			t.Errorf("%d lines, %d bytes, want a line with %s", lines, log.Len(), want)
+		}
+	})
+}
+
+func TestRejectedBodyKeepsHTTP2Connection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := New(Options{Backend: Always(newModel()), MaxValueBytes: 10})
+		client := newHTTP2Client(t, servertest.Serve(t, api.Port(httpserver.Options{})))
+		connections := 0
+		ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
+			if !info.Reused {
+				connections++
+			}
+		}})
+		for range 3 {
+			req, _ := http.NewRequestWithContext(ctx, http.MethodPut, "http://localhost/v1/kv/a", strings.NewReader("eleven bytes"))
+			resp, err := client.Do(req)
+			if err != nil || resp.StatusCode != http.StatusRequestEntityTooLarge {
+				t.Fatal(resp, err)
+			}
+			resp.Body.Close()
+			synctest.Wait()
+		}
+		if connections != 1 {
+			t.Errorf("%d connections", connections)
 		}
 	})
 }

@@ -312,7 +312,9 @@ func (c *call) sendProblem(p *problem) {
 	case http.StatusRequestedRangeNotSatisfiable:
 		c.resp.head.add("Content-Range", "bytes */"+strconv.Itoa(p.size))
 	}
-	if p.closeConn || c.body.unread {
+	// HTTP/2 abandons a body by resetting its stream. Closing the connection would fail the other
+	// requests on it, so only a caller without access loses it.
+	if p.closeConn || c.body.unread && (c.req.ProtoMajor < 2 || p.status == http.StatusUnauthorized) {
 		c.resp.head.add("Connection", "close")
 	}
 	c.resp.out = appendProblem(c.resp.out[:0], p, c.req.id)
