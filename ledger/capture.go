@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -31,6 +32,16 @@ type Capture struct {
 type captures struct {
 	mu      sync.Mutex
 	waiting []*Capture
+
+	// idleFirst is the first seq of the last memtable that had no writes when a tree command was
+	// applied. Only a capture proposes such a command, and every member applies it.
+	idleFirst atomic.Uint64
+}
+
+// IsIdleSinceCapture reports whether the last put or delete precedes a capture on any member.
+func (l *Ledger) IsIdleSinceCapture() bool {
+	c := l.ProofCoverage()
+	return c.Written == 0 && c.Sealed == l.captures.idleFirst.Load()
 }
 
 // BeginCapture requests a capture. The caller must then have TreeForCapture applied, and call End.
@@ -50,6 +61,9 @@ func (l *Ledger) TreeForCapture() uint64 { return max(l.ProofCoverage().Written,
 // it.
 func (a *applier) completeCaptures(index, term uint64) {
 	l, m := a.l, a.active
+	if m.WritesEnd() == 0 {
+		l.captures.idleFirst.Store(m.First())
+	}
 	l.captures.mu.Lock()
 	defer l.captures.mu.Unlock()
 	// In a larger memtable, a tree can end inside a batch.

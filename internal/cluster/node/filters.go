@@ -25,6 +25,10 @@ const (
 	minFilterBackoff, maxFilterBackoff = 50 * time.Millisecond, 10 * time.Second
 )
 
+// errIdleSinceBackup keeps reads from appending to a ledger whose backup is complete. A client that
+// had seen a later entry would reject the restored ledger.
+var errIdleSinceBackup = errors.New("nothing has been written since the last backup")
+
 // RecordFilters records the key filters that are ready, so that state proofs can use them. Call it
 // before each proof. It costs two atomic loads if there is nothing to record, and otherwise waits at
 // most a second. A proof does without the filters that remain unrecorded. With Options.Manual it
@@ -108,6 +112,9 @@ func (r *filterRecorder) recordFilters() error {
 	if len(unrecorded) == 0 {
 		return err
 	}
+	if r.ledger.IsIdleSinceCapture() {
+		return errIdleSinceBackup
+	}
 	if r.space.low.Load() || !r.health.isReady() {
 		return errors.New("this node does not accept writes")
 	}
@@ -135,6 +142,9 @@ func (r *filterRecorder) prepareRecords(roots memberRoots) (*proposal, error) {
 	unrecorded, size, err := r.ledger.UnrecordedFilters()
 	if len(unrecorded) == 0 && err == nil {
 		return nil, errResolved
+	}
+	if r.ledger.IsIdleSinceCapture() { // the barrier may have revealed a backup
+		return nil, errIdleSinceBackup
 	}
 	var agreed []stateproof.FilterRecord
 	for _, f := range unrecorded {

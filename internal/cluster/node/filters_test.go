@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/keyfilter"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -183,4 +184,32 @@ func TestFilterIsBuiltBeforeEviction(t *testing.T) {
 	if _, ok := n.ledger.FilterRoots()[last.ID]; !ok || last.Tier != "cold" {
 		t.Fatalf("segment %+v has no filter, or is not evicted", last)
 	}
+}
+
+// A client that has seen an entry after the backup would reject the restored ledger.
+func TestNoFilterIsRecordedBetweenBackupAndNextWrite(t *testing.T) {
+	h := startFilterCluster(t, [3]vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
+	defer h.closeThree(t)
+	awaitCondition(t, "the level is raised", func() bool { return h.node(1).FeatureLevel() >= identity.LevelStores })
+	sealLargeSegment(t, h.node(1))
+	held, err := h.node(1).HoldForBackup(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	held.Release()
+	for id := uint64(1); id <= 3; id++ {
+		n := h.node(id)
+		if err := n.Barrier(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		awaitCondition(t, "the filter is built", func() bool { return len(n.ledger.FilterRoots()) == 1 })
+		n.RecordFilters(t.Context())
+		if got := filterRecords(t, n); len(got) != 0 {
+			t.Fatalf("node %d recorded %v", id, got)
+		}
+	}
+	if _, err := h.node(2).Write(t.Context(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("k")}}}); err != nil {
+		t.Fatal(err)
+	}
+	awaitFilterRecords(t, h.node(3), 1)
 }
