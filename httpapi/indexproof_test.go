@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -264,23 +266,52 @@ func TestDishonestAnswersAreRejected(t *testing.T) {
 			return serve(strings.Replace(target, old, new, 1))
 		}
 	}
-	edit := func(change func(lines [][]byte) [][]byte) proofProxy {
+	edit := func(changeJSON func(lines [][]byte) [][]byte, changeState func(*stateproof.Proof)) proofProxy {
 		return func(target string, serve serveFunc) *httptest.ResponseRecorder {
 			w := serve(target)
 			w.Header().Del("Content-Length")
-			w.Body = bytes.NewBuffer(bytes.Join(change(bytes.Split(w.Body.Bytes(), []byte("\n"))), []byte("\n")))
+			if p, err := stateproof.Decode(w.Body.Bytes()); err == nil {
+				changeState(p)
+				w.Body = bytes.NewBuffer(p.Append(nil))
+			} else {
+				w.Body = bytes.NewBuffer(bytes.Join(changeJSON(bytes.Split(w.Body.Bytes(), []byte("\n"))), []byte("\n")))
+			}
 			return w
 		}
 	}
+	// editDocument changes the part that shows the record of d/1, at position i.
+	editDocument := func(change func(part *stateproof.Part, i int)) func(*stateproof.Proof) {
+		return func(p *stateproof.Proof) {
+			for n := range p.Parts {
+				for i, record := range p.Parts[n].Records {
+					if r, err := tlog.ParseRecord(record); err == nil && string(r.Key) == "d/1" {
+						change(&p.Parts[n], i)
+						return
+					}
+				}
+			}
+		}
+	}
 	isRecord := func(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"seq"`)) }
+	viewParameter := regexp.MustCompile(`&view=[^&]*`)
 	var firstPage string
 	for name, proxy := range map[string]proofProxy{
-		"omits a document": edit(func(l [][]byte) [][]byte { i := slices.IndexFunc(l, isRecord); return slices.Delete(l, i, i+1) }),
-		"adds a document":  edit(func(l [][]byte) [][]byte { i := slices.IndexFunc(l, isRecord); return slices.Insert(l, i, l[i]) }),
+		"omits a document": edit(func(l [][]byte) [][]byte { i := slices.IndexFunc(l, isRecord); return slices.Delete(l, i, i+1) },
+			editDocument(func(p *stateproof.Part, i int) {
+				p.Ordinals, p.Records = slices.Delete(p.Ordinals, i, i+1), slices.Delete(p.Records, i, i+1)
+			})),
+		"adds a document": edit(func(l [][]byte) [][]byte { i := slices.IndexFunc(l, isRecord); return slices.Insert(l, i, l[i]) },
+			editDocument(func(p *stateproof.Part, i int) {
+				p.Ordinals, p.Records = append(p.Ordinals, p.Ordinals[len(p.Ordinals)-1]+1), append(p.Records, p.Records[i])
+			})),
 		"alters a value": edit(func(l [][]byte) [][]byte {
 			i := slices.IndexFunc(l, isRecord)
 			l[i] = bytes.Replace(l[i], []byte(`:1}`), []byte(`:2}`), 1)
 			return l
+		}, func(p *stateproof.Proof) {
+			for i := range p.Values {
+				p.Values[i].Data = bytes.Replace(p.Values[i].Data, []byte(`:1}`), []byte(`:2}`), 1)
+			}
 		}),
 		"answers another value":             ask("eq=x", "eq=y"),
 		"answers a narrower query":          ask("eq=x", "eq=x&from=2"),
@@ -295,10 +326,14 @@ func TestDishonestAnswersAreRejected(t *testing.T) {
 			return serve(firstPage)
 		},
 	} {
-		x := newProvenIndex(t)
-		got, err := describeList(x.newClient(proxy, x.key.Verifier()).Query(t.Context(), "i", client.QueryOptions{Eq: []string{"x"}, PageSize: 2}))
-		if !client.Refused(err) {
-			t.Errorf("a proxy that %s: got %q, %v", name, got, err)
+		for form, proxy := range map[string]proofProxy{"state": proxy, "JSON": func(target string, serve serveFunc) *httptest.ResponseRecorder {
+			return proxy(viewParameter.ReplaceAllString(target, ""), serve)
+		}} {
+			x := newProvenIndex(t)
+			got, err := describeList(x.newClient(proxy, x.key.Verifier()).Query(t.Context(), "i", client.QueryOptions{Eq: []string{"x"}, PageSize: 2}))
+			if !client.Refused(err) {
+				t.Errorf("a proxy that %s in a %s proof: got %q, %v", name, form, got, err)
+			}
 		}
 	}
 	x := newProvenIndex(t)

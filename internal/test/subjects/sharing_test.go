@@ -262,9 +262,10 @@ func TestSharedWritesHaveTheirOwnDeadlines(t *testing.T) {
 				}
 			})
 		}
-		b.wantRequests(sharedWrite)
+		b.wantRequests(sharedWrite, "PUT /v1/kv/patient", "PUT /v1/kv/unknown") // the list is overdue
 	})
 	n.wantVersions("unsent", 0)
+	n.wantVersions("patient", 1)
 	n.wantValue("unknown", "v", "")
 	if want := map[string]string{"unknown": "600", "patient": "3660"}; !reflect.DeepEqual(retentions, want) {
 		t.Errorf("retentions %v, want %v", retentions, want)
