@@ -149,6 +149,7 @@ func (c *contract) walkLists() {
 	c.send(200, "GET /v1/history/v?op=put&where=a:1&filter=a%3E0&as_of_time="+walkLater)
 	c.send(404, "GET /v1/history/none")
 	c.send(200, `POST /v1/get {"keys":["b","absent"]}`)
+	c.send(200, `POST /v1/get?max_value_size=0 {"keys":["b"]}`)
 	c.send(200, `POST /v1/get?json=1&as_of_seq=0&consistency=stale&max_staleness=1s {"keys_b64":["/w=="]}`, "X-Scribe-If-Position", "start")
 	c.send(200, "POST /v1/get?as_of_time="+walkLater+` {"keys":[]}`)
 	c.send(409, `POST /v1/get {"keys":["b"]}`, "X-Scribe-If-Position", "0-0123456789abcdef")
