@@ -109,38 +109,63 @@ func TestStateProofsOfEvictedSegments(t *testing.T) {
 	}
 }
 
-// BenchmarkProveState proves keys of the oldest of three segments to a client that holds a view.
+// BenchmarkProveState proves and verifies keys of the oldest segment, for a client that holds a view.
+// The proofs have no values.
 func BenchmarkProveState(b *testing.B) {
-	c, r := &cluster{t: b}, newReplica(b, func(o *Options) { o.BlockBytes, o.SealBytes, o.BlockCacheBytes = 0, 1<<30, 0 })
-	const keys = 20_000
-	for segment := range 3 {
-		for i := 0; i < keys; {
+	for _, segments := range []int{4, 40, 400} {
+		c, r := &cluster{t: b}, newReplica(b, func(o *Options) { o.BlockBytes, o.SealBytes, o.BlockCacheBytes = 0, 1<<30, 0 })
+		for segment := range segments {
 			var cmd Command
-			for end := i + 500; i < end; i++ {
+			for i := range minFilterEntries {
 				cmd.Ops = append(cmd.Ops, op(fmt.Sprintf("%d/%d", i, segment)))
 			}
 			c.add(mustEncode(b, &cmd))
+			c.seal(r.l)
 		}
-		c.seal(r.l)
+		c.recordFilters(r.l)
+		c.add(command.EncodeTree(r.l.NextSeq()))
+		c.feed(r.l)
+		for _, keys := range []int{1, 100} {
+			b.Run(fmt.Sprintf("segments=%d/keys=%d", segments, keys), func(b *testing.B) { benchmarkProveState(b, r.l, keys) })
+		}
 	}
-	c.recordFilters(r.l)
-	signed, err := r.l.prover.checkpointOver(0, nil)
+}
+
+func benchmarkProveState(b *testing.B, l *Ledger, keys int) {
+	signed, err := l.prover.checkpointOver(0, nil)
 	testkit.NoError(b, err)
-	for _, n := range []int{1, 100} {
-		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			o := StateProofOptions{MaxTail: 64}
-			o.Values, o.Keys, o.Held.Runs = true, make([][]byte, n), []stateproof.Run{{End: signed.Size}}
-			b.ReportAllocs()
-			for at := 0; b.Loop(); {
-				for i := range o.Keys {
-					at += 7919
-					o.Keys[i] = fmt.Appendf(o.Keys[i][:0], "%d/0", at%keys)
-				}
-				_, err := r.l.ProveState(o, func(uint64) (sign.Signed, error) { return signed, nil })
-				testkit.NoError(b, err)
+	checkpoint, _, err := tlog.ParseCheckpoint(signed.Note)
+	testkit.NoError(b, err)
+	o, at := StateProofOptions{MaxTail: 64}, 0
+	o.Keys = make([][]byte, keys)
+	var view stateproof.View
+	read := func() (bytes int) {
+		for i := range o.Keys {
+			at += 7919
+			o.Keys[i] = fmt.Appendf(o.Keys[i][:0], "%d/0", at%minFilterEntries)
+		}
+		o.Held = view.Held(0)
+		p, err := l.ProveState(o, func(uint64) (sign.Signed, error) { return signed, nil })
+		testkit.NoError(b, err)
+		encoded := p.Append(nil)
+		decoded, err := stateproof.Decode(encoded)
+		testkit.NoError(b, err)
+		var s *stateproof.State
+		s, view, err = view.Verify(decoded, checkpoint)
+		testkit.NoError(b, err)
+		for _, key := range o.Keys {
+			if r, err := s.Newest(key); r == nil {
+				b.Fatalf("%q is not proven: %v", key, err)
 			}
-		})
+		}
+		return len(encoded)
 	}
+	first, total := read(), 0
+	for b.Loop() {
+		total += read()
+	}
+	b.ReportMetric(float64(first), "first-bytes")
+	b.ReportMetric(float64(total/b.N), "bytes/op")
 }
 
 func TestStateProofSurvivesCorruptFilter(t *testing.T) {
