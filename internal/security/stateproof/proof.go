@@ -1,6 +1,8 @@
 package stateproof
 
 import (
+	"slices"
+
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -57,6 +59,7 @@ type Value struct {
 
 // Append appends the encoding of p to b.
 func (p *Proof) Append(b []byte) []byte {
+	b = slices.Grow(b, p.approximateBytes())
 	b = appendHashes(appendBytes(append(b, version), []byte(p.Checkpoint)), p.Consistency)
 	b = appendUint(appendUint(appendBytes(b, []byte(p.Position)), p.Size), p.Sorted)
 	b = appendCount(b, p.Entries)
@@ -77,6 +80,26 @@ func (p *Proof) Append(b []byte) []byte {
 		b = appendBytes(append(appendBytes(seqs.append(b, v.Seq), []byte(v.Subject)), v.Salt...), v.Data)
 	}
 	return appendRuns(b, p.Batches)
+}
+
+// approximateBytes estimates the size of the encoding, so that Append rarely copies it.
+func (p *Proof) approximateBytes() int {
+	const framing = 8 // for each item
+	n := len(p.Checkpoint) + (len(p.Consistency)+len(p.Hashes))*merkle.HashSize
+	for _, e := range p.Entries {
+		n += framing + len(e.Record) + len(e.Descriptor)
+	}
+	for i := range p.Parts {
+		part := &p.Parts[i]
+		n += framing + (len(part.Hashes)+len(part.BlockHashes))*merkle.HashSize + len(part.Blocks)*(framing+BlockBytes)
+		for _, record := range part.Records {
+			n += framing + len(record)
+		}
+	}
+	for _, v := range p.Values {
+		n += framing + len(v.Subject) + len(v.Salt) + len(v.Data)
+	}
+	return n
 }
 
 func (p *Part) append(b []byte) []byte {
