@@ -121,7 +121,9 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       };
       const verdict = uncovered === "0" ? "verified" : "incomplete";
       if (records) expect([state, seqs], name).toEqual([verdict, records.map(({ seq }) => seq)]);
-      else if ("inconclusive" in vectors[i]) expect(compared, name).toBe("inconclusive");
+      // Like --fingerprint, the page rejects any other key unless a restore explains it.
+      else if ("inconclusive" in vectors[i] && name.endsWith(" restore"))
+        expect(compared, name).toBe("inconclusive");
       // Only the reader can tell that a key is not the ledger's.
       else if (state !== "rejected") expect(compared, name).toBe("rejected");
       else expect([state, seqs], name).toEqual(["rejected", []]);
