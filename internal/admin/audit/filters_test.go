@@ -3,7 +3,6 @@ package audit
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -18,11 +17,10 @@ func (l *testLedger) sealFiltered() stateproof.FilterRecord {
 	segments := l.Seal().Segments
 	g := segments[len(segments)-1]
 	f := stateproof.FilterRecord{Segment: tlog.Descriptor{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Entries: g.Entries, Root: g.Root}}
-	for deadline, isReady := time.Now().Add(time.Minute), false; !isReady; time.Sleep(time.Millisecond) {
-		if f.Root, isReady = l.Node.Ledger().FilterRoots()[f.Segment.ID()]; time.Now().After(deadline) {
-			l.t.Fatal("the filter is not built")
-		}
-	}
+	testkit.Await(l.t, "the filter is built", func() (isReady bool) {
+		f.Root, isReady = l.Node.Ledger().FilterRoots()[f.Segment.ID()]
+		return isReady
+	})
 	return f
 }
 
@@ -101,15 +99,13 @@ func TestFilterAcrossFiles(t *testing.T) {
 	last := l.sealFiltered().Segment.LastSeq
 	twin.Compact()
 	var whole stateproof.FilterRecord
-	for deadline := time.Now().Add(time.Minute); whole.Segment.Entries <= last; time.Sleep(time.Millisecond) {
+	testkit.Await(t, "the filter is built", func() bool {
 		twin.Node.Ledger().WantFilters()
 		if ready, _, _ := twin.Node.Ledger().UnrecordedFilters(); len(ready) > 0 {
 			whole = ready[0]
 		}
-		if time.Now().After(deadline) {
-			t.Fatal("the filter is not built")
-		}
-	}
+		return whole.Segment.Entries > last
+	})
 	l.recordFilter(whole, stateproof.FilterPrincipal)
 	whole.Root[0]++
 	seq := l.recordFilter(whole, stateproof.FilterPrincipal)

@@ -7,13 +7,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/keyfilter"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -57,23 +57,17 @@ func sealLargeSegment(t *testing.T, n *Node) {
 	}
 }
 
-func awaitCondition(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Error("timed out waiting until", what)
-			return
-		}
-	}
-}
-
 // awaitFilterRecords calls RecordFilters until n has that many filters, all with records.
 func awaitFilterRecords(t *testing.T, n *Node, filters int) {
 	t.Helper()
-	awaitCondition(t, "the filters are recorded", func() bool {
+	testkit.Await(t, "the filters are recorded", func() bool {
 		n.RecordFilters(t.Context())
-		return len(n.ledger.FilterRoots()) == filters && !n.ledger.WantFilters()
+		return hasRecordedFilters(n, filters)
 	})
+}
+
+func hasRecordedFilters(n *Node, filters int) bool {
+	return len(n.ledger.FilterRoots()) == filters && !n.ledger.WantFilters()
 }
 
 // filterRecords returns the filter records in n's ledger.
@@ -103,15 +97,18 @@ func TestFiltersAreRecordedOnce(t *testing.T) {
 	defer h.closeThree(t)
 	sealLargeSegment(t, h.node(1))
 	sealLargeSegment(t, h.node(1))
-	awaitCondition(t, "the filters are built", func() bool { return len(h.node(1).ledger.FilterRoots()) == 2 })
+	testkit.Await(t, "the filters are built", func() bool { return len(h.node(1).ledger.FilterRoots()) == 2 })
 	if got := filterRecords(t, h.node(1)); len(got) != 0 {
 		t.Fatalf("recorded before any proof: %v", got)
 	}
-	var callers sync.WaitGroup
-	for i := range uint64(9) {
-		callers.Go(func() { awaitFilterRecords(t, h.node(i%3+1), 2) })
-	}
-	callers.Wait()
+	testkit.Await(t, "all nodes have the records", func() bool {
+		var callers sync.WaitGroup
+		for i := range uint64(9) {
+			callers.Go(func() { h.node(i%3 + 1).RecordFilters(t.Context()) })
+		}
+		callers.Wait()
+		return hasRecordedFilters(h.node(1), 2) && hasRecordedFilters(h.node(2), 2) && hasRecordedFilters(h.node(3), 2)
+	})
 	if got := filterRecords(t, h.node(2)); len(got) != 2 {
 		t.Fatalf("the ledger has the records %v", got)
 	}
@@ -132,7 +129,7 @@ func TestFilterNeedsMajority(t *testing.T) {
 	defer h.closeThree(t)
 	n := h.node(1)
 	sealLargeSegment(t, n)
-	awaitCondition(t, "the filter is built", n.ledger.WantFilters)
+	testkit.Await(t, "the filter is built", n.ledger.WantFilters)
 	if err := n.filterRecorder.recordFilters(); err == nil || len(filterRecords(t, n)) != 0 {
 		t.Fatalf("one of three voters has recorded a filter: %v", err)
 	}
@@ -144,7 +141,7 @@ func TestFilterOfMinorityIsRebuilt(t *testing.T) {
 	disks := [3]vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()}
 	h := startFilterCluster(t, disks)
 	sealLargeSegment(t, h.node(1))
-	awaitCondition(t, "the filter is built", h.node(3).ledger.WantFilters)
+	testkit.Await(t, "the filter is built", h.node(3).ledger.WantFilters)
 	own, _, _ := h.node(3).ledger.UnrecordedFilters()
 	dir := path.Join(h.node(3).opts.Dir, "filters")
 	h.closeThree(t)
@@ -160,8 +157,8 @@ func TestFilterOfMinorityIsRebuilt(t *testing.T) {
 	h = startFilterCluster(t, disks)
 	defer h.closeThree(t)
 	n := h.node(3)
-	awaitCondition(t, "the false filter is open", n.ledger.WantFilters)
-	awaitCondition(t, "the filter is recorded", func() bool {
+	testkit.Await(t, "the false filter is open", n.ledger.WantFilters)
+	testkit.Await(t, "the filter is recorded", func() bool {
 		n.RecordFilters(t.Context())
 		return len(filterRecords(t, n)) > 0
 	})
@@ -190,7 +187,7 @@ func TestFilterIsBuiltBeforeEviction(t *testing.T) {
 func TestNoFilterIsRecordedBetweenBackupAndNextWrite(t *testing.T) {
 	h := startFilterCluster(t, [3]vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
 	defer h.closeThree(t)
-	awaitCondition(t, "the level is raised", func() bool { return h.node(1).FeatureLevel() >= identity.LevelStores })
+	testkit.Await(t, "the level is raised", func() bool { return h.node(1).FeatureLevel() >= identity.LevelStores })
 	sealLargeSegment(t, h.node(1))
 	held, err := h.node(1).HoldForBackup(t.Context())
 	if err != nil {
@@ -202,7 +199,7 @@ func TestNoFilterIsRecordedBetweenBackupAndNextWrite(t *testing.T) {
 		if err := n.Barrier(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		awaitCondition(t, "the filter is built", func() bool { return len(n.ledger.FilterRoots()) == 1 })
+		testkit.Await(t, "the filter is built", func() bool { return len(n.ledger.FilterRoots()) == 1 })
 		n.RecordFilters(t.Context())
 		if got := filterRecords(t, n); len(got) != 0 {
 			t.Fatalf("node %d recorded %v", id, got)
