@@ -78,9 +78,7 @@ func (l *Ledger) findFilterRecord(want stateproof.FilterRecord) (*segmentRecord,
 			return nil, err
 		}
 		if _, ok := stateproof.ParseFilterRecord(&e.Record); ok {
-			own := *e
-			own.Sum()
-			record, err := tlog.AppendRecord(nil, &own.Record)
+			record, err := encodeRecord(*e)
 			return &segmentRecord{seq: e.Seq, record: record, leaf: merkle.LeafHash(record)}, err
 		}
 	}

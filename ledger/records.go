@@ -117,9 +117,7 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 	if e.Op != tlog.OpSegment || !bytes.Equal(e.Value, want.Append(nil)) {
 		return nil, &DivergedError{What: "segment " + want.ID(), Detail: fmt.Sprintf("entry %d does not record the segment's root %v", seq, want.Root)}
 	}
-	own := *e
-	own.Sum()
-	if r.record, err = tlog.AppendRecord(nil, &own.Record); err != nil {
+	if r.record, err = encodeRecord(*e); err != nil {
 		return nil, err
 	}
 	r.leaf = merkle.LeafHash(r.record)
