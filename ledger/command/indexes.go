@@ -28,7 +28,7 @@ func newWriteCommand(kind Kind, size int, t *index.Table, w *Write) ([]byte, Row
 		return nil, Rows{}, err
 	}
 	b := newWriteHeader(KindIndexed, 1+2*binary.MaxVarintLen64+len(rows.encoded)+size, w)
-	return appendBytes(binary.AppendUvarint(append(b, byte(kind)), t.Revision()), rows.encoded), rows.Totals(), nil
+	return wire.AppendBytes(binary.AppendUvarint(append(b, byte(kind)), t.Revision()), rows.encoded), rows.Totals(), nil
 }
 
 func newCommand(kind Kind, size int) []byte {

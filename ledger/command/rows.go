@@ -198,17 +198,13 @@ func (r *Rows) add(d *Document, storedKey []byte) {
 		}
 	}
 	if b = append(b, outcome); len(d.Tuples) > 0 {
-		b = binary.AppendUvarint(appendBytes(b, storedKey), uint64(len(d.Tuples)))
+		b = binary.AppendUvarint(wire.AppendBytes(b, storedKey), uint64(len(d.Tuples)))
 		for _, t := range d.Tuples {
-			b = appendBytes(b, t)
+			b = wire.AppendBytes(b, t)
 		}
 	}
 	r.encoded = b
 	r.count(d)
-}
-
-func appendBytes(b, field []byte) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
 }
 
 // Documents yields the documents of a decoded write or backfill. Each document is valid until the

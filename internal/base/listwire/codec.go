@@ -44,12 +44,8 @@ func (d *decoder) end() error {
 
 func appendUint(b []byte, n uint64) []byte { return binary.AppendUvarint(b, n) }
 
-func appendBytes[T string | []byte](b []byte, field T) []byte {
-	return append(appendUint(b, uint64(len(field))), field...)
-}
-
 // AppendKey appends an item of a list of keys.
-func AppendKey(b []byte, key string) []byte { return appendBytes(b, key) }
+func AppendKey(b []byte, key string) []byte { return wire.AppendBytes(b, key) }
 
 // DecodeKeys calls each for every key of a list, and returns its first error.
 func DecodeKeys(b []byte, each func(key []byte) error) error {

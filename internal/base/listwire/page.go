@@ -52,9 +52,9 @@ type Entry struct {
 func AppendEntry(b []byte, e *Entry) []byte {
 	b = binary.AppendVarint(appendUint(append(b, e.Op, byte(e.Flags)), e.Seq), e.Time)
 	b = append(b, e.Leaf[:]...)
-	b = appendBytes(appendBytes(appendBytes(b, e.Key), e.ContentType), e.Principal)
+	b = wire.AppendBytes(wire.AppendBytes(wire.AppendBytes(b, e.Key), e.ContentType), e.Principal)
 	b = appendUint(appendUint(b, e.BatchFirst), e.BatchCount)
-	b = appendBytes(appendBytes(appendBytes(b, e.SubjectID), e.Subject), e.Salt)
+	b = wire.AppendBytes(wire.AppendBytes(wire.AppendBytes(b, e.SubjectID), e.Subject), e.Salt)
 	return appendUint(b, e.Size)
 }
 
@@ -90,9 +90,9 @@ type Trailer struct {
 
 // AppendTrailer completes a page.
 func AppendTrailer(b []byte, t *Trailer) []byte {
-	b = appendBytes(appendBytes(append(b, tagTrailer), t.Next), t.Index)
+	b = wire.AppendBytes(wire.AppendBytes(append(b, tagTrailer), t.Next), t.Index)
 	b = appendUint(wire.AppendBool(wire.AppendBool(b, t.HasCoverage), t.IsUncoveredExact), t.Uncovered)
-	return appendUint(appendBytes(appendUint(b, t.Size), t.Position), t.Remaining)
+	return appendUint(wire.AppendBytes(appendUint(b, t.Size), t.Position), t.Remaining)
 }
 
 // DecodePage calls each for every item of a page, with nil for a key that is not live. It returns

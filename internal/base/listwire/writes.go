@@ -27,9 +27,9 @@ type Write struct {
 
 // AppendWrite appends an item of a list of writes.
 func AppendWrite(b []byte, w *Write) []byte {
-	b = appendBytes(appendBytes(wire.AppendBool(b, w.IsDelete), w.Key), w.Value)
+	b = wire.AppendBytes(wire.AppendBytes(wire.AppendBool(b, w.IsDelete), w.Key), w.Value)
 	for _, value := range w.Headers {
-		b = appendBytes(b, value)
+		b = wire.AppendBytes(b, value)
 	}
 	return b
 }
@@ -68,10 +68,10 @@ type Result struct {
 // AppendResult appends an item of a list of results.
 func AppendResult(b []byte, r *Result) []byte {
 	if b = appendUint(appendUint(b, uint64(r.Status)), r.Seq); r.Status != 0 {
-		return appendBytes(appendBytes(wire.AppendBool(b, r.HasSeq), r.SubjectID), r.Problem)
+		return wire.AppendBytes(wire.AppendBytes(wire.AppendBool(b, r.HasSeq), r.SubjectID), r.Problem)
 	}
 	b = append(binary.AppendVarint(b, r.Time), r.Leaf[:]...)
-	return wire.AppendBool(appendBytes(appendUint(b, r.Size), r.Principal), r.IsEncrypted)
+	return wire.AppendBool(wire.AppendBytes(appendUint(b, r.Size), r.Principal), r.IsEncrypted)
 }
 
 // DecodeResults calls each for every result of a list, and returns its first error.

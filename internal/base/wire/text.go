@@ -17,6 +17,11 @@ func AppendText(b []byte, s string, limit int) []byte {
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
 }
 
+// AppendBytes appends a field that is prefixed with its length as a uvarint.
+func AppendBytes[T ~string | ~[]byte](b []byte, field T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
+}
+
 // AppendBool appends v in the format that Bool reads.
 func AppendBool(b []byte, v bool) []byte {
 	if v {

@@ -85,8 +85,6 @@ func appendUint(b []byte, n uint64) []byte { return binary.AppendUvarint(b, n) }
 
 func appendCount[T any](b []byte, list []T) []byte { return appendUint(b, uint64(len(list))) }
 
-func appendBytes(b, field []byte) []byte { return append(appendCount(b, field), field...) }
-
 func appendHashes(b []byte, hashes []merkle.Hash) []byte {
 	b = appendCount(b, hashes)
 	for i := range hashes {

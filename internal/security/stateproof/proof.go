@@ -60,11 +60,11 @@ type Value struct {
 // Append appends the encoding of p to b.
 func (p *Proof) Append(b []byte) []byte {
 	b = slices.Grow(b, p.approximateBytes())
-	b = appendHashes(appendBytes(append(b, version), []byte(p.Checkpoint)), p.Consistency)
-	b = appendUint(appendUint(appendBytes(b, []byte(p.Position)), p.Size), p.Sorted)
+	b = appendHashes(wire.AppendBytes(append(b, version), []byte(p.Checkpoint)), p.Consistency)
+	b = appendUint(appendUint(wire.AppendBytes(b, []byte(p.Position)), p.Size), p.Sorted)
 	b = appendCount(b, p.Entries)
 	for _, e := range p.Entries {
-		b = append(appendBytes(b, e.Record), e.Descriptor...)
+		b = append(wire.AppendBytes(b, e.Record), e.Descriptor...)
 	}
 	b = appendCount(appendHashes(b, p.Hashes), p.Parts)
 	for i := range p.Parts {
@@ -72,12 +72,12 @@ func (p *Proof) Append(b []byte) []byte {
 	}
 	b = appendCount(b, p.Spans)
 	for _, s := range p.Spans {
-		b = appendBytes(appendBytes(b, s.Start), s.End)
+		b = wire.AppendBytes(wire.AppendBytes(b, s.Start), s.End)
 	}
 	b = appendCount(b, p.Values)
 	var seqs stepper
 	for _, v := range p.Values {
-		b = appendBytes(append(appendBytes(seqs.append(b, v.Seq), []byte(v.Subject)), v.Salt...), v.Data)
+		b = wire.AppendBytes(append(wire.AppendBytes(seqs.append(b, v.Seq), []byte(v.Subject)), v.Salt...), v.Data)
 	}
 	return appendRuns(b, p.Batches)
 }
@@ -106,7 +106,7 @@ func (p *Part) append(b []byte) []byte {
 	var ordinals, indexes stepper
 	b = appendCount(appendUint(b, p.RecordSeq), p.Records)
 	for i, record := range p.Records {
-		b = appendBytes(ordinals.append(b, p.Ordinals[i]), record)
+		b = wire.AppendBytes(ordinals.append(b, p.Ordinals[i]), record)
 	}
 	b = appendCount(appendHashes(b, p.Hashes), p.Blocks)
 	for i := range p.Blocks {

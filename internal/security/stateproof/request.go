@@ -90,17 +90,17 @@ func ParseHeld(b []byte) (h Held, _ error) {
 func (r *Request) Append(b []byte) []byte {
 	b = append(b, version, flagIf(r.Values, flagValues)|flagIf(r.WholeLedger, flagWholeLedger))
 	b = appendUint(appendUint(b, min(r.AtLeast, maxUint)), min(r.AsOf, maxUint))
-	b = appendCount(appendBytes(b, r.Held.Append(nil)), r.Keys)
+	b = appendCount(wire.AppendBytes(b, r.Held.Append(nil)), r.Keys)
 	for _, key := range r.Keys {
-		b = appendBytes(b, key)
+		b = wire.AppendBytes(b, key)
 	}
 	b = appendCount(b, r.Ranges)
 	for _, x := range r.Ranges {
-		b = appendUint(appendBytes(appendBytes(append(b, flagIf(x.Reverse, flagReverse)), x.Start), x.End), x.Limit)
+		b = appendUint(wire.AppendBytes(wire.AppendBytes(append(b, flagIf(x.Reverse, flagReverse)), x.Start), x.End), x.Limit)
 	}
 	b = appendCount(b, r.Histories)
 	for _, h := range r.Histories {
-		b = appendUint(appendBytes(b, h.Key), h.Limit)
+		b = appendUint(wire.AppendBytes(b, h.Key), h.Limit)
 	}
 	return b
 }
