@@ -239,7 +239,7 @@ func TestCopyRemovesNothingFromBackup(t *testing.T) {
 func TestImageRemovesNothingFromBackup(t *testing.T) {
 	s := newBackupSite(t)
 	s.write("ada", "bob")
-	s.backUp(BackupOptions{})
+	proven := s.backUp(BackupOptions{})
 	store, err := openFolder(t.Context(), s.dest, false)
 	testkit.NoError(t, err)
 	was, err := ownership.Read(t.Context(), store)
@@ -257,7 +257,18 @@ func TestImageRemovesNothingFromBackup(t *testing.T) {
 	s.wantBackupError(BackupOptions{NoSubjectKeys: true}, "may not add an erasure")
 	s.restore("ada", "bob", "eve")
 
+	warnings := func() string {
+		info, err := Restore(t.Context(), s.dest, t.TempDir(), RestoreOptions{})
+		testkit.NoError(t, err)
+		return strings.Join(info.Warnings, "\n")
+	}
+	if got, want := warnings(), fmt.Sprintf("from seq %d on", proven.Entries); !strings.Contains(got, want) {
+		t.Errorf("the restore of an unproven cluster's entries warns %q, want %q", got, want)
+	}
 	s.backUp(BackupOptions{TakeOver: true})
+	if got := warnings(); got != "" {
+		t.Errorf("the restore after a takeover warns %q", got)
+	}
 	s.erase("bob")
 	s.backUp(BackupOptions{})
 	s.wantKeyFiles(s.keysDir(), 1)

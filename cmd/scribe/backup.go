@@ -188,6 +188,9 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 		Dir         string `json:"dir"`
 		SubjectKeys int    `json:"subject_keys,omitempty"`
 	}{backupOf(store, from.Published), opts.Dir, from.Keys.Keys}
+	if from.Warning != "" {
+		fmt.Fprintf(rc.env.stderr, "scribe: restore: %s\n", from.Warning)
+	}
 	var lost error
 	if problem := from.Keys.Problem(); from.Keys.Lost > 0 {
 		lost = &statusError{exitCorrupt, "the ledger is restored, but " + problem}

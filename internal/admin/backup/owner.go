@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,7 +73,9 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 		}
 	}
 	// A new place for the keys has no record, so only the backup's own one proves anything.
-	t.keys.isProven = claims[0].isProven
+	if t.keys.isProven = claims[0].isProven; !t.keys.isProven {
+		claims[0].next.UnprovenFrom = cmp.Or(claims[0].was.UnprovenFrom, t.publishedSize())
+	}
 	if !t.keys.isProven && from.Erased > t.publishedSize() { // a restore would carry it out, even if the keys are declined
 		return t.keys.unprovenError("add an erasure")
 	}
@@ -251,7 +254,7 @@ func (c *claim) recordMember(from *sourceInfo, archive string, forgetMembers, fo
 func (c *claim) write(ctx context.Context) error {
 	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader &&
 		maps.Equal(c.was.Archives, c.next.Archives) && maps.Equal(c.was.Places, c.next.Places) &&
-		slices.Equal(c.was.Marks, c.next.Marks) && slices.Equal(c.was.Homes, c.next.Homes) {
+		slices.Equal(c.was.Marks, c.next.Marks) && slices.Equal(c.was.Homes, c.next.Homes) && c.was.UnprovenFrom == c.next.UnprovenFrom {
 		return nil
 	}
 	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {

@@ -68,6 +68,8 @@ type Record struct {
 	Marks []Mark `json:"marks,omitempty"`
 	// Homes are those of all members at each backup, oldest first. They supersede Places.
 	Homes []Mark `json:"homes,omitempty"`
+	// UnprovenFrom is the first seq that only a cluster without one of Marks has backed up, or 0.
+	UnprovenFrom uint64 `json:"unproven_from,omitempty"`
 
 	// The remaining fields describe a running owner, so a backup location has none of them.
 
@@ -146,4 +148,15 @@ func (r *Record) lease() time.Duration {
 // belong to a former owner. That owner may have finished an upload just after the takeover.
 func (r *Record) keeps(written time.Time) bool {
 	return r.KeepsFormer && (r.Since.IsZero() || !written.After(r.Since.Add(r.lease())))
+}
+
+// DescribeUnproven returns a warning if a copy of the owner may have added some of a backup's first
+// size entries, and otherwise "". An unreadable record must not block a restore, so it is ignored.
+func DescribeUnproven(ctx context.Context, store objstore.Store, size uint64) string {
+	r, err := Read(ctx, store)
+	if err != nil || r.UnprovenFrom == 0 || r.UnprovenFrom >= size {
+		return ""
+	}
+	return fmt.Sprintf("the entries from seq %d on were backed up by the owner after a reboot, or by an exact image of its machine; "+
+		"if such an image has run the backup job, review them", r.UnprovenFrom)
 }
