@@ -59,15 +59,14 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 		isExpected := func(key string) bool {
 			return slices.Contains(fingerprints, strings.ReplaceAll(client.Fingerprint(key), " ", ""))
 		}
-		origin, _, _ := strings.Cut(note, "\n")
 		switch keys = findEndorsers(note, signer, isExpected); {
 		case keys != nil:
-		case trust.IsRestored(origin) && !slices.ContainsFunc(trust.ChainKeys(note), isExpected):
-			err = fmt.Errorf("%w: the file is signed by a key with another fingerprint, %s, and its origin indicates a restore "+
-				"or a failover: ask the ledger's operator for the current fingerprint", client.ErrInconclusive, got)
-		default:
-			err = &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got +
-				"; if the ledger has changed its key, ask its operator to confirm that fingerprint")}
+		case slices.ContainsFunc(trust.ChainKeys(note), isExpected): // the chain would have led to an honest signer
+			err = &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint, " + got +
+				", which the expected key has not endorsed")}
+		default: // A fingerprint does not name its ledger.
+			err = fmt.Errorf("%w: the file is NOT verified: it is signed by a key with another fingerprint, %s, which may be from a rotation, "+
+				"a restore or a failover, or a forger's; ask the ledger's operator to confirm it", client.ErrInconclusive, got)
 		}
 	case isNamed:
 		keys = findEndorsers(note, signer, vc.env.known.hasKey)

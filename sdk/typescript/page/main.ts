@@ -1,11 +1,17 @@
 // The script of an evidence page. It shows nothing of the document until all of it is verified.
 
-import { ClientTooOldError, ScribeError, VerificationError, messageOf } from "../src/errors.js";
+import {
+  ClientTooOldError,
+  InconclusiveError,
+  ScribeError,
+  UnknownKeyError,
+  VerificationError,
+  messageOf,
+} from "../src/errors.js";
 import { cosignersOf, fingerprintOf } from "../src/verify/document.js";
 import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
-import { chainKeysOf, followChain } from "../src/verify/keychain.js";
-import { type Checkpoint, isSigned, originOf } from "../src/verify/note.js";
-import { isAcrossRestore, isRestored } from "../src/verify/origin.js";
+import { chainKeysOf, keysForFile } from "../src/verify/keychain.js";
+import { type Checkpoint, isSigned } from "../src/verify/note.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
 import { showTable } from "./table.js";
 import * as words from "./words.js";
@@ -87,22 +93,22 @@ function showSigner(statement: Statement): void {
     const expected = parseFingerprints(text);
     const candidates = [...chainKeys, ...(text.match(VERIFIER_KEY) ?? [])];
     const earlier = candidates.filter((key) => expected.includes(fingerprintOf(key)));
-    const needsChain =
-      chainKeys.length > 0 && earlier.length > 0 && !expected.includes(fingerprint);
+    const needsChain = earlier.length > 0 && !expected.includes(fingerprint);
     if (needsChain) showVerdict("unchecked", "Checking the key\u2026");
-    const isEndorsed = needsChain && (await isEndorsedBy(statement.checkpoint, earlier));
+    // A fingerprint alone does not name its ledger, so it may be that of any of the ledger's keys.
+    const relation = needsChain ? await relate(statement.checkpoint, earlier) : "unknown";
     if (input.value !== value) return;
-    if (isEndorsed) {
+    if (relation === "endorsed") {
       fill("comparison", "Your key was replaced, and has endorsed this one.");
       accept("The proofs hold, and the file is signed with a successor of your key.");
     } else if (expected.includes(fingerprint)) {
       fill("comparison", "The fingerprints match.");
       const detail = "The proofs hold, and the file is signed with the key that you expected.";
       accept(detail);
-    } else if (expected.length > 0 && mayBeAcrossRestore(statement.checkpoint, earlier)) {
+    } else if (expected.length > 0 && relation === "unknown") {
       fill("comparison", "The fingerprints differ.");
       const detail =
-        "The ledger's name indicates a restore or a failover, which gives a ledger a new key. " +
+        "The file has another key: an earlier or a later one of the ledger, or a forger's. " +
         "Do not rely on the records until the issuer has confirmed this file's fingerprint.";
       showVerdict("inconclusive", "Your key cannot verify this file", detail);
     } else if (expected.length > 0) {
@@ -123,16 +129,15 @@ function showSigner(statement: Statement): void {
   void compare();
 }
 
-/** Reports whether the key chain leads from one of the keys to the checkpoint's signer. */
-async function isEndorsedBy(checkpoint: Checkpoint, keys: string[]): Promise<boolean> {
-  return followChain(checkpoint, keys)
-    .then((trusted) => isSigned(checkpoint, trusted))
-    .catch(() => false);
-}
-
-/** Reports whether a restore may explain another key. A fingerprint alone has no origin. */
-function mayBeAcrossRestore({ origin }: Checkpoint, keys: string[]): boolean {
-  return keys.length > 0 ? isAcrossRestore(origin, keys.map(originOf)) : isRestored(origin);
+/** Returns how the checkpoint's signer is related to the keys, by the rules of the clients. */
+async function relate(checkpoint: Checkpoint, keys: string[]) {
+  try {
+    const isEndorsed = await isSigned(checkpoint, await keysForFile(checkpoint, keys));
+    return isEndorsed ? "endorsed" : "foreign";
+  } catch (error) {
+    const isUnknown = error instanceof InconclusiveError || error instanceof UnknownKeyError;
+    return isUnknown ? "unknown" : "foreign";
+  }
 }
 
 /** Accepts fingerprints or verifier keys. A ledger has two during a key rotation. */

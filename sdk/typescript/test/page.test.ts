@@ -121,9 +121,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       };
       const verdict = uncovered === "0" ? "verified" : "incomplete";
       if (records) expect([state, seqs], name).toEqual([verdict, records.map(({ seq }) => seq)]);
-      // Like --fingerprint, the page rejects any other key unless a restore explains it.
-      else if ("inconclusive" in vectors[i] && name.endsWith(" restore"))
-        expect(compared, name).toBe("inconclusive");
+      else if ("inconclusive" in vectors[i]) expect(compared, name).toBe("inconclusive");
       // Only the reader can tell that a key is not the ledger's.
       else if (state !== "rejected") expect(compared, name).toBe("rejected");
       else expect([state, seqs], name).toEqual(["rejected", []]);
@@ -222,14 +220,14 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       [shown.toUpperCase(), "the key that you expected"],
       [shown.slice(0, 20), "One step is left"],
       [ledger.key, "the key that you expected"],
-      ["0".repeat(64), "another key"],
+      ["0".repeat(64), "cannot verify this file"],
       // A ledger has two keys during a rotation.
       [`${"0".repeat(64)} ${shown}`, "the key that you expected"],
       [`${ledger.key} x${ledger.key}`, "the key that you expected"],
       [`x${ledger.key}`, "another key"],
     ]) {
       await page.fill("#expected", typed);
-      expect(await page.innerText("#verdict")).toContain(verdict);
+      await expect.poll(() => page.innerText("#verdict")).toContain(verdict);
     }
   });
 

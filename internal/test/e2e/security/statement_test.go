@@ -87,7 +87,7 @@ func TestEvidenceCommands(t *testing.T) {
 	wantStatement(t, page, "a=one a=two b=</script> -b", "--key", key)
 	wantText(t, s.CLI(0, "verify", "--proof", page, "--fingerprint", fingerprint), "c/42/", fingerprint, "no witness signatures", "verified: ")
 	wantText(t, s.CLI(2, "verify", "--proof", page), "anyone could have made it", fingerprint)
-	wantText(t, s.CLI(5, "verify", "--proof", page, "--fingerprint", strings.Repeat("0", 64)), "another fingerprint")
+	wantText(t, s.CLI(1, "verify", "--proof", page, "--fingerprint", strings.Repeat("0", 64)), "NOT verified", "another fingerprint")
 	// scribe checkpoint prints two fingerprints during a rotation.
 	s.CLI(0, "verify", "--proof", page, "--fingerprint", "\ufeff"+strings.Repeat("00:", 32)+"\r\n"+strings.ReplaceAll(fingerprint, " ", "-"))
 	s.CLI(2, "verify", "--proof", page, "--fingerprint", fingerprint+"00")

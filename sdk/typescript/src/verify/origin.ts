@@ -11,11 +11,6 @@ export function descends(first: string, origin: string): boolean {
   return origin === first || toByteString(origin).startsWith(stem + "/");
 }
 
-/** Reports whether an origin has the form that a restore gives it. */
-export function isRestored(origin: string): boolean {
-  return RESTORE_SUFFIXES.test(origin);
-}
-
 /** Reports whether `origin` is not among the trusted ones, but belongs to the ledger of one. */
 export function isAcrossRestore(origin: string, trusted: readonly string[]): boolean {
   const leadsTo = (from: string, to: string) => descends(from.replace(RESTORE_SUFFIXES, ""), to);
