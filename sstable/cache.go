@@ -17,8 +17,12 @@ import (
 // accessed more often than the items that they would evict. A full scan therefore does not evict
 // the working set of point reads. Single-pass scans (ScanOptions.NoFill) and large values (Value)
 // bypass the cache.
+//
+// The inner nodes of leaf tiles take far longer to compute than a block takes to read. They therefore
+// do not compete with blocks, but displace them, up to 1/innerShare of the cache.
 type BlockCache struct {
 	blocks    *otter.Cache[cacheKey, cacheValue]
+	inners    *otter.Cache[cacheKey, *merkle.Inner]
 	maxBytes  uint64
 	tables    atomic.Uint64 // last table number issued; a reopened file gets a new one
 	hits      atomic.Uint64
@@ -32,16 +36,16 @@ const (
 	cacheOverhead = 136
 	// cacheShare limits a single item to 1/cacheShare of the cache.
 	cacheShare = 8
+	innerShare = 2
+	innerBytes = cacheOverhead + uint64(len(merkle.Inner{}))*merkle.HashSize
 )
 
 type cacheKey struct{ table, offset uint64 }
 
-// A cacheValue is a decoded data block or its extract, a tile, the inner nodes of a leaf tile, or
-// an index partition or its summary.
+// A cacheValue is a decoded data block or its extract, a tile, or an index partition or its summary.
 type cacheValue struct {
 	block   *dataBlock
 	tile    []byte
-	inner   *merkle.Inner
 	part    *partition
 	summary *partitionSummary
 	extract *extract
@@ -60,9 +64,6 @@ func (c cacheValue) memoryBytes() int {
 	}
 	if c.summary != nil {
 		return cacheOverhead + c.summary.memoryBytes()
-	}
-	if c.inner != nil {
-		return cacheOverhead + len(c.inner)*merkle.HashSize
 	}
 	return cacheOverhead + cap(c.tile)
 }
@@ -101,6 +102,10 @@ func NewBlockCache(maxBytes int64) *BlockCache {
 		// Evict on the inserting goroutine, so that no goroutine outlives a call.
 		Executor: func(f func()) { f() },
 	})
+	c.inners = otter.Must(&otter.Options[cacheKey, *merkle.Inner]{
+		MaximumSize: max(1, int(c.maxBytes/innerShare/innerBytes)),
+		Executor:    func(f func()) { f() },
+	})
 	return c
 }
 
@@ -110,7 +115,7 @@ func (c *BlockCache) Stats() CacheStats {
 		return CacheStats{}
 	}
 	return CacheStats{Hits: c.hits.Load(), Misses: c.misses.Load(), Evictions: c.evictions.Load(),
-		Bytes: c.blocks.WeightedSize(), MaxBytes: c.maxBytes}
+		Bytes: c.blocks.WeightedSize() + c.innersSize(), MaxBytes: c.maxBytes}
 }
 
 // newTable returns a unique number for a table's cache keys, or 0 for a nil cache.
@@ -147,6 +152,24 @@ func (c *BlockCache) put(k cacheKey, v cacheValue) {
 	if c != nil && uint64(v.memoryBytes()) <= c.maxBytes/cacheShare {
 		c.blocks.Set(k, v)
 	}
+}
+
+func (c *BlockCache) getInner(k cacheKey) (*merkle.Inner, bool) {
+	if c == nil {
+		return nil, false
+	}
+	return c.inners.GetIfPresent(k)
+}
+
+func (c *BlockCache) putInner(k cacheKey, in *merkle.Inner) {
+	if c != nil && innerBytes <= c.maxBytes/cacheShare {
+		c.inners.Set(k, in)
+		c.blocks.SetMaximum(c.maxBytes - c.innersSize())
+	}
+}
+
+func (c *BlockCache) innersSize() uint64 {
+	return min(uint64(c.inners.EstimatedSize())*innerBytes, c.maxBytes/innerShare)
 }
 
 // scanBudget returns the number of bytes that a scan with IterOptions.Reuse may add to the cache. A

@@ -2,8 +2,10 @@ package sstable
 
 import (
 	"fmt"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/segfile"
 )
 
 // splitHashes splits b, a concatenation of hashes.
@@ -35,28 +37,38 @@ type treeTiles struct{ t *Table }
 // Inner implements merkle.TileReader.
 func (r treeTiles) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 	t, at := r.t, r.t.leaves.tileHandle(tile).Offset
-	key := cacheKey{t.number, at + 1} // an offset inside the tile, so it cannot collide with a block's key
-	if c, ok := t.cache.get(key); ok {
-		return c.inner, nil, nil
+	key := cacheKey{t.number, at}
+	if in, ok := t.cache.getInner(key); ok {
+		return in, nil, nil
 	}
-	b, err := t.leafTile(tile, true)
+	first := tile * merkle.TileWidth
+	leaves, err := r.Leaves(first, int(min(merkle.TileWidth, t.props.Entries-first)))
 	if err != nil {
 		return nil, nil, err
 	}
-	leaves := splitHashes(b)
 	in := merkle.InnerOf(leaves)
 	if tile < t.upper.Tiles() {
 		if got, want := in.Root(), t.upper.Level8()[tile]; got != want {
 			return nil, nil, t.corruptError(at, fmt.Errorf("leaf tile %d hashes to %s, but the upper tree has %s", tile, got, want))
 		}
 	}
-	t.cache.put(key, cacheValue{inner: in})
+	t.cache.putInner(key, in)
 	return in, leaves, nil
 }
 
-// Leaves implements merkle.TileReader.
-func (r treeTiles) Leaves(first uint64, n int) ([]merkle.Hash, error) {
-	b, err := r.t.leafTile(first/merkle.TileWidth, true)
+var tileBuffers = sync.Pool{New: func() any { return new([leafTileBytes + segfile.BlockOverhead]byte) }}
+
+// Leaves implements merkle.TileReader. A proof needs few leaves of a tile, so a local tile is cheaper
+// to read again than to cache.
+func (r treeTiles) Leaves(first uint64, n int) (_ []merkle.Hash, err error) {
+	var b []byte
+	if tile := first / merkle.TileWidth; r.t.prefetcher != nil {
+		b, err = r.t.leafTile(tile, true)
+	} else {
+		buf := tileBuffers.Get().(*[leafTileBytes + segfile.BlockOverhead]byte)
+		defer tileBuffers.Put(buf)
+		b, err = r.t.readTile(r.t.leaves, tile, buf[:])
+	}
 	if err != nil {
 		return nil, err
 	}
