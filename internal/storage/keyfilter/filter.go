@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -17,9 +18,10 @@ var ErrCorrupt = errors.New("the key filter file is corrupt")
 
 // A Filter reads a filter file. It is safe for concurrent use.
 type Filter struct {
-	file   io.ReaderAt
-	blocks uint64
-	upper  [][]merkle.Hash // the levels from pageLevel to the root
+	file    io.ReaderAt
+	blocks  uint64
+	upper   [][]merkle.Hash // the levels from pageLevel to the root
+	checked []atomic.Uint32 // the checksum with which each page has led to its root, or 0
 }
 
 // Open loads the upper nodes of a segment's filter. The caller keeps file open while it uses the
@@ -35,6 +37,7 @@ func Open(file io.ReaderAt, segment tlog.Descriptor) (*Filter, error) {
 		return nil, ErrCorrupt
 	}
 	level := make([]merkle.Hash, pages)
+	f.checked = make([]atomic.Uint32, pages)
 	for i := range level {
 		level[i] = merkle.Hash(trailer[i*merkle.HashSize:])
 	}
@@ -68,6 +71,19 @@ var pagePool = sync.Pool{New: func() any { return new(page) }}
 func (f *Filter) readPage(p *page, number uint64) error {
 	p.blocks = min(f.blocks-number*pageBlocks, pageBlocks)
 	return f.readChecked(p.data[:], number*pageBytes)
+}
+
+// isGenuine reports whether a page leads to the filter's root. It hashes each page only once.
+func (f *Filter) isGenuine(p *page, number uint64) bool {
+	sum := p.checksum()
+	if sum != 0 && f.checked[number].Load() == sum {
+		return true
+	}
+	if p.finish() != f.upper[0][number] || p.checksum() != sum {
+		return false
+	}
+	f.checked[number].Store(sum)
+	return true
 }
 
 // Excludes reports whether the filter shows that the segment has no version of the key.
@@ -127,27 +143,25 @@ func (w *proofWalk) visitUpper(height uint, i uint64) error {
 		if err := w.filter.readPage(w.page, i); err != nil {
 			return err
 		}
-		if w.first = i * pageBlocks; w.visitPage(pageLevel, 0) != level[i] {
+		if !w.filter.isGenuine(w.page, i) {
 			return ErrCorrupt
 		}
+		w.first = i * pageBlocks
+		w.visitPage(pageLevel, 0)
 	}
 	return nil
 }
 
-// visitPage visits a node of the current page, and returns the hash that a verifier computes for it.
-func (w *proofWalk) visitPage(level uint, i uint64) merkle.Hash {
-	if !w.hasIndexBelow(w.first + (i+1)<<level) {
-		h := w.page.node(level, i)
-		w.hashes = append(w.hashes, h)
-		return h
-	}
-	if level == 0 {
+// visitPage visits a node of the current page.
+func (w *proofWalk) visitPage(level uint, i uint64) {
+	switch {
+	case !w.page.hasNode(level, i):
+	case !w.hasIndexBelow(w.first + (i+1)<<level):
+		w.hashes = append(w.hashes, w.page.node(level, i))
+	case level == 0:
 		w.blocks, w.indexes = append(w.blocks, *w.page.block(i)), w.indexes[1:]
-		return w.page.node(0, i)
+	default:
+		w.visitPage(level-1, 2*i)
+		w.visitPage(level-1, 2*i+1)
 	}
-	left := w.visitPage(level-1, 2*i)
-	if !w.page.hasNode(level-1, 2*i+1) {
-		return left
-	}
-	return merkle.NodeHash(left, w.visitPage(level-1, 2*i+1))
 }

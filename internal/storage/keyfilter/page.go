@@ -38,6 +38,8 @@ type page struct {
 	blocks uint64 // excluding the padding
 }
 
+func (p *page) checksum() uint32 { return binary.BigEndian.Uint32(p.data[pageBytes-crc32.Size:]) }
+
 func (p *page) block(i uint64) *stateproof.Block {
 	return (*stateproof.Block)(p.data[i*stateproof.BlockBytes:])
 }
