@@ -18,8 +18,9 @@ const (
 	maxSharedValueBytes = 16 << 10
 	// maxUnsharedRequests is the number of requests in flight from which further calls wait to share one.
 	maxUnsharedRequests = 2
-	// maxShareWait limits how long a call waits for earlier requests, which may be stuck.
-	maxShareWait = 5 * time.Millisecond
+	// A call waits for earlier requests, which may be stuck, for twice their usual duration, within these
+	// bounds. A shorter wait would split the calls into many small requests just when the server is busy.
+	minShareWait, maxShareWait = 5 * time.Millisecond, 25 * time.Millisecond
 	// A shared request is as slow as its slowest call, which may wait for an object store. Its calls are
 	// therefore also sent alone after patienceFactor times the usual duration, within these bounds.
 	patienceFactor           = 4
@@ -194,7 +195,7 @@ func (s *sharer[In, Out]) startNext() {
 // run sends r once it may start.
 func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], send sharedSender[In, Out]) {
 	defer r.cancel()
-	timer := time.NewTimer(maxShareWait)
+	timer := time.NewTimer(min(max(2*time.Duration(s.usual.Load()), minShareWait), maxShareWait))
 	defer timer.Stop()
 	select {
 	case <-r.start:
@@ -230,11 +231,11 @@ func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], se
 	s.finish()
 }
 
-// finish ends a request, and starts the next one.
+// finish ends a request, and starts the next one unless too many remain in flight.
 func (s *sharer[In, Out]) finish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.inFlight--; s.next != nil {
+	if s.inFlight--; s.next != nil && s.inFlight < maxUnsharedRequests {
 		s.startNext()
 	}
 }

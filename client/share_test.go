@@ -86,10 +86,10 @@ func TestSharer(t *testing.T) {
 		}},
 		"a call never joins a request that was sent": {[]string{"stuck", "stuck", "a b", "c"}, func(f *shareFixture) {
 			f.occupy("stuck", time.Hour)
-			f.start(f.Context(), "a", nil, maxShareWait+ms)
-			f.start(f.Context(), "b", nil, maxShareWait+ms)
-			time.Sleep(maxShareWait + ms/2)
-			f.start(f.Context(), "c", nil, ms/2+ms)
+			f.start(f.Context(), "a", nil, minShareWait+ms)
+			f.start(f.Context(), "b", nil, minShareWait+ms)
+			time.Sleep(minShareWait + ms/2)
+			f.start(f.Context(), "c", nil, minShareWait+ms) // two requests remain in flight
 		}},
 		"a request of one call has its context": {[]string{"1", "1", "a"}, func(f *shareFixture) {
 			f.occupy("1", ms)
@@ -149,13 +149,13 @@ func TestSharer(t *testing.T) {
 		}},
 		"sharing pauses for an older node": {[]string{"stuck", "stuck", "a new", "a", "new", "b", "c d"}, func(f *shareFixture) {
 			f.occupy("stuck", time.Hour)
-			f.start(f.Context(), "a", nil, maxShareWait+2*ms)
-			f.start(f.Context(), "new", nil, maxShareWait+2*ms)
+			f.start(f.Context(), "a", nil, minShareWait+2*ms)
+			f.start(f.Context(), "new", nil, minShareWait+2*ms)
 			time.Sleep(sharePause)
 			f.start(f.Context(), "b", nil, ms)
 			time.Sleep(time.Second)
-			f.start(f.Context(), "c", nil, maxShareWait+ms)
-			f.start(f.Context(), "d", nil, maxShareWait+ms)
+			f.start(f.Context(), "c", nil, minShareWait+ms)
+			f.start(f.Context(), "d", nil, minShareWait+ms)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
