@@ -61,6 +61,9 @@ type (
 type (
 	StateProofBlock        = stateproof.Block
 	StateProofEntry        = stateproof.Entry
+	StateProofExtract      = stateproof.Extract
+	StateProofExtractKind  = stateproof.ExtractKind
+	StateProofScope        = stateproof.Scope
 	StateProofFilterRecord = stateproof.FilterRecord
 	StateProofHeld         = stateproof.Held
 	StateProofHistory      = stateproof.History

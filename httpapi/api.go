@@ -175,6 +175,8 @@ func (a *API) registerRoutes() {
 	get("/v1/proof/latest/*key", classLatestProof, proofs(proofHandler.proveLatest))
 	a.addRoute("/v1/proof/state", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveState)})
 	get("/v1/proof/history/*key", classRangeProof, proofs(proofHandler.proveHistory))
+	a.addRoute("/v1/proof/extract", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveScope)})
+	get("/v1/proof/changes", classRangeProof, proofs(proofHandler.proveChanges))
 	get("/v1/proof/access", classVerify, kv(kvHandler.proveAccess))
 	get("/v1/proof/range", classRangeProof, proofs(proofHandler.proveRange))
 	get("/v1/proof/evidence", classEvidence, proofs(proofHandler.proveEvidence))

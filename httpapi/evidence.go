@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -35,6 +36,9 @@ func (h proofHandler) proveEvidence(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
+	}
+	if p := c.auth.principal; p != nil && !p.May(access.InspectNeighbors) {
+		return forbidden("this form of evidence reveals neighboring keys; pass extract=1, or use an access key with neighbor proofs")
 	}
 	r := evidenceRequest{evidenceWriter: h.newEvidenceWriter(c)}
 	if r.claim, err = parseClaim(&q); err != nil {

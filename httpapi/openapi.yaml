@@ -519,6 +519,50 @@ paths:
           content:
             application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/extract:
+    post:
+      operationId: proveExtract
+      summary: Prove keys, ranges and histories within the access key's prefixes
+      description: The proof shows no other entry; see docs/reference/format/extract.md.
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/If-Position'
+      requestBody:
+        required: true
+        content:
+          application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
+      responses:
+        '200':
+          description: The state proof.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/changes:
+    get:
+      operationId: proveChanges
+      summary: Prove the puts and deletes of a prefix from a seq on
+      description: The proof shows no other entry; see docs/reference/format/extract.md.
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/If-Position'
+        - {name: prefix, in: query, description: Required unless the access key has prefixes., schema: {type: string}}
+        - {name: from, in: query, description: The first seq., schema: {type: integer, minimum: 0}}
+        - {name: at_least, in: query, required: true, description: The size that the node must have., schema: {type: integer, minimum: 1}}
+        - {name: view, in: query, description: The client's view in unpadded base64url., schema: {type: string}}
+      responses:
+        '200':
+          description: The state proof.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/proof/latest/{key}:
     get:
       operationId: proveLatest

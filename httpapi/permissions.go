@@ -56,9 +56,11 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/proof/latest/*key":  {access.InspectNeighbors},
 		"GET /v1/proof/history/*key": {access.InspectNeighbors},
 		"GET /v1/proof/range":        {access.InspectNeighbors},
-		"GET /v1/proof/evidence":     {access.InspectNeighbors}, // values require Read
-		"GET /v1/proof/index/:name":  {access.Read},             // rows reveal values
-		"POST /v1/proof/state":       {access.InspectAll},       // the tail has any keys; values require Read
+		"GET /v1/proof/evidence":     {access.Inspect},    // values require Read; without extract, InspectNeighbors
+		"GET /v1/proof/index/:name":  {access.Read},       // rows reveal values
+		"POST /v1/proof/state":       {access.InspectAll}, // the tail has any keys; values require Read
+		"POST /v1/proof/extract":     {access.Inspect},
+		"GET /v1/proof/changes":      {access.Inspect},
 		"GET /checkpoint":            {access.Inspect},
 		"GET /tile/*tile":            {access.Inspect}, // entry bundles contain keys and require InspectAll
 		"GET /v1/manifest":           {access.InspectAll, access.Operate},

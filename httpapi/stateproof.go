@@ -50,40 +50,54 @@ func stateProofError(err error) error {
 	return err
 }
 
-// proveState serves POST /v1/proof/state.
-func (h proofHandler) proveState(c *call) error {
+// readStateOptions reads the request for a state proof, and waits for the state that it requires.
+func (h proofHandler) readStateOptions(c *call) (opts ledger.StateProofOptions, _ error) {
 	c.body.unread = true // until the body has been read
 	q, err := c.req.parseQuery()
 	if err != nil {
-		return err
+		return opts, err
 	}
-	opts := ledger.StateProofOptions{Bytes: h.opt.MaxPageBytes / 2}
 	if opts.Request, err = readStateRequest(c); err != nil {
-		return err
+		return opts, err
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
-		return err
+		return opts, err
 	}
 	if n := h.backend.NextSeq(); opts.AtLeast > n {
-		return cmp.Or[error](c.read.checkDecided(nil, nil),
+		return opts, cmp.Or[error](c.read.checkDecided(nil, nil),
 			badRequest("the minimum size of the checkpoint must not exceed the size of the ledger, which is "+strconv.FormatUint(n, 10)))
 	}
-	prover, err := c.stateProver(len(opts.Keys)+len(opts.Histories) > 0)
-	if err != nil {
-		return err
-	}
-	isScan := len(opts.Keys) > maxPointKeys || len(opts.Ranges)+len(opts.Histories) > 0
-	if isScan {
-		if err := c.admitScan(); err != nil {
-			return err
-		}
-	}
-	opts.Values, opts.Lagging = opts.Values && c.auth.canReadValues(), c.read.localOnly
+	opts.Bytes, opts.Values, opts.Lagging = h.opt.MaxPageBytes/2, opts.Values && c.auth.canReadValues(), c.read.localOnly
+	isScan := isStateScan(&opts.Request)
 	opts.Progress = func(size ledger.EvidenceSize) error {
-		if err := c.usage.expansion.charge(stateProofMemory(size) - c.usage.expansion.used); err != nil || !isScan {
+		if err := c.chargeStateProof(size); err != nil || !isScan {
 			return err
 		}
 		return c.turn.yield()
+	}
+	return opts, nil
+}
+
+func isStateScan(r *stateproof.Request) bool {
+	return len(r.Keys) > maxPointKeys || len(r.Ranges)+len(r.Histories) > 0
+}
+
+func (c *call) chargeStateProof(size ledger.EvidenceSize) error {
+	return c.usage.expansion.charge(stateProofMemory(size) - c.usage.expansion.used)
+}
+
+// proveState serves POST /v1/proof/state.
+func (h proofHandler) proveState(c *call) error {
+	opts, err := h.readStateOptions(c)
+	if err != nil {
+		return err
+	}
+	prover, err := c.stateProver(len(opts.Keys)+len(opts.Histories) > 0)
+	if err == nil && isStateScan(&opts.Request) {
+		err = c.admitScan()
+	}
+	if err != nil {
+		return err
 	}
 	defer c.usage.expansion.release()
 	p, err := h.buildStateProof(c, prover, opts)

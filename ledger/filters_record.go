@@ -87,14 +87,23 @@ func (l *Ledger) findFilterRecord(want stateproof.FilterRecord) (*segmentRecord,
 
 // EncodeFilterRecords returns the command that appends up to MaxBatchOps results of
 // UnrecordedFilters, with the totals of its index rows.
-//
-// It is an ordinary write of deletes, which every version applies in the same way. Its lookups claim
-// that the keys are live below size. Apply examines only newer entries, so the command fails with a
-// *NotFoundError, and appends nothing, if another member has recorded one of the filters since.
 func (l *Ledger) EncodeFilterRecords(filters []stateproof.FilterRecord, size uint64) ([]byte, command.Rows, error) {
-	w, found := Command{Principal: stateproof.FilterPrincipal}, Lookups{Size: size}
+	var keys [][]byte
 	for _, f := range filters {
-		w.Ops = append(w.Ops, WriteOp{Op: tlog.OpDelete, Key: []byte(f.Key())})
+		keys = append(keys, []byte(f.Key()))
+	}
+	return l.EncodeCommitments(keys, size)
+}
+
+// EncodeCommitments is like EncodeFilterRecords for the keys of filter records, extract records or pads.
+//
+// The command is an ordinary write of deletes, which every version applies in the same way. Its lookups
+// claim that the keys are live below size. Apply examines only newer entries, so the command fails with a
+// *NotFoundError, and appends nothing, if another member has recorded one of the keys since.
+func (l *Ledger) EncodeCommitments(keys [][]byte, size uint64) ([]byte, command.Rows, error) {
+	w, found := Command{Principal: stateproof.FilterPrincipal}, Lookups{Size: size}
+	for _, key := range keys {
+		w.Ops = append(w.Ops, WriteOp{Op: tlog.OpDelete, Key: key})
 		found.Newest = append(found.Newest, Lookup{Exists: true, Live: true})
 	}
 	return command.EncodeWithTotals(&w, found, l.Indexes())

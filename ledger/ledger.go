@@ -48,6 +48,7 @@ type Ledger struct {
 	prover    prover
 	captures  captures
 	filters   *keyFilters
+	extracts  *extracts
 
 	dir        *directory
 	files      *fileRefs
@@ -104,7 +105,7 @@ func newLedger(opts Options) *Ledger {
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}
 	l.files = newFileRefs(l.compactor.wake)
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
-	l.filters = newKeyFilters(l)
+	l.filters, l.extracts = newKeyFilters(l), newExtracts(l)
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
 		filters: l.filters, workers: make(workerPool, maxColdWorkers)}
@@ -143,6 +144,7 @@ func (l *Ledger) Close() error {
 		<-l.compactor.done
 		<-l.filters.done
 		l.filters.close()
+		l.extracts.close()
 		l.metrics.Unregister()
 		l.segments.copies.close()
 		l.swapMu.Lock()

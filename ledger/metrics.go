@@ -21,9 +21,10 @@ type metrics struct {
 	compactions, compactRead, compactWritten, compactFailures prometheus.Counter
 	compactSeconds                                            prometheus.Histogram
 
-	evictions, fetches, applyStalls prometheus.Counter
-	filtersBuilt, filterFailures    prometheus.Counter
-	trees, treeEntries              prometheus.Counter
+	evictions, fetches, applyStalls           prometheus.Counter
+	filtersBuilt, filterFailures              prometheus.Counter
+	extracts, extractEntries, extractFailures prometheus.Counter
+	trees, treeEntries                        prometheus.Counter
 }
 
 func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
@@ -52,6 +53,17 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 		"Times that a committed write waited because its preconditions could not be read from the object store.")
 	m.trees = m.Counter("scribe_ledger_trees_total", "In-memory trees recorded for proofs. Each adds one entry to the ledger.")
 	m.treeEntries = m.Counter("scribe_ledger_tree_entries_total", "Entries hashed into in-memory trees, counting each merge.")
+	m.extracts = m.Counter("scribe_ledger_extracts_total", "Extracts that this node has recorded for proofs.")
+	m.extractEntries = m.Counter("scribe_ledger_extract_entries_total", "Entries written to the extracts of tenants, counting each merge.")
+	m.extractFailures = m.Counter("scribe_ledger_extract_failures_total", "Extracts that could not be read or merged, and are built again.")
+	m.GaugeFunc("scribe_ledger_extract_scopes", "Sets of prefixes for which this node keeps extracts.", func() float64 {
+		scopes, _ := l.extracts.usage()
+		return float64(scopes)
+	})
+	m.GaugeFunc("scribe_ledger_extract_bytes", "Size of the extracts that have been used since the start.", func() float64 {
+		_, bytes := l.extracts.usage()
+		return float64(bytes)
+	})
 	m.filtersBuilt = m.Counter("scribe_ledger_filters_built_total", "Key filter files built.")
 	m.filterFailures = m.Counter("scribe_ledger_filter_failures_total", "Key filter files that could not be built or read, and are built again.")
 	m.GaugeFunc("scribe_ledger_filters", "Segments whose key filter file is ready.", func() float64 { return float64(len(l.FilterRoots())) })

@@ -12,7 +12,8 @@ import (
 )
 
 // A sortedTree is the Merkle tree of a seq range in segment order. It is stored in a segment
-// (*table) or in a memtable (memoryTree). A verifier cannot tell the two apart.
+// (*table) or in a memtable (memoryTree). A verifier cannot tell the two apart. That of an extract
+// (extractTree) has only some entries of the range.
 type sortedTree interface {
 	// Find, At, Inclusion and MultiProof are as in sstable.Table.
 	Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found bool, err error)
@@ -160,7 +161,7 @@ func (m memoryTree) get(key []byte, _, maxSeq uint64, _ bool) (*Entry, error) {
 	return nil, nil
 }
 
-func (m memoryTree) scan() entryScan { return &memoryScan{tree: m} }
+func (m memoryTree) scan() entryScan { return &ordinalScan{tree: m, end: m.tree.Descriptor().Entries} }
 
 func (memoryTree) isCold() bool { return false }
 
@@ -171,24 +172,25 @@ func (m memoryTree) corruptError(reason string) error {
 	return &vfs.CorruptError{File: "memtable", Reason: fmt.Sprintf("tree %s: %s; restart the node", d.ID(), reason)}
 }
 
-// A memoryScan is the entryScan of a memoryTree.
-type memoryScan struct {
-	tree  memoryTree
-	next  uint64
-	entry Entry
+// An ordinalScan is the entryScan of a tree in which At is cheap.
+type ordinalScan struct {
+	tree      sortedTree
+	next, end uint64
+	entry     Entry
+	err       error
 }
 
-func (s *memoryScan) SkipTo(ordinal uint64) { s.next = ordinal }
+func (s *ordinalScan) SkipTo(ordinal uint64) { s.next = ordinal }
 
-func (s *memoryScan) Next() bool {
-	if s.next >= s.tree.tree.Descriptor().Entries {
+func (s *ordinalScan) Next() bool {
+	if s.next >= s.end {
 		return false
 	}
-	s.entry, _ = s.tree.At(s.next, false) // never fails
+	s.entry, s.err = s.tree.At(s.next, false)
 	s.next++
-	return true
+	return s.err == nil
 }
 
-func (s *memoryScan) Entry() *Entry { return &s.entry }
+func (s *ordinalScan) Entry() *Entry { return &s.entry }
 
-func (*memoryScan) Err() error { return nil }
+func (s *ordinalScan) Err() error { return s.err }

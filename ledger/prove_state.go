@@ -64,6 +64,8 @@ type stateProver struct {
 	proof  *StateProof
 
 	usesFilters bool
+	isScoped    bool    // the links are extracts
+	unloaded    []Entry // the requested versions from extracts, without their values
 
 	unsorted []uint64 // the seqs of the keys' newest versions, for those that follow the chain
 	pending  [][]byte // the other keys
@@ -267,8 +269,12 @@ const (
 
 // addPut adds a requested version to the proof's puts, if its value is to be sent.
 func (b *stateProver) addPut(e *Entry) {
-	if b.Values {
-		b.proof.addPut(e, &b.meter.size)
+	switch size := &b.meter.size; {
+	case !b.Values:
+	case !b.isScoped:
+		b.proof.addPut(e, size)
+	case e.ValueSize < largeProofValue && size.ValueBytes < maxProofValueBytes:
+		b.unloaded, size.ValueBytes = append(b.unloaded, *e), size.ValueBytes+int(e.ValueSize)
 	}
 }
 

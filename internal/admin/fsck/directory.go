@@ -33,7 +33,7 @@ func (c *checker) checkDirectory() error {
 	for _, name := range names {
 		switch name {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
-			incomingDir, filterDir, coldDir, cacheDir, keyStoreDir, discovery.StateName, signer.KeyFileName, signer.SourcesFileName:
+			incomingDir, filterDir, extractDir, coldDir, cacheDir, keyStoreDir, discovery.StateName, signer.KeyFileName, signer.SourcesFileName:
 		case identity.TailDir, identity.FormerDir, identity.AdminKeyName, identity.LocationName:
 		case ownership.MarkPrefix + string(ownership.Archive), ownership.MarkPrefix + string(ownership.Keys):
 		case keybackup.StagedName:

@@ -47,6 +47,7 @@ const (
 	incomingDir   = "incoming"
 	damagedDir    = "damaged"
 	filterDir     = "filters"      // the node verifies and rebuilds its files
+	extractDir    = "extracts"     // likewise
 	coldDir       = "cold"         // the default object store of a single node
 	cacheDir      = "cache"        // cached ranges of objects
 	keyStoreDir   = "subject-keys" // the default key store of a single node

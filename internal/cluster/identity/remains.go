@@ -51,7 +51,7 @@ func MarkKeys(fsys vfs.FS, dir string) error {
 }
 
 // subdirs are the subdirectories of a data directory. None may be used as a data directory itself.
-var subdirs = []string{LogDir, SegmentDir, "cold", "cache", "incoming", "damaged", "filters"}
+var subdirs = []string{LogDir, SegmentDir, "cold", "cache", "incoming", "damaged", "filters", "extracts"}
 
 // Remains describes the ledger data in a directory without IDENTITY.
 type Remains struct {

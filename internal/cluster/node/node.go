@@ -83,6 +83,7 @@ type Node struct {
 	undecided         *undecidedWrites
 	signatures        *signatureQueue
 	trees             *treeRecorder
+	extractRecorder   *extractRecorder
 	filterRecorder    *filterRecorder
 	manualMaintenance *manualMaintenance
 	changeSubmitter   *changeSubmitter

@@ -116,7 +116,7 @@ func readDecision(fsys vfs.FS, name string) (*decision, error) {
 // marker also stays, because it guards the saved tail until the access keys are replicated again.
 func (d *decision) setAside(fsys vfs.FS, dir, aside string) error {
 	state := []string{identity.LogDir, identity.SegmentDir, identity.ManifestName, identity.RebuildName,
-		bootstrap.RecordName, "COMMIT", "INSTALL", "incoming", "damaged", "filters",
+		bootstrap.RecordName, "COMMIT", "INSTALL", "incoming", "damaged", "filters", "extracts",
 		// The owner that this member has seen running is the cluster that it now joins.
 		ownership.MarkPrefix + string(ownership.Archive), ownership.MarkPrefix + string(ownership.Keys)}
 	if err := moveTrees(fsys, dir, aside, state); err != nil {

@@ -38,6 +38,9 @@ type Key struct {
 	// within them. Such proofs reveal the records of adjacent keys, which may be outside the
 	// prefixes. A binary below feature level 5 ignores the field and denies these proofs.
 	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
+	// Extracts declares that the ledger proves this access key's reads from extracts, so that a client
+	// accepts no weaker proof. It grants nothing.
+	Extracts bool `json:"extracts,omitempty"`
 	// Expires is the expiry time. Zero means never.
 	Expires time.Time `json:"expires,omitzero"`
 	// Certificate indicates that a client certificate whose common name is Name authenticates as

@@ -21,6 +21,9 @@ type Segment struct {
 
 // Excludes reports whether the filter proves that the segment has no version of a key.
 func (g *Segment) Excludes(d *KeyDigest) bool {
+	if len(g.blocks) == 0 {
+		return false
+	}
 	i, isShown := slices.BinarySearch(g.blockIndexes, d.BlockIndex(FilterBlocks(g.Entries)))
 	return isShown && g.blocks[i].Excludes(d)
 }

@@ -12,6 +12,7 @@ import (
 type State struct {
 	Size     uint64
 	Segments []Segment // adjacent, newest first
+	Extract  *Extract  // the newest part, in a proof from extracts
 
 	tail      []*knownEntry // from the end of the segments up to Size
 	uncovered uint64        // the entries below it are in no segment of the proof
@@ -51,6 +52,9 @@ func undecidedError(key []byte) error {
 // walkVersions passes the consecutive versions of key to visit, newest first, until visit returns
 // false or the proof ends. It reports whether it has passed all versions.
 func (s *State) walkVersions(key []byte, visit func(*tlog.Record) bool) (isAll bool) {
+	if !s.coversKey(key) {
+		return false
+	}
 	for _, e := range slices.Backward(s.tail) {
 		if isVersionOf(&e.Record, key) && !visit(&e.Record) {
 			return false

@@ -17,6 +17,8 @@ type Backend struct {
 	*node.Node
 }
 
+var _ httpapi.Extractor = Backend{}
+
 // NewBackend returns the backend of n.
 func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n} }
 

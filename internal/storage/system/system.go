@@ -22,8 +22,8 @@ const (
 	ErasurePrincipal = ":erasure"
 )
 
-// FilterPrincipal is the principal of filter records (see package stateproof). They are the ledger's
-// own too, but are deletes of ordinary keys, and not system entries.
+// FilterPrincipal is the principal of filter and extract records (see package stateproof). They are the
+// ledger's own too, but are deletes of ordinary keys, and not system entries.
 const FilterPrincipal = ":filter"
 
 // IsKey reports whether key has the prefix Root.

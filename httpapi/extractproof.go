@@ -1,0 +1,157 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// Extractor is implemented by a Backend that serves proofs from extracts.
+type Extractor interface {
+	Ledger() *ledger.Ledger
+	// RecordExtract is a ledger.ExtractRecorder.
+	RecordExtract(ctx context.Context, x *stateproof.Extract, pads int) (uint64, error)
+}
+
+// maxScopeBytes is the total size of prefixes that always fits in an extract record.
+const maxScopeBytes = 2800
+
+func (c *call) extractor() (Extractor, error) {
+	node, ok := c.backend.(Extractor)
+	if !ok {
+		return nil, extractError(ledger.ErrNoExtract)
+	}
+	if c.backend.Signing() == nil {
+		return nil, extractError(sign.ErrNoSigner)
+	}
+	return node, nil
+}
+
+// extractError returns the problem for an error of a proof from extracts.
+func extractError(err error) error {
+	switch {
+	case errors.Is(err, ledger.ErrExtractPending):
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: err.Error() + "; try again"}
+	case err == ledger.ErrNoExtract:
+		return &problem{status: http.StatusConflict, code: codeProofUnavailable,
+			detail: "this proof must be recorded in the ledger, which a read-only server cannot do; ask a member"}
+	case errors.Is(err, ledger.ErrNoExtract), errors.Is(err, ledger.ErrLargeProof):
+		return &problem{status: http.StatusConflict, code: codeProofUnavailable, detail: err.Error()}
+	}
+	return err
+}
+
+// scope returns the keys that the caller may see.
+func (az *authorization) scope() stateproof.Scope {
+	if !az.hasPrefixes() {
+		return nil
+	}
+	return az.principal.Prefixes
+}
+
+// scopeFor returns the scope in which to prove r. That is the caller's, so that all its requests share
+// their extracts, unless a record cannot hold it.
+func (az *authorization) scopeFor(r *stateproof.Request) (stateproof.Scope, error) {
+	keys := slices.Clip(r.Keys)
+	for _, h := range r.Histories {
+		keys = append(keys, h.Key)
+	}
+	for _, key := range keys {
+		if err := az.checkKey(key); err != nil {
+			return nil, err
+		}
+	}
+	all := az.scope()
+	if len(strings.Join(all, "")) <= maxScopeBytes {
+		return all, nil
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(prefix string) bool {
+		one := stateproof.Scope{prefix}
+		return prefix != all[0] && !slices.ContainsFunc(keys, one.HasKey) &&
+			!slices.ContainsFunc(r.Ranges, func(x stateproof.Range) bool { return len(one.Spans(x.Span)) > 0 })
+	}), nil
+}
+
+// proveScope serves POST /v1/proof/extract.
+func (h proofHandler) proveScope(c *call) error {
+	if c.body.unread = true; !c.auth.hasPrefixes() {
+		return forbidden("this route is for access keys with prefixes; use /v1/proof/state")
+	}
+	opts, err := h.readStateOptions(c)
+	if err != nil {
+		return err
+	}
+	scope, err := c.auth.scopeFor(&opts.Request)
+	if err != nil {
+		return err
+	}
+	node, err := c.extractor()
+	if err != nil {
+		return err
+	}
+	defer c.usage.expansion.release()
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	p, err := node.Ledger().ProveScope(wait, scope, opts, node.RecordExtract, func(seq uint64) (sign.Signed, error) {
+		signed, err := c.read.awaitCheckpoint(seq)
+		if err == nil && isStateScan(&opts.Request) { // a turn must not include the waits before this point
+			err = c.admitScan()
+		}
+		return signed, err
+	})
+	if err != nil {
+		return extractError(err)
+	}
+	return sendStateProof(c, p)
+}
+
+// proveChanges serves /v1/proof/changes.
+func (h proofHandler) proveChanges(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	prefix, _, prefixErr := q.get("prefix")
+	from, _, fromErr := q.getUint("from")
+	atLeast, _, sizeErr := q.getUint("at_least")
+	held, viewErr := q.parseView()
+	if err := cmp.Or(prefixErr, fromErr, sizeErr, viewErr); err != nil {
+		return err
+	}
+	scope, isVisible := c.auth.scope().Narrow(prefix)
+	switch {
+	case !isVisible:
+		return c.auth.checkKey([]byte(prefix))
+	case len(scope) == 0:
+		return badRequest("prefix is required; the entry bundles prove the changes of the whole ledger")
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+	if n := h.backend.NextSeq(); from >= atLeast || atLeast > n {
+		return cmp.Or[error](c.read.checkDecided(nil, nil),
+			badRequest("at_least must be greater than from, and at most the size of the ledger, which is "+strconv.FormatUint(n, 10)))
+	}
+	node, err := c.extractor()
+	if err != nil {
+		return err
+	}
+	defer c.usage.expansion.release()
+	opts := ledger.ChangesOptions{Scope: scope, From: from, Pin: cmp.Or(held, new(stateproof.Held)).Pin, Progress: c.chargeStateProof}
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	p, err := node.Ledger().ProveChanges(wait, opts, node.RecordExtract, c.read.awaitCheckpoint)
+	if err != nil {
+		return extractError(err)
+	}
+	return sendStateProof(c, p)
+}

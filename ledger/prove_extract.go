@@ -1,0 +1,124 @@
+package ledger
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/extractfile"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// maxChanges and maxChangeBytes limit the records of one result of ProveChanges.
+const maxChanges, maxChangeBytes = 4096, 1 << 20
+
+// recordExtract records x, and returns it as the ledger has it.
+func (l *Ledger) recordExtract(ctx context.Context, x *stateproof.Extract, pads int, record ExtractRecorder) (*storedExtract, error) {
+	if len(x.Key()) > tlog.MaxKeyBytes {
+		return nil, fmt.Errorf("%w: its prefixes and bounds have more than about 2,900 bytes together", ErrNoExtract)
+	}
+	seq, err := record(ctx, x, pads)
+	if err != nil {
+		return nil, err
+	}
+	l.metrics.extracts.Inc()
+	stored, err := l.extractAt(seq)
+	if err == nil && stored.Nonce != x.Nonce {
+		err = fmt.Errorf("%w: entry %d records another one", ErrNoExtract, seq)
+	}
+	return stored, err
+}
+
+// checkpointOverRecord returns a checkpoint that covers entry seq and, if it can, the client's pin.
+func (l *Ledger) checkpointOverRecord(seq, pin uint64, cover Cover) (sign.Signed, error) {
+	if pin > 0 && pin <= l.NextSeq() {
+		seq = max(seq, pin-1)
+	}
+	return l.prover.checkpointOver(seq, cover)
+}
+
+// recordSelection records x as the extract of exactly these canonical records, in their order.
+func (l *Ledger) recordSelection(ctx context.Context, x *stateproof.Extract, records [][]byte, pads int, record ExtractRecorder) (*storedExtract, error) {
+	var tree tlog.Frontier
+	for _, r := range records {
+		tree.Append(merkle.LeafHash(r))
+	}
+	x.Count, x.Root = tree.Size(), tree.Root()
+	return l.recordExtract(ctx, x, pads, record)
+}
+
+// proveSelection completes p as the proof that shows all records of x.
+func (l *Ledger) proveSelection(p *StateProof, x *storedExtract, records [][]byte, pin uint64, cover Cover) error {
+	signed, err := l.checkpointOverRecord(x.record.seq, pin, cover)
+	if err != nil {
+		return err
+	}
+	part := stateproof.Part{RecordSeq: x.record.seq, Records: records}
+	for i := range x.Count {
+		part.Ordinals = append(part.Ordinals, i)
+	}
+	p.Checkpoint, p.Size, p.Sorted = signed.Note, x.Size, x.Size
+	p.Entries, p.Parts = []stateproof.Entry{{Record: x.record.record}}, []stateproof.Part{part}
+	err = l.prover.completeState(p, &stateproof.Held{Pin: pin}, &signed)
+	p.LastLeaf = merkle.Hash{} // it may be outside the scope
+	return err
+}
+
+// ChangesOptions configures ProveChanges.
+type ChangesOptions struct {
+	Scope    stateproof.Scope
+	From     uint64                   // the first seq, which must exist
+	Pin      uint64                   // the size of the client's checkpoint, or 0
+	Progress func(EvidenceSize) error // as in StateProofOptions
+}
+
+// ProveChanges proves a page of the puts and deletes of a scope.
+func (l *Ledger) ProveChanges(ctx context.Context, opts ChangesOptions, record ExtractRecorder, cover Cover) (*StateProof, error) {
+	x := &stateproof.Extract{Kind: stateproof.ExtractVersions, Scope: opts.Scope, First: opts.From, Size: l.NextSeq()}
+	records, err := l.readChanges(x, opts.Progress)
+	if err != nil {
+		return nil, err
+	}
+	last, err := l.peekEntry(x.Size - 1)
+	if err != nil {
+		return nil, err
+	}
+	x.Until = last.Time
+	stored, err := l.recordSelection(ctx, x, records, 1, record)
+	if err != nil {
+		return nil, err
+	}
+	p := new(StateProof)
+	return p, l.proveSelection(p, stored, records, opts.Pin, cover)
+}
+
+// readChanges returns the sorted candidates of x, after reducing x.Size to one page.
+func (l *Ledger) readChanges(x *stateproof.Extract, progress func(EvidenceSize) error) (records [][]byte, _ error) {
+	it, err := l.Entries(EntriesOptions{From: x.First, End: x.Size, Only: selectionOf(x.Scope, stateproof.Span{})})
+	if err != nil {
+		return nil, err
+	}
+	defer it.Close()
+	for size := 0; it.Next(); {
+		e := it.Entry()
+		if len(records) == maxChanges || size >= maxChangeBytes {
+			x.Size = e.Seq
+			break
+		}
+		if x.IsCandidate(&e.Record) {
+			record, err := encodeRecord(*e)
+			if err == nil && progress != nil && len(records)%yieldProofKeys == 0 {
+				err = progress(EvidenceSize{LeafBytes: size})
+			}
+			if err != nil {
+				return nil, err
+			}
+			records, size = append(records, record), size+len(record)
+		}
+	}
+	slices.SortFunc(records, extractfile.Compare)
+	return records, it.Err()
+}
