@@ -62,7 +62,7 @@ func proofRequestError(what string, err error) error {
 	switch {
 	case isAboutKey(err):
 		return invalidProof("document", "%s: %v", what, err)
-	case IsCode(err, CodeForbidden) && !isVerdict(err) && !errors.Is(err, ErrUnprovable):
+	case IsCode(err, CodeForbidden) && !isVerdict(err) && !errors.Is(err, ErrUnprovable) && !errors.As(err, new(*scopeError)):
 		return fmt.Errorf("%w: %s: %w", ErrUnprovable, what, err)
 	}
 	return err

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -47,27 +48,25 @@ func (op *requestedOp) isViolatedBy(r *tlog.Record) bool {
 }
 
 // findViolation returns the first proven entry with from <= seq < end that violates a range check
-// of ops, or nil. The proof reveals all keys, so findViolation also reports whether the access key
-// may fetch it.
+// of ops, or nil. It also reports whether the server has a proof for the access key.
 func (wc *writeChecker) findViolation(ctx context.Context, ops []requestedOp, from, end uint64) (found *tlog.Record, under tlog.Checkpoint, proven bool, err error) {
 	under, err = wc.c.awaitCheckpoint(ctx, end)
 	for from < end && err == nil {
 		var records []tlog.Record
-		if records, err = wc.c.records.provenRecords(ctx, under, from, min(end, from+maxRun)); IsCode(err, CodeForbidden) {
+		if records, from, err = wc.c.provenRun(ctx, "", under, from, end); IsCode(err, CodeForbidden) && !errors.As(err, new(*scopeError)) {
 			return nil, under, false, nil
 		}
 		for i := range records {
-			if slices.ContainsFunc(ops, func(op requestedOp) bool { return op.isViolatedBy(&records[i]) }) {
+			if records[i].Seq < end && slices.ContainsFunc(ops, func(op requestedOp) bool { return op.isViolatedBy(&records[i]) }) {
 				return &records[i], under, true, err
 			}
 		}
-		from += uint64(len(records))
 	}
 	return nil, under, err == nil, err
 }
 
 // proveRangeRejection proves that the range check op is violated by the entry named in rejection.
-// It leaves rejection unproven if the access key has prefixes.
+// It leaves rejection unproven if the server has no proof for the access key.
 func (wc *writeChecker) proveRangeRejection(ctx context.Context, rejection *Error, op *requestedOp) error {
 	if rejection.Code != CodePreconditionFailed || !rejection.HasSeq || rejection.Seq+1 == 0 {
 		return invalidProof("document", "the rejection of a range check names no entry")

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -20,6 +21,9 @@ import (
 
 // errNoStateProof indicates that a read must use the JSON proofs. It never reaches a caller.
 var errNoStateProof = errors.New("client: there is no state proof")
+
+// errViewChanged indicates that a proof may omit entries of a view that has become invalid.
+var errViewChanged = fmt.Errorf("%w for this history", errNoStateProof)
 
 const (
 	stateProofPath = "/v1/proof/state"
@@ -37,6 +41,7 @@ type stateProver struct {
 	mu       sync.Mutex // guards the fields below
 	view     heldView
 	pausedAt time.Time
+	extracts extractMode
 }
 
 // A heldView is a view with the history in which it is valid.
@@ -51,22 +56,31 @@ type provenState struct {
 	*stateproof.State
 	proof  *stateproof.Proof
 	proven Proven
+	scope  stateproof.Scope // of extracts, once it is known to cover the requested ranges
 }
 
 // prove returns a state that satisfies r and is current, or errNoStateProof. It sets r.AtLeast and
 // r.Held.
-func (sp *stateProver) prove(ctx context.Context, r *stateproof.Request, consistency Consistency) (s *provenState, _ error) {
-	c := sp.c
+func (sp *stateProver) prove(ctx context.Context, r *stateproof.Request, consistency Consistency) (*provenState, error) {
 	var q query
 	consistency.addTo(&q)
+	if !sp.usesExtracts() {
+		if s, err := sp.proveFromSegments(ctx, r, &q); err != errNeedsExtracts {
+			return s, err
+		}
+	}
+	return sp.proveFromExtracts(ctx, r, &q)
+}
+
+func (sp *stateProver) proveFromSegments(ctx context.Context, r *stateproof.Request, q *query) (s *provenState, _ error) {
+	c := sp.c
 	err := c.versions.retryIfOutdated(func() (err error) {
 		known := c.own.knownSize()
 		r.AtLeast = min(known, cmp.Or(r.AsOf, known))
 		var seen tlog.Checkpoint
 		if s, seen, err = sp.exchange(ctx, func(held stateproof.Held) *call {
 			r.Held = held
-			return &call{method: http.MethodPost, target: stateProofPath + q.String(), body: r.Append(nil), limit: maxProofPageBytes,
-				header: map[string]string{"Content-Type": stateproof.MediaType}}
+			return stateCall(stateProofPath, q, r)
 		}); err != nil {
 			return err
 		}
@@ -86,13 +100,19 @@ func (sp *stateProver) prove(ctx context.Context, r *stateproof.Request, consist
 
 // exchange sends the request that newCall makes for the client's view, and verifies the response. It
 // also returns the proof's own checkpoint, which may be older than the accepted, cosigned one.
-func (sp *stateProver) exchange(ctx context.Context, newCall func(stateproof.Held) *call) (_ *provenState, seen tlog.Checkpoint, _ error) {
+func (sp *stateProver) exchange(ctx context.Context, newCall func(stateproof.Held) *call) (*provenState, tlog.Checkpoint, error) {
+	return sp.exchangeOf(ctx, 0, newCall)
+}
+
+// exchangeOf implements exchange, and with a kind exchangeExtracts.
+func (sp *stateProver) exchangeOf(ctx context.Context, kind stateproof.ExtractKind, newCall func(stateproof.Held) *call) (_ *provenState, seen tlog.Checkpoint, _ error) {
 	pin, era := sp.c.history.currentPin()
 	view, isPaused := sp.currentView(pin.Origin, era)
 	if isPaused || localOf(ctx) != nil || sp.c.limit.isProven(sp.c.opts.Now()) {
 		return nil, seen, errNoStateProof
 	}
-	body, err := sp.send(ctx, newCall(view.Held(pin.Size)))
+	request := newCall(view.Held(pin.Size))
+	body, err := sp.send(ctx, request, kind != 0)
 	if err != nil {
 		return nil, seen, err
 	}
@@ -106,38 +126,60 @@ func (sp *stateProver) exchange(ctx context.Context, newCall func(stateproof.Hel
 	if len(p.Consistency) > 0 {
 		ctx = withConsistencyProof(ctx, pin.Size, seen.Size, p.Consistency)
 	}
+	if kind != 0 {
+		sp.raiseFloor(0, 0) // before this checkpoint hides a pin from another source
+	}
 	accepted, err := sp.c.acceptCosigned(ctx, p.Checkpoint)
 	if err != nil {
 		return nil, seen, err
 	}
 	if _, now := sp.c.history.currentPin(); view.size > 0 && (now != era || seen.Origin != view.origin) {
-		return nil, seen, errNoStateProof // The proof may omit entries of a view that has become invalid.
+		return nil, seen, errViewChanged
 	}
 	s := &provenState{proof: p, proven: Proven{Current, p.Size, accepted}}
-	if s.State, view.View, err = view.Verify(p, seen); err != nil {
+	if kind == 0 {
+		s.State, view.View, err = view.Verify(p, seen)
+	} else {
+		s.State, view.View, err = view.VerifyExtracts(p, seen, kind)
+	}
+	if err != nil {
 		return nil, seen, invalidProof("segment", "%w", err)
 	}
-	if len(p.Entries) > 0 {
+	if len(p.Entries) > 0 && (kind == 0 || request.method == http.MethodPost) { // other extracts are used once
 		sp.keep(heldView{view.View, seen.Origin, era, seen.Size})
 	}
 	return s, seen, nil
 }
 
 // send returns the body of a state proof, or errNoStateProof if the server declines to make one.
-func (sp *stateProver) send(ctx context.Context, r *call) ([]byte, error) {
+func (sp *stateProver) send(ctx context.Context, r *call, wantsExtracts bool) ([]byte, error) {
 	a, err := sp.c.do(ctx, r)
 	e, isRejected := errors.AsType[*Error](err)
+	isLasting := true
 	switch {
 	case err == nil && a.header.Get("Content-Type") == stateproof.MediaType:
 		return a.body, nil
 	case err == nil: // An older node has ignored the view of an index query.
+		err = &ProtocolError{Path: r.target, Problem: "the response is not a state proof"}
 	case !isRejected || isVerdict(err) || e.Code == CodeIndexNotFound:
 		return nil, err
-	case e.Status == http.StatusBadRequest, e.Status == http.StatusConflict, e.Status == http.StatusRequestEntityTooLarge:
-		return nil, errNoStateProof // The JSON routes give the result, or a better reason.
+	case e.Status == http.StatusForbidden && !wantsExtracts:
+		sp.setUsesExtracts(true)
+		return nil, errNeedsExtracts
+	case e.Status == http.StatusBadRequest, e.Status == http.StatusConflict, e.Status == http.StatusRequestEntityTooLarge,
+		e.Status == http.StatusInsufficientStorage && wantsExtracts:
+		isLasting = false // The JSON routes give the result, or a better reason.
 	case e.Status != http.StatusForbidden && e.Status != http.StatusNotFound && e.Status != http.StatusMethodNotAllowed &&
 		e.Status != http.StatusUnsupportedMediaType:
 		return nil, err
+	}
+	if wantsExtracts {
+		if err := sp.explainNoExtract(ctx, err); err != nil {
+			return nil, err
+		}
+	}
+	if !isLasting {
+		return nil, errNoStateProof
 	}
 	sp.mu.Lock()
 	defer sp.mu.Unlock()

@@ -59,7 +59,7 @@ func (sp *stateProver) selectKeys(ctx context.Context, keys []string, r statepro
 				return out, err
 			}
 		}
-		if out.size, out.position = s.Size, s.proof.Position; len(page) == 0 {
+		if out.size, out.position = s.Size, s.position(); len(page) == 0 {
 			break
 		}
 		r.AsOf, consistency = s.Size, Consistency{}
@@ -121,10 +121,7 @@ func (sp *stateProver) readValues(ctx context.Context, keys []string, r statepro
 	if err != nil {
 		return nil, err
 	}
-	out := &Values{Values: make([]*Value, len(keys)), AsOf: found.size}
-	if size, err := seqAfter(found.position); err == nil && size == found.size {
-		out.position = found.position
-	}
+	out := &Values{Values: make([]*Value, len(keys)), AsOf: found.size, position: found.position}
 	var omitted []int
 	for i := range found.selections {
 		switch s := &found.selections[i]; {

@@ -34,6 +34,9 @@ func (sp *stateProver) listRange(ctx context.Context, o *RangeOptions, yield fun
 		if live, rest, hasRest, err = s.pageOf(rest); err != nil {
 			return invalidProof("leaf", "%w", err)
 		}
+		if live = slices.DeleteFunc(live, func(r tlog.Record) bool { return r.Op != tlog.OpPut }); o.Reverse {
+			slices.Reverse(live)
+		}
 		isLast := o.Limit > 0 && uint64(len(live)) >= o.Limit
 		if isLast {
 			live = live[:o.Limit]
@@ -57,19 +60,16 @@ func (sp *stateProver) listRange(ctx context.Context, o *RangeOptions, yield fun
 	return nil
 }
 
-// pageOf returns the live records of the proven part of r in the order of r, and what remains of r.
-func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest stateproof.Range, hasRest bool, err error) {
+// pageOf returns the newest versions in the proven part of r, and what remains of r.
+func (s *provenState) pageOf(r stateproof.Range) (newest []tlog.Record, rest stateproof.Range, hasRest bool, err error) {
 	var span stateproof.Span
 	if len(s.proof.Spans) > 0 {
 		span = s.proof.Spans[0]
 	}
 	if rest, hasRest, err = r.After(span); err == nil {
-		live, err = s.Range(span)
+		newest, err = s.RangeIn(span, s.scope)
 	}
-	if live = slices.DeleteFunc(live, func(r tlog.Record) bool { return r.Op != tlog.OpPut }); r.Reverse {
-		slices.Reverse(live)
-	}
-	return live, rest, hasRest, err
+	return newest, rest, hasRest, err
 }
 
 // entriesOf yields the entries of records. It calls list for those that the proof does not complete: for

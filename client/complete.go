@@ -40,43 +40,62 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 		if claim.End != "" && claim.Start >= claim.End {
 			return
 		}
+		rest := claim // what another kind of proof must continue with
+		yieldPart := func(p *Complete) bool {
+			rest.Start, rest.atMost = p.End, p.AsOf
+			return yield(p, nil)
+		}
 		ctx, err := c.startBoundedRead(ctx, o.Consistency)
+		if err == nil {
+			err = c.states.orWithExtracts(func(usesExtracts bool) error {
+				if usesExtracts {
+					return c.states.completeFromExtracts(ctx, &o, rest, yieldPart)
+				}
+				if rest.Start != claim.Start {
+					return fmt.Errorf("%w: the server has stopped proving the range", ErrUnprovable)
+				}
+				return c.completeFromSegments(ctx, o, claim, yieldPart)
+			})
+		}
 		if err != nil {
 			yield(nil, err)
-			return
 		}
-		var p *Complete
-		fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
-			if p, err = c.ranges.fetchCompletePart(ctx, &o, &claim, "", atLeast); err != nil {
-				return "", 0, err
-			}
-			return p.note, p.AsOf, nil
-		}
-		var x extent
-		keys := span{claim.Start, claim.End, claim.atMost}
-		extend := func(atLeast uint64) (err error) {
-			x, err = c.extendToPin(ctx, fetch, keys, atLeast, o.SealedOnly)
-			return err
-		}
-		if o.SealedOnly || keys.isCoveredBy(c.Pin().Size) {
-			err = extend(o.AsOf)
-		} else {
-			err = c.coveringOwnWrites(ctx, o.AsOf, extend)
-		}
-		for err == nil {
-			rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
-			p.AsOf, p.Checkpoint = x.asOf, x.checkpoint
-			p.Newest = append(p.Newest, x.versionsIn(p.Start, p.End)...)
-			p.Newest = verify.NewestByKey(p.Newest)
-			if !yield(p, nil) || cursor == "" {
-				return
-			}
-			if p, err = c.ranges.fetchCompletePart(ctx, &o, &rest, cursor, 0); err == nil {
-				_, err = c.acceptCosigned(ctx, p.note)
-			}
-		}
-		yield(nil, err)
 	}
+}
+
+// completeFromSegments implements VerifyRange with the JSON proofs.
+func (c *Client) completeFromSegments(ctx context.Context, o CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) (err error) {
+	var p *Complete
+	fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
+		if p, err = c.ranges.fetchCompletePart(ctx, &o, &claim, "", atLeast); err != nil {
+			return "", 0, err
+		}
+		return p.note, p.AsOf, nil
+	}
+	var x extent
+	keys := span{claim.Start, claim.End, claim.atMost}
+	extend := func(atLeast uint64) (err error) {
+		x, err = c.extendToPin(ctx, fetch, keys, atLeast, o.SealedOnly)
+		return err
+	}
+	if o.SealedOnly || keys.isCoveredBy(c.Pin().Size) {
+		err = extend(o.AsOf)
+	} else {
+		err = c.coveringOwnWrites(ctx, o.AsOf, extend)
+	}
+	for err == nil {
+		rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
+		p.AsOf, p.Checkpoint = x.asOf, x.checkpoint
+		p.Newest = append(p.Newest, x.versionsIn(p.Start, p.End)...)
+		p.Newest = verify.NewestByKey(p.Newest)
+		if !yield(p) || cursor == "" {
+			return nil
+		}
+		if p, err = c.ranges.fetchCompletePart(ctx, &o, &rest, cursor, 0); err == nil {
+			_, err = c.acceptCosigned(ctx, p.note)
+		}
+	}
+	return err
 }
 
 // fetchCompletePart fetches and verifies one part, which must cover at least asOf entries. The

@@ -59,7 +59,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	case q.AsOfSeq != nil && *q.AsOfSeq < now.Size:
 		p.want.Size = *q.AsOfSeq + 1
 	case !o.AsOfTime.IsZero():
-		if p.want.Size, err = c.records.proveTimeBoundary(ctx, o.AsOfTime, now); err != nil {
+		if p.want.Size, err = c.proveTimeBoundary(ctx, o.AsOfTime, now); err != nil {
 			return nil, proofRequestError("proving the time", err)
 		}
 		if p.want.Size == 0 {

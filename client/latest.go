@@ -61,7 +61,15 @@ type LatestOptions struct {
 // and those of the first checkpoint that the server returns. This normally takes one request.
 // Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
-	l, err := c.versions.proveLatest(ctx, key, o, false)
+	var l *Latest
+	err := c.states.orWithExtracts(func(usesExtracts bool) (err error) {
+		if usesExtracts {
+			l, err = c.states.latestFromExtracts(ctx, key, o)
+		} else {
+			l, err = c.versions.proveLatest(ctx, key, o, false)
+		}
+		return err
+	})
 	if isAboutKey(err) { // Absence is a result with a proof, not an error.
 		err = proofRequestError("proving the newest version", err)
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// An access key with prefixes may not fetch proofs that reveal neighboring keys, so its reads are
-// proven by inclusion only. A 403 cannot justify that downgrade, because any proxy can send one.
-// Instead, the client requires a proof of the ledger entry that defines its own access key.
+// An access key with prefixes may not fetch proofs that reveal neighboring keys. If the server has no
+// extracts, its reads are proven by inclusion only. A 403 cannot justify that downgrade, because any proxy
+// can send one. Instead, the client requires a proof of the entry that defines its own access key.
 
 // limitLifetime is how long the client relies on a proven limit before it requests the stronger
 // proofs again.
@@ -33,15 +33,24 @@ type checkpointAcceptor interface {
 
 // accessLimit is the client's knowledge of whether its access key is limited to inclusion proofs.
 type accessLimit struct {
-	d           *dispatcher
-	checkpoints checkpointAcceptor
-	own         *ownWrites
+	d                *dispatcher
+	checkpoints      checkpointAcceptor
+	own              *ownWrites
+	requiresExtracts func(*ownKey) bool
 
 	mu       sync.Mutex // guards the fields below
 	provenAt time.Time  // when the limit was last proven; zero if it does not apply
 	// allowedAt is a ledger size at which the access key obtained a stronger proof. A definition of
 	// the access key from before that size is outdated.
 	allowedAt uint64
+	key       *ownKey // the last one that was proven; may be nil
+}
+
+// An ownKey is the proven definition of the client's access key.
+type ownKey struct {
+	access.Key
+	seq      uint64
+	provenAt time.Time
 }
 
 func (l *accessLimit) isProven(now time.Time) bool {
@@ -80,7 +89,7 @@ func (l *accessLimit) unlessLimited(ctx context.Context, strong func() error) (l
 	if forbidden == nil {
 		l.recordAllowed(size)
 	}
-	if !IsCode(forbidden, CodeForbidden) || isVerdict(forbidden) {
+	if !IsCode(forbidden, CodeForbidden) || isVerdict(forbidden) || errors.As(forbidden, new(*scopeError)) {
 		return false, forbidden
 	}
 	err := l.proveLimit(ctx)
@@ -92,15 +101,44 @@ func (l *accessLimit) unlessLimited(ctx context.Context, strong func() error) (l
 
 var errNotLimited = errors.New("the server did not prove that the access key is limited to inclusion proofs")
 
-// proveLimit fetches and verifies the definition of the client's access key. It returns
-// errNotLimited unless that definition has prefixes and does not allow proofs with neighbors.
+// proveLimit returns errNotLimited unless the client's access key has prefixes, and has neither proofs
+// with neighbors nor extracts.
 func (l *accessLimit) proveLimit(ctx context.Context) error {
-	a, err := l.d.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access", limit: 3 * maxProofBytes})
-	if IsCode(err, CodeNoRoute, CodeForbidden) {
-		return fmt.Errorf("%w; upgrade the server, or ask for inclusion only", errNotLimited)
-	}
+	key, err := l.ownKey(ctx, true)
 	if err != nil {
 		return err
+	}
+	if len(key.Prefixes) == 0 || key.NeighborProofs || l.requiresExtracts(key) || !l.recordProven(key.seq, l.d.opts.Now()) {
+		return errNotLimited
+	}
+	return l.own.checkPrincipal(key.Name, true)
+}
+
+// ownKey returns the definition of the client's access key, or errNotLimited if the server proves none.
+// Unless refresh is set, a recent result is used again.
+func (l *accessLimit) ownKey(ctx context.Context, refresh bool) (key *ownKey, err error) {
+	l.mu.Lock()
+	key = l.key
+	l.mu.Unlock()
+	if !refresh && key != nil && l.d.opts.Now().Sub(key.provenAt).Abs() < limitLifetime && l.d.authenticatesAs(&key.Key) {
+		return key, nil
+	}
+	if key, err = l.fetchOwnKey(ctx); err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.key = key
+	return key, nil
+}
+
+func (l *accessLimit) fetchOwnKey(ctx context.Context) (*ownKey, error) {
+	a, err := l.d.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access", limit: 3 * maxProofBytes})
+	if IsCode(err, CodeNoRoute, CodeForbidden) {
+		return nil, fmt.Errorf("%w; upgrade the server, or ask for inclusion only", errNotLimited)
+	}
+	if err != nil {
+		return nil, err
 	}
 	var w struct {
 		Value []byte `json:"value_b64"`
@@ -109,18 +147,18 @@ func (l *accessLimit) proveLimit(ctx context.Context) error {
 	}
 	var key access.Key
 	if err := json.Unmarshal(a.body, &w); err != nil || json.Unmarshal(w.Value, &key) != nil || key.Validate() != nil {
-		return invalidProof("document", "invalid definition of the access key")
+		return nil, invalidProof("document", "invalid definition of the access key")
 	}
 	own, err := l.acceptPortable(ctx, w.Proof)
 	if err == nil {
 		err = own.CheckValue(w.Value)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	first, err := l.acceptPortable(ctx, w.First)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// Any writer can store an entry that looks like an access key outside the reserved prefix. A
 	// protected ledger accepts no anonymous write, so the anonymous entry of the first access key
@@ -128,12 +166,12 @@ func (l *accessLimit) proveLimit(ctx context.Context) error {
 	folder, named := strings.CutSuffix(string(own.Record.Key), key.Name)
 	if !named || !strings.HasSuffix(folder, "/keys/") || !strings.HasPrefix(string(first.Record.Key), folder) ||
 		first.Record.Principal != "" || first.Record.Seq >= own.Record.Seq {
-		return invalidProof("record", "entry %d does not define an access key", own.Record.Seq)
+		return nil, invalidProof("record", "entry %d does not define an access key", own.Record.Seq)
 	}
-	if !l.d.authenticatesAs(&key) || len(key.Prefixes) == 0 || key.NeighborProofs || !l.recordProven(own.Record.Seq, l.d.opts.Now()) {
-		return errNotLimited
+	if !l.d.authenticatesAs(&key) {
+		return nil, errNotLimited
 	}
-	return l.own.checkPrincipal(key.Name, true)
+	return &ownKey{key, own.Record.Seq, l.d.opts.Now()}, nil
 }
 
 // acceptPortable verifies a portable proof and accepts its checkpoint.

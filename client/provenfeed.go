@@ -3,24 +3,45 @@ package client
 import (
 	"bytes"
 	"context"
+	"errors"
 
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A feedChecker verifies entries that arrive in seq order, from Entries or Watch. It reads the
-// record of every entry from the entry bundles, including those that the server skips. That proves
-// that no entry with the prefix is omitted.
+// maxSkippedRecords is the number of unrelated records that cost about as much as an extract.
+const maxSkippedRecords = 4096
+
+// provenRun returns proven records in seq order, from seq from up to next. They include the visible puts
+// and deletes of prefix. next is greater than from, and can be on either side of to, which under covers.
+func (c *Client) provenRun(ctx context.Context, prefix string, under tlog.Checkpoint, from, to uint64) (records []tlog.Record, next uint64, _ error) {
+	err := c.states.orWithExtracts(func(usesExtracts bool) (err error) {
+		if usesExtracts {
+			records, next, err = c.states.proveChanges(ctx, prefix, from, to)
+		} else {
+			next = min(to, from+maxRun)
+			records, err = c.records.provenRecords(ctx, under, from, next)
+		}
+		return err
+	})
+	return records, next, err
+}
+
+// A feedChecker verifies entries that arrive in seq order, from Entries or Watch. It reads their records
+// from extracts, or those of all entries from the entry bundles. Either proves that no entry with the
+// prefix is omitted.
 type feedChecker struct {
-	c       *Client
-	prefix  []byte
-	values  bool            // values were requested
-	rows    bool            // index entries were requested
-	stored  bool            // entries were requested as they are stored
-	next    uint64          // every selected entry below this seq has been checked
-	end     uint64          // if not 0, no entry from this seq on will be checked
-	under   tlog.Checkpoint // accepted; replaced when it does not cover an entry
-	records []tlog.Record   // proven records, starting at next
+	c             *Client
+	prefix        []byte
+	values        bool            // values were requested
+	rows          bool            // index entries were requested
+	stored        bool            // entries were requested as they are stored
+	next          uint64          // every selected entry below this seq has been checked
+	end           uint64          // if not 0, no entry from this seq on will be checked
+	under         tlog.Checkpoint // accepted; replaced when it does not cover an entry
+	records       []tlog.Record   // proven; they include the selected entries from next up to covered
+	covered       uint64
+	hasNoExtracts bool // the server has declined an extract that bundles can replace
 }
 
 // check verifies that e is the next selected entry. After an error that is not a verification
@@ -30,8 +51,8 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 	if err != nil {
 		return err
 	}
-	if !f.selects(r) {
-		return invalidProof("record", "entry %d was not requested", r.Seq)
+	if r == nil || !f.selects(r) {
+		return invalidProof("record", "entry %d was not requested", e.Seq)
 	}
 	if f.stored {
 		err = checkStoredEntry(e, r, f.values)
@@ -46,7 +67,8 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 	return nil
 }
 
-// seek returns the proven record of entry seq, and verifies that no entry before it was omitted.
+// seek returns the proven record of entry seq, and verifies that no entry before it was omitted. It
+// can return nil for an entry that is not selected.
 func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error) {
 	if seq < f.next || seq+1 == 0 {
 		return nil, invalidProof("ledger", "got entry %d, want %d or later", seq, f.next)
@@ -58,22 +80,27 @@ func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error
 		}
 		f.under = under
 	}
-	if err := f.skipTo(ctx, seq); err != nil {
+	err := f.skipTo(ctx, seq)
+	if err == nil {
+		err = f.load(ctx, seq)
+	}
+	if err != nil || len(f.records) == 0 || f.records[0].Seq != seq {
 		return nil, err
 	}
-	return f.peek(ctx)
+	return &f.records[0], nil
 }
 
 // skipTo verifies that no entry from f.next up to seq is selected. The checkpoint f.under must
 // cover those entries.
 func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
-	for ; f.next < seq; f.advance() {
-		r, err := f.peek(ctx)
-		if err != nil {
+	for ; f.next < seq; f.next = min(seq, f.covered) {
+		if err := f.load(ctx, seq); err != nil {
 			return err
 		}
-		if f.selects(r) {
-			return invalidProof("ledger", "list omits entry %d", r.Seq)
+		for ; len(f.records) > 0 && f.records[0].Seq < seq; f.records = f.records[1:] {
+			if r := &f.records[0]; f.selects(r) {
+				return invalidProof("ledger", "list omits entry %d", r.Seq)
+			}
 		}
 	}
 	return nil
@@ -86,21 +113,39 @@ func (f *feedChecker) selects(r *tlog.Record) bool {
 	return len(f.prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.prefix)
 }
 
-// peek returns the proven record of the entry at f.next.
-func (f *feedChecker) peek(ctx context.Context) (_ *tlog.Record, err error) {
-	if len(f.records) == 0 {
-		to := f.next + min(f.under.Size-f.next, maxRun)
-		if f.end > f.next {
-			to = min(to, f.end)
-		}
-		if f.records, err = f.c.records.provenRecords(ctx, f.under, f.next, to); err != nil {
-			return nil, err
-		}
+// load makes f.records cover the entry f.next. The caller's next entry is seq.
+func (f *feedChecker) load(ctx context.Context, seq uint64) error {
+	if f.next < f.covered {
+		return nil
 	}
-	return &f.records[0], nil
+	to := f.under.Size
+	if f.end > f.next {
+		to = min(to, f.end)
+	}
+	var records []tlog.Record
+	covered, err := f.next, errNoStateProof
+	// Extracts have no system records.
+	if seq-f.next > maxSkippedRecords && len(f.prefix) > 0 && !f.rows && !f.hasNoExtracts {
+		records, covered, err = f.c.states.proveChanges(ctx, string(f.prefix), f.next, to)
+		f.hasNoExtracts = errors.Is(err, errNoStateProof)
+	}
+	if errors.Is(err, errNoStateProof) {
+		records, covered, err = f.c.provenRun(ctx, string(f.prefix), f.under, f.next, to)
+	}
+	if err != nil {
+		return err
+	}
+	if f.records, f.covered = records, covered; covered > f.under.Size {
+		f.under = f.c.Pin()
+	}
+	return nil
 }
 
-func (f *feedChecker) advance() { f.next, f.records = f.next+1, f.records[1:] }
+func (f *feedChecker) advance() {
+	if f.next++; len(f.records) > 0 && f.records[0].Seq < f.next {
+		f.records = f.records[1:]
+	}
+}
 
 // provenEntries implements Entries for a client with verifier keys. The list must extend to the
 // checkpoint that was newest when it started, and to the client's own writes.

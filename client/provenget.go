@@ -89,7 +89,12 @@ type selection struct {
 func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (*selection, error) {
 	own := kp.c.own.versionOf(key)
 	s := &selection{}
-	limited, err := kp.proveCurrent(ctx, func() error {
+	limited, err := kp.proveCurrent(ctx, func(usesExtracts bool) (err error) {
+		if usesExtracts {
+			found, err := kp.c.states.selectFromExtracts(ctx, key, sel, consistency, withValue)
+			s = cmp.Or(found, s)
+			return err
+		}
 		if sel == (Selector{}) || sel.before() > 0 {
 			r := stateproof.Request{Values: withValue, AsOf: sel.before()}
 			if found, err := kp.c.states.selectKeys(ctx, []string{key}, r, consistency); err == nil {
@@ -104,7 +109,6 @@ func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector
 			w.sel = AsOfSeq(sel.seq)
 		}
 		var records []tlog.Record
-		var err error
 		if sel != (Selector{}) {
 			records, err = w.start(ctx)
 		} else {
@@ -130,8 +134,10 @@ func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector
 
 // proveCurrent is like unlessLimited, for a proof about one key. It calls prove again if checking
 // the age of the state has turned up a newer checkpoint.
-func (kp *keyProver) proveCurrent(ctx context.Context, prove func() error) (limited bool, err error) {
-	limited, err = kp.c.limit.unlessLimited(ctx, func() error { return kp.retryIfOutdated(prove) })
+func (kp *keyProver) proveCurrent(ctx context.Context, prove func(usesExtracts bool) error) (limited bool, err error) {
+	limited, err = kp.c.limit.unlessLimited(ctx, func() error {
+		return kp.retryIfOutdated(func() error { return kp.c.states.orWithExtracts(prove) })
+	})
 	if limited && localOf(ctx) != nil {
 		return false, errLimitedStaleness
 	}

@@ -30,7 +30,7 @@ func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOpt
 	}
 	own := kp.c.own.versionOf(key)
 	var records []tlog.Record
-	limited, err := kp.proveCurrent(ctx, func() (err error) {
+	limited, err := kp.proveCurrent(ctx, func(bool) (err error) {
 		records, err = w.start(ctx)
 		return err
 	})

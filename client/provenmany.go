@@ -63,7 +63,7 @@ func (kp *keyProver) proveStateSize(ctx context.Context, o GetOptions) (size uin
 			return shortProofError(pin.Size, known)
 		}
 		if size = pin.Size; o.Version.isByTime() {
-			size, err = c.records.proveTimeBoundary(ctx, o.Version.time, pin)
+			size, err = c.proveTimeBoundary(ctx, o.Version.time, pin)
 		} else if before > 0 {
 			size = min(size, before)
 		}

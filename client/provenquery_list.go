@@ -81,7 +81,7 @@ func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error
 	if err != nil {
 		return 0, err
 	}
-	size, err := p.c.records.proveTimeBoundary(ctx, o.AsOfTime, x.checkpoint)
+	size, err := p.c.proveTimeBoundary(ctx, o.AsOfTime, x.checkpoint)
 	return min(size, x.asOf), proofRequestError("proving the time", err)
 }
 

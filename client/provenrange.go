@@ -50,7 +50,7 @@ func (rp *rangeProver) provenSize(ctx context.Context, proof CompleteOptions, as
 		case asOf.IsZero():
 			return p.AsOf, nil
 		}
-		size, err := rp.c.records.proveTimeBoundary(ctx, asOf, p.Checkpoint)
+		size, err := rp.c.proveTimeBoundary(ctx, asOf, p.Checkpoint)
 		return min(size, p.AsOf), err
 	}
 	return 0, nil

@@ -9,8 +9,21 @@ import (
 )
 
 // proveTimeBoundary returns the number of entries of an accepted checkpoint whose time is at or
-// before t. Times never decrease, so a binary search over proven records finds it.
-func (rr *recordReader) proveTimeBoundary(ctx context.Context, t time.Time, under tlog.Checkpoint) (uint64, error) {
+// before t.
+func (c *Client) proveTimeBoundary(ctx context.Context, t time.Time, under tlog.Checkpoint) (size uint64, _ error) {
+	err := c.states.orWithExtracts(func(usesExtracts bool) (err error) {
+		if usesExtracts {
+			size, err = c.states.proveSizeAt(ctx, t)
+		} else {
+			size, err = c.records.searchTime(ctx, t, under)
+		}
+		return err
+	})
+	return min(size, under.Size), err
+}
+
+// searchTime finds a time boundary by a binary search over proven records, whose times never decrease.
+func (rr *recordReader) searchTime(ctx context.Context, t time.Time, under tlog.Checkpoint) (uint64, error) {
 	low, high := uint64(0), under.Size
 	for low < high {
 		// Examine the bundle that holds the middle entry, which costs no more than one record.

@@ -163,7 +163,7 @@ func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
 func (w *versionWalk) scanDownTo(ctx context.Context, floor uint64) (records []tlog.Record, err error) {
 	under := w.proven.Checkpoint
 	if w.sel.isByTime() && w.rest > floor+maxRun {
-		boundary, err := w.c.records.proveTimeBoundary(ctx, w.sel.time, under)
+		boundary, err := w.c.proveTimeBoundary(ctx, w.sel.time, under)
 		if err != nil {
 			return nil, err
 		}

@@ -37,7 +37,7 @@ func (w *watch) handleErasure(ctx context.Context, line []byte) error {
 		return &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("got an invalid erasure, want one in entry %d or later", *w.o.From)}
 	}
 	if w.feed != nil {
-		if e, err = w.feed.checkErasure(ctx, e.Seq, event.Erasure.Status); err != nil {
+		if e, err = w.feed.checkErasure(ctx, e, event.Erasure.Status); err != nil {
 			return err
 		}
 	}
@@ -46,10 +46,14 @@ func (w *watch) handleErasure(ctx context.Context, line []byte) error {
 	return w.callbackErr
 }
 
-// checkErasure returns the erasure that entry seq proves with this status, and verifies that no
+// checkErasure returns the erasure that the claimed entry proves with this status, and verifies that no
 // selected entry before it was omitted. It can be repeated like check.
-func (f *feedChecker) checkErasure(ctx context.Context, seq uint64, status string) (Erasure, error) {
+func (f *feedChecker) checkErasure(ctx context.Context, claimed Erasure, status string) (Erasure, error) {
+	seq := claimed.Seq
 	r, err := f.seek(ctx, seq)
+	if err == nil && r == nil {
+		return f.checkErasureByReceipt(ctx, claimed)
+	}
 	if err != nil {
 		return Erasure{}, err
 	}
@@ -59,4 +63,17 @@ func (f *feedChecker) checkErasure(ctx context.Context, seq uint64, status strin
 	}
 	f.advance()
 	return Erasure{id.String(), s.Erased, seq, time.UnixMicro(r.Time).UTC(), position.After(seq, r.LeafHash()).String()}, nil
+}
+
+// checkErasureByReceipt is for a status that an extract has skipped. The receipt proves the erasure, but
+// not its seq and time.
+func (f *feedChecker) checkErasureByReceipt(ctx context.Context, e Erasure) (Erasure, error) {
+	receipt, err := f.c.fetchErasureReceipt(ctx, e.SubjectID)
+	switch {
+	case IsCode(err, CodeSubjectNotFound), err == nil && (e.ErasedThrough == 0 || receipt.ErasedThrough < e.ErasedThrough):
+		return e, invalidProof("status", "no receipt covers the erasure in entry %d", e.Seq)
+	case err == nil:
+		f.advance()
+	}
+	return e, proofRequestError("proving the erasure", err)
 }

@@ -124,20 +124,21 @@ func (h proofHandler) proveChanges(c *call) error {
 	from, _, fromErr := q.getUint("from")
 	atLeast, _, sizeErr := q.getUint("at_least")
 	held, viewErr := q.parseView()
-	if err := cmp.Or(prefixErr, fromErr, sizeErr, viewErr); err != nil {
+	asOf, isByTime, timeErr := q.getMicros("as_of_time")
+	if err := cmp.Or(prefixErr, fromErr, sizeErr, viewErr, timeErr); err != nil {
 		return err
 	}
 	scope, isVisible := c.auth.scope().Narrow(prefix)
 	switch {
 	case !isVisible:
 		return c.auth.checkKey([]byte(prefix))
-	case len(scope) == 0:
+	case len(scope) == 0 && !isByTime:
 		return badRequest("prefix is required; the entry bundles prove the changes of the whole ledger")
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if n := h.backend.NextSeq(); from >= atLeast || atLeast > n {
+	if n := h.backend.NextSeq(); from >= atLeast && !isByTime || atLeast > n {
 		return cmp.Or[error](c.read.checkDecided(nil, nil),
 			badRequest("at_least must be greater than from, and at most the size of the ledger, which is "+strconv.FormatUint(n, 10)))
 	}
@@ -149,7 +150,12 @@ func (h proofHandler) proveChanges(c *call) error {
 	opts := ledger.ChangesOptions{Scope: scope, From: from, Pin: cmp.Or(held, new(stateproof.Held)).Pin, Progress: c.chargeStateProof}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	p, err := node.Ledger().ProveChanges(wait, opts, node.RecordExtract, c.read.awaitCheckpoint)
+	var p *ledger.StateProof
+	if isByTime {
+		p, err = node.Ledger().ProveSizeAt(wait, asOf, opts.Pin, node.RecordExtract, c.read.awaitCheckpoint)
+	} else {
+		p, err = node.Ledger().ProveChanges(wait, opts, node.RecordExtract, c.read.awaitCheckpoint)
+	}
 	if err != nil {
 		return extractError(err)
 	}

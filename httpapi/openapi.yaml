@@ -552,7 +552,8 @@ paths:
         - $ref: '#/components/parameters/If-Position'
         - {name: prefix, in: query, description: Required unless the access key has prefixes., schema: {type: string}}
         - {name: from, in: query, description: The first seq., schema: {type: integer, minimum: 0}}
-        - {name: at_least, in: query, required: true, description: The size that the node must have., schema: {type: integer, minimum: 1}}
+        - {name: at_least, in: query, description: The size that the node must have., schema: {type: integer, minimum: 1}}
+        - {name: as_of_time, in: query, description: Prove the number of entries up to this time instead., schema: {type: string}}
         - {name: view, in: query, description: The client's view in unpadded base64url., schema: {type: string}}
       responses:
         '200':

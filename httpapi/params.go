@@ -53,7 +53,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/proof/consistency":    "from to" + fresh,
 		"GET /v1/proof/latest/*key":    "as_of since tail value" + version + fresh,
 		"POST /v1/proof/extract":       fresh,
-		"GET /v1/proof/changes":        "prefix from at_least view" + fresh,
+		"GET /v1/proof/changes":        "prefix from at_least as_of_time view" + fresh,
 		"POST /v1/proof/state":         fresh,
 		"GET /v1/proof/history/*key":   "as_of limit" + version + fresh,
 		"GET /v1/proof/erasure/:id":    fresh,

@@ -82,17 +82,35 @@ func (l *Ledger) ProveChanges(ctx context.Context, opts ChangesOptions, record E
 	if err != nil {
 		return nil, err
 	}
-	last, err := l.peekEntry(x.Size - 1)
+	return l.proveRecords(ctx, x, records, x.Size-1, opts.Pin, record, cover)
+}
+
+// ProveSizeAt proves how many entries have a time of at most t. pin is as in ChangesOptions.
+func (l *Ledger) ProveSizeAt(ctx context.Context, t int64, pin uint64, record ExtractRecorder, cover Cover) (*StateProof, error) {
+	next := l.NextSeq()
+	n, err := l.SeqAtTime(t)
 	if err != nil {
 		return nil, err
 	}
-	x.Until = last.Time
+	x := &stateproof.Extract{Kind: stateproof.ExtractPeriod, First: n, Size: n, Since: t + 1}
+	return l.proveRecords(ctx, x, nil, min(n, next-1), pin, record, cover)
+}
+
+// proveRecords records and proves x with these records, and with the time of entry timed as x.Until.
+func (l *Ledger) proveRecords(ctx context.Context, x *stateproof.Extract, records [][]byte, timed, pin uint64, record ExtractRecorder, cover Cover) (*StateProof, error) {
+	e, err := l.peekEntry(timed)
+	if err != nil {
+		return nil, err
+	}
+	if x.Until = e.Time; x.Kind == stateproof.ExtractPeriod {
+		x.Until = min(x.Until, x.Since)
+	}
 	stored, err := l.recordSelection(ctx, x, records, 1, record)
 	if err != nil {
 		return nil, err
 	}
 	p := new(StateProof)
-	return p, l.proveSelection(p, stored, records, opts.Pin, cover)
+	return p, l.proveSelection(p, stored, records, pin, cover)
 }
 
 // readChanges returns the sorted candidates of x, after reducing x.Size to one page.

@@ -327,7 +327,7 @@ func (pr *prover) completeState(p *StateProof, held *stateproof.Held, signed *si
 		}
 	}
 	var leaf [1]merkle.Hash
-	if pr.ledger.ReadLeaves(p.Size-1, leaf[:]) == nil { // one unreadable entry must not fail a read of others
+	if p.Size > 0 && pr.ledger.ReadLeaves(p.Size-1, leaf[:]) == nil { // one unreadable entry must not fail a read of others
 		p.LastLeaf = leaf[0]
 	}
 	return nil

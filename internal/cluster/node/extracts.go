@@ -38,9 +38,9 @@ type extractRecorder struct {
 	ledger    *ledger.Ledger
 	submitter *submitter
 
-	writing sync.Mutex // held for the write in flight; precedes mu
-	mu      sync.Mutex
-	next    *extractGroup // accepts more records; may be nil; guarded by mu
+	mu   sync.Mutex
+	next *extractGroup // accepts more records; may be nil; guarded by mu
+	last *extractGroup // was written last, or is in flight; may be nil; guarded by mu
 }
 
 // An extractGroup is the records of one write.
@@ -59,7 +59,7 @@ func (r *extractRecorder) join(key []byte, pads int) (*extractGroup, int) {
 	defer r.mu.Unlock()
 	if r.next == nil {
 		r.next = &extractGroup{done: make(chan struct{})}
-		go r.writeNext()
+		go r.writeNext(r.last)
 	}
 	g := r.next
 	if len(g.keys) == maxWaitingExtracts {
@@ -71,12 +71,13 @@ func (r *extractRecorder) join(key []byte, pads int) (*extractGroup, int) {
 
 // writeNext writes the next group. The node does not wait for it, because it only submits a write, as a
 // client does.
-func (r *extractRecorder) writeNext() {
-	r.writing.Lock()
-	defer r.writing.Unlock()
+func (r *extractRecorder) writeNext(after *extractGroup) {
+	if after != nil {
+		<-after.done
+	}
 	r.mu.Lock()
 	g := r.next
-	r.next = nil
+	r.next, r.last = nil, g
 	r.mu.Unlock()
 	defer close(g.done)
 	ctx, cancel := context.WithTimeout(context.Background(), extractTimeout)

@@ -27,6 +27,8 @@ type vector struct {
 		Earlier []byte
 	}
 	Want result
+
+	hasExtracts bool
 }
 
 type result struct {
@@ -43,14 +45,21 @@ type seqOnly struct {
 }
 
 func loadVectors(t testing.TB) (vectors []vector) {
-	text, err := os.ReadFile("../../../sdk/testdata/stateproof.json")
-	if err := errors.Join(err, json.Unmarshal(text, &vectors)); err != nil || len(vectors) == 0 {
-		t.Fatalf("%d vectors: %v", len(vectors), err)
+	for _, kind := range []string{"stateproof", "extract"} {
+		var file []vector
+		text, err := os.ReadFile("../../../sdk/testdata/" + kind + ".json")
+		if err := errors.Join(err, json.Unmarshal(text, &file)); err != nil || len(file) == 0 {
+			t.Fatalf("%d vectors: %v", len(file), err)
+		}
+		for _, v := range file {
+			v.hasExtracts = kind == "extract"
+			vectors = append(vectors, v)
+		}
 	}
 	return vectors
 }
 
-func verify(v View, proof []byte) (*Proof, *State, View, error) {
+func verify(v View, proof []byte, hasExtracts bool) (*Proof, *State, View, error) {
 	p, err := Decode(proof)
 	if err != nil {
 		return nil, nil, v, err
@@ -58,6 +67,10 @@ func verify(v View, proof []byte) (*Proof, *State, View, error) {
 	c, _, err := tlog.ParseCheckpoint(p.Checkpoint)
 	if err != nil {
 		return nil, nil, v, err
+	}
+	if hasExtracts {
+		s, v, err := v.VerifyExtracts(p, c, ExtractVersions)
+		return p, s, v, err
 	}
 	s, v, err := v.Verify(p, c)
 	return p, s, v, err
@@ -67,11 +80,11 @@ func verify(v View, proof []byte) (*Proof, *State, View, error) {
 func (v *vector) answer(proof []byte) (got result, err error) {
 	var view View
 	if v.Request.Earlier != nil {
-		if _, _, view, err = verify(view, v.Request.Earlier); err != nil {
+		if _, _, view, err = verify(view, v.Request.Earlier, false); err != nil {
 			panic(err)
 		}
 	}
-	p, s, _, err := verify(view, proof)
+	p, s, _, err := verify(view, proof, v.hasExtracts)
 	if err != nil {
 		return got, err
 	}
@@ -145,7 +158,7 @@ func FuzzProof(f *testing.F) {
 		if p, err := Decode(b); err == nil && !bytes.Equal(p.Append(nil), b) {
 			t.Fatalf("%x is encoded as %x", b, p.Append(nil))
 		}
-		if _, s, _, err := verify(View{}, b); err == nil {
+		if _, s, _, err := verify(View{}, b, bytes.Contains(b, []byte(ExtractPrefix))); err == nil {
 			_, _, _ = s.Versions([]byte("m"))
 			_, _ = s.Range(Span{})
 		}
@@ -165,6 +178,16 @@ func FuzzRequest(f *testing.F) {
 		r, err := ParseRequest(b)
 		if again, againErr := ParseRequest(r.Append(nil)); err == nil && (againErr != nil || !reflect.DeepEqual(again, r)) {
 			t.Fatalf("%+v becomes %+v, %v", r, again, againErr)
+		}
+	})
+}
+
+func FuzzParseExtract(f *testing.F) {
+	f.Add((&Extract{Kind: ExtractQuery, Scope: Scope{"a"}, Size: 3, Index: "i", Eq: []string{"x"}}).Key())
+	f.Fuzz(func(t *testing.T, key []byte) {
+		x := ParseExtract(&tlog.Record{Op: tlog.OpDelete, Seq: 9, Key: key, Principal: FilterPrincipal})
+		if x != nil && (x.Count > 9 || !bytes.Equal(x.Key(), key)) {
+			t.Errorf("got %+v, which the key does not record", x)
 		}
 	})
 }

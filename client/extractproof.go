@@ -1,0 +1,216 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// An access key with prefixes gets proofs from extracts (docs/reference/format/extract.md) in place of
+// those that show other keys. The client learns that it needs them from a 403.
+
+const extractProofPath = "/v1/proof/extract"
+
+// errNeedsExtracts indicates that a read should be repeated with extracts.
+var errNeedsExtracts = fmt.Errorf("%w without extracts", errNoStateProof)
+
+// extractMode is what a client knows about proofs from extracts. It is guarded by stateProver.mu.
+type extractMode struct {
+	isOn        bool
+	hasVerified bool // the server has proven a read of this access key from extracts
+	origin      string
+	era         uint64
+	pin         uint64 // the size of the newest checkpoint that came with extracts
+	floor       uint64 // the least size of an acceptable state
+}
+
+func (sp *stateProver) usesExtracts() bool {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	return sp.extracts.isOn
+}
+
+func (sp *stateProver) setUsesExtracts(isOn bool) {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	sp.extracts.isOn = isOn
+}
+
+// orWithExtracts calls read, and once more with extracts if the server denies it another proof. It
+// returns the first error if there are no extracts either.
+func (sp *stateProver) orWithExtracts(read func(usesExtracts bool) error) error {
+	if sp.usesExtracts() {
+		if err := read(true); !errors.Is(err, errNoStateProof) {
+			return err
+		}
+		return read(false)
+	}
+	denied := read(false)
+	if !IsCode(denied, CodeForbidden) || isVerdict(denied) || !sp.c.verifiesReads() || errors.As(denied, new(*scopeError)) {
+		return denied
+	}
+	sp.setUsesExtracts(true)
+	if err := read(true); !errors.Is(err, errNoStateProof) {
+		return err
+	}
+	return denied
+}
+
+// extractFloor returns the least size of a state that the client accepts. An extract precedes its record,
+// so the checkpoints that came with extracts do not count, or every read would need a new one.
+func (sp *stateProver) extractFloor() uint64 {
+	return max(sp.raiseFloor(0, 0), sp.c.own.receiptSize())
+}
+
+// raiseFloor notes the sizes of a state and its checkpoint, and returns the floor without the receipts.
+func (sp *stateProver) raiseFloor(state, checkpoint uint64) uint64 {
+	pin, era := sp.c.history.currentPin()
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	m := &sp.extracts
+	if m.origin != pin.Origin || m.era != era {
+		m.origin, m.era, m.pin, m.floor = pin.Origin, era, 0, 0
+	}
+	if m.pin, m.floor = max(m.pin, checkpoint), max(m.floor, state); pin.Size > m.pin && checkpoint == 0 {
+		m.floor = max(m.floor, pin.Size)
+	}
+	return min(m.floor, pin.Size)
+}
+
+// exchangeExtracts is like exchange for a proof from extracts of one kind. The caller must check their
+// scope, size and age.
+func (sp *stateProver) exchangeExtracts(ctx context.Context, kind stateproof.ExtractKind, newCall func(stateproof.Held) *call) (*provenState, tlog.Checkpoint, error) {
+	ctx = (*localRead)(nil).attachTo(ctx) // The pin covers the signed time of such a read.
+	s, seen, err := sp.exchangeOf(ctx, kind, newCall)
+	if err == errViewChanged {
+		s, seen, err = sp.exchangeOf(ctx, kind, newCall)
+	}
+	if err != nil {
+		return nil, seen, err
+	}
+	sp.raiseFloor(s.Size, max(seen.Size, s.proven.Checkpoint.Size))
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	sp.extracts.hasVerified = sp.extracts.hasVerified || sp.extracts.isOn
+	return s, seen, nil
+}
+
+// requiresExtracts reports whether the client must accept no proof of inclusion in place of an extract.
+func (sp *stateProver) requiresExtracts(own *ownKey) bool {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	return len(own.Prefixes) > 0 && (own.Extracts || sp.extracts.hasVerified)
+}
+
+// explainNoExtract returns the error for a declined request for extracts, or nil if other proofs may do.
+func (sp *stateProver) explainNoExtract(ctx context.Context, declined error) error {
+	if !sp.usesExtracts() {
+		return errNoStateProof
+	}
+	// This also accepts a checkpoint, which reveals a loss of the entries that the request has required.
+	own, err := sp.c.limit.ownKey(ctx, IsCode(declined, CodeBadRequest))
+	switch {
+	case errors.Is(err, errNotLimited), err == nil && len(own.Prefixes) == 0:
+		sp.setUsesExtracts(false)
+		return nil
+	case err != nil:
+		return err
+	case IsCode(declined, CodeForbidden) && sp.requiresExtracts(own):
+		return &scopeError{declined}
+	case IsCode(declined, CodeForbidden):
+		return errNoStateProof
+	case own.NeighborProofs || !sp.requiresExtracts(own):
+		return nil
+	}
+	return fmt.Errorf("%w: the server has no proof for an access key with prefixes; ask an upgraded member, or for inclusion only: %w",
+		ErrUnprovable, declined)
+}
+
+// A scopeError is a 403 for a question outside the access key's prefixes, which no other proof can answer.
+type scopeError struct{ error }
+
+func (e *scopeError) Unwrap() error { return e.error }
+
+// checkScope returns an error unless x covers all keys of span that the access key can read.
+func (sp *stateProver) checkScope(ctx context.Context, x *stateproof.Extract, span stateproof.Span) error {
+	if x.Scope.Covers(span, nil) {
+		return nil
+	}
+	own, err := sp.c.limit.ownKey(ctx, false)
+	switch {
+	case errors.Is(err, errNotLimited):
+		return fmt.Errorf("%w: %w", ErrUnprovable, err)
+	case err == nil && !x.Scope.Covers(span, own.Prefixes):
+		return invalidProof("document", "the proof covers only the prefixes %.100q", x.Scope)
+	}
+	return err
+}
+
+// checkExtractAge applies Options.MaxAge to a state from extracts.
+func (sp *stateProver) checkExtractAge(s *provenState) error {
+	if c := sp.c; c.opts.MaxAge > 0 && !c.isRecent(provenTime{time: s.Extract.Until}) {
+		return &StaleError{Checkpoint: s.proven.Checkpoint, MaxAge: c.opts.MaxAge, Newest: time.UnixMicro(s.Extract.Until).UTC()}
+	}
+	return nil
+}
+
+// proveFromExtracts is like proveFromSegments.
+func (sp *stateProver) proveFromExtracts(ctx context.Context, r *stateproof.Request, q *query) (*provenState, error) {
+	// On an idle ledger, the second attempt appends the entry whose time the third one shows.
+	for attempt := 1; ; attempt++ {
+		s, seen, err := sp.exchangeExtracts(ctx, stateproof.ExtractVersions, func(held stateproof.Held) *call {
+			if r.AtLeast, r.Held = sp.extractFloor(), held; r.AsOf > 0 {
+				r.AtLeast = min(r.AsOf, sp.c.own.knownSize())
+			}
+			return stateCall(extractProofPath, q, r)
+		})
+		switch {
+		case IsCode(err, CodeBadRequest) && attempt == 1: // a failover may have lowered the floor
+			continue
+		case err != nil:
+			return nil, err
+		case s.Size < r.AtLeast || r.AsOf > 0 && s.Size > r.AsOf:
+			return nil, invalidProof("document", "proof is as of %d entries, want %d", s.Size, r.AtLeast)
+		case s.Size < r.AsOf && r.AsOf <= seen.Size && attempt <= 3: // The pin now covers the requested state.
+			continue
+		}
+		for _, x := range r.Ranges {
+			if err := sp.checkScope(ctx, s.Extract, x.Span); err != nil {
+				return nil, err
+			}
+		}
+		if s.scope = s.Extract.Scope; r.AsOf > 0 && s.Size == r.AsOf {
+			return s, nil
+		}
+		if s.Size != s.Extract.Size {
+			return nil, invalidProof("document", "proof is as of %d entries, but its extract has %d", s.Size, s.Extract.Size)
+		}
+		if err := sp.checkExtractAge(s); err == nil || attempt >= 3 {
+			return s, err
+		}
+		r.WholeLedger = true
+	}
+}
+
+// position returns a position of any history that has the state, or "". It is not proven.
+func (s *provenState) position() string {
+	if s.Extract != nil {
+		r := s.Segments[0].Entry
+		return position.After(r.Seq, r.LeafHash()).String()
+	}
+	if size, err := seqAfter(s.proof.Position); err == nil && size == s.Size {
+		return s.proof.Position
+	}
+	return ""
+}
+
+func stateCall(path string, q *query, r *stateproof.Request) *call {
+	return &call{method: http.MethodPost, target: path + q.String(), body: r.Append(nil), limit: maxProofPageBytes,
+		header: map[string]string{"Content-Type": stateproof.MediaType}}
+}
