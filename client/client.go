@@ -254,8 +254,9 @@ func newTransport(secure *tls.Config) *http.Transport {
 		// A dead host must not use up the attempt.
 		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
 		// The digest covers the bytes as stored.
-		DisableCompression:  true,
-		ForceAttemptHTTP2:   true,
+		DisableCompression: true,
+		// Calls share requests anyway, and a request costs both sides half as much again over HTTP/2.
+		ForceAttemptHTTP2:   secure != nil && slices.Contains(secure.NextProtos, "h2"),
 		MaxIdleConns:        256,
 		MaxIdleConnsPerHost: 256,
 		IdleConnTimeout:     90 * time.Second,
