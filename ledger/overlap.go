@@ -46,12 +46,12 @@ func (s *segments) forEach(n int, concurrent bool, do func(i int) error) error {
 }
 
 // forShares divides n random reads into shares, and calls do for each concurrently. Local reads get
-// one share per processor. Cold reads mostly wait, so each cold read gets its own share.
+// two shares per processor, since some wait for the disk. Each cold read gets its own share.
 func (s *segments) forShares(n int, isCold bool, do func(from, to int) error) error {
 	if isCold {
 		return s.forEach(n, n > 1, func(i int) error { return do(i, i+1) })
 	}
-	shares := max(1, min(n/minShare, runtime.GOMAXPROCS(0), maxShares))
+	shares := max(1, min(n/minShare, 2*runtime.GOMAXPROCS(0), maxShares))
 	return s.runTasks(shares, shares, nil, func(i int) error { return do(i*n/shares, (i+1)*n/shares) })
 }
 

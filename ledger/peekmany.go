@@ -8,10 +8,10 @@ import (
 )
 
 // maxLocalPeeks is the number of keys after which PeekMany returns if none needs the object store.
-const maxLocalPeeks = 16
+const maxLocalPeeks = 64
 
-// PeekMany is like Peek for the leading keys among the first size entries, and overlaps its reads
-// from the object store. It returns a result for at least the first key, which is nil if the key is
+// PeekMany is like Peek for the leading keys among the first size entries, and overlaps its reads.
+// It returns a result for at least the first key, which is nil if the key is
 // not live. The caller repeats the call for the remaining keys. PeekMany returns ErrRebuilding if
 // the ledger has fewer than size entries.
 //
@@ -28,7 +28,7 @@ func (l *Ledger) PeekMany(keys [][]byte, size uint64, isLate func() bool) ([]*En
 		return nil, err
 	}
 	defer v.release()
-	found, cold, err := v.peekLocally(keys, size-1)
+	found, cold, err := l.segments.peekLocally(v, keys, size-1)
 	if err == nil && len(cold) > 0 {
 		found, err = l.segments.peekCold(v, keys, size-1, found, cold, isLate)
 	}
@@ -46,16 +46,31 @@ func (l *Ledger) PeekMany(keys [][]byte, size uint64, isLate func() bool) ([]*En
 
 // peekLocally looks up the leading keys without reading from the object store. cold lists the
 // positions in found that need such a read.
-func (v *view) peekLocally(keys [][]byte, maxSeq uint64) (found []*Entry, cold []int, err error) {
-	found = make([]*Entry, 0, min(len(keys), maxLocalPeeks))
-	for i := 0; i < len(keys) && (i < maxLocalPeeks || len(cold) > 0); i++ {
-		e, err := v.getWith(keys[i], maxSeq, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
-		if err == sstable.ErrNotCached {
-			cold = append(cold, i)
-		} else if err != nil {
-			return nil, nil, err
+func (s *segments) peekLocally(v *view, keys [][]byte, maxSeq uint64) (found []*Entry, cold []int, _ error) {
+	for run := range slices.Chunk(keys, maxLocalPeeks) {
+		first := len(found)
+		found = append(found, make([]*Entry, len(run))...)
+		var isCold [maxLocalPeeks]bool
+		peek := func(from, to int) (err error) {
+			for i := from; i < to; i++ {
+				found[first+i], err = v.getWith(run[i], maxSeq, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
+				if isCold[i] = err == sstable.ErrNotCached; err != nil && !isCold[i] {
+					return err
+				}
+			}
+			return nil
 		}
-		found = append(found, e)
+		if err := s.forShares(len(run), false, peek); err != nil {
+			return nil, nil, s.unlessClosed(err)
+		}
+		for i := range run {
+			if isCold[i] {
+				cold = append(cold, first+i)
+			}
+		}
+		if len(cold) == 0 {
+			break
+		}
 	}
 	return found, cold, nil
 }
