@@ -28,6 +28,7 @@ type evidenceRequest struct {
 	evidenceWriter
 	claim      evidence.Claim
 	start, end []byte // the claim's key range
+	ticks      int    // calls of recordTime
 }
 
 // proveEvidence serves /v1/proof/evidence: a document with all records of a key range and a period,
@@ -37,13 +38,17 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if err != nil {
 		return err
 	}
-	if p := c.auth.principal; p != nil && !p.May(access.InspectNeighbors) {
+	r := evidenceRequest{evidenceWriter: h.newEvidenceWriter(c)}
+	if err := r.parseForm(&q); err != nil {
+		return err
+	}
+	if p := c.auth.principal; r.node == nil && p != nil && !p.May(access.InspectNeighbors) {
 		return forbidden("this form of evidence reveals neighboring keys; pass extract=1, or use an access key with neighbor proofs")
 	}
-	r := evidenceRequest{evidenceWriter: h.newEvidenceWriter(c)}
 	if r.claim, err = parseClaim(&q); err != nil {
 		return err
 	}
+	r.claim.IsExtract = r.node != nil
 	if r.start, r.end, err = q.parseBounds(); err != nil {
 		return err
 	}
@@ -63,24 +68,19 @@ func (h proofHandler) proveEvidence(c *call) error {
 		return err
 	}
 	defer c.usage.expansion.release()
-	if err = r.send(); errors.Is(err, errErasureUncovered) {
-		r.minCovered = h.backend.NextSeq() - 1
-		c.subjects.expire()
-		err = r.send()
-	}
-	return err
+	return r.coveringErasures(r.send)
 }
 
 // send builds and sends the document.
 func (r *evidenceRequest) send() error {
 	e, err := r.prove()
 	if err != nil {
-		return proofError(err)
+		return proofError(extractError(err))
 	}
 	if slices.ContainsFunc(e.Segments, endsWithRow) {
 		return errRevealsRow
 	}
-	dst := r.beginDocument(evidence.Format, r.claim.ID(&e.Checkpoint.Checkpoint))
+	dst := r.beginDocument(r.claim.Format(), r.claim.ID(&e.Checkpoint.Checkpoint))
 	return r.sendDocument(appendClaim(dst, &r.claim), e, r.claim.Values)
 }
 
@@ -132,8 +132,7 @@ func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 		if err := r.c.admitScan(); err != nil {
 			return nil, err
 		}
-		e, err := r.backend.ProveEvidence(ledger.EvidenceOptions{Start: r.start, End: r.end, From: r.claim.From, To: r.claim.To,
-			History: r.claim.History, Values: r.claim.Values, Progress: r.meter.progress}, r.cosignedCheckpoint)
+		e, err := r.tryProof()
 		unbounded := &ledger.UnboundedError{Latest: evidence.Beginning}
 		if !errors.As(err, &unbounded) && !errors.Is(err, ledger.ErrUnrecorded) {
 			return e, err
@@ -142,6 +141,16 @@ func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 			return nil, err
 		}
 	}
+}
+
+// tryProof proves the period as it is claimed.
+func (r *evidenceRequest) tryProof() (*ledger.Evidence, error) {
+	opts := ledger.EvidenceOptions{Start: r.start, End: r.end, From: r.claim.From, To: r.claim.To,
+		History: r.claim.History, Values: r.claim.Values, Progress: r.meter.progress}
+	if r.node != nil {
+		return r.node.Ledger().ExtractEvidence(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
+	}
+	return r.backend.ProveEvidence(opts, r.cosignedCheckpoint)
 }
 
 // findEnd prepares another attempt to prove the period. It either moves the period's end to latest,
@@ -181,7 +190,9 @@ func (r *evidenceRequest) recordBound(ctx context.Context, latest int64) error {
 	if now := r.backend.Clock(); now.LedgerAhead() > clock.Tolerance {
 		return periodUnprovable("the ledger's time is ahead of the clock, and stands still until the clock reaches it", latest)
 	}
-	r.c.turn.end()
+	if r.c.turn.end(); r.node != nil {
+		return r.recordTime(ctx, latest)
+	}
 	if err := cmp.Or(ctx.Err(), r.backend.Provable(ctx, nil, nil, size)); err != nil {
 		return err
 	}
@@ -189,6 +200,19 @@ func (r *evidenceRequest) recordBound(ctx context.Context, latest int64) error {
 		return ledger.ErrUnrecorded
 	}
 	return nil
+}
+
+// recordTime is recordBound for an extract, for which any entry is a bound. Before a retry it lets the
+// clock pass latest, because entries with the same time would only fill the ledger.
+func (r *evidenceRequest) recordTime(ctx context.Context, latest int64) error {
+	if r.ticks++; r.ticks > 1 {
+		select {
+		case <-time.After(max(cosignPoll<<min(r.ticks, 8), time.UnixMicro(latest).Sub(r.backend.Clock().Cluster))):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return r.node.Ledger().RecordTime(ctx, r.record)
 }
 
 // periodUnprovable returns the problem for a period that ends after latest, the last provable end.

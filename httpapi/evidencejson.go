@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -18,6 +19,9 @@ type evidenceWriter struct {
 	c     *call
 	meter evidenceMeter
 
+	node   Extractor // nil unless an extract is requested
+	totals []string
+
 	minCovered uint64 // the checkpoint must cover this seq
 	erased     erasedSubjects
 	prefetched int // the number of encrypted records before the next read-ahead
@@ -25,6 +29,16 @@ type evidenceWriter struct {
 
 func (h proofHandler) newEvidenceWriter(c *call) evidenceWriter {
 	return evidenceWriter{proofHandler: h, c: c, meter: evidenceMeter{limits: h.evidence, c: c}}
+}
+
+// coveringErasures calls send, and calls it once more if its checkpoint has preceded an erasure.
+func (r *evidenceWriter) coveringErasures(send func() error) error {
+	if err := send(); !errors.Is(err, errErasureUncovered) {
+		return err
+	}
+	r.minCovered = r.backend.NextSeq() - 1
+	r.c.subjects.expire()
+	return send()
 }
 
 // beginDocument returns the text that precedes the claim.
@@ -60,7 +74,9 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 	}
 	dst = appendString(append(dst, "],\n"+`"verifier_key":`...), key)
 	dst = appendString(append(dst, `,"checkpoint":`...), e.Checkpoint.Note)
-	dst = strconv.AppendUint(append(dst, `,"as_of":`...), e.AsOf, 10)
+	if e.Extract == nil {
+		dst = strconv.AppendUint(append(dst, `,"as_of":`...), e.AsOf, 10)
+	}
 	if b := e.Before; b != nil {
 		dst = appendIncluded(append(dst, ",\n"+`"before":`...), b.Record, b.Seq, b.Inclusion)
 	}
@@ -70,12 +86,12 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 	if dst, err = r.appendErasures(dst, e.Checkpoint); err != nil {
 		return err
 	}
-	dst = append(dst, ",\n"+`"segments":[`...)
-	for i := range e.Segments {
-		s := &e.Segments[i]
-		dst = append(appendRun(appendSegmentEntry(dst, i, &s.SegmentInclusion), s), "}\n"...)
+	if e.Extract != nil {
+		dst = r.appendExtract(dst, e)
+	} else {
+		dst = appendEvidenceSegments(dst, e)
 	}
-	r.c.resp.out = append(dst, "]}\n"...)
+	r.c.resp.out = append(dst, "}\n"...)
 	if err := r.meter.grow(len(r.c.resp.out)); err != nil {
 		return err
 	}
@@ -84,6 +100,15 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 	}
 	r.c.resp.sendJSON(http.StatusOK, r.c.resp.out)
 	return nil
+}
+
+func appendEvidenceSegments(dst []byte, e *ledger.Evidence) []byte {
+	dst = append(dst, ",\n"+`"segments":[`...)
+	for i := range e.Segments {
+		s := &e.Segments[i]
+		dst = append(appendRun(appendSegmentEntry(dst, i, &s.SegmentInclusion), s), "}\n"...)
+	}
+	return append(dst, ']')
 }
 
 func appendClaim(dst []byte, c *evidence.Claim) []byte {

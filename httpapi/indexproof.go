@@ -25,6 +25,8 @@ type indexProofRequest struct {
 	opts  ledger.IndexProofOptions
 	whole index.Span       // the rows of the claim, of which opts.Span may be a part
 	held  *stateproof.Held // nil unless a state proof is requested
+
+	supplement index.Supplement // of the index
 }
 
 // proveIndex serves /v1/proof/index/<name>: the answer to a query, or a page of it, with the proof
@@ -39,8 +41,8 @@ func (h proofHandler) proveIndex(c *call) error {
 		return err
 	}
 	c.addHint(&q, nil)
-	if c.auth.hasPrefixes() {
-		return forbidden("the proof of an index query reveals other keys, so it needs an access key without prefixes")
+	if r.node == nil && c.auth.hasPrefixes() {
+		return forbidden("the proof of an index query reveals other keys, so it needs an access key without prefixes, or extract=1")
 	}
 	size, err := h.awaitProofRead(c, &q, 0)
 	if err != nil {
@@ -48,6 +50,11 @@ func (h proofHandler) proveIndex(c *call) error {
 	}
 	if err := r.setSpan(&q); err != nil {
 		return err
+	}
+	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
+	defer c.usage.expansion.release()
+	if r.node != nil {
+		return r.coveringErasures(r.proveFromExtract)
 	}
 	if err := r.awaitProvable(&q, size); err != nil {
 		return err
@@ -61,17 +68,10 @@ func (h proofHandler) proveIndex(c *call) error {
 	if err := c.admitScan(); err != nil {
 		return err
 	}
-	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
-	defer c.usage.expansion.release()
 	if prover != nil {
 		return r.proveState(prover, size)
 	}
-	if err = r.prove(size); errors.Is(err, errErasureUncovered) {
-		r.minCovered = h.backend.NextSeq() - 1
-		c.subjects.expire()
-		err = r.prove(size)
-	}
-	return err
+	return r.coveringErasures(func() error { return r.prove(size) })
 }
 
 // prove builds and sends a proof of at least size entries.
@@ -110,7 +110,7 @@ func (r *indexProofRequest) proveState(prover StateProver, size uint64) error {
 	if p.Size < size {
 		return proofUnavailable("the requested entries are not sorted yet")
 	}
-	if s := p.Spans[0]; bytes.Equal(s.Start, r.whole.Start) && bytes.Equal(s.End, r.whole.End) {
+	if r.isWhole(index.Span(p.Spans[0])) {
 		p.Spans = nil
 	}
 	return sendStateProof(r.c, p)
@@ -138,7 +138,7 @@ func unprovableInArchive(remedy string) *problem {
 // parse reads the parameters that do not depend on the definition.
 func (r *indexProofRequest) parse(q *query) error {
 	c := &r.claim
-	var errs [8]error
+	var errs [9]error
 	var at pin
 	var values index.Query
 	c.Index, errs[0] = parseIndexName(r.c)
@@ -149,6 +149,7 @@ func (r *indexProofRequest) parse(q *query) error {
 	r.opts.Limit, errs[5] = q.parseLimit()
 	at, errs[6] = q.parseReadPoint()
 	r.held, errs[7] = q.parseView()
+	errs[8] = r.parseForm(q)
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
@@ -158,7 +159,7 @@ func (r *indexProofRequest) parse(q *query) error {
 	if at.bySeq {
 		r.opts.AtMost = at.seq + 1 // 0 after an overflow, which means no limit
 	}
-	c.Eq, c.From, c.To = values.Eq, values.From, values.To
+	c.Eq, c.From, c.To, c.IsExtract = values.Eq, values.From, values.To, r.node != nil
 	r.opts.History, r.opts.Values, r.opts.Limit = c.History, c.Values, min(r.opts.Limit, maxLimit)
 	return nil
 }
@@ -172,7 +173,7 @@ func (r *indexProofRequest) setSpan(q *query) error {
 	if r.whole, err = x.PortableSpan(index.Query{Eq: r.claim.Eq, From: r.claim.From, To: r.claim.To}); err != nil {
 		return badRequest(err.Error())
 	}
-	r.opts.Definition, r.opts.Span = x.Definition, r.whole
+	r.opts.Definition, r.opts.Span, r.supplement = x.Definition, r.whole, x.Supplement
 	isWanted, err := q.getBool("supplement")
 	if err != nil {
 		return err
@@ -223,18 +224,12 @@ func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
 // send encodes and sends the document of p.
 func (r *indexProofRequest) send(p *ledger.IndexProof) error {
 	c := &r.claim
-	if c.Size = p.Size; !bytes.Equal(p.Span.Start, r.whole.Start) || !bytes.Equal(p.Span.End, r.whole.End) {
+	if c.Size = p.Size; !r.isWhole(p.Span) {
 		c.PageStart, c.PageEnd = p.Span.Start, p.Span.End
 	}
-	dst := r.beginDocument(evidence.IndexFormat, c.ID(&p.Checkpoint.Checkpoint))
-	dst = append(appendString(append(dst, `{"index":`...), c.Index), `,"eq":[`...)
-	for i, value := range c.Eq {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = appendString(dst, value)
-	}
-	dst = appendUnlessEmpty(appendUnlessEmpty(append(dst, ']'), "from", c.From), "to", c.To)
+	dst := r.beginDocument(c.Format(), c.ID(&p.Checkpoint.Checkpoint))
+	dst = append(appendString(append(dst, `{"index":`...), c.Index), `,"eq":`...)
+	dst = appendUnlessEmpty(appendUnlessEmpty(appendStringList(dst, c.Eq), "from", c.From), "to", c.To)
 	dst = strconv.AppendBool(append(dst, `,"history":`...), c.History)
 	dst = strconv.AppendBool(append(dst, `,"values":`...), c.Values)
 	dst = append(strconv.AppendUint(append(dst, `,"size":`...), c.Size, 10), '}')

@@ -44,6 +44,10 @@ type Evidence struct {
 	AsOf          uint64
 	Before, After *Bound         // Before is nil if the segments start at seq 0
 	Segments      []RunOfSegment // newest first, in the compact form
+	// Extract, if set, is an extract record, without its Time. Together with Leaves, which are its
+	// canonical records, it replaces AsOf, the bounds and the segments.
+	Extract *Bound
+	Leaves  [][]byte
 }
 
 // ProveEvidence proves the versions that opts selects. It returns the errors of ProveLatest and of

@@ -11,8 +11,11 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Format is the value of a document's "format" field.
-const Format = "scribe-evidence-v1"
+// The values of a document's "format" field.
+const (
+	Format        = "scribe-evidence-v1"
+	ExtractFormat = "scribe-evidence-v2"
+)
 
 // ReceiptFormat is the "format" of a receipt of erasure.
 const ReceiptFormat = "scribe-erasure-receipt-v1"
@@ -31,6 +34,15 @@ type Claim struct {
 	History, Values    bool
 	From, To           int64 // the period [From, To), in microseconds since the epoch
 	AsOf               bool  // the end is written as as_of_time, which is To - 1
+	IsExtract          bool  // an extract proves the records, instead of their neighbors
+}
+
+// Format returns the format of the claim's document.
+func (c *Claim) Format() string {
+	if c.IsExtract {
+		return ExtractFormat
+	}
+	return Format
 }
 
 // Times returns the claim's from_time, to_time and as_of_time, with "" for those that are absent.
@@ -50,7 +62,7 @@ func (c *Claim) Times() (from, to, asOf string) {
 // ID returns the hash that names the claim under a checkpoint.
 func (c *Claim) ID(checkpoint *tlog.Checkpoint) merkle.Hash {
 	from, to, asOf := c.Times()
-	return hashLines(Format, checkpoint, b64(c.Prefix), b64(c.Start), b64(c.End), digit(c.History), digit(c.Values), from, to, asOf)
+	return hashLines(c.Format(), checkpoint, b64(c.Prefix), b64(c.Start), b64(c.End), digit(c.History), digit(c.Values), from, to, asOf)
 }
 
 // hashLines returns the id of a document, given the lines that describe its claim.

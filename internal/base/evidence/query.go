@@ -5,8 +5,11 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// IndexFormat is the "format" of the proof of an index query.
-const IndexFormat = "scribe-index-evidence-v1"
+// The formats of the proof of an index query.
+const (
+	IndexFormat        = "scribe-index-evidence-v1"
+	IndexExtractFormat = "scribe-index-evidence-v2"
+)
 
 // An IndexClaim states which documents the proof of an index query contains.
 type IndexClaim struct {
@@ -17,6 +20,15 @@ type IndexClaim struct {
 	Size            uint64 // the documents are as of this many entries
 	// PageStart and PageEnd are keys of rows. They are empty if the proof covers the whole query.
 	PageStart, PageEnd []byte
+	IsExtract          bool // as in Claim
+}
+
+// Format returns the format of the claim's document.
+func (c *IndexClaim) Format() string {
+	if c.IsExtract {
+		return IndexExtractFormat
+	}
+	return IndexFormat
 }
 
 // ID returns the hash that names the claim under a checkpoint.
@@ -25,6 +37,6 @@ func (c *IndexClaim) ID(checkpoint *tlog.Checkpoint) merkle.Hash {
 	for _, value := range c.Eq {
 		lines = append(lines, b64(value))
 	}
-	return hashLines(IndexFormat, checkpoint, append(lines, b64(c.From), b64(c.To), digit(c.History), digit(c.Values),
+	return hashLines(c.Format(), checkpoint, append(lines, b64(c.From), b64(c.To), digit(c.History), digit(c.Values),
 		c.Size, b64(c.PageStart), b64(c.PageEnd))...)
 }

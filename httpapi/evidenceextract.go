@@ -1,0 +1,64 @@
+package httpapi
+
+import (
+	"context"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// parseForm reads the parameters extract and total. It sets r.node if they request an extract.
+func (r *evidenceWriter) parseForm(q *query) error {
+	isExtract, err := q.getBool("extract")
+	if err != nil {
+		return err
+	}
+	for _, p := range q.getAll("total") {
+		r.totals = append(r.totals, p.value)
+	}
+	switch err = evidence.CheckTotals(r.totals); {
+	case err != nil:
+		return badRequest(err.Error())
+	case isExtract:
+		r.node, err = r.c.extractor()
+	case r.totals != nil:
+		return badRequest("total requires extract=1")
+	}
+	return err
+}
+
+// record is a ledger.ExtractRecorder. Its timeout excludes the scan that precedes it.
+func (r *evidenceWriter) record(_ context.Context, x *stateproof.Extract, pads int) (uint64, error) {
+	r.c.turn.end()
+	wait, cancel := r.c.req.waitContext()
+	defer cancel()
+	return r.node.RecordExtract(wait, x, pads)
+}
+
+// appendExtract appends the fields that only a document of version 2 has.
+func (r *evidenceWriter) appendExtract(dst []byte, e *ledger.Evidence) []byte {
+	if r.totals != nil {
+		dst = appendStringList(append(dst, ",\n"+`"totals":`...), r.totals)
+	}
+	dst = appendIncluded(append(dst, ",\n"+`"extract":`...), e.Extract.Record, e.Extract.Seq, e.Extract.Inclusion)
+	dst = append(dst, ",\n"+`"leaves":[`...)
+	for i, record := range e.Leaves {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendBase64(dst, record)
+	}
+	return append(dst, ']')
+}
+
+func appendStringList(dst []byte, list []string) []byte {
+	dst = append(dst, '[')
+	for i, s := range list {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendString(dst, s)
+	}
+	return append(dst, ']')
+}

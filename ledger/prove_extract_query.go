@@ -1,0 +1,125 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+)
+
+// QueryExtractOptions specifies the extract of an index query.
+type QueryExtractOptions struct {
+	// Query reads the requested rows. Its AsOf must be below its Size, and its Visible must be that of Scope.
+	Query IndexQuery
+	Scope stateproof.Scope
+	Terms index.Query
+	Whole index.Span // the rows of Terms, of which Query.Span may be a part
+	// Uncovered is the number of documents that the query does not cover, or a lower bound unless IsExact is set.
+	Uncovered uint64
+	IsExact   bool
+
+	Values bool
+	// Limit, if not 0, ends the page after that many results, or once their records and values have Bytes.
+	Limit, Bytes int
+	Progress     func(EvidenceSize) error // as in EvidenceOptions
+}
+
+// ExtractAnswer records the answer to a query as an extract, and returns its evidence. It returns the
+// errors of QueryIndex, opts.Progress and record, and ErrNoExtract.
+func (l *Ledger) ExtractAnswer(ctx context.Context, opts QueryExtractOptions, record ExtractRecorder, cover Cover) (*Evidence, error) {
+	x, s, err := l.selectAnswer(&opts)
+	if err != nil {
+		return nil, err
+	}
+	return l.recordEvidence(ctx, x, s, record, cover)
+}
+
+// ExtractPage is like ExtractAnswer, but returns a state proof for a client whose checkpoint has pin
+// entries. The last of its puts is the definition.
+func (l *Ledger) ExtractPage(ctx context.Context, opts QueryExtractOptions, pin uint64, record ExtractRecorder, cover Cover) (*StateProof, error) {
+	x, s, err := l.selectAnswer(&opts)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := l.recordSelection(ctx, x, s.records, 1, record)
+	if err != nil {
+		return nil, err
+	}
+	p := &StateProof{Puts: make([]Entry, 1)}
+	p.Puts[0].Seq, p.Puts[0].Value = stored.record.seq, opts.Query.Index.Encode(true)
+	if opts.Values {
+		var size EvidenceSize
+		for i := range s.versions {
+			p.addPut(&s.versions[i], &size)
+			p.addBatch(&s.versions[i])
+		}
+	}
+	return p, l.proveSelection(p, stored, s.records, pin, cover)
+}
+
+// selectAnswer returns the results of a query, and their extract without its tree.
+func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *extractResult, error) {
+	q, s := &opts.Query, &extractResult{values: opts.Values, progress: opts.Progress}
+	page, err := l.readAnswer(opts, s)
+	if err := cmp.Or(err, s.report()); err != nil {
+		return nil, nil, err
+	}
+	cutoff, err := l.peekEntry(min(q.AsOf+1, q.Size-1))
+	if err != nil {
+		return nil, nil, err
+	}
+	x := &stateproof.Extract{Kind: stateproof.ExtractQuery, History: q.History, Reverse: q.Reverse, Scope: opts.Scope,
+		Size: q.AsOf + 1, Until: cutoff.Time, Index: q.Index.Name, Definition: sha256.Sum256(q.Index.Encode(true)),
+		Eq: opts.Terms.Eq, From: opts.Terms.From, To: opts.Terms.To, Uncovered: opts.Uncovered, Exact: opts.IsExact}
+	if q.Supplement.Exists {
+		x.Supplement = 1 + uint64(q.Supplement.Clear)
+	}
+	if !bytes.Equal(page.Start, opts.Whole.Start) {
+		x.Start = page.Start
+	}
+	if !bytes.Equal(page.End, opts.Whole.End) {
+		x.End = page.End
+	}
+	return x, s, nil
+}
+
+// readAnswer adds one page of results to s, and returns its bounds. They depend only on visible rows.
+func (l *Ledger) readAnswer(opts *QueryExtractOptions, s *extractResult) (page index.Span, _ error) {
+	it, err := l.QueryIndex(opts.Query)
+	if err != nil {
+		return page, err
+	}
+	defer it.Close()
+	page = opts.Query.Span
+	for last := []byte(nil); it.Next(); last = it.Row() {
+		isFull := opts.Limit > 0 && last != nil && (len(s.records) == opts.Limit || s.size.LeafBytes+s.size.ValueBytes >= opts.Bytes)
+		switch {
+		case isFull && opts.Query.Reverse:
+			return index.Span{Start: separateRows(it.Row(), last), End: page.End}, nil
+		case isFull:
+			return index.Span{Start: page.Start, End: separateRows(last, it.Row())}, nil
+		}
+		if err := s.add(it.Entry()); err != nil {
+			return page, err
+		}
+	}
+	if it.IsTruncated() && opts.Query.Reverse {
+		page.Start = it.Rest().End
+	} else if it.IsTruncated() {
+		page.End = it.Rest().Start
+	}
+	return page, it.Err()
+}
+
+// separateRows returns the shortest prefix of high that is greater than low. An extract record could not
+// hold two long row keys.
+func separateRows(low, high []byte) []byte {
+	n := 0
+	for n < len(low) && low[n] == high[n] {
+		n++
+	}
+	return high[:n+1]
+}
