@@ -20,6 +20,7 @@ type auditJSON struct {
 	ValueBytes uint64        `json:"value_bytes"`
 	Segments   uint64        `json:"segments"`
 	Filters    uint64        `json:"filters,omitempty"`
+	Extracts   uint64        `json:"extracts,omitempty"`
 	Indexes    int           `json:"indexes,omitempty"`
 	Uncovered  uint64        `json:"uncovered,omitempty"`
 	Behind     bool          `json:"behind,omitempty"`
@@ -48,7 +49,7 @@ type findingJSON struct {
 func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) error {
 	out := auditJSON{Source: source, Clean: r.Clean() && !r.Behind, Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size,
 		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records,
-		Filters: r.Filters, Indexes: r.Indexes, Uncovered: r.Uncovered, Behind: r.Behind,
+		Filters: r.Filters, Extracts: r.Extracts, Indexes: r.Indexes, Uncovered: r.Uncovered, Behind: r.Behind,
 		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues,
 		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys, Former: r.FormerOrigin}
 	if r.Stopped != nil {
@@ -105,6 +106,9 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	}
 	if r.Filters > 0 {
 		out.Printf("filters     %d filter records compared with their segments' keys\n", r.Filters)
+	}
+	if r.Extracts > 0 {
+		out.Printf("extracts    %d extract records compared with the entries that they select\n", r.Extracts)
 	}
 	if r.Indexes > 0 {
 		out.Printf("indexes     %d compared with their documents\n", r.Indexes)

@@ -53,11 +53,12 @@ type Auditor struct {
 	runs  runStore // entries read from a Feed
 
 	statuses statusHistory
+	catalog  catalog // empty unless the ledger has extract records
 }
 
 // New returns an Auditor that resumes from state, or starts from scratch if state is nil.
 func New(state *State, opts Options) *Auditor {
-	a := &Auditor{opts: opts, statuses: make(statusHistory)}
+	a := &Auditor{opts: opts, statuses: make(statusHistory), catalog: catalog{newScratch: opts.Scratch}}
 	if state != nil {
 		a.state = *state
 	}
@@ -69,7 +70,7 @@ func New(state *State, opts Options) *Auditor {
 }
 
 // Close removes the auditor's temporary files.
-func (a *Auditor) Close() error { return a.runs.close() }
+func (a *Auditor) Close() error { return errors.Join(a.runs.close(), a.catalog.truncate(0)) }
 
 // State returns a copy of the current state.
 func (a *Auditor) State() *State {
@@ -80,6 +81,7 @@ func (a *Auditor) State() *State {
 // saveProgress records the entries up to p's frontier as audited. They must be a proven prefix of
 // p's checkpoint.
 func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor, times *timeCheck, rows *rowTally) error {
+	a.state.nextExtract = earliest(a.state.nextExtract, rows.extract)
 	a.state.indexes, *rows = a.state.indexes.with(rows, p.frontier.Size(), a.statuses), rows.empty()
 	a.state.LastTime = nil
 	if times.last != nil && times.next == p.frontier.Size() {

@@ -67,7 +67,7 @@ type copyAudit struct {
 // Copy audits the entries of c from the previous step up to c's checkpoint. Verification failures
 // are findings in the report; an error means that the audit could not be performed.
 func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
-	return a.withIndexes(c, func() (*Report, error) { return a.copyPass(ctx, c) })
+	return a.runStep(ctx, c, func() (*Report, error) { return a.copyPass(ctx, c) })
 }
 
 func (a *Auditor) copyPass(ctx context.Context, c Copy) (*Report, error) {

@@ -20,6 +20,8 @@
 //     of that range. State proofs skip segments by these filters.
 //   - Every index that was declared ready has exactly the rows that its documents need, and no row
 //     was written too late. Proofs of queries depend on this.
+//   - Every new extract record states its true selection. Proofs for tenants and evidence files
+//     depend on this.
 //   - Every status of a subject is well-formed. No status undoes an erasure or ignores a legal
 //     hold. This is checked only where the same Auditor has read both the status and its previous
 //     version. Encrypted values are audited as ciphertext.
@@ -42,13 +44,18 @@
 // pairing the two (rowBalance). The sums require all index definitions to be known from entry 0 on,
 // so the audit starts again when it finds that an index was added or dropped.
 //
+// Extract records are checked last. The entries that they cover are read once more, verified against
+// the same root, and stored without values in temporary segments (catalog). Each record then costs
+// lookups in proportion to its own selection.
+//
 // # Resource usage
 //
 // Memory use is about 100 MiB regardless of the ledger's size, plus 2 bytes per entry for each key
 // filter within the segment being read. Temporary files take 42 bytes per entry of the segment file
 // being read, or about 60 bytes per entry from a server, up to 4 GiB plus the entries of a
 // compaction being checked. The state is a few kilobytes. It is saved after each segment or every
-// 65,536 entries, and an interrupted audit resumes from there.
+// 65,536 entries, and an interrupted audit resumes from there. Extract records add about 100 MiB of
+// memory, 50 bytes per result of the query being checked, and the files of the catalog.
 //
 // An Auditor is not safe for concurrent use. It starts goroutines for reading and hashing, and
 // waits for them before a call returns. The caller supplies the source and temporary files, and

@@ -67,12 +67,7 @@ func Export(ctx context.Context, from Feed, keys []string, fsys vfs.FS, dir stri
 	}
 	var frontier tlog.Frontier
 	nodes := frontier.AppendLeaves(leaves)
-	slices.SortFunc(entries, func(a, b sstable.Entry) int {
-		if (&sortKey{a.Op, a.Seq, a.Key}).sortsBefore(&sortKey{b.Op, b.Seq, b.Key}) {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(entries, func(a, b sstable.Entry) int { return compareEntries(&a, &b) })
 	info, file, err := buildSegment(entries, nodes)
 	if err != nil {
 		return err

@@ -45,7 +45,7 @@ const defaultBatchEntries = 1 << 16
 // Feed audits the entries of feed from the previous step up to its checkpoint. Verification
 // failures are findings in the report; an error means that the audit could not be completed.
 func (a *Auditor) Feed(ctx context.Context, feed Feed) (*Report, error) {
-	return a.withIndexes(feed, func() (*Report, error) { return a.feedPass(ctx, feed) })
+	return a.runStep(ctx, feed, func() (*Report, error) { return a.feedPass(ctx, feed) })
 }
 
 func (a *Auditor) feedPass(ctx context.Context, feed Feed) (*Report, error) {

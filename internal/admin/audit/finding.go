@@ -21,6 +21,7 @@ const (
 	KindSegment    Kind = "segment"    // a segment's recorded root or key filter does not match its entries
 	KindInvariant  Kind = "invariant"  // the log has signed entries that break one of its rules
 	KindIndex      Kind = "index"      // the rows of an index do not match its documents
+	KindExtract    Kind = "extract"    // an extract record does not match the entries
 	KindFile       Kind = "file"       // a file or object is corrupt
 	KindTree       Kind = "tree"       // stored ledger tree hashes do not match the entries
 )
@@ -77,6 +78,7 @@ type Report struct {
 	ValueBytes uint64 // total size of their values
 	Records    uint64 // segment entries whose roots were recomputed
 	Filters    uint64 // filter records whose key filters were recomputed
+	Extracts   uint64 // extract records that were recomputed
 	Indexes    int    // indexes whose rows were compared with their documents
 	Uncovered  uint64 // entries not yet covered by a signed checkpoint
 

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -51,10 +52,12 @@ type indexPart struct {
 	supplement index.Supplement
 }
 
-// A rowTally collects what the entries in [from, to) contribute to an indexState.
+// A rowTally collects what the entries in [from, to) contribute to an indexState, and finds
+// their first extract record.
 type rowTally struct {
 	known    *indexState // may be nil; is not modified
 	from, to uint64
+	noValues bool
 
 	balances map[indexPart]*rowBalance
 	changes  []indexChange
@@ -63,22 +66,25 @@ type rowTally struct {
 	lastRow  uint64  // the seq of such an entry
 	fence    *uint64 // the seq of the first fence
 	invalid  *uint64 // the seq of an entry that does not belong under system.Root
+	extract  *uint64 // the seq of the first extract record
 	buffer   []byte
 
 	hasSupplements bool // a row of a supplement was added
 }
 
 // startRowTally returns a tally of the entries from the first unaudited one up to end. If the audit
-// has no values, the tally ignores all entries.
+// has no values, the tally only finds extract records.
 func (a *Auditor) startRowTally(end uint64) rowTally {
 	if a.opts.NoValues {
-		return rowTally{}
+		return rowTally{from: a.state.Audited(), to: end, noValues: true}
 	}
 	return rowTally{known: a.state.indexes, from: a.state.Audited(), to: end}
 }
 
 // empty returns a tally of the same range to which nothing has been added.
-func (t *rowTally) empty() rowTally { return rowTally{known: t.known, from: t.from, to: t.to} }
+func (t *rowTally) empty() rowTally {
+	return rowTally{known: t.known, from: t.from, to: t.to, noValues: t.noValues}
+}
 
 // addStored is like add for an entry of a segment, which omits a large value.
 func (t *rowTally) addStored(segment *sstable.Table, e *sstable.Entry) error {
@@ -99,6 +105,9 @@ func (t *rowTally) addStored(segment *sstable.Table, e *sstable.Entry) error {
 func (t *rowTally) add(e *sstable.Entry) {
 	switch {
 	case e.Seq < t.from || e.Seq >= t.to:
+	case e.Principal == system.FilterPrincipal && stateproof.ParseExtract(&e.Record) != nil:
+		t.extract = earliest(t.extract, new(e.Seq))
+	case t.noValues:
 	case system.IsRecord(&e.Record) && e.Principal == system.ErasurePrincipal:
 		if change, ok := parseStatusChange(e); ok {
 			t.statuses = append(t.statuses, change)
@@ -208,7 +217,7 @@ func (t *rowTally) merge(o *rowTally) {
 	if o.lastID > t.lastID {
 		t.lastID, t.lastRow = o.lastID, o.lastRow
 	}
-	t.hasSupplements = t.hasSupplements || o.hasSupplements
+	t.hasSupplements, t.extract = t.hasSupplements || o.hasSupplements, earliest(t.extract, o.extract)
 	t.changes, t.invalid = append(t.changes, o.changes...), cmp.Or(t.invalid, o.invalid)
 	t.statuses, t.fence = append(t.statuses, o.statuses...), earliest(t.fence, o.fence)
 }

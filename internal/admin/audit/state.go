@@ -27,11 +27,14 @@ type State struct {
 	Sorted []tlog.Descriptor
 
 	indexes *indexState
+	// nextExtract, if set, is the seq from which the audited entries have unchecked extract records.
+	nextExtract *uint64
 }
 
 // restart discards the progress, so that the next step starts at entry 0.
 func (s *State) restart() {
 	s.Edge, s.Sorted, s.LastTime, s.NoValues, s.indexes = nil, nil, nil, false, s.indexes.restarted()
+	s.nextExtract = nil
 }
 
 // maxSorted limits the number of saved roots. An omitted root is recomputed when the ledger records
@@ -50,6 +53,8 @@ type progressText struct {
 	LastTime   *int64       `json:"last_time,omitempty"`
 	Sorted     []sortedText `json:"sorted,omitempty"`
 	Indexes    *indexState  `json:"indexes,omitempty"`
+
+	NextExtract *uint64 `json:"next_extract,omitempty"`
 }
 
 type sortedText struct {
@@ -76,7 +81,7 @@ func (s *State) currentFrontier() tlog.Frontier {
 func (s *State) Encode() []byte {
 	edge := s.currentFrontier()
 	t := progressText{LastTime: s.LastTime, Checkpoint: s.Checkpoint.Note, Source: s.Source, NoValues: s.NoValues,
-		Edge: base64.StdEncoding.EncodeToString(edge.Marshal()), Indexes: s.indexes}
+		Edge: base64.StdEncoding.EncodeToString(edge.Marshal()), Indexes: s.indexes, NextExtract: s.nextExtract}
 	for i := range s.Sorted {
 		t.Sorted = append(t.Sorted, sortedText{s.Sorted[i].ID(), s.Sorted[i].Root.String()})
 	}
@@ -136,6 +141,9 @@ func StateOf(shared trust.State) (*State, error) {
 		if err := s.indexes.parseDefinitions(); err != nil {
 			return wrong("indexes", err)
 		}
+	}
+	if s.nextExtract = t.NextExtract; s.nextExtract != nil && *s.nextExtract >= s.Audited() {
+		return wrong("next_extract", errors.New("is not an audited entry"))
 	}
 	if len(t.Sorted) > maxSorted {
 		return wrong("sorted", fmt.Errorf("%d segments", len(t.Sorted)))

@@ -44,7 +44,7 @@ func (s *Server) Consistency(ctx context.Context, from, to uint64) (merkle.Hash,
 // Entries implements audit.Feed.
 func (s *Server) Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
 	if s.NoValues {
-		return s.readRecords(ctx, from, to)
+		return s.Records(ctx, from, to)
 	}
 	return func(yield func(*sstable.Entry, error) bool) {
 		if from >= to {
@@ -75,8 +75,8 @@ func (s *Server) Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstabl
 	}
 }
 
-// readRecords returns entries with value hashes instead of values.
-func (s *Server) readRecords(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
+// Records returns entries with value hashes instead of values.
+func (s *Server) Records(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
 	return func(yield func(*sstable.Entry, error) bool) {
 		for next := from; next < to; {
 			index := next / merkle.TileWidth

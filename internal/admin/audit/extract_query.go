@@ -1,0 +1,148 @@
+package audit
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// findQueryProblem is findProblem for the statements that only a query makes.
+func (c *extractCheck) findQueryProblem(ctx context.Context) (string, error) {
+	x := c.findIndex()
+	if x == nil {
+		return fmt.Sprintf("names a definition that index %.80q did not have", c.Index), nil
+	}
+	supplement := c.findSupplement(x)
+	if c.Supplement > 0 && !supplement.Exists {
+		return fmt.Sprintf("names a supplement that index %s did not have", x.Name), nil
+	}
+	q := index.Query{Eq: c.Eq, From: c.From, To: c.To}
+	page, invalid := x.Span(q)
+	if invalid != nil {
+		return fmt.Sprintf("has an invalid query (%v)", invalid), nil
+	}
+	isFirstPage := bytes.Compare(c.Start, page.Start) <= 0
+	if c.Reverse {
+		isFirstPage = len(c.End) == 0 || bytes.Compare(c.End, page.End) >= 0
+	}
+	if page = page.Intersect(index.Span{Start: c.Start, End: page.End}); len(c.End) > 0 {
+		page = page.Intersect(index.Span{End: c.End})
+	}
+	selected, uncovered := []index.Span{page}, []index.Span(nil)
+	if reach := x.Reach(q); supplement.Exists {
+		selected = append(selected, supplement.Place(x.ID, page.Intersect(reach.Results)))
+		for _, rows := range reach.Uncovered {
+			uncovered = append(uncovered, supplement.Place(x.ID, rows))
+		}
+	}
+	if problem, err := c.compareResults(ctx, x.Definition, selected); problem != "" || err != nil || !isFirstPage {
+		return problem, err
+	}
+	return c.compareUncovered(ctx, x.Definition, uncovered)
+}
+
+// findIndex returns the index that the record names, if it was ready at a size from Size to seq.
+func (c *extractCheck) findIndex() *auditedIndex {
+	for i := 0; c.indexes != nil && i < len(c.indexes.Indexes); i++ {
+		x := &c.indexes.Indexes[i]
+		isInForce := x.Ready != nil && *x.Ready < c.seq && (x.Dropped == nil || *x.Dropped >= c.Size)
+		if isInForce && x.Name == c.Index && sha256.Sum256(x.Encode(true)) == c.Definition {
+			return x
+		}
+	}
+	return nil
+}
+
+// findSupplement is like findIndex for the supplement.
+func (c *extractCheck) findSupplement(x *auditedIndex) index.Supplement {
+	for i, s := range x.Supplements {
+		isInForce := s.Declared < c.seq && (i+1 == len(x.Supplements) || x.Supplements[i+1].Declared >= c.Size)
+		if isInForce && uint64(s.Clear)+1 == c.Supplement {
+			return s.Supplement
+		}
+	}
+	return index.Supplement{}
+}
+
+func (c *extractCheck) compareResults(ctx context.Context, d *index.Definition, rows []index.Span) (string, error) {
+	seqs, err := c.findDocuments(ctx, d, rows, c.Count+1)
+	if err != nil || uint64(len(seqs)) > c.Count {
+		return fmt.Sprintf("states %d results, but its query has more", c.Count), err
+	}
+	var tree tlog.Frontier
+	for _, seq := range seqs {
+		e, err := c.entries.entry(seq)
+		if err != nil {
+			return "", err
+		}
+		tree.Append(e.Leaf)
+	}
+	return c.compareTree(&tree), nil
+}
+
+func (c *extractCheck) compareUncovered(ctx context.Context, d *index.Definition, rows []index.Span) (string, error) {
+	limit := c.Uncovered
+	if c.Exact {
+		limit++
+	}
+	if limit == 0 {
+		return "", nil
+	}
+	seqs, err := c.findDocuments(ctx, d, rows, limit)
+	if uint64(len(seqs)) != c.Uncovered {
+		return fmt.Sprintf("states %d uncovered documents, which is not the number that its query has", c.Uncovered), err
+	}
+	return "", err
+}
+
+// findDocuments returns the seqs of the candidates that are results of the rows in spans, in the
+// extract's order. It stops once it has found limit.
+func (c *extractCheck) findDocuments(ctx context.Context, d *index.Definition, spans []index.Span, limit uint64) ([]uint64, error) {
+	accept := func(r *tlog.Record) bool {
+		row, ok := d.ParseRow(r.Key)
+		r.Key = index.Position(r.Key)
+		return ok && row.Seq < c.Size && (len(row.Key) == 0 || c.Scope.HasKey(row.Key))
+	}
+	var from []stream
+	for _, t := range c.entries.overlapping(0, c.seq) { // a backfill writes rows after Size
+		for _, rows := range spans {
+			from = append(from, &keyStream{table: t.Table, keys: sstable.KeySpan(rows), accept: accept})
+		}
+	}
+	var seqs []uint64
+	ranks, rank := make(map[uint64]int), 0
+	err := visitMerged(ctx, from, func(row *item) (bool, error) {
+		_, seq, _ := index.RowHeader(row.key)
+		rank++
+		if _, isKnown := ranks[seq]; !isKnown {
+			if isResult, err := c.isResult(seq); !isResult {
+				return true, err
+			}
+			seqs = append(seqs, seq)
+		}
+		ranks[seq] = rank
+		return uint64(len(seqs)) < limit, nil
+	})
+	if c.Reverse {
+		slices.SortFunc(seqs, func(a, b uint64) int { return ranks[b] - ranks[a] })
+	}
+	return seqs, err
+}
+
+// isResult reports whether the query returns the document that a selected row names.
+func (c *extractCheck) isResult(seq uint64) (bool, error) {
+	e, err := c.entries.entry(seq)
+	if err != nil || !c.IsCandidate(&e.Record) {
+		return false, err
+	}
+	if c.History {
+		return true, nil
+	}
+	return c.entries.isNewest(&e, c.Size)
+}
