@@ -27,6 +27,13 @@ type AccessKey struct {
 	// prefixes: key, time, writer, content type, and the length and hash of the value. The cluster
 	// must be at feature level 5 or above.
 	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
+	// Tenant owns the subjects that the access key names, so equal names of two tenants are different
+	// subjects. With a Tenant, Role defaults to writer, and Prefixes to the tenant's name and a slash.
+	Tenant string `json:"tenant,omitempty"`
+	// AppendOnly limits a writer to keys that were never written. Other writes fail with CodeForbidden.
+	AppendOnly bool `json:"append_only,omitempty"`
+	// ManageSubjects allows the access key to list, describe, hold, release and erase Tenant's subjects.
+	ManageSubjects bool `json:"manage_subjects,omitempty"`
 	// GeneratedSecret is set only in the result of AddKey, if the ledger generated the secret. It
 	// cannot be retrieved again.
 	GeneratedSecret string `json:"key,omitempty"`
@@ -82,6 +89,9 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 		return AccessKey{}, err
 	}
 	var out AccessKey
+	if k.Tenant != "" && k.Role == "" {
+		k.Role = string(access.Writer)
+	}
 	k.GeneratedSecret = "" // not a field of the request
 	err = c.changeJSON(ctx, http.MethodPost, keysPath, struct {
 		AccessKey

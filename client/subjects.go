@@ -15,10 +15,13 @@ import (
 
 const subjectsPath = "/v1/admin/subjects"
 
-// A Subject selects a person whose values can be erased. Exactly one field must be set.
+// A Subject selects a person whose values can be erased. Either Name or ID must be set.
+// For its own subjects, a tenant with [AccessKey.ManageSubjects] does not need the admin role.
 type Subject struct {
 	Name string `json:"subject,omitempty"`    // as in PutOptions.Subject
 	ID   string `json:"subject_id,omitempty"` // as in Entry.SubjectID
+	// Tenant owns the subject. The default is the tenant of the access key, if it has one.
+	Tenant string `json:"tenant,omitempty"`
 }
 
 // A SubjectStatus is what the ledger records about a subject. It is not proven.
@@ -161,7 +164,8 @@ func (c *Client) callSubject(ctx context.Context, action string, s Subject, chan
 }
 
 // Subjects iterates over the subjects that were ever erased or held, in the order of their ids. Keep
-// the list for [Client.ReplaySubject]. It requires the admin role.
+// the list for [Client.ReplaySubject]. It requires the admin role or [AccessKey.ManageSubjects]. A
+// tenant gets the subjects with a value under its prefixes.
 func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
 	return func(yield func(SubjectStatus, error) bool) {
 		for cursor := ""; ; {

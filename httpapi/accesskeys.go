@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"net/http"
@@ -21,7 +22,10 @@ type accessKeyJSON struct {
 	Expires     time.Time `json:"expires,omitzero"`
 	Certificate bool      `json:"certificate"`
 
-	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
+	NeighborProofs bool   `json:"neighbor_proofs,omitempty"`
+	Tenant         string `json:"tenant,omitempty"`
+	AppendOnly     bool   `json:"append_only,omitempty"`
+	ManageSubjects bool   `json:"manage_subjects,omitempty"`
 
 	Key             string    `json:"key,omitempty"`             // the secret, which is returned only once
 	PreviousExpires time.Time `json:"previous_expires,omitzero"` // rotation only
@@ -29,7 +33,8 @@ type accessKeyJSON struct {
 
 func accessKeyOf(k *access.Key) accessKeyJSON {
 	return accessKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: emptyIfNil(k.Prefixes),
-		Expires: k.Expires, Certificate: k.Certificate, NeighborProofs: k.NeighborProofs}
+		Expires: k.Expires, Certificate: k.Certificate, NeighborProofs: k.NeighborProofs,
+		Tenant: k.Tenant, AppendOnly: k.AppendOnly, ManageSubjects: k.ManageSubjects}
 }
 
 // listKeys serves GET /v1/admin/keys. The list includes access keys that were just created on
@@ -63,6 +68,7 @@ func (h keysHandler) addKey(c *call) error {
 		return err
 	}
 	k := req.key
+	k.SetTenantDefaults()
 	c.auth.subject = k.Name
 	// An older member would drop the option when it rotates the access key.
 	if k.NeighborProofs {
@@ -76,6 +82,16 @@ func (h keysHandler) addKey(c *call) error {
 			return err
 		}
 	}
+	// An older member would reject the access key, and could confuse inherited subjects of one name.
+	if k.NeedsTenantSupport() {
+		if err := c.requireLevel(h.backend, access.LevelTenants, "tenant or append_only"); err != nil {
+			return err
+		}
+		if !h.supportsTenants(c) {
+			return badRequest("a member runs a version without tenants and append-only access keys; upgrade all members first")
+		}
+	}
+	k.Extracts = len(k.Prefixes) > 0 && h.supportsTenants(c)
 	secret, hash, err := req.resolveSecret()
 	if err != nil {
 		return err
@@ -97,6 +113,17 @@ func (h keysHandler) addKey(c *call) error {
 	return sendKey(c, http.StatusCreated, &k, secret, time.Time{})
 }
 
+// supportsTenants reports whether the cluster has tenants, append-only access keys and extracts.
+func (h keysHandler) supportsTenants(c *call) bool {
+	node, ok := h.backend.(interface{ HasMemberWithoutTenants(context.Context) bool })
+	if !ok || featureLevel(h.backend) < access.LevelTenants {
+		return false
+	}
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	return !node.HasMemberWithoutTenants(wait)
+}
+
 // rotateKey serves POST /v1/admin/keys/<name>/rotate.
 func (h keysHandler) rotateKey(c *call) error {
 	name, err := parseKeyName(c)
@@ -112,6 +139,8 @@ func (h keysHandler) rotateKey(c *call) error {
 		return err
 	}
 	until := c.auth.clusterTime().Add(req.overlap).UTC().Truncate(time.Second)
+	known := c.auth.keys.Key(name) // nil if this node lags
+	hasExtracts := (known == nil || len(known.Prefixes) > 0) && h.supportsTenants(c)
 	var k access.Key
 	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		held := keys.Key(name)
@@ -121,6 +150,9 @@ func (h keysHandler) rotateKey(c *call) error {
 		k = *held
 		if hasCurrentSecret(held, hash) {
 			return access.Change{}, errAlreadyApplied
+		}
+		if hasExtracts {
+			return keys.RotateWithExtracts(name, hash, until, c.auth.clusterTime())
 		}
 		return keys.Rotate(name, hash, until, c.auth.clusterTime())
 	})
@@ -206,7 +238,8 @@ func keyProblem(err error) error {
 // isSameKey reports whether an existing access key matches the requested one, including its secret.
 func isSameKey(existing, requested *access.Key) bool {
 	return existing.Name == requested.Name && existing.Role == requested.Role &&
-		existing.NeighborProofs == requested.NeighborProofs &&
+		existing.NeighborProofs == requested.NeighborProofs && existing.Tenant == requested.Tenant &&
+		existing.AppendOnly == requested.AppendOnly && existing.ManageSubjects == requested.ManageSubjects &&
 		existing.Certificate == requested.Certificate && existing.Expires.Equal(requested.Expires) &&
 		slices.Equal(existing.Prefixes, requested.Prefixes) && len(requested.Secrets) > 0 &&
 		hasCurrentSecret(existing, requested.Secrets[0].SHA256)

@@ -180,6 +180,8 @@ func missingPermission(who *access.Principal, needs []access.Permission) *proble
 	switch {
 	case roles == nil:
 		return forbidden("no access key is allowed to use this route")
+	case who.Tenant != "" && slices.Contains(needs, access.ManageSubjects):
+		return forbidden("this route requires an access key with manage_subjects (--manage-subjects), or with the role admin")
 	case slices.Contains(roles, string(who.Role)) && slices.Contains(needs, access.InspectNeighbors):
 		return forbidden("this route reveals neighboring keys and requires an access key without prefixes, or with neighbor_proofs")
 	case slices.Contains(roles, string(who.Role)):

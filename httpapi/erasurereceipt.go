@@ -23,8 +23,8 @@ type erasureReceipt struct {
 	VerifierKey string            `json:"verifier_key"`
 }
 
-// proveErasure serves /v1/proof/erasure/<id>. The receipt reveals no client key, so the caller's
-// prefixes do not restrict it.
+// proveErasure serves /v1/proof/erasure/<id>. The receipt reveals no client key, so only a
+// tenant's access is restricted.
 func (h subjectHandler) proveErasure(c *call) error {
 	id, err := erasure.ParseSubjectID(c.req.rawKey)
 	if err != nil {
@@ -36,6 +36,11 @@ func (h subjectHandler) proveErasure(c *call) error {
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
+	}
+	if isVisible, err := h.canSeeSubject(c, id); err != nil {
+		return err
+	} else if !isVisible {
+		return noErasureRecorded()
 	}
 	receipt, err := h.buildReceipt(c, id)
 	if err != nil {
@@ -72,7 +77,11 @@ func findErasure(r EntryReader, id erasure.SubjectID) (e *ledger.Entry, s erasur
 		s, err = erasure.ParseStatus(e.Value)
 	}
 	if err == nil && s.Erased == 0 {
-		err = &problem{status: http.StatusNotFound, code: codeSubjectNotFound, detail: "no erasure is recorded for this subject"}
+		err = noErasureRecorded()
 	}
 	return e, s, err
+}
+
+func noErasureRecorded() error {
+	return &problem{status: http.StatusNotFound, code: codeSubjectNotFound, detail: "no erasure is recorded for this subject"}
 }

@@ -104,6 +104,12 @@ func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (
 		r.key.Certificate, err = s.Boolean()
 	case name == "neighbor_proofs":
 		r.key.NeighborProofs, err = s.Boolean()
+	case name == "tenant":
+		r.key.Tenant, err = scanTenant(s)
+	case name == "append_only":
+		r.key.AppendOnly, err = s.Boolean()
+	case name == "manage_subjects":
+		r.key.ManageSubjects, err = s.Boolean()
 	case name == "reserved_prefix":
 		r.reserved, err = s.Text()
 	default:

@@ -29,7 +29,7 @@ func (h subjectHandler) beginKeyStoreAction(c *call, action string) (*subject.Ke
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	return keys, h.recordRequest(wait, c, "keystore/"+action, action)
+	return keys, h.recordRequest(wait, c, "keystore/"+action, "", action)
 }
 
 // untilShutdown returns the context of a request whose duration grows with the size of the key

@@ -284,12 +284,16 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 		}
 	}
 	defer c.usage.expansion.release()
-	return h.backend.Write(c.req.deadlineContext(), cmd)
+	rc, err := h.backend.Write(c.req.deadlineContext(), cmd)
+	return rc, c.explainAppendOnly(cmd, err)
 }
 
 // completeCommand sets the fields of cmd that depend on the caller and on the headers of ri.
 func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command) (err error) {
-	ri.setSubjectRules(cmd)
+	if err := c.auth.restrictOps(cmd.Ops); err != nil {
+		return err
+	}
+	ri.setSubjectRules(cmd, c.auth.tenant())
 	c.auth.setPrincipal(cmd)
 	cmd.RowMeter = &c.usage.expansion
 	cmd.Retention, err = h.opt.keyRetention(ri.Header)

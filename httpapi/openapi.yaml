@@ -1876,6 +1876,7 @@ components:
     Time: {type: string, format: date-time, pattern: '\.[0-9]{6}Z$'}
     SegmentID: {type: string, pattern: '^[0-9a-f]{16}-[0-9a-f]{16}$'}
     Subject: {type: string, minLength: 1, maxLength: 255}
+    Tenant: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$'}
     SubjectID: {type: string, pattern: '^[0-9a-f]{32}$'}
     Role: {type: string, enum: [reader, writer, auditor, maintainer, operator, admin]}
     Code:
@@ -2143,8 +2144,9 @@ components:
         indexes: {type: array, items: {$ref: '#/components/schemas/FieldIndex'}}
     SubjectRequest:
       type: object
-      description: Has either subject or subject_id.
+      description: Has either subject or subject_id. The default tenant is that of the access key.
       properties:
+        tenant: {$ref: '#/components/schemas/Tenant'}
         subject: {$ref: '#/components/schemas/Subject'}
         subject_id: {$ref: '#/components/schemas/SubjectID'}
     SubjectReplay:
@@ -2579,7 +2581,8 @@ components:
         key_digests: {type: string, format: byte, description: For each key store object that the backup has the first 8 bytes of the SHA-256 of its name}
     NewAccessKey:
       type: object
-      required: [name, role]
+      description: The role is required unless there is a tenant.
+      required: [name]
       properties:
         name: {type: string}
         role: {$ref: '#/components/schemas/Role'}
@@ -2587,6 +2590,9 @@ components:
         expires: {type: string, format: date-time}
         certificate: {type: boolean}
         neighbor_proofs: {type: boolean}
+        tenant: {$ref: '#/components/schemas/Tenant'}
+        append_only: {type: boolean}
+        manage_subjects: {type: boolean}
         reserved_prefix: {type: string}
         secret_sha256: {$ref: '#/components/schemas/Hash'}
     AccessKey:
@@ -2599,6 +2605,9 @@ components:
         expires: {type: string, format: date-time}
         certificate: {type: boolean}
         neighbor_proofs: {type: boolean}
+        tenant: {$ref: '#/components/schemas/Tenant'}
+        append_only: {type: boolean}
+        manage_subjects: {type: boolean}
         key: {type: string}
         previous_expires: {type: string, format: date-time}
     Diagnosis:
@@ -2636,6 +2645,9 @@ components:
         role: {type: string}
         prefixes: {type: array, items: {type: string}, description: Absent if all keys are allowed.}
         neighbor_proofs: {type: boolean}
+        tenant: {$ref: '#/components/schemas/Tenant'}
+        append_only: {type: boolean}
+        manage_subjects: {type: boolean}
         expires: {type: string, format: date-time}
         permissions:
           type: array

@@ -134,6 +134,8 @@ func failedOp(err error) (index int, isCheck, ok bool) {
 		return e.OpIndex, e.IsCheck, true
 	} else if e, ok := errors.AsType[*ledger.SubjectError](err); ok {
 		return e.OpIndex, false, true
+	} else if e, ok := errors.AsType[*appendOnlyError](err); ok {
+		return e.index, false, true
 	}
 	return 0, false, false
 }

@@ -171,6 +171,7 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 		outcome, ops := ledger.Result{Err: step.rejected}, 1
 		if step.command != nil {
 			outcome, outcomes, ops = outcomes[0], outcomes[1:], len(step.command.Ops)
+			outcome.Err = c.explainAppendOnly(step.command, outcome.Err)
 		}
 		if outcome.Err == nil {
 			done = append(done, streamResult{first: outcome.Receipt.FirstSeq, count: uint64(ops)})

@@ -35,7 +35,7 @@ func newStreamCommands(reg prometheus.Registerer) *streamCommands {
 func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, error) {
 	c, all, n := s.c, s.h.commands, len(commands)
 	for _, cmd := range commands {
-		c.req.setSubjectRules(cmd)
+		c.req.setSubjectRules(cmd, c.auth.tenant())
 	}
 	if err := prepareKeys(s.intake, s.h.backend, s.h.opt.RequestTimeout, commands...); err != nil {
 		return nil, err

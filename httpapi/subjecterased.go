@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
@@ -27,7 +28,7 @@ func (h subjectHandler) findErasedSubjects(c *call) error {
 		}
 		return true, s.Array(func(int) error {
 			name, err := s.Text()
-			if names = append(names, name); err != nil {
+			if names = append(names, subject.Qualify(c.auth.tenant(), name)); err != nil {
 				return err
 			}
 			return request.CheckSubject(name)

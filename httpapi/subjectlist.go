@@ -58,7 +58,11 @@ func (h subjectHandler) listSubjects(c *call) error {
 	}
 	page := statusPage{Subjects: []listedStatus{}}
 	if err = c.read.checkAvailable(); err == nil && h.backend.Erasure().HasStatuses() {
-		err = page.fill(feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span}), limit)
+		if c.auth.tenant() != "" {
+			err = h.fillForTenant(c, &page, span.Start, limit)
+		} else {
+			err = page.fill(feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span}), limit)
+		}
 	}
 	if err != nil {
 		return err

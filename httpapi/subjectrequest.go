@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
@@ -19,14 +20,15 @@ const (
 // A subjectRequest is the body of a route under /v1/admin/subjects/. The name is in the body because
 // proxies log URLs.
 type subjectRequest struct {
+	tenant string // empty for a subject of the whole ledger, or for any id
 	name   string // empty if the request has the id
 	id     erasure.SubjectID
 	salt   erasure.Salt   // of name
 	status erasure.Status // to replay
 }
 
-// trailName returns the name of the subject's entries in the audit trail.
-func (r *subjectRequest) trailName() string { return "subjects/" + r.id.String() }
+// subjectTrailName returns the name of a subject's entries in the audit trail.
+func subjectTrailName(id erasure.SubjectID) string { return "subjects/" + id.String() }
 
 func readSubjectRequest(c *call, isReplay bool) (*subjectRequest, error) {
 	body, err := readJSONBody(c, maxSubjectBody)
@@ -43,6 +45,8 @@ func readSubjectRequest(c *call, isReplay bool) (*subjectRequest, error) {
 			} else if err == nil {
 				err = request.CheckSubject(r.name)
 			}
+		case name == "tenant" && !isReplay:
+			r.tenant, err = scanTenant(s)
 		case name == "subject_id":
 			identifiers++
 			r.id, err = scanSubjectID(s)
@@ -76,6 +80,18 @@ func scanSubjectID(s *request.Scanner) (id erasure.SubjectID, err error) {
 		return id, s.Errorf("%v", err)
 	}
 	return id, nil
+}
+
+// scanTenant rejects an empty name, which would otherwise stand for the whole ledger.
+func scanTenant(s *request.Scanner) (string, error) {
+	name, err := s.Text()
+	if err != nil {
+		return "", err
+	}
+	if err := access.CheckTenant(name); err != nil {
+		return "", s.Errorf("%v", err)
+	}
+	return name, nil
 }
 
 func scanGeneration(s *request.Scanner) (uint32, error) {

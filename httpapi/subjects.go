@@ -44,10 +44,8 @@ func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) e
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	if r.name != "" {
-		if r.id, r.salt, err = keys.Identify(wait, r.name); err != nil {
-			return err
-		}
+	if err := h.identify(wait, c, keys, r); err != nil {
+		return err
 	}
 	c.auth.subject = r.id.String()
 	if err := c.auth.reauthorize(); err != nil {
@@ -60,15 +58,19 @@ func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) e
 	return c.resp.encodeJSON(http.StatusOK, out)
 }
 
+// A trailRequest is the value of the entry that recordRequest appends.
+type trailRequest struct {
+	Asked     string `json:"asked"`
+	RequestID string `json:"request_id"`
+	Tenant    string `json:"tenant,omitempty"` // verified to own the subject
+}
+
 // recordRequest appends an audit trail entry, before an action that may still be rejected.
-func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, action string) error {
+func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, tenant, action string) error {
 	if c.auth.principal == nil {
 		return nil
 	}
-	value, err := json.Marshal(struct {
-		Asked     string `json:"asked"`
-		RequestID string `json:"request_id"`
-	}{action, access.Redact(string(c.req.id))})
+	value, err := json.Marshal(trailRequest{action, access.Redact(string(c.req.id)), tenant})
 	if err != nil {
 		return err
 	}
@@ -90,7 +92,7 @@ func (h subjectHandler) describeSubject(c *call) error {
 // sign its receipt.
 func (h subjectHandler) eraseSubject(c *call) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		if err := h.recordRequest(ctx, c, r.trailName(), "erase"); err != nil {
+		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "erase"); err != nil {
 			return nil, err
 		}
 		status, err := keys.Erase(ctx, r.id)
@@ -129,7 +131,7 @@ func (h subjectHandler) releaseSubject(c *call) error { return h.setHold(c, "rel
 
 func (h subjectHandler) setHold(c *call, action string, hold bool) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		if err := h.recordRequest(ctx, c, r.trailName(), action); err != nil {
+		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, action); err != nil {
 			return nil, err
 		}
 		status, err := keys.SetHold(ctx, r.id, hold)
@@ -140,7 +142,7 @@ func (h subjectHandler) setHold(c *call, action string, hold bool) error {
 // replaySubject serves POST /v1/admin/subjects/replay.
 func (h subjectHandler) replaySubject(c *call) error {
 	return h.serveAction(c, true, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		if err := h.recordRequest(ctx, c, r.trailName(), "replay"); err != nil {
+		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "replay"); err != nil {
 			return nil, err
 		}
 		status, err := keys.Replay(ctx, r.id, r.status)

@@ -65,7 +65,8 @@ func (ri *requestInfo) acceptsInheritance() bool { return ri.Header[inheritHeade
 //
 // A client that predates inheritance takes an inherited subject for tampering. Every such client
 // sends idempotency keys, so a write that has one inherits only with the inheritHeader.
-func (ri *requestInfo) setSubjectRules(cmd *ledger.Command) {
+func (ri *requestInfo) setSubjectRules(cmd *ledger.Command, tenant string) {
+	cmd.Tenant = tenant
 	cmd.CannotInherit = (cmd.IdempotencyKey != "" || len(cmd.Claims) > 0) && !ri.acceptsInheritance()
 	cmd.UnlessErased = ri.Header[unlessErasedHeader] != nil
 	if lines := ri.Header[ifPosition]; lines != nil {
@@ -129,6 +130,9 @@ func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds .
 	keys, err := subjectKeys(backend)
 	if err != nil {
 		return nil // the write reports why
+	}
+	for i, name := range names {
+		names[i] = subject.Qualify(cmds[0].Tenant, name)
 	}
 	for step := range slices.Chunk(names[maxKeysPerTimeout:], maxKeysPerTimeout) {
 		wait, cancel := context.WithTimeout(ctx, timeout)

@@ -29,6 +29,9 @@ type callerJSON struct {
 	Role           access.Role `json:"role,omitempty"`
 	Prefixes       []string    `json:"prefixes,omitempty"`
 	NeighborProofs bool        `json:"neighbor_proofs,omitempty"`
+	Tenant         string      `json:"tenant,omitempty"`
+	AppendOnly     bool        `json:"append_only,omitempty"`
+	ManageSubjects bool        `json:"manage_subjects,omitempty"`
 	Expires        time.Time   `json:"expires,omitzero"`
 	Permissions    []string    `json:"permissions"`
 }
@@ -56,6 +59,7 @@ func (h keysHandler) describeCaller(c *call) error {
 	if who != nil {
 		caller.Name, caller.Role, caller.Prefixes = who.Name, who.Role, who.Prefixes
 		caller.NeighborProofs, caller.Expires = who.NeighborProofs, keys.Key(who.Name).Expires
+		caller.Tenant, caller.AppendOnly, caller.ManageSubjects = who.Tenant, who.AppendOnly, who.ManageSubjects
 	}
 	_, isArchive := h.backend.(Archive)
 	for _, p := range permissionNames {

@@ -57,6 +57,7 @@ func (h kvHandler) writeList(c *call) error {
 		result := ledger.Result{Err: w.rejected}
 		if w.rejected == nil {
 			result, results = results[0], results[1:]
+			result.Err = c.explainAppendOnly(w.cmd, result.Err)
 		}
 		c.resp.out = appendWriteResult(c, c.resp.out, w.cmd, &result)
 	}

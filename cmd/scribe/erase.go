@@ -24,10 +24,10 @@ type eraseCmd struct {
 	out    *printer
 	exit   *exitPolicy
 
-	subject        subjectFlags
-	yes            bool
-	output, replay string
-	trust          trustFlags
+	subject          subjectFlags
+	yes, allPrefixes bool
+	output, replay   string
+	trust            trustFlags
 }
 
 func newEraseCommand(run *runner, env *environment, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
@@ -38,7 +38,10 @@ func newEraseCommand(run *runner, env *environment, prompt *prompter, out *print
 		Long: `Erase makes every value that was written for SUBJECT permanently unreadable, on
 all members and in all archives, and in a backup after its next scribe backup.
 It counts the affected entries and asks for confirmation. A protected ledger
-requires the admin role.
+requires the admin role, or a tenant's access key with --manage-subjects.
+
+If a subject without a tenant has values under the prefixes of several writers,
+they may be different people. Erase then requires --all-prefixes.
 
 The entries remain, with their keys, sizes, times and writers, so all proofs stay
 valid. Values that were written without a subject are not affected; erase reports
@@ -63,10 +66,11 @@ has listed. Run it after you restore a ledger to an earlier time.`,
 	}
 	ec.subject.addFlags(cmd)
 	cmd.Flags().BoolVarP(&ec.yes, "yes", "y", false, "do not count the entries or ask for confirmation")
+	cmd.Flags().BoolVar(&ec.allPrefixes, "all-prefixes", false, "erase even if the values are under the prefixes of several writers")
 	cmd.Flags().StringVarP(&ec.output, "output", "o", "", "write the receipt to `FILE`")
 	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures and holds listed in `FILE`")
 	ec.trust.addFlags(cmd)
-	for _, flag := range []string{"id", "output", "key"} {
+	for _, flag := range []string{"id", "tenant", "output", "key"} {
 		cmd.MarkFlagsMutuallyExclusive("replay", flag)
 	}
 	return run.withClient(cmd, ec.run)
@@ -77,6 +81,9 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 		return ec.replayList(ctx, c)
 	}
 	subject := ec.subject.parse(args[0])
+	if err := ec.checkPrefixes(ctx, c, subject); err != nil {
+		return err
+	}
 	if !ec.yes {
 		if err := ec.confirm(ctx, c, subject, args[0]); err != nil {
 			return err

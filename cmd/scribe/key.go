@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -109,17 +110,24 @@ secret cannot be shown again, because the ledger stores only its hash. With
 is sent, so that it cannot be lost.
 
 The first access key protects the ledger permanently. It must have the admin
-role, no prefix and no expiry. It gets a secret even with --certificate.`,
+role, no prefix and no expiry. It gets a secret even with --certificate.
+
+--tenant sets up a tenant, whose subjects are separate from those of all others.
+The role then defaults to writer, and the prefix to TENANT/.`,
 		Example: `  scribe key add alice --role admin --to alice.key
   scribe key add orders --role writer --prefix orders/ --prefix invoices/ --expires 90d
+  scribe key add shop --tenant shop --append-only --manage-subjects
   scribe key add reports --role reader --certificate`,
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, maintainer, operator or admin")
 	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil,
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
+	addTenantFlag(cmd, &kc.key.Tenant, "the `TENANT` that owns the subjects which the access key names")
+	cmd.Flags().BoolVar(&kc.key.AppendOnly, "append-only", false, "allow creating keys, but not overwriting or deleting them")
+	cmd.Flags().BoolVar(&kc.key.ManageSubjects, "manage-subjects", false, "with --tenant, allow listing, holding and erasing its subjects")
 	cmd.Flags().BoolVar(&kc.key.NeighborProofs, "neighbor-proofs", false,
-		"with --prefix, allow newest-version, absence and range proofs, which reveal adjacent keys outside the prefixes")
+		"with --prefix, allow the proofs that older clients need, which reveal adjacent keys outside the prefixes")
 	cmd.Flags().StringVar(&kc.expires, "expires", "",
 		"expiry `TIME`: a duration such as 90d or 12h, or a date such as 2027-01-31 (default never)")
 	cmd.Flags().BoolVar(&kc.key.Certificate, "certificate", false,
@@ -132,7 +140,7 @@ role, no prefix and no expiry. It gets a secret even with --certificate.`,
 
 func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	kc.key.Name = args[0]
-	if kc.key.Role == "" {
+	if kc.key.Role == "" && kc.key.Tenant == "" {
 		return &usageError{"add requires --role: reader, writer, auditor, maintainer, operator or admin"}
 	}
 	if kc.key.Expires, err = parseExpiry(kc.expires, time.Now()); err != nil {
@@ -290,10 +298,19 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 		return kc.out.printResult(nil, "no keys: the ledger is open to everyone who reaches it")
 	}
 	w := tabwriter.NewWriter(kc.out.stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NAME\tROLE\tPREFIXES\tEXPIRES\tCERTIFICATE")
+	hasOptions := slices.ContainsFunc(keys, func(k client.AccessKey) bool { return formatTenantOptions(k) != "" })
+	endRow := func(options string) {
+		if hasOptions {
+			fmt.Fprint(w, "\t", humanize.OrDash(options))
+		}
+		fmt.Fprintln(w)
+	}
+	fmt.Fprint(w, "NAME\tROLE\tPREFIXES\tEXPIRES\tCERTIFICATE")
+	endRow("OPTIONS")
 	for _, k := range keys {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", humanize.Key(k.Name), humanize.Key(k.Role), formatPrefixes(k),
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s", humanize.Key(k.Name), humanize.Key(k.Role), formatPrefixes(k),
 			formatTime(k.Expires, "never"), yesNo(k.Certificate))
+		endRow(formatTenantOptions(k))
 	}
 	return w.Flush()
 }
@@ -307,11 +324,37 @@ func formatPrefixes(k client.AccessKey) string {
 	return humanize.OrDash(strings.Join(all, " "))
 }
 
+// formatTenantOptions returns the tenant of k and the related options, or "".
+func formatTenantOptions(k client.AccessKey) string {
+	var options []string
+	if k.Tenant != "" {
+		options = append(options, "tenant "+humanize.Key(k.Tenant))
+	}
+	if k.AppendOnly {
+		options = append(options, "append-only")
+	}
+	if k.ManageSubjects {
+		options = append(options, "manages subjects")
+	}
+	return strings.Join(options, ", ")
+}
+
+// addTenantFlag adds --tenant. It rejects an empty name, which would stand for the whole ledger.
+func addTenantFlag(cmd *cobra.Command, name *string, usage string) {
+	cmd.Flags().Func("tenant", usage, func(text string) error {
+		*name = text
+		return access.CheckTenant(text)
+	})
+}
+
 // describePermissions returns the role, prefixes and expiry of k.
 func describePermissions(k client.AccessKey) string {
 	text := humanize.Key(k.Role) + " of the whole ledger"
 	if len(k.Prefixes) > 0 {
 		text = humanize.Key(k.Role) + " of " + formatPrefixes(k)
+	}
+	if options := formatTenantOptions(k); options != "" {
+		text += ", " + options
 	}
 	if k.NeighborProofs {
 		text += ", with neighbor proofs"

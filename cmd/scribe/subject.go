@@ -25,7 +25,7 @@ func newSubjectCommand(run *runner, env *environment, prompt *prompter, out *pri
 		Long: `A subject is a person whose values can be erased. A write with --subject is
 encrypted under that subject's key, and scribe erase destroys the key. The keys
 are in a key store, and scribe backup copies them. A protected ledger
-requires the admin role.`,
+requires the admin role, or --manage-subjects for a tenant's own subjects.`,
 		Example: subjectExample + "  scribe subject show customer-7",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -51,10 +51,14 @@ hold. Pass the id to --subject-id of range, entries or export to see its values.
 }
 
 // subjectFlags interprets a SUBJECT argument.
-type subjectFlags struct{ isID bool }
+type subjectFlags struct {
+	isID   bool
+	tenant string
+}
 
 func (f *subjectFlags) addFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.isID, "id", false, "SUBJECT is the id that lists show, and not the name")
+	addTenantFlag(cmd, &f.tenant, "the `TENANT` that owns SUBJECT (default that of the access key)")
 }
 
 func (f *subjectFlags) checkArgs(cmd *cobra.Command, args []string) (err error) {
@@ -72,9 +76,9 @@ func (f *subjectFlags) checkArgs(cmd *cobra.Command, args []string) (err error) 
 
 func (f *subjectFlags) parse(arg string) client.Subject {
 	if f.isID {
-		return client.Subject{ID: arg}
+		return client.Subject{ID: arg, Tenant: f.tenant}
 	}
-	return client.Subject{Name: arg}
+	return client.Subject{Name: arg, Tenant: f.tenant}
 }
 
 // addSubjectFlag adds the --subject flag of a write. It rejects an empty name, such as an unset

@@ -57,6 +57,8 @@ type Write struct {
 
 	// The remaining fields instruct the node that receives the write, and are not encoded.
 
+	// Tenant owns the subjects that the ops name. It may be empty.
+	Tenant string
 	// CannotInherit rejects the write if a put would inherit a subject.
 	CannotInherit bool
 	// UnlessErased rejects the write if a put names a subject that was ever erased.

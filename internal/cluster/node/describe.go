@@ -20,13 +20,16 @@ const (
 type description struct {
 	Marks []ownership.Mark `json:"marks,omitempty"`
 	Homes []ownership.Mark `json:"homes,omitempty"`
+	// Tenants indicates support for tenants, append-only access keys and extracts.
+	Tenants bool `json:"tenants,omitempty"`
 
-	isOlder bool // the member has responded, but does not know the query
+	hasResponded bool
+	isOlder      bool // the member has responded, but does not know the query
 }
 
 // describe returns the result of a describeQuery.
 func (n *Node) describe() []byte {
-	b, _ := json.Marshal(description{Marks: n.owners.host.Marks(""), Homes: n.owners.host.Homes()}) // it has only strings
+	b, _ := json.Marshal(description{Marks: n.owners.host.Marks(""), Homes: n.owners.host.Homes(), Tenants: true}) // cannot fail
 	return b
 }
 
@@ -40,6 +43,7 @@ func (x *queryExchange) describeMembers(ctx context.Context, self uint64) []desc
 	for i, id := range ids {
 		wg.Go(func() {
 			b, err := x.exchange(ctx, id, describeQuery)
+			all[i].hasResponded = err == nil
 			all[i].isOlder = err == nil && json.Unmarshal(b, &all[i]) != nil
 		})
 	}

@@ -59,7 +59,7 @@ func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command, plan *s
 	case e.keys == nil:
 		err = nodeapi.ErrNoErasure
 	default:
-		keys, revision, err = e.chooseKeys(ctx, names, plan)
+		keys, revision, err = e.chooseKeys(ctx, cmds, names, plan)
 	}
 	if err != nil || names == nil && !plan.guard.IsSet() {
 		return cmds, err
@@ -76,29 +76,40 @@ func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command, plan *s
 	return encrypted, nil
 }
 
-// chooseKeys returns the key for each name, and a revision at which none of them was erased and
-// the plan held.
-func (e *encrypter) chooseKeys(ctx context.Context, names []string, plan *subjectPlan) ([]*subject.Key, uint64, error) {
+// chooseKeys returns the key for each name in subjectsOf(cmds), and a revision at which none of them
+// was erased and the plan held.
+func (e *encrypter) chooseKeys(ctx context.Context, cmds []*ledger.Command, names []string, plan *subjectPlan) ([]*subject.Key, uint64, error) {
 	if plan.inherited == nil && !plan.guard.HasErasures {
 		return e.keys.ForWrite(ctx, names)
 	}
+	keys := make([]*subject.Key, 0, len(names))
+	var rest []string
+	for _, cmd := range cmds {
+		for i := range cmd.Ops {
+			if op := &cmd.Ops[i]; op.Subject != "" {
+				if plan.inherited[op] == nil {
+					rest = append(rest, names[len(keys)])
+				}
+				keys = append(keys, plan.inherited[op])
+			}
+		}
+	}
 	var named []*subject.Key
-	if rest := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return plan.inherited[name] != nil }); len(rest) > 0 {
+	if len(rest) > 0 {
 		var err error
 		if named, _, err = e.keys.ForWrite(ctx, rest); err != nil {
 			return nil, 0, err
 		}
 	}
-	keys := make([]*subject.Key, len(names))
-	for i, name := range names {
-		if keys[i] = plan.inherited[name]; keys[i] == nil {
+	for i := range keys {
+		if keys[i] == nil {
 			keys[i], named = named[0], named[1:]
 		}
 	}
 	return keys, plan.revision, nil
 }
 
-// subjectsOf validates the ops that have a subject, and returns their subjects in order.
+// subjectsOf validates the ops that have a subject, and returns their qualified names in order.
 func subjectsOf(cmds []*ledger.Command) (names []string, err error) {
 	for _, cmd := range cmds {
 		for i := range cmd.Ops {
@@ -113,7 +124,7 @@ func subjectsOf(cmds []*ledger.Command) (names []string, err error) {
 			if err := erasure.CheckName(op.Subject); err != nil {
 				return nil, fmt.Errorf("node: op %d: %w", i, err)
 			}
-			names = append(names, op.Subject)
+			names = append(names, subject.Qualify(cmd.Tenant, op.Subject))
 		}
 	}
 	return names, nil

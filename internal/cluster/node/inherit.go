@@ -40,9 +40,9 @@ func (w plannedWrite) resultOf(proposed ledger.Result) ledger.Result {
 type subjectPlan struct {
 	*encrypter
 	revision, size uint64
-	guard          command.Guard           // for the whole chain
-	inherited      map[string]*subject.Key // by the subject's name
-	checksErased   bool                    // a write requires that its subjects were never erased
+	guard          command.Guard                    // for the whole chain
+	inherited      map[*ledger.WriteOp]*subject.Key // not by name, which tenants can have in common
+	checksErased   bool                             // a write requires that its subjects were never erased
 }
 
 // prepare turns a prefix of cmds, with at least one command, into encrypted commands or results.
@@ -196,7 +196,7 @@ func (p *subjectPlan) checkNeverErased(ctx context.Context, cmd *ledger.Command)
 	erased, err := p.keys.FindErased(ctx, names)
 	if i := slices.Index(erased, true); i >= 0 && err == nil {
 		return &ledger.SubjectError{NamesErased: true,
-			OpIndex: slices.IndexFunc(cmd.Ops, func(op ledger.WriteOp) bool { return op.Subject == names[i] })}
+			OpIndex: slices.IndexFunc(cmd.Ops, func(op ledger.WriteOp) bool { return subject.Qualify(cmd.Tenant, op.Subject) == names[i] })}
 	}
 	return err
 }
@@ -285,9 +285,9 @@ func (p *subjectPlan) inherit(ctx context.Context, reader *subject.Reader, s sub
 		return "", err
 	default:
 		if p.inherited == nil {
-			p.inherited = make(map[string]*subject.Key)
+			p.inherited = make(map[*ledger.WriteOp]*subject.Key)
 		}
-		p.inherited[key.Name] = key
+		p.inherited[op] = key
 		return key.Name, nil
 	}
 }

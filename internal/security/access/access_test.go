@@ -179,11 +179,11 @@ func TestKeysTakeBoundedSpace(t *testing.T) {
 		if errors.Is(err, ErrTooMany) {
 			return
 		}
-		if l.apply(t, c, err); l.table.totalBytes() > 2*maxKeysBytes {
+		if l.apply(t, c, err); l.table.totalBytes > 2*maxKeysBytes {
 			break
 		}
 	}
-	t.Errorf("%d keys take %d bytes", len(l.table.values), l.table.totalBytes())
+	t.Errorf("%d keys take %d bytes", l.table.count, l.table.totalBytes)
 }
 
 // TestSpans checks that Spans agrees with Covers for each key in a range.

@@ -52,8 +52,11 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 			return Change{}, fmt.Errorf("the reserved prefix %.40q must end with / and have at most %d bytes", prefix, MaxPrefixBytes)
 		}
 		return newChange(prefix, 0, &k)
-	case len(t.values) >= MaxKeys || t.totalBytes() > maxKeysBytes:
+	case t.count >= MaxKeys || t.totalBytes > maxKeysBytes:
 		return Change{}, ErrTooMany
+	}
+	if err := t.checkTenantPrefixes(&k); err != nil {
+		return Change{}, err
 	}
 	if name, ok := t.Named(k.Name); ok {
 		if name != k.Name {
@@ -81,10 +84,11 @@ func (t *Table) Named(name string) (string, bool) {
 	if t == nil {
 		return "", false
 	}
-	if _, ok := t.values[name]; ok {
+	shard := t.values[shardOf(name)]
+	if _, ok := shard[name]; ok {
 		return name, true
 	}
-	for held := range t.values {
+	for held := range shard {
 		if strings.EqualFold(held, name) {
 			return held, true
 		}
@@ -95,6 +99,15 @@ func (t *Table) Named(name string) (string, bool) {
 // Rotate returns the change that gives an access key a new secret. Its existing secrets expire no
 // later than until.
 func (t *Table) Rotate(name string, fresh Hash, until, now time.Time) (Change, error) {
+	return t.rotate(name, fresh, until, now, false)
+}
+
+// RotateWithExtracts is like Rotate, but also sets Key.Extracts if the access key has prefixes.
+func (t *Table) RotateWithExtracts(name string, fresh Hash, until, now time.Time) (Change, error) {
+	return t.rotate(name, fresh, until, now, true)
+}
+
+func (t *Table) rotate(name string, fresh Hash, until, now time.Time, hasExtracts bool) (Change, error) {
 	h, err := t.findKey(name)
 	if err != nil {
 		return Change{}, err
@@ -103,6 +116,7 @@ func (t *Table) Rotate(name string, fresh Hash, until, now time.Time) (Change, e
 		return Change{}, errSecretInUse
 	}
 	k := h.key
+	k.Extracts = k.Extracts || hasExtracts && len(k.Prefixes) > 0
 	k.Secrets = []Secret{{SHA256: fresh}}
 	for _, s := range h.key.Secrets {
 		if s.Expires.IsZero() || until.Before(s.Expires) {
@@ -121,9 +135,9 @@ func (t *Table) Revoke(name string) (Change, error) {
 	if !ok {
 		return Change{}, ErrNoKey
 	}
-	if h := t.keys[name]; h != nil && h.isPermanentAdmin() {
+	if h := t.parsed(name); h != nil && h.isPermanentAdmin() {
 		others := 0
-		for _, o := range t.keys {
+		for _, o := range t.keys.all {
 			if o.isPermanentAdmin() {
 				others++
 			}
@@ -152,10 +166,10 @@ func (t *Table) Key(name string) *Key {
 
 func (t *Table) findKey(name string) (*parsedKey, error) {
 	name, ok := t.Named(name)
-	if !ok || t.keys[name] == nil {
+	if !ok || t.parsed(name) == nil {
 		return nil, ErrNoKey
 	}
-	return t.keys[name], nil
+	return t.parsed(name), nil
 }
 
 func newChange(prefix string, revision uint64, k *Key) (Change, error) {

@@ -3,7 +3,6 @@ package access
 import (
 	"encoding/binary"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
@@ -27,9 +26,9 @@ func (t *Table) Encode() []byte {
 	}
 	b := appendText([]byte{codecVersion}, t.prefix)
 	b = binary.AppendUvarint(b, t.revision)
-	b = binary.AppendUvarint(b, uint64(len(t.values)))
-	for _, name := range slices.Sorted(maps.Keys(t.values)) {
-		b = appendText(appendText(b, name), t.values[name])
+	b = binary.AppendUvarint(b, uint64(t.count))
+	for _, name := range slices.Sorted(t.values.names) {
+		b = appendText(appendText(b, name), t.Value(name))
 	}
 	return b
 }
@@ -49,8 +48,6 @@ func Decode(b []byte) (*Table, error) {
 	}
 	t := &Table{prefix: string(d.Take(d.Uvarint())), revision: d.Uvarint()}
 	n := d.Count(d.Uvarint(), 2)
-	t.values, t.keys = make(map[string][]byte, n), make(map[string]*parsedKey, n)
-	t.secrets = make(map[Hash]*parsedKey, n)
 	last := ""
 	for i := range n {
 		name, value := string(d.Take(d.Uvarint())), d.Take(d.Uvarint())
@@ -58,7 +55,7 @@ func Decode(b []byte) (*Table, error) {
 			return nil, ErrMalformed
 		}
 		last = name
-		t.setKey(name, append([]byte{}, value...))
+		t.setKey(name, append([]byte{}, value...), false)
 	}
 	if !d.Done() || t.prefix == "" || t.revision == 0 {
 		return nil, ErrMalformed

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// MaxKeys is the maximum number of access keys in a ledger.
-	MaxKeys = 10_000
+	// MaxKeys is the maximum number of access keys in a ledger. Only the member that adds a key
+	// checks it, so members may differ in the limit.
+	MaxKeys = 20_000
 	// maxKeysBytes limits the total size of the access keys, because every manifest contains all of
 	// them (see manifest.MaxOpaqueBytes).
 	maxKeysBytes = 32 << 20
@@ -41,6 +42,12 @@ type Key struct {
 	// Extracts declares that the ledger proves this access key's reads from extracts, so that a client
 	// accepts no weaker proof. It grants nothing.
 	Extracts bool `json:"extracts,omitempty"`
+	// Tenant owns the subjects that the access key names. Empty means those of the whole ledger.
+	Tenant string `json:"tenant,omitempty"`
+	// AppendOnly limits a writer to puts of keys that were never written.
+	AppendOnly bool `json:"append_only,omitempty"`
+	// ManageSubjects grants the permission of that name.
+	ManageSubjects bool `json:"manage_subjects,omitempty"`
 	// Expires is the expiry time. Zero means never.
 	Expires time.Time `json:"expires,omitzero"`
 	// Certificate indicates that a client certificate whose common name is Name authenticates as
@@ -63,6 +70,9 @@ func (k *Key) Validate() error {
 	}
 	if !slices.Contains(Roles(), k.Role) {
 		_, err := ParseRole(string(k.Role))
+		return err
+	}
+	if err := k.validateTenantOptions(); err != nil {
 		return err
 	}
 	if len(k.Prefixes) > MaxPrefixes {
@@ -112,18 +122,35 @@ func hasExpired(expires, now time.Time) bool { return !expires.IsZero() && !now.
 // newPrincipal returns the principal that k authenticates.
 func (k *Key) newPrincipal() *Principal {
 	return &Principal{Name: k.Name, Role: k.Role, Prefixes: normalizePrefixes(k.Prefixes),
-		NeighborProofs: k.NeighborProofs}
+		NeighborProofs: k.NeighborProofs, Tenant: k.Tenant, AppendOnly: k.AppendOnly, ManageSubjects: k.ManageSubjects}
+}
+
+// storedKey is the value of an access key's entry. If the key needs tenant support, Expires is in 1970
+// and ValidUntil has the expiry. An older member, which ignores unknown fields, thus rejects the key,
+// even after it has rotated it. An unknown role would also keep older clients from parsing the entry.
+type storedKey struct {
+	Key
+	ValidUntil time.Time `json:"valid_until,omitzero"`
 }
 
 // encode returns the value of the ledger entry for k.
-func (k *Key) encode() ([]byte, error) { return json.Marshal(k) }
+func (k *Key) encode() ([]byte, error) {
+	stored := storedKey{Key: *k}
+	if k.NeedsTenantSupport() {
+		stored.Expires, stored.ValidUntil = time.Unix(0, 0).UTC(), k.Expires
+	}
+	return json.Marshal(stored)
+}
 
 // parseKey parses an entry's value. An access key that this version does not understand grants
 // nothing.
 func parseKey(value []byte) (*Key, bool) {
-	var k Key
+	var k storedKey
 	if err := json.Unmarshal(value, &k); err != nil || k.Validate() != nil {
 		return nil, false
 	}
-	return &k, true
+	if k.NeedsTenantSupport() {
+		k.Expires = k.ValidUntil
+	}
+	return &k.Key, true
 }

@@ -16,6 +16,9 @@ type Principal struct {
 	Prefixes []string
 	// NeighborProofs grants InspectNeighbors despite Prefixes.
 	NeighborProofs bool
+	// The remaining fields are those of the Key.
+	Tenant                     string
+	AppendOnly, ManageSubjects bool
 }
 
 // May reports whether the principal's role grants a permission. For a request on a specific key,
@@ -24,12 +27,13 @@ func (p *Principal) May(need Permission) bool {
 	if p.Prefixes != nil && (need == InspectAll || need == InspectNeighbors && !p.NeighborProofs) {
 		return false
 	}
-	return slices.Contains(grants[p.Role], need)
+	return slices.Contains(grants[p.Role], need) || need == ManageSubjects && p.ManageSubjects
 }
 
 // HasSameRights reports whether p and other may do the same things.
 func (p *Principal) HasSameRights(other *Principal) bool {
-	return p.Role == other.Role && slices.Equal(p.Prefixes, other.Prefixes) && p.NeighborProofs == other.NeighborProofs
+	return p.Role == other.Role && slices.Equal(p.Prefixes, other.Prefixes) && p.NeighborProofs == other.NeighborProofs &&
+		p.Tenant == other.Tenant && p.AppendOnly == other.AppendOnly && p.ManageSubjects == other.ManageSubjects
 }
 
 // Covers reports whether key matches one of the principal's prefixes.

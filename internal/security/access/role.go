@@ -52,6 +52,7 @@ const (
 	Operate                                // existing members, metrics, admin tasks
 	AddMembers                             // joins and member addresses; a member receives all data
 	Administer                             // access key management
+	ManageSubjects                         // list, hold and erase the subjects of one's tenant; no role grants it
 )
 
 // grants lists the permissions of each role.

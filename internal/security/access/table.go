@@ -3,7 +3,6 @@ package access
 import (
 	"bytes"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,11 +18,13 @@ const keysSubprefix = "keys/"
 type Table struct {
 	prefix   string
 	revision uint64
-	values   map[string][]byte // latest entry value of each access key, by name
+	values   shardedMap[string, []byte] // latest entry value of each access key, by name
 
 	// Indexes derived from values.
-	keys    map[string]*parsedKey
-	secrets map[Hash]*parsedKey
+	keys    shardedMap[string, *parsedKey]
+	secrets shardedMap[Hash, *parsedKey] // sharded by the first byte
+
+	count, totalBytes int // of values
 }
 
 // parsedKey is a valid access key and its principal.
@@ -72,7 +73,7 @@ func (t *Table) Authenticate(secret string, now time.Time) (*Principal, error) {
 	}
 	// The hash of a client's input reveals nothing about other hashes, so the lookup need not be
 	// constant-time.
-	h := t.secrets[hash]
+	h := t.secrets[hash[0]][hash]
 	if h == nil {
 		return nil, ErrUnknown
 	}
@@ -85,12 +86,12 @@ func (t *Table) Authenticate(secret string, now time.Time) (*Principal, error) {
 }
 
 // HasSecret reports whether any access key has a secret with this hash, even an expired one.
-func (t *Table) HasSecret(hash Hash) bool { return t.secrets[hash] != nil }
+func (t *Table) HasSecret(hash Hash) bool { return t.secrets[hash[0]][hash] != nil }
 
 // AuthenticateCertificate returns the principal for the common name of a verified client
 // certificate. It fails with ErrUnknown or ErrExpired.
 func (t *Table) AuthenticateCertificate(name string, now time.Time) (*Principal, error) {
-	h := t.keys[name]
+	h := t.parsed(name)
 	switch {
 	case h == nil || !h.key.Certificate:
 		return nil, ErrUnknown
@@ -106,9 +107,9 @@ func (t *Table) Keys() []Key {
 	if t == nil {
 		return nil
 	}
-	out := make([]Key, 0, len(t.keys))
-	for _, name := range slices.Sorted(maps.Keys(t.keys)) {
-		out = append(out, t.keys[name].key)
+	out := make([]Key, 0, t.count)
+	for _, name := range slices.Sorted(t.keys.names) {
+		out = append(out, t.parsed(name).key)
 	}
 	return out
 }
@@ -120,20 +121,12 @@ func (t *Table) Revokes(earlier *Table) bool {
 	if t == nil || earlier == nil {
 		return t != nil
 	}
-	for name, value := range earlier.values {
-		if !bytes.Equal(t.values[name], value) {
+	for name, value := range earlier.values.all {
+		if !bytes.Equal(t.Value(name), value) {
 			return true
 		}
 	}
 	return false
-}
-
-// totalBytes returns the total size of the access keys' entry values.
-func (t *Table) totalBytes() (sum int) {
-	for _, v := range t.values {
-		sum += len(v)
-	}
-	return sum
 }
 
 // EntryKey returns the key of the entries that define the access key with the given name.
@@ -158,37 +151,44 @@ func (t *Table) With(prefix string, seq uint64, key, value []byte) *Table {
 	if !ok {
 		return t
 	}
-	next := &Table{prefix: prefix, revision: seq + 1}
-	if t == nil {
-		next.values, next.keys, next.secrets = map[string][]byte{}, map[string]*parsedKey{}, map[Hash]*parsedKey{}
-	} else {
-		next.values, next.keys, next.secrets = maps.Clone(t.values), maps.Clone(t.keys), maps.Clone(t.secrets)
+	next := new(Table)
+	if t != nil {
+		*next = *t
 	}
-	next.setKey(name, value)
+	next.prefix, next.revision = prefix, seq+1
+	next.setKey(name, value, true)
 	return next
 }
 
 // setKey stores the latest value of an access key, or deletes the key if value is nil. The table
-// must not be shared yet.
-func (t *Table) setKey(name string, value []byte) {
-	if before := t.keys[name]; before != nil {
+// must not be published yet. isCopy states that it shares shards with another table.
+func (t *Table) setKey(name string, value []byte, isCopy bool) {
+	values, keys := t.values.edit(shardOf(name), isCopy), t.keys.edit(shardOf(name), isCopy)
+	if before := keys[name]; before != nil {
 		for _, s := range before.key.Secrets {
-			delete(t.secrets, s.SHA256)
+			delete(t.secrets.edit(s.SHA256[0], isCopy), s.SHA256)
 		}
-		delete(t.keys, name)
+		delete(keys, name)
+	}
+	if before, ok := values[name]; ok {
+		t.count, t.totalBytes = t.count-1, t.totalBytes-len(before)
+		delete(values, name)
 	}
 	if value == nil {
-		delete(t.values, name)
 		return
 	}
-	t.values[name] = slices.Clone(value)
+	values[name] = slices.Clone(value)
+	t.count, t.totalBytes = t.count+1, t.totalBytes+len(value)
 	k, ok := parseKey(value)
 	if !ok || k.Name != name {
 		return
 	}
 	h := &parsedKey{*k, k.newPrincipal()}
-	t.keys[name] = h
+	keys[name] = h
 	for _, s := range k.Secrets {
-		t.secrets[s.SHA256] = h
+		t.secrets.edit(s.SHA256[0], isCopy)[s.SHA256] = h
 	}
 }
+
+// parsed returns the valid access key with exactly this name, or nil.
+func (t *Table) parsed(name string) *parsedKey { return t.keys[shardOf(name)][name] }

@@ -35,10 +35,10 @@ func (r *keyring) rotated() *keyring {
 
 func (r *keyring) object() string { return fmt.Sprintf("%s%08x", keyringPrefix, len(r.wrapping)) }
 
-// identify returns the ID of the named subject, and the salt that proves it.
+// identify returns the ID of the named subject, and the salt that proves it. See Qualify.
 func (r *keyring) identify(name string) (id erasure.SubjectID, salt erasure.Salt) {
 	salt = erasure.Salt(r.naming.mac(append(make([]byte, 0, erasure.MaxNameBytes), name...)))
-	return erasure.NewSubjectID(&salt, name), salt
+	return erasure.NewSubjectID(&salt, plainName(name)), salt
 }
 
 // wrapper returns the cipher with which s protects other secrets.

@@ -181,7 +181,7 @@ func (k *Keys) createKey(ctx context.Context, id erasure.KeyID, name string) (*K
 	if err != nil {
 		return nil, err
 	}
-	key := &Key{ID: id, Name: name, secret: newSecret()}
+	key := &Key{ID: id, Name: plainName(name), secret: newSecret()}
 	rand.Read(key.ID.Random[:])
 	return key, k.store.put(ctx, keyObject(key.ID), r.wrapKey(key))
 }

@@ -38,7 +38,8 @@ var stateRoutes = []struct {
 	{needsCurrentKeys, "reader writer auditor admin", `GET /v1/history/{key}, GET /v1/range, GET /v1/entries, GET /v1/watch,
 		GET /verify/{key}, GET /v1/proof/consistency, GET /v1/proof/latest/{key}, GET /v1/proof/history/{key},
 		POST /v1/proof/state, GET /v1/proof/access, GET /v1/proof/range, GET /v1/proof/evidence, GET /v1/proof/erasure/{id},
-		GET /checkpoint, GET /checkpoint/key/changes, GET /tile/{tile}`},
+		GET /checkpoint, GET /checkpoint/key/changes, GET /tile/{tile}, GET /v1/proof/changes`},
+	{needsCurrentKeys, "", "POST /v1/proof/extract"}, // only for access keys with prefixes
 	{needsCurrentKeys, "reader writer auditor maintainer operator admin", "GET /v1/manifest, GET /v1/segments, GET /v1/index, GET /v1/openapi.yaml, GET /"},
 	{needsCurrentKeys, "maintainer operator admin", `POST /v1/admin/seal, POST /v1/admin/compact, POST /v1/admin/tier,
 		POST /v1/admin/scrub, POST /cluster/leave, POST /cluster/promote, POST /cluster/demote, POST /cluster/transfer,

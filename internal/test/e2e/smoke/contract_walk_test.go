@@ -308,6 +308,11 @@ func (c *contract) walkAccess() {
 	c.send(201, "PUT /v1/kv/b", writer...)
 	c.send(201, `POST /v1/batch {"ops":[{"op":"delete","key":"b"}]}`, writer...)
 	c.send(200, "GET /v1/entries", writer...)
+	state := stateproof.Request{Keys: [][]byte{[]byte("b")}}
+	c.send(200, "POST /v1/proof/extract?"+walkFresh+" "+string(state.Append(nil)), append(writer, "Content-Type", stateproof.MediaType)...)
+	c.send(200, "GET /v1/proof/changes?prefix=b&from=0&at_least=1&view=&"+walkFresh, writer...)
+	tenant := bearer(c.send(201, `POST /v1/admin/keys {"name":"shop","tenant":"shop","append_only":true,"manage_subjects":true}`, admin...))
+	c.send(200, "GET /v1/whoami", tenant...)
 	c.send(403, "PUT /v1/kv/c", writer...)
 	c.send(401, "GET /v1/range")
 	c.send(200, "GET /health")

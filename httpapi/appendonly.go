@@ -1,0 +1,95 @@
+package httpapi
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// Each put of an append-only access key gets a last condition: that its key was never written. The
+// ledger evaluates it atomically, and only after it has recognized a retry.
+
+// An appendOnlyError is the 403 problem of the op at index.
+type appendOnlyError struct {
+	*problem
+	index int
+}
+
+func (e *appendOnlyError) Unwrap() error { return e.problem }
+
+func notAppended(index int, reason string) error {
+	return &appendOnlyError{forbidden("your access key is append-only, and " + reason), index}
+}
+
+func (az *authorization) isAppendOnly() bool { return az.principal != nil && az.principal.AppendOnly }
+
+// restrictOps calls restrictOp for the ops of one command. Their conditions do not see each other, so
+// it also rejects a repeated key.
+func (az *authorization) restrictOps(ops []ledger.WriteOp) error {
+	if !az.isAppendOnly() {
+		return nil
+	}
+	seen := make(map[string]bool)
+	for i := range ops {
+		if err := az.restrictOp(&ops[i], i); err != nil {
+			return err
+		}
+		if seen[string(ops[i].Key)] {
+			return notAppended(i, "the batch writes this key twice")
+		}
+		seen[string(ops[i].Key)] = true
+	}
+	return nil
+}
+
+// restrictOp ensures that an op of an append-only caller can only create its key.
+func (az *authorization) restrictOp(op *ledger.WriteOp, index int) error {
+	switch {
+	case !az.isAppendOnly():
+		return nil
+	case !op.IsPut():
+		return notAppended(index, "cannot delete")
+	case slices.ContainsFunc(op.Conditions, func(c ledger.Condition) bool { return c.Kind == ledger.IfMatch }):
+		return notAppended(index, "cannot replace a version")
+	}
+	op.Conditions = append(slices.Clip(op.Conditions), ledger.Condition{Kind: ledger.IfUnchanged, Seqs: []uint64{0}})
+	return nil
+}
+
+// explainAppendOnly converts err, the result of cmd, if only the condition of restrictOp has failed.
+// A verifying client would take a 412 that its own conditions do not justify for tampering.
+func (c *call) explainAppendOnly(cmd *ledger.Command, err error) error {
+	if err == nil || !c.auth.isAppendOnly() {
+		return err
+	}
+	failed, ok := errors.AsType[*ledger.PreconditionError](err)
+	if !ok || failed.IsCheck {
+		return err
+	}
+	op := &cmd.Ops[failed.OpIndex]
+	for _, own := range op.Conditions[:len(op.Conditions)-1] {
+		isLive, lookupErr := c.isPut(op.Key, failed.Seq)
+		if lookupErr != nil {
+			return classifyError(lookupErr, false)
+		}
+		if !own.Holds(ledger.Lookup{Exists: true, Live: isLive, Seq: failed.Seq}) {
+			return err
+		}
+	}
+	return notAppended(failed.OpIndex, "the key was written before")
+}
+
+// isPut reports whether a committed version of key is a put.
+func (c *call) isPut(key []byte, seq uint64) (bool, error) {
+	if seq >= c.backend.NextSeq() { // the leader's response can precede the entry
+		if err := c.backend.Barrier(c.req.deadlineContext()); err != nil {
+			return false, err
+		}
+	}
+	_, err := c.backend.Peek(key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: seq})
+	if errors.As(err, new(*ledger.NotFoundError)) {
+		return false, nil
+	}
+	return err == nil, err
+}

@@ -1,0 +1,121 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// A tenant can change only its own subjects. It can also see the status of any other subject that has a
+// value under its prefixes, because it could not verify the erasure of that value otherwise.
+
+// maxSeenSubjects limits the ids that one scan remembers in order to skip them.
+const maxSeenSubjects = 4096
+
+// tenant returns the tenant of the caller's access key, or "".
+func (az *authorization) tenant() string {
+	if az.principal == nil {
+		return ""
+	}
+	return az.principal.Tenant
+}
+
+// identify completes r. The id of another tenant's subject has the same error as an unknown one.
+func (h subjectHandler) identify(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (err error) {
+	if own := c.auth.tenant(); own != "" {
+		if r.tenant != "" && r.tenant != own {
+			return forbidden("your access key can manage only the subjects of the tenant " + own)
+		}
+		r.tenant = own
+	}
+	switch {
+	case r.name != "":
+		r.id, r.salt, err = keys.Identify(ctx, subject.Qualify(r.tenant, r.name))
+	case r.tenant != "":
+		if err = keys.CheckTenant(ctx, r.id, r.tenant); errors.Is(err, subject.ErrUnknown) && h.isRecordedFor(c, r.id, r.tenant) {
+			return nil // its keys are destroyed
+		}
+	}
+	return err
+}
+
+// isRecordedFor reports whether the audit trail shows that a subject is the tenant's.
+func (h subjectHandler) isRecordedFor(c *call, id erasure.SubjectID, tenant string) bool {
+	if !c.auth.keys.Protected() {
+		return false
+	}
+	var asked trailRequest
+	e, err := h.backend.Get([]byte(c.auth.keys.Prefix()+subjectTrailName(id)), ledger.Selector{})
+	return err == nil && json.Unmarshal(e.Value, &asked) == nil && asked.Tenant == tenant
+}
+
+// canSeeSubject reports whether the caller may learn the status of a subject.
+func (h subjectHandler) canSeeSubject(c *call, id erasure.SubjectID) (isVisible bool, err error) {
+	if tenant := c.auth.tenant(); tenant == "" || h.isRecordedFor(c, id, tenant) {
+		return true, nil
+	}
+	if err := c.admitScan(); err != nil {
+		return false, err
+	}
+	defer c.turn.end()
+	err = h.scanSubjects(c, func(found erasure.SubjectID) (bool, error) {
+		isVisible = found == id
+		return isVisible, nil
+	})
+	return isVisible, err
+}
+
+// scanSubjects calls visit at least once for each subject with a value under the caller's prefixes.
+func (h subjectHandler) scanSubjects(c *call, visit func(erasure.SubjectID) (isDone bool, _ error)) error {
+	walk := feed.Selected(h.backend, new(listFilter).selectKeys(c), 0, h.backend.NextSeq(), true)
+	defer walk.Close()
+	seen := make(map[erasure.SubjectID]bool)
+	for walk.Next() {
+		e := walk.Entry()
+		if envelope, ok := erasure.ParseEnvelope(e.ContentType); ok && !seen[envelope.Key.Subject] && c.auth.checkKey(e.Key) == nil {
+			if len(seen) == maxSeenSubjects {
+				clear(seen)
+			}
+			seen[envelope.Key.Subject] = true
+			if isDone, err := visit(envelope.Key.Subject); isDone || err != nil {
+				return err
+			}
+		}
+		if err := c.turn.yield(); err != nil {
+			return err
+		}
+	}
+	return walk.Err()
+}
+
+// fillForTenant is like statusPage.fill for the subjects of scanSubjects, from the status key start on.
+func (h subjectHandler) fillForTenant(c *call, p *statusPage, start []byte, limit int) error {
+	err := h.scanSubjects(c, func(id erasure.SubjectID) (bool, error) {
+		key := erasure.StatusKey(id)
+		at, isListed := slices.BinarySearchFunc(p.Subjects, id[:], func(s listedStatus, id []byte) int { return bytes.Compare(s.SubjectID[:], id) })
+		if isListed || at > limit || bytes.Compare(key, start) < 0 {
+			return false, nil
+		}
+		e, err := h.backend.Get(key, ledger.Selector{})
+		if errors.As(err, new(*ledger.NotFoundError)) {
+			return false, nil
+		} else if err != nil {
+			return false, err
+		}
+		status, err := erasure.ParseStatus(e.Value)
+		p.Subjects = slices.Insert(p.Subjects[:min(len(p.Subjects), limit)], at,
+			listedStatus{statusJSON{id, status}, e.Seq, string(appendTime(nil, e.Time))})
+		return false, err
+	})
+	if len(p.Subjects) > limit {
+		p.Subjects, p.Next = p.Subjects[:limit], p.Subjects[limit-1].SubjectID.String()
+	}
+	return err
+}

@@ -1,0 +1,37 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// tenantSurveyLifetime is how long a node relies on a survey that has found no older member.
+const tenantSurveyLifetime = 5 * time.Second
+
+// tenantSurvey lets concurrent and successive changes of access keys share one survey of the members.
+type tenantSurvey struct {
+	mu       sync.Mutex
+	passedAt time.Time
+}
+
+// HasMemberWithoutTenants reports whether a running member is a build without tenants, append-only
+// access keys and extracts. The feature level does not show that.
+func (n *Node) HasMemberWithoutTenants(ctx context.Context) bool {
+	s := &n.tenantSurvey
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.passedAt) < tenantSurveyLifetime {
+		return false
+	}
+	if slices.ContainsFunc(n.queries.describeMembers(ctx, n.opts.NodeID), description.lacksTenants) {
+		return true
+	}
+	if ctx.Err() == nil {
+		s.passedAt = time.Now()
+	}
+	return false
+}
+
+func (d description) lacksTenants() bool { return d.hasResponded && !d.Tenants }

@@ -1,0 +1,62 @@
+package access
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"runtime"
+	"strconv"
+	"testing"
+	"time"
+)
+
+func TestOlderMembersRejectRestrictedKeys(t *testing.T) {
+	text, hash := newSecret(t)
+	for _, k := range []Key{{Tenant: "shop"}, {Role: Writer, AppendOnly: true, Expires: now.Add(time.Hour)}} {
+		k.Name, k.Secrets = "app", []Secret{{SHA256: hashOf(9)}}
+		k.SetTenantDefaults()
+		l := newProtectedLedger(t)
+		c, err := l.table.Add(k, "", now)
+		l.apply(t, c, err)
+		c, err = l.table.RotateWithExtracts("app", hash, now, now)
+		l.apply(t, c, err)
+		who, err := l.table.Authenticate(text, now)
+		if got := l.table.Key("app"); err != nil || who.Tenant != k.Tenant || who.AppendOnly != k.AppendOnly ||
+			!got.Expires.Equal(k.Expires) || got.Extracts != (k.Prefixes != nil) {
+			t.Fatalf("got %+v, %+v, %v", got, who, err)
+		}
+
+		var older Key
+		if err := json.Unmarshal(c.Value, &older); err != nil {
+			t.Fatal(err)
+		}
+		older.Tenant, older.AppendOnly = "", false
+		c, err = newChange(c.Prefix, l.table.Revision(), &older)
+		l.apply(t, c, errors.Join(err, older.Validate())) // older clients validate their own definition
+		if _, err := l.table.Authenticate(text, now); err != ErrExpired {
+			t.Errorf("without the unknown fields: %v", err)
+		}
+	}
+}
+
+func TestAddingATenantDoesNotCopyTheTable(t *testing.T) {
+	l := newProtectedLedger(t)
+	first := l.table
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	const tenants = 10_000
+	for i := range tenants {
+		name := "t" + strconv.Itoa(i)
+		k := Key{Name: name, Tenant: name, Secrets: []Secret{{SHA256: sha256.Sum256([]byte(name))}}}
+		k.SetTenantDefaults()
+		c, err := l.table.Add(k, "", now)
+		l.apply(t, c, err)
+	}
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / tenants; each > 64<<10 {
+		t.Errorf("each change allocated %d bytes", each)
+	}
+	if len(first.Keys()) != 1 || len(l.table.Keys()) != tenants+1 || l.table.Key("T77") == nil {
+		t.Errorf("the first table has %d keys, and the last %d", len(first.Keys()), len(l.table.Keys()))
+	}
+}

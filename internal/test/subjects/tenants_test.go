@@ -1,0 +1,151 @@
+package subjects
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+func startTenants(t *testing.T) (admin, shop, clinic *caller) {
+	admin = startNode(t).as("root", "admin", "")
+	return admin, admin.as("shop", "writer", `,"tenant":"shop","manage_subjects":true`),
+		admin.as("clinic", "writer", `,"tenant":"clinic","manage_subjects":true`)
+}
+
+func (c *caller) adminByID(status int, action, id string) reply {
+	c.t.Helper()
+	return c.want(status, "POST /v1/admin/subjects/"+action+` {"subject_id":"`+id+`"}`)
+}
+
+func TestTenantKeyOptions(t *testing.T) {
+	admin, shop, _ := startTenants(t)
+	shop.want(200, "GET /v1/whoami").has(`"prefixes":["shop/"],"tenant":"shop","manage_subjects":true`).lacks("expires")
+	admin.want(201, `POST /v1/admin/keys {"name":"log","tenant":"log","append_only":true}`).has(`"role":"writer"`)
+	admin.want(200, "GET /v1/admin/keys").has(`"tenant":"log","append_only":true`).lacks("expires")
+	admin.as("plain", "reader", `,"prefixes":["p/"]`)
+	admin.want(200, "GET /v1/kv/scribe/audit/keys/plain").has(`"extracts":true`)
+	admin.as("app", "writer", `,"tenant":"shop"`).admin(403, "erase", "ann").has("manage_subjects")
+	shop.want(403, "POST /v1/admin/subjects/replay {}")
+	for _, fields := range []string{`"tenant":"","role":"writer"`, `"tenant":"a/b"`, `"tenant":"scribe"`, `"tenant":"a","role":"admin"`,
+		`"tenant":"a","neighbor_proofs":true`, `"role":"admin","append_only":true`, `"role":"writer","manage_subjects":true`} {
+		admin.want(400, `POST /v1/admin/keys {"name":"x",`+fields+`}`)
+	}
+}
+
+func TestTenantsHaveSeparateSubjects(t *testing.T) {
+	admin, shop, clinic := startTenants(t)
+	shared, own, foreign := admin.put("shop/old", "o", "ann"), shop.put("shop/1", "s", "ann"), clinic.put("clinic/1", "c", "ann")
+	// One command inherits two subjects of one name, and names a third.
+	admin.want(201, batchOf(putOp("shop/1", "s2", ""), putOp("clinic/1", "c2", ""), putOp("z", "z", `,"subject":"ann"`)))
+	shop.want(201, batchOf(putOp("shop/old", "o2", ""), putOp("shop/2", "a", `,"subject":"ann"`), putOp("shop/2", "b", "")))
+	shop.stream("", []string{putOp("shop/3", "v", "")}, of("ann"))
+	for key, id := range map[string]string{"shop/1": own, "shop/2": own, "shop/3": own, "clinic/1": foreign, "z": shared, "shop/old": shared} {
+		admin.want(200, "GET /v1/kv/"+key).hasHeader("X-Scribe-Subject-Id", id).hasHeader("X-Scribe-Subject", "ann")
+	}
+	for _, action := range []string{"describe", "hold", "release", "erase"} {
+		shop.adminByID(404, action, foreign)
+		shop.adminByID(404, action, shared)
+		shop.want(403, "POST /v1/admin/subjects/"+action+` {"subject":"ann","tenant":"clinic"}`)
+	}
+	shop.adminByID(200, "hold", own)
+	shop.admin(409, "erase", "ann")
+	admin.want(200, `POST /v1/admin/subjects/release {"subject":"ann","tenant":"shop"}`).has(own)
+	backup := strings.Fields(admin.want(200, "GET /v1/admin/keystore/backup").body)
+	retry := func() string { return shop.want(201, "PUT /v1/kv/shop/4 v", of("ann"), "Idempotency-Key: k").body }
+	first := retry()
+
+	verified := shop.connect(client.Options{Key: shop.secret, Verifiers: admin.verifiers()}, nil)
+	_, err := verified.Put(t.Context(), "shop/5", []byte("v"), client.PutOptions{Subject: "ann"})
+	testkit.NoError(t, err)
+	if r, err := verified.Erase(t.Context(), client.Subject{Name: "ann"}); err != nil || r.SubjectID != own {
+		t.Fatalf("got %+v, %v", r, err)
+	}
+	if again := retry(); again != first {
+		t.Errorf("the retry got %s, want %s", again, first)
+	}
+	admin.loseObjects("")
+	admin.want(200, "POST /v1/admin/keystore/restore ["+strings.Join(backup[:len(backup)-1], ",")+"]")
+	shop.wantList("GET /v1/range", "shop/1! shop/2! shop/3! shop/4! shop/5! shop/old=o2@ann")
+	clinic.wantValue("clinic/1", "c2", "ann")
+	clinic.adminByID(200, "describe", foreign)
+	shop.adminByID(200, "describe", own)
+
+	shop.want(200, `POST /v1/subjects/erased {"subjects":["ann"]}`).has("true")
+	clinic.want(200, `POST /v1/subjects/erased {"subjects":["ann"]}`).has("false")
+	shop.want(409, batchOf(putOp("shop/6", "v", `,"subject":"ann"`)), "X-Scribe-Unless-Erased: 1").has(`"op_index":0`)
+	clinic.want(201, "PUT /v1/kv/clinic/2 v", of("ann"), "X-Scribe-Unless-Erased: 1")
+	clinic.want(404, "GET /v1/proof/erasure/"+own)
+	clinic.want(200, "GET /v1/admin/subjects").has(`"subjects":[]`)
+
+	admin.want(200, `POST /v1/admin/subjects/replay {"subject_id":"`+foreign+`","erased_through":1}`)
+	clinic.want(200, "GET /v1/proof/erasure/"+foreign)
+	clinic.lines("/v1/watch?from=0&erasures=1&op=delete")().has(foreign)
+	admin.admin(200, "erase", "ann")
+	shop.want(200, "GET /v1/proof/erasure/"+shared)
+	clinic.want(404, "GET /v1/proof/erasure/"+shared)
+}
+
+func TestTenantListsItsSubjectsInPages(t *testing.T) {
+	_, shop, _ := startTenants(t)
+	var ids []string
+	for _, name := range strings.Fields("a b c d e") {
+		ids = append(ids, shop.put("shop/"+name, "v", name))
+		shop.admin(200, "hold", name)
+	}
+	slices.Sort(ids)
+	shop.want(200, "GET /v1/admin/subjects?limit=2").has(ids[0], `"next":"`+ids[1]).lacks(ids[2:]...)
+	shop.want(200, "GET /v1/admin/subjects?limit=3&cursor="+ids[1]).has(ids[2:]...).lacks(ids[0], ids[1], "next")
+}
+
+func TestAppendOnly(t *testing.T) {
+	admin := startNode(t).as("root", "admin", "")
+	log := admin.as("log", "writer", `,"tenant":"t","append_only":true`)
+	admin.want(201, "PUT /v1/kv/t/gone v")
+	admin.want(200, "DELETE /v1/kv/t/gone")
+	for range 2 {
+		log.want(201, "PUT /v1/kv/t/a v", "Idempotency-Key: a")
+		log.want(201, "PUT /v1/erasable/t/b v", of("ann"), "Idempotency-Key: b")
+		log.want(201, batchOf(putOp("t/c", "v", "")), "Idempotency-Key: c")
+		if got := log.stream("", []string{putOp("t/d", "v", `,"idempotency_key":"d"`)}); got != "ok" {
+			t.Error(got)
+		}
+		admin.want(200, "POST /v1/admin/seal")
+	}
+	for _, key := range []string{"t/a", "t/b", "t/gone"} {
+		log.want(403, "PUT /v1/kv/"+key+" w").has("append-only")
+		log.want(403, "PUT /v1/erasable/"+key+" w", of("ann"))
+		log.want(403, "PUT /v1/kv/"+key+" w", "If-Match: *", `If-None-Match: "1"`)
+		log.want(403, "DELETE /v1/kv/"+key)
+		log.want(403, batchOf(putOp("t/new", "w", ""), putOp(key, "w", ""))).has(`"op_index":1`)
+	}
+	log.want(403, batchOf(putOp("t/new", "v", ""), putOp("t/new", "w", ""))).has(`"op_index":1`)
+	ops := []string{putOp("t/e", "v", ""), putOp("t/e", "w", ""), `{"op":"delete","key":"t/e"}`, putOp("t/f", "v", "")}
+	if got := log.stream("", ops); got != "ok forbidden forbidden ok" {
+		t.Error(got)
+	}
+
+	ifAbsent := client.PutOptions{If: client.IfAbsent()}
+	log.whileBusy(client.Options{Verifiers: admin.verifiers()}, log.http.Transport.RoundTrip, func(b *busyClient) {
+		for code, writes := range map[client.Code][]write{
+			client.CodeForbidden:          {putOf("t/a", "w", client.PutOptions{}), putOf("t/gone", "w", ifAbsent), deleteOf("t/c", client.Condition{})},
+			client.CodePreconditionFailed: {putOf("t/d", "w", ifAbsent)},
+			"":                            {putOf("t/g", "v", ifAbsent)},
+		} {
+			for i, w := range writes {
+				b.start(func() {
+					if _, err := w(b.Client, b.t.Context(), fmt.Sprint(code, i)); client.Refused(err) || (code != "" || err != nil) && !client.IsCode(err, code) {
+						b.t.Errorf("write %d: got %v, want %q", i, err, code)
+					}
+				})
+			}
+		}
+		if b.callers.Wait(); !slices.Contains(b.requests, sharedWrite) {
+			b.t.Errorf("no write was shared: %q", b.requests)
+		}
+	})
+	log.wantList("GET /v1/range", "t/a=v t/b=v@ann t/c=v t/d=v t/e=v t/f=v t/g=v")
+}
