@@ -100,7 +100,7 @@ func (h adminHandler) sendBackup(c *call) error {
 func (h subjectHandler) recordKeyBackup(c *call) error {
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	return h.recordRequest(wait, c, "keystore/backup", "backup")
+	return h.recordRequest(wait, c, "keystore/backup", "", "backup")
 }
 
 // backupWriter sends a snapshot within the caller's rate limit. Writes fail once the caller's
