@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
@@ -47,15 +48,36 @@ type EvidenceFile struct {
 	// with History, and otherwise in key order.
 	Records     []EvidenceRecord
 	Checkpoint  SignedCheckpoint
-	VerifierKey string   // the key with which the checkpoint was verified; see [Fingerprint]
-	Cosigners   []string // names of the other signers, such as witnesses; verified only by a Policy
-	// The proofs also reveal records that are not in Records. They show all fields of those records
-	// except the values.
+	VerifierKey string          // the key with which the checkpoint was verified; see [Fingerprint]
+	Cosigners   []string        // names of the other signers, such as witnesses; verified only by a Policy
+	Totals      []EvidenceTotal // those that the file's maker has named
+	// HasNeighbors indicates version 1 of the format, whose proofs also reveal records that are not in
+	// Records. They show all fields of those records except the values.
+	HasNeighbors bool
 	NeighborKeys []string       // their keys outside the claimed range, sorted
 	OtherRecords int            // their number inside the range: superseded, deleted or outside the period
 	Index        *IndexEvidence // set if Claim.Query is; NeighborKeys then has all keys that are not in Records
 
 	document string
+}
+
+// An EvidenceTotal is the exact sum of a JSON field over the records of an evidence file.
+type EvidenceTotal struct {
+	Path  string `json:"path"`
+	Sum   string `json:"sum"`   // in decimal
+	Count int    `json:"count"` // the records that have a number there; the others are not included
+}
+
+func totalsOf(a *verify.Attestation) (totals []EvidenceTotal) {
+	values := make([][]byte, len(a.Records))
+	for i := range values {
+		values[i] = a.Records[i].Value
+	}
+	for _, path := range a.Totals {
+		sum, count := evidence.Sum(values, path)
+		totals = append(totals, EvidenceTotal{path, sum, count})
+	}
+	return totals
 }
 
 // An attestation is a file that is valid under the key that it names, which need not be trusted.
@@ -173,7 +195,7 @@ func (f *EvidenceFile) HTML() ([]byte, error) {
 }
 
 // templateFor returns the older template wherever it gives the same verdict, because verifiers of
-// feature level 5 call any newer page altered. That template lacks key chains, restores and the
+// feature level 5 call any newer page altered. That template lacks extracts, key chains, restores and the
 // coverage of indexes.
 func templateFor(document string) string {
 	note := verify.NamedCheckpoint(document)

@@ -30,6 +30,9 @@ type IndexEvidence struct {
 	CompleteBefore time.Time
 	// Coverage states whether the records are all matching documents.
 	Coverage IndexCoverage
+	// LimitedTo, if set, limits the records and Coverage to the documents with one of these key prefixes.
+	// They are those of the access key that has made the file.
+	LimitedTo []string
 	// OtherRows has the rows outside the query that the file reveals, with their field values.
 	OtherRows []OtherRow
 }

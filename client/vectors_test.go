@@ -60,7 +60,7 @@ func TestVectors(t *testing.T) {
 		"checkpoint": (*vector).checkpoint, "inclusion": (*vector).inclusion, "portable": (*vector).portable,
 		"consistency": (*vector).consistency, "latest": (*vector).latest, "history": (*vector).history,
 		"range": (*vector).keyRange, "trust": (*vector).trust, "evidence": (*vector).evidence, "index": (*vector).index,
-		"encrypted": (*vector).encrypted, "erasure": (*vector).erasure,
+		"encrypted": (*vector).encrypted, "erasure": (*vector).erasure, "evidence_v2": (*vector).evidence,
 	} {
 		var vectors []*vector
 		text, err := os.ReadFile("../sdk/testdata/" + kind + ".json")
@@ -313,7 +313,17 @@ func describeFile(f *EvidenceFile) vectorResult {
 	if len(encrypted) > 0 && f.Index == nil {
 		got["encrypted"] = encrypted
 	}
+	add := func(name, item string) {
+		list, _ := got[name].([]any)
+		got[name] = append(list, item)
+	}
+	for _, total := range f.Totals {
+		add("totals", total.Path)
+	}
 	if f.Index != nil {
+		for _, prefix := range f.Index.LimitedTo {
+			add("prefixes_b64", base64.StdEncoding.EncodeToString([]byte(prefix)))
+		}
 		got["size"], got["other_rows"] = fmt.Sprint(f.Index.Size), fmt.Sprint(len(f.Index.OtherRows))
 		got["uncovered"] = fmt.Sprint(f.Index.Coverage.Uncovered) + map[bool]string{false: "+"}[f.Index.Coverage.Exact]
 	} else {

@@ -107,7 +107,8 @@ func completeOf(p *verify.Complete) *Complete {
 
 func attestationOf(a *verify.Attestation, claim EvidenceOptions) *attestation {
 	f := EvidenceFile{ID: a.ID, Claim: claim, Records: make([]EvidenceRecord, len(a.Records)), NeighborKeys: a.NeighborKeys,
-		Checkpoint: SignedCheckpoint{a.Checkpoint, a.Note}, VerifierKey: a.VerifierKey, document: a.Document}
+		Checkpoint: SignedCheckpoint{a.Checkpoint, a.Note}, VerifierKey: a.VerifierKey, document: a.Document,
+		Totals: totalsOf(a), HasNeighbors: a.Extract == nil}
 	for i, r := range a.Records {
 		f.Records[i] = EvidenceRecord(r)
 	}
@@ -129,7 +130,7 @@ func rangeAttestation(s *verify.Statement) *attestation {
 func indexAttestation(s *verify.IndexStatement) *attestation {
 	c, shown := &s.Claim, s.Describe()
 	answer := &IndexEvidence{Prefix: s.Definition.Prefix, Size: c.Size, CompleteBefore: shown.CompleteBefore,
-		Coverage: IndexCoverage(shown.Coverage)}
+		Coverage: IndexCoverage(shown.Coverage), LimitedTo: shown.LimitedTo}
 	for _, f := range s.Definition.Fields {
 		answer.Fields = append(answer.Fields, IndexField{Path: f.Path, Type: string(f.Type)})
 	}

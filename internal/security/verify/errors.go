@@ -5,6 +5,8 @@ import (
 	"regexp"
 
 	"github.com/scribe-ledger/scribe/tlog"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
 )
 
 // A ProofError indicates an invalid proof.
@@ -46,7 +48,7 @@ var laterFormat = regexp.MustCompile(`^scribe-[a-z-]{1,40}-v([2-9]|[1-9][0-9])$`
 
 // formatError returns the error for a file whose format is not the expected one.
 func formatError(format, expected string) error {
-	if laterFormat.MatchString(format) {
+	if laterFormat.MatchString(format) && format != evidence.ExtractFormat && format != evidence.IndexExtractFormat {
 		return LaterFormatError(format)
 	}
 	return invalidProof("document", "the file has the format %.40q, but %s", format, expected)

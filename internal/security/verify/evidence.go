@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -20,6 +21,10 @@ type Attestation struct {
 	Checkpoint        tlog.Checkpoint
 	Note, VerifierKey string
 	Document          string
+
+	Extract    *stateproof.Extract // nil in version 1
+	ExtractSeq uint64              // of its record
+	Totals     []string            // the paths that the document asks to add up
 
 	chain *segmentChain
 }
@@ -41,7 +46,7 @@ type EvidenceRecord struct {
 type Statement struct {
 	Attestation
 	Claim        evidence.Claim
-	After        tlog.Record // the entry that bounds the end of the period
+	After        tlog.Record // in version 1, the entry that bounds the end of the period
 	OtherRecords int         // revealed versions in the range that are not in Records
 
 	keys      struct{ start, end string }
@@ -59,6 +64,7 @@ func CheckStatement(document string) (_ *Statement, err error) {
 	if s.Claim, err = w.Claim.parse(); err != nil {
 		return nil, invalidProof("claim", "%w", err)
 	}
+	s.Claim.IsExtract = w.isExtract()
 	s.keys.start, s.keys.end = KeyRange(s.Claim.Prefix, s.Claim.Start, s.Claim.End)
 	if s.keys.end != "" && s.keys.start >= s.keys.end {
 		return nil, invalidProof("claim", "the key range is empty")
@@ -69,13 +75,12 @@ func CheckStatement(document string) (_ *Statement, err error) {
 	if s.ID = s.Claim.ID(&s.chain.checkpoint); *w.ID != s.ID.String() {
 		return nil, invalidProof("claim", "the keys, period or checkpoint differ from the file's id")
 	}
-	var versions []tlog.Record
-	for i := range w.Segments {
-		if versions, err = s.appendVersions(versions, &w.Segments[i]); err != nil {
-			return nil, err
-		}
+	prove := s.segmentVersions
+	if s.Claim.IsExtract {
+		prove = s.extractedVersions
 	}
-	if err := s.checkPeriod(w); err != nil {
+	versions, err := prove(w)
+	if err != nil {
 		return nil, err
 	}
 	if s.Records, err = matchRecords(w.Records, s.selectResult(versions), s.Claim.Values); err != nil {
@@ -86,6 +91,16 @@ func CheckStatement(document string) (_ *Statement, err error) {
 	}
 	s.NeighborKeys, s.OtherRecords = slices.Sorted(maps.Keys(s.neighbors)), len(s.inside)-len(s.Records)
 	return s, nil
+}
+
+// segmentVersions verifies the segments and the bounds, and returns the versions in the range and the period.
+func (s *Statement) segmentVersions(w *wireEvidence) (versions []tlog.Record, err error) {
+	for i := range w.Segments {
+		if versions, err = s.appendVersions(versions, &w.Segments[i]); err != nil {
+			return nil, err
+		}
+	}
+	return versions, s.checkPeriod(w)
 }
 
 // appendVersions verifies the next segment, and appends its versions in the range and the period.

@@ -21,6 +21,10 @@ type wireStatement struct {
 	Checkpoint  *string              `json:"checkpoint"`
 	AsOf        *uint64              `json:"as_of"`
 	Segments    []wireSegment        `json:"segments"`
+
+	Extract *wireIncluded `json:"extract"`
+	Leaves  []string      `json:"leaves"`
+	Totals  []string      `json:"totals"`
 }
 
 type wireEvidence struct {
@@ -68,18 +72,18 @@ func decodeEvidence(document string) (*wireEvidence, error) {
 	var w wireEvidence
 	err := decodeExact(document, &w)
 	switch {
-	case w.Format != nil && *w.Format != evidence.Format:
-		return nil, formatError(*w.Format, "this version of Scribe reads only "+evidence.Format+" and "+evidence.IndexFormat)
+	case w.Format != nil && *w.Format != evidence.Format && *w.Format != evidence.ExtractFormat:
+		return nil, formatError(*w.Format, "this version of Scribe reads only "+evidence.Format+" and "+evidence.IndexFormat+", and their version 2")
 	case err != nil:
 		return nil, invalidProof("document", "%w", err)
-	case w.Claim == nil || w.After == nil:
+	case w.Claim == nil || w.After == nil && !w.isExtract():
 		return nil, invalidProof("document", "a required field is missing: claim or after")
 	}
-	return &w, w.checkFields()
+	return &w, cmp.Or(w.checkFields(), w.checkExtractFields(w.Before != nil || w.After != nil))
 }
 
 func (w *wireStatement) checkFields() error {
-	if w.Format == nil || w.ID == nil || w.Records == nil || w.VerifierKey == nil || w.Segments == nil {
+	if w.Format == nil || w.ID == nil || w.Records == nil || w.VerifierKey == nil || w.Segments == nil && !w.isExtract() {
 		return invalidProof("document", "a required field is missing: format, id, records, verifier_key or segments")
 	}
 	return checkNamedKey(*w.VerifierKey)
@@ -87,7 +91,11 @@ func (w *wireStatement) checkFields() error {
 
 // open verifies a document's checkpoint with the key in the document's verifier_key field.
 func (w *wireStatement) open(document string) (a Attestation, err error) {
-	chain, err := openSegments(w.Checkpoint, w.AsOf, []string{*w.VerifierKey})
+	asOf := w.AsOf
+	if w.isExtract() {
+		asOf = new(uint64)
+	}
+	chain, err := openSegments(w.Checkpoint, asOf, []string{*w.VerifierKey})
 	if err != nil {
 		return a, err
 	}
@@ -210,9 +218,9 @@ func NamedKey(document string) (string, error) {
 }
 
 // NamedCheckpoint returns the signed note in the evidence of a key range without verifying it, or
-// nil for any other document.
+// nil for any other document, including version 2.
 func NamedCheckpoint(document string) *string {
-	if w, err := decodeEvidence(document); err == nil {
+	if w, err := decodeEvidence(document); err == nil && !w.isExtract() {
 		return w.Checkpoint
 	}
 	return nil

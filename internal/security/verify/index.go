@@ -23,6 +23,7 @@ type IndexStatement struct {
 	segments   []stateproof.Segment
 	rows       []*shownRow        // the shown rows that Span selects, in order
 	Contents   map[uint64]Content // of Records, by seq
+	selected   []tlog.Record      // the results, if Extract replaces the segments and the rows
 
 	Supplement      index.Supplement // none unless the proof covers it
 	reach           index.Reach
@@ -48,19 +49,14 @@ func CheckIndexStatement(document string) (*IndexStatement, error) {
 	if s.Attestation, err = w.open(document); err != nil {
 		return nil, err
 	}
-	if s.AsOf = *w.AsOf; *w.ID != s.Claim.ID(&s.chain.checkpoint).String() {
+	if *w.ID != s.Claim.ID(&s.chain.checkpoint).String() {
 		return nil, invalidProof("claim", "the query or the checkpoint differ from the file's id")
 	}
-	if s.Claim.Size == 0 || s.Claim.Size > s.AsOf {
-		return nil, invalidProof("claim", "size is %d, want 1 to %d", s.Claim.Size, s.AsOf)
+	check := s.checkSegmentFile
+	if s.Claim.IsExtract {
+		check = s.checkExtractFile
 	}
-	if err := s.checkSegments(w.Segments); err != nil {
-		return nil, err
-	}
-	if err := s.checkRows([]byte(*w.Definition), w.Page != nil); err != nil {
-		return nil, err
-	}
-	if err := s.checkSupplement(w.Supplement != nil); err != nil {
+	if err := check(w); err != nil {
 		return nil, err
 	}
 	if s.Records, err = matchRecords(w.Records, s.Results(), s.Claim.Values); err != nil {
@@ -73,6 +69,20 @@ func CheckIndexStatement(document string) (*IndexStatement, error) {
 		s.Contents[r.Seq] = c
 	}
 	return s, checkErasures(w.Erasures, s.Records, &s.chain.checkpoint)
+}
+
+// checkSegmentFile verifies the segments and the rows of a document of version 1.
+func (s *IndexStatement) checkSegmentFile(w *wireIndexProof) error {
+	if s.AsOf = *w.AsOf; s.Claim.Size == 0 || s.Claim.Size > s.AsOf {
+		return invalidProof("claim", "size is %d, want 1 to %d", s.Claim.Size, s.AsOf)
+	}
+	if err := s.checkSegments(w.Segments); err != nil {
+		return err
+	}
+	if err := s.checkRows([]byte(*w.Definition), w.Page != nil); err != nil {
+		return err
+	}
+	return s.checkSupplement(w.Supplement != nil)
 }
 
 // CheckIndexState verifies that a state, which proof has proven under the checkpoint seen, answers
@@ -160,12 +170,17 @@ func (s *IndexStatement) checkDefinition(value []byte) error {
 	case r.ValueSize != uint64(len(value)) || r.ValueHash != sha256.Sum256(value):
 		return invalidProof("definition", "the definition differs from entry %d", r.Seq)
 	}
-	var isReady bool
+	return s.parseDefinition(value, r.Seq)
+}
+
+// parseDefinition verifies that value, which entry seq commits to, is a ready definition of the claimed index.
+func (s *IndexStatement) parseDefinition(value []byte, seq uint64) (err error) {
+	name, isReady := s.Claim.Index, false
 	switch s.Definition, isReady, err = index.ParseDefinition(value); {
 	case err != nil:
 		return invalidProof("definition", "%w", err)
 	case s.Definition.Name != name:
-		return invalidProof("definition", "entry %d defines index %s, not %.80q", r.Seq, s.Definition.Name, name)
+		return invalidProof("definition", "entry %d defines index %s, not %.80q", seq, s.Definition.Name, name)
 	case !isReady:
 		return invalidProof("definition", "index %s is not complete", name)
 	}

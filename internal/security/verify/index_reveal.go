@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -14,6 +15,7 @@ type IndexDisclosure struct {
 	CompleteBefore time.Time // the claim's size includes every entry with an earlier time
 	Coverage       Coverage
 	OtherRows      []OtherRow
+	LimitedTo      []string // if set, the answer omits the documents without one of these prefixes
 }
 
 // An OtherRow is a row that an evidence file reveals. A row of another index cannot be decoded
@@ -27,6 +29,12 @@ type OtherRow struct {
 // statement from CheckIndexStatement.
 func (s *IndexStatement) Describe() *IndexDisclosure {
 	answer, neighbors := &IndexDisclosure{Coverage: s.coverageOf(s.uncovered)}, make(map[string]bool)
+	if x := s.Extract; x != nil {
+		answer.CompleteBefore, answer.Coverage = time.UnixMicro(x.Until).UTC(), Coverage{x.Uncovered, x.Exact}
+		if !x.Scope.Covers(stateproof.PrefixSpan(s.Definition.Prefix), nil) {
+			answer.LimitedTo = x.Scope
+		}
+	}
 	shown := [][]tlog.Record{s.chain.entries}
 	for i := range s.segments {
 		shown = append(shown, s.segments[i].Records)

@@ -174,6 +174,9 @@ func firstOfEachVersion(rows []*shownRow, seen map[uint64]bool, all bool) []*sho
 
 // Results returns the results of the query in the proof's span, in the order of the index.
 func (s *IndexStatement) Results() []tlog.Record {
+	if s.Extract != nil {
+		return s.selected
+	}
 	return resultsOf(firstOfEachVersion(withResults(s.rows), make(map[uint64]bool), true))
 }
 

@@ -38,7 +38,7 @@ var ErrOtherFormat = errors.New("the format is missing or is not " + evidence.In
 func decodeIndexProof(document string) (*wireIndexProof, error) {
 	var w wireIndexProof
 	switch err := decodeExact(document, &w); {
-	case w.Format == nil || *w.Format != evidence.IndexFormat:
+	case w.Format == nil || *w.Format != evidence.IndexFormat && *w.Format != evidence.IndexExtractFormat:
 		return nil, invalidProof("document", "%w", errors.Join(ErrOtherFormat, err))
 	case err != nil:
 		return nil, invalidProof("document", "%w", err)
@@ -47,7 +47,7 @@ func decodeIndexProof(document string) (*wireIndexProof, error) {
 	case w.Supplement != nil && !*w.Supplement:
 		return nil, invalidProof("document", "supplement must be omitted unless it is true")
 	}
-	return &w, w.checkFields()
+	return &w, cmp.Or(w.checkFields(), w.checkExtractFields(w.Page != nil || w.Supplement != nil))
 }
 
 func (w *wireIndexProof) parseClaim() (c evidence.IndexClaim, err error) {
@@ -55,7 +55,7 @@ func (w *wireIndexProof) parseClaim() (c evidence.IndexClaim, err error) {
 	if q.Index == nil || q.Eq == nil || q.History == nil || q.Values == nil || q.Size == nil {
 		return c, errors.New("a required field is missing: index, eq, history, values or size")
 	}
-	c = evidence.IndexClaim{Index: *q.Index, Eq: q.Eq, History: *q.History, Values: *q.Values, Size: *q.Size}
+	c = evidence.IndexClaim{Index: *q.Index, Eq: q.Eq, History: *q.History, Values: *q.Values, Size: *q.Size, IsExtract: w.isExtract()}
 	var errs [4]error
 	c.From, errs[0] = optionalBytes(q.From, nil)
 	c.To, errs[1] = optionalBytes(q.To, nil)

@@ -3,6 +3,7 @@ package verify
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -36,7 +37,7 @@ type vector struct {
 func TestVectors(t *testing.T) {
 	for kind, check := range map[string]func(*vector) error{
 		"inclusion": (*vector).inclusion, "latest": (*vector).latest, "range": (*vector).keyRange,
-		"evidence": (*vector).evidence, "index": (*vector).index, "erasure": (*vector).erasure,
+		"evidence": (*vector).evidence, "index": (*vector).index, "erasure": (*vector).erasure, "evidence_v2": (*vector).eitherFormat,
 	} {
 		var vectors []*vector
 		text, err := os.ReadFile("../../../sdk/testdata/" + kind + ".json")
@@ -97,6 +98,13 @@ func (v *vector) index() error {
 		err = s.CheckWhole()
 	}
 	return cmp.Or(err, v.checkSigner(s.Note, s.Checkpoint))
+}
+
+func (v *vector) eitherFormat() error {
+	if err := v.index(); !errors.Is(err, ErrOtherFormat) {
+		return err
+	}
+	return v.evidence()
 }
 
 func (v *vector) erasure() error {

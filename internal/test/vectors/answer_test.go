@@ -2,6 +2,7 @@ package vectors
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -71,6 +72,7 @@ type answer struct {
 	page             *index.Span
 	chain            []*segment
 	hidden           []uint64 // the seqs of the leaves that are not shown
+	version          string   // as in statement
 
 	supplement index.Supplement // the one that the proof covers
 	uncovered  string           // the count that a verifier must report, with + if it is not exact
@@ -167,7 +169,7 @@ func (a answer) id() string {
 	if a.page != nil {
 		page = *a.page
 	}
-	lines := []string{"scribe-index-evidence-v1", origin + a.l.restores, decimal(a.l.size()), b64(root[:]), a.name, fmt.Sprint(len(a.Eq))}
+	lines := []string{"scribe-index-evidence-v" + cmp.Or(a.version, "1"), origin + a.l.restores, decimal(a.l.size()), b64(root[:]), a.name, fmt.Sprint(len(a.Eq))}
 	for _, value := range a.Eq {
 		lines = append(lines, b64(value))
 	}
@@ -178,7 +180,7 @@ func (a answer) id() string {
 // file returns the document. Its records and its id agree with the leaves that it shows, so a
 // forgery fails only for what it omits.
 func (a answer) file() object {
-	file := object{"format": "scribe-index-evidence-v1", "id": a.id(), "definition": a.definition,
+	file := object{"format": "scribe-index-evidence-v" + cmp.Or(a.version, "1"), "id": a.id(), "definition": a.definition,
 		"claim": object{"index": a.name, "eq": listOf(a.Eq, strings.Clone), "history": a.history, "values": a.values, "size": a.size}.
 			withOptional("from", a.From, "to", a.To),
 		"records": listOf(a.selectFrom(a.leaves()), statement{values: a.values}.row), "verifier_key": ledgerKey.verifier,

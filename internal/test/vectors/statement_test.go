@@ -25,6 +25,7 @@ type statement struct {
 	before, after      *entry
 	shown              map[*segment][]int // positions of leaves; the default is the range and its neighbors
 	erased, statuses   []*entry
+	version            string // of the format; the default is 1
 }
 
 // timeOf returns the time of entry seq in a ledger without skipped entries.
@@ -124,7 +125,7 @@ func (s statement) times() (from, to, asOf string) {
 // idWith returns the statement's id with the given spelling of its times.
 func (s statement) idWith(from, to, asOf string) string {
 	digit, root := map[bool]string{false: "0", true: "1"}, s.l.root()
-	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join([]string{"scribe-evidence-v1", origin + s.l.restores, decimal(s.l.size()), b64(root[:]),
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join([]string{"scribe-evidence-v" + cmp.Or(s.version, "1"), origin + s.l.restores, decimal(s.l.size()), b64(root[:]),
 		b64(s.prefix), b64(s.start), b64(s.end), digit[s.history], digit[s.values], from, to, asOf, ""}, "\n"))))
 }
 
@@ -158,7 +159,7 @@ func (s statement) file() object {
 	bound := func(e *entry) object {
 		return object{"record": e.base64(), "index": s.l.indexOf(e), "proof": hexList(s.l.pathOf(e))}
 	}
-	file := object{"format": "scribe-evidence-v1", "id": s.idWith(from, to, asOf),
+	file := object{"format": "scribe-evidence-v" + cmp.Or(s.version, "1"), "id": s.idWith(from, to, asOf),
 		"claim": object{"history": s.history, "values": s.values}.
 			withOptional("prefix", s.prefix, "start", s.start, "end", s.end, "from_time", from, "to_time", to, "as_of_time", asOf),
 		"records": listOf(s.selectFrom(s.leaves()), s.row), "verifier_key": ledgerKey.verifier, "checkpoint": s.l.checkpoint(),

@@ -15,7 +15,7 @@ func TestVectorsAreCurrent(t *testing.T) {
 		"extract": extractVectors, "checkpoint": checkpointVectors, "inclusion": inclusionVectors, "portable": portableVectors,
 		"consistency": consistencyVectors, "latest": latestVectors, "history": historyVectors,
 		"range": rangeVectors, "trust": trustVectors, "evidence": evidenceVectors, "index": indexVectors,
-		"encrypted": encryptedVectors, "erasure": receiptVectors, "stateproof": stateProofVectors,
+		"encrypted": encryptedVectors, "erasure": receiptVectors, "stateproof": stateProofVectors, "evidence_v2": extractFileVectors,
 	} {
 		var s suite
 		generate(&s)
