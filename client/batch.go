@@ -154,7 +154,7 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 	if err != nil {
 		return BatchReceipt{}, wc.c.own.unknownOutcome(w, proofRequestError("proving the batch", err))
 	}
-	wc.c.own.recordWrite(withoutChecks(requested), out.FirstSeq)
+	wc.c.own.recordWrite(withoutChecks(requested), out.FirstSeq, out.Time)
 	return out, nil
 }
 

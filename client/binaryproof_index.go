@@ -16,10 +16,7 @@ const maxListedResults = 8
 
 // proveQuery is like queryProver.fetchStatement with a state proof. It also accepts the checkpoint.
 func (sp *stateProver) proveQuery(ctx context.Context, p *queryProver, atLeast uint64) (*verify.IndexStatement, error) {
-	state, seen, err := sp.exchange(ctx, func(held stateproof.Held) *call {
-		view := "&view=" + base64.RawURLEncoding.EncodeToString(held.Append(nil))
-		return &call{method: http.MethodGet, target: p.target(ctx, atLeast) + view, limit: maxEvidenceBytes, optional: []string{"supplement", "view"}}
-	})
+	state, seen, err := sp.exchange(ctx, p.stateCall(ctx, atLeast))
 	if err != nil {
 		return nil, err
 	}
@@ -28,6 +25,15 @@ func (sp *stateProver) proveQuery(ctx context.Context, p *queryProver, atLeast u
 		return nil, err
 	}
 	return s, takeContents(s, state)
+}
+
+// stateCall returns a function that makes the request for a page in the binary form.
+func (p *queryProver) stateCall(ctx context.Context, atLeast uint64) func(stateproof.Held) *call {
+	return func(held stateproof.Held) *call {
+		view := "&view=" + base64.RawURLEncoding.EncodeToString(held.Append(nil))
+		return &call{method: http.MethodGet, target: p.target(ctx, atLeast) + view, limit: maxEvidenceBytes,
+			optional: []string{"supplement", "view", "extract"}}
+	}
 }
 
 // takeContents verifies the values of the results. It returns errNoStateProof if too many are missing.

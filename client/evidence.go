@@ -1,10 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
@@ -24,6 +26,27 @@ type EvidenceOptions struct {
 	// Query, if set, selects the documents that an index finds, instead of a key range and a period.
 	// History then selects every matching put. Of the times, only AsOfTime can be set.
 	Query *IndexQuery
+
+	// Neighbors requests version 1 of the format, which older verifiers can read, and which needs no extract
+	// in the ledger. It reveals records next to the selected ones. It is not a part of a file's Claim.
+	Neighbors bool
+	// Display cannot be combined with Neighbors, and is not a part of a file's Claim either.
+	Display *EvidenceDisplay
+}
+
+// EvidenceDisplay determines how the page and verifiers present the records of an evidence file.
+type EvidenceDisplay struct {
+	Totals []string // the paths of up to 16 JSON fields to add up, such as "amount" or "tax.amount"
+}
+
+// newCall returns the request for a document, given a target without the totals.
+func (o *EvidenceOptions) newCall(target string, isExtract bool) *call {
+	if isExtract && o.Display != nil {
+		for _, path := range o.Display.Totals {
+			target += "&total=" + percentEncode(path, "", false)
+		}
+	}
+	return &call{method: http.MethodGet, target: target, limit: maxEvidenceBytes, optional: []string{"extract", "total", "supplement"}}
 }
 
 // maxClockSkew limits how far in the past a period may end if the server has chosen the end.
@@ -31,22 +54,40 @@ const maxClockSkew = 5 * time.Minute
 
 // MakeEvidence returns a file that proves which records a key range has in a period. Anyone with
 // the ledger's verifier key can check the file. See docs/guides/evidence.md. The file's Claim has
-// the real end of the period. Check its NeighborKeys before you hand it over.
+// the real end of the period. An older node or an archive can only make a file that reveals
+// other records and has no totals, so check HasNeighbors before you hand it over.
 //
 // MakeEvidence verifies the file, and accepts its checkpoint as Verify does. Without
 // Options.Verifiers, it verifies the file with the key that the file names. It returns an *Error
 // with CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file, and
 // ErrUnprovable if the server is too old.
 func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*EvidenceFile, error) {
-	if o.Query != nil {
-		return c.makeIndexEvidence(ctx, &o)
+	totals, makeFile := cmp.Or(o.Display, new(EvidenceDisplay)).Totals, c.makeRangeEvidence
+	if len(totals) > 0 && (o.Neighbors || o.NoValues) {
+		return nil, errors.New("client: Totals cannot be combined with Neighbors or NoValues")
 	}
+	if o.Query != nil {
+		makeFile = c.makeIndexEvidence
+	}
+	f, err := makeFile(ctx, &o)
+	if err == nil && !f.HasNeighbors && !slices.EqualFunc(f.Totals, totals, func(t EvidenceTotal, path string) bool { return t.Path == path }) {
+		return nil, invalidProof("claim", "the evidence does not have the requested totals")
+	}
+	return f, err
+}
+
+// makeRangeEvidence implements MakeEvidence for a key range.
+func (c *Client) makeRangeEvidence(ctx context.Context, o *EvidenceOptions) (*EvidenceFile, error) {
 	want, err := o.toClaim()
 	if err != nil {
 		return nil, err
 	}
-	began, written := c.now(), c.own.receiptSize()
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: evidenceTarget(&want), limit: maxEvidenceBytes})
+	began, written, writtenAt := c.now(), c.own.receiptSize(), c.own.receiptTime()
+	a, err := c.do(ctx, o.newCall(evidenceTarget(&want), want.IsExtract))
+	if IsCode(err, CodeProofUnavailable) && want.IsExtract {
+		want.IsExtract = false
+		a, err = c.do(ctx, o.newCall(evidenceTarget(&want), false))
+	}
 	if IsCode(err, CodeNoRoute) {
 		return nil, fmt.Errorf("%w: the server is too old to make evidence files; upgrade it", ErrUnprovable)
 	}
@@ -58,6 +99,7 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 		return nil, err
 	}
 	got := s.Claim
+	want.IsExtract = want.IsExtract && got.IsExtract // an older node ignores the parameter
 	if got.To = max(got.To, want.To); got != want {
 		return nil, invalidProof("claim", "the evidence is not for the requested keys and period")
 	}
@@ -65,7 +107,7 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 		return nil, err
 	}
 	if s.Claim.To < want.To {
-		if err := c.checkChosenEnd(s, began, min(written, c.own.receiptSize())); err != nil { // a failover voids receipts
+		if err := c.checkChosenEnd(s, began, min(written, c.own.receiptSize()), min(writtenAt, c.own.receiptTime())); err != nil { // a failover voids receipts
 			return nil, err
 		}
 	}
@@ -88,13 +130,18 @@ func (c *Client) trustFile(ctx context.Context, a *attestation) (*EvidenceFile, 
 // checkChosenEnd checks a period whose end the server has chosen. began is when the request was
 // made. The period must end at the time of the entry that bounds it, and that time must be recent.
 // The bounding entry must also have a seq of at least written. Otherwise a proxy could omit the
-// newest records by sending older evidence.
-func (c *Client) checkChosenEnd(s *verify.Statement, began time.Time, written uint64) error {
-	stale := &StaleError{Checkpoint: s.Checkpoint, Newest: time.UnixMicro(s.After.Time).UTC(), MaxAge: maxClockSkew}
+// newest records by sending older evidence. An extract states both the time and the seq, but can
+// cover entries after its period, so its time must also follow writtenAt.
+func (c *Client) checkChosenEnd(s *verify.Statement, began time.Time, written uint64, writtenAt int64) error {
+	end, size := s.After.Time, s.After.Seq
+	if x := s.Extract; x != nil {
+		end, size = x.Until, x.Size
+	}
+	stale := &StaleError{Checkpoint: s.Checkpoint, Newest: time.UnixMicro(end).UTC(), MaxAge: maxClockSkew}
 	if c.opts.MaxAge > 0 {
 		stale.MaxAge = min(stale.MaxAge, c.opts.MaxAge)
 	}
-	if s.Claim.To == s.After.Time && began.Sub(stale.Newest) <= stale.MaxAge && s.After.Seq >= written {
+	if s.Claim.To == end && began.Sub(stale.Newest) <= stale.MaxAge && size >= written && (s.Extract == nil || end > writtenAt) {
 		return nil
 	}
 	stale.Err = fmt.Errorf("the period ends earlier than requested, at %s; if the server is an archive or a clock is wrong, "+
@@ -106,7 +153,7 @@ func (c *Client) checkChosenEnd(s *verify.Statement, began time.Time, written ui
 func (o *EvidenceOptions) toClaim() (evidence.Claim, error) {
 	roundUp := func(t time.Time) int64 { return t.Add(time.Microsecond - 1).UnixMicro() }
 	c := evidence.Claim{Prefix: o.Prefix, Start: o.Start, End: o.End, History: o.History, Values: !o.NoValues,
-		From: evidence.Beginning, To: evidence.OpenEnd, AsOf: o.FromTime.IsZero() && o.ToTime.IsZero()}
+		From: evidence.Beginning, To: evidence.OpenEnd, AsOf: o.FromTime.IsZero() && o.ToTime.IsZero(), IsExtract: !o.Neighbors}
 	if !o.FromTime.IsZero() {
 		c.From = roundUp(o.FromTime)
 	}
@@ -143,6 +190,7 @@ func optionsOf(c *evidence.Claim) EvidenceOptions {
 func evidenceTarget(c *evidence.Claim) string {
 	from, to, asOf := c.Times()
 	var q query
+	q.addFlag("extract", c.IsExtract)
 	q.addFlag("history", c.History)
 	q.addFlag("values", c.Values)
 	for _, p := range [][2]string{{"prefix", c.Prefix}, {"start", c.Start}, {"end", c.End},

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
@@ -69,13 +68,8 @@ type EvidenceTotal struct {
 }
 
 func totalsOf(a *verify.Attestation) (totals []EvidenceTotal) {
-	values := make([][]byte, len(a.Records))
-	for i := range values {
-		values[i] = a.Records[i].Value
-	}
-	for _, path := range a.Totals {
-		sum, count := evidence.Sum(values, path)
-		totals = append(totals, EvidenceTotal{path, sum, count})
+	for _, t := range a.AddTotals() {
+		totals = append(totals, EvidenceTotal(t))
 	}
 	return totals
 }

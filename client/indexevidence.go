@@ -69,6 +69,11 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 			return nil, fmt.Errorf("%w: the ledger has no entry as early as %s", ErrUnprovable, o.AsOfTime.UTC().Format(timeLayout))
 		}
 	}
+	if !o.Neighbors {
+		if f, err := p.makeExtractFile(ctx, o); !errors.Is(err, errNoStateProof) {
+			return f, err
+		}
+	}
 	// A file cannot be extended with later entries, so its segments must cover the whole answer.
 	s, _, err := p.fetchFirst(ctx, p.want.Size)
 	if err != nil {
@@ -79,6 +84,39 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		return nil, err
 	}
 	return c.trustFile(ctx, a)
+}
+
+// makeExtractFile returns a file of version 2, or errNoStateProof if the server cannot make one. p.want.Size
+// must be the size that o selects under a current checkpoint.
+func (p queryProver) makeExtractFile(ctx context.Context, o *EvidenceOptions) (*EvidenceFile, error) {
+	size := p.want.Size
+	if p.want.IsExtract = true; o.Query.AsOfSeq != nil {
+		p.want.Size = *o.Query.AsOfSeq + 1
+	} else if o.AsOfTime.IsZero() {
+		p.want.Size = 0 // MaxAge applies only to an answer that is not as of a requested size
+	}
+	s, err := p.fetchExtract(ctx, size, func(ctx context.Context, atLeast uint64) (*verify.IndexStatement, error) {
+		a, err := p.c.do(ctx, o.newCall(p.target(ctx, atLeast), true))
+		if IsCode(err, CodeProofUnavailable) || IsCode(err, CodePeriodNotProvable) || IsCode(err, CodeNoRoute) {
+			return nil, errNoStateProof
+		}
+		if err != nil {
+			return nil, err
+		}
+		s, err := converted(verify.CheckIndexStatement(string(a.body)))
+		switch {
+		case err != nil:
+			return nil, err
+		case s.Extract == nil: // An older node has ignored the parameter.
+			return nil, errNoStateProof
+		}
+		_, err = p.c.acceptCosigned(ctx, s.Note)
+		return s, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p.c.trustFile(ctx, indexAttestation(s))
 }
 
 // coverOwnWrites returns a current checkpoint that covers the client's receipts.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -28,6 +29,7 @@ type ownWrites struct {
 
 	principal string                    // the proven name of Options.Key; empty if it is not known
 	size      uint64                    // one more than the greatest seq in a receipt
+	newest    time.Time                 // the latest time in a receipt
 	bySeq     recentMap[uint64, string] // the idempotency key of each receipt
 	byKey     recentMap[string, uint64] // the greatest seq of each written key
 	unsettled recentMap[string, uint64] // for generated idempotency keys: the size known at first
@@ -61,7 +63,7 @@ func (own *ownWrites) locked(f func()) {
 	defer own.mu.Unlock()
 	pin, era := own.history.currentPin()
 	if own.era != era || pin.Origin != "" && !slices.Contains(own.origins, pin.Origin) {
-		own.era, own.origins, own.principal, own.size = era, nil, "", 0
+		own.era, own.origins, own.principal, own.size, own.newest = era, nil, "", 0, time.Time{}
 		own.bySeq, own.byKey, own.unsettled = recentMap[uint64, string]{}, recentMap[string, uint64]{}, recentMap[string, uint64]{}
 	}
 	if pin.Origin != "" {
@@ -79,6 +81,12 @@ func (own *ownWrites) locked(f func()) {
 func (own *ownWrites) receiptSize() (size uint64) {
 	own.locked(func() { size = own.size })
 	return size
+}
+
+// receiptTime returns the latest time in the client's own receipts, in microseconds.
+func (own *ownWrites) receiptTime() (micros int64) {
+	own.locked(func() { micros = own.newest.UnixMicro() })
+	return micros
 }
 
 // knownSize returns the number of entries that the client knows to exist, from checkpoints and from
@@ -164,9 +172,12 @@ func (own *ownWrites) forgetReceipt(first uint64, repeated bool) {
 }
 
 // recordWrite remembers that ops were appended, starting at seq first.
-func (own *ownWrites) recordWrite(ops []requestedOp, first uint64) {
+func (own *ownWrites) recordWrite(ops []requestedOp, first uint64, at time.Time) {
 	own.locked(func() {
 		own.size = max(own.size, first+uint64(len(ops)))
+		if at.After(own.newest) {
+			own.newest = at
+		}
 		for i := range ops {
 			key, seq := string(ops[i].record.Key), first+uint64(i)
 			if earlier, _ := own.byKey.get(key); seq >= earlier {

@@ -83,9 +83,13 @@ func (p *queryProver) fetchAgain(ctx context.Context, s *verify.IndexStatement, 
 		return nil, err
 	}
 	if next.Definition.ID != s.Definition.ID || s.Supplement.Exists && next.Supplement != s.Supplement {
-		return nil, fmt.Errorf("%w: index %s was created again or rebuilt during the query; repeat it", ErrUnprovable, p.want.Index)
+		return nil, p.redefinedError()
 	}
 	return next, nil
+}
+
+func (p *queryProver) redefinedError() error {
+	return fmt.Errorf("%w: index %s was created again or rebuilt during the query; repeat it", ErrUnprovable, p.want.Index)
 }
 
 // fetch returns a proof for p.want that covers at least atLeast entries. The caller must still
@@ -95,18 +99,24 @@ func (p *queryProver) fetch(ctx context.Context, atLeast uint64) (*verify.IndexS
 	if err != nil {
 		return nil, proofRequestError("proving the query", err)
 	}
+	if s.AsOf < atLeast {
+		return nil, shortProofError(s.AsOf, atLeast)
+	}
+	return s, p.checkClaim(s)
+}
+
+// checkClaim verifies that s is for the requested query and page.
+func (p *queryProver) checkClaim(s *verify.IndexStatement) error {
 	// A page begins where the previous one ended, and only a limit may end it early.
 	start, end := cmp.Or(string(p.want.PageStart), string(s.Whole.Start)), cmp.Or(string(p.want.PageEnd), string(s.Whole.End))
 	hasStart, hasEnd := string(s.Span.Start) == start, string(s.Span.End) == end
 	switch {
-	case s.AsOf < atLeast:
-		return nil, shortProofError(s.AsOf, atLeast)
 	case !isSameQuery(&s.Claim, &p.want) || s.Claim.Size != min(s.AsOf, cmp.Or(p.want.Size, s.AsOf)):
-		return nil, invalidProof("claim", "the proof is not for the requested query")
+		return invalidProof("claim", "the proof is not for the requested query")
 	case !hasStart && (p.limit == 0 || !p.reverse), !hasEnd && (p.limit == 0 || p.reverse):
-		return nil, invalidProof("claim", "the proof is not for the requested page")
+		return invalidProof("claim", "the proof is not for the requested page")
 	}
-	return s, nil
+	return nil
 }
 
 // fetchStatement fetches and verifies a proof, without comparing it with the request.
@@ -139,6 +149,7 @@ func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
 			q.add(param[0], param[1])
 		}
 	}
+	q.addFlag("extract", w.IsExtract)
 	q.addFlag("history", w.History)
 	q.addFlag("values", w.Values)
 	q.addFlag("supplement", true)
@@ -166,5 +177,6 @@ func (p *queryProver) turnPage(s *verify.IndexStatement) bool {
 
 // isSameQuery reports whether two claims are equal, except for their sizes and pages.
 func isSameQuery(a, b *evidence.IndexClaim) bool {
-	return a.Index == b.Index && slices.Equal(a.Eq, b.Eq) && a.From == b.From && a.To == b.To && a.History == b.History && a.Values == b.Values
+	return a.Index == b.Index && slices.Equal(a.Eq, b.Eq) && a.From == b.From && a.To == b.To && a.History == b.History && a.Values == b.Values &&
+		a.IsExtract == b.IsExtract
 }

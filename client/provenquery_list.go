@@ -15,13 +15,30 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 	if err != nil {
 		return err
 	}
+	var late error // follows a result, so the query must not start again
+	err = c.states.orWithExtracts(func(usesExtracts bool) error {
+		hasBegun := false
+		err := c.answerQuery(ctx, name, &o, usesExtracts, func(e *Entry) bool {
+			hasBegun = true
+			return yield(e)
+		})
+		if hasBegun {
+			late, err = err, nil
+		}
+		return err
+	})
+	return cmp.Or(late, err)
+}
+
+// answerQuery answers a query with one kind of proof.
+func (c *Client) answerQuery(ctx context.Context, name string, o *QueryOptions, usesExtracts bool, yield func(*Entry) bool) (err error) {
 	pageSize := cmp.Or(o.PageSize, defaultPageSize)
 	p := queryProver{c: c, limit: min(pageSize, cmp.Or(o.Limit, pageSize)), reverse: o.Reverse, consistency: o.Consistency, mayUseState: true,
-		want: evidence.IndexClaim{Index: name, Eq: o.Eq, From: o.From, To: o.To, History: o.History, Values: !o.KeysOnly}}
+		want: evidence.IndexClaim{Index: name, Eq: o.Eq, From: o.From, To: o.To, History: o.History, Values: !o.KeysOnly, IsExtract: usesExtracts}}
 	if o.AsOfSeq != nil {
 		p.want.Size = *o.AsOfSeq + 1
 	} else if !o.AsOfTime.IsZero() {
-		if p.want.Size, err = p.sizeAt(ctx, &o); err != nil {
+		if p.want.Size, err = p.sizeAt(ctx, o); err != nil {
 			return err
 		}
 		if p.want.Size == 0 {
@@ -29,6 +46,14 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 			return nil
 		}
 	}
+	if usesExtracts {
+		return p.listFromExtracts(ctx, o, yield)
+	}
+	return p.listFromSegments(ctx, o, yield)
+}
+
+// listFromSegments passes the results of all pages to yield, and reports the coverage.
+func (p *queryProver) listFromSegments(ctx context.Context, o *QueryOptions, yield func(*Entry) bool) error {
 	s, x, err := p.fetchCurrent(ctx)
 	if err != nil {
 		return err
@@ -58,7 +83,7 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 		if !p.turnPage(s) {
 			return nil
 		}
-		p.limit = min(pageSize, 2*p.limit) // some candidates were not results
+		p.limit = min(cmp.Or(o.PageSize, defaultPageSize), 2*p.limit) // some candidates were not results
 		if s, err = p.fetchAgain(ctx, s, s.AsOf); err != nil {
 			return err
 		}
@@ -76,6 +101,9 @@ func (p *queryProver) fetchCurrent(ctx context.Context) (s *verify.IndexStatemen
 
 // sizeAt returns the proven number of entries with a time at or before o.AsOfTime.
 func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error) {
+	if p.want.IsExtract {
+		return p.c.states.proveSizeAt(ctx, o.AsOfTime)
+	}
 	p.limit, p.want.Values = 1, false
 	_, x, err := p.fetchCurrent(ctx)
 	if err != nil {

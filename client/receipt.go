@@ -169,7 +169,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	if prove && out.Proof == "" && out.Unproven == "" {
 		out.Unproven = "the server sent no proof"
 	}
-	wc.c.own.recordWrite(ops, out.Seq)
+	wc.c.own.recordWrite(ops, out.Seq, out.Time)
 	return out, nil
 }
 

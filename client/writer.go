@@ -179,7 +179,7 @@ func (w *Writer) checkOutcomes(ctx context.Context, outcomes []Written) error {
 		if err := w.c.writes.checkReceipt(ctx, pending, &ops[0], &o.Receipt); err != nil {
 			return err
 		}
-		w.c.own.recordWrite(ops, o.Receipt.Seq)
+		w.c.own.recordWrite(ops, o.Receipt.Seq, o.Receipt.Time)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func (h proofHandler) proveEvidence(c *call) error {
 		return err
 	}
 	if p := c.auth.principal; r.node == nil && p != nil && !p.May(access.InspectNeighbors) {
-		return forbidden("this form of evidence reveals neighboring keys; pass extract=1, or use an access key with neighbor proofs")
+		return forbidden("this form of evidence reveals neighboring keys; pass extract=1, or use an access key with neighbor_proofs")
 	}
 	if r.claim, err = parseClaim(&q); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -38,15 +40,14 @@ By default, the file has the newest version of each key that is not deleted.
 --history selects every put and delete instead. Only versions written in the
 period count, and the period ends now unless a flag sets an earlier end.
 
-The proof reveals some keys on either side of the range, and versions inside it
-that are not selected, but never their values. Evidence names those keys on
-standard error before it writes the file. It trusts and remembers the ledger as
-scribe verify does.
-
 With --index, the file has the answer to a query, as scribe index query gives it,
-and --history selects every matching put. That proof also reveals the indexed
-field values of some documents just outside the query.`,
-		Example: `  scribe evidence --prefix customers/42/ -o statement.html
+and --history selects every matching put.
+
+The ledger records the selection, so the file shows no other record. A file with
+--neighbors, from an archive or from an older node reveals adjacent keys, hashes
+of their values, and indexed field values. Evidence names those on standard error
+before it writes the file. It trusts and remembers the ledger as scribe verify does.`,
+		Example: `  scribe evidence --prefix customers/42/ --total amount -o statement.html
   scribe evidence --prefix customers/42/ --history --from-time 2026-03-01 --to-time 2026-04-01 -o march.html
   scribe evidence --prefix orders/ --as-of-time 2026-03-31T23:59:59Z --no-values -o orders.json
   scribe verify --proof statement.html --key ledger.key`,
@@ -62,10 +63,15 @@ field values of some documents just outside the query.`,
 	f.StringVar(&ec.asOf, "as-of-time", "", "include versions written at or before `TIME`, such as "+timeForms)
 	f.StringVar(&ec.from, "from-time", "", "include versions written at or after `TIME`")
 	f.StringVar(&ec.to, "to-time", "", "include versions written before `TIME`")
+	ec.opts.Display = new(client.EvidenceDisplay)
+	f.StringArrayVar(&ec.opts.Display.Totals, "total", nil, "show the exact sum of the JSON field at `PATH`; repeat it for more fields")
+	f.BoolVar(&ec.opts.Neighbors, "neighbors", false, "use the format that older verifiers read, which reveals neighboring records")
 	f.StringVarP(&ec.output, "output", "o", "", "write to `FILE`, which must end in .html or .json")
 	ec.query.register(cmd)
 	cmd.MarkFlagsMutuallyExclusive("as-of-time", "from-time")
 	cmd.MarkFlagsMutuallyExclusive("as-of-time", "to-time")
+	cmd.MarkFlagsMutuallyExclusive("total", "neighbors")
+	cmd.MarkFlagsMutuallyExclusive("total", "no-values")
 	return run.withClientOrArchive(cmd, ec.run)
 }
 
@@ -79,6 +85,9 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 		return &usageError{"name the file to write with -o FILE.html or -o FILE.json"}
 	case !isPageName(ec.output) && !strings.EqualFold(filepath.Ext(ec.output), ".json"):
 		return &usageError{fmt.Sprintf("cannot tell the form of %q: the name must end in .html or .json", ec.output)}
+	}
+	if err := evidence.CheckTotals(ec.opts.Display.Totals); err != nil {
+		return &usageError{"--total: " + err.Error()}
 	}
 	if err := ec.parsePeriod(); err != nil {
 		return err
@@ -137,9 +146,15 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 	if e, ok := errors.AsType[*client.Error](err); ok && strings.Contains(e.Detail, "without values") {
 		flag := map[string]string{"evidence": "--no-values", "verify": "--no-value"}[es.trust.cmd.Name()]
 		return nil, fmt.Errorf("%w: add %s", err, flag)
+	} else if ok && e.Status == http.StatusInsufficientStorage && !o.Neighbors {
+		return nil, fmt.Errorf("%w; scribe evidence --neighbors needs no write for a period in the past", err)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if f.HasNeighbors && !o.Neighbors {
+		fmt.Fprintln(es.out.stderr, "scribe: warning: the server cannot record this selection, as with an archive or an older node, "+
+			"so the file has no totals and can reveal other records; check the list below before you hand it over")
 	}
 	switch got := &f.Claim; {
 	case o.Query != nil:

@@ -85,10 +85,22 @@ func describeAnswer(f *client.EvidenceFile) [][2]string {
 	}
 	return [][2]string{
 		{"index", fmt.Sprintf("%s on %s, over %s", q.Index, strings.Join(fields, ", "), describeKeys(&client.EvidenceOptions{Prefix: x.Prefix}))},
-		{"query", strings.Join(conditions, " and ")},
+		{"query", strings.Join(conditions, " and ") + describeLimit(x)},
 		{"as of", asOf},
 		{"coverage", coverage},
 	}
+}
+
+// describeLimit returns the clause that limits an answer to prefixes, or "".
+func describeLimit(x *client.IndexEvidence) (clause string) {
+	for i, prefix := range x.LimitedTo {
+		if i == 0 {
+			clause = ", only among the keys with the prefix " + humanize.Key(prefix)
+		} else {
+			clause += " or " + humanize.Key(prefix)
+		}
+	}
+	return clause
 }
 
 // noteOtherRows reports the rows outside the query that a file reveals.
@@ -110,6 +122,7 @@ func noteOtherRows(w io.Writer, x *client.IndexEvidence) {
 type answerJSON struct {
 	Prefix         humanize.JSONKey    `json:"prefix"`
 	Fields         []client.IndexField `json:"fields"`
+	LimitedTo      []humanize.JSONKey  `json:"limited_to,omitempty"`
 	CompleteBefore string              `json:"complete_before,omitempty"`
 	OtherRows      int                 `json:"other_rows"`
 	Complete       bool                `json:"complete"`
@@ -125,6 +138,9 @@ func toAnswerJSON(x *client.IndexEvidence) *answerJSON {
 		Complete: x.Coverage.IsComplete(), Uncovered: x.Coverage.Uncovered, UncoveredExact: x.Coverage.Exact}
 	if !x.CompleteBefore.IsZero() {
 		out.CompleteBefore = formatClaimTime(x.CompleteBefore)
+	}
+	for _, prefix := range x.LimitedTo {
+		out.LimitedTo = append(out.LimitedTo, humanize.KeyJSON(prefix))
 	}
 	return out
 }

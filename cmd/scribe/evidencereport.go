@@ -51,9 +51,12 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 	} else if names != "" {
 		witnesses = names + "; not verified without --policy"
 	}
+	claim = append(claim, [2]string{"records", fmt.Sprintf("%d, %s: %s", len(f.Records), values, selected)})
+	for _, t := range f.Totals {
+		claim = append(claim, [2]string{"total", fmt.Sprintf("%q = %s, from %d of %s", t.Path, t.Sum, t.Count, humanize.Count(len(f.Records), "record", "records"))})
+	}
 	out := bufio.NewWriter(w)
 	for _, line := range append(claim, [][2]string{
-		{"records", fmt.Sprintf("%d, %s: %s", len(f.Records), values, selected)},
 		{"ledger", fmt.Sprintf("%s, %d entries, root %s", humanize.Line(f.Checkpoint.Origin), f.Checkpoint.Size, f.Checkpoint.Root)},
 		{"witnesses", witnesses},
 		{"fingerprint", client.Fingerprint(f.VerifierKey)},
@@ -105,23 +108,25 @@ func formatClaimTime(t time.Time) string { return t.UTC().Format(humanize.TimeLa
 func (r *evidenceReport) printJSON(w io.Writer, withRecords bool) error {
 	f := r.file
 	var doc struct {
-		Verified     bool               `json:"verified"`
-		File         string             `json:"file"`
-		ID           string             `json:"id"`
-		Claim        json.RawMessage    `json:"claim"`
-		Count        int                `json:"count"`
-		Origin       string             `json:"origin"`
-		TreeSize     uint64             `json:"tree_size"`
-		Root         string             `json:"root"`
-		Signed       bool               `json:"signed"`
-		Key          string             `json:"verifier_key"`
-		Fingerprint  string             `json:"fingerprint"`
-		Cosigners    []string           `json:"cosigners"`
-		Witnessed    bool               `json:"meets_policy"`
-		NeighborKeys []humanize.JSONKey `json:"neighbor_keys"`
-		OtherRecords int                `json:"other_records"`
-		Index        *answerJSON        `json:"index,omitempty"`
-		Records      json.RawMessage    `json:"records,omitempty"`
+		Verified     bool                   `json:"verified"`
+		File         string                 `json:"file"`
+		ID           string                 `json:"id"`
+		Claim        json.RawMessage        `json:"claim"`
+		Count        int                    `json:"count"`
+		Origin       string                 `json:"origin"`
+		TreeSize     uint64                 `json:"tree_size"`
+		Root         string                 `json:"root"`
+		Signed       bool                   `json:"signed"`
+		Key          string                 `json:"verifier_key"`
+		Fingerprint  string                 `json:"fingerprint"`
+		Cosigners    []string               `json:"cosigners"`
+		Witnessed    bool                   `json:"meets_policy"`
+		Sums         []client.EvidenceTotal `json:"sums,omitempty"`
+		HasNeighbors bool                   `json:"has_neighbors"`
+		NeighborKeys []humanize.JSONKey     `json:"neighbor_keys"`
+		OtherRecords int                    `json:"other_records"`
+		Index        *answerJSON            `json:"index,omitempty"`
+		Records      json.RawMessage        `json:"records,omitempty"`
 	}
 	if err := json.Unmarshal(f.JSON(), &doc); err != nil { // sets ID, Claim and Records
 		return err
@@ -137,5 +142,6 @@ func (r *evidenceReport) printJSON(w io.Writer, withRecords bool) error {
 	for _, key := range f.NeighborKeys {
 		doc.NeighborKeys = append(doc.NeighborKeys, humanize.KeyJSON(key))
 	}
+	doc.Sums, doc.HasNeighbors = f.Totals, f.HasNeighbors
 	return json.NewEncoder(w).Encode(&doc)
 }

@@ -118,10 +118,10 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 	}
 	count, subject := humanize.Count(len(r.file.Records), "such record", "such records"), "these keys and this period"
 	if x := r.file.Index; x != nil && !x.Coverage.IsComplete() {
-		return r.printSummary(vc.out.stdout, "verified: the index has "+count+" for this query, and none is altered; the answer "+
+		return r.printSummary(vc.out.stdout, "verified: the index has "+count+" for this query"+describeLimit(x)+", and none is altered; the answer "+
 			describeOmissions(x.Coverage))
 	} else if x != nil {
-		subject = "this query"
+		subject = "this query" + describeLimit(x)
 	}
 	return r.printSummary(vc.out.stdout, "verified: the ledger has "+count+" for "+subject+"; none is altered or missing")
 }

@@ -44,11 +44,13 @@ func (a answerer) answer(o client.QueryOptions) (entries []*client.Entry, covera
 		}
 		lists = append(lists, fmt.Sprint(list, coverage))
 	}
-	made, err := a.verifying.MakeEvidence(a.t.Context(), client.EvidenceOptions{History: o.History,
-		Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To}})
-	testkit.NoError(a.t, err)
-	if lists[0] != lists[1] || len(made.Records) != len(entries) || made.Index.Coverage != coverage {
-		a.t.Fatalf("%+v:\n   plain %.900s\nverified %.900s\nevidence %d records, %v", o, lists[0], lists[1], len(made.Records), made.Index.Coverage)
+	for _, neighbors := range []bool{true, false} {
+		made, err := a.verifying.MakeEvidence(a.t.Context(), client.EvidenceOptions{History: o.History, Neighbors: neighbors,
+			Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To}})
+		testkit.NoError(a.t, err)
+		if lists[0] != lists[1] || len(made.Records) != len(entries) || made.Index.Coverage != coverage {
+			a.t.Fatalf("%+v:\n   plain %.900s\nverified %.900s\nevidence %d records, %v", o, lists[0], lists[1], len(made.Records), made.Index.Coverage)
+		}
 	}
 	return entries, coverage
 }
@@ -108,10 +110,12 @@ func TestUncoveredDocumentsAreCountedUpToALimit(t *testing.T) {
 	}
 	writeAll(client.OpPut, []byte("not JSON"))
 	c.want(200, "GET /v1/index/i?eq=42").hasHeader("X-Scribe-Uncovered", "100+")
-	f, err := a.verifying.MakeEvidence(t.Context(), client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", Eq: customer.Eq}})
-	testkit.NoError(t, err)
-	if v := f.Index.Coverage; v.Exact || v.Uncovered < 100 || v.Uncovered > 102 { // The proof shows the neighbors too.
-		t.Errorf("the evidence has the coverage %+v", v)
+	for _, neighbors := range []bool{true, false} {
+		f, err := a.verifying.MakeEvidence(t.Context(), client.EvidenceOptions{Neighbors: neighbors, Query: &client.IndexQuery{Index: "i", Eq: customer.Eq}})
+		testkit.NoError(t, err)
+		if v := f.Index.Coverage; v.Exact || v.Uncovered < 100 || v.Uncovered > 102 { // The proof shows the neighbors too.
+			t.Errorf("the evidence has the coverage %+v", v)
+		}
 	}
 	writeAll(client.OpDelete, nil)
 	a.wantAnswer(customer, "", 0, true)

@@ -18,6 +18,11 @@ import (
 // of the period, and returns that genuine evidence.
 func TestEvidenceForAnEarlierEnd(t *testing.T) {
 	t.Parallel()
+	testEarlierEnd(t, client.EvidenceOptions{Prefix: "c/"})
+	testEarlierEnd(t, client.EvidenceOptions{Prefix: "c/", Neighbors: true})
+}
+
+func testEarlierEnd(t *testing.T, options client.EvidenceOptions) {
 	s := e2e.Start(t, e2e.Options{})
 	s.Put("c/a", "one")
 	node, err := url.Parse(s.URL(""))
@@ -35,7 +40,6 @@ func TestEvidenceForAnEarlierEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	options := client.EvidenceOptions{Prefix: "c/"}
 	first, err := c.MakeEvidence(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
@@ -51,8 +55,10 @@ func TestEvidenceForAnEarlierEnd(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", name, f, err)
 		}
 	}
-	end.Store(new(first.Claim.AsOfTime.Add(-time.Microsecond)))
-	wantStale("an end before its bound")
+	if options.Neighbors { // an extract has no bound
+		end.Store(new(first.Claim.AsOfTime.Add(-time.Microsecond)))
+		wantStale("an end before its bound")
+	}
 
 	end.Store(&first.Claim.AsOfTime)
 	if _, err := c.Put(t.Context(), "c/b", []byte("two"), client.PutOptions{}); err != nil {

@@ -82,8 +82,11 @@ func TestEvidenceCommands(t *testing.T) {
 	last := s.Del("c/42/b")
 	key, fingerprint := s.VerifierKeys()[0], s.CLI(0, "checkpoint", "--fingerprint")
 
-	page, notes := makeStatement(s, "all.html", "--history")
+	page, notes := makeStatement(s, "neighbors.html", "--history", "--neighbors")
 	wantText(t, notes, "2 neighboring keys", "c/41/a", "c/43/a")
+	wantStatement(t, page, "a=one a=two b=</script> -b", "--key", key)
+	page, notes = makeStatement(s, "all.html", "--history")
+	wantText(t, notes, "reveals no neighboring keys")
 	wantStatement(t, page, "a=one a=two b=</script> -b", "--key", key)
 	wantText(t, s.CLI(0, "verify", "--proof", page, "--fingerprint", fingerprint), "c/42/", fingerprint, "no witness signatures", "verified: ")
 	wantText(t, s.CLI(2, "verify", "--proof", page), "anyone could have made it", fingerprint)
@@ -98,7 +101,7 @@ func TestEvidenceCommands(t *testing.T) {
 	s.CLI(5, "verify", "--proof", page, "--key", stranger)
 	s.CLI(5, "evidence", "--prefix", "c/", "-o", "a.json", "--key", stranger)
 
-	file, notes := makeStatement(s, "now.json", "--to-time", "2200-01-01", "--no-values")
+	file, notes := makeStatement(s, "now.json", "--to-time", "2200-01-01", "--no-values", "--neighbors")
 	wantText(t, notes, "the period was shortened", "3 versions that are superseded")
 	wantStatement(t, file, "a=", "--key", key)
 	file, _ = makeStatement(s, "then.json", "--as-of-time", second.Time)
@@ -135,6 +138,11 @@ func TestEvidenceCommands(t *testing.T) {
 			t.Errorf("verify %s: exit status %d\n%s%s", step.args, code, out, errs)
 		}
 	}
+	s.Put("c/42/x", `{"n":9007199254740993.10}`)
+	s.Put("c/42/y", `{"n":0.2}`)
+	file, _ = makeStatement(s, "sum.json", "--total", "n")
+	wantText(t, s.CLI(0, "verify", "--proof", file, "--key", key), `"n" = 9007199254740993.30, from 2 of 3 records`)
+	wantText(t, s.CLI(0, "verify", "--proof", file, "--key", key, "--json"), `"sum":"9007199254740993.30"`)
 	for args, want := range map[string]string{
 		"-o a.json": "--prefix", "--prefix a": "-o FILE", "--prefix a -o a.pdf": ".html or .json",
 		"--start b --end a -o a.json": "range is empty", "--prefix a -o a.json --to-time=": "must not be empty",
@@ -184,7 +192,7 @@ func TestEvidenceAcrossStorage(t *testing.T) {
 	wantText(t, reader.CLI(1, "evidence", "--prefix", "c/", "-o", "a.json", "--to-time", time.Now().Format(time.RFC3339Nano)),
 		"the archive ends too early", "the latest provable time is")
 	file, notes := makeStatement(s, "bucket.json", "--bucket", store)
-	wantText(t, notes, "the archive may have newer records")
+	wantText(t, notes, "the archive may have newer records", "can reveal other records")
 	wantStatement(t, file, all, "--key", key)
 
 	restored := e2e.Start(t, e2e.Options{Args: []string{"--restore-from", store}})
@@ -239,10 +247,14 @@ func TestEvidenceInAProtectedCluster(t *testing.T) {
 	wantStatement(t, file, "a=one", "--key", key, "--policy", policy)
 	wantText(t, follower.CLI(0, "verify", "--proof", file, "--key", key), "north; not verified without --policy")
 
-	denied := func(name, prefix string) string {
-		return follower.CLI(1, "evidence", "--prefix", prefix, "-o", "a.json", "--key-from", k.File(name))
+	denied := func(name, prefix string, args ...string) string {
+		return follower.CLI(1, append([]string{"evidence", "--prefix", prefix, "-o", "a.json", "--key-from", k.File(name)}, args...)...)
 	}
-	wantText(t, denied("far", "c/42/"), "neighbor_proofs")
+	for name, form := range map[string]string{"far": "--neighbors=false", "near": "--neighbors"} {
+		file, _ = makeStatement(follower, "own.json", "--key-from", k.File(name), "--key", key, form)
+		wantStatement(t, file, "a=one", "--key", key)
+	}
+	wantText(t, denied("far", "c/42/", "--neighbors"), "neighbor_proofs")
 	wantText(t, denied("near", "c/"), "beyond the prefixes")
 	wantText(t, denied("near", "scribe/"), "beyond the prefixes")
 	wantText(t, denied("auditor", "c/42/"), "add --no-values")
