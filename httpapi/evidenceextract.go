@@ -8,6 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
+// extractFileType is the media type of a document of version 2, which lacks required fields of version 1.
+const extractFileType = "application/vnd.scribe.evidence+json"
+
 // parseForm reads the parameters extract and total. It sets r.node if they request an extract.
 func (r *evidenceWriter) parseForm(q *query) error {
 	isExtract, err := q.getBool("extract")

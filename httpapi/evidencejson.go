@@ -98,7 +98,12 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 	if err := r.c.resp.reserveOut(); err != nil {
 		return err
 	}
-	r.c.resp.sendJSON(http.StatusOK, r.c.resp.out)
+	if e.Extract == nil {
+		r.c.resp.sendJSON(http.StatusOK, r.c.resp.out)
+		return nil
+	}
+	r.c.resp.head.add("Content-Type", extractFileType)
+	r.c.resp.send(http.StatusOK, r.c.resp.out)
 	return nil
 }
 

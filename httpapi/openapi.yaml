@@ -679,6 +679,8 @@ paths:
         Without an end, or with an end in the future, the period ends now, and the claim states the
         real end.
       parameters:
+        - $ref: '#/components/parameters/extract'
+        - $ref: '#/components/parameters/total'
         - $ref: '#/components/parameters/prefix'
         - $ref: '#/components/parameters/start'
         - $ref: '#/components/parameters/end'
@@ -707,6 +709,7 @@ paths:
           description: The document.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Evidence'}}
+            application/vnd.scribe.evidence+json: {schema: {$ref: '#/components/schemas/ExtractEvidence'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/proof/index/{name}:
     get:
@@ -728,6 +731,8 @@ paths:
         - {name: start, in: query, schema: {type: string}, description: "The end of the previous page, as percent-encoded bytes."}
         - {name: end, in: query, schema: {type: string}, description: "With reverse, the start of the previous page."}
         - {name: supplement, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: Cover the supplement of the index too.}
+        - $ref: '#/components/parameters/extract'
+        - $ref: '#/components/parameters/total'
         - {name: view, in: query, allowEmptyValue: true, schema: {type: string},
            description: "Respond with a state proof, for a client that holds this view. It is in unpadded base64url, and can be empty."}
         - $ref: '#/components/parameters/as_of'
@@ -743,6 +748,7 @@ paths:
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/IndexProof'}}
+            application/vnd.scribe.evidence+json: {schema: {$ref: '#/components/schemas/ExtractEvidence'}}
             application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/proof/erasure/{id}:
@@ -1758,6 +1764,12 @@ components:
     keys_only:
       {name: keys_only, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: Omit the values.}
+    extract:
+      {name: extract, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: "Record the selection in the ledger, and show no other record. A page of a query then requires view."}
+    total:
+      {name: total, in: query, explode: true, schema: {type: array, maxItems: 16, items: {type: string}},
+       description: "With extract, the paths of the JSON fields that verifiers of the file add up."}
     index_name:
       {name: name, in: path, required: true, schema: {type: string},
        description: The name of an index.}
@@ -2359,6 +2371,23 @@ components:
         after: {$ref: '#/components/schemas/SegmentEntry'}
         erasures: {type: array, items: {$ref: '#/components/schemas/EvidenceErasure'}}
         segments: {type: array, items: {$ref: '#/components/schemas/SegmentRun'}}
+    ExtractEvidence:
+      type: object
+      description: An evidence file of version 2, which the parameter extract selects.
+      required: [format, id, claim, records, verifier_key, checkpoint, extract, leaves]
+      properties:
+        format: {type: string, enum: [scribe-evidence-v2, scribe-index-evidence-v2]}
+        id: {$ref: '#/components/schemas/Hash'}
+        claim:
+          anyOf: [{$ref: '#/components/schemas/IndexClaim'}, {$ref: '#/components/schemas/EvidenceClaim'}]
+        definition: {type: string, description: Present for an index query.}
+        records: {type: array, items: {$ref: '#/components/schemas/EvidenceRecord'}}
+        verifier_key: {type: string}
+        checkpoint: {type: string}
+        erasures: {type: array, items: {$ref: '#/components/schemas/EvidenceErasure'}}
+        totals: {type: array, items: {type: string}}
+        extract: {$ref: '#/components/schemas/SegmentEntry'}
+        leaves: {type: array, items: {type: string, format: byte}}
     EvidenceErasure:
       type: object
       description: The status of a subject that has an erased record, with its inclusion proof.

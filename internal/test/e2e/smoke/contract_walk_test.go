@@ -198,6 +198,9 @@ func (c *contract) walkQueries() {
 		next := map[string][]byte{"start": first.Page.End, "end": first.Page.Start}[bound]
 		c.send(200, "GET "+target+"&"+bound+"="+url.PathEscape(string(next)))
 	}
+	for _, target := range []string{"/v1/proof/evidence?prefix=a", "/v1/proof/index/users?eq=42"} {
+		c.send(200, "GET "+target+"&extract=1&values=1&total=user.id", "Accept", "application/vnd.scribe.evidence+json")
+	}
 	c.send(400, "GET /v1/proof/index/users?as_of_time="+walkLater)
 	for _, path := range []string{"/v1/range", "/v1/entries"} {
 		c.send(200, "GET "+path+"?prefix=a&where=user.id:42").WantHeader("X-Scribe-Index", "users")
