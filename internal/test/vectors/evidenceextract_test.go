@@ -107,7 +107,7 @@ func periodFileVectors(s *suite) {
 	s.acceptExtractFile("history of a period", history.changed(func(x *extractFile) { x.First, x.Size = 1, 12 }))
 	s.acceptExtractFile("prefix without values", l.state("a", "z").changed(func(s *statement) { s.prefix, s.values = "d", false }).extracted())
 	s.acceptExtractFile("no records", l.state("i", "j").extracted())
-	s.acceptExtractFile("numbers above 2^53", huge().state("b", "d").withHistory().extracted())
+	s.rejectExtractFile("size above 2^53", huge().state("b", "d").withHistory().extracted(), "does not record an extract")
 	s.rejectExtractChanges(history, "not for the claimed keys", []extractChange{
 		{"other start", func(x *extractFile) { x.Start = []byte("d") }},
 		{"other end", func(x *extractFile) { x.End = []byte("ff") }},
