@@ -108,7 +108,7 @@ def test_pem_files_saved_on_windows(secured: Secured, tmp_path: Path, encoding: 
 
 
 @pytest.mark.parametrize("name", ["by-secret", "by-certificate"])
-def test_prefixes_allow_only_inclusion(secured: Secured, name: str) -> None:
+def test_prefixes_get_full_proofs(secured: Secured, name: str) -> None:
     secret = secured.add_key(name, "writer", prefixes=[name], certificate=name == "by-certificate")
     with Client(**secured.options(access_key=secret, max_age=3600)) as client:
         first = client.put(name, "1", if_absent=True, prove=True)
@@ -116,18 +116,17 @@ def test_prefixes_allow_only_inclusion(secured: Secured, name: str) -> None:
         entry = client.get(name)
         assert entry
         assert entry.proven
-        assert (entry.text, entry.principal, entry.proven.guarantee) == ("2", name, "inclusion")
+        assert (entry.text, entry.principal, entry.proven.guarantee) == ("2", name, "current")
         assert client.get_many([name]) == [entry]
         assert [e.text for e in client.history(name)] == ["2", "1"]
         with pytest.raises(scribe.ConditionFailedError):
             client.put(name, "3", if_absent=True)
         with pytest.raises(scribe.ForbiddenError):
             client.get("outside")
-        with pytest.raises(scribe.UnprovableError):
-            client.get(name + "/absent")
-        for entries in (client.range(name), client.entries(name), client.history(name + "/absent")):
-            with pytest.raises(scribe.UnprovableError):
-                next(entries)
+        assert client.get(name + "/absent") is None
+        assert [e.text for e in client.range()] == ["2"]
+        assert [e.text for e in client.entries(name)] == ["1", "2"]
+        assert list(client.history(name + "/absent")) == []
 
 
 def test_neighbor_proofs(secured: Secured, tmp_path: Path) -> None:
@@ -137,8 +136,7 @@ def test_neighbor_proofs(secured: Secured, tmp_path: Path) -> None:
         client.put("near/a", "")
         client.transact(lambda tx: tx.put("near/b", json=len(list(tx.range("near/")))))
         assert client.get("near/absent") is None
-        with pytest.raises(scribe.UnprovableError, match="as of a time"):
-            next(client.range("near/", as_of=datetime.now(timezone.utc)))
+        assert next(client.range("near/", as_of=datetime.now(timezone.utc))).key == "near/a"
         assert [entry.text for entry in client.range("near/", reverse=True)] == ["1", ""]
 
 

@@ -13,7 +13,7 @@ from urllib.parse import parse_qsl, urlencode
 import pytest
 
 import scribe_ledger as scribe
-from proxy import Call, Proxy, Reply
+from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import AsyncClient, Client, EvidenceFile, VerificationError
 from scribe_ledger.testing import Node, run_node
 
@@ -69,7 +69,7 @@ def mislead(proxy: Proxy, **params: str) -> None:
 def test_newest_versions(evidence: EvidenceFile, node: Node) -> None:
     records = [(record.key_bytes, record.value) for record in evidence.records]
     assert records == [(b"c/1", AWKWARD.encode()), (b"c/\xff", b"\xff")]
-    assert evidence.neighbor_keys == ["b/neighbor", "d/neighbor"]
+    assert (evidence.neighbor_keys, evidence.other_records) == ([], 0)
     assert (evidence.verifier_key, evidence.cosigners) == (node.verifier_key, [])
     assert evidence.fingerprint == sha256(node.verifier_key.encode()).hexdigest()
     assert "secret" not in evidence.json
@@ -77,6 +77,21 @@ def test_newest_versions(evidence: EvidenceFile, node: Node) -> None:
     document["checkpoint"] += f"— bank.example {'A' * 100}\n"
     cosigned = scribe.check_evidence(json.dumps(document), node.verifier_key)
     assert cosigned.cosigners == ["bank.example"]
+
+
+def test_forms(node: Node, proxy: Proxy) -> None:
+    neighbors, declined = ["b/neighbor", "d/neighbor"], problem(409, "proof_unavailable")
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        assert client.evidence("c/", neighbors=True).neighbor_keys == neighbors
+        file = client.evidence("c/", totals=["amount", "fee"])
+        assert scribe.check_evidence(file.json, node.verifier_key).totals == ("amount", "fee")
+        mislead(proxy, total="fee")
+        with pytest.raises(VerificationError, match="other totals"):
+            client.evidence("c/", totals="amount")
+        proxy.handle = lambda call: declined if "extract=" in call.target else call.forward()
+        assert client.evidence("c/").neighbor_keys == neighbors
+        with pytest.raises(scribe.ServerError):
+            client.evidence("c/", totals="amount")
 
 
 def test_options(client: Client, times: list[Any]) -> None:
@@ -103,6 +118,8 @@ def test_options(client: Client, times: list[Any]) -> None:
         {"from_time": datetime(2026, 1, 1)},
         {"as_of_time": 5},
         {"values": "no"},
+        {"totals": ["a", "a"]},
+        {"totals": "a", "neighbors": True},
     ],
 )
 def test_invalid_options(options: dict[str, Any], proxy: Proxy) -> None:
@@ -142,7 +159,7 @@ def test_another_end(node: Node, proxy: Proxy, times: list[Any]) -> None:
         with pytest.raises(VerificationError, match="later than requested"):
             client.evidence(to_time=times[2])
         with pytest.raises(VerificationError, match="earlier than the entry"):
-            client.evidence()
+            client.evidence(neighbors=True)
     with Client(proxy.url, verify=node.verifier_key, max_age=1e-6) as client:
         for to_time in (times[4], FUTURE, None):
             with pytest.raises(scribe.StaleError, match="earlier than requested"):
@@ -187,7 +204,7 @@ def test_altered_page(evidence: EvidenceFile, node: Node) -> None:
     ):
         with pytest.raises(VerificationError, match="page around the evidence"):
             scribe.check_evidence(altered, node.verifier_key)
-    files: list[Any] = ["", "page.html", "{}", "\ud800", b"\xff", page[: page.index('"segments"')]]
+    files: list[Any] = ["", "page.html", "{}", "\ud800", b"\xff", page[: page.index('"leaves":[')]]
     for file in files:
         with pytest.raises(VerificationError):
             scribe.check_evidence(file, node.verifier_key)

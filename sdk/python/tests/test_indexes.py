@@ -130,7 +130,7 @@ def test_other_lists_have_no_index_entries(client: Client) -> None:
     assert keys_of(client.watch(from_seq=0, limit=9)) == written
     definition = b"\xff" * 12 + b"\x00by-tag"
     assert (client.get(definition), list(client.history(definition))) == (None, [])
-    evidence = client.evidence()
+    evidence = client.evidence(neighbors=True)
     assert (len(evidence.records), evidence.neighbor_keys) == (6, [])
 
 
@@ -145,7 +145,9 @@ def test_evidence(client: Client, node: Node, early: Receipt) -> None:
         "2026-04-01",
     )
     assert keys_of(evidence.records) == "b a"
-    assert "t/moved" in evidence.neighbor_keys
+    assert (evidence.neighbor_keys, evidence.other_rows, claim.limited_to) == ([], 0, ())
+    released = client.evidence(index="by-customer", eq=42, to="2026-04-01", neighbors=True)
+    assert "t/moved" in released.neighbor_keys
     checked = scribe.check_evidence(scribe.evidence_html(evidence), node.verifier_key)
     assert (checked.claim, checked.records) == (claim, evidence.records)
     past = client.evidence(index="by-customer", eq=42, as_of=early.time, values=False)
@@ -156,6 +158,8 @@ def test_evidence_of_the_past_needs_no_later_segment(
     node: Node, proxy: Proxy, early: Receipt
 ) -> None:
     def act_as_archive(call: Call) -> Reply:
+        if "extract=" in call.target:
+            return problem(409, "proof_unavailable")
         as_of = int(parse_qs(call.target).get("as_of", ["0"])[0])
         return problem(422, "period_not_provable") if as_of > early.seq + 1 else call.forward()
 

@@ -17,6 +17,8 @@ from scribe_ledger._proofs.binary import Proof
 from scribe_ledger._proofs.definition import parse_definition
 from scribe_ledger._proofs.document import parse_document
 from scribe_ledger._proofs.erasure import check_erased
+from scribe_ledger._proofs.extract import VERSIONS
+from scribe_ledger._proofs.extractproof import ExtractState
 from scribe_ledger._proofs.keys import Keys, parse_valid_changes
 from scribe_ledger._proofs.note import check_signature, parse_checkpoint, parse_verifier
 from scribe_ledger._proofs.record import PUT, Record, parse_record
@@ -185,10 +187,27 @@ def run_index(proof: str, keys: list[str], request: Fields) -> Result:
     }
 
 
+def run_evidence_v2(proof: str, keys: list[str], request: Fields) -> Result:
+    file = scribe.check_evidence(proof, keys)
+    if isinstance(file.claim, scribe.IndexClaim):
+        _, result = run_index(proof, keys, request)
+        if prefixes := file.claim.limited_to:
+            result["prefixes_b64"] = [encode(to_bytes(prefix, "a key")) for prefix in prefixes]
+    else:
+        _, result = run_evidence(proof, keys, request)
+    return file.checkpoint, result | ({"totals": list(file.totals)} if file.totals else {})
+
+
+def run_extract(proof: str, keys: list[str], request: Fields) -> Result:
+    return run_stateproof(proof, keys, request | {"extracts": True})
+
+
 def run_stateproof(proof: str, keys: list[str], request: Fields) -> Result:
     def verify(text: str, view: View) -> ShownState:
         decoded = Proof(b64decode(text))
         check_signature(decoded.checkpoint, map(parse_verifier, keys))
+        if "extracts" in request:
+            return ExtractState(decoded, view, VERSIONS)
         return ShownState(decoded, view)
 
     view = verify(request["earlier"], View()).view if "earlier" in request else View()
@@ -202,6 +221,8 @@ def run_stateproof(proof: str, keys: list[str], request: Fields) -> Result:
             result["value_b64"] = encode(opened[0])
     else:
         wanted = KeyRange(b64decode(request["start_b64"]), b64decode(request["end_b64"]))
+        if isinstance(state, ExtractState) and not state.extract.covers(wanted):
+            raise scribe.VerificationError
         span, records = state.find_range(wanted, request.get("reverse", False))
         result |= {"start_b64": encode(span.start), "end_b64": encode(span.end)}
     return state.checkpoint, result | {"records": [describe(record) for record in records]}

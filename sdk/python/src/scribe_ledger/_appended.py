@@ -13,6 +13,7 @@ from ._results import Checkpoint, Entry, Proven
 from ._streams import Spool
 from ._values import check_read
 
+_MAX_INCLUSION_PROOFS = 8  # More cost more than an extract.
 _MISMATCH = "an entry does not match the request"
 
 
@@ -59,19 +60,30 @@ async def prove_appended(
         record, proven = await prover.prove_included(writes[0].op.key, writes[0].seq)
         await check_appended(prover, writes, [record], proven.checkpoint)
         return [record]
-    end, has_bundles = max(write.seq for write in writes) + 1, True
+    end, has_runs = max(write.seq for write in writes) + 1, True
     under = under or await prover.trust.fetch_current(end)
     run: dict[int, Record] = {}
     records = []
     for op, seq, *_ in writes:
-        if seq not in run and has_bundles:
+        if seq not in run and has_runs:
             try:
-                run = {record.seq: record for record in await prover.records.read(under, seq, end)}
+                run = {r.seq: r for r in await _read_run(prover, under, seq, end, len(writes))}
             except ProofDeniedError:
-                has_bundles = False
+                has_runs = False
         records.append(run.get(seq) or (await prover.prove_included(op.key, seq))[0])
     await check_appended(prover, writes, records, under)
     return records
+
+
+async def _read_run(
+    prover: Prover, under: Checkpoint, first: int, end: int, wanted: int
+) -> list[Record]:
+    try:
+        return await prover.records.read(under, first, end)
+    except ProofDeniedError:
+        if wanted <= _MAX_INCLUSION_PROOFS:
+            raise
+        return (await prover.extracts.prove_changes(b"", first, end))[0]
 
 
 async def check_appended(

@@ -21,7 +21,7 @@ from ._encoding import (
     seq_after,
     to_bytes,
 )
-from ._evidence_request import request_evidence, request_index_evidence
+from ._evidence_request import Form, request_evidence, request_index_evidence
 from ._indexes import (
     Equal,
     IndexValue,
@@ -248,6 +248,8 @@ class AsyncClient:
         from_: IndexValue | None = None,
         to: IndexValue | None = None,
         as_of: AsOf = None,
+        totals: str | Iterable[str] = (),
+        neighbors: bool = False,
     ) -> EvidenceFile:
         """Return records with proof that none is altered or missing, for others to check.
 
@@ -256,21 +258,25 @@ class AsyncClient:
 
         With `index`, the records are those of a `query`, and `eq`, `from_`, `to` and `as_of` take
         the place of the keys and the period.
+
+        `totals` names the JSON fields that the page adds up. With `neighbors`, or from a server
+        that cannot record an extract, the file has version 1, which reveals neighboring keys.
         """
+        form = Form(totals, neighbors)
         if index is not None:
             if prefix or start or end or from_time or to_time or (as_of_time and as_of is not None):
                 raise ValueError("with index, pass only eq, from_, to, history, values and as_of")
             search, as_of = to_search(index, eq, from_, to, history), as_of_time or as_of
             check_as_of(as_of)
             file = await request_index_evidence(
-                self._transport, self._prover, search, values, as_of
+                self._transport, self._prover, search, values, as_of, form
             )
             return await add_key_chain(self._transport, file)
         if (eq, from_, to, as_of) != ((), None, None, None):
             raise ValueError("eq, from_, to and as_of require index")
         prefix, start, end = (decode_key(to_bytes(key, "a key")) for key in (prefix, start, end))
         asked = EvidenceClaim(prefix, start, end, history, values, from_time, to_time, as_of_time)
-        file = await request_evidence(self._transport, self._prover, asked)
+        file = await request_evidence(self._transport, self._prover, asked, form)
         return await add_key_chain(self._transport, file)
 
     async def add_index(
@@ -310,15 +316,19 @@ class AsyncClient:
         await drop_index(self._transport, name)
 
     async def erase(
-        self, subject: str | None = None, *, subject_id: str | None = None
+        self,
+        subject: str | None = None,
+        *,
+        subject_id: str | None = None,
+        tenant: str | None = None,
     ) -> ErasureReceipt:
         """Destroy the keys of a subject, so that nobody can read its values again.
 
         After a failure, call it again. Without `verify`, the receipt is checked against the key
-        that the server names.
+        that the server names. An admin passes `tenant` for a subject of that tenant.
         """
         known_size = self._prover.own.known_size if self._prover else 0
-        receipt = await self._subjects.erase(subject, subject_id, known_size)
+        receipt = await self._subjects.erase(subject, subject_id, tenant, known_size)
         return await add_key_chain(self._transport, receipt)
 
     async def erasure_receipt(self, subject_id: str) -> ErasureReceipt:
@@ -326,22 +336,34 @@ class AsyncClient:
         return await add_key_chain(self._transport, await self._subjects.fetch_receipt(subject_id))
 
     async def hold(
-        self, subject: str | None = None, *, subject_id: str | None = None
+        self,
+        subject: str | None = None,
+        *,
+        subject_id: str | None = None,
+        tenant: str | None = None,
     ) -> SubjectStatus:
         """Place a legal hold, which blocks erasure. The result is not verified."""
-        return await self._subjects.manage("hold", subject, subject_id)
+        return await self._subjects.manage("hold", subject, subject_id, tenant)
 
     async def release(
-        self, subject: str | None = None, *, subject_id: str | None = None
+        self,
+        subject: str | None = None,
+        *,
+        subject_id: str | None = None,
+        tenant: str | None = None,
     ) -> SubjectStatus:
         """Release a legal hold. The result is not verified."""
-        return await self._subjects.manage("release", subject, subject_id)
+        return await self._subjects.manage("release", subject, subject_id, tenant)
 
     async def describe_subject(
-        self, subject: str | None = None, *, subject_id: str | None = None
+        self,
+        subject: str | None = None,
+        *,
+        subject_id: str | None = None,
+        tenant: str | None = None,
     ) -> SubjectStatus:
         """Return the status of a subject. The result is not verified."""
-        return await self._subjects.manage("describe", subject, subject_id)
+        return await self._subjects.manage("describe", subject, subject_id, tenant)
 
     async def transact(
         self,

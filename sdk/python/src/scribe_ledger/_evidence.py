@@ -9,7 +9,7 @@ from importlib import resources
 from pathlib import Path
 
 from ._credentials import Verify, load_verifiers
-from ._encoding import decode_key, from_micros
+from ._encoding import KeyRange, decode_key, from_micros
 from ._errors import ClientTooOldError, VerificationError, require
 from ._offline import Saved
 from ._proofs.document import parse_document
@@ -36,7 +36,7 @@ def check_evidence(file: Saved, verify: Verify) -> EvidenceFile:
     """
     verifiers, text = load_verifiers(verify), _extract_document(file)
     statement = check_document(text)
-    trusted = follow_chain(statement.head.chain.checkpoint, verifiers)
+    trusted = follow_chain(statement.head.checkpoint, verifiers)
     return accept_statement(text, statement, trusted)
 
 
@@ -66,7 +66,7 @@ def accept_statement(
     text: str, statement: RangeStatement | QueryStatement, trusted: Iterable[Verifier]
 ) -> EvidenceFile:
     """Check that a trusted key has signed the checkpoint of a statement."""
-    head, checkpoint = statement.head, statement.head.chain.checkpoint
+    head, checkpoint = statement.head, statement.head.checkpoint
     signed = check_signature(checkpoint, trusted)
     key = (head.named_key if head.named_key in signed else signed[0]).text
     names = dict.fromkeys(signer.name for signer, _ in parse_signatures(checkpoint.note))
@@ -83,11 +83,14 @@ def accept_statement(
         other_records=statement.other_records,
         json=text,
         other_rows=statement.other_rows if isinstance(statement, QueryStatement) else 0,
+        totals=head.totals,
     )
 
 
 def _to_claim(statement: QueryStatement) -> IndexClaim:
     definition, micros = statement.definition, statement.complete_before
+    x = statement.extract
+    prefixes = x.prefixes if x and not x.covers(KeyRange.of(definition.prefix, "", "")) else ()
     return IndexClaim(
         **asdict(statement.search),
         index_prefix=decode_key(definition.prefix),
@@ -96,6 +99,7 @@ def _to_claim(statement: QueryStatement) -> IndexClaim:
         size=statement.size,
         complete_before=None if micros is None else from_micros(micros),
         coverage=statement.coverage,
+        limited_to=tuple(map(decode_key, prefixes)),
     )
 
 

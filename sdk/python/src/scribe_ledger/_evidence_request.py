@@ -1,18 +1,31 @@
 """Requests evidence, and checks that it answers the request."""
 
+from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import asdict
 from datetime import datetime, timedelta, timezone
+from typing import NamedTuple
 
 from ._encoding import AsOf, KeyRange, check_time, format_time, from_micros, to_bytes, to_micros
-from ._errors import StaleError, VerificationError, require
+from ._errors import (
+    ForbiddenError,
+    ServerError,
+    StaleError,
+    UnprovableError,
+    VerificationError,
+    require,
+)
 from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
+from ._extract_prover import NoExtractError
 from ._proofs.claim import end_of
 from ._proofs.evidence import RangeStatement, check_document
-from ._proofs.query import Search
+from ._proofs.extract import Extract
+from ._proofs.query import QueryStatement, Search
+from ._proofs.statement import Head, are_valid_totals
 from ._proven_queries import ProofRequest, fetch_document, prove_current
 from ._prover import Prover
 from ._reads import Reads
-from ._results import EvidenceClaim, EvidenceFile
+from ._results import Checkpoint, EvidenceClaim, EvidenceFile
 from ._transport import Transport
 from ._wire import Params, Request, build_target, parsing
 
@@ -20,32 +33,80 @@ from ._wire import Params, Request, build_target, parsing
 _MAX_SKEW = 300.0
 
 
+class Form:
+    """The requested format of a file."""
+
+    def __init__(self, totals: str | Iterable[str], neighbors: bool) -> None:
+        self.totals = (totals,) if isinstance(totals, str) else tuple(totals)
+        self.neighbors = neighbors
+        if not isinstance(neighbors, bool) or not all(isinstance(p, str) for p in self.totals):
+            raise TypeError("neighbors must be True or False, and totals must be text")
+        if not are_valid_totals(self.totals):
+            raise ValueError("totals must be at most 16 distinct paths, each of 1 to 256 bytes")
+        if neighbors and self.totals:
+            raise ValueError("a file with neighbors cannot have totals")
+
+    async def fetch(self, transport: Transport, path: str, params: Params) -> str:
+        """Fall back to version 1 if the server records no extract. An older one does so itself."""
+        if self.neighbors:
+            return await _fetch(transport, path, params)
+        try:
+            return await _fetch(transport, path, params | {"extract": True, "total": self.totals})
+        except ServerError as error:
+            if error.code == "proof_unavailable" and not self.totals:
+                with suppress(ForbiddenError):
+                    return await _fetch(transport, path, params)
+            raise
+
+    def check(self, head: Head) -> None:
+        if head.chain and self.totals:
+            raise UnprovableError("the server cannot make a file with totals; upgrade it")
+        is_requested = head.totals == self.totals and (head.chain or not self.neighbors)
+        require(is_requested, "the evidence has another format or other totals than requested")
+
+
+class _ExtractFile(NamedTuple):
+    extract: Extract
+    size: int
+    checkpoint: Checkpoint
+    text: str
+    statement: QueryStatement
+
+
 async def request_evidence(
-    transport: Transport, prover: Prover | None, asked: EvidenceClaim
+    transport: Transport, prover: Prover | None, asked: EvidenceClaim, form: Form
 ) -> EvidenceFile:
     """Return verified evidence. Without a prover, trust the key that the document names."""
     _check_arguments(asked)
     max_age = min(prover.max_age, _MAX_SKEW) if prover and prover.max_age else _MAX_SKEW
     recent = datetime.now(timezone.utc) - timedelta(seconds=max_age)
-    written = prover.own.size if prover else 0
+    written, micros = (prover.own.size, prover.own.micros) if prover else (0, None)
     keys = {name: to_bytes(getattr(asked, name), name) for name in ("prefix", "start", "end")}
-    text = await _fetch(transport, "/v1/proof/evidence", asdict(asked) | keys)
+    text = await form.fetch(transport, "/v1/proof/evidence", asdict(asked) | keys)
     statement = check_document(text)
     if not isinstance(statement, RangeStatement):
         raise VerificationError("invalid proof: the evidence is that of a query, not of keys")
+    form.check(statement.head)
     is_open_ended = _check_answers(statement, asked, recent)
     if not prover:
         return accept_statement(text, statement, [statement.head.named_key])
-    await prover.trust.accept(statement.head.chain.checkpoint)
+    await prover.trust.accept(statement.head.checkpoint)
     if is_open_ended:
         written = min(written, prover.own.size)  # A failover voids receipts.
-        covers_writes = statement.after.seq >= written
+        covers_writes = statement.size >= written
+        if written and micros is not None and not statement.after:
+            covers_writes &= micros < (end_of(statement.claim) or 0)
         require(covers_writes, "the period omits a write for which the client has a receipt")
     return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
 
 
 async def request_index_evidence(
-    transport: Transport, prover: Prover | None, search: Search, values: bool, as_of: AsOf
+    transport: Transport,
+    prover: Prover | None,
+    search: Search,
+    values: bool,
+    as_of: AsOf,
+    form: Form,
 ) -> EvidenceFile:
     """Like `request_evidence`, for a query."""
 
@@ -61,16 +122,48 @@ async def request_index_evidence(
     if as_of == -1:
         raise ValueError("as_of_time precedes the ledger's first entry")
     # A file cannot be extended with later entries, so its segments must cover the whole answer.
-    size = (await prover.fetch_current()).size if prover else await count_entries(None)
-    size = size if as_of is None else min(size, as_of + 1)
+    size = (await prover.own.fetch_current()).size if prover else await count_entries(None)
     request = ProofRequest(search, values, as_of)
+    size = request.size_in(size)
     if not prover:
-        text = await _fetch(transport, f"/v1/proof/index/{search.index}", request.params(size))
-        statement = request.check(text, size)
+        text, statement = await _fetch_answer(transport, request, form, size)
         return accept_statement(text, statement, [statement.head.named_key])
-    page, _ = await prove_current(prover, request, fetch_document, size)
-    trusted = prover.trust.keys.valid_at(datetime.now(timezone.utc))
-    return accept_statement(page.body.decode(), page.proof, trusted)
+    found = None
+    if not form.neighbors:
+        with suppress(NoExtractError):
+            found = await _prove_answer(transport, prover, request, form)
+    if not found:
+        page, _ = await prove_current(prover, request, fetch_document, size)
+        found = page.body.decode(), page.proof
+    return accept_statement(*found, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
+
+
+async def _prove_answer(
+    transport: Transport, prover: Prover, request: ProofRequest, form: Form
+) -> tuple[str, QueryStatement]:
+    """Return a current file of version 2, or raise NoExtractError."""
+
+    async def fetch(at_least: int, _: bool) -> _ExtractFile:
+        known = prover.extracts.floor
+        text, statement = await _fetch_answer(transport, request, form, at_least)
+        if not (extract := statement.extract):
+            raise NoExtractError("the server makes only files with neighbors")
+        await prover.trust.accept(statement.head.checkpoint)
+        require(extract.record.seq >= known, "the proof covers too few entries")
+        await prover.extracts.check_scope(extract, KeyRange.of(statement.definition.prefix, "", ""))
+        return _ExtractFile(extract, extract.size, statement.head.checkpoint, text, statement)
+
+    file = await prover.extracts.make_current(fetch, request.end)
+    return file.text, file.statement
+
+
+async def _fetch_answer(
+    transport: Transport, request: ProofRequest, form: Form, at_least: int
+) -> tuple[str, QueryStatement]:
+    text = await form.fetch(transport, request.path, request.params(at_least))
+    statement = request.check(text, at_least)
+    form.check(statement.head)
+    return text, statement
 
 
 async def _fetch(transport: Transport, path: str, params: Params) -> str:
@@ -112,7 +205,7 @@ def _check_answers(statement: RangeStatement, asked: EvidenceClaim, recent: date
             "a clock is wrong, request a period that ends by then"
         )
     # Otherwise a proxy could keep a recent bound, and drop the entries just before it.
-    is_at_bound = end == statement.after.micros
+    is_at_bound = not statement.after or end == statement.after.micros
     require(is_at_bound, "the period ends earlier than the entry that proves its end")
     return True
 

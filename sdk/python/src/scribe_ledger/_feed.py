@@ -1,8 +1,9 @@
 """Proves lists in seq order."""
 
 from collections import deque
+from contextlib import suppress
 
-from ._errors import require
+from ._errors import ProofDeniedError, ServerError, UnavailableError, VerificationError, require
 from ._proofs.erasure import check_status
 from ._proofs.record import Record
 from ._prover import Prover
@@ -10,12 +11,14 @@ from ._reads import Listing
 from ._results import Checkpoint, Entry, Erasure, Proven
 from ._values import check_entry
 
+_MAX_SKIPPED = 4096  # unrelated records that cost about as much as an extract
+
 
 class Feed:
     """Checks entries that arrive in seq order.
 
-    It reads the record of every entry, including those that the server skips. That proves that no
-    entry with the prefix is omitted. After a transient error, a call can be repeated.
+    It reads their records from extracts, or those of all entries from bundles. Either proves that
+    no entry with the prefix is omitted. After a transient error, a call can be repeated.
     """
 
     def __init__(
@@ -23,46 +26,80 @@ class Feed:
     ) -> None:
         self._prover, self._under, self._prefix, self._listing = prover, under, prefix, listing
         self._next = first
-        self._records: deque[Record] = deque()  # proven, starting at _next
+        self._records: deque[Record] = deque()  # has all selected entries from _next to _covered
+        self._covered = first
+        self._has_bundles = self._has_extracts = True
 
     async def check(self, entry: Entry) -> Entry:
-        record = await self._seek(entry.seq)
+        if not (record := await self._seek(entry.seq)) or not self._selects(record):
+            raise VerificationError("invalid proof: a listed entry was not requested")
         proven = Proven("current", self._under, entry.seq + 1)
-        require(self._selects(record), "a listed entry was not requested")
         checked = await check_entry(self._prover, entry, record, proven, self._listing)
         self._advance()
         return checked
 
-    async def check_erasure(self, seq: int, status: str) -> Erasure:
-        """Return the erasure that an entry proves with this status."""
-        record = await self._seek(seq)
-        proven = check_status(record, status)
-        require(proven.erased_through > 0, "the status erases nothing")
+    async def check_erasure(self, claimed: Erasure, status: str) -> Erasure:
+        """Return the erasure that the claimed entry proves with this status."""
+        seq = claimed.seq
+        if not (record := await self._seek(seq)) and self._has_bundles:  # Extracts omit statuses.
+            with suppress(ProofDeniedError):
+                [record] = await self._prover.records.read(self._under, seq, seq + 1)
+        if record:
+            proven = check_status(record, status)
+            claimed = Erasure(proven.subject_id, proven.erased_through, seq, record.position)
+        else:  # The receipt proves the erasure, but not its seq.
+            receipt = await self._prover.subjects.require_receipt(claimed.subject_id)
+            require(receipt.erased_through >= claimed.erased_through, "no receipt has the erasure")
+        require(claimed.erased_through > 0, "the status erases nothing")
         self._advance()
-        position = f"{seq}-{record.leaf.hex()[:16]}"
-        return Erasure(proven.subject_id, proven.erased_through, seq, position)
+        return claimed
 
-    async def _seek(self, seq: int) -> Record:
+    async def _seek(self, seq: int) -> Record | None:
+        """Return the record of an entry. One that is not selected may have none."""
         require(seq >= self._next, "the entries are out of order")
         if seq >= self._under.size:
             self._under = await self._prover.trust.fetch_current(seq + 1)
         await self.skip_to(seq)
-        return await self._peek()
+        await self._load(seq)
+        return self._records[0] if self._records and self._records[0].seq == seq else None
 
     async def skip_to(self, seq: int) -> None:
         while self._next < seq:
-            require(not self._selects(await self._peek()), "the list omits an entry")
-            self._advance()
+            await self._load(seq)
+            while self._records and self._records[0].seq < seq:
+                require(not self._selects(self._records[0]), "the list omits an entry")
+                self._records.popleft()
+            self._next = min(seq, self._covered)
 
-    async def _peek(self) -> Record:
-        if not self._records:
-            under = self._under
-            self._records.extend(await self._prover.records.read(under, self._next, under.size))
-        return self._records[0]
+    async def _load(self, wanted: int) -> None:
+        """Cover the entry _next, on the way to the entry wanted."""
+        if self._next < self._covered:
+            return
+        is_far = self._prefix and wanted - self._next > _MAX_SKIPPED
+        if is_far and self._has_bundles and self._has_extracts:
+            try:
+                return await self._load_changes()
+            except (ProofDeniedError, ServerError, UnavailableError):
+                self._has_extracts = False
+        if self._has_bundles:
+            with suppress(ProofDeniedError):
+                records = await self._prover.records.read(self._under, self._next, self._under.size)
+                self._records, self._covered = deque(records), self._next + len(records)
+                return
+        await self._load_changes()
+        self._has_bundles = False
+
+    async def _load_changes(self) -> None:
+        extracts = self._prover.extracts
+        records, state = await extracts.prove_changes(self._prefix, self._next, self._under.size)
+        self._records, self._covered = deque(records), state.size
+        if state.checkpoint.size > self._under.size:
+            self._under = state.checkpoint
 
     def _advance(self) -> None:
         self._next += 1
-        self._records.popleft()
+        if self._records and self._records[0].seq < self._next:
+            self._records.popleft()
 
     def _selects(self, record: Record) -> bool:
         return record.is_client and record.key.startswith(self._prefix)

@@ -7,7 +7,8 @@ import threading
 from collections.abc import Iterable, Sequence
 from typing import Generic, NamedTuple, TypeVar
 
-from ._errors import require
+from ._errors import RollbackError, require
+from ._results import Checkpoint
 from ._trust import Trust
 
 K = TypeVar("K")
@@ -57,6 +58,7 @@ class OwnWrites:
 
     def _reset(self) -> None:
         self._size = 0
+        self.micros: int | None = None  # the latest time in a receipt
         self._principal: bytes | None = None
         self._owners: _Recent[int, str] = _Recent()  # the idempotency key of each receipt
         self._seqs: _Recent[bytes, int] = _Recent()
@@ -75,6 +77,18 @@ class OwnWrites:
         with self._lock:
             self._forget_former_ledger()
             return max(self._size, self._trust.size)
+
+    async def fetch_current(self) -> Checkpoint:
+        """Return a checkpoint of all committed entries, including the client's own writes."""
+        known = self.known_size
+        pin = await self._trust.fetch_current()
+        if pin.size < (known := min(known, self.known_size)):  # A failover voids receipts.
+            raise lost_receipt(known)
+        return pin
+
+    def note_time(self, micros: int) -> None:
+        with self._lock:
+            self.micros = max(micros, self.micros or micros)
 
     def last_seq_of(self, key: bytes) -> int | None:
         with self._lock:
@@ -139,3 +153,7 @@ class OwnWrites:
             if pin.origin not in self.origins:
                 self._reset()
             self.origins, self._pinned_origin = {pin.origin}, pin.origin
+
+
+def lost_receipt(size: int) -> RollbackError:
+    return RollbackError(f"the ledger lacks entry {size - 1}, for which this client has a receipt")

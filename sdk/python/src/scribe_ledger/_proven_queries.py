@@ -1,24 +1,37 @@
 """Verified queries of an index. Each page is a proof, which has most values too."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import TypeVar
 
-from ._encoding import AsOf
-from ._errors import ScribeError, require
+from ._encoding import AsOf, KeyRange
+from ._errors import ProofDeniedError, ScribeError, require
 from ._evidence import MAX_EVIDENCE_BYTES
+from ._extract_prover import NoExtractError
 from ._indexes import OnCoverage, search_params
 from ._proofs.chain import Page
 from ._proofs.definition import definition_key
 from ._proofs.document import parse_document
 from ._proofs.envelope import NO_SUBJECT
-from ._proofs.query import Answer, QueryStatement, Search, check_query, check_state_query
+from ._proofs.extract import QUERY
+from ._proofs.extractproof import ExtractState
+from ._proofs.query import (
+    Answer,
+    QueryStatement,
+    Search,
+    check_extract_query,
+    check_query,
+    check_state_query,
+)
 from ._proofs.record import Record
 from ._proofs.statement import Head, Rows
+from ._proofs.stateproof import ShownState
 from ._prover import Prover
 from ._reads import Entries, Listing
 from ._results import Entry, IndexCoverage, Proven
+from ._state_prover import build_get
 from ._values import read_value
 from ._wire import Params
 
@@ -39,6 +52,10 @@ class ProofRequest:
     def path(self) -> str:
         return f"/v1/proof/index/{self.search.index}"
 
+    @property
+    def end(self) -> int | None:
+        return None if self.as_of is None else self.as_of + 1
+
     def size_in(self, as_of: int) -> int:
         """Return the size of the requested state in a proof of as_of entries."""
         return as_of if self.as_of is None else min(as_of, self.as_of + 1)
@@ -54,9 +71,9 @@ class ProofRequest:
         is_requested = (proof.search, proof.values) == (self.search, self.values)
         require(is_requested, "the proof answers another query than requested")
         require(proof.as_of >= at_least, "the proof covers too few entries")
-        require(
-            proof.size == self.size_in(proof.as_of), "the proof is for another state than requested"
-        )
+        least = at_least if proof.extract else proof.as_of  # An extract precedes its record.
+        is_state = self.size_in(least) <= proof.size <= self.size_in(proof.as_of)
+        require(is_state, "the proof is for another state than requested")
         is_whole = proof.covered == proof.span
         require(self.paging or is_whole, "the proof covers only a part of the query")
         return proof
@@ -96,7 +113,7 @@ async def prove_query(
     request = ProofRequest(
         search, not listing.keys_only, as_of, {"limit": limit, "reverse": reverse}
     )
-    page, proven = await prove_current(prover, request, _fetch_page)
+    page, proven = await _prove_first_page(prover, request)
     first = proof = page.answer
     if on_coverage:
         on_coverage(IndexCoverage(0, True) if is_empty else first.coverage)
@@ -105,15 +122,15 @@ async def prove_query(
     while not is_empty:
         require(getattr(proof.covered, near) == edge, "a page does not continue the previous one")
         by_seq = {row[0].seq: row for row in page.rows}
-        for row in reversed(proof.matches) if reverse else proof.matches:
-            if row.seq not in returned:
-                record, value, claim = by_seq[row.seq]
+        for seq, can_repeat in _order_results(proof, reverse):
+            if seq not in returned:
+                record, value, claim = by_seq[seq]
                 if request.values and value is None and not claim.erased:
                     yield await _read_result(prover, record, proven)
                 else:
                     yield record.to_entry(value, proven, claim)
-            if row.has_siblings:
-                returned.add(row.seq)
+            if can_repeat:
+                returned.add(seq)
         if (edge := getattr(proof.covered, far)) == getattr(first.span, far):
             return
         # The limit also counts documents that no longer match, and there may be many of those.
@@ -121,7 +138,10 @@ async def prove_query(
             limit *= 2
         paging = request.paging | {"limit": limit, near: edge}
         rest = replace(request, as_of=first.size - 1, paging=paging)
-        page = await _fetch_page(prover, rest, first.as_of)
+        if first.extract:
+            page, _ = await _prove_from_extract(prover, rest)
+        else:
+            page = await _fetch_page(prover, rest, first.as_of)
         proof = page.answer
         require(proof.definition == first.definition, "the index was replaced during the query")
         if first.clear not in (None, proof.clear):
@@ -135,7 +155,7 @@ async def prove_current(
     min_size: int = 0,
 ) -> tuple[P, Proven]:
     """Return a proof of at least min_size entries that no known entry changes."""
-    end = None if request.as_of is None else request.as_of + 1
+    end = request.end
 
     async def fetch(at_least: int) -> P:
         return await fetch_page(prover, request, max(at_least, min_size))
@@ -156,7 +176,8 @@ async def fetch_document(prover: Prover, request: ProofRequest, at_least: int) -
     params = request.params(at_least)
     body = await prover.trust.fetch(request.path, params=params, limit=MAX_EVIDENCE_BYTES)
     proof = request.check(body, at_least)
-    checkpoint = proof.head.chain.checkpoint
+    require(not proof.extract, "the proof is in another format than requested")
+    checkpoint = proof.head.checkpoint
     await prover.trust.accept(checkpoint)
     return DocumentPage(checkpoint, proof.as_of, [], proof, proof.rows, proof, body)
 
@@ -166,13 +187,50 @@ async def _fetch_page(prover: Prover, request: ProofRequest, at_least: int) -> Q
     if state := await prover.states.fetch_query(request.path, params, MAX_EVIDENCE_BYTES):
         require(state.size >= at_least, "the proof covers too few entries")
         answer = check_state_query(state, request.search, request.size_in(state.size))
-        rows: Rows = []
-        for record in answer.results:
-            opened = state.open(record) if request.values else None
-            rows.append((record, *opened) if opened else (record, None, NO_SUBJECT))
+        rows = _open_results(state, answer, request.values)
         if not request.values or sum(value is None for _, value, _ in rows) <= _MAX_OMITTED_VALUES:
             return QueryPage(state.checkpoint, state.size, [], answer, rows)
     return await fetch_document(prover, request, at_least)
+
+
+async def _prove_first_page(prover: Prover, request: ProofRequest) -> tuple[QueryPage, Proven]:
+    if prover.states.is_denied:
+        with suppress(NoExtractError):
+            return await _prove_from_extract(prover, request)
+    try:
+        return await prove_current(prover, request, _fetch_page)
+    except ProofDeniedError:
+        return await _prove_from_extract(prover, request)
+
+
+async def _prove_from_extract(prover: Prover, request: ProofRequest) -> tuple[QueryPage, Proven]:
+    async def fetch(at_least: int, _: bool) -> ExtractState:
+        at_least = max(at_least, prover.extracts.floor)  # so that the definition is recent
+        params = request.params(at_least) | {"extract": True}
+        state = await prover.extracts.fetch(build_get(request.path, params), QUERY)
+        require(state.extract.record.seq >= at_least, "the proof covers too few entries")
+        return state
+
+    state = await prover.extracts.make_current(fetch, request.end)
+    answer = check_extract_query(state, request.search, bool(request.paging["reverse"]))
+    await prover.extracts.check_scope(state.extract, KeyRange.of(answer.definition.prefix, "", ""))
+    under, rows = state.checkpoint, _open_results(state, answer, request.values)
+    return QueryPage(under, state.size, [], answer, rows), Proven("current", under, state.size)
+
+
+def _open_results(state: ShownState, answer: Answer, values: bool) -> Rows:
+    rows: Rows = []
+    for record in answer.results:
+        opened = state.open(record) if values else None
+        rows.append((record, *opened) if opened else (record, None, NO_SUBJECT))
+    return rows
+
+
+def _order_results(answer: Answer, reverse: bool) -> list[tuple[int, bool]]:
+    """Return the seq of each result, and whether it can occur again."""
+    if answer.extract:
+        return [(record.seq, True) for record in answer.results]
+    return [(row.seq, row.has_siblings) for row in answer.matches[:: -1 if reverse else 1]]
 
 
 async def _read_result(prover: Prover, record: Record, proven: Proven) -> Entry:

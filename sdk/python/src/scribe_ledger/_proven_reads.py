@@ -11,6 +11,7 @@ from ._errors import ServerError, VerificationError, require
 from ._feed import Feed
 from ._filter import apply_filter, without_filter
 from ._indexes import OnCoverage
+from ._proofs.extractproof import ExtractState
 from ._proofs.query import Search
 from ._proofs.record import PUT, Record
 from ._proven_queries import prove_query
@@ -50,6 +51,8 @@ class ProvenReads(Reads):
         if found := await self._prover.prove_keys(keys, seq, values=True, whole=True):
             versions, state = found
             require(size in (None, state.size), "the proof covers too few entries")
+            if isinstance(state, ExtractState):  # A later position identifies the history too.
+                snapshot = snapshot or Snapshot(state.size, state.extract.record.position)
             snapshot = snapshot or await self._locate(state.size, state.proof.position)
             pairs = zip(keys, versions, strict=True)
             return [await self._get_listed(k, state.size, v) for k, v in pairs], snapshot
@@ -276,7 +279,7 @@ class ProvenReads(Reads):
         size, pin = await self._prover.prove_size(None)
         if wanted.from_time and to_micros(wanted.from_time) > 0 and not after:
             earlier = wanted.from_time - datetime.resolution
-            from_seq = max(from_seq, await self._prover.records.count_until(pin, earlier))
+            from_seq = max(from_seq, await self._prover.count_until(pin, earlier))
         feed = Feed(self._prover, pin, prefix, from_seq, listing)
         async for entry in super().entries(prefix, from_seq, after, listing):
             yield await feed.check(entry)

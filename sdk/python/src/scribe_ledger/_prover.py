@@ -7,18 +7,18 @@ from datetime import datetime, timedelta, timezone
 from itertools import accumulate
 from typing import NamedTuple, TypeVar
 
-from ._access import AccessLimit
+from ._access import AccessLimit, InclusionOnlyError
 from ._encoding import AsOf, KeyRange
 from ._errors import (
     ProofDeniedError,
-    RollbackError,
     ServerError,
     StaleError,
     UnprovableError,
     UnsignedError,
     require,
 )
-from ._own_writes import OwnWrites
+from ._extract_prover import ExtractProver, NoExtractError
+from ._own_writes import OwnWrites, lost_receipt
 from ._proofs.binary import Question
 from ._proofs.chain import Page
 from ._proofs.inclusion import check_inclusion, check_requested
@@ -67,7 +67,8 @@ class Prover:
         self.records = Records(trust)
         self.states = StateProver(transport, trust)
         self.subjects = Subjects(transport, trust)
-        self._limit = AccessLimit(trust, transport.credentials)
+        self.limit = AccessLimit(trust, transport.credentials)
+        self.extracts = ExtractProver(transport, trust, self.own, self.limit, max_age)
         self.reads = Reads(transport)
         self.max_age = max_age
 
@@ -131,7 +132,7 @@ class Prover:
             return page
 
         own_seq = self.own.last_seq_of(key)
-        page, later, proven = await self._limit.guard(lambda: self.cover(fetch, None))
+        page, later, proven = await self.limit.guard(lambda: self.cover(fetch, None))
         versions = [record for record in later if record.is_version_of(key)]
         newest = next(reversed(page.records + versions), None)
         check_not_lost(own_seq, newest, None)
@@ -159,13 +160,24 @@ class Prover:
             records, is_all = shown[0].find_versions(key)
             return Selected(records, shown[1], shown[0]), 0 if is_all else records[-1].seq
 
-        own_seq, end, is_first = self.own.last_seq_of(key), _size_at(as_of), True
-        if not isinstance(as_of, datetime) and (found := await fetch_state(end)):
-            (records, proven, state), rest = found
-        else:
-            page, later, proven = await self._limit.guard(lambda: self.cover(fetch, end))
+        async def fetch_json(end: int | None) -> tuple[Selected, int]:
+            page, later, proven = await self.limit.guard(lambda: self.cover(fetch, end))
             records = [r for r in reversed(later) if r.is_version_of(key)] + page.records
-            rest, state = min(page.from_seq, end or page.from_seq), None
+            return Selected(records, proven), min(page.from_seq, end or page.from_seq)
+
+        own_seq, end, is_first = self.own.last_seq_of(key), _size_at(as_of), True
+        if isinstance(as_of, datetime):
+            try:
+                first = await fetch_json(end)
+            except (ProofDeniedError, InclusionOnlyError) as denied:
+                try:
+                    end = max(1, await self.extracts.count_until(as_of))
+                except NoExtractError:
+                    raise denied from None
+                first = await fetch_state(end) or await fetch_json(end)
+        else:
+            first = await fetch_state(end) or await fetch_json(end)
+        (records, proven, state), rest = first
         while True:
             records = [record for record in records if record.is_within(as_of)]
             if records or (is_first and rest == 0):
@@ -220,21 +232,20 @@ class Prover:
         end, pin = _size_at(as_of), self.trust.pin
         if end and pin and end <= pin.size:
             return end, pin
-        pin = await self.fetch_current()
+        pin = await self.own.fetch_current()
         size = min(pin.size, end or pin.size)
         if isinstance(as_of, datetime):
-            size = await self.records.count_until(pin, as_of)
+            size = await self.count_until(pin, as_of)
         if size == pin.size:
             await self.check_age(pin, size)
         return size, pin
 
-    async def fetch_current(self) -> Checkpoint:
-        """Return a checkpoint of all committed entries, including the client's own writes."""
-        known = self.own.known_size
-        pin = await self.trust.fetch_current()
-        if pin.size < (known := min(known, self.own.known_size)):  # A failover voids receipts.
-            raise _lost_receipt(known)
-        return pin
+    async def count_until(self, under: Checkpoint, moment: datetime) -> int:
+        """Return the number of a checkpoint's entries that were written at or before a time."""
+        try:
+            return await self.records.count_until(under, moment)
+        except ProofDeniedError:
+            return min(under.size, await self.extracts.count_until(moment))
 
     async def check_age(self, under: Checkpoint, size: int | None) -> None:
         """Check that one of the first size entries, or with None any entry, is within max_age."""
@@ -243,28 +254,32 @@ class Prover:
             return
         if self.records.knows_recent(self.trust.size if size is None else size, max_age):
             return
-        record = await self._prove_recent_entry(under, size, max_age)
-        if record and is_recent(record, max_age):
+        if await self._has_recent_entry(under, size, max_age):
             return
         raise StaleError(
             f"the response may be older than {max_age:g} s: the checkpoint of {under.size} entries "
             "has no recent entry; if the ledger is idle, write to it regularly or raise max_age"
         )
 
-    async def _prove_recent_entry(
-        self, under: Checkpoint, size: int | None, max_age: float
-    ) -> Record | None:
+    async def _has_recent_entry(self, under: Checkpoint, size: int | None, max_age: float) -> bool:
         if size:
             with suppress(ProofDeniedError):
-                return (await self.records.read(under, size - 1, size))[0]
+                [last] = await self.records.read(under, size - 1, size)
+                return is_recent(last.micros, max_age)
         since = datetime.now(timezone.utc) - timedelta(seconds=max_age)
+        if size:
+            with suppress(NoExtractError):
+                return await self.extracts.count_until(since) < size
         recent = Listing(from_time=since, keys_only=True)
         chosen, count = None, 0
         async for entry in self.reads.entries(b"", 0, None, recent):
             if (size is not None and entry.seq >= size) or (count := count + 1) > recent.page_size:
                 break
             chosen = entry
-        return (await self.prove_included(chosen.key_bytes, chosen.seq))[0] if chosen else None
+        if not chosen:
+            return False
+        record, _ = await self.prove_included(chosen.key_bytes, chosen.seq)
+        return is_recent(record.micros, max_age)
 
     async def _prove_state(self, question: Question) -> tuple[ShownState, Proven] | None:
         """Fetch a state proof that covers the pin and the client's own writes, up to as_of."""
@@ -277,13 +292,17 @@ class Prover:
                 raise
             await self.trust.fetch_current()  # as in cover
             return await self._prove_state(question)
+        if not state and self.states.is_denied:
+            with suppress(NoExtractError):
+                state = await self.extracts.prove_state(question)
+                return state, Proven("current", state.checkpoint, state.size)
         if not state:
             return None
         under = state.checkpoint
         require(under.size >= at_least, "the proof covers too few entries")
         is_requested = state.size == min(under.size, end or under.size)
         require(is_requested, "the proof is for another state than requested")
-        self._limit.note_allowed(pinned)
+        self.limit.note_allowed(pinned)
         if state.size != end:  # Otherwise later entries cannot change the result.
             if state.tail:
                 self.records.remember(state.tail[-1])
@@ -321,7 +340,7 @@ class Prover:
             if (await self.trust.fetch_current()).size >= at_least:
                 raise
             if self.own.known_size >= known:
-                raise _lost_receipt(known) from error
+                raise lost_receipt(known) from error
             return await self.cover(fetch, end, changes)  # A failover has voided the receipts.
         require(page.as_of >= at_least, "the proof does not cover this client's writes")
         under, later = page.checkpoint, []
@@ -358,7 +377,3 @@ def _take_keys(keys: list[bytes]) -> list[bytes]:
 
 def _size_at(as_of: AsOf) -> int | None:
     return as_of + 1 if isinstance(as_of, int) else None
-
-
-def _lost_receipt(size: int) -> RollbackError:
-    return RollbackError(f"the ledger lacks entry {size - 1}, for which this client has a receipt")

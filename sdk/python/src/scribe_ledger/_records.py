@@ -28,7 +28,7 @@ class Records:
     def knows_recent(self, size: int, max_age: float) -> bool:
         """Report whether one of the first size entries is known to be recent."""
         newest = self._newest
-        return newest is not None and newest.seq < size and is_recent(newest, max_age)
+        return newest is not None and newest.seq < size and is_recent(newest.micros, max_age)
 
     async def read(self, under: Checkpoint, first: int, end: int) -> list[Record]:
         """Return the records from first to end, at most MAX_RUN, under an accepted checkpoint."""
@@ -99,8 +99,8 @@ class _Tree:
         return merkle.root_of(hashes)
 
 
-def is_recent(record: Record, max_age: float) -> bool:
-    return abs(time.time() - record.micros / 1e6) <= max_age
+def is_recent(micros: int, max_age: float) -> bool:
+    return abs(time.time() - micros / 1e6) <= max_age
 
 
 def _tile_path(level: str, index: int, width: int) -> str:

@@ -270,7 +270,8 @@ class IndexClaim:
     The index covers `fields` of the JSON values under `index_prefix`. `eq` has the
     values of the leading fields, and `from_` and `to` bound the next unless they are empty. The
     records are the matching current versions, or with `history` all matching puts, among the
-    ledger's first `size` entries. Those include every entry from before `complete_before`.
+    ledger's first `size` entries. Those include every entry from before `complete_before`. Unless
+    `limited_to` is empty, the answer has only the keys with those prefixes.
     """
 
     index: str
@@ -284,6 +285,7 @@ class IndexClaim:
     size: int
     complete_before: datetime | None
     coverage: IndexCoverage = field(default_factory=IndexCoverage)
+    limited_to: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -299,6 +301,7 @@ class EvidenceFile:
         neighbor_keys: The keys outside the claim whose names and metadata the file reveals.
         other_records: The number of further versions of the claimed keys whose metadata it reveals.
         other_rows: The number of index rows outside the query, whose field values it reveals.
+        totals: The JSON fields that the page adds up. They are not a part of the claim.
         json: The JSON form of the file.
     """
 
@@ -313,3 +316,4 @@ class EvidenceFile:
     other_records: int
     json: str = field(repr=False)
     other_rows: int = 0
+    totals: tuple[str, ...] = ()

@@ -26,13 +26,15 @@ class Subjects:
         # The last erased generation, by origin and subject. A failover may lose an erasure.
         self._proven: dict[tuple[str, str], int] = {}
 
-    async def manage(self, action: str, name: str | None, subject_id: str | None) -> SubjectStatus:
-        return _parse_status(await self._post(action, name, subject_id))
+    async def manage(
+        self, action: str, name: str | None, subject_id: str | None, tenant: str | None
+    ) -> SubjectStatus:
+        return _parse_status(await self._post(action, name, subject_id, tenant))
 
     async def erase(
-        self, name: str | None, subject_id: str | None, known_size: int
+        self, name: str | None, subject_id: str | None, tenant: str | None, known_size: int
     ) -> ErasureReceipt:
-        fields = await self._post("erase", name, subject_id)
+        fields = await self._post("erase", name, subject_id, tenant)
         status = _parse_status(fields)
         if "receipt" not in fields:
             raise UnprovableError(
@@ -58,6 +60,17 @@ class Subjects:
         require(receipt.subject_id == subject_id, "the receipt is that of another subject")
         return receipt
 
+    async def require_receipt(self, subject_id: str) -> ErasureReceipt:
+        """Return the receipt of an erasure that the server has claimed."""
+        require(_ID.fullmatch(subject_id), "the id of a subject is malformed")
+        try:
+            return await self.fetch_receipt(subject_id)
+        except ServerError as error:
+            if error.code not in ("subject_not_found", "no_route"):
+                raise
+            problem = f"the server has no receipt for the erasure of subject {subject_id}"
+            raise VerificationError(f"invalid proof: {problem}") from error
+
     async def prove_erased(self, record: Record, subject_id: str | None) -> None:
         """Prove that the value of a proven record is erased. The server must name its subject."""
         if not (envelope := record.check_subject_id(subject_id)):
@@ -65,13 +78,7 @@ class Subjects:
         subject_id, pin = envelope.subject_id, self._trust and self._trust.pin
         if pin and envelope.generation <= self._proven.get((pin.origin, subject_id), 0):
             return
-        try:
-            receipt = await self.fetch_receipt(subject_id)
-        except ServerError as error:
-            if error.code not in ("subject_not_found", "no_route"):
-                raise
-            problem = f"the server has no receipt for the erasure of subject {subject_id}"
-            raise VerificationError(f"invalid proof: {problem}") from error
+        receipt = await self.require_receipt(subject_id)
         check_erased(record, subject_id, receipt.erased_through)
         if len(self._proven) >= _REMEMBERED:
             self._proven.clear()
@@ -83,13 +90,17 @@ class Subjects:
             await self._trust.accept(receipt.checkpoint)
         return receipt
 
-    async def _post(self, action: str, name: str | None, subject_id: str | None) -> dict[str, Any]:
+    async def _post(
+        self, action: str, name: str | None, subject_id: str | None, tenant: str | None
+    ) -> dict[str, Any]:
         if name is not None and subject_id is None:
             target = {"subject": check_subject(name)}
         elif name is None and subject_id is not None:
             target = {"subject_id": _check_id(subject_id)}
         else:
             raise TypeError("pass either the name of a subject or subject_id=")
+        if tenant is not None:
+            target["tenant"] = tenant
         headers, body = {"Content-Type": "application/json"}, json.dumps(target).encode()
         request = Request("POST", f"/v1/admin/subjects/{action}", headers, body, _MAX_RECEIPT_BYTES)
         response = await self._transport.send(request)

@@ -52,7 +52,7 @@ class Trust:
         self.keys = stored.with_given(given)
         self.pin = self._saved.pin if self._saved else None
         self._prefixes: set[Checkpoint] = set()  # known to be consistent with the pin
-        self._era = 0
+        self._era, self._floor = 0, self.size
         self._refreshed_for: set[Signer] | None = None
         if not self.keys.current:
             raise ValueError("state_file has no keys yet; pass verify= too")
@@ -66,6 +66,18 @@ class Trust:
         """Changes whenever the pin is replaced without a proof of consistency."""
         with self._lock:
             return self._era
+
+    @property
+    def floor(self) -> int:
+        """Like `size`, without the checkpoints that came with extracts.
+
+        An extract precedes its record, so every read would otherwise need a new one.
+        """
+        return min(self._floor, self.size)
+
+    def raise_floor(self, size: int) -> None:
+        with self._lock:
+            self._floor = max(self._floor, size)
 
     async def fetch(
         self,
@@ -81,9 +93,8 @@ class Trust:
             return (await self._transport.send(request)).body
         except ForbiddenError as error:
             raise ProofDeniedError(
-                f"the access key may not fetch the proof: {error}; use an access key without "
-                "prefixes; one with --neighbor-proofs suffices, except for query, entries, watch, "
-                "and range or get_many as of a time"
+                f"the access key may not fetch the proof: {error}; with prefixes, it needs an "
+                "upgraded member that accepts writes"
             ) from error
 
     async def fetch_current(self, at_least: int = 0) -> Checkpoint:
@@ -102,12 +113,16 @@ class Trust:
                 return pin
         raise UnprovableError(f"the server has no signed checkpoint of at least {at_least} entries")
 
-    async def accept(self, seen: Checkpoint, paths: Paths | None = None) -> Checkpoint:
+    async def accept(
+        self, seen: Checkpoint, paths: Paths | None = None, *, is_floor: bool = True
+    ) -> Checkpoint:
         """Check a checkpoint's signature and its consistency with the pin. Return the new pin."""
         while True:
             await self._check_signature(seen)
             keys = self.keys
             pin = await self._advance(seen, paths or {})
+            if is_floor:
+                self.raise_floor(seen.size)
             await self._save()
             if self.keys == keys:  # Otherwise the signer may have been retired.
                 return pin
@@ -139,7 +154,7 @@ class Trust:
 
     def _start_era(self, pin: Checkpoint) -> None:
         """The caller holds the lock."""
-        self.pin, self._era = pin, self._era + 1
+        self.pin, self._era, self._floor = pin, self._era + 1, pin.size
         self._prefixes.clear()
 
     async def _check_signature(self, seen: Checkpoint) -> None:
@@ -288,6 +303,7 @@ class Trust:
                     await self._check_across_origins(found.pin, pin)
                 else:
                     await self._advance(found.pin, {})
+                self.raise_floor(found.pin.size)
             self._saved = found
             if found == state:
                 return

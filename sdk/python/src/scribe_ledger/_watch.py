@@ -30,7 +30,7 @@ class Checker(Protocol):
     """Proves the events of a watch."""
 
     async def check(self, entry: Entry) -> Entry: ...
-    async def check_erasure(self, seq: int, status: str) -> Erasure: ...
+    async def check_erasure(self, claimed: Erasure, status: str) -> Erasure: ...
 
 
 async def watch(
@@ -62,7 +62,7 @@ async def watch(
                         if on_erasure and line.startswith(b'{"erasure":'):
                             erasure, status = cursor.parse_erasure(line)
                             if checker:
-                                erasure = await checker.check_erasure(erasure.seq, status)
+                                erasure = await checker.check_erasure(erasure, status)
                             is_in_callback = True
                             if inspect.isawaitable(result := on_erasure(erasure)):
                                 await result

@@ -17,6 +17,7 @@ from ._errors import (
     VerificationError,
     require,
 )
+from ._extract_prover import NoExtractError
 from ._operations import Operation, RangeCheck, has_condition
 from ._own_writes import Pending
 from ._proofs.inclusion import check_portable
@@ -96,6 +97,7 @@ class WriteChecks:
             )
             proven = await self._prove_conditions([op], claim.seq, checkpoint)
         self.own.record(write, [op.key], claim.seq)
+        self.own.note_time(to_micros(claim.time))
         return Receipt(claim.seq, claim.time, 1, is_repeated, claim.proof, proven)
 
     async def prove_encrypted(self, writes: Iterable[Appended]) -> None:
@@ -116,6 +118,7 @@ class WriteChecks:
             if (computed != leaf and not is_unpredictable) or size != len(op.value):
                 return False
         seqs = [claim.seq for claim in claims]
+        self.own.note_time(max(micros.values()))
         return self.own.record_if_newest(keys, [op.key for op in ops], seqs, known_size)
 
     async def check_batch(
@@ -138,6 +141,8 @@ class WriteChecks:
             await self.prove_encrypted(appended)
         if writes:
             self.own.record(write, [op.key for op in writes], receipt.seq)
+            if receipt.time:
+                self.own.note_time(to_micros(receipt.time))
         return receipt
 
     async def is_justified(
@@ -218,10 +223,15 @@ class WriteChecks:
             return False
         under = await self.trust.fetch_current(seq + 1)
         try:
-            [record] = await self._prover.records.read(under, seq, seq + 1)
+            records = await self._prover.records.read(under, seq, seq + 1)
         except ProofDeniedError:  # The access key has prefixes.
-            return True
-        return record.is_client and record.key in check.keys
+            try:
+                records, _ = await self._prover.extracts.prove_changes(b"", seq, seq + 1)
+            except NoExtractError:
+                if await self._prover.limit.requires_extracts():
+                    raise
+                return True
+        return any(r.seq == seq and r.is_client and r.key in check.keys for r in records)
 
 
 def _holds(op: Operation, state: Record | None) -> bool:

@@ -80,7 +80,7 @@ class Proof:
     """A well-formed response, of which nothing is verified yet."""
 
     def __init__(self, data: bytes) -> None:
-        reader = _Reader(data)
+        reader = Reader(data)
         require(reader.take(1)[0] == _VERSION, "the state proof has an unknown version")
         note = reader.take_bytes().decode(errors="surrogateescape")
         self.checkpoint: Checkpoint = parse_checkpoint(note)
@@ -100,7 +100,7 @@ class Proof:
         require(reader.offset == len(data), "the state proof has trailing bytes")
 
 
-class _Reader:
+class Reader:
     def __init__(self, data: bytes) -> None:
         self._data, self.offset = data, 0
 

@@ -11,16 +11,18 @@ from .chain import Chain
 from .claim import describe_claim, end_of, take_claim
 from .document import Document, parse_document
 from .erasure import check_erasures, take_included
+from .extract import PERIOD, take_extract
 from .query import QueryStatement, check_query
 from .ranges import select_newest
 from .record import PUT, Record
-from .statement import QUERY_FORMAT, Head, Statement, take_rows
+from .statement import Head, Statement, take_rows
 
 
 @dataclass(slots=True)
 class RangeStatement(Statement):
     claim: EvidenceClaim
-    after: Record  # proves the end of the period
+    size: int  # no entry from this seq on is in the period
+    after: Record | None  # proves that, unless an extract does
 
 
 class _Scope:
@@ -51,11 +53,13 @@ def check_document(text: str) -> RangeStatement | QueryStatement:
     """Check a document under the key that it names. The caller must decide whether to trust it."""
     document = parse_document(text)
     head = Head(document)
-    if head.format == QUERY_FORMAT:
+    if head.is_query:
         require("page" not in document, "the file is only one page of a query")
         return check_query(document, head)
     claim, chain = take_claim(document.take("claim", Document)), head.chain
     head.check_id(describe_claim(claim), "keys, period")
+    if not chain:
+        return _check_extract(document, head, claim)
 
     scope = _Scope(claim)
     leaves: list[Record] = []
@@ -73,7 +77,22 @@ def check_document(text: str) -> RangeStatement | QueryStatement:
     revealed = [record for record in leaves + bounds if record.is_client]
     neighbors = sorted({record.key for record in revealed if record.key not in scope.keys})
     others = len({record.seq for record in revealed if record.key in scope.keys}) - len(rows)
-    return RangeStatement(head, rows, neighbors, others, claim, bounds[0])
+    return RangeStatement(head, rows, neighbors, others, claim, bounds[0].seq, bounds[0])
+
+
+def _check_extract(document: Document, head: Head, claim: EvidenceClaim) -> RangeStatement:
+    scope, since = _Scope(claim), to_micros(claim.from_time) if claim.from_time else -(1 << 63)
+    x, leaves = take_extract(document, head.checkpoint, PERIOD)
+    claimed = (), scope.keys, since, end_of(claim), claim.history
+    is_claimed = (x.prefixes, x.bounds, x.since, x.until, x.history) == claimed
+    require(is_claimed, "the extract has other keys or another period than the claim")
+    selected = scope.select(leaves)
+    is_result = leaves == sorted(set(selected), key=lambda record: (record.key, -record.seq))
+    require(is_result, "the records of the extract are not a result in key order")
+    rows = take_rows(document, selected, claim.values)
+    check_erasures(document, rows, head.checkpoint)
+    document.finish()
+    return RangeStatement(head, rows, [], 0, claim, x.size, None)
 
 
 def _take_bounds(document: Document, chain: Chain, scope: _Scope) -> list[Record]:

@@ -7,6 +7,7 @@ from base64 import b64encode
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from hashlib import sha256
 from typing import NamedTuple
 
 from .._encoding import KeyRange
@@ -23,6 +24,8 @@ from .definition import (
 )
 from .document import Document
 from .erasure import check_erasures
+from .extract import QUERY, Extract, take_extract
+from .extractproof import ExtractState
 from .record import PUT, SEGMENT, Record
 from .shown import ShownLeaves, take_leaves
 from .statement import QUERY_FORMAT, Head, Statement, take_rows
@@ -57,6 +60,7 @@ class Answer:
     clear: int | None  # identifies the supplement, if the proof covers one
     supplement: KeyRange | None  # its selected rows
     coverage: IndexCoverage
+    extract: Extract | None  # If set, there are no matches, and the results are in its order.
 
 
 @dataclass
@@ -118,17 +122,20 @@ class _Rows:
 
 def check_query(document: Document, head: Head) -> QueryStatement:
     """Check a proof under the key that it names. The caller must decide whether to trust that."""
-    require(head.format == QUERY_FORMAT, f"the document is not in the format {QUERY_FORMAT}")
+    require(head.is_query, f"the document is not in the format {QUERY_FORMAT}")
     search, values, size = _take_claim(document.take("claim", Document))
     page = _take_page(document.take("page", Document)) if "page" in document else None
     head.check_id(_describe_claim(search, values, size, page or KeyRange()), "query")
+    if not head.chain:
+        require(not page, "the file is only one page of a query")
+        return _check_extract_file(document, head, search, values, size)
     shown, text = take_leaves(head.chain), _to_utf8(document.take("definition", str))
     has_extra = "supplement" in document
     require(not has_extra or document.take("supplement", bool), "supplement is false")
     answer = _derive_answer(shown, head.chain.as_of, search, size, page, lambda _: text, has_extra)
     definition, results, extra = answer.definition, answer.results, answer.supplement
     listed = take_rows(document, results, values)
-    check_erasures(document, listed, head.chain.checkpoint)
+    check_erasures(document, listed, head.checkpoint)
     document.finish()
 
     keys = {record.key for record in results}
@@ -164,6 +171,67 @@ def check_state_query(state: ShownState, search: Search, size: int) -> Answer:
     )
 
 
+def check_extract_query(state: ExtractState, search: Search, reverse: bool) -> Answer:
+    """Answer a query within the prefixes of an extract, which the caller must check."""
+    value = state.proof.values.get(state.extract.record.seq)
+    text = value.data if value else b""
+    return _to_answer(state.extract, state.find_selected(), text, search, reverse)
+
+
+def _check_extract_file(
+    document: Document, head: Head, search: Search, values: bool, size: int
+) -> QueryStatement:
+    x, results = take_extract(document, head.checkpoint, QUERY)
+    require((x.size, x.bounds) == (size, KeyRange()), "the extract is not the claimed answer")
+    answer = _to_answer(x, results, _to_utf8(document.take("definition", str)), search, False)
+    listed = take_rows(document, results, values)
+    check_erasures(document, listed, head.checkpoint)
+    document.finish()
+    return QueryStatement(
+        head=head,
+        rows=listed,
+        neighbor_keys=[],
+        other_records=0,
+        search=search,
+        values=values,
+        complete_before=x.until,
+        other_rows=0,
+        **vars(answer),
+    )
+
+
+def _to_answer(
+    x: Extract, results: list[Record], text: bytes, search: Search, reverse: bool
+) -> Answer:
+    terms = map(_to_utf8, (search.index, search.from_, search.to, *search.eq))
+    recorded = x.history, x.reverse, x.index, x.from_, x.to, *x.eq
+    require(recorded == (search.history, reverse, *terms), "the extract answers another query")
+    require(x.size > 0, "the proof does not cover the claimed entries")
+    require(sha256(text).digest() == x.definition, "the definition is not the recorded one")
+    definition = _parse_ready(text, search.index)
+    is_document = all(r.op == PUT and r.key.startswith(definition.prefix) for r in results)
+    require(is_document, "a result is not a document of the index")
+    distinct = {r.seq if search.history else r.key for r in results}
+    require(len(distinct) == len(results), "a result is repeated")
+    span = definition.compute_span(search.eq, search.from_, search.to)
+    page = KeyRange(x.bounds.start or span.start, x.bounds.end or span.end)
+    is_part = x.bounds == KeyRange() or span.start <= page.start < page.end <= span.end
+    require(is_part, "the page is not a part of the query")
+    return Answer(
+        size=x.size,
+        as_of=x.record.seq,
+        definition=definition,
+        span=span,
+        covered=page,
+        matches=[],
+        results=results,
+        clear=x.supplement - 1 if x.supplement else None,
+        supplement=None,
+        coverage=IndexCoverage(x.uncovered, x.exact),
+        extract=x,
+    )
+
+
 def _derive_answer(
     shown: ShownLeaves,
     as_of: int,
@@ -194,6 +262,7 @@ def _derive_answer(
         clear=extra.clear,
         supplement=extra.selected,
         coverage=extra.coverage,
+        extract=None,
     )
 
 
@@ -264,6 +333,10 @@ def _check_definition(
     if not record or not record.is_index or record.op != PUT:
         raise VerificationError("invalid proof: the ledger does not have the index")
     record.check_value(value := read(record))
+    return _parse_ready(value, name)
+
+
+def _parse_ready(value: bytes, name: str) -> Definition:
     definition = parse_definition(value.decode(errors="replace"))
     require(definition.name == name, "the definition is that of another index")
     require(definition.is_ready, "the index was not complete yet")

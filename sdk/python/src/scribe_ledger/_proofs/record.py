@@ -67,6 +67,10 @@ class Record(NamedTuple):
         except OverflowError:
             raise ProtocolError(f"the time of entry {self.seq} does not fit a datetime") from None
 
+    @property
+    def position(self) -> str:
+        return f"{self.seq}-{self.leaf[:8].hex()}"
+
     def is_before(self, key: bytes) -> bool:
         """Report whether the record sorts before all versions of key in a segment."""
         return self.op == SEGMENT or self.key < key
@@ -124,7 +128,7 @@ class Record(NamedTuple):
             self.op == DELETE,
             (envelope or self).content_type.decode(errors="replace") or default_type,
             self.principal.decode(errors="replace"),
-            f"{self.seq}-{self.leaf[:8].hex()}",
+            self.position,
             proven,
             self.digest,
             claim.name,

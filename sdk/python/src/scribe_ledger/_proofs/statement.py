@@ -9,10 +9,11 @@ from .chain import Chain
 from .claim import take_exact, take_optional, take_time
 from .document import Document
 from .envelope import SubjectClaim
-from .note import Verifier, check_signature, parse_verifier
+from .note import Verifier, check_signature, parse_checkpoint, parse_verifier
 from .record import DELETE, PUT, Record
 
 RANGE_FORMAT, QUERY_FORMAT = "scribe-evidence-v1", "scribe-index-evidence-v1"
+_EXTRACT_FORMATS = "scribe-evidence-v2", "scribe-index-evidence-v2"
 
 Rows = list[tuple[Record, bytes | None, SubjectClaim]]
 
@@ -23,11 +24,20 @@ class Head:
     def __init__(self, document: Document) -> None:
         self.format, self.named_key = take_format_and_key(document)
         self.id = document.take_hash("id")
-        self.chain = Chain(document)
-        check_signature(self.chain.checkpoint, [self.named_key])
+        self.is_query = self.format.startswith("scribe-index-")
+        self.chain = None if self.format in _EXTRACT_FORMATS else Chain(document)
+        self.totals: tuple[str, ...] = ()
+        if self.chain:
+            self.checkpoint = self.chain.checkpoint
+        else:
+            self.checkpoint = parse_checkpoint(document.take("checkpoint", str))
+            if "totals" in document:
+                self.totals = tuple(document.take_list("totals", str))
+                require(self.totals and are_valid_totals(self.totals), "totals is malformed")
+        check_signature(self.checkpoint, [self.named_key])
 
     def check_id(self, claim_lines: list[object], subject: str) -> None:
-        lines = [self.format, *self.chain.checkpoint.note.split("\n")[:3], *claim_lines]
+        lines = [self.format, *self.checkpoint.note.split("\n")[:3], *claim_lines]
         computed = sha256("".join(f"{line}\n" for line in lines).encode()).digest()
         require(self.id == computed, f"the {subject} or checkpoint differ from the file's id")
 
@@ -42,10 +52,19 @@ class Statement:
     other_records: int
 
 
+def are_valid_totals(paths: tuple[str, ...]) -> bool:
+    try:
+        return len(set(paths)) == len(paths) <= 16 and all(
+            0 < len(p.encode()) <= 256 for p in paths
+        )
+    except UnicodeEncodeError:
+        return False
+
+
 def take_format_and_key(document: Document) -> tuple[str, Verifier]:
     format_ = document.take("format", str) if "format" in document else ""
-    problem = f"the file is not evidence in the format {RANGE_FORMAT} or {QUERY_FORMAT}"
-    require_format(format_, (RANGE_FORMAT, QUERY_FORMAT), problem)
+    problem = f"the file is not evidence in the format {RANGE_FORMAT}, {QUERY_FORMAT} or v2"
+    require_format(format_, (RANGE_FORMAT, QUERY_FORMAT, *_EXTRACT_FORMATS), problem)
     return format_, take_verifier(document)
 
 
