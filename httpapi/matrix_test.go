@@ -68,6 +68,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/proof/range?prefix=own/", "", "reader writer auditor admin"},
 	{"GET /v1/proof/evidence?prefix=own/", "", "reader writer auditor admin"},
 	{"GET /v1/proof/evidence?prefix=own/&values=1", "", "reader writer admin"},
+	{"GET /v1/proof/evidence?prefix=own/&extract=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/proof/index/none", "", "reader writer admin"},
 	{"POST /v1/proof/state", "x", "reader writer auditor admin"},
 	{"POST /v1/proof/extract", "x", "reader-own writer-own auditor-own"},
@@ -264,7 +265,8 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 		for hole := access.Permission(0); hole <= access.Administer; hole++ {
 			needs := routePermissions()
 			needs[route] = []access.Permission{hole}
-			if lets(needs[route]) == lets(right) {
+			// The handler of extracts requires prefixes, which only the roles with Inspect can have.
+			if lets(needs[route]) == lets(right) || route == "POST /v1/proof/extract" && hole == access.AnyKey {
 				continue
 			}
 			injected++

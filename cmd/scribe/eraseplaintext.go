@@ -59,6 +59,9 @@ func (r *plaintextReport) addClearFields(ctx context.Context, c *client.Client) 
 		}
 	}
 	withClear, err := findClearIndexes(ctx, c)
+	if client.IsCode(err, client.CodeForbidden) {
+		return nil // a tenant cannot list the dropped indexes, which may be those of others
+	}
 	r.DroppedIndexes = slices.DeleteFunc(withClear, func(id uint32) bool {
 		return slices.ContainsFunc(indexes, func(x client.Index) bool { return x.ID == id })
 	})
