@@ -383,7 +383,7 @@ func TestReplayedAnswers(t *testing.T) {
 		if !slices.Equal(got, test.want) || test.want == nil != client.Refused(err) || test.want != nil && err != nil {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, test.want)
 		}
-		if _, err := c.MakeEvidence(t.Context(), client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", Eq: o.Eq, AsOfSeq: o.AsOfSeq}}); !client.Refused(err) {
+		if _, err := c.MakeEvidence(t.Context(), client.EvidenceOptions{Neighbors: true, Query: &client.IndexQuery{Index: "i", Eq: o.Eq, AsOfSeq: o.AsOfSeq}}); !client.Refused(err) {
 			t.Errorf("%s: evidence: %v", name, err)
 		}
 	}
