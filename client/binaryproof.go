@@ -107,7 +107,7 @@ func (sp *stateProver) exchange(ctx context.Context, newCall func(stateproof.Hel
 // exchangeOf implements exchange, and with a kind exchangeExtracts.
 func (sp *stateProver) exchangeOf(ctx context.Context, kind stateproof.ExtractKind, newCall func(stateproof.Held) *call) (_ *provenState, seen tlog.Checkpoint, _ error) {
 	pin, era := sp.c.history.currentPin()
-	view, isPaused := sp.currentView(pin.Origin, era)
+	view, isPaused := sp.currentView(pin.Origin, era, kind != 0)
 	if isPaused || localOf(ctx) != nil || sp.c.limit.isProven(sp.c.opts.Now()) {
 		return nil, seen, errNoStateProof
 	}
@@ -183,18 +183,27 @@ func (sp *stateProver) send(ctx context.Context, r *call, wantsExtracts bool) ([
 	}
 	sp.mu.Lock()
 	defer sp.mu.Unlock()
-	sp.pausedAt = sp.c.opts.Now()
+	*sp.pauseOf(wantsExtracts) = sp.c.opts.Now()
 	return nil, errNoStateProof
 }
 
 // currentView returns the view for a history, which may be empty.
-func (sp *stateProver) currentView(origin string, era uint64) (view heldView, isPaused bool) {
+func (sp *stateProver) currentView(origin string, era uint64, wantsExtracts bool) (view heldView, isPaused bool) {
 	sp.mu.Lock()
 	defer sp.mu.Unlock()
 	if sp.view.origin == origin && sp.view.era == era {
 		view = sp.view
 	}
-	return view, !sp.pausedAt.IsZero() && sp.c.opts.Now().Sub(sp.pausedAt).Abs() < stateProofPause
+	pausedAt := *sp.pauseOf(wantsExtracts)
+	return view, !pausedAt.IsZero() && sp.c.opts.Now().Sub(pausedAt).Abs() < stateProofPause
+}
+
+// pauseOf returns when a node last had no proof of a kind. The caller must hold mu.
+func (sp *stateProver) pauseOf(wantsExtracts bool) *time.Time {
+	if wantsExtracts {
+		return &sp.extracts.pausedAt
+	}
+	return &sp.pausedAt
 }
 
 // keep replaces the view, unless a concurrent call has left a newer one.

@@ -24,6 +24,7 @@ var errNeedsExtracts = fmt.Errorf("%w without extracts", errNoStateProof)
 type extractMode struct {
 	isOn        bool
 	hasVerified bool // the server has proven a read of this access key from extracts
+	pausedAt    time.Time
 	origin      string
 	era         uint64
 	pin         uint64 // the size of the newest checkpoint that came with extracts

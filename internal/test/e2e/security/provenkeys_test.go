@@ -294,7 +294,7 @@ func TestDowngradeToInclusionNeedsEvidence(t *testing.T) {
 		}
 		return got, errs
 	}
-	for secret, want := range map[string]client.Guarantee{limited: client.Included, neighbors: client.Current, whole: client.Current} {
+	for secret, want := range map[string]client.Guarantee{limited: client.Current, neighbors: client.Current, whole: client.Current} {
 		for _, o := range []client.Options{{Key: secret}, {Header: http.Header{"Authorization": {"Bearer " + secret}}}} {
 			c, _ := e2e.MeddledClient(t, s, o)
 			if got, errs := read(c); got != [3]client.Guarantee{want, want, want} || errors.Join(errs[:]...) != nil {
@@ -302,16 +302,18 @@ func TestDowngradeToInclusionNeedsEvidence(t *testing.T) {
 			}
 		}
 	}
-	strong := []string{"GET /v1/proof/latest", "GET /v1/proof/history", "GET /v1/proof/range"}
+	strong := []string{"GET /v1/proof/latest", "GET /v1/proof/history", "GET /v1/proof/range", "POST /v1/proof/extract"}
 	for name, meddle := range map[string]func(*e2e.Meddler){
 		"403":                  func(m *e2e.Meddler) { m.Reject(403, client.CodeForbidden, strong...) },
 		"403 without evidence": func(m *e2e.Meddler) { m.Reject(403, client.CodeForbidden, append(strong, "GET /v1/proof/access")...) },
 		"an old server":        func(m *e2e.Meddler) { m.Reject(404, client.CodeNoRoute, append(strong, "GET /v1/proof/access")...) },
 		"another's evidence": func(m *e2e.Meddler) {
-			m.Answer = func(r *http.Request) *http.Response { r.Header.Set("Authorization", "Bearer "+limited); return nil }
+			m.Reject(404, client.CodeNoRoute, "POST /v1/proof/extract")
+			hide := m.Answer
+			m.Answer = func(r *http.Request) *http.Response { r.Header.Set("Authorization", "Bearer "+limited); return hide(r) }
 		},
 	} {
-		for _, secret := range []string{neighbors, whole} {
+		for _, secret := range []string{limited, neighbors, whole} {
 			c, m := e2e.MeddledClient(t, s, client.Options{Key: secret})
 			meddle(m)
 			if got, errs := read(c); got != [3]client.Guarantee{} || errs[0] == nil || errs[1] == nil || errs[2] == nil {
@@ -321,7 +323,7 @@ func TestDowngradeToInclusionNeedsEvidence(t *testing.T) {
 	}
 
 	c, _ := e2e.MeddledClient(t, s, client.Options{Key: limited})
-	if _, err := c.Get(ctx, "orders/none", client.GetOptions{}); !errors.Is(err, client.ErrUnprovable) || client.IsCode(err, client.CodeKeyNotFound) {
+	if _, err := c.Get(ctx, "orders/none", client.GetOptions{}); !client.IsCode(err, client.CodeKeyNotFound) {
 		t.Errorf("a missing key: %v", err)
 	}
 	if _, err := c.Get(ctx, "other", client.GetOptions{}); !client.IsCode(err, client.CodeForbidden) {
@@ -331,7 +333,7 @@ func TestDowngradeToInclusionNeedsEvidence(t *testing.T) {
 		t.Errorf("a failed condition: %v", err)
 	}
 	ops := []client.BatchOp{{Op: client.OpPut, Key: "orders/2", If: client.IfAbsent()}, {Op: client.OpDelete, Key: "orders/1"}}
-	if r, err := c.BatchProven(ctx, ops, ""); err != nil || r.Proven.Guarantee != client.Included {
+	if r, err := c.BatchProven(ctx, ops, ""); err != nil || r.Proven.Guarantee != client.Current {
 		t.Errorf("a batch: %+v, %v", r, err)
 	}
 }
