@@ -15,7 +15,7 @@ import (
 func writeFile(t testing.TB, n uint64) (data []byte, records [][]byte, root merkle.Hash) {
 	var leaves []merkle.Hash
 	for i := range n {
-		record, err := tlog.AppendRecord(nil, &tlog.Record{Op: tlog.OpPut, Seq: n - i, Key: fmt.Appendf(nil, "k%05d", i/2), ValueHash: merkle.Hash{1}})
+		record, err := tlog.AppendRecord(nil, &tlog.Record{Op: tlog.OpPut, Seq: n - i, Key: fmt.Appendf(nil, "k%05d", i/2), ValueSize: 1, ValueHash: merkle.Hash{1}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -179,6 +179,9 @@ func (w *world) fetch(s *server, target string) string {
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, serverURL+target, nil)
 	w.must(err)
+	if w.adminKey != "" {
+		request.Header.Set("Authorization", "Bearer "+w.adminKey)
+	}
 	response, err := s.RoundTrip(request)
 	w.must(err)
 	defer response.Body.Close()

@@ -66,6 +66,7 @@ var situations = slices.Concat(documentKindNames(), []string{
 	"complete answer", "incomplete answer", "complete answer with an erased document", "filter used an index",
 	"long key", "deleted key", "dropped index", "compaction", "evidence after a rotation", "evidence after a restore",
 	"accepted a loss", "client missed several restores", "replayed an erasure", "audit after a rotation", "audit after a restore",
+	"tenant with a shared index", "tenant after a restore",
 })
 
 func TestModel(t *testing.T) {
@@ -111,9 +112,11 @@ func runSeed(t *testing.T, seed uint64, reached map[string]int) {
 	if w.config.startsWithIndex {
 		w.addIndex()
 	}
-	for range stepsPerSeed {
+	for step := range stepsPerSeed {
 		run(operations[pick(w.rand, w.config.operations)])
-		run(pick(w.rand, checks))
+		if run(pick(w.rand, checks)); step%5 == 4 {
+			w.checkTenant()
+		}
 	}
 	for _, check := range checks {
 		run(check)

@@ -98,7 +98,5 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) { return w.se
 
 // connect returns a client, which verifies its reads if it has verifiers.
 func (w *world) connect(to http.RoundTripper, verifiers ...string) *client.Client {
-	c, err := client.New([]string{serverURL}, client.Options{HTTPClient: &http.Client{Transport: to}, Verifiers: verifiers})
-	w.must(err)
-	return c
+	return w.connectAs(w.adminKey, to, verifiers...)
 }

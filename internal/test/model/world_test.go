@@ -32,6 +32,10 @@ type world struct {
 	backup                 backupState
 	trust                  trustState
 	audits                 map[string]*audit.State // by source
+
+	adminKey   string // empty unless the ledger is protected
+	tenant     *tenant
+	tenantRand *rand.Rand
 }
 
 func newWorld(t *testing.T, seed uint64, reached map[string]int) *world {
@@ -42,6 +46,9 @@ func newWorld(t *testing.T, seed uint64, reached map[string]int) *world {
 	w.server = w.newServer()
 	w.start(w.server)
 	w.plain = w.connect(w)
+	if seed%2 == 0 {
+		w.protect(seed)
+	}
 	key := w.fetchKey()
 	w.trust, w.verifying, w.idle = trustState{firstKey: key, originKey: key}, w.connect(w, key), w.connect(w, key)
 	return w

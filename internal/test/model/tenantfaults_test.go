@@ -1,0 +1,169 @@
+package model
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+)
+
+// withTenant runs test in a world that has a tenant.
+func withTenant(t *testing.T, test func(w *world)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2, map[string]int{})
+		w.addTenants()
+		test(w)
+	})
+}
+
+// putKeys writes n keys with a prefix in one batch.
+func (w *world) putKeys(prefix string, n int) {
+	var ops []client.BatchOp
+	for i := range n {
+		ops = append(ops, client.BatchOp{Op: client.OpPut, Key: fmt.Sprint(prefix, i), Value: []byte("v")})
+	}
+	_, err := w.plain.Batch(w.ctx, ops, "")
+	w.must(err)
+}
+
+type proxy func(*http.Request) (*http.Response, error)
+
+func (p proxy) RoundTrip(r *http.Request) (*http.Response, error) { return p(r) }
+
+func firstError(list iter.Seq2[*client.Entry, error]) error {
+	for _, err := range list {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func TestProxyCannotHideTenantEntries(t *testing.T) {
+	withTenant(t, func(w *world) {
+		w.putKeys("t/a", 3)
+		other := w.addKey("narrow", "reader", "t/a0", "t/a2")
+		isExtract := func(r *http.Request) bool {
+			return r.URL.Path == "/v1/proof/extract" || r.URL.Path == "/v1/proof/changes"
+		}
+		edit := func(change func(*stateproof.Proof)) proxy {
+			return func(r *http.Request) (*http.Response, error) {
+				response, err := w.RoundTrip(r)
+				w.must(err)
+				body, _ := io.ReadAll(response.Body)
+				if p, err := stateproof.Decode(body); err == nil {
+					change(p)
+					body = p.Append(nil)
+				}
+				response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+				return response, nil
+			}
+		}
+		divert := func(selects func(*http.Request) bool, change func(*http.Request)) proxy {
+			return func(r *http.Request) (*http.Response, error) {
+				if r = r.Clone(r.Context()); selects(r) {
+					change(r)
+				}
+				return w.RoundTrip(r)
+			}
+		}
+		asOther := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+other) }
+		for name, lie := range map[string]proxy{
+			"no leaves":          edit(func(p *stateproof.Proof) { p.Parts[0] = stateproof.Part{RecordSeq: p.Parts[0].RecordSeq} }),
+			"an earlier state":   edit(func(p *stateproof.Proof) { p.Size = 1 }),
+			"an old server":      divert(isExtract, func(r *http.Request) { r.URL.Path += "s" }),
+			"a narrower key":     divert(func(r *http.Request) bool { return r.URL.Path != "/v1/proof/access" }, asOther),
+			"another definition": divert(func(*http.Request) bool { return true }, asOther),
+		} {
+			connect := func() *client.Client { return w.connectAs(w.tenant.secret, lie, w.trust.originKey) }
+			_, getErr := connect().Get(w.ctx, "t/a1", client.GetOptions{})
+			for read, err := range map[string]error{
+				"get":     getErr,
+				"range":   firstError(connect().Range(w.ctx, client.RangeOptions{Prefix: "t/a"})),
+				"history": firstError(connect().History(w.ctx, "t/a1", client.HistoryOptions{})),
+				"entries": firstError(connect().Entries(w.ctx, client.EntriesOptions{Prefix: "t/a"})),
+			} {
+				if !client.Refused(err) && !errors.Is(err, client.ErrUnprovable) && !client.IsCode(err, client.CodeForbidden) {
+					w.t.Errorf("%s, %s: got %v, want a failure", name, read, err)
+				}
+			}
+		}
+		omits := divert(func(r *http.Request) bool { return r.URL.Path == "/v1/watch" }, asOther)
+		watch := w.watch(w.connectAs(w.tenant.secret, omits, w.trust.originKey), "", 2)
+		if err := firstError(watch); !client.Refused(err) || !strings.Contains(err.Error(), "omits") {
+			w.t.Errorf("a watch without t/a1: got %v, want an omission", err)
+		}
+	})
+}
+
+func TestExtractsAreReusedMergedAndRebuilt(t *testing.T) {
+	withTenant(t, func(w *world) {
+		size := func() uint64 {
+			status, err := w.plain.Status(w.ctx)
+			w.must(err)
+			return status.TreeSize
+		}
+		read := func(key string) {
+			w.t.Helper()
+			if v, err := w.tenant.Get(w.ctx, key, client.GetOptions{}); err != nil || string(v.Data) != "v" || v.Proven.Guarantee != client.Current {
+				w.t.Fatalf("get %s: %+v, %v", key, v, err)
+			}
+		}
+		files := func() []string {
+			time.Sleep(time.Second)
+			names, err := w.server.disk.List(path.Join(dataDir, "extracts"))
+			w.must(err)
+			return names
+		}
+		for _, prefix := range []string{"t/a", "u/"} {
+			w.putKeys(prefix, 4100)
+			read(prefix + "7")
+		}
+		merged := files()
+		w.putKeys("t/b", 10)
+		before := size()
+		read("t/a8")
+		if _, err := w.tenant.Get(w.ctx, "t/b1", client.GetOptions{}); !client.IsCode(err, client.CodeForbidden) || errors.Is(err, client.ErrUnprovable) {
+			w.t.Errorf("another tenant's key: got %v, want only a 403", err)
+		}
+		if len(merged) != 1 || size() != before {
+			w.t.Fatalf("got the files %v and %d new entries, want one file and none", merged, size()-before)
+		}
+		w.evict()
+		w.restart()
+		if read("u/9"); !slices.Equal(files(), merged) {
+			w.t.Errorf("after a restart, the files are %v, want %v", files(), merged)
+		}
+		file, err := w.server.disk.OpenRW(path.Join(dataDir, "extracts", merged[0]))
+		w.must(err)
+		_, err = file.WriteAt([]byte("corrupt"), 20)
+		w.must(errors.Join(err, file.Close()))
+		if read("t/a0"); slices.Contains(files(), merged[0]) {
+			w.t.Error("the corrupt file remains")
+		}
+		w.auditServer()
+	})
+}
+
+func TestPrefixWatchSkipsOtherEntries(t *testing.T) {
+	withTenant(t, func(w *world) {
+		w.putKeys("busy/", 5000)
+		w.putKeys("quiet/", 2)
+		tap := &tenant{w: w}
+		got := w.collect(w.watch(w.connect(tap, w.trust.originKey), "quiet/", 2))
+		if n := len(tap.received.String()); len(got) != 2 || n > 10_000 {
+			w.t.Errorf("got %v in %d bytes, want two entries in at most 10,000", got, n)
+		}
+	})
+}
