@@ -63,6 +63,7 @@ type trailRequest struct {
 	Asked     string `json:"asked"`
 	RequestID string `json:"request_id"`
 	Tenant    string `json:"tenant,omitempty"` // verified to own the subject
+	ByTenant  bool   `json:"by_tenant,omitempty"`
 }
 
 // recordRequest appends an audit trail entry, before an action that may still be rejected.
@@ -70,7 +71,7 @@ func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, tenant
 	if c.auth.principal == nil {
 		return nil
 	}
-	value, err := json.Marshal(trailRequest{action, access.Redact(string(c.req.id)), tenant})
+	value, err := json.Marshal(trailRequest{action, access.Redact(string(c.req.id)), tenant, c.auth.tenant() != ""})
 	if err != nil {
 		return err
 	}
@@ -133,6 +134,11 @@ func (h subjectHandler) setHold(c *call, action string, hold bool) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
 		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, action); err != nil {
 			return nil, err
+		}
+		if !hold && c.auth.tenant() != "" {
+			if err := h.checkNoAdminHold(c, r.id); err != nil {
+				return nil, err
+			}
 		}
 		status, err := keys.SetHold(ctx, r.id, hold)
 		return statusJSON{r.id, status}, err

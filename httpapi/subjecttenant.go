@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -54,6 +55,29 @@ func (h subjectHandler) isRecordedFor(c *call, id erasure.SubjectID, tenant stri
 	var asked trailRequest
 	e, err := h.backend.Get([]byte(c.auth.keys.Prefix()+subjectTrailName(id)), ledger.Selector{})
 	return err == nil && json.Unmarshal(e.Value, &asked) == nil && asked.Tenant == tenant
+}
+
+// checkNoAdminHold returns an error if the audit trail shows that an admin has placed or replayed a hold
+// on the subject, and has not released it.
+func (h subjectHandler) checkNoAdminHold(c *call, id erasure.SubjectID) error {
+	key := []byte(c.auth.keys.Prefix() + subjectTrailName(id))
+	defer c.turn.end()
+	for sel := (ledger.Selector{}); ; {
+		e, err := h.backend.Get(key, sel)
+		if errors.As(err, new(*ledger.NotFoundError)) {
+			return nil
+		} else if err := cmp.Or(err, c.turn.yield()); err != nil {
+			return err
+		}
+		var r trailRequest
+		switch err := json.Unmarshal(e.Value, &r); {
+		case err != nil, !r.ByTenant && r.Asked == "release":
+			return err
+		case !r.ByTenant && r.Asked != "erase":
+			return forbidden("an admin has placed or replayed the hold on this subject, so only an admin can release it")
+		}
+		sel = ledger.Selector{Kind: ledger.AsOfSeq, Seq: e.Seq - 1}
+	}
 }
 
 // canSeeSubject reports whether the caller may learn the status of a subject.

@@ -52,6 +52,10 @@ func TestTenantsHaveSeparateSubjects(t *testing.T) {
 		shop.want(403, "POST /v1/admin/subjects/"+action+` {"subject":"ann","tenant":"clinic"}`)
 	}
 	shop.adminByID(200, "hold", own)
+	shop.adminByID(200, "release", own)
+	admin.adminByID(200, "hold", own)
+	shop.adminByID(200, "hold", own)
+	shop.adminByID(403, "release", own)
 	shop.admin(409, "erase", "ann")
 	admin.want(200, `POST /v1/admin/subjects/release {"subject":"ann","tenant":"shop"}`).has(own)
 	backup := strings.Fields(admin.want(200, "GET /v1/admin/keystore/backup").body)
