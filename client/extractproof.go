@@ -122,6 +122,8 @@ func (sp *stateProver) explainNoExtract(ctx context.Context, declined error) err
 		return nil
 	case err != nil:
 		return err
+	case IsCode(declined, CodeBadRequest, CodeIndexBuilding):
+		return declined
 	case IsCode(declined, CodeForbidden) && sp.requiresExtracts(own):
 		return &scopeError{declined}
 	case IsCode(declined, CodeForbidden):
