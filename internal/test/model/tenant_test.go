@@ -70,11 +70,12 @@ func (w *world) addTenants() {
 	w.tenant = &tenant{w: w, server: w.server, secret: w.addKey("tenant-"+w.server.name, "writer", tenantScope...)}
 	w.tenant.Client = w.connectAs(w.tenant.secret, w.tenant, w.trust.originKey)
 	neighbor := w.connectAs(w.addKey(neighborMark+w.server.name, "writer", "t/b"), w)
-	d := document{secret: neighborMark, isOdd: true, text: "{"}
+	w.secrets++
+	d := document{secret: secretOf(w.secrets), fields: map[string][]int{}, isOdd: true, text: "{"}
 	for _, name := range fieldNames {
-		d.text += `"` + name + `":"` + neighborMark + `",`
+		d.text, d.fields[name] = d.text+`"`+name+`":[0,"`+neighborMark+`"],`, []int{0}
 	}
-	d.text += `"last":0}`
+	d.text += `"note":"` + d.secret + `"}`
 	x := write{client.BatchOp{Op: client.OpPut, Key: "t/b" + neighborMark}, d}
 	w.apply([]write{x}, func() (uint64, error) {
 		r, err := neighbor.Put(w.ctx, x.Key, []byte(d.text), client.PutOptions{})

@@ -2,6 +2,7 @@ package model
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 )
@@ -114,7 +115,7 @@ func (w *world) writeBatch() {
 // copyInTransaction copies a document with its subject. If the subject is erased between the read and
 // the commit, the copy must not be written.
 func (w *world) copyInTransaction() {
-	readable := filter(w.oracle.live(), func(v *version) bool { return !v.isErased })
+	readable := filter(w.oracle.live(), func(v *version) bool { return !v.isErased && !strings.Contains(v.key, neighborMark) })
 	if len(readable) == 0 {
 		return
 	}
