@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { URL, fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
 
-const MAX_BYTES = 60_000;
+const MAX_BYTES = 80_000;
 const HASHES = "client/evidence_pages.txt";
 
 const here = fileURLToPath(new URL(".", import.meta.url));

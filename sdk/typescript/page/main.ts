@@ -13,7 +13,9 @@ import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
 import { chainKeysOf, keysForFile } from "../src/verify/keychain.js";
 import { type Checkpoint, isSigned } from "../src/verify/note.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
+import { toItem } from "./fields.js";
 import { showTable } from "./table.js";
+import { showTotals } from "./totals.js";
 import * as words from "./words.js";
 
 const MAX_NEIGHBORS = 50;
@@ -28,21 +30,23 @@ function showVerdict(state: State, headline: string, ...detail: Content): void {
 }
 
 function showReport(statement: Statement): void {
-  const { id, checkpoint, namedKey, neighborKeys } = statement;
+  const { id, checkpoint, namedKey, neighborKeys, totals = [] } = statement;
   byId("report").after(byId<HTMLTemplateElement>("report").content);
   showClaim(statement);
   fill("origin", showName(checkpoint.origin));
-  showTable(statement.rows);
+  const items = statement.rows.map(toItem);
+  showTotals(items, totals);
+  showTable(items, totals);
 
-  const toItem = (content: Node | string) => element("li", "", content);
+  const toBullet = (content: Node | string) => element("li", "", content);
   const neighbors: Content = neighborKeys.slice(0, MAX_NEIGHBORS).map(showBytes);
   const unlisted = neighborKeys.length - neighbors.length;
   if (unlisted > 0) neighbors.push(`and ${count(unlisted, "other")}`);
   fill("reveals", words.describeRevealed(statement));
-  fill("neighbors", ...neighbors.map(toItem));
+  fill("neighbors", ...neighbors.map(toBullet));
   const witnesses = cosignersOf(checkpoint);
   fill("witnessed", words.describeWitnesses(witnesses));
-  fill("witnesses", ...witnesses.map(showName).map(toItem));
+  fill("witnesses", ...witnesses.map(showName).map(toBullet));
 
   fill("id", id);
   fill("key", showName(namedKey));
@@ -58,7 +62,7 @@ function showClaim(statement: Statement): void {
   const otherKind = "query" in statement ? ".of-range" : ".of-query";
   for (const part of document.querySelectorAll(otherKind)) part.remove();
   if ("query" in statement) {
-    fill("keys", ...words.describeKeys({ prefix: statement.definition.prefix }));
+    fill("keys", ...words.describeDocuments(statement));
     fill("conditions", ...words.describeConditions(statement));
     fill("until", ...words.describeState(statement));
     fill("versions", words.describeMatches(statement.query));

@@ -1,7 +1,9 @@
 // The table of records. The screen shows a part of a long table, and paper shows all of it.
 
 import { type Bytes, EMPTY, toExactText, toText } from "../src/base/bytes.js";
+import { JsonNumber } from "../src/base/json.js";
 import { formatNanos } from "../src/base/time.js";
+import { type Value, toNumber } from "../src/filter/value.js";
 import type { Row } from "../src/verify/document.js";
 import { plainTypeOf } from "../src/verify/envelope.js";
 import type { LedgerRecord } from "../src/verify/record.js";
@@ -16,6 +18,15 @@ import {
   showLines,
   showName,
 } from "./dom.js";
+import {
+  type Item,
+  MAX_CELL_LENGTH,
+  chooseColumns,
+  compareValues,
+  fieldOf,
+  fitsColumns,
+  formatField,
+} from "./fields.js";
 
 const FIRST_ROWS = 200;
 const MORE_ROWS = 2000;
@@ -33,24 +44,37 @@ const EXTENSIONS = new Map([
   ["image/png", "png"],
 ]);
 
-export function showTable(rows: Row[]): void {
+/** With more columns, the page is wider, and is printed in landscape. */
+const MAX_NARROW_COLUMNS = 7;
+
+interface Column {
+  title: Node | string;
+  className: string;
+  show: (row: Item, isExpanded: boolean) => Content;
+  /** Rows for which it returns undefined are listed last. */
+  sortKey?: (row: Item) => Value;
+}
+
+export function showTable(rows: Item[], totals: string[]): void {
   const [search, more, body] = [byId<HTMLInputElement>("search"), byId("more"), byId("rows")];
-  const hasWriters = rows.some(({ record }) => record.principal);
-  const columns = ["Entry", "Time (UTC)", "Key", ...(hasWriters ? ["Writer"] : []), "Value"];
+  const stored = byId<HTMLInputElement>("stored");
+  const paths = chooseColumns(rows, totals);
+  byId("form").hidden = paths.length === 0;
   fill("count", count(rows.length, "record"));
-  fill("columns", ...columns.map((name) => element("th", classOf(name), name)));
   search.hidden = rows.length < 2;
   byId("legend").hidden = rows.length === 0;
   byId("erased").hidden = !rows.some(({ subject }) => subject?.erased);
 
   let [matches, limit, isPrinting] = [rows, FIRST_ROWS, false];
+  let [sorted, columns] = [rows, [] as Column[]];
   const extend = () => {
-    const listed = isPrinting ? rows : matches.slice(0, limit);
+    const listed = isPrinting ? sorted : matches.slice(0, limit);
     for (const row of listed.slice(body.childElementCount)) {
-      body.append(showRow(row, hasWriters, isPrinting));
+      const cells = columns.map((c) => element("td", c.className, ...c.show(row, isPrinting)));
+      body.append(element("tr", "", ...cells));
     }
     const hidden = isPrinting ? 0 : matches.length - listed.length;
-    const total = count(matches.length, matches === rows ? "record" : "matching record");
+    const total = count(matches.length, matches === sorted ? "record" : "matching record");
     const isPartial = listed.length < rows.length;
     fill(
       "shown",
@@ -73,45 +97,113 @@ export function showTable(rows: Row[]): void {
     limit += MORE_ROWS;
     extend();
   };
-  search.oninput = () => {
+  const select = () => {
     const query = search.value.trim().toLowerCase();
-    matches = query ? rows.filter((row) => searchTextOf(row).includes(query)) : rows;
+    matches = query ? sorted.filter((row) => searchTextOf(row).includes(query)) : sorted;
     limit = FIRST_ROWS;
     redraw();
   };
+  const showHeading = ({ title, className, sortKey }: Column) => {
+    const heading = element("th", className, title);
+    if (!sortKey) return heading;
+    const onclick = () => {
+      const sign = heading.ariaSort === "ascending" ? -1 : 1;
+      for (const other of byId("columns").children) other.removeAttribute("aria-sort");
+      heading.ariaSort = sign > 0 ? "ascending" : "descending";
+      sorted = rows
+        .map((row) => [sortKey(row), row] as const)
+        .sort(([a], [b]) => +(a === undefined) - +(b === undefined) || sign * compareValues(a, b))
+        .map(([, row]) => row);
+      select();
+    };
+    heading.replaceChildren(Object.assign(element("button", "", title), { onclick }));
+    return heading;
+  };
+  const layOut = () => {
+    [sorted, columns] = [rows, columnsOf(rows, stored.checked ? [] : paths)];
+    document.body.classList.toggle("wide", columns.length > MAX_NARROW_COLUMNS);
+    byId("records").className = stored.checked || paths.length === 0 ? "plain" : "fields";
+    fill("columns", ...columns.map(showHeading));
+    select();
+  };
+  search.oninput = select;
+  stored.onchange = layOut;
   // Browsers differ in which of these they send before they lay out the pages.
   onbeforeprint = () => setPrinting(true);
   onafterprint = () => setPrinting(false);
   const paper = matchMedia("print");
   paper.onchange = () => setPrinting(paper.matches);
   isPrinting = paper.matches;
-  redraw(); // A copy that the browser has saved contains the rows that were shown then.
+  layOut(); // A copy that the browser has saved contains the rows that were shown then.
 }
 
-function showRow(row: Row, hasWriters: boolean, isExpanded: boolean): HTMLElement {
-  const { seq, time, key, principal } = row.record;
-  const [seconds, fraction] = timeOf(time).split(".");
-  return element(
-    "tr",
-    "",
-    element("td", "entry", String(seq)),
-    element("td", "time", seconds, element("small", "", "." + fraction)),
-    element("td", "key", showBytes(key)),
-    ...(hasWriters ? [element("td", "writer", ...(principal ? [showBytes(principal)] : []))] : []),
-    element("td", "value", ...showCell(row, isExpanded)),
-  );
+function columnsOf(rows: Item[], paths: string[]): Column[] {
+  const column = (title: string, show: Column["show"], sortKey?: Column["sortKey"]): Column => ({
+    title,
+    className: title.split(" ")[0].toLowerCase(),
+    show,
+    sortKey,
+  });
+  const showTime = ({ record }: Row) => {
+    const [seconds, fraction] = timeOf(record.time).split(".");
+    return [seconds, element("small", "", "." + fraction)];
+  };
+  const showWriter = ({ record }: Row) => (record.principal ? [showBytes(record.principal)] : []);
+  const showRest = (row: Item, isExpanded: boolean) =>
+    fitsColumns(row, paths) ? showSubject(row) : showCell(row, isExpanded);
+  return [
+    column(
+      "Entry",
+      ({ record }) => [String(record.seq)],
+      ({ record }) => record.seq,
+    ),
+    column("Time (UTC)", showTime, ({ record }) => record.seq),
+    column(
+      "Key",
+      ({ record }) => [showBytes(record.key)],
+      ({ record }) => record.key,
+    ),
+    rows.some(({ record }) => record.principal) &&
+      column("Writer", showWriter, ({ record }) => record.principal),
+    ...paths.map((path) => fieldColumn(rows, path)),
+    rows.some((row) => row.subject ?? !fitsColumns(row, paths)) && column("Value", showRest),
+  ].filter((c) => c !== false);
+}
+
+function fieldColumn(rows: Item[], path: string): Column {
+  const hasNumbers = rows.some((row) => fieldOf(row, path) instanceof JsonNumber);
+  return {
+    title: showName(path),
+    className: hasNumbers ? "field number" : "field",
+    show(row) {
+      const text = formatField(fieldOf(row, path));
+      const shown = showName(text.slice(0, MAX_CELL_LENGTH).toWellFormed());
+      // Only a long word may be broken, so that a number stays on one line.
+      if (/\S{25}/.test(text)) shown.className = "long";
+      else if (!text.includes(" ")) shown.className = "word";
+      return text.length > MAX_CELL_LENGTH ? [shown, element("small", "", " \u2026")] : [shown];
+    },
+    sortKey(row) {
+      const field = fieldOf(row, path);
+      if (field instanceof JsonNumber) return toNumber(field.text);
+      return typeof field === "string" || field === undefined ? field : formatField(field);
+    },
+  };
 }
 
 function showCell(row: Row, isExpanded: boolean): Content {
-  const { subject } = row;
-  if (!subject) return showValue(row, isExpanded);
-  const value = subject.erased
+  const value = row.subject?.erased
     ? [element("span", "deleted", "Erased")]
     : showValue(row, isExpanded);
+  return [...value, ...showSubject(row)];
+}
+
+function showSubject({ subject }: Row): Content {
+  if (!subject) return [];
   const label = subject.name
     ? ["Subject ", showName(toText(subject.name))]
     : ["Subject ID ", showName(subject.id)];
-  return [...value, element("div", "", element("small", "", ...label))];
+  return [element("div", "", element("small", "", ...label))];
 }
 
 function showValue(row: Row, isExpanded: boolean): Content {
@@ -171,8 +263,4 @@ function searchTextOf({ record, value, subject }: Row): string {
 
 function timeOf(nanos: bigint): string {
   return formatNanos(nanos).replace("T", " ").slice(0, -1);
-}
-
-function classOf(column: string): string {
-  return column.split(" ")[0].toLowerCase();
 }

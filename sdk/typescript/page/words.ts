@@ -3,7 +3,7 @@
 import { formatNanos } from "../src/base/time.js";
 import type { Claim } from "../src/verify/claim.js";
 import type { Statement } from "../src/verify/evidence.js";
-import type { QueryClaim, QueryStatement } from "../src/verify/query.js";
+import type { QueryClaim, QueryAnswer } from "../src/verify/query.js";
 import { type Content, count, element, showBytes, showName } from "./dom.js";
 
 const WITHOUT_VALUES = " The values are left out; their hashes identify them.";
@@ -47,6 +47,13 @@ export function describeKeys({ prefix, start, end }: Partial<Claim>): Content {
   return words.length > 0 ? ["Those whose key (name) ", ...words] : ["Those of the whole ledger"];
 }
 
+export function describeDocuments({ definition, limitedTo }: QueryAnswer): Content {
+  const keys = describeKeys({ prefix: definition.prefix });
+  if (!limitedTo) return keys;
+  const prefixes = limitedTo.flatMap((prefix) => [" or ", showBytes(prefix)]).slice(1);
+  return [...keys, ", but only if the key begins with ", ...prefixes];
+}
+
 export function describeStart({ fromTime }: Claim): Content {
   return [fromTime === undefined ? "The start of the ledger" : showTime(fromTime)];
 }
@@ -67,7 +74,7 @@ export function describeVersions({ history, values, fromTime }: Claim): string {
 }
 
 /** Returns one line for each field of the index. */
-export function describeConditions({ definition, query }: QueryStatement): Content {
+export function describeConditions({ definition, query }: QueryAnswer): Content {
   const { eq, from, to } = query;
   return definition.fields.map(({ path, type }, i) => {
     const [atLeast, below] = {
@@ -90,7 +97,7 @@ export function describeConditions({ definition, query }: QueryStatement): Conte
   });
 }
 
-export function describeState({ query, completeBefore }: QueryStatement): Content {
+export function describeState({ query, completeBefore }: QueryAnswer): Content {
   const entry = `Entry ${query.size - 1n} of the ledger (included).`;
   if (completeBefore === undefined) return [entry];
   return [
@@ -109,7 +116,9 @@ export function describeMatches({ history, values }: QueryClaim): string {
 }
 
 export function describeRevealed(statement: Statement): string {
-  const { neighborKeys, otherRecords } = statement;
+  const { neighborKeys, otherRecords, totals } = statement;
+  if (totals)
+    return "The proofs name no other records. The entry numbers show how many other entries the ledger has.";
   const parts = [
     otherRecords > 0 && `${count(otherRecords, "unlisted version")} of the covered keys`,
     neighborKeys.length > 0 && `${count(neighborKeys.length, "neighboring key")}, named below`,
@@ -119,7 +128,7 @@ export function describeRevealed(statement: Statement): string {
   return `To show that nothing is missing, the proofs mention ${parts.join(" and ")}. They give the name, time, writer, type, size and hash, but not the value. A hash can confirm a guess of the value.${rows}`;
 }
 
-function describeRows({ otherRows }: QueryStatement): string {
+function describeRows({ otherRows }: QueryAnswer): string {
   const rows =
     " The rows of the index also give the searched fields of the records that they name, including earlier values.";
   return otherRows > 0

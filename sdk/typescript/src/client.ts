@@ -82,7 +82,7 @@ export class Client {
   /** Takes the URLs of one or more nodes, and sends nothing yet. */
   constructor(endpoints: string | URL | readonly (string | URL)[], options: ClientOptions = {}) {
     checkOptions(options, KNOWN.client);
-    const { verify, trust, maxAgeMs, accessKey } = options;
+    const { verify, trust, maxAgeMs, accessKey = options.fetch?.accessKey } = options;
     const verifies = verify !== undefined || trust !== undefined;
     this.#transport = new Transport([endpoints].flat(), options, verifies);
     if (!verifies) {
@@ -131,7 +131,8 @@ export class Client {
     checkOptions(options, KNOWN.getMany);
     checkArray("keys", keys);
     const context = { signal: options.signal };
-    return (await this.#reader.getMany(keys.map(toKey), toSelector(options), context)).versions;
+    const selector = toSelector(options);
+    return (await this.#reader.getMany(keys.map(toKey), selector, context, true)).versions;
   }
 
   /** Lists the puts and deletes of a key, newest first. */

@@ -136,8 +136,16 @@ export interface Erasure {
   position: string;
 }
 
+/** Selects the form of an evidence file. */
+export interface EvidenceForm {
+  /** The paths of up to 16 JSON fields that the page adds up, such as `amount.cents`. */
+  totals?: readonly string[];
+  /** Selects the form that older verifiers read. It reveals neighboring keys, and has no totals. */
+  neighbors?: boolean;
+}
+
 /** Selects the keys and the period of evidence. A period without an end ends now. */
-export interface EvidenceOptions extends CallOptions, Bounds {
+export interface EvidenceOptions extends CallOptions, Bounds, EvidenceForm {
   /** Selects all puts and deletes of the period, instead of the newest version of each live key. */
   history?: boolean;
   /** Includes the values, and not only their hashes. The default is true. */
@@ -151,7 +159,7 @@ export interface EvidenceOptions extends CallOptions, Bounds {
 }
 
 /** Selects the query of evidence. */
-export interface IndexEvidenceOptions extends AsOfOptions, IndexTerms {
+export interface IndexEvidenceOptions extends AsOfOptions, IndexTerms, EvidenceForm {
   index: string;
   /** Includes the values, and not only their hashes. The default is true. */
   values?: boolean;
@@ -239,6 +247,7 @@ export function checkArray(name: string, items: unknown): void {
 export const CONDITION = ["ifSeq", "ifAbsent", "ifUnchangedSince"];
 const WRITE = ["signal", "idempotencyKey", "prove"];
 const AS_OF = ["asOf", "asOfTime"];
+const FORM = ["totals", "neighbors"];
 const BOUNDS = ["prefix", "start", "end"];
 const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];
 const LIST = [...FILTER, "toTime", "pageSize"];
@@ -261,8 +270,8 @@ export const KNOWN = {
   transact: ["signal", "idempotencyKey", "attempts"],
   checkpoint: ["signal"],
   prove: ["signal", "value", "erased"],
-  evidence: ["signal", ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
-  indexEvidence: ["signal", "index", ...TERMS, ...AS_OF, "values"],
+  evidence: ["signal", ...FORM, ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
+  indexEvidence: ["signal", ...FORM, "index", ...TERMS, ...AS_OF, "values"],
   addIndex: ["signal", "prefix", "fields", "clear", "wait"],
   rebuildIndex: ["signal", "clear", "wait"],
   indexes: ["signal"],

@@ -54,7 +54,13 @@ export interface Reader {
     target: Target,
     context: Context,
   ): Promise<Version<ReadableStream<Uint8Array>> | null>;
-  getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot>;
+  /** With `isOnlyRead`, the state need only be current for these keys. */
+  getMany(
+    keys: ByteString[],
+    selector: Selector,
+    context: Context,
+    isOnlyRead?: boolean,
+  ): Promise<Snapshot>;
   history(
     key: ByteString,
     selector: Selector,

@@ -22,7 +22,7 @@ export interface WatchRequest {
   /** Verifies an entry. After a temporary failure, it is called again with the same entry. */
   verify?: (listed: Listed) => Promise<Listed>;
   /** Is like `verify` for the erasure that an entry records with this status. */
-  verifyErasure?: (seq: bigint, status: string) => Promise<Erasure>;
+  verifyErasure?: (claimed: Erasure, status: string) => Promise<Erasure>;
   onInterrupt?: (error: unknown) => void;
   onErasure?: WatchOptions["onErasure"];
 }
@@ -73,7 +73,7 @@ export async function* watch(
             const event = fields.object("erasure");
             let erasure = parseErasure(event);
             checkOrder(erasure.seq >= from && seqAfter(erasure.position) === erasure.seq + 1n);
-            if (verifyErasure) erasure = await verifyErasure(erasure.seq, event.string("status"));
+            if (verifyErasure) erasure = await verifyErasure(erasure, event.string("status"));
             [from, after, isInCallback] = [erasure.seq + 1n, erasure.position, true];
             await onErasure(erasure);
             [isInCallback, failures] = [false, 0];

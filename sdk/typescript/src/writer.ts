@@ -244,7 +244,7 @@ async function verifyOutcomes(
       chunk.known = known = pending.known;
     }
     verifyReceipt(prover, pending, [op], chunk.digests[i], outcome);
-    prover.own.record(pending, [op.key], outcome.seq);
+    prover.own.record(pending, [op.key], outcome);
     if (isEncrypted(op, outcome.encrypted))
       encrypted.push({ ...outcome, op, digest: chunk.digests[i], encrypted: true });
   }

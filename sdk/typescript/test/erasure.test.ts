@@ -291,7 +291,7 @@ test("limited access keys prove values and erasures", async () => {
   const writer = as(await addKey({ name: "w", role: "writer", prefixes: ["p/"] }, admin));
   const auditor = as(await addKey({ name: "a", role: "auditor" }, admin));
   await writer.batch(["p/1", "p/2"].map((key) => ({ op: "put", key, value: "v", subject: NAME })));
-  expect(await writer.get("p/1")).toMatchObject({ subject: NAME, proven: "inclusion" });
+  expect(await writer.get("p/1")).toMatchObject({ subject: NAME, proven: "current" });
   await expect(writer.erase(NAME)).rejects.toMatchObject({ code: "forbidden" });
 
   const { subjectId } = await as(admin).erase(NAME);

@@ -68,8 +68,15 @@ test("evidence has the newest versions, and names what else it reveals", async (
     verifierKey: ledger.key,
     fingerprint: fingerprint(ledger.key + "\r\n"),
     cosigners: [],
+    neighborKeys: [],
+  });
+  const released = await client.evidence({ prefix: "c/", neighbors: true });
+  expect(released).toMatchObject({
+    records: evidence.records,
     neighborKeys: ["b/neighbor", "d/neighbor"],
   });
+  const older = misled((query) => ["extract", "total"].forEach((name) => query.delete(name)));
+  expect((await older.evidence({ prefix: "c/", totals: ["n"] })).totals).toBeUndefined();
   expect(evidence.json).not.toContain("secret");
   const { cosigners } = await checkEvidence(cosigned(evidence.json, "bank.example"), ledger.key);
   expect(cosigners).toEqual(["bank.example"]);
@@ -106,6 +113,8 @@ test.each<EvidenceOptions>([
   { prefix: "a", start: "b" },
   { asOfTime: new Date(1), toTime: new Date(2) },
   { fromTime: new Date(2), toTime: new Date(1) },
+  { totals: ["a", "a"] },
+  { totals: ["a"], neighbors: true },
   { fromTime: "yesterday" },
   { values: "no" as unknown as boolean },
   { asOf: 1 } as EvidenceOptions,
@@ -140,11 +149,13 @@ test.each([
 test("valid evidence with another end of the period is rejected", async () => {
   const proxied = misled((query) => query.set("to_time", times[3]));
   await expect(proxied.evidence({ toTime: times[2] })).rejects.toThrow("later than requested");
-  await expect(proxied.evidence()).rejects.toThrow("earlier than the entry");
+  await expect(proxied.evidence({ neighbors: true })).rejects.toThrow("earlier than the entry");
   const fetch = tampering(/evidence/, () => Buffer.from(evidence.json).toString("latin1"));
   const replayed = new Client(ledger.url, { verify: ledger.key, fetch });
   await replayed.put("z", "1");
   await expect(replayed.evidence({ prefix: "c/" })).rejects.toThrow("omits a write");
+  await proxied.put("z", "2");
+  await expect(proxied.evidence()).rejects.toThrow("omits a write");
   vi.setSystemTime(Date.now() + 6 * 60_000);
   for (const toTime of [times[4], "2999-01-01T00:00:00Z", undefined]) {
     await expect(proxied.evidence({ toTime })).rejects.toThrow(StaleError);
@@ -186,7 +197,7 @@ test("an altered page is rejected, although its document is valid", async () => 
   for (const altered of pages) {
     await expect(checkEvidence(altered, ledger.key)).rejects.toThrow("page around the evidence");
   }
-  const truncated = page.slice(0, page.indexOf('"segments"'));
+  const truncated = page.slice(0, page.indexOf('"leaves"'));
   for (const file of ["", "statement.html", "{}", "\ud800", truncated, BINARY]) {
     await expect(checkEvidence(file, ledger.key)).rejects.toThrow(VerificationError);
   }

@@ -114,7 +114,10 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     const evidence = await client().evidence(terms);
     expect(evidence.claim).toMatchObject({ ...terms, eq: ["42"], definition: { prefix: "t/" } });
     expect(evidence.records.map(({ key }) => key)).toEqual(["t/b", "t/a"]);
-    expect(evidence.neighborKeys).toContain("t/moved");
+    expect(evidence.neighborKeys).toEqual([]);
+    expect((await client().evidence({ ...terms, neighbors: true })).neighborKeys).toContain(
+      "t/moved",
+    );
     const checked = await checkEvidence(evidenceHtml(evidence), ledger.key);
     expect(checked).toEqual({ ...evidence, json: evidence.json.trim() });
     const past = await client().evidence({ ...terms, asOfTime: early.time, values: false });
@@ -171,7 +174,9 @@ describe("a proxy is caught if it", () => {
     await expectCaught(adding("to=2026-03-05"), { eq: 42 }, "another query");
     await expectCaught(adding("as_of_seq=0"), { eq: 42 }, "another state");
     await expectCaught(adding("reverse=1"), { eq: 42, pageSize: 1 }, "does not continue");
-    await expect(adding("limit=1").evidence({ index: "by-tag" })).rejects.toThrow("only a part");
+    await expect(adding("limit=1").evidence({ index: "by-tag", neighbors: true })).rejects.toThrow(
+      "only a part",
+    );
   });
 
   test("replays a proof from before a write, or of a dropped index", async () => {

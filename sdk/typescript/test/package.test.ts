@@ -107,9 +107,15 @@ test("a git URL runs the quick start and the example", async () => {
   await inProject("npm", ...INSTALL, `git+${pathToFileURL(clone).href}`);
   await runQuickStart();
 
-  const printed = /```text\n([^]*?)```/.exec(read("examples/audit-trail/README.md"))?.[1];
+  const readme = read("examples/audit-trail/README.md");
+  for (const [, args] of readme.matchAll(/^scribe (key add .*)/gm))
+    await ledger.scribe(...args.split(" "));
+  for (const name of ["acme.key", "globex.key"])
+    cpSync(join(ledger.dir, name), join(project, name));
   const first = await inProject("npm", "start", "--silent", "--", ledger.url, "ledger.key");
-  expect(first.replace(/\d+-[0-9a-f]{16}|\S+Z/g, "…")).toBe(printed);
-  expect(await inProject("node", "audit-trail.js", ledger.url)).toBe(first);
-  await inProject(SCRIBE, "verify", "--proof", "raised.tlog-proof", "--key", "ledger.key");
+  expect(first.replace(/\d+-[0-9a-f]{16}/, "…")).toBe(/```text\n([^]*?)```/.exec(readme)?.[1]);
+  await inProject(SCRIBE, "verify", "--proof", "statement.html", "--key", "ledger.key");
+  expect(await inProject("node", "audit-trail.js", ledger.url)).toBe(
+    first.replace("alice charged 120.1", "(erased)"),
+  );
 }, 300_000);

@@ -49,7 +49,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     await client.delete("c/json");
     const many = Array.from({ length: 250 }, (_, i) => `many/${i}`);
     await client.batch(many.map((key) => ({ op: "put", key, value: key })));
-    evidence = await client.evidence({ prefix: "c/", history: true });
+    evidence = await client.evidence({ prefix: "c/", history: true, neighbors: true });
   });
 
   afterEach(() => expect(incidents.splice(0)).toEqual([]));
@@ -147,7 +147,12 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     await client.putJson("t/1", { who: MARKUP, date: "2026-03-05" });
     await client.putJson("t/2", { who: "other", date: "2026-03-05" });
     await client.addIndex("by-who", { prefix: "t/", fields: ["who", "date:time"] });
-    const { json } = await client.evidence({ index: "by-who", eq: MARKUP, to: "2026-04-01" });
+    const { json } = await client.evidence({
+      index: "by-who",
+      eq: MARKUP,
+      to: "2026-04-01",
+      neighbors: true,
+    });
     await open(json);
     expect(await page.innerText("h1")).toBe("Verified: 1 record, complete and unaltered");
     expect(await page.innerText("#conditions")).toBe(
@@ -194,6 +199,43 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     const [download] = await Promise.all([page.waitForEvent("download"), page.click("td button")]);
     expect(download.suggestedFilename()).toBe("entry-4.pdf");
     expect(readFileSync(await download.path())).toEqual(Buffer.from(BINARY));
+  });
+
+  test("shows JSON fields as sortable columns, with exact totals", async () => {
+    const amounts = [
+      "9007199254740993",
+      "0.10",
+      "2e-1",
+      "9007199254740992",
+      "-1E3",
+      '"7"',
+      "1e999",
+    ];
+    const values = amounts.map((amount) => `{"to":{"name":"Zoë"},"amount":${amount}}`);
+    values.push('{"to":{"name":"Al"},"rare":1}', '{"amount":1,"amount":2}');
+    await client.batch(values.map((value, i) => ({ op: "put", key: `f/${i}`, value })));
+    await client.putJson("f/9", { amount: 5 }, { subject: "payer" });
+    await client.erase("payer");
+    await open((await client.evidence({ prefix: "f/", totals: ["amount"] })).json);
+    expect((await page.locator("th").allTextContents()).slice(3)).toEqual([
+      "to.name",
+      "amount",
+      "Value",
+    ]);
+    expect(await page.innerText("#totals dd")).toBe(
+      "18,014,398,509,480,985.30 from 5 records. Not added: 1 where it is not a number, " +
+        "1 with too many digits, 1 without this field, 1 without readable JSON fields, 1 erased.",
+    );
+    expect((await cells("value")).slice(6, 9)).toEqual(["", values[7], values[8]]);
+    const ascending = [4, 1, 2, 3, 0, 6, 5].map((i) => amounts[i]);
+    for (const order of [ascending, ascending.toReversed()]) {
+      await page.getByRole("button", { name: "amount" }).click();
+      expect(await cells("number")).toEqual([...order, "", "", ""]);
+    }
+    await page.evaluate(axe.source);
+    await expectAccessible();
+    await page.check("#stored");
+    expect((await cells("value")).slice(0, 9)).toEqual(values);
   });
 
   test("marks the spaces that a reader could overlook in a key", async () => {

@@ -11,7 +11,6 @@ import {
   StaleError,
   TrustStoreError,
   UnavailableError,
-  UnprovableError,
   VerificationError,
   checkProof,
 } from "scribe-ledger";
@@ -179,7 +178,7 @@ test("false values, omissions, receipts and old states are rejected", async () =
   ).rejects.toThrow(StaleError);
 });
 
-test("a client certificate with prefixes gets inclusion proofs over a private CA", async () => {
+test("a client certificate with prefixes gets full proofs over a private CA", async () => {
   for (const args of [["ca"], ["node", "node1", "127.0.0.1"], ["client", "orders"]])
     await ledger.scribe("certs", ...args);
   const pem = (name: string) => readFileSync(path(`certs/${name}.pem`));
@@ -222,9 +221,9 @@ test("a client certificate with prefixes gets inclusion proofs over a private CA
 
   const client = new Client(ledger.url, { verify: ledger.key, fetch, maxAgeMs: 600_000 });
   await client.putStream("orders/1", new Blob(["book"]), { prove: true });
-  expect(await client.get("orders/1")).toMatchObject({ principal: "orders", proven: "inclusion" });
-  expect(await collect(client.history("orders/1"))).toMatchObject([{ proven: "inclusion" }]);
-  await expect(client.get("orders/2")).rejects.toThrow(UnprovableError);
+  expect(await client.get("orders/1")).toMatchObject({ principal: "orders", proven: "current" });
+  expect(await collect(client.range())).toMatchObject([{ proven: "current" }]);
+  expect(await client.get("orders/2")).toBeNull();
   await expect(new Client(ledger.url).put("orders/1", "")).rejects.toThrow(UnavailableError);
 });
 

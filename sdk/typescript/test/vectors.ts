@@ -70,7 +70,7 @@ async function included({ proof, keys, request }: Vector) {
   return { checkpoint: summarize(checkpoint), record: recordOf(entry) };
 }
 
-const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
+const verifiers: Record<string, (vector: Vector, kind?: "versions") => Promise<object>> = {
   async checkpoint({ proof, keys }) {
     const checkpoint = parseCheckpoint(proof);
     await verifySigned(checkpoint, keys);
@@ -129,11 +129,12 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
       records: page.records.map((record) => recordOf(new ProvenEntry(record))),
     };
   },
-  async stateproof({ proof, keys, request }) {
+  extract: (vector) => verifiers.stateproof(vector, "versions"),
+  async stateproof({ proof, keys, request }, kind) {
     const verify = async (base64: string, view: View) => {
       const decoded = decodeProof(fromByteString(binary(base64)));
       await verifySigned(decoded.checkpoint, keys);
-      return verifyState(decoded, view);
+      return verifyState(decoded, view, kind);
     };
     const earlier = request.earlier ? await verify(request.earlier, new Map()) : undefined;
     const { state } = await verify(proof, earlier?.view ?? new Map());

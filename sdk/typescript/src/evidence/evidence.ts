@@ -14,7 +14,7 @@ import {
   parseVerifiers,
   verifySigned,
 } from "../verify/note.js";
-import type { QueryStatement } from "../verify/query.js";
+import type { QueryAnswer } from "../verify/query.js";
 
 /** The keys and the period for which evidence is complete. A key is text if it is UTF-8. */
 export interface EvidenceClaim {
@@ -40,6 +40,8 @@ export interface IndexClaim extends Partial<Record<RangeOnly, never>> {
   index: string;
   /** The index covers these fields of the JSON values with this key prefix. */
   definition: { prefix: Data; fields: IndexField[] };
+  /** Set if the claim covers only those documents of the index that have one of these prefixes. */
+  limitedTo?: Data[];
   /** The values of the leading fields. */
   eq: string[];
   /** Like `to`, it is empty if it does not bound the next field. */
@@ -76,6 +78,8 @@ export interface Evidence<Kind = EvidenceClaim | IndexClaim> {
   otherRecords: number;
   /** The number of index rows outside the query that the file reveals. They hold field values. */
   otherRows: number;
+  /** The JSON fields that the page adds up. It is undefined in the form with neighbors. */
+  totals?: string[];
   /** The JSON form of the file. */
   json: string;
 }
@@ -111,6 +115,7 @@ export async function toEvidence<Kind>(
     neighborKeys: neighborKeys.map(toData),
     otherRecords,
     otherRows,
+    totals: statement.totals,
     json,
   };
 }
@@ -133,10 +138,12 @@ export function toIndexClaim({
   definition,
   completeBefore,
   coverage,
-}: QueryStatement): IndexClaim {
+  limitedTo,
+}: QueryAnswer): IndexClaim {
   return {
     ...query,
     definition: { prefix: toData(definition.prefix), fields: definition.fields },
+    ...(limitedTo && { limitedTo: limitedTo.map(toData) }),
     completeBefore: formatTime(completeBefore),
     coverage,
   };

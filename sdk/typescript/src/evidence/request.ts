@@ -3,18 +3,25 @@
 import { toByteString, toExactText } from "../base/bytes.js";
 import { isEmpty } from "../base/keyrange.js";
 import { type Time, formatNanos, toNanos } from "../base/time.js";
-import { StaleError, check, checkArgument } from "../errors.js";
-import type { Transport } from "../http/transport.js";
-import { withQuery } from "../http/url.js";
+import { StaleError, check, checkArgument, hasCode } from "../errors.js";
+import type { Context, Transport } from "../http/transport.js";
+import { type Query, withQuery } from "../http/url.js";
 import { toSearch } from "../indexes.js";
-import { type EvidenceOptions, type IndexEvidenceOptions, toSelector } from "../options.js";
+import {
+  type EvidenceForm,
+  type EvidenceOptions,
+  type IndexEvidenceOptions,
+  checkArray,
+  toSelector,
+} from "../options.js";
 import type { Prover } from "../proven/prover.js";
-import { fetchQuery, proveCurrentQuery } from "../proven/queries.js";
+import { fetchQuery, proveCurrentQuery, queryPath, verifyRequested } from "../proven/queries.js";
 import { min } from "../proven/records.js";
 import type { Reader } from "../reader.js";
 import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
-import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
+import { MAX_EVIDENCE_BYTES, QUERY_EXTRACT_FORMAT } from "../verify/document.js";
 import { type RangeStatement, verifyRangeEvidence } from "../verify/evidence.js";
+import { areTotals, verifyQueryFile } from "../verify/extractfile.js";
 import { parseProof } from "../verify/inclusion.js";
 import {
   type Evidence,
@@ -36,19 +43,26 @@ export async function requestEvidence(
   options: EvidenceOptions,
 ): Promise<Evidence<EvidenceClaim>> {
   const [asked, context] = [toClaim(options), { signal: options.signal }];
+  const form = toForm(options);
   const maxAgeMs = Math.min(prover?.maxAgeMs ?? Infinity, MAX_SKEW_MS);
   const recent = toNanos(new Date(Date.now() - maxAgeMs));
   await prover?.trust.load(context);
-  const written = prover?.own.size ?? 0n;
-  const body = await transport.get(pathOf(asked), context, MAX_EVIDENCE_BYTES);
-  const json = toExactText(body) ?? "";
+  const own = prover?.own;
+  const { size: written = 0n, time: writtenAt } = own ?? {};
+  const json =
+    (form && (await fetchFile(transport, pathOf(asked, form), context).catch(ifUnavailable))) ??
+    (await fetchFile(transport, pathOf(asked), context));
   const statement = await verifyRangeEvidence(parseProof(json));
   const claim = toRangeClaim(statement.claim);
+  verifyTotals(statement.totals, options);
   const isOpenEnded = verifyAnswers(statement, asked, recent);
   if (!prover) return toEvidence(json, claim, statement, [statement.namedKey]);
   await prover.trust.accept(statement.checkpoint, context);
+  const { seq, time } = statement.after;
+  // An extract can cover more entries than its period.
+  const isLater = !statement.totals || writtenAt === undefined || time > writtenAt;
   // A failover resets the client's writes.
-  const coversWrites = statement.after.seq >= written || statement.after.seq >= prover.own.size;
+  const coversWrites = (seq >= written && isLater) || prover.own !== own;
   check(
     !isOpenEnded || coversWrites,
     "the period omits a write for which the client has a receipt",
@@ -70,6 +84,7 @@ export async function requestIndexEvidence(
     { signal },
   ];
   checkArgument(typeof values === "boolean", "values must be true or false");
+  const form = toForm(options);
   let atMost = selector.seq === undefined ? undefined : selector.seq + 1n;
   if (selector.time !== undefined) atMost = (await reader.getMany([], selector, context)).size;
   checkArgument(atMost !== 0n, "asOfTime precedes the ledger's first entry");
@@ -77,12 +92,62 @@ export async function requestIndexEvidence(
   const { size } = await (prover?.currentCheckpoint(context) ?? reader.getMany([], {}, context));
   // A file cannot be extended with later entries, so its segments must cover the whole answer.
   const [request, needed] = [{ ...search, values, atMost }, min(size, atMost)];
-  const proof = await (prover
-    ? proveCurrentQuery(prover, request, context, needed)
-    : fetchQuery(transport, request, needed, context));
-  check(proof.asOf >= needed, "the proof covers fewer entries than are known to exist");
+  const fetchExtract = async (atLeast: bigint) => {
+    const path = queryPath(request, atLeast, form);
+    const json = (await fetchFile(transport, path, context).catch(ifUnavailable)) ?? "{}";
+    const document = parseProof(json);
+    // An older node ignores the form.
+    if (document.string("format", "") !== QUERY_EXTRACT_FORMAT) return undefined;
+    const answer = await verifyQueryFile(document);
+    const { query, checkpoint, definition, limitedTo = [] } = answer;
+    verifyRequested(query, request);
+    verifyTotals(answer.totals, options);
+    const isInRange = query.size >= needed && query.size <= (atMost ?? query.size);
+    check(isInRange, "the proof is for another state than requested");
+    await prover?.trust.accept(checkpoint, context);
+    await prover?.access.verifyScope(limitedTo, definition.prefix, context);
+    return { ...answer, json, size: query.size, until: answer.completeBefore };
+  };
+  const extract =
+    form && (await (prover?.proveExtract(atMost, fetchExtract) ?? fetchExtract(needed)));
+  const proof =
+    extract ??
+    (await (prover
+      ? proveCurrentQuery(prover, request, context, needed)
+      : fetchQuery(transport, request, needed, context)));
+  check(proof.query.size >= needed, "the proof covers fewer entries than are known to exist");
   const trusted = prover?.trust.keysFor(proof.checkpoint) ?? [proof.namedKey];
   return toEvidence(proof.json, toIndexClaim(proof), proof, trusted);
+}
+
+/** Returns the parameters that request an extract, or undefined for the form with neighbors. */
+function toForm({
+  totals = [],
+  neighbors = false,
+  values,
+}: EvidenceForm & { values?: boolean }): Query | undefined {
+  checkArgument(typeof neighbors === "boolean", "neighbors must be true or false");
+  checkArray("totals", totals);
+  checkArgument(areTotals(totals), "totals must have up to 16 distinct paths of 1 to 256 bytes");
+  checkArgument(
+    totals.length === 0 || (!neighbors && values !== false),
+    "totals requires values, and excludes neighbors",
+  );
+  return neighbors ? undefined : { extract: true, total: totals.map(toByteString) };
+}
+
+function verifyTotals(got: string[] | undefined, { totals = [] }: EvidenceForm): void {
+  const isSame = !got || JSON.stringify(got) === JSON.stringify(totals);
+  check(isSame, "the evidence has other totals than requested");
+}
+
+async function fetchFile(transport: Transport, path: string, context: Context): Promise<string> {
+  return toExactText(await transport.get(path, context, MAX_EVIDENCE_BYTES)) ?? "";
+}
+
+/** Ignores the error of a server that cannot record an extract. */
+function ifUnavailable(error: unknown): undefined {
+  if (!hasCode(error, "proof_unavailable")) throw error;
 }
 
 function toClaim(options: EvidenceOptions): Claim {
@@ -119,9 +184,10 @@ function toLedgerTime(time: Time | undefined, direction: "up" | "down"): bigint 
   return nanos - (((nanos % MICROSECOND) + MICROSECOND) % MICROSECOND);
 }
 
-function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim): string {
+function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim, form?: Query): string {
   return withQuery("/v1/proof/evidence", {
     ...selection,
+    ...form,
     from_time: formatTime(fromTime),
     to_time: formatTime(toTime),
     as_of_time: formatTime(asOfTime),

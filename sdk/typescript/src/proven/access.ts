@@ -1,12 +1,14 @@
-// An access key with prefixes may not fetch proofs that reveal neighboring keys, so its reads are
-// proven by inclusion only. A 403 cannot justify that, because any proxy can send one. The client
+// An access key with prefixes gets proofs of its own keys only or, from an older node, proofs of
+// inclusion. A response cannot justify either limit, because any proxy can send one. The client
 // requires the ledger entry that defines its own access key instead.
 
-import { type ByteString, fromByteString } from "../base/bytes.js";
+import { type ByteString, fromByteString, toByteString } from "../base/bytes.js";
 import { Fields } from "../base/fields.js";
+import type { KeyRange } from "../base/keyrange.js";
 import { type Hash, sha256 } from "../base/sha256.js";
 import { ForbiddenError, UnprovableError, VerificationError, check, hasCode } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
+import { type Scope, covers, isInScope, rangeOfPrefix } from "../verify/extract.js";
 import { parseProof, verifyPortable } from "../verify/inclusion.js";
 import { verifyValue } from "../verify/record.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
@@ -24,7 +26,19 @@ export interface Identity {
 /** The result of a proof that the caller's access key is proven not to allow. */
 export const LIMITED = Symbol("limited");
 
+/** The proven definition of the client's access key. */
+interface Grant {
+  seq: bigint;
+  prefixes: Scope;
+  hasNeighborProofs: boolean;
+}
+
 export class AccessLimit {
+  /** Set once the ledger is proven to offer extracts. Proofs of inclusion then no longer suffice. */
+  hasExtracts = false;
+  private scope?: { prefixes: Scope; provenAt: number };
+  /** Is like `allowedAt` for a proof that only an access key without prefixes gets. */
+  private unlimitedAt = 0n;
   private provenAt = -Infinity;
   /** A size at which a stronger proof was served. Earlier definitions of the key are outdated. */
   private allowedAt = 0n;
@@ -36,38 +50,77 @@ export class AccessLimit {
   ) {}
 
   get isLimitProven(): boolean {
-    return performance.now() - this.provenAt < LIMIT_LIFETIME_MS;
+    return !this.hasExtracts && performance.now() - this.provenAt < LIMIT_LIFETIME_MS;
   }
 
-  /** Records that a stronger proof was served after the ledger had `size` entries. */
-  markAllowed(size: bigint): void {
-    this.allowedAt = size;
+  /** Records that a state proof was served after the ledger had `size` entries. */
+  markUnlimited(size: bigint): void {
+    this.allowedAt = this.unlimitedAt = size;
+    this.scope = undefined;
   }
 
-  /** Returns the result of `prove`, or LIMITED if the access key is proven not to allow it. */
-  async unlessLimited<T>(prove: () => Promise<T>, context: Context): Promise<T | typeof LIMITED> {
+  /** Returns the access key's proven prefixes, unless `scope` covers a range regardless of them. */
+  async ownScope(scope: Scope, range: KeyRange, context: Context): Promise<Scope> {
+    if (covers(scope, range)) return [];
+    const known = this.scope;
+    const isRecent = known && performance.now() - known.provenAt < LIMIT_LIFETIME_MS;
+    if (isRecent && covers(scope, range, known.prefixes)) return known.prefixes;
+    const grant = await this.proveGrant(context);
+    if (!grant) {
+      throw new UnprovableError(
+        "the proof covers only some prefixes, which are not proven to be those of the access key; set accessKey, or ask for one prefix",
+      );
+    }
+    const prefixes = grant.seq >= this.unlimitedAt ? grant.prefixes : [];
+    this.scope = { prefixes, provenAt: performance.now() };
+    return prefixes;
+  }
+
+  /** Verifies that a scope has all keys with a prefix that the access key may see. */
+  async verifyScope(scope: Scope, prefix: ByteString, context: Context): Promise<void> {
+    const range = rangeOfPrefix(prefix);
+    const own = await this.ownScope(scope, range, context);
+    check(covers(scope, range, own), "the extract does not cover the requested keys");
+  }
+
+  /** Reports whether the client must not accept less than a proof from extracts. */
+  async requiresExtracts(context: Context): Promise<boolean> {
+    if (!this.hasExtracts && !this.isLimitProven) await this.proveGrant(context);
+    return this.hasExtracts;
+  }
+
+  /** Returns the proof about a key, or LIMITED if the access key is proven not to allow it. */
+  async unlessLimited<T>(
+    key: ByteString,
+    prove: () => Promise<T>,
+    context: Context,
+  ): Promise<T | typeof LIMITED> {
     if (this.isLimitProven) return LIMITED;
     const { size } = this.trust;
     try {
       const result = await prove();
-      this.markAllowed(size);
+      this.allowedAt = size;
       return result;
     } catch (error) {
       if (!(error instanceof ForbiddenError)) throw error;
-      if (!(await this.isLimited(context))) throw forbiddenProof(error);
+      const grant = await this.proveGrant(context);
+      if (grant && !isInScope(grant.prefixes, key)) throw error;
+      const isLimited =
+        grant?.prefixes.length && !grant.hasNeighborProofs && grant.seq >= this.allowedAt;
+      if (!isLimited || this.hasExtracts) throw forbiddenProof(error);
       this.provenAt = performance.now();
       return LIMITED;
     }
   }
 
-  private async isLimited(context: Context): Promise<boolean> {
+  private async proveGrant(context: Context): Promise<Grant | undefined> {
     let proof: Fields;
     try {
       proof = parseProof(
         await this.transport.get("/v1/proof/access", context, 3 * MAX_PROOF_BYTES),
       );
     } catch (error) {
-      if (hasCode(error, "no_route", "forbidden")) return false;
+      if (hasCode(error, "no_route", "forbidden")) return undefined;
       throw error;
     }
     const value = proof.base64("value_b64");
@@ -89,13 +142,13 @@ export class AccessLimit {
       own.record.key.endsWith(`/keys/${name}`) && isReserved,
       "the entry does not define an access key",
     );
-    const hasPrefixes = key.has("prefixes") && key.strings("prefixes").length > 0;
-    return (
-      this.authenticatesAs(key) &&
-      hasPrefixes &&
-      !isSet(key, "neighbor_proofs") &&
-      own.record.seq >= this.allowedAt
-    );
+    if (!this.authenticatesAs(key)) return undefined;
+    this.hasExtracts ||= isSet(key, "extracts");
+    return {
+      seq: own.record.seq,
+      prefixes: key.has("prefixes") ? key.strings("prefixes").map(toByteString) : [],
+      hasNeighborProofs: isSet(key, "neighbor_proofs"),
+    };
   }
 
   private authenticatesAs(key: Fields): boolean {
@@ -126,7 +179,7 @@ export function forbiddenProof(cause: ForbiddenError): UnprovableError {
 
 export function unprovableAbsence(): UnprovableError {
   return new UnprovableError(
-    "cannot prove that the version is absent: the access key has prefixes; use one that was added with --neighbor-proofs",
+    "cannot prove that the version is absent: the access key has prefixes, and the node offers no extracts; upgrade it, or use an access key that was added with --neighbor-proofs",
   );
 }
 

@@ -1,13 +1,15 @@
 // Proves that the conditions of a write held, or that they justify its rejection. A record does not
 // contain its condition, so a proxy could otherwise remove or invent one unnoticed.
 
+import { EMPTY } from "../base/bytes.js";
 import { type ServerError, check, hasCode } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { type Operation, hasCondition } from "../operation.js";
 import { type LedgerRecord, isVersionIn } from "../verify/record.js";
 import { LIMITED } from "./access.js";
+import { proveChanges } from "./changes.js";
 import type { Prover } from "./prover.js";
-import { MAX_RUN, min } from "./records.js";
+import { min } from "./records.js";
 import { select, selectAll } from "./versions.js";
 
 /** Proves the conditions of `ops` among the first `size` entries, as far as the access key allows. */
@@ -90,14 +92,15 @@ async function hasChange(
         range && record.seq >= ifUnchangedSince && isVersionIn(record, range),
     );
   try {
-    for (; from < to; from += MAX_RUN) {
-      const tree = await prover.trust.cover(to, context);
-      if ((await prover.records.read(from, min(from + MAX_RUN, to), tree, context)).some(violates))
-        return true;
+    while (from < to) {
+      const { records, end } = await proveChanges(prover, EMPTY, from, to, context);
+      if (records.some((record) => record.seq < to && violates(record))) return true;
+      from = end;
     }
     return false;
   } catch (error) {
-    if (hasCode(error, "forbidden")) return LIMITED;
+    if (hasCode(error, "forbidden") && !(await prover.access.requiresExtracts(context)))
+      return LIMITED;
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 import { RecentMap } from "../base/recent.js";
 import { ErasedError, VerificationError, check, hasCode } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
-import { type SubjectClaim, verifySubjectId } from "../verify/envelope.js";
+import { type SubjectClaim, isSubjectId, verifySubjectId } from "../verify/envelope.js";
 import { verifyErased, verifyErasure } from "../verify/erasure.js";
 import { parseProof } from "../verify/inclusion.js";
 import type { LedgerRecord } from "../verify/record.js";
@@ -32,12 +32,19 @@ export class Erasures {
     const generation = verifySubjectId(record, claim)?.generation ?? Infinity;
     const name = (origin = "") => `${origin} ${subjectId}`;
     if (generation <= (this.proven.get(name(this.trust.pin?.origin)) ?? 0)) return claim;
-    const erasure = await verifyErasure(parseProof(await this.fetch(subjectId, context)));
-    await this.trust.accept(erasure.checkpoint, context);
-    check(erasure.subjectId === subjectId, "the receipt is that of another subject");
+    const erasure = await this.proveReceipt(subjectId, context);
     verifyErased(record, erasure);
     this.proven.set(name(erasure.checkpoint.origin), erasure.erasedThrough);
     return claim;
+  }
+
+  /** Returns the proven status of an erased subject. */
+  async proveReceipt(subjectId: string, context: Context) {
+    check(isSubjectId(subjectId), "the id of a subject is malformed");
+    const erasure = await verifyErasure(parseProof(await this.fetch(subjectId, context)));
+    await this.trust.accept(erasure.checkpoint, context);
+    check(erasure.subjectId === subjectId, "the receipt is that of another subject");
+    return erasure;
   }
 
   private async fetch(subjectId: string, context: Context): Promise<Uint8Array> {

@@ -1,4 +1,4 @@
-import { type ByteString, fromByteString } from "../base/bytes.js";
+import { type ByteString, type Bytes, fromByteString } from "../base/bytes.js";
 import { ErasedError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { ProvenEntry } from "../offline.js";
@@ -65,7 +65,7 @@ export async function readBack(
   prover: Prover,
   record: LedgerRecord,
   context: Context,
-): Promise<{ value?: Uint8Array; subject?: SubjectClaim }> {
+): Promise<{ value?: Bytes; subject?: SubjectClaim }> {
   const target = { seq: record.seq, isExact: true };
   const found = await prover.plain.fetchValue(record.key, target, context).catch(returnIfErased);
   check(found, "the server withholds the value of a proven version");

@@ -1,15 +1,13 @@
 // Verified lists. The records come from proofs. The server's lists supply only missing values.
 
-import { type ByteString, EMPTY, toText } from "../base/bytes.js";
+import { type ByteString, toText } from "../base/bytes.js";
 import { type KeyRange, isEmpty, rangeOfKey } from "../base/keyrange.js";
-import { type Listed, positionOf } from "../entry.js";
+import type { Listed } from "../entry.js";
 import { UnprovableError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
-import type { Erasure } from "../options.js";
 import type { Listing } from "../reader.js";
 import { envelopeOf, plainTypeOf, verifySubjectId } from "../verify/envelope.js";
-import { verifyStatus } from "../verify/erasure.js";
 import { type RangeClaim, keepNewest, verifyRange } from "../verify/range.js";
 import {
   type LedgerRecord,
@@ -20,8 +18,9 @@ import {
   verifyPlaintext,
 } from "../verify/record.js";
 import { LIMITED, unprovableAbsence } from "./access.js";
+import { proveSize } from "./changes.js";
 import type { Prover } from "./prover.js";
-import { MAX_PAGE_BYTES, MAX_RUN, min } from "./records.js";
+import { MAX_PAGE_BYTES } from "./records.js";
 import { type Page, atMostOf, proveVersions } from "./versions.js";
 
 /** Limits the values that a reversed range holds while it waits for their proof. */
@@ -64,7 +63,7 @@ export async function* proveHistory(
   context: Context,
 ): AsyncGenerator<Listed> {
   const pages = proveVersions(prover, key, selector, listing, context);
-  let page = await prover.access.unlessLimited(() => pages.next(), context);
+  let page = await prover.access.unlessLimited(key, () => pages.next(), context);
   if (page === LIMITED) return yield* includedVersions(prover, key, selector, listing, context);
   for (; !page.done; page = await pages.next()) {
     if (page.value.records.some(isSystemRecord)) return;
@@ -98,7 +97,8 @@ export async function* proveRange(
     const request = { values: !keysOnly, asOf: atMost, ranges: [wanted] };
     const state = await prover.states.prove(request, context);
     if (!state) break;
-    const { records, rest } = state.findRange(wanted);
+    const own = await prover.access.ownScope(state.scope, range, context);
+    const { records, rest } = state.findRange(wanted, own);
     const live = records.filter((record) => record.op === "put");
     yield* complete({ records: reverse ? live.reverse() : live, state }, state.size);
     if (!rest) return;
@@ -112,93 +112,6 @@ export async function* proveRange(
   }
   for await (const { live, size } of proveLive(prover, range, atMost, limit, context))
     yield* complete({ records: live }, size);
-}
-
-/** Returns the number of entries in the state that a selector chooses. The pin covers them. */
-export async function proveSize(
-  prover: Prover,
-  { seq, time }: Selector,
-  context: Context,
-): Promise<bigint> {
-  if (seq !== undefined && seq < prover.trust.size) return seq + 1n;
-  const pin = await prover.currentCheckpoint(context);
-  if (seq !== undefined && seq < pin.size) return seq + 1n;
-  const size = time === undefined ? pin.size : await prover.records.countUntil(time, pin, context);
-  if (size === pin.size) await prover.checkAge(size, context);
-  return size;
-}
-
-/** Verifies entries that arrive in seq order. It reads every record, so none can be omitted. */
-export class FeedChecker {
-  /** The proven records from `next` on, in reverse order. */
-  private ahead: LedgerRecord[] = [];
-
-  constructor(
-    private readonly prover: Prover,
-    private readonly prefix: ByteString,
-    private readonly keysOnly: boolean,
-    private next: bigint,
-    private readonly context: Context,
-  ) {}
-
-  /** Verifies that an entry is the next one with the prefix. */
-  async verify(listed: Listed): Promise<Listed> {
-    const record = await this.seek(listed.record.seq);
-    check(this.isSelected(record), "an entry does not have the requested prefix");
-    const proven = await verifyListed(this.prover, listed, record, this.keysOnly, this.context);
-    this.advance();
-    return proven;
-  }
-
-  /** Returns the erasure that an entry proves with this status. */
-  async verifyErasure(seq: bigint, status: string): Promise<Erasure> {
-    const record = await this.seek(seq);
-    const { subjectId, erasedThrough } = verifyStatus(record, status);
-    check(erasedThrough > 0, "the status erases nothing");
-    this.advance();
-    return {
-      subjectId,
-      erasedThrough,
-      seq: record.seq,
-      position: positionOf(record.seq, record.leaf),
-    };
-  }
-
-  private async seek(seq: bigint): Promise<LedgerRecord> {
-    await this.prover.trust.cover(seq + 1n, this.context);
-    await this.skipTo(seq);
-    return this.ahead.at(-1) ?? this.readAhead();
-  }
-
-  /** Verifies that no entry before `seq` has been omitted, other than system entries. */
-  async skipTo(seq: bigint): Promise<void> {
-    for (; this.next < seq; this.advance()) {
-      const record = this.ahead.at(-1) ?? (await this.readAhead());
-      check(isSystemRecord(record) || !this.isSelected(record), "the list omits an entry");
-    }
-  }
-
-  private isSelected(record: LedgerRecord): boolean {
-    return this.prefix === EMPTY || (record.op !== "segment" && record.key.startsWith(this.prefix));
-  }
-
-  private advance(): void {
-    this.ahead.pop();
-    this.next++;
-  }
-
-  private async readAhead(): Promise<LedgerRecord> {
-    const { prover, next, context } = this;
-    const tree = await prover.trust.cover(next + 1n, context);
-    const records = await prover.records.read(
-      next,
-      min(next - (next % MAX_RUN) + MAX_RUN, tree.size),
-      tree,
-      context,
-    );
-    this.ahead = records.toReversed();
-    return records[0];
-  }
 }
 
 /** Yields the live keys of a range in pages, all as of the first `size` entries. */

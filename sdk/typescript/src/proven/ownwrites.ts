@@ -21,6 +21,8 @@ export interface PendingWrite {
 export class OwnWrites {
   /** One more than the greatest seq in a receipt. */
   size = 0n;
+  /** The latest time in a receipt. */
+  time?: bigint;
   /** The proven name of the client's access key. */
   principal?: ByteString;
   private readonly idempotencyKeys = new RecentMap<bigint, string>(REMEMBERED);
@@ -63,8 +65,13 @@ export class OwnWrites {
       : owner === write.idempotencyKey;
   }
 
-  /** Remembers that a write has appended versions of `keys`, starting at `first`. */
-  record(write: PendingWrite, keys: readonly ByteString[], first: bigint): void {
+  /** Remembers that a write has appended versions of `keys`, starting at the seq of a receipt. */
+  record(
+    write: PendingWrite,
+    keys: readonly ByteString[],
+    { seq: first, time }: { seq: bigint; time: bigint },
+  ): void {
+    if (time >= (this.time ?? time)) this.time = time;
     this.idempotencyKeys.set(first, write.idempotencyKey);
     let seq = first;
     for (const key of keys) {

@@ -24,6 +24,15 @@ import { StateProver } from "./states.js";
 import type { TrustStore } from "./store.js";
 import { Trust } from "./trust.js";
 
+/** How often a request is repeated if its extract is too old. */
+export const MAX_REPEATS = 2;
+
+/** A verified proof from extracts of the first `size` entries. No later entry precedes `until`. */
+interface Extracted {
+  size: bigint;
+  until?: bigint;
+}
+
 /** A verified proof about the first `asOf` entries, whose checkpoint has been accepted. */
 export interface Covering {
   checkpoint: Checkpoint;
@@ -50,7 +59,7 @@ export class Prover {
   private ownWrites: OwnWrites;
   /** The newest entry whose time is proven. */
   private newest?: LedgerRecord;
-  private canReadBundles = true;
+  canReadBundles = true;
 
   constructor(
     readonly transport: Transport,
@@ -164,9 +173,8 @@ export class Prover {
   async checkAge(size: bigint | undefined, context: Context): Promise<void> {
     if (this.maxAgeMs === undefined) return;
     const [now, maxAge] = [nowNanos(), BigInt(Math.ceil(this.maxAgeMs)) * 1_000_000n];
-    const isRecent = (r?: { seq: bigint; time: bigint }) =>
-      r && r.seq < (size ?? r.seq + 1n) && r.time >= now - maxAge && r.time <= now + maxAge;
-    if (isRecent(this.newest)) return;
+    const timeOf = (r?: LedgerRecord) => (r && r.seq < (size ?? r.seq + 1n) ? r.time : undefined);
+    if (this.isRecent(timeOf(this.newest))) return;
     const end = size ?? this.trust.size;
     let last = end > 0n ? (await this.readGap(end - 1n, end, context))?.[0] : undefined;
     if (!last && end > 0n) {
@@ -185,10 +193,47 @@ export class Prover {
         break;
       }
     }
-    if (isRecent(last)) return;
-    const newest = last
-      ? `its newest proven entry is from ${formatNanos(last.time)}`
-      : "no recent entry is proven";
+    this.checkTime(timeOf(last));
+  }
+
+  /** Reports whether the proven time of a state satisfies `maxAgeMs`. */
+  isRecent(time: bigint | undefined): boolean {
+    if (this.maxAgeMs === undefined) return true;
+    return time !== undefined && Math.abs(Number(time - nowNanos())) <= this.maxAgeMs * 1e6;
+  }
+
+  /**
+   * Calls `prove` until its extract is of the state that ends at `atMost`, or else of a current one.
+   * The record of an extract can itself take the ledger past `atMost`, or give an idle one a new time.
+   */
+  async proveExtract<T extends Extracted | undefined>(
+    atMost: bigint | undefined,
+    prove: (atLeast: bigint, isRepeat: boolean) => Promise<T>,
+  ): Promise<T> {
+    for (let repeats = 0; ; repeats++) {
+      const atLeast =
+        atMost === undefined
+          ? max(this.trust.stateSize, this.own.size)
+          : min(this.knownSize, atMost);
+      const { own } = this;
+      const proof = await prove(atLeast, repeats > 0);
+      // A failover or a restore voids the view and the receipts that the request has named.
+      if (this.own !== own && repeats === 0) continue;
+      if (!proof || proof.size === atMost) return proof;
+      check(proof.size >= atLeast, "the proof covers fewer entries than are known to exist");
+      check(proof.size <= (atMost ?? proof.size), "the proof is for another state than requested");
+      if (atMost !== undefined && atMost <= this.trust.size) continue;
+      if (repeats >= MAX_REPEATS) this.checkTime(proof.until);
+      if (this.isRecent(proof.until)) return proof;
+    }
+  }
+
+  checkTime(time: bigint | undefined): void {
+    if (this.isRecent(time)) return;
+    const newest =
+      time !== undefined
+        ? `its newest proven entry is from ${formatNanos(time)}`
+        : "no recent entry is proven";
     throw new StaleError(
       `the ledger's state is not within ${this.maxAgeMs} ms of the local time: ${newest}`,
     );

@@ -1,19 +1,21 @@
 // Verified queries of an index. Each page is a proof, which has the values too.
 
-import { type ByteString, toExactText } from "../base/bytes.js";
+import { toExactText } from "../base/bytes.js";
 import type { Listed } from "../entry.js";
-import { ScribeError, check } from "../errors.js";
+import { ForbiddenError, ScribeError, UnprovableError, check } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { type Search, searchQuery } from "../indexes.js";
 import type { Listing } from "../reader.js";
-import { type Span, definitionKey, toCoverage } from "../verify/definition.js";
+import { type IndexRow, type Span, definitionKey, toCoverage } from "../verify/definition.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
+import { verifyQueryExtract } from "../verify/extract.js";
 import { parseProof } from "../verify/inclusion.js";
-import { type QueryStatement, verifyQuery } from "../verify/query.js";
+import { type QueryClaim, type QueryStatement, verifyQuery } from "../verify/query.js";
 import { type LedgerRecord, type Selector, isClientRecord } from "../verify/record.js";
 import { type QueryPage, findQueryPage } from "../verify/stateproof/query.js";
-import { proveSize } from "./lists.js";
+import { proveSize } from "./changes.js";
+import { readBack } from "./inclusion.js";
 import type { Covering, Prover } from "./prover.js";
 import { max, min } from "./records.js";
 import { atMostOf } from "./versions.js";
@@ -31,7 +33,8 @@ interface ProofRequest extends Search {
 type QueryProof = QueryStatement & { json: string };
 
 /** A verified page whose checkpoint has been accepted. */
-type ProvenPage = QueryPage & Covering & { rows: Listed[] };
+type ProvenPage = Omit<QueryPage, "matches"> &
+  Covering & { rows: Listed[]; matches: Pick<IndexRow, "seq" | "hasSiblings">[] };
 
 export async function* proveQuery(
   prover: Prover,
@@ -47,7 +50,15 @@ export async function* proveQuery(
   // Even a state without entries needs a proof, which shows that the index exists.
   const request = { ...search, values: !keysOnly, atMost: atMost === 0n ? 1n : atMost, paging };
   const fetch = (atLeast?: bigint) => provePage(prover, request, atLeast, context);
-  let { proof } = await prover.proveCurrent(fetch, request.atMost, context, changesOf(request));
+  const fromSegments =
+    prover.states.isForbidden && prover.access.hasExtracts
+      ? undefined
+      : await prover
+          .proveCurrent(fetch, request.atMost, context, changesOf(request))
+          .catch((error: unknown) => {
+            if (!(error instanceof ForbiddenError)) throw error;
+          });
+  let proof = fromSegments?.proof ?? (await proveExtractPage(prover, request, context));
   search.onCoverage?.(atMost === 0n ? toCoverage(0, true) : proof.coverage);
   if (atMost === 0n) return;
   const { span, definition, query, clear } = proof;
@@ -67,10 +78,12 @@ export async function* proveQuery(
     // The limit also counts documents that no longer match, and there may be many of those.
     if (proof.rows.length < paging.limit && paging.limit < USUAL_PAGE_SIZE) paging.limit *= 2;
     const next = { ...request, atMost: query.size, paging: { ...paging, [near]: edge } };
-    proof = await provePage(prover, next, proof.asOf, context);
+    proof = await (fromSegments
+      ? provePage(prover, next, proof.asOf, context)
+      : proveExtractPage(prover, next, context));
     check(proof.query.size === query.size, "a page covers fewer entries than the first");
     check(proof.definition.id === definition.id, "the index was replaced during the query");
-    if (clear !== undefined && proof.clear !== clear) {
+    if ((clear !== undefined || !fromSegments) && proof.clear !== clear) {
       throw new ScribeError("the index was rebuilt during the query; repeat it");
     }
   }
@@ -96,7 +109,7 @@ export async function proveCurrentQuery(
  * fields.
  */
 function changesOf({ index, atMost }: ProofRequest) {
-  return (record: LedgerRecord, { definition }: QueryPage) =>
+  return (record: LedgerRecord, { definition }: Pick<QueryPage, "definition">) =>
     isClientRecord(record)
       ? record.key.startsWith(definition.prefix) && (atMost === undefined || record.seq < atMost)
       : record.key === definitionKey(index);
@@ -108,11 +121,7 @@ async function provePage(
   atLeast: bigint | undefined,
   context: Context,
 ): Promise<ProvenPage> {
-  const newRequest = (held: ByteString) => {
-    const view = btoa(held).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
-    return { path: `${pathOf(request, atLeast)}&view=${view}` };
-  };
-  const state = await prover.states.exchange(newRequest, context, MAX_EVIDENCE_BYTES);
+  const state = await prover.states.get(queryPath(request, atLeast), context, MAX_EVIDENCE_BYTES);
   if (state) {
     const { values, atMost } = request;
     const { results, ...page } = findQueryPage(state, {
@@ -128,6 +137,42 @@ async function provePage(
   return proveJsonPage(prover, request, atLeast, context);
 }
 
+/** Is like `provePage` for an access key with prefixes. */
+async function proveExtractPage(
+  prover: Prover,
+  request: ProofRequest,
+  context: Context,
+): Promise<ProvenPage> {
+  const { values, atMost, paging } = request;
+  const state = await prover.proveExtract(atMost, (atLeast) => {
+    const path = queryPath(request, atLeast || undefined, { extract: true });
+    return prover.states.get(path, context, MAX_EVIDENCE_BYTES, "query");
+  });
+  if (!state) throw new UnprovableError("the server offers this access key no proof of the query");
+  const { extract: x, entry, records } = state.findSelection();
+  const { size, checkpoint } = state.proof;
+  const text = toExactText(state.proof.values.get(entry.seq)?.data ?? new Uint8Array()) ?? "";
+  const answer = verifyQueryExtract(x, records, { ...request, size }, text);
+  const { span, definition } = answer;
+  const page = { start: x.start || span.start, end: x.end || span.end };
+  const isPart = span.start <= page.start && page.start < page.end && page.end <= span.end;
+  // A first page, whose count of uncovered documents is audited, has only one spelling.
+  const isCanonical = x.start !== span.start && x.end !== span.end;
+  check((isPart && isCanonical) || !(x.start || x.end), "the page is not a part of the query");
+  check(x.reverse === !!paging?.reverse, "the extract has another order than requested");
+  await prover.access.verifyScope(x.prefixes, definition.prefix, context);
+  const rows: Listed[] = [];
+  for (const record of records) {
+    if (!values) rows.push({ record });
+    else if (state.hasValue(record)) rows.push(await state.withValue(record));
+    else rows.push({ ...(await readBack(prover, record, context)), record });
+  }
+  // An extract does not show which versions have further rows.
+  const matches = records.map(({ seq }) => ({ seq, hasSiblings: true }));
+  if (x.reverse) matches.reverse();
+  return { ...answer, page, rows, matches, checkpoint, asOf: size };
+}
+
 async function proveJsonPage(
   prover: Prover,
   request: ProofRequest,
@@ -139,11 +184,15 @@ async function proveJsonPage(
   return proof;
 }
 
-function pathOf(request: ProofRequest, atLeast: bigint | undefined): string {
+export function queryPath(
+  request: ProofRequest,
+  atLeast: bigint | undefined,
+  form?: Query,
+): string {
   const { index, values, atMost, paging } = request;
   const bounds = { as_of: atLeast, as_of_seq: atMost && atMost - 1n };
   const parameters = { ...searchQuery(request), values, supplement: true, ...bounds, ...paging };
-  return withQuery(`/v1/proof/index/${index}`, parameters);
+  return withQuery(`/v1/proof/index/${index}`, { ...parameters, ...form });
 }
 
 /** Returns a proof that answers the request. The caller must decide whether to trust its key. */
@@ -153,16 +202,20 @@ export async function fetchQuery(
   atLeast: bigint | undefined,
   context: Context,
 ): Promise<QueryProof> {
-  const { eq, atMost, paging } = request;
-  const path = pathOf(request, atLeast);
+  const { atMost, paging } = request;
+  const path = queryPath(request, atLeast);
   const json = toExactText(await transport.get(path, context, MAX_EVIDENCE_BYTES)) ?? "";
   const proof = await verifyQuery(parseProof(json));
   const { query } = proof;
-  const isRequested =
-    (["index", "from", "to", "history", "values"] as const).every((n) => query[n] === request[n]) &&
-    JSON.stringify(query.eq) === JSON.stringify(eq);
-  check(isRequested, "the proof answers another query than requested");
+  verifyRequested(query, request);
   check(query.size === min(proof.asOf, atMost), "the proof is for another state than requested");
   check(paging ?? !proof.page, "the proof covers only a part of the query");
   return { ...proof, json };
+}
+
+export function verifyRequested(query: QueryClaim, request: ProofRequest): void {
+  const isRequested =
+    (["index", "from", "to", "history", "values"] as const).every((n) => query[n] === request[n]) &&
+    JSON.stringify(query.eq) === JSON.stringify(request.eq);
+  check(isRequested, "the proof answers another query than requested");
 }

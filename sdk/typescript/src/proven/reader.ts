@@ -26,8 +26,10 @@ import {
 } from "../verify/record.js";
 import { type WatchRequest, watch } from "../watch.js";
 import { LIMITED, unprovableAbsence } from "./access.js";
+import { proveSize } from "./changes.js";
 import { returnIfErased } from "./erasures.js";
-import { FeedChecker, proveHistory, proveRange, proveSize } from "./lists.js";
+import { FeedChecker } from "./feed.js";
+import { proveHistory, proveRange } from "./lists.js";
 import { type Prover, proofFailure } from "./prover.js";
 import { proveQuery } from "./queries.js";
 import { type Selection, atMostOf, select, selectAll } from "./versions.js";
@@ -73,7 +75,12 @@ export class ProvenReader implements Reader {
     }
   }
 
-  getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
+  getMany(
+    keys: ByteString[],
+    selector: Selector,
+    context: Context,
+    isOnlyRead = false,
+  ): Promise<Snapshot> {
     return this.run(context, async () => {
       const { prover } = this;
       const findSize = () =>
@@ -82,7 +89,10 @@ export class ProvenReader implements Reader {
         });
       const known = selector.time === undefined ? undefined : await findSize();
       const asOf = known ?? atMostOf(selector);
-      const request = { values: true, asOf, wholeLedger: !asOf || asOf > prover.trust.size };
+      // A state of the whole ledger always needs a new extract.
+      const mayReuse = isOnlyRead && prover.states.isForbidden;
+      const wholeLedger = asOf ? asOf > prover.trust.size : !mayReuse;
+      const request = { values: true, asOf, wholeLedger };
       const found = asOf === 0n ? undefined : await selectAll(prover, keys, request, context);
       const size = found?.size ?? known ?? (await findSize());
       if (size === 0n) return { size, versions: keys.map(() => null) };
@@ -172,7 +182,7 @@ export class ProvenReader implements Reader {
     const from = request.from ?? (await this.prover.currentCheckpoint(context)).size;
     const checker = new FeedChecker(this.prover, request.prefix, keysOnly, from, context);
     const verify = (listed: Listed) => checker.verify(listed);
-    const verifyErasure = (seq: bigint, status: string) => checker.verifyErasure(seq, status);
+    const verifyErasure = checker.verifyErasure.bind(checker);
     yield* watch(this.prover.transport, { ...request, from, verify, verifyErasure }, context);
   }
 

@@ -48,6 +48,7 @@ import {
   verifyAcrossOrigins,
   verifySameTree,
 } from "./lineage.js";
+import { max, min } from "./records.js";
 import type { TrustStore } from "./store.js";
 
 /** The client and its store can each have a lost pin. */
@@ -61,6 +62,7 @@ export class Trust {
   pin?: Checkpoint;
   /** Increases whenever the pin is replaced by one that is not proven to be consistent with it. */
   era = 0;
+  private demanded = 0n;
   private keys: Keyring;
   private readonly accepted = new RecentMap<string, true>(32);
   /** Held while the keys or the pin change. */
@@ -83,13 +85,26 @@ export class Trust {
     return this.pin?.size ?? 0n;
   }
 
+  /**
+   * The number of entries that a current state must have. Unlike `size`, it omits those that only the
+   * checkpoint of an extract covers, or else every read would need a new extract.
+   */
+  get stateSize(): bigint {
+    return min(this.demanded, this.size);
+  }
+
   /** Reads the store, if that has not happened yet. Every call must begin with it. */
   async load(context: Context): Promise<void> {
     if (this.store && !this.merged) await this.mutex.run(() => this.merge(context), context.signal);
   }
 
   /** Verifies that a checkpoint is signed and consistent with the pin, and pins the newer one. */
-  async accept(seen: Checkpoint, context: Context, hint?: Hint): Promise<void> {
+  async accept(seen: Checkpoint, context: Context, hint?: Hint, stateSize?: bigint): Promise<void> {
+    await this.verifyAndPin(seen, context, hint);
+    this.demanded = max(this.stateSize, min(seen.size, stateSize));
+  }
+
+  private async verifyAndPin(seen: Checkpoint, context: Context, hint?: Hint): Promise<void> {
     if (this.accepted.get(seen.note)) return;
     await this.mutex.run(async () => {
       while (!this.accepted.get(seen.note)) {
@@ -263,6 +278,7 @@ export class Trust {
     }
     if (state) {
       const { pin } = this;
+      this.demanded = max(this.demanded, state.pin.size);
       // A pin whose signer turns out to be retired proves nothing.
       const isVoid = pin && pin.size > state.pin.size && !(await isSigned(pin, this.keysFor(pin)));
       if (pin && !isVoid) {

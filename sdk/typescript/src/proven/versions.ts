@@ -2,7 +2,8 @@
 
 import type { ByteString, Bytes } from "../base/bytes.js";
 import { rangeOfKey } from "../base/keyrange.js";
-import { check } from "../errors.js";
+import { positionOf } from "../entry.js";
+import { ForbiddenError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { isDotSegment, keyPath, selectorQuery, withQuery } from "../http/url.js";
 import type { Listing } from "../reader.js";
@@ -13,6 +14,7 @@ import { type LedgerRecord, type Selector, isSelected, isVersionOf } from "../ve
 import type { StateRequest } from "../verify/stateproof/codec.js";
 import type { State } from "../verify/stateproof/state.js";
 import { LIMITED } from "./access.js";
+import { proveSize } from "./changes.js";
 import type { Prover } from "./prover.js";
 import { MAX_PAGE_BYTES } from "./records.js";
 
@@ -53,7 +55,8 @@ export async function selectAll(
     const page = keys
       .slice(selections.length, selections.length + MAX_KEYS)
       .filter((key) => (bytes += key.length) <= MAX_KEYS_BYTES);
-    const state = await prover.states.prove({ ...request, asOf, keys: page }, context);
+    const wholeLedger = request.wholeLedger || (!asOf && page.length < keys.length);
+    const state = await prover.states.prove({ ...request, wholeLedger, asOf, keys: page }, context);
     if (!state) return undefined;
     const { size, position } = state.proof;
     for (const key of size > 0n ? page : keys) {
@@ -62,6 +65,10 @@ export async function selectAll(
       selections.push(record ? await state.withValue(record) : {});
     }
     if (selections.length === keys.length) {
+      // The record of an extract follows its state, and so identifies the same history.
+      const { extract, entry } = state.parts.at(0) ?? {};
+      if (extract && entry)
+        return { selections, size, position: positionOf(entry.seq, entry.leaf) };
       const isOfState = position.startsWith(`${size - 1n}-`);
       return { selections, size, position: isOfState ? position : undefined };
     }
@@ -77,19 +84,24 @@ export async function select(
   withValue: boolean,
   context: Context,
 ): Promise<Selection | typeof LIMITED> {
-  return prover.access.unlessLimited(async () => {
-    if (selector.time === undefined) {
-      const request = { values: withValue, asOf: atMostOf(selector) };
-      const found = await selectAll(prover, [key], request, context);
-      if (found) return found.selections[0];
-    }
-    if (selector.seq === undefined && selector.time === undefined && !isDotSegment(key)) {
-      return proveLatest(prover, key, withValue, context);
-    }
-    for await (const [record] of proveJsonVersions(prover, key, selector, 1, context))
-      return { record };
-    return {};
-  }, context);
+  return prover.access.unlessLimited(
+    key,
+    async () => {
+      if (selector.time === undefined) {
+        const request = { values: withValue, asOf: atMostOf(selector) };
+        const found = await selectAll(prover, [key], request, context);
+        if (found) return found.selections[0];
+      }
+      if (selector.seq === undefined && selector.time === undefined && !isDotSegment(key)) {
+        return proveLatest(prover, key, withValue, context);
+      }
+      const listing = { pageSize: 1, keysOnly: true };
+      for await (const { records } of proveOtherwise(prover, key, selector, listing, context))
+        return { record: records[0] };
+      return {};
+    },
+    context,
+  );
 }
 
 /** Yields the versions that a selector admits, newest first and without gaps, in nonempty pages. */
@@ -97,9 +109,10 @@ export async function* proveVersions(
   prover: Prover,
   key: ByteString,
   selector: Selector,
-  { pageSize: limit, keysOnly }: Listing,
+  listing: Listing,
   context: Context,
 ): AsyncGenerator<Page, void> {
+  const { pageSize: limit, keysOnly } = listing;
   while (selector.time === undefined) {
     const checkNotLost = prover.own.expect(key, selector);
     const request = { values: !keysOnly, asOf: atMostOf(selector), histories: [{ key, limit }] };
@@ -112,8 +125,34 @@ export async function* proveVersions(
     if (isAll || !oldest) return;
     selector = { seq: oldest - 1n };
   }
-  for await (const records of proveJsonVersions(prover, key, selector, limit, context))
-    yield { records };
+  yield* proveOtherwise(prover, key, selector, listing, context);
+}
+
+/** Is like `proveVersions` for a time, which no state proof selects, or without state proofs. */
+async function* proveOtherwise(
+  prover: Prover,
+  key: ByteString,
+  selector: Selector,
+  listing: Listing,
+  context: Context,
+): AsyncGenerator<Page, void> {
+  let hasBegun = false;
+  try {
+    for await (const records of proveJsonVersions(
+      prover,
+      key,
+      selector,
+      listing.pageSize,
+      context,
+    )) {
+      hasBegun = true;
+      yield { records };
+    }
+  } catch (error) {
+    if (hasBegun || selector.time === undefined || !(error instanceof ForbiddenError)) throw error;
+    const size = await proveSize(prover, selector, context);
+    if (size > 0n) yield* proveVersions(prover, key, { seq: size - 1n }, listing, context);
+  }
 }
 
 /** Is like `proveVersions` with the JSON proofs. */

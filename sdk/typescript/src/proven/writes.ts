@@ -109,7 +109,7 @@ export async function sendChecked(
     prover.own.record(
       pending,
       writes.map((op) => op.key),
-      claim.seq,
+      claim,
     );
   return claim;
 }

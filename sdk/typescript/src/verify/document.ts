@@ -12,15 +12,16 @@ import {
   plainTypeOf,
   verifySubjectId,
 } from "./envelope.js";
-import { type Checkpoint, isSigned, isVerifier, signersOf } from "./note.js";
+import { type Checkpoint, isSigned, isVerifier, parseCheckpoint, signersOf } from "./note.js";
 import { type LedgerRecord, hashPlaintext } from "./record.js";
-import { SegmentChain } from "./segments.js";
 
 export const RANGE_FORMAT = "scribe-evidence-v1";
 export const QUERY_FORMAT = "scribe-index-evidence-v1";
+export const RANGE_EXTRACT_FORMAT = "scribe-evidence-v2";
+export const QUERY_EXTRACT_FORMAT = "scribe-index-evidence-v2";
 export const MAX_EVIDENCE_BYTES = 256 << 20;
 
-/** What a document of either format proves to someone who trusts its checkpoint. */
+/** What a document of any format proves to someone who trusts its checkpoint. */
 export interface Signed {
   id: Hash;
   checkpoint: Checkpoint;
@@ -31,6 +32,8 @@ export interface Signed {
   neighborKeys: ByteString[];
   /** The number of revealed versions of the claimed keys that are not among the rows. */
   otherRecords: number;
+  /** The paths of the JSON fields that the page adds up. Only a document with an extract has it. */
+  totals?: string[];
 }
 
 export interface Row {
@@ -39,7 +42,7 @@ export interface Row {
   subject?: SubjectClaim;
 }
 
-const FIELDS = ["format", "id", "claim", "records", "verifier_key", "checkpoint", "as_of"];
+const FIELDS = ["format", "id", "claim", "records", "verifier_key", "checkpoint", "erasures"];
 const ROW_BYTES = ["key", "content_type", "principal", "value"];
 
 /**
@@ -54,24 +57,23 @@ export async function verifyHead(
 ) {
   const namedKey = namedKeyOf(document);
   check(document.string("format") === format, `the document is not in the format ${format}`);
-  const chain = new SegmentChain(document.only(...FIELDS, "segments", ...ownFields));
-  const { checkpoint } = chain;
+  const checkpoint = parseCheckpoint(document.only(...FIELDS, ...ownFields).string("checkpoint"));
   check(await isSigned(checkpoint, [namedKey]), "the file's key has not signed the checkpoint");
   const text = [format, ...checkpoint.note.split("\n", 3), ...claimLines].join("\n") + "\n";
   check(text.isWellFormed(), "a note has invalid characters");
   const id = document.hash("id");
-  const subject = format === QUERY_FORMAT ? "query" : "keys, period";
+  const subject = [QUERY_FORMAT, QUERY_EXTRACT_FORMAT].includes(format) ? "query" : "keys, period";
   check(
     id === sha256(toByteString(text)),
     `the ${subject} or checkpoint differ from the file's id`,
   );
-  return { id, namedKey, checkpoint, chain };
+  return { id, namedKey, checkpoint };
 }
 
 /** Returns the verifier key that a document names. */
 export function namedKeyOf(document: Fields): string {
-  const violation = `the file is not evidence in the format ${RANGE_FORMAT} or ${QUERY_FORMAT}`;
-  checkFormat(document.string("format", ""), [RANGE_FORMAT, QUERY_FORMAT], violation);
+  const formats = [RANGE_FORMAT, QUERY_FORMAT, RANGE_EXTRACT_FORMAT, QUERY_EXTRACT_FORMAT];
+  checkFormat(document.string("format", ""), formats, "the file is not evidence in a known format");
   const key = document.string("verifier_key");
   check(isVerifier(key), "the file's verifier key is malformed");
   return key;

@@ -5,7 +5,9 @@ import { type KeyRange, compare, contains } from "../base/keyrange.js";
 import { check } from "../errors.js";
 import { type Claim, endOf, keysOf, linesOf, parseClaim } from "./claim.js";
 import {
+  QUERY_EXTRACT_FORMAT,
   QUERY_FORMAT,
+  RANGE_EXTRACT_FORMAT,
   RANGE_FORMAT,
   type Signed,
   namedKeyOf,
@@ -13,8 +15,9 @@ import {
   verifyRows,
 } from "./document.js";
 import { verifyEntry, verifyErasures } from "./erasure.js";
+import { verifyPeriodFile, verifyQueryFile } from "./extractfile.js";
 import { parseProof } from "./inclusion.js";
-import { type QueryStatement, verifyQuery } from "./query.js";
+import { type QueryAnswer, verifyQuery } from "./query.js";
 import { keepNewest } from "./range.js";
 import {
   type LedgerRecord,
@@ -23,15 +26,15 @@ import {
   isSystemRecord,
   isVersionIn,
 } from "./record.js";
-import { type Run, type SegmentChain, verifyCompact } from "./segments.js";
+import { type Run, SegmentChain, verifyCompact } from "./segments.js";
 
 export interface RangeStatement extends Signed {
   claim: Claim;
-  /** The entry that proves the end of the period. */
-  after: LedgerRecord;
+  /** No entry from this seq on is earlier than this time, which is not in the period. */
+  after: Pick<LedgerRecord, "seq" | "time">;
 }
 
-export type Statement = RangeStatement | QueryStatement;
+export type Statement = RangeStatement | QueryAnswer;
 
 /** A claim in the form that its rules need. */
 interface Scope {
@@ -44,19 +47,24 @@ interface Scope {
 /** Verifies a document under the key that it names. The caller must decide whether to trust it. */
 export async function verifyEvidence(json: string): Promise<Statement> {
   const document = parseProof(json);
-  if (document.string("format", "") !== QUERY_FORMAT) return verifyRangeEvidence(document);
+  const format = document.string("format", "");
+  if (format === QUERY_EXTRACT_FORMAT) return verifyQueryFile(document);
+  if (format !== QUERY_FORMAT) return verifyRangeEvidence(document);
   check(!document.has("page"), "the file is only one page of a query");
   return verifyQuery(document);
 }
 
 export async function verifyRangeEvidence(document: Fields): Promise<RangeStatement> {
   namedKeyOf(document); // Another kind of file is reported as such, and not by a missing claim.
+  if (document.string("format") === RANGE_EXTRACT_FORMAT) return verifyPeriodFile(document);
   const claim = parseClaim(document.object("claim"));
-  const { chain, ...head } = await verifyHead(document, RANGE_FORMAT, linesOf(claim), [
+  const head = await verifyHead(document, RANGE_FORMAT, linesOf(claim), [
     "before",
     "after",
-    "erasures",
+    "as_of",
+    "segments",
   ]);
+  const chain = new SegmentChain(document);
   const scope = scopeOf(claim);
   const leaves = document.objects("segments").flatMap((fields) => {
     const segment = chain.next(fields);

@@ -27,6 +27,7 @@ import { QUERY_FORMAT, type Signed, verifyHead, verifyRows } from "./document.js
 import { envelopeOf } from "./envelope.js";
 import { verifyErasures } from "./erasure.js";
 import { type LedgerRecord, isClientRecord, isIndexRecord, verifyValue } from "./record.js";
+import { SegmentChain } from "./segments.js";
 import { type Leaves, ShownLeaves } from "./shown.js";
 
 /** The documents are those of the ledger's first `size` entries. */
@@ -37,9 +38,20 @@ export interface QueryClaim extends Terms {
   size: bigint;
 }
 
-export interface QueryStatement extends Signed {
+/** What the evidence of a query proves, in either format. */
+export interface QueryAnswer extends Signed {
   query: QueryClaim;
   definition: Definition;
+  /** Set if the answer covers only those documents of the index that have one of these prefixes. */
+  limitedTo?: readonly ByteString[];
+  /** Every entry with an earlier time is among the first `size`. */
+  completeBefore?: bigint;
+  /** The number of revealed rows outside the query. */
+  otherRows: number;
+  coverage: IndexCoverage;
+}
+
+export interface QueryStatement extends QueryAnswer {
   /** The number of entries among which the definition is the newest. */
   asOf: bigint;
   /** The rows of the whole query. */
@@ -48,13 +60,8 @@ export interface QueryStatement extends Signed {
   page?: Span;
   /** The rows of the results in ascending order. A version can have several. */
   matches: IndexRow[];
-  /** Every entry with an earlier time is among the first `size`. */
-  completeBefore?: bigint;
-  /** The number of revealed rows outside the query. */
-  otherRows: number;
   /** Identifies the supplement, if the proof covers one. */
   clear?: number;
-  coverage: IndexCoverage;
 }
 
 /** A row and the version that it names. */
@@ -67,12 +74,14 @@ type RowGap = [IndexRow, IndexRow];
 export async function verifyQuery(document: Fields): Promise<QueryStatement> {
   const query = parseQueryClaim(document.object("claim"));
   const page = document.has("page") ? parsePage(document.object("page")) : undefined;
-  const { chain, ...head } = await verifyHead(document, QUERY_FORMAT, linesOf(query, page), [
+  const head = await verifyHead(document, QUERY_FORMAT, linesOf(query, page), [
     "page",
     "definition",
     "supplement",
-    "erasures",
+    "as_of",
+    "segments",
   ]);
+  const chain = new SegmentChain(document);
   const shown = new ShownLeaves(document.objects("segments"), chain);
   const { size } = query;
   check(size > 0n && size <= chain.asOf, "the proof does not cover the claimed entries");
@@ -196,7 +205,7 @@ export function ifProven<T>(prove: () => T): T | undefined {
   }
 }
 
-function parseQueryClaim(fields: Fields): QueryClaim {
+export function parseQueryClaim(fields: Fields): QueryClaim {
   fields.only("index", "eq", "from", "to", "history", "values", "size");
   const [from, to] = ["from", "to"].map((name) => {
     check(!fields.has(name) || fields.string(name), `${name} is empty`);
@@ -214,7 +223,7 @@ function parsePage(fields: Fields): Span {
 }
 
 /** Returns the lines that a claim contributes to the id. */
-function linesOf({ index, eq, from, to, history, values, size }: QueryClaim, page?: Span) {
+export function linesOf({ index, eq, from, to, history, values, size }: QueryClaim, page?: Span) {
   return [
     index,
     eq.length,

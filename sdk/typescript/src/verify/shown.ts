@@ -30,11 +30,7 @@ export class ShownLeaves {
   }
 
   gaps(): Gap[] {
-    return this.runs.flatMap((run) =>
-      [...run.records, undefined].flatMap<Gap>((record, i) =>
-        hasGapAt(run, i) ? [[run.records[i - 1], record]] : [],
-      ),
-    );
+    return this.runs.flatMap(gapsOf);
   }
 
   /** Returns a key's newest version among the first `size` entries. It throws if a gap may hide it. */
@@ -56,7 +52,6 @@ export class ShownLeaves {
   }
 }
 
-/** Is like `ShownLeaves.gaps` for one segment. That method is part of the released evidence page. */
 export function gapsOf(run: Run & Segment): Gap[] {
   const gaps: Gap[] = [];
   for (let i = 0; i <= run.records.length; i++)

@@ -139,7 +139,7 @@ function decodePart(d: Decoder): Part {
 }
 
 /** Reads the types of the format, and throws at the first one that is malformed. */
-class Decoder {
+export class Decoder {
   private at = 0;
 
   constructor(private readonly data: Uint8Array) {}

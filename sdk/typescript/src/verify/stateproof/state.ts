@@ -6,6 +6,7 @@ import { type KeyRange, contains, isEmpty } from "../../base/keyrange.js";
 import { type Hash, startHash } from "../../base/sha256.js";
 import { check } from "../../errors.js";
 import { type SubjectClaim, envelopeOf } from "../envelope.js";
+import { type Extract, type Scope, covers, isInScope } from "../extract.js";
 import { keepNewest } from "../range.js";
 import {
   type LedgerRecord,
@@ -19,9 +20,10 @@ import type { Run, Segment } from "../segments.js";
 import { type Gap, gapsOf, hasGapAt } from "../shown.js";
 import type { RangeRequest, StateProof } from "./codec.js";
 
-/** The verified leaves and filter blocks of a segment or an in-memory tree. */
+/** The verified leaves and filter blocks of a segment, an in-memory tree or an extract. */
 export interface ShownPart extends Segment, Run {
   blocks: ReadonlyMap<bigint, ByteString>;
+  extract?: Extract;
 }
 
 /** What a verified proof shows of the ledger's first `size` entries. */
@@ -43,6 +45,25 @@ export class State {
     this.tail = unsorted.filter(({ seq }) => seq < proof.size).reverse();
   }
 
+  /** The keys whose versions the parts have. */
+  get scope(): Scope {
+    return this.parts.at(0)?.extract?.prefixes ?? [];
+  }
+
+  /** For a state from extracts, no later entry has an earlier time. */
+  get until(): bigint | undefined {
+    return this.parts.at(0)?.extract?.until;
+  }
+
+  /** Returns the only part, which must be a whole extract. */
+  findSelection(): ShownPart & { extract: Extract } {
+    const [part] = this.parts;
+    const { extract, records } = part;
+    const isWhole = extract?.size === this.size && extract.count === BigInt(records.length);
+    check(isWhole && this.parts.length === 1, "the proof is not one whole extract");
+    return { ...part, extract };
+  }
+
   /** Returns a key's newest version among the first `size` entries, which may be a delete. */
   findNewest(key: ByteString, size = this.size): LedgerRecord | undefined {
     return this.findVersions(key, size, 1).records.at(0);
@@ -50,6 +71,7 @@ export class State {
 
   /** Returns a key's newest versions without omissions, and whether it has no older ones. */
   findVersions(key: ByteString, size = this.size, limit = Infinity) {
+    check(isInScope(this.scope, key), "the extracts do not cover the key");
     const records = this.tail.filter((record) => isVersionOf(record, key) && record.seq < size);
     const digest = startHash().byte(2).update(key).digest();
     const takeAll = (part: ShownPart) => {
@@ -68,13 +90,17 @@ export class State {
 
   /**
    * Returns the proven span of the only requested range, the newest version of each of its keys in
-   * ascending order, and what remains of the range.
+   * ascending order, and what remains of the range. Keys outside `own` may be omitted.
    */
-  findRange(range: RangeRequest): { span: KeyRange; records: LedgerRecord[]; rest?: KeyRange } {
+  findRange(
+    range: RangeRequest,
+    own?: Scope,
+  ): { span: KeyRange; records: LedgerRecord[]; rest?: KeyRange } {
     const { proof, size } = this;
     check(proof.spans.length === 1, "the proof does not have one span for each range");
     const [span] = proof.spans;
     const rest = restOf(range, span);
+    check(covers(this.scope, range, own), "the extracts do not cover the range");
     check(this.isComplete, "the proof does not cover the oldest entries");
     const parts = this.parts.filter(({ firstSeq }) => firstSeq < size);
     const isWhole = parts.flatMap(gapsOf).every((gap) => isHarmless(gap, span, size));
@@ -110,6 +136,7 @@ export function countBlocks({ size }: Segment): bigint {
 
 /** Reports whether a filter block proves that a part has no version of the key with this digest. */
 function isExcluded(part: ShownPart, digest: Hash): boolean {
+  if (part.blocks.size === 0) return false;
   const block = part.blocks.get(BigInt("0x" + digest.slice(0, 8)) % countBlocks(part));
   for (let i = 0; block && i < 8; i++) {
     const x = parseInt(digest.slice(8 + 2 * i, 10 + 2 * i), 16);

@@ -4,6 +4,7 @@ import type { ByteString } from "../../base/bytes.js";
 import { compare } from "../../base/keyrange.js";
 import { type Hash, sha256 } from "../../base/sha256.js";
 import { check } from "../../errors.js";
+import { type ExtractKind, parseExtract, verifyCandidates } from "../extract.js";
 import { type Tree, leafHash, verifyMulti } from "../merkle.js";
 import { ByteReader, type LedgerRecord, parseRecord, verifyValue } from "../record.js";
 import { type Segment, parseLeaf } from "../segments.js";
@@ -30,12 +31,18 @@ export type View = ReadonlyMap<bigint, Known>;
 
 /**
  * Verifies a proof under its checkpoint, which the caller must trust. `held` is the view that the
- * request has named. It returns the proven state, and the view for later requests.
+ * request has named. It returns the proven state, and the view for later requests. With `kind`,
+ * the parts must be extracts of that kind.
  */
-export function verifyState(proof: StateProof, held: View): { state: State; view: View } {
+export function verifyState(
+  proof: StateProof,
+  held: View,
+  kind?: ExtractKind,
+): { state: State; view: View } {
   const { checkpoint, size, sorted } = proof;
   const isCovered = size <= checkpoint.size && sorted <= checkpoint.size;
   check(isCovered, "the proof covers more entries than its checkpoint");
+  check(!kind || (proof.parts.length > 0 && size <= sorted), "no extract covers the state");
   const entries = proof.entries.map(parseEntry);
   const seqs = entries.map(({ record }) => record.seq);
   const leaves = entries.map(({ record }) => record.leaf);
@@ -50,12 +57,21 @@ export function verifyState(proof: StateProof, held: View): { state: State; view
   check(unsorted.length >= size - sorted, "the proof omits an entry of the tail");
   let uncovered = sorted;
   const parts = proof.parts.map((part) => {
-    const shown = verifyPart(part, find);
+    const shown = kind ? verifyExtract(part, find(part.recordSeq), kind) : verifyPart(part, find);
     check(shown.lastSeq + 1n === uncovered, "the segments have a gap or overlap");
     uncovered = shown.firstSeq;
     return shown;
   });
   const state = new State(proof, parts, unsorted, uncovered === 0n);
+  if (kind) {
+    const scopes = new Set(parts.map(({ extract }) => JSON.stringify(extract?.prefixes)));
+    check(scopes.size === 1, "the extracts have different prefixes");
+    // Keep the records of older extracts, unless these parts replace them.
+    const used = new Set(parts.map(({ entry }) => entry.seq));
+    const oldest = parts[parts.length - 1].entry.seq;
+    const kept = [...known].filter(([seq]) => used.has(seq) || (uncovered > 0n && seq < oldest));
+    return { state, view: known === held ? held : toView(kept) };
+  }
   return { state, view: known === held ? held : prune(known, sorted, uncovered, parts) };
 }
 
@@ -103,6 +119,23 @@ function verifyPart(part: Part, find: (seq: bigint) => Known | undefined): Shown
   return { ...segment, records, ordinals, blocks };
 }
 
+function verifyExtract(part: Part, known: Known | undefined, kind: ExtractKind): ShownPart {
+  const { leaves, blocks } = part;
+  check(known && blocks.size === 0, "a part names no proven extract record");
+  const extract = parseExtract(known.record, kind);
+  const [records, ordinals] = [[...leaves.values()].map(parseRecord), [...leaves.keys()]];
+  const tree = { size: extract.count, root: extract.root };
+  verifyLeaves(
+    records.map(({ leaf }) => leaf),
+    ordinals,
+    part.hashes,
+    tree,
+  );
+  verifyCandidates(extract, records);
+  const seqs = { firstSeq: extract.first, lastSeq: extract.size - 1n };
+  return { ...tree, ...seqs, entry: known.record, records, ordinals, blocks, extract };
+}
+
 /** Is like `verifyMulti`, but a proof without leaves is empty. */
 function verifyLeaves(leaves: Hash[], ordinals: bigint[], hashes: Hash[], tree: Tree): void {
   if (leaves.length > 0) verifyMulti(leaves, ordinals, hashes, tree);
@@ -116,5 +149,9 @@ function prune(known: View, sorted: bigint, uncovered: bigint, parts: Segment[])
     ([seq, { tree }]) =>
       seq >= sorted || (tree && (tree.lastSeq < uncovered || current.has(tree.name))),
   );
-  return new Map(kept.sort(([a], [b]) => compare(a, b)).slice(-MAX_ENTRIES));
+  return toView(kept);
+}
+
+function toView(entries: [bigint, Known][]): View {
+  return new Map(entries.sort(([a], [b]) => compare(a, b)).slice(-MAX_ENTRIES));
 }
