@@ -110,7 +110,7 @@ test("the ledger as of a seq or a time, filters and changes", async () => {
   await expect.poll(() => names(page)).toEqual(["42/order", "43/order"]);
   await seeText(page, "Not proven, because the node applied the filters");
   await link(page, "Changes").click();
-  await expect.poll(() => names(page)).toEqual([ORDER, ORDER, "customers/43/order", ORDER]);
+  await expect.poll(() => names(page)).toEqual([ORDER, "customers/43/order", ORDER, ORDER]);
   await checkView(page, "browse-changes");
   await apply("JSON filter", 'cents > "500"');
   await seeText(page, "write 500 without quotes");
@@ -164,7 +164,7 @@ test("a writer creates, edits and deletes, but never overwrites an unseen versio
   expect(await client.get("drafts/a")).toBeNull();
 });
 
-test("downloads have the whole list, and evidence names its neighbors first", async () => {
+test("downloads have the whole list, and evidence names no other keys", async () => {
   const page = await browse("prefix=customers/42/");
   const save = async (format: string) => {
     await button(page, "Download").click();
@@ -183,18 +183,34 @@ test("downloads have the whole list, and evidence names its neighbors first", as
 
   await button(page, "Evidence").click();
   await page.getByLabel("Every version").check();
+  await field(page, "Totals").fill("cents, id");
   await field(page, "Before (UTC)").fill("2200-01-01");
   await button(page, "Continue").click();
   await seeText(page, "The period was shortened");
-  const neighbors = await field(page, "Neighboring keys").locator("li").allTextContents();
+  await seeText(page, "The file names no other keys");
   await checkView(page, "browse-evidence");
   const evidence = await checkEvidence(
     (await download(button(page, "Save as HTML"))).text,
     ledger.key,
   );
   expect(evidence.records).toHaveLength(7);
-  expect(neighbors).toEqual(evidence.neighborKeys);
-  expect(neighbors).toContain("customers/43/order");
+  expect([evidence.neighborKeys, evidence.totals]).toEqual([[], ["cents", "id"]]);
+});
+
+test("changes are paged newest first, without the ledger's own records", async () => {
+  const keys = Array.from({ length: 1200 }, (_, i) => `${i < 700 ? "log" : "noise"}/${i}`);
+  await client.batch(keys.map((key) => ({ op: "put", key, value: "" })));
+  await client.evidence({ prefix: "none/" });
+  await client.put("last", "1425345");
+  const page = await browse("view=changes&prefix=log/");
+  await expect.poll(() => names(page)).toEqual(keys.slice(650, 700).reverse());
+  await link(page, "Next page").click();
+  await expect.poll(() => names(page)).toEqual(keys.slice(600, 650).reverse());
+  await go(page, "browse?view=changes");
+  await expect.poll(() => names(page)).toEqual(["last", ...keys.slice(-49).reverse()]);
+  await page.locator(".proof-link").first().click();
+  await button(page, "Value 1425345").click();
+  await expect.poll(() => page.locator(".part").first().textContent()).toBe("Value 0425345");
 });
 
 test("hostile keys, values and content types stay text", async () => {

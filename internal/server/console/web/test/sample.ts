@@ -43,7 +43,7 @@ export const field = (page: Page, name: string) => page.getByLabel(name, { exact
 /** Returns the first cell of each row of the page's list. */
 export const names = (page: Page) => page.locator(".entry-link").allTextContents();
 
-/** Goes to a route without reloading the page, which would end the session. */
+/** Goes to a route without reloading the page. */
 export const go = (page: Page, route: string) =>
   page.evaluate((hash) => location.assign(hash), `#/${route}`);
 

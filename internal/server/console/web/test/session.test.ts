@@ -19,7 +19,7 @@ afterAll(() => ledger.remove());
 const heading = (page: Page, name: string) => page.getByRole("heading", { name, level: 1 });
 const pages = (page: Page) => page.getByRole("navigation", { name: "Pages" }).getByRole("link");
 
-test("a browser at / signs in and out, and the key stays in memory", async () => {
+test("a browser at / signs in and out, and only its tab keeps the key", async () => {
   const page = await open(ledger.url);
   const urls: string[] = [];
   page.on("request", (request) => urls.push(request.url()));
@@ -44,13 +44,19 @@ test("a browser at / signs in and out, and the key stays in memory", async () =>
     page.url(),
     await page.content(),
     JSON.stringify(await page.context().storageState({ indexedDB: true })),
-    await page.evaluate(() => JSON.stringify([sessionStorage, history.state, window.name])),
+    await page.evaluate(() => JSON.stringify([history.state, window.name])),
   ];
   expect(kept.join()).not.toContain(adminKey.slice(-52));
 
   await page.getByRole("button", { name: "Sign out" }).click();
   expect(await input.inputValue()).toBe("");
   await signIn(page, adminKey);
+  await page.reload();
+  await page.getByRole("banner").getByText("root").waitFor();
+  const other = await page.context().newPage();
+  await other.goto(page.url());
+  await heading(other, "Sign in").waitFor();
+  await page.getByRole("button", { name: "Sign out" }).click();
   await page.reload();
   await heading(page, "Sign in").waitFor();
 });
@@ -82,6 +88,7 @@ test("a revoked key ends the session", async () => {
   await signIn(page, await addKey(ledger, { name: "temp", role: "operator" }, adminKey));
   await call(ledger, "DELETE /v1/admin/keys/temp", undefined, adminKey);
   await page.getByText("The access key temp was revoked").waitFor();
+  expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
   await heading(page, "Sign in").waitFor();
 });
 

@@ -212,7 +212,12 @@ test("without a signer, the console works and says that nothing is verified", as
 test.each([
   { role: "reader", proven: "current", buttons: ["Evidence"] },
   { role: "auditor", proven: "current", buttons: ["Evidence"] },
-  { role: "writer", prefixes: ["customers/42/"], proven: "included", buttons: ["Delete", "Edit"] },
+  {
+    role: "writer",
+    prefixes: ["customers/42/"],
+    proven: "current",
+    buttons: ["Evidence", "Delete", "Edit"],
+  },
   {
     role: "reader",
     prefixes: ["customers/42/"],
@@ -229,7 +234,7 @@ test.each([
   await expect.poll(() => names(page)).toEqual(key.prefixes ? ["42/"] : ["41/", "42/", "43/"]);
   await seeText(
     page,
-    key.prefixes ? "Not proven, because the node gives no proof" : "no key is omitted",
+    key.prefixes ? "no key is omitted. This covers only the prefixes" : "no key is omitted",
   );
   await link(page, "42/").click();
   await link(page, "order").waitFor();
@@ -238,7 +243,7 @@ test.each([
   const { text } = await download(
     page.getByRole("dialog").getByRole("button", { name: "Download" }),
   );
-  expect(text).toMatch(proven === "current" ? /order,.*,root,.*,current,/ : /order,.*,inclusion,/);
+  expect(text).toMatch(/order,.*,root,.*,current,/);
 
   await link(page, "order").click();
   await seeText(page, key.role === "auditor" ? "This role cannot read values" : '"shipped"');

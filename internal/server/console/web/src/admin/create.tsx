@@ -80,7 +80,7 @@ export function CreateKey(props: { onIssue(key: AccessKey): void; onClose(): voi
       )}
       {prefixes.length > 0 && (
         <Checkbox
-          label="Allow proofs of completeness, which reveal neighboring keys"
+          label="Allow proofs of completeness for older clients, which reveal neighboring keys"
           checked={neighborProofs}
           onChange={setNeighborProofs}
         />

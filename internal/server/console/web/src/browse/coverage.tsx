@@ -1,11 +1,15 @@
+import { useSession } from "../session.js";
 import { Badge } from "../ui/index.js";
 import { Verdict } from "../verify/verdict.js";
+import { decodeText } from "./formats.js";
 import type { Page } from "./listing.js";
 import { type Query, countFilters, isPast, linkTo } from "./query.js";
 
 /** Says what is proven about a page of a list, and what is not. */
 export function Coverage({ query, page }: { query: Query; page: Page }) {
   const { proven, rows, skipsFolders } = page;
+  const { prefixes } = useSession().identity;
+  const isPartial = prefixes?.every((own) => !decodeText(query.prefix)?.startsWith(own));
   const keys = rows.filter((row) => !row.folder);
   return (
     <p class="coverage">
@@ -14,7 +18,7 @@ export function Coverage({ query, page }: { query: Query; page: Page }) {
       ) : (
         <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} />
       )}{" "}
-      {describe(query, page)}{" "}
+      {describe(query, page)} {isPartial && "This covers only the prefixes of your access key."}{" "}
       {proven && keys.some((row) => !row.proven) && "Rows with a warning sign are not verified."}{" "}
       {proven &&
         keys.some((row) => row.keyMissing) &&

@@ -5,7 +5,7 @@ import { type Ledger, lacksListProof, useLedger } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { optionsOf } from "./matches.js";
 import { type Query, momentOf } from "./query.js";
-import { type Row, mapConcurrently, proveRow } from "./rows.js";
+import { type Row, isOwnRecord, mapConcurrently, proveRow } from "./rows.js";
 import { fileName, saveFile } from "./save.js";
 import { type TableFormat, encodeEntry, encodeHeader } from "./tables.js";
 
@@ -78,7 +78,7 @@ async function* readAll(ledger: Ledger, query: Query, signal: AbortSignal): Asyn
     search
       ? client.query(search.index, { ...optionsOf(query, search), reverse: search.reverse, signal })
       : client.range({ ...options, ...momentOf(query) });
-  if (view !== "changes" && verified && ledger.mayProveLists) {
+  if (view !== "changes" && verified) {
     let hasBegun = false;
     try {
       for await (const entry of list(verified)) {
@@ -94,6 +94,7 @@ async function* readAll(ledger: Ledger, query: Query, signal: AbortSignal): Asyn
   const prove = () =>
     mapConcurrently(batch.splice(0), (row) => proveRow(ledger, row, Infinity, signal));
   for await (const entry of view === "changes" ? plain.entries({ ...options, op }) : list(plain)) {
+    if (isOwnRecord(entry)) continue;
     if (batch.push(entry) === BATCH_ROWS || entry.size > 1 << 20) yield* await prove();
   }
   yield* await prove();

@@ -24,6 +24,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
   const bounds = key ? { start: key, end: afterKey(key) } : { prefix };
   const [history, setHistory] = useState(key !== undefined || query.view !== "keys");
   const [values, setValues] = useState(mayReadValues);
+  const [totals, totalsField] = useTotals(values);
   const [from, setFrom] = useState(query.fromTime ?? "");
   const [end, setEnd] = useState(query.asOfTime ?? query.toTime ?? "");
   const [made, setMade] = useState<Made>();
@@ -38,7 +39,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
       isSnapshot ? includeShownSecond(end.trim()) : end.trim(),
     ].map((text) => (text ? parseTime(text) : undefined));
     const period = isSnapshot ? { asOfTime: endTime } : { fromTime, toTime: endTime };
-    const options = { ...bounds, ...period, history, values, signal: abort.signal };
+    const options = { ...bounds, ...period, history, values, totals, signal: abort.signal };
     const evidence = await verified?.evidence(options);
     if (!evidence) return;
     const { asOfTime, toTime = asOfTime } = evidence.claim;
@@ -79,6 +80,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
             onInput={(e) => setEnd(e.currentTarget.value)}
           />
         </Field>
+        {totalsField}
         {(query.filter ?? query.op ?? query.asOf) !== undefined && (
           <Notice tone="warning">
             Evidence selects only by key and time. The page's seq, JSON filter and operation do not
@@ -102,11 +104,12 @@ export function QueryEvidenceDialog(props: { query: Query; search: Search; onClo
   const { query, search, onClose } = props;
   const { verified } = useLedger();
   const [values, setValues] = useState(true);
+  const [totals, totalsField] = useTotals(values);
   const [made, setMade] = useState<Made>();
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
   const { run, isBusy, error } = useAction(async () => {
-    const options = { index: search.index, ...optionsOf(query, search), values };
+    const options = { index: search.index, ...optionsOf(query, search), values, totals };
     const evidence = await verified?.evidence({ ...options, signal: abort.signal });
     if (evidence) setMade(await withPage(evidence));
   });
@@ -120,6 +123,7 @@ export function QueryEvidenceDialog(props: { query: Query; search: Search; onClo
           Anyone can check it offline.
         </p>
         <Checkbox label="Include the values" checked={values} onChange={setValues} />
+        {totalsField}
         {error !== undefined && <Failure title="No evidence was made" error={error} />}
         <div class="row end">
           <Button onClick={onClose}>Cancel</Button>
@@ -130,6 +134,22 @@ export function QueryEvidenceDialog(props: { query: Query; search: Search; onClo
       </form>
     </Dialog>
   );
+}
+
+/** Returns the JSON fields that the page should add up, and their input. */
+function useTotals(hasValues: boolean) {
+  const [text, setText] = useState("");
+  const paths = hasValues ? text.split(",").map((path) => path.trim()) : [];
+  const input = hasValues && (
+    <Field label="Totals" hint="JSON fields to add up, separated by commas.">
+      <input
+        placeholder="amount, fee.cents"
+        value={text}
+        onInput={(e) => setText(e.currentTarget.value)}
+      />
+    </Field>
+  );
+  return [paths.filter(Boolean), input] as const;
 }
 
 async function withPage(evidence: Evidence): Promise<Made> {

@@ -138,7 +138,7 @@ export function hexDump(bytes: Uint8Array, offset = 0, width = 16): string {
 export function previewText(bytes: Uint8Array): string | undefined {
   return decodeText(bytes)
     ?.replace(/[ \t\r\n]+/g, " ")
-    .slice(0, 120)
+    .slice(0, 400)
     .toWellFormed();
 }
 

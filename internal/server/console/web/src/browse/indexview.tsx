@@ -31,7 +31,7 @@ const LIMITS = [50, 200, 1000];
 
 /** Queries an index. Without one in the link, it takes the first. */
 export function IndexView({ query: linked }: { query: Query }) {
-  const { verified, mayProveFeeds } = useLedger();
+  const { verified } = useLedger();
   const [dialog, setDialog] = useDialog<"download" | "evidence">();
   const [reloads, setReloads] = useState(0);
   const {
@@ -62,7 +62,7 @@ export function IndexView({ query: linked }: { query: Query }) {
             <Button icon="download" onClick={() => setDialog("download")}>
               Download
             </Button>
-            {verified && mayProveFeeds && (
+            {verified && (
               <Button icon="shield" onClick={() => setDialog("evidence")}>
                 Evidence
               </Button>

@@ -21,7 +21,7 @@ export type KeyQuery = Query & { key: Key };
 /** Shows one version of a key beside the key's history. */
 export function KeyView({ query }: { query: KeyQuery }) {
   const { may } = useSession();
-  const { verified, mayProveLists } = useLedger();
+  const { verified } = useLedger();
   const [dialog, setDialog] = useDialog<"evidence" | "put" | "delete">();
   const [reloads, setReloads] = useState(0);
   const { key, seq, compare } = query;
@@ -42,7 +42,7 @@ export function KeyView({ query }: { query: KeyQuery }) {
         {/* A reload removes the button that has the focus. New breadcrumbs take it. */}
         <Breadcrumbs key={reloads} query={query} />
         <div class="row place-actions">
-          {verified && mayProveLists && (
+          {verified && (
             <Button icon="shield" onClick={() => setDialog("evidence")}>
               Evidence
             </Button>

@@ -15,12 +15,13 @@ import {
 import { useLedger, useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { DETAIL_COLUMNS, Name, changeColumns } from "./cells.js";
+import { listChanges } from "./changes.js";
 import { Coverage } from "./coverage.js";
 import { DownloadDialog } from "./download.js";
 import { PutDialog } from "./edit.js";
 import { EvidenceDialog } from "./evidence.js";
 import { parentOf } from "./keys.js";
-import { type KeyRow, listChanges, listKeys } from "./listing.js";
+import { type KeyRow, listKeys } from "./listing.js";
 import { LiveTail } from "./live.js";
 import { Breadcrumbs, PastNotice, ViewTabs, useDialog } from "./place.js";
 import { type Query, countFilters, isPast, linkTo, linkToList, momentOf } from "./query.js";
@@ -29,7 +30,7 @@ import { HintNotice, SearchForm } from "./search.js";
 /** Shows the keys under a prefix, their changes, or their live tail. */
 export function ListView({ query }: { query: Query }) {
   const { may } = useSession();
-  const { verified, mayProveLists } = useLedger();
+  const { verified } = useLedger();
   const [dialog, setDialog] = useDialog<"download" | "evidence" | "put">();
   const [reloads, setReloads] = useState(0);
   const close = () => setDialog(undefined);
@@ -44,7 +45,7 @@ export function ListView({ query }: { query: Query }) {
               Download
             </Button>
           )}
-          {verified && mayProveLists && (
+          {verified && (
             <Button icon="shield" onClick={() => setDialog("evidence")}>
               Evidence
             </Button>
@@ -81,7 +82,7 @@ function Rows({ id, query }: { id: string; query: Query }) {
     error,
     reload,
   } = useRead((ledger, signal) => (isKeys ? listKeys : listChanges)(ledger, query, signal), [id]);
-  // Lists only run forward, so the way back is remembered.
+  // Lists run in one direction, so the way back is remembered.
   const earlier = useRef(new Map<string, string>()).current;
   if (error) return <Failure title="The list could not be read" error={error} retry={reload} />;
   if (!page) return <Loading label="Reading and verifying" />;
@@ -94,7 +95,9 @@ function Rows({ id, query }: { id: string; query: Query }) {
   return (
     <>
       <Coverage query={query} page={page} />
-      {page.rows.length === 0 ? (
+      {page.rows.length === 0 && next ? (
+        <p class="muted">No changes on this page. Older ones may follow.</p>
+      ) : page.rows.length === 0 ? (
         <NoRows query={query} />
       ) : (
         <Table

@@ -1,4 +1,4 @@
-// Reads one page of keys, changes or versions. The node's plain list plans each page, because it is
+// Reads one page of keys or versions. The node's plain list plans each page, because it is
 // cheap and tells which values are small enough to load. What is shown then comes from proofs.
 
 import type { Client, Guarantee, RangeOptions } from "scribe-ledger";
@@ -14,11 +14,10 @@ import {
   mapConcurrently,
   proveRow,
   proveRows,
-  proveRun,
   toRow,
 } from "./rows.js";
 
-const PAGE_SIZE = 50;
+export const PAGE_SIZE = 50;
 /**
  * Each folder costs a range proof, which has about 2.5 KB for each segment. With more folders, or
  * in a larger ledger, they are proven only on request.
@@ -67,7 +66,7 @@ export async function listKeys(ledger: Ledger, query: Query, signal: AbortSignal
   const isCheap = folders <= MAX_PROVEN_FOLDERS && (size ?? 0n) <= MAX_SMALL_LEDGER;
   const skipsFolders = folders > 0 && !isCheap && !query.provesFolders;
 
-  if (verified && ledger.mayProveLists && countFilters(query) === 0) {
+  if (verified && countFilters(query) === 0) {
     const range = { prefix: query.prefix, ...moment, signal };
     try {
       const spans = await mapConcurrently(
@@ -87,25 +86,6 @@ export async function listKeys(ledger: Ledger, query: Query, signal: AbortSignal
   return { rows: withFolders, proven: verified && "inclusion", next };
 }
 
-/** Lists puts and deletes, oldest first. */
-export async function listChanges(
-  ledger: Ledger,
-  query: Query,
-  signal: AbortSignal,
-): Promise<Page> {
-  const { prefix, from, filter, op, fromTime, toTime } = query;
-  const selection = { prefix, from, filter, op, fromTime, toTime, keysOnly: true };
-  const listed = await collect(
-    ledger.plain.entries({ ...selection, limit: PAGE_SIZE + 1, signal }),
-  );
-  const following = listed.splice(PAGE_SIZE).at(0);
-  const rows = await ((filter ?? op)
-    ? proveRows(ledger, listed, signal)
-    : proveRun(ledger, prefix, listed, signal));
-  const next = following && { from: following.seq };
-  return { rows, proven: ledger.verified && "inclusion", next };
-}
-
 /** Lists at most `limit` versions of a key without their values, newest first. */
 export async function listVersions(
   ledger: Ledger,
@@ -114,12 +94,15 @@ export async function listVersions(
   limit: number,
   signal: AbortSignal,
 ): Promise<Page> {
-  const { plain, verified, mayProveLists } = ledger;
+  const { plain, verified } = ledger;
   const options = { ...moment, keysOnly: true, limit, signal };
-  if (verified && mayProveLists) {
+  if (verified) {
     try {
       const entries = await collect(verified.history(key, options));
-      return { rows: entries.map((entry) => toRow(entry)), proven: "current" };
+      return {
+        rows: entries.map((entry) => toRow(entry)),
+        proven: entries.at(0)?.proven ?? "current",
+      };
     } catch (error) {
       if (!lacksListProof(ledger, error)) throw error;
     }

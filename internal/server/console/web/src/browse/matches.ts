@@ -24,7 +24,7 @@ export async function listMatches(
   let coverage: IndexCoverage | undefined;
   const onCoverage = (reported: IndexCoverage) => (coverage = reported);
   const plan = { keysOnly: true, limit: limit + 1, onCoverage };
-  if (verified && ledger.mayProveFeeds) {
+  if (verified) {
     // Both requests read one state.
     const { size } = await verified.checkpoint({ signal });
     if (!options.asOfTime && (options.asOf ?? size) >= size) options.asOf = size - 1n;

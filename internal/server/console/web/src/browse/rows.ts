@@ -137,10 +137,26 @@ export async function proveRun(
   if (!verified || !mayProveFeeds || !isDense || !listed.every(isSmall)) {
     return proveRows(ledger, listed, signal);
   }
-  const run = { prefix, from: listed[0].seq, limit: listed.length };
-  const entries = await collect(verified.entries({ ...run, keysOnly: !mayReadValues, signal }));
+  const [from, last] = [listed[0].seq, listed[listed.length - 1].seq];
+  // The ledger's own records can lie between the rows.
+  const pageSize = prefix.length > 0 ? listed.length : Number(last - from) + 1;
+  const entries: Row[] = [];
+  for await (const entry of verified.entries({
+    prefix,
+    from,
+    pageSize,
+    keysOnly: !mayReadValues,
+    signal,
+  })) {
+    if (!isOwnRecord(entry) && entries.push(entry) === listed.length) break;
+  }
   expectMatch(haveSameEntries(entries, listed));
   return entries.map((entry) => toRow(entry, { proven: "inclusion" }));
+}
+
+/** Reports whether the ledger wrote an entry to record a key filter or an extract. */
+export function isOwnRecord({ op, principal }: Row): boolean {
+  return op === "delete" && principal === ":filter";
 }
 
 export function isSmall({ size }: Row): boolean {

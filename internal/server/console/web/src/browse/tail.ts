@@ -4,7 +4,7 @@
 import { UnavailableError } from "scribe-ledger";
 import { type Ledger, lacksSigner } from "../verify/ledger.js";
 import type { Query } from "./query.js";
-import { type Row, proveRows, proveRun } from "./rows.js";
+import { type Row, isOwnRecord, proveRows, proveRun } from "./rows.js";
 
 export const MAX_ROWS = 100;
 /** The most entries that one round proves, and the pause between rounds. */
@@ -98,7 +98,7 @@ export class Tail {
     let [sliceEnd, late] = [0, 0];
     for await (const entry of plain.watch(options)) {
       this.cursor = { after: entry.position };
-      this.enqueue(entry);
+      if (!isOwnRecord(entry)) this.enqueue(entry);
       // Comparing with the least lag so far makes the two clocks' difference irrelevant.
       const lag = Date.now() - Date.parse(entry.time);
       this.leastLag = Math.min(this.leastLag, lag);

@@ -1,4 +1,4 @@
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import type { Fetch } from "scribe-ledger";
 import { ApiError, fetchWithKey, request } from "../api.js";
 import { useLoad } from "../load.js";
@@ -6,6 +6,7 @@ import { type Identity, type Session, SessionContext } from "../session.js";
 import { ErrorState, Loading } from "../ui/index.js";
 import { Frame } from "./frame.js";
 import { Entrance, SignIn } from "./signin.js";
+import { loadKey, storeKey } from "./storedkey.js";
 
 const RETRY_MS = 2000;
 const RECHECK_MS = 5000;
@@ -17,9 +18,13 @@ type State =
 
 let sessions = 0;
 
-/** Owns the session. The access key exists only in the closure of the session's fetch. */
+/** Owns the session. */
 export function App() {
   const [state, setState] = useState<State>({ step: "connecting" });
+  useLayoutEffect(() => {
+    if (state.step === "connecting") return;
+    storeKey(state.step === "signed-in" ? state.session.fetch.accessKey : undefined);
+  }, [state]);
 
   /** Ends a session, unless another one has replaced it. */
   function end(id: number, reason?: string): void {
@@ -37,6 +42,8 @@ export function App() {
       if (response.status === 401) end(id, describeRejection(identity));
       return response;
     };
+    // The SDK needs these to prove the access key's prefixes.
+    Object.assign(fetch, accessKey ? { accessKey } : { certificateName: identity.name });
     const session: Session = {
       identity,
       may: (permission) => identity.permissions.includes(permission),
@@ -50,7 +57,7 @@ export function App() {
 
   useEffect(() => {
     const connect = () =>
-      signIn().catch((error: unknown) => {
+      signIn(loadKey()).catch((error: unknown) => {
         if (error instanceof ApiError && error.status === 401) {
           return setState({ step: "signed-out", reason: error.message });
         }

@@ -52,10 +52,7 @@ function SignInForm({ reason, signIn }: Props) {
     <Entrance title="Sign in">
       {reason && <Notice tone="warning">{sentence(reason)}</Notice>}
       <form class="stack" onSubmit={action.run}>
-        <Field
-          label="Access key"
-          hint="It stays in this tab's memory. Reloading the page signs you out."
-        >
+        <Field label="Access key" hint="This tab keeps it until you sign out.">
           {/* Without a name, no form submission can put the key into a URL. */}
           <input ref={input} type="password" autocomplete="off" placeholder="scribe_…" required />
         </Field>

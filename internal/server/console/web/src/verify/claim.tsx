@@ -51,6 +51,7 @@ function queryFacts({
   size,
   completeBefore,
   coverage,
+  limitedTo,
 }: IndexClaim) {
   const code = (text: string) => (
     <code>
@@ -74,6 +75,7 @@ function queryFacts({
         {index}, of {describeKeys({ prefix: definition.prefix })}
       </>
     ),
+    "Limited to": limitedTo?.map((prefix) => <div>{describeKeys({ prefix })}</div>),
     Where: definition.fields.map(({ path, type }, i) => (
       <div>
         {code(path)} is {describe(type, i)}
@@ -105,7 +107,7 @@ export function Disclosure({ evidence }: { evidence: Evidence }) {
           of the selected keys.
         </p>
       )}
-      {"index" in claim && (
+      {"index" in claim && !evidence.totals && (
         <p>
           Its index rows reveal the indexed fields of the keys that they name, including earlier
           values. {otherRows > 0 && `It has ${plural(otherRows, "row")} outside the query.`}

@@ -15,9 +15,7 @@ export interface Ledger {
   /** Absent while no member can sign. */
   verified?: Client;
   mayReadValues: boolean;
-  /** Whether the access key may fetch proofs of ranges, histories and absence. */
-  mayProveLists: boolean;
-  /** Whether it may read the record of every entry. */
+  /** Whether the access key may read the record of every entry. */
   mayProveFeeds: boolean;
   /** The functions that receive the node's hints about queries. */
   hintListeners: Set<(text: string) => void>;
@@ -43,7 +41,6 @@ export function LedgerProvider({ children }: { children: ComponentChildren }) {
       plain: new Client(ENDPOINT, options),
       verified: isSigned ? new Client(ENDPOINT, trusting) : undefined,
       mayReadValues: may("read"),
-      mayProveLists: may("inspect_neighbors"),
       mayProveFeeds: may("inspect_all"),
       hintListeners,
       report: (error) => lacksSigner(error) && setIsSigned(false),
@@ -95,7 +92,7 @@ export function lacksSigner(error: unknown): boolean {
 
 /**
  * Reports whether a proof of a list failed although single entries can be proven. An access key with
- * prefixes gets no proof of a range beyond them, and an archive has none for its last segment.
+ * prefixes gets none from an archive or an older node, and an archive has none for its last segment.
  */
 export function lacksListProof(ledger: Ledger, error: unknown): boolean {
   return error instanceof UnprovableError ? !ledger.mayProveFeeds : codeOf(error) === "not_ready";

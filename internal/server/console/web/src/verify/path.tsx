@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Inclusion } from "scribe-ledger";
-import { toHex } from "../browse/formats.js";
+import { decodeText, looksBinary, toHex } from "../browse/formats.js";
 import { linkTo } from "../browse/query.js";
 import { Badge, Button, Field, Loading, Notice, UserText, plural } from "../ui/index.js";
 import { useLedger } from "./ledger.js";
@@ -12,6 +12,7 @@ import { Failure } from "./verdict.js";
 /** How many bytes of a hash, and of a longer part, are drawn. */
 const HASH_BYTES = 5;
 const PART_BYTES = 16;
+const TEXT_BYTES = 48;
 
 /** Draws a proof from the value to the signature, and lets the user change one byte of it. */
 export function ProofPath({ proof }: { proof: Inclusion }) {
@@ -37,6 +38,8 @@ export function ProofPath({ proof }: { proof: Inclusion }) {
   const { path, valueMatches, rootMatches, isSigned } = outcome;
   const { keyBytes: key, seq } = proof.entry;
   const parts = partsOf(proof);
+  const text = decodeText(genuine.bytes("value"));
+  const isText = text !== undefined && !looksBinary(text);
   const apply = (event: Event) => {
     event.preventDefault();
     setChange(choice);
@@ -51,7 +54,11 @@ export function ProofPath({ proof }: { proof: Inclusion }) {
     return (
       <button type="button" class="part" aria-pressed={offset !== undefined} onClick={toggle}>
         <span>{nameOf(part)}</span>{" "}
-        <Excerpt bytes={outcome.bytes(part)} width={width} mark={offset} />
+        {part === "value" && isText ? (
+          <TextExcerpt bytes={outcome.bytes(part)} mark={offset} />
+        ) : (
+          <Excerpt bytes={outcome.bytes(part)} width={width} mark={offset} />
+        )}
       </button>
     );
   };
@@ -201,6 +208,27 @@ function Excerpt({ bytes, width, mark }: { bytes: Uint8Array; width: number; mar
           {hex(mark + 1, start + width)}
         </>
       )}
+    </code>
+  );
+}
+
+/** Is like `Excerpt` for text. It shows and marks whole characters. */
+function TextExcerpt({ bytes, mark }: { bytes: Uint8Array; mark?: number }) {
+  const align = (at: number, step: number) => {
+    while ((bytes[at] & 0xc0) === 0x80) at += step;
+    return Math.max(0, at);
+  };
+  const start = align(Math.min((mark ?? 0) - TEXT_BYTES / 2, bytes.length - TEXT_BYTES), -1);
+  const end = align(start + TEXT_BYTES + 3, 1);
+  const [from, to] = mark === undefined ? [end, end] : [align(mark, -1), align(mark + 1, 1)];
+  const text = (from: number, to: number) => <UserText text={bytes.subarray(from, to)} />;
+  return (
+    <code>
+      {start > 0 && "…"}
+      {text(start, from)}
+      {from < to && <mark>{text(from, to)}</mark>}
+      {text(to, end)}
+      {end < bytes.length && "…"}
     </code>
   );
 }
