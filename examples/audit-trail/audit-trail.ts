@@ -1,60 +1,69 @@
-// An audit trail with a live follower. Usage: node audit-trail.js URL KEY_FILE
+// The audit trails of two tenants in one ledger. Usage: node audit-trail.js URL KEY_FILE
 import { readFileSync, writeFileSync } from "node:fs";
-import { Client } from "scribe-ledger";
+import { Client, ConditionFailedError, type Entry, evidenceHtml } from "scribe-ledger";
 import { trustFile } from "scribe-ledger/node";
 
 interface AuditEvent {
   actor: string;
   action: string;
-  amount?: number;
+  amount: number;
 }
 
 const [url = "http://127.0.0.1:8001", keyFile = "ledger.key"] = process.argv.slice(2);
-const ledger = new Client(url, { verify: readFileSync(keyFile), trust: trustFile("audit.trust") });
 
-/** Appends an event to the trail of a subject. Recording the same id again has no effect. */
-function record(id: string, subject: string, event: AuditEvent) {
-  return ledger.putJson(`audit/${subject}`, event, { idempotencyKey: id, prove: true });
+/** Opens a tenant's trail with that tenant's own access key. */
+function openTrail(tenant: string) {
+  const ledger = new Client(url, {
+    accessKey: readFileSync(`${tenant}.key`),
+    verify: readFileSync(keyFile),
+    trust: trustFile(`${tenant}.trust`),
+  });
+  return { ledger, prefix: `${tenant}/events/` };
+}
+type Trail = ReturnType<typeof openTrail>;
+
+/** Appends an event, encrypted for its actor. Recording the same id again has no effect. */
+async function record({ ledger, prefix }: Trail, id: string, event: AuditEvent) {
+  try {
+    await ledger.putJson(prefix + id, event, { subject: event.actor, ifAbsent: true, prove: true });
+  } catch (error) {
+    if (!(error instanceof ConditionFailedError)) throw error;
+  }
+}
+
+function describe(entry: Entry) {
+  if (entry.erased) return `${entry.key} (erased)`;
+  const { actor, action, amount } = entry.json<AuditEvent>();
+  return `${entry.key} ${actor} ${action} ${amount}`;
 }
 
 /** Prints events as they commit. The watch proves each one, and that none was omitted. */
-async function follow(limit: number) {
-  let position = "start"; // A real follower stores this together with what it has derived.
-  for await (const entry of ledger.watch({ prefix: "audit/", after: position, limit })) {
-    const { actor, action } = entry.json<AuditEvent>();
-    console.log(`live: ${actor} ${action} ${entry.key}`);
-    position = entry.position;
+async function follow({ ledger, prefix }: Trail, position: string, limit: number) {
+  for await (const entry of ledger.watch({ prefix, after: position, limit })) {
+    console.log(`watch: ${describe(entry)}`);
+    position = entry.position; // A real follower stores this together with what it has derived.
   }
   return position;
 }
 
-/** Records what the application does, while the follower is watching. */
-async function work() {
-  await record("event-1", "invoice-7", { actor: "alice", action: "created", amount: 120 });
-  const raised = await record("event-2", "invoice-7", {
-    actor: "bob",
-    action: "raised",
-    amount: 9500,
-  });
-  await record("event-3", "invoice-8", { actor: "alice", action: "created", amount: 40 });
-  await record("event-4", "invoice-7", { actor: "carol", action: "approved" });
-  return raised;
+const [acme, globex] = [openTrail("acme"), openTrail("globex")];
+const [position] = await Promise.all([
+  follow(acme, "start", 1),
+  record(acme, "1", { actor: "alice", action: "charged", amount: 120.1 }),
+]);
+await record(globex, "1", { actor: "alice", action: "charged", amount: 40 });
+await record(acme, "2", { actor: "bob", action: "charged", amount: 9500.2 });
+await record(acme, "3", { actor: "bob", action: "refunded", amount: -20 });
+console.log(`resuming after ${position}`);
+await follow(openTrail("acme"), position, 2);
+
+// Anyone who has the verifier key can check this file. It names nothing of another tenant.
+const statement = await acme.ledger.evidence({ prefix: acme.prefix, totals: ["amount"] });
+writeFileSync("statement.html", evidenceHtml(statement));
+console.log(`saved statement.html with ${statement.records.length} events`);
+
+// Each tenant has its own subjects, so the alice of globex is another person.
+console.log(`acme erased ${(await acme.ledger.erase("alice")).subject}`);
+for (const { ledger, prefix } of [acme, globex]) {
+  for await (const entry of ledger.range({ prefix })) console.log(`list: ${describe(entry)}`);
 }
-
-const [position, raised] = await Promise.all([follow(4), work()]);
-console.log(`the follower would resume after ${position}`);
-
-// The history of a key is its complete trail, newest first.
-for await (const entry of ledger.history("audit/invoice-7")) {
-  const { actor, action } = entry.json<AuditEvent>();
-  console.log(`trail: ${entry.time} ${actor} ${action}`);
-}
-
-// A filter finds events in all trails.
-for await (const entry of ledger.entries({ prefix: "audit/", filter: "amount > 1000" })) {
-  console.log(`large: ${entry.key} ${entry.text()}`);
-}
-
-// Anyone who has the verifier key can check this file, without a server.
-writeFileSync("raised.tlog-proof", raised.proof ?? "");
-console.log("saved raised.tlog-proof");
