@@ -97,7 +97,10 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     expect(await keysOf(client().range({ pageSize: 2 }))).toBe("a b c d moved text");
     expect(await keysOf(client().range({ reverse: true }))).toBe("text moved d c b a");
     expect(await keysOf(client().range({ prefix: new Uint8Array([255]) }))).toBe("");
-    expect(await keysOf(client().entries({ pageSize: 3 }))).toBe(written);
+    const entries = await collect(client().entries({ pageSize: 8 }));
+    // Earlier evidence has appended extract records.
+    const others = entries.filter(({ key }) => !key.startsWith("~scribe-extract/"));
+    expect(others.map(({ key }) => key.slice(2)).join(" ")).toBe(written);
     expect(await keysOf(client().entries({ prefix: new Uint8Array([255]) }))).toBe("");
     expect(await keysOf(client().watch({ from: 0, limit: 9 }))).toBe(written);
     const definition = Buffer.from("\xff".repeat(12) + "\0by-tag", "latin1");

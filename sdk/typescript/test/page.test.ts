@@ -80,7 +80,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
   }
 
   test("passes the vectors", async () => {
-    const vectors = ["evidence", "index"]
+    const vectors = ["evidence", "index", "evidence_v2"]
       .flatMap((kind) => loadVectors(kind))
       .filter(({ request }) => !request.page);
     // A fingerprint does not show the origin of its key.

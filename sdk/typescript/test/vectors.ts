@@ -157,7 +157,7 @@ const verifiers: Record<string, (vector: Vector, kind?: "versions") => Promise<o
       return toEvidence(proof, toIndexClaim(statement), statement, keys);
     };
     const evidence = await (request.page ? checkPage() : scribe.checkEvidence(proof, keys));
-    const { rows } = await verifyQuery(parseProof(evidence.json));
+    const { rows } = await (request.page ? verifyQuery(parseProof(proof)) : verifyEvidence(proof));
     const coverage = "index" in evidence.claim && evidence.claim.coverage;
     return {
       checkpoint: summarize(evidence.checkpoint),
@@ -185,6 +185,15 @@ const verifiers: Record<string, (vector: Vector, kind?: "versions") => Promise<o
       encrypted: encrypted.length > 0 ? encrypted : undefined,
       neighbor_keys_b64: evidence.neighborKeys.map((key) => btoa(toByteString(key))),
       other_records: String(evidence.otherRecords),
+    };
+  },
+  async evidence_v2(vector) {
+    const { claim, totals } = await scribe.checkEvidence(vector.proof, vector.keys);
+    const limitedTo = "index" in claim ? claim.limitedTo : undefined;
+    return {
+      ...(await verifiers["index" in claim ? "index" : "evidence"](vector)),
+      prefixes_b64: limitedTo?.map((prefix) => btoa(toByteString(prefix))),
+      totals: totals?.length ? totals : undefined,
     };
   },
   async encrypted({ proof, keys, request }) {
