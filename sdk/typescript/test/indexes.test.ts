@@ -97,10 +97,11 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     expect(await keysOf(client().range({ pageSize: 2 }))).toBe("a b c d moved text");
     expect(await keysOf(client().range({ reverse: true }))).toBe("text moved d c b a");
     expect(await keysOf(client().range({ prefix: new Uint8Array([255]) }))).toBe("");
-    const entries = await collect(client().entries({ pageSize: 8 }));
+    const all = await collect(client().entries({ pageSize: 8 }));
     // Earlier evidence has appended extract records.
-    const others = entries.filter(({ key }) => !key.startsWith("~scribe-extract/"));
-    expect(others.map(({ key }) => key.slice(2)).join(" ")).toBe(written);
+    const isWritten = ({ key }: { key: string }) => !key.startsWith("~scribe-extract/");
+    const names = all.filter(isWritten).map(({ key }) => key.slice(2));
+    expect(names.join(" ")).toBe(written);
     expect(await keysOf(client().entries({ prefix: new Uint8Array([255]) }))).toBe("");
     expect(await keysOf(client().watch({ from: 0, limit: 9 }))).toBe(written);
     const definition = Buffer.from("\xff".repeat(12) + "\0by-tag", "latin1");
@@ -108,8 +109,9 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     expect(await keysOf(client().history(definition))).toBe("");
     const evidence = await client().evidence();
     expect([evidence.records.length, evidence.neighborKeys]).toEqual([6, []]);
-    const { entries } = await checkRange(await ledger.read("/v1/proof/range"), ledger.key);
-    expect(entries).toHaveLength(7);
+    const proof = await ledger.read("/v1/proof/range?limit=1000");
+    const { entries } = await checkRange(proof, ledger.key);
+    expect(entries.filter(isWritten)).toHaveLength(7);
   });
 
   test("evidence of a query is checked offline", async () => {
