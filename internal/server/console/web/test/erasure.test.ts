@@ -106,7 +106,8 @@ test("a missing subject key fails only its entry", async () => {
       await visit(`browse?${list}`);
       await row("ann").getByText(label).waitFor();
       await row("ben").getByText('{"a":1}').waitFor();
-      expect(await names(page)).toEqual(["ann", "ben", "plain"]);
+      const keys = ["ann", "ben", "plain"];
+      expect(await names(page)).toEqual(list.includes("changes") ? keys.toReversed() : keys);
       await button(page, "Download").click();
       const csv = await download(dialog.getByRole("button", { name: "Download" }));
       expect(csv.text).toMatch(new RegExp(`\nann,.*,,,,,\\w{32},,${columns}\r\nben,.*,ben,`));

@@ -45,7 +45,7 @@ test("an index is added, queried, saved as evidence and dropped", async () => {
   expect(csv.text).toMatch(/\ntransfers\/b,.*,current,.*\r\ntransfers\/a,.*\r\n$/);
   await button(page, "Evidence").click();
   await button(page, "Continue").click();
-  await seeText(page, "outside the query");
+  await seeText(page, "The file names no other keys");
   const { claim, records } = await checkEvidence(
     (await download(button(page, "Save as HTML"))).text,
     ledger.key,
