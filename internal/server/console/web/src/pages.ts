@@ -1,9 +1,6 @@
 import type { ComponentType } from "preact";
-import { Admin } from "./admin/admin.js";
-import { Browse, Verify } from "./lazy.js";
-import { Overview } from "./overview/overview.js";
+import { Admin, Browse, Overview, Storage, Verify } from "./lazy.js";
 import type { Permission } from "./session.js";
-import { Storage } from "./storage/storage.js";
 import type { IconName } from "./ui/index.js";
 
 export interface Page {

@@ -1,4 +1,3 @@
-import "./admin.css";
 import { type Status, isArchive } from "../cluster.js";
 import { useLoad } from "../load.js";
 import { useSession } from "../session.js";
@@ -10,7 +9,7 @@ import { Subjects } from "./subjects.js";
 
 const POLL_MS = 2000;
 
-export function Admin() {
+export default function Admin() {
   const { request, may } = useSession();
   const {
     value: status,

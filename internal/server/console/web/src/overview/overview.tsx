@@ -1,4 +1,3 @@
-import "./overview.css";
 import { ApiError } from "../api.js";
 import { type Diagnosis, type Metrics, type Status, isArchive, isUp } from "../cluster.js";
 import { useLoad } from "../load.js";
@@ -23,7 +22,7 @@ const STATUS_MS = 1000;
 const STATUS_TIMEOUT_MS = 5000;
 const DIAGNOSIS_MS = 5000;
 
-export function Overview() {
+export default function Overview() {
   const { request } = useSession();
   const { value: last, error } = useLoad(
     (signal) => request<Status>("/cluster/status", { signal, timeoutMs: STATUS_TIMEOUT_MS }),

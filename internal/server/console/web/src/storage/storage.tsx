@@ -1,4 +1,3 @@
-import "./storage.css";
 import { useState } from "preact/hooks";
 import type { Metrics, Tier } from "../cluster.js";
 import { useLoad } from "../load.js";
@@ -28,7 +27,7 @@ import { type Block, type Segment, TIERS, totalBytes } from "./segments.js";
 
 const POLL_MS = 10_000;
 
-export function Storage() {
+export default function Storage() {
   const { request, may } = useSession();
   const [selected, select] = useState<Block>();
   const { value, error, reload } = useLoad(

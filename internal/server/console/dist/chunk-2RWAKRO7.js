@@ -1,0 +1,1 @@
+function n(t,o){let e=document.createElement("a");e.href=URL.createObjectURL(new Blob(o,{type:"application/octet-stream"})),e.download=t,e.click(),setTimeout(()=>URL.revokeObjectURL(e.href),6e4)}function r(t,o){return new TextDecoder().decode(t).replace(/[^\p{L}\p{N}._]+/gu,"-").slice(0,80).replace(/^[-.]+|[-.]+$/g,"")||o}export{n as a,r as b};
