@@ -95,9 +95,6 @@ func (p *queryProver) checkExtract(ctx context.Context, s *verify.IndexStatement
 // fetchExtractPage fetches and verifies a page in the binary form.
 func (p *queryProver) fetchExtractPage(ctx context.Context, atLeast uint64) (*verify.IndexStatement, error) {
 	state, seen, err := p.c.states.exchangeExtracts(ctx, stateproof.ExtractQuery, p.stateCall(ctx, atLeast))
-	if e, ok := errors.AsType[*Error](err); ok && !isVerdict(err) && (e.Code == CodeIndexBuilding || e.Code == CodeBadRequest) {
-		return nil, e // no other member would answer either
-	}
 	if err != nil {
 		return nil, err
 	}

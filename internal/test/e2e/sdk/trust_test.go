@@ -63,9 +63,7 @@ func sdkAccess(t *testing.T) {
 		d.wantRead(ledger.entries(t), get, history)
 		d.wantError(putRequest(other+"a", "no"), "forbidden")
 		d.wantError(keyRequest("get", other+"a"), "forbidden")
-		for _, r := range []sdkRequest{absent, keys, watch, prefixRequest("entries", own)} {
-			d.wantError(r, "unprovable")
-		}
+		d.wantRead(ledger.entries(t), absent, keys, watch, prefixRequest("entries", own))
 
 		use("neighbors")
 		d.write(putRequest(own+"k", "3"))
