@@ -153,7 +153,7 @@ var layers = []map[string]string{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed backup bootstrap bulk certs client
 			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect keybackup migrate objopen
-			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject tlog trust vfs
+			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
@@ -303,7 +303,7 @@ func TestPureCores(t *testing.T) {
 // clock. The layer table limits the imports from this module.
 func TestVerifiersArePure(t *testing.T) {
 	allowed := strings.Fields(`bytes cmp crypto/sha256 encoding/base64 encoding/binary encoding/hex encoding/json errors fmt
-		maps reflect regexp slices sort strconv strings time unicode/utf8 golang.org/x/mod/sumdb/note`)
+		maps math/big reflect regexp slices sort strconv strings time unicode/utf8 golang.org/x/mod/sumdb/note`)
 	impure := regexp.MustCompile(`\b(time\.(Now|Since|Until|After|Sleep|Tick|New|Lo)|fmt\.(Print|Scan))\w*`)
 	for _, f := range sourceFiles(t) {
 		if f.isTest || f.pkg != "internal/security/verify" && f.pkg != "internal/security/stateproof" {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"math/big"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,9 @@ const (
 	maxSummandDigits = 400
 	maxSummandDepth  = 2000
 )
+
+// decimalText matches the strings that count as numbers. Amounts are often stored that way.
+var decimalText = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?$`)
 
 // A Total is the exact sum of a JSON field, with the fractional digits of its most precise summand.
 type Total struct {
@@ -52,6 +56,8 @@ func findNumber(value []byte, path []string) (literal string) {
 		token, _ := d.Token() // the value is valid
 		if n, ok := token.(json.Number); ok && slices.Equal(at, path) {
 			literal = n.String()
+		} else if text, ok := token.(string); ok && slices.Equal(at, path) && decimalText.MatchString(text) {
+			literal = text
 		}
 		if _, isNested := token.(json.Delim); !isNested {
 			return true

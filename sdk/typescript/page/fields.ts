@@ -35,6 +35,12 @@ export function fieldOf({ json }: Item, path: string): Json | undefined {
   return json;
 }
 
+/** Returns the literal of a number, or of a string with a plain decimal, as amounts often are. */
+export function numberIn(field: Json | undefined): string | undefined {
+  if (field instanceof JsonNumber) return field.text;
+  return typeof field === "string" && /^-?(0|[1-9]\d*)(\.\d+)?$/.test(field) ? field : undefined;
+}
+
 /** Returns the paths of the common fields, followed by `totals`. */
 export function chooseColumns(items: Item[], totals: string[]): string[] {
   const sample = items.filter((_, i) => i % Math.ceil(items.length / SAMPLE) === 0);

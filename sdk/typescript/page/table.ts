@@ -1,7 +1,6 @@
 // The table of records. The screen shows a part of a long table, and paper shows all of it.
 
 import { type Bytes, EMPTY, toExactText, toText } from "../src/base/bytes.js";
-import { JsonNumber } from "../src/base/json.js";
 import { formatNanos } from "../src/base/time.js";
 import { type Value, toNumber } from "../src/filter/value.js";
 import type { Row } from "../src/verify/document.js";
@@ -24,6 +23,7 @@ import {
   chooseColumns,
   compareValues,
   fieldOf,
+  numberIn,
   fitsColumns,
   formatField,
 } from "./fields.js";
@@ -171,7 +171,7 @@ function columnsOf(rows: Item[], paths: string[]): Column[] {
 }
 
 function fieldColumn(rows: Item[], path: string): Column {
-  const hasNumbers = rows.some((row) => fieldOf(row, path) instanceof JsonNumber);
+  const hasNumbers = rows.some((row) => numberIn(fieldOf(row, path)));
   return {
     title: showName(path),
     className: hasNumbers ? "field number" : "field",
@@ -185,7 +185,8 @@ function fieldColumn(rows: Item[], path: string): Column {
     },
     sortKey(row) {
       const field = fieldOf(row, path);
-      if (field instanceof JsonNumber) return toNumber(field.text);
+      const number = numberIn(field);
+      if (number) return toNumber(number);
       return typeof field === "string" || field === undefined ? field : formatField(field);
     },
   };

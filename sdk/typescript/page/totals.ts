@@ -1,8 +1,7 @@
 // Adds up JSON fields in exact decimal arithmetic.
 
-import { JsonNumber } from "../src/base/json.js";
 import { byId, count, element, fill, showName } from "./dom.js";
-import { type Item, fieldOf } from "./fields.js";
+import { type Item, fieldOf, numberIn } from "./fields.js";
 
 /** Bounds the digits and the exponent of a number, because 1e999999999 would never be added. */
 const MAX_DIGITS = 400;
@@ -51,8 +50,9 @@ function termOf(item: Item, path: string): { units: bigint; scale: number } | st
   if (item.json === undefined) return "without readable JSON fields";
   const field = fieldOf(item, path);
   if (field === undefined) return "without this field";
-  if (!(field instanceof JsonNumber)) return "where it is not a number";
-  const [mantissa, exponent = "0"] = field.text.split(/e/i);
+  const text = numberIn(field);
+  if (text === undefined) return "where it is not a number";
+  const [mantissa, exponent = "0"] = text.split(/e/i);
   const [whole, fraction = ""] = mantissa.split(".");
   if (Math.max(mantissa.length, Math.abs(+exponent)) > MAX_DIGITS) return "with too many digits";
   return { units: BigInt(whole + fraction), scale: fraction.length - +exponent };

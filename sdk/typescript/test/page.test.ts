@@ -204,11 +204,11 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
   test("shows JSON fields as sortable columns, with exact totals", async () => {
     const amounts = [
       "9007199254740993",
-      "0.10",
+      '"0.10"',
       "2e-1",
       "9007199254740992",
       "-1E3",
-      '"7"',
+      '"007"',
       "1e999",
     ];
     const values = amounts.map((amount) => `{"to":{"name":"Zoë"},"amount":${amount}}`);
