@@ -108,7 +108,7 @@ func (sp *stateProver) exchange(ctx context.Context, newCall func(stateproof.Hel
 func (sp *stateProver) exchangeOf(ctx context.Context, kind stateproof.ExtractKind, newCall func(stateproof.Held) *call) (_ *provenState, seen tlog.Checkpoint, _ error) {
 	pin, era := sp.c.history.currentPin()
 	view, isPaused := sp.currentView(pin.Origin, era, kind != 0)
-	if isPaused || localOf(ctx) != nil || sp.c.limit.isProven(sp.c.opts.Now()) {
+	if isPaused || localOf(ctx) != nil || kind == 0 && sp.c.limit.isProven(sp.c.opts.Now()) {
 		return nil, seen, errNoStateProof
 	}
 	request := newCall(view.Held(pin.Size))

@@ -161,7 +161,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	}
 	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now}
 	c.own = ownWrites{history: &c.history, verifiers: c.Verifiers, hasKey: opts.Key != ""}
-	c.limit = accessLimit{d: &c.dispatcher, checkpoints: c, own: &c.own, requiresExtracts: c.states.requiresExtracts}
+	c.limit = accessLimit{d: &c.dispatcher, checkpoints: c, own: &c.own, usesExtracts: c.states.usesExtracts}
 	c.records = recordReader{d: &c.dispatcher, history: &c.history, shared: &c.shared}
 	c.versions, c.ranges, c.writes = keyProver{c: c}, rangeProver{c}, writeChecker{c}
 	c.states.c, c.sharing.writes.isTentative = c, writeResult.isRejection

@@ -85,8 +85,11 @@ func (c *Client) makeRangeEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	began, written, writtenAt := c.now(), c.own.receiptSize(), c.own.receiptTime()
 	a, err := c.do(ctx, o.newCall(evidenceTarget(&want), want.IsExtract))
 	if IsCode(err, CodeProofUnavailable) && want.IsExtract {
+		unavailable := err
 		want.IsExtract = false
-		a, err = c.do(ctx, o.newCall(evidenceTarget(&want), false))
+		if a, err = c.do(ctx, o.newCall(evidenceTarget(&want), false)); IsCode(err, CodeForbidden) {
+			err = unavailable
+		}
 	}
 	if IsCode(err, CodeNoRoute) {
 		return nil, fmt.Errorf("%w: the server is too old to make evidence files; upgrade it", ErrUnprovable)

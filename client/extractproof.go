@@ -22,13 +22,12 @@ var errNeedsExtracts = fmt.Errorf("%w without extracts", errNoStateProof)
 
 // extractMode is what a client knows about proofs from extracts. It is guarded by stateProver.mu.
 type extractMode struct {
-	isOn        bool
-	hasVerified bool // the server has proven a read of this access key from extracts
-	pausedAt    time.Time
-	origin      string
-	era         uint64
-	pin         uint64 // the size of the newest checkpoint that came with extracts
-	floor       uint64 // the least size of an acceptable state
+	isOn     bool
+	pausedAt time.Time
+	origin   string
+	era      uint64
+	pin      uint64 // the size of the newest checkpoint that came with extracts
+	floor    uint64 // the least size of an acceptable state
 }
 
 func (sp *stateProver) usesExtracts() bool {
@@ -96,17 +95,7 @@ func (sp *stateProver) exchangeExtracts(ctx context.Context, kind stateproof.Ext
 		return nil, seen, err
 	}
 	sp.raiseFloor(s.Size, max(seen.Size, s.proven.Checkpoint.Size))
-	sp.mu.Lock()
-	defer sp.mu.Unlock()
-	sp.extracts.hasVerified = sp.extracts.hasVerified || sp.extracts.isOn
 	return s, seen, nil
-}
-
-// requiresExtracts reports whether the client must accept no proof of inclusion in place of an extract.
-func (sp *stateProver) requiresExtracts(own *ownKey) bool {
-	sp.mu.Lock()
-	defer sp.mu.Unlock()
-	return len(own.Prefixes) > 0 && (own.Extracts || sp.extracts.hasVerified)
 }
 
 // explainNoExtract returns the error for a declined request for extracts, or nil if other proofs may do.
@@ -124,15 +113,12 @@ func (sp *stateProver) explainNoExtract(ctx context.Context, declined error) err
 		return err
 	case IsCode(declined, CodeBadRequest, CodeIndexBuilding):
 		return declined
-	case IsCode(declined, CodeForbidden) && sp.requiresExtracts(own):
-		return &scopeError{declined}
 	case IsCode(declined, CodeForbidden):
-		return errNoStateProof
-	case own.NeighborProofs || !sp.requiresExtracts(own):
+		return &scopeError{declined}
+	case own.NeighborProofs || !own.Extracts:
 		return nil
 	}
-	return fmt.Errorf("%w: the server has no proof for an access key with prefixes; ask an upgraded member, or for inclusion only: %w",
-		ErrUnprovable, declined)
+	return fmt.Errorf("%w: an access key with prefixes needs a current member to prove more than inclusion: %w", ErrUnprovable, declined)
 }
 
 // A scopeError is a 403 for a question outside the access key's prefixes, which no other proof can answer.

@@ -108,6 +108,10 @@ func (sp *stateProver) completeFromExtracts(ctx context.Context, o *CompleteOpti
 		if want := min(o.AsOf, cmp.Or(r.AsOf, o.AsOf)); s.Size < want {
 			return shortProofError(s.Size, want)
 		}
+		if !s.Covers(rest.Span, nil) { // Unlike a list, a Complete says that there are no other keys.
+			return &scopeError{&Error{Endpoint: sp.c.describe(), Status: http.StatusForbidden, Code: CodeForbidden,
+				Detail: "the range extends beyond the prefixes that your access key allows"}}
+		}
 		p := &Complete{Start: string(rest.Start), End: claim.End, AsOf: s.Size, Checkpoint: s.proven.Checkpoint}
 		if p.Newest, rest, hasRest, err = s.pageOf(rest); err != nil {
 			return invalidProof("leaf", "%w", err)

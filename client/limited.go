@@ -33,10 +33,10 @@ type checkpointAcceptor interface {
 
 // accessLimit is the client's knowledge of whether its access key is limited to inclusion proofs.
 type accessLimit struct {
-	d                *dispatcher
-	checkpoints      checkpointAcceptor
-	own              *ownWrites
-	requiresExtracts func(*ownKey) bool
+	d            *dispatcher
+	checkpoints  checkpointAcceptor
+	own          *ownWrites
+	usesExtracts func() bool
 
 	mu       sync.Mutex // guards the fields below
 	provenAt time.Time  // when the limit was last proven; zero if it does not apply
@@ -86,7 +86,7 @@ func (l *accessLimit) unlessLimited(ctx context.Context, strong func() error) (l
 	}
 	size := l.checkpoints.Pin().Size
 	forbidden := strong()
-	if forbidden == nil {
+	if forbidden == nil && !l.usesExtracts() { // during an upgrade, the next member may have no extracts
 		l.recordAllowed(size)
 	}
 	if !IsCode(forbidden, CodeForbidden) || isVerdict(forbidden) || errors.As(forbidden, new(*scopeError)) {
@@ -108,7 +108,7 @@ func (l *accessLimit) proveLimit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(key.Prefixes) == 0 || key.NeighborProofs || l.requiresExtracts(key) || !l.recordProven(key.seq, l.d.opts.Now()) {
+	if len(key.Prefixes) == 0 || key.NeighborProofs || key.Extracts || !l.recordProven(key.seq, l.d.opts.Now()) {
 		return errNotLimited
 	}
 	return l.own.checkPrincipal(key.Name, true)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -32,6 +33,7 @@ func (c *Client) provenRun(ctx context.Context, prefix string, under tlog.Checkp
 // prefix is omitted.
 type feedChecker struct {
 	c             *Client
+	accessKey     string // with which the feed was opened
 	prefix        []byte
 	values        bool            // values were requested
 	rows          bool            // index entries were requested
@@ -52,7 +54,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 		return err
 	}
 	if r == nil || !f.selects(r) {
-		return invalidProof("record", "entry %d was not requested", e.Seq)
+		return f.unlessKeyReplaced(invalidProof("record", "entry %d was not requested", e.Seq))
 	}
 	if f.stored {
 		err = checkStoredEntry(e, r, f.values)
@@ -99,11 +101,19 @@ func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
 		}
 		for ; len(f.records) > 0 && f.records[0].Seq < seq; f.records = f.records[1:] {
 			if r := &f.records[0]; f.selects(r) {
-				return invalidProof("ledger", "list omits entry %d", r.Seq)
+				return f.unlessKeyReplaced(invalidProof("ledger", "list omits entry %d", r.Seq))
 			}
 		}
 	}
 	return nil
+}
+
+// unlessKeyReplaced returns violation, unless the feed and its proofs can have had different prefixes.
+func (f *feedChecker) unlessKeyReplaced(violation error) error {
+	if f.c.accessKey() == f.accessKey {
+		return violation
+	}
+	return fmt.Errorf("%w: the entries differ from their proof, but the access key was replaced; start again from seq %d", ErrInconclusive, f.next)
 }
 
 func (f *feedChecker) selects(r *tlog.Record) bool {
@@ -163,7 +173,7 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 	if err != nil {
 		return err
 	}
-	feed := feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
+	feed := feedChecker{c: c, accessKey: c.accessKey(), prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
 		stored: o.Stored, next: o.From, under: begun}
 	if o.Limit > 0 && o.Prefix == "" {
 		feed.end = o.From + o.Limit
@@ -187,7 +197,7 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 // startProvenWatch returns the checker for a watch. Without o.From, the watch starts at the end of
 // a signed checkpoint, because a start that the server names could skip entries.
 func (c *Client) startProvenWatch(ctx context.Context, o *WatchOptions) (*feedChecker, error) {
-	feed := &feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
+	feed := &feedChecker{c: c, accessKey: c.accessKey(), prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
 	if o.From == nil {
 		var err error
 		if feed.under, err = c.currentCheckpoint(ctx); err != nil {

@@ -23,6 +23,7 @@ type queryProver struct {
 	reverse     bool
 	consistency Consistency
 	mayUseState bool // the result need not be an evidence file, and no state proof has been declined
+	isRepeated  bool // an extract was too old
 }
 
 // fetchFirst returns the first page, which covers at least atLeast entries, and its extension to
@@ -150,6 +151,7 @@ func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
 		}
 	}
 	q.addFlag("extract", w.IsExtract)
+	q.addFlag("current", p.isRepeated && p.limit > 0)
 	q.addFlag("history", w.History)
 	q.addFlag("values", w.Values)
 	q.addFlag("supplement", true)

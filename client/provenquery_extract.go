@@ -57,6 +57,7 @@ func (p *queryProver) fetchExtract(ctx context.Context, known uint64, fetch func
 	for attempt := 1; ; attempt++ {
 		floor := c.states.extractFloor()
 		atLeast := max(floor, known, min(p.want.Size, c.own.knownSize()))
+		p.isRepeated = attempt > 1
 		s, err := fetch(ctx, atLeast)
 		if IsCode(err, CodeBadRequest) && attempt == 1 && c.states.extractFloor() < floor { // after a failover
 			continue
@@ -72,7 +73,7 @@ func (p *queryProver) fetchExtract(ctx context.Context, known uint64, fetch func
 		case s.AsOf < p.want.Size && p.want.Size <= s.Checkpoint.Size && attempt <= 3: // The pin now covers the requested state.
 		case c.opts.MaxAge <= 0 || c.isRecent(provenTime{time: s.Extract.Until}):
 			return s, nil
-		case attempt > 1: // On an idle ledger, the second extract has the time of the first one's record.
+		case attempt > 2: // On an idle ledger, the third extract has the time of the second one's record.
 			return nil, &StaleError{Checkpoint: s.Checkpoint, MaxAge: c.opts.MaxAge, Newest: time.UnixMicro(s.Extract.Until).UTC()}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -40,7 +41,7 @@ func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error)
 	o, size := &r.opts, r.backend.NextSeq()
 	terms := index.Query{Eq: r.claim.Eq, From: r.claim.From, To: r.claim.To}
 	reach := o.Definition.Reach(terms)
-	opts := ledger.QueryExtractOptions{Terms: terms, Whole: r.whole, Values: o.Values, Limit: o.Limit, Bytes: o.Bytes, Progress: o.Progress,
+	opts := ledger.QueryExtractOptions{Terms: terms, Whole: r.whole, AtLeast: r.atLeast, Values: o.Values, Limit: o.Limit, Bytes: o.Bytes, Progress: o.Progress,
 		Query: ledger.IndexQuery{Index: o.Definition, Span: o.Span, Supplement: r.supplement, Reach: reach.Results, Size: size,
 			AsOf: min(size, cmp.Or(o.AtMost, size)) - 1, History: o.History, Reverse: o.Reverse, KeysOnly: true, Yield: r.c.turn.yield}}
 	if o.Limit > 0 {
@@ -52,6 +53,14 @@ func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error)
 			return opts, indexNotFound(r.claim.Index)
 		}
 		opts.Scope, opts.Query.Visible = scope, scope.HasKey
+	}
+	// The client's own state, if it gives the same answer, lets a repeated query use one extract.
+	if r.held != nil && o.AtMost == 0 && r.atLeast > 0 && !r.isCurrent {
+		if hasChanged, err := r.node.Ledger().HasChanged(opts.Scope, stateproof.PrefixSpan(o.Definition.Prefix), r.atLeast); err != nil {
+			return opts, err
+		} else if !hasChanged {
+			opts.Query.AsOf = r.atLeast - 1
+		}
 	}
 	if !r.supplement.Exists || !r.isWhole(o.Span) {
 		return opts, nil

@@ -27,6 +27,8 @@ type indexProofRequest struct {
 	held  *stateproof.Held // nil unless a state proof is requested
 
 	supplement index.Supplement // of the index
+	atLeast    uint64           // the parameter as_of, for an extract
+	isCurrent  bool             // an extract must cover the whole ledger
 }
 
 // proveIndex serves /v1/proof/index/<name>: the answer to a query, or a page of it, with the proof
@@ -53,7 +55,7 @@ func (h proofHandler) proveIndex(c *call) error {
 	}
 	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
 	defer c.usage.expansion.release()
-	if r.node != nil {
+	if r.atLeast = size; r.node != nil {
 		return r.coveringErasures(r.proveFromExtract)
 	}
 	if err := r.awaitProvable(&q, size); err != nil {
@@ -138,7 +140,7 @@ func unprovableInArchive(remedy string) *problem {
 // parse reads the parameters that do not depend on the definition.
 func (r *indexProofRequest) parse(q *query) error {
 	c := &r.claim
-	var errs [9]error
+	var errs [10]error
 	var at pin
 	var values index.Query
 	c.Index, errs[0] = parseIndexName(r.c)
@@ -150,6 +152,7 @@ func (r *indexProofRequest) parse(q *query) error {
 	at, errs[6] = q.parseReadPoint()
 	r.held, errs[7] = q.parseView()
 	errs[8] = r.parseForm(q)
+	r.isCurrent, errs[9] = q.getBool("current")
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}

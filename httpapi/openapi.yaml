@@ -740,6 +740,7 @@ paths:
         - $ref: '#/components/parameters/rejected_as_of_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
+        - {name: current, in: query, description: 'With extract and view, cover the whole ledger even if nothing has changed since as_of.', schema: {$ref: '#/components/schemas/Flag'}}
       responses:
         '200':
           description: The document.

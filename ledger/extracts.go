@@ -75,6 +75,7 @@ func sizeOfChain(links []*storedExtract) uint64 {
 // extracts holds the chains of all scopes. It is safe for concurrent use.
 type extracts struct {
 	l                        *Ledger
+	recent                   recentStatements
 	smallBuilds, largeBuilds workerPool
 	tasks                    sync.WaitGroup // started under mu, and not once the ledger is closing
 

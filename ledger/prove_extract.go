@@ -2,8 +2,10 @@ package ledger
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/extractfile"
@@ -40,14 +42,55 @@ func (l *Ledger) checkpointOverRecord(seq, pin uint64, cover Cover) (sign.Signed
 	return l.prover.checkpointOver(seq, cover)
 }
 
-// recordSelection records x as the extract of exactly these canonical records, in their order.
-func (l *Ledger) recordSelection(ctx context.Context, x *stateproof.Extract, records [][]byte, pads int, record ExtractRecorder) (*storedExtract, error) {
+// recordSelection records x as the extract of exactly these canonical records, in their order. It
+// returns an earlier record of the same statement instead, if that is at or after minSeq.
+func (l *Ledger) recordSelection(ctx context.Context, x *stateproof.Extract, records [][]byte, pads int, minSeq uint64, record ExtractRecorder) (*storedExtract, error) {
 	var tree tlog.Frontier
 	for _, r := range records {
 		tree.Append(merkle.LeafHash(r))
 	}
 	x.Count, x.Root = tree.Size(), tree.Root()
-	return l.recordExtract(ctx, x, pads, record)
+	id := statementOf(*x, pads)
+	if seq, ok := l.extracts.recent.find(id); ok && seq >= minSeq {
+		if stored, err := l.extractAt(seq); err == nil && statementOf(*stored.Extract, pads) == id {
+			return stored, nil
+		}
+	}
+	stored, err := l.recordExtract(ctx, x, pads, record)
+	if err == nil {
+		l.extracts.recent.add(id, stored.record.seq)
+	}
+	return stored, err
+}
+
+// statementOf identifies an extract with its pads, whatever its nonce.
+func statementOf(x stateproof.Extract, pads int) merkle.Hash {
+	x.Nonce = [16]byte{byte(pads)}
+	return sha256.Sum256(x.Key())
+}
+
+// recentStatements remembers the seqs of extract records, so that a repeated question appends nothing.
+type recentStatements struct {
+	mu   sync.Mutex
+	seqs map[merkle.Hash]uint64
+}
+
+const maxRecentStatements = 1 << 15
+
+func (r *recentStatements) find(id merkle.Hash) (uint64, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	seq, ok := r.seqs[id]
+	return seq, ok
+}
+
+func (r *recentStatements) add(id merkle.Hash, seq uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.seqs == nil || len(r.seqs) == maxRecentStatements {
+		r.seqs = make(map[merkle.Hash]uint64)
+	}
+	r.seqs[id] = seq
 }
 
 // proveSelection completes p as the proof that shows all records of x.
@@ -105,7 +148,7 @@ func (l *Ledger) proveRecords(ctx context.Context, x *stateproof.Extract, record
 	if x.Until = e.Time; x.Kind == stateproof.ExtractPeriod {
 		x.Until = min(x.Until, x.Since)
 	}
-	stored, err := l.recordSelection(ctx, x, records, 1, record)
+	stored, err := l.recordSelection(ctx, x, records, 1, 0, record)
 	if err != nil {
 		return nil, err
 	}

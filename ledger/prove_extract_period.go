@@ -36,7 +36,7 @@ func (l *Ledger) RecordTime(ctx context.Context, record ExtractRecorder) error {
 	size := l.NextSeq()
 	last, err := l.peekEntry(size - 1)
 	if err == nil {
-		_, err = l.recordSelection(ctx, &stateproof.Extract{Kind: stateproof.ExtractVersions, First: size, Size: size, Until: last.Time}, nil, 1, record)
+		_, err = l.recordSelection(ctx, &stateproof.Extract{Kind: stateproof.ExtractVersions, First: size, Size: size, Until: last.Time}, nil, 1, 0, record)
 	}
 	return err
 }
@@ -85,7 +85,7 @@ func (l *Ledger) readPeriod(x *stateproof.Extract, s *extractResult) (err error)
 
 // recordEvidence records x as the extract of s, and proves the record.
 func (l *Ledger) recordEvidence(ctx context.Context, x *stateproof.Extract, s *extractResult, record ExtractRecorder, cover Cover) (*Evidence, error) {
-	stored, err := l.recordSelection(ctx, x, s.records, evidencePads, record)
+	stored, err := l.recordSelection(ctx, x, s.records, evidencePads, s.minSeq, record)
 	if err != nil {
 		return nil, err
 	}
@@ -102,6 +102,7 @@ func (l *Ledger) recordEvidence(ctx context.Context, x *stateproof.Extract, s *e
 type extractResult struct {
 	values   bool
 	progress func(EvidenceSize) error // may be nil
+	minSeq   uint64                   // of the extract record
 
 	versions []Entry
 	records  [][]byte // their canonical records

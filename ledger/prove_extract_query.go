@@ -21,7 +21,8 @@ type QueryExtractOptions struct {
 	Uncovered uint64
 	IsExact   bool
 
-	Values bool
+	AtLeast uint64 // the least seq of the extract record
+	Values  bool
 	// Limit, if not 0, ends the page after that many results, or once their records and values have Bytes.
 	Limit, Bytes int
 	Progress     func(EvidenceSize) error // as in EvidenceOptions
@@ -44,7 +45,7 @@ func (l *Ledger) ExtractPage(ctx context.Context, opts QueryExtractOptions, pin 
 	if err != nil {
 		return nil, err
 	}
-	stored, err := l.recordSelection(ctx, x, s.records, 1, record)
+	stored, err := l.recordSelection(ctx, x, s.records, 1, s.minSeq, record)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +63,7 @@ func (l *Ledger) ExtractPage(ctx context.Context, opts QueryExtractOptions, pin 
 
 // selectAnswer returns the results of a query, and their extract without its tree.
 func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *extractResult, error) {
-	q, s := &opts.Query, &extractResult{values: opts.Values, progress: opts.Progress}
+	q, s := &opts.Query, &extractResult{values: opts.Values, progress: opts.Progress, minSeq: opts.AtLeast}
 	page, err := l.readAnswer(opts, s)
 	if err := cmp.Or(err, s.report()); err != nil {
 		return nil, nil, err

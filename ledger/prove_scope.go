@@ -66,16 +66,21 @@ func (l *Ledger) isOutdated(scope stateproof.Scope, r *stateproof.Request, size,
 		}
 	}
 	for _, x := range r.Ranges {
-		it, err := l.Entries(EntriesOptions{From: size, End: next, Only: selectionOf(scope, x.Span), KeysOnly: true})
-		if err != nil {
-			return false, err
-		}
-		hasChanged, err := it.Next(), it.Err()
-		if it.Close(); hasChanged || err != nil {
+		if hasChanged, err := l.HasChanged(scope, x.Span, size); hasChanged || err != nil {
 			return true, err
 		}
 	}
 	return false, nil
+}
+
+// HasChanged reports whether a key of span that is in scope has a version from seq from on.
+func (l *Ledger) HasChanged(scope stateproof.Scope, span stateproof.Span, from uint64) (bool, error) {
+	it, err := l.Entries(EntriesOptions{From: from, Only: selectionOf(scope, span), KeysOnly: true})
+	if err != nil {
+		return false, err
+	}
+	defer it.Close()
+	return it.Next(), it.Err()
 }
 
 // proveFromExtracts builds the proof from a scope's chain.

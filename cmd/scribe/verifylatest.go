@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -137,6 +139,7 @@ func (vc *verifyCmd) listRange(ctx context.Context, c *client.Client) error {
 		if err != nil {
 			return err
 		}
+		p.Newest = slices.DeleteFunc(p.Newest, func(r tlog.Record) bool { return r.Principal == system.FilterPrincipal })
 		live, err := vc.printLiveKeys(p.Newest)
 		if err != nil {
 			return err

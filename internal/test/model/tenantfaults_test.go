@@ -109,11 +109,6 @@ func TestProxyCannotHideTenantEntries(t *testing.T) {
 
 func TestExtractsAreReusedMergedAndRebuilt(t *testing.T) {
 	withTenant(t, func(w *world) {
-		size := func() uint64 {
-			status, err := w.plain.Status(w.ctx)
-			w.must(err)
-			return status.TreeSize
-		}
 		read := func(key string) {
 			w.t.Helper()
 			if v, err := w.tenant.Get(w.ctx, key, client.GetOptions{}); err != nil || string(v.Data) != "v" || v.Proven.Guarantee != client.Current {
@@ -132,13 +127,13 @@ func TestExtractsAreReusedMergedAndRebuilt(t *testing.T) {
 		}
 		merged := files()
 		w.putKeys("t/b", 10)
-		before := size()
+		before := w.size()
 		read("t/a8")
 		if _, err := w.tenant.Get(w.ctx, "t/b1", client.GetOptions{}); !client.IsCode(err, client.CodeForbidden) || errors.Is(err, client.ErrUnprovable) {
 			w.t.Errorf("another tenant's key: got %v, want only a 403", err)
 		}
-		if len(merged) != 1 || size() != before {
-			w.t.Fatalf("got the files %v and %d new entries, want one file and none", merged, size()-before)
+		if len(merged) != 1 || w.size() != before {
+			w.t.Fatalf("got the files %v and %d new entries, want one file and none", merged, w.size()-before)
 		}
 		w.evict()
 		w.restart()
@@ -166,4 +161,59 @@ func TestPrefixWatchSkipsOtherEntries(t *testing.T) {
 			w.t.Errorf("got %v in %d bytes, want two entries in at most 10,000", got, n)
 		}
 	})
+}
+
+func TestRangeBeyondPrefixesIsNotComplete(t *testing.T) {
+	withTenant(t, func(w *world) {
+		for prefix, isOwn := range map[string]bool{"t/a": true, "t/": false, "t/b": false} {
+			for _, err := range w.tenant.VerifyRange(w.ctx, client.CompleteOptions{Prefix: prefix}) {
+				if isOwn && err != nil || !isOwn && !client.IsCode(err, client.CodeForbidden) {
+					w.t.Errorf("%s: got %v", prefix, err)
+				}
+			}
+		}
+	})
+}
+
+func TestRepeatedQuestionsAppendNothing(t *testing.T) {
+	withTenant(t, func(w *world) {
+		w.awaitIndex(w.plain.AddIndex(w.ctx, client.IndexDefinition{Name: "i", Prefix: "t/", Fields: []client.IndexField{{Path: "n", Type: "number"}}}))
+		past := time.Now()
+		count := func(c *client.Client, n string) int {
+			return len(w.collect(c.Query(w.ctx, "i", client.QueryOptions{Eq: []string{n}})))
+		}
+		for want := range 2 {
+			var before uint64
+			for range 5 {
+				time.Sleep(time.Second)
+				before = w.size()
+				w.collect(w.tenant.Range(w.ctx, client.RangeOptions{}))
+				w.collect(w.tenant.Range(w.ctx, client.RangeOptions{Prefix: "u/", AsOfSeq: new(uint64(1))}))
+				_, err := w.tenant.Get(w.ctx, "u/1", client.GetOptions{Version: client.AsOfTime(past)})
+				if got := count(w.tenant.Client, "1") + count(w.tenant.Client, "2"); got != want || !client.IsCode(err, client.CodeKeyNotFound) {
+					w.t.Fatalf("got %d results and %v, want %d and an absent key", got, err, want)
+				}
+			}
+			if n := w.size() - before; n > 0 {
+				w.t.Errorf("the fifth round has appended %d entries", n)
+			}
+			_, err := w.plain.Put(w.ctx, "t/a1", []byte(`{"n":1}`), client.PutOptions{})
+			w.must(err)
+		}
+		strict, err := client.New([]string{serverURL}, client.Options{HTTPClient: &http.Client{Transport: w}, Key: w.tenant.secret,
+			Verifiers: []string{w.trust.originKey}, MaxAge: 3 * time.Second})
+		w.must(err)
+		for range 3 { // each fails if its extract is too old
+			time.Sleep(5 * time.Second)
+			count(strict, "1")
+			time.Sleep(5 * time.Second)
+			w.collect(strict.Range(w.ctx, client.RangeOptions{}))
+		}
+	})
+}
+
+func (w *world) size() uint64 {
+	status, err := w.plain.Status(w.ctx)
+	w.must(err)
+	return status.TreeSize
 }

@@ -189,7 +189,7 @@ func (c *contract) walkQueries() {
 	c.walkPages("/v1/index/users?from=1&to=50&history=1&reverse=1&as_of_seq=999")
 	c.send(200, "GET /v1/index/users?eq=42&as_of_time="+walkLater+"&to_time="+walkLater+"&"+walkFilters)
 	c.send(200, "GET /v1/index/users", "Accept", walkLines)
-	c.send(200, "GET /v1/proof/index/users?supplement=1&eq=42&values=1&as_of=1")
+	c.send(200, "GET /v1/proof/index/users?supplement=1&current=1&eq=42&values=1&as_of=1")
 	c.send(200, "GET /v1/proof/index/users?eq=42&limit=1&view=AQA").WantHeader("Content-Type", stateproof.MediaType)
 	c.send(200, "GET /v1/proof/index/users?from=1&to=50&history=1&as_of_seq=999&"+walkFresh)
 	for bound, target := range map[string]string{"start": "/v1/proof/index/users?limit=1", "end": "/v1/proof/index/users?limit=1&reverse=1"} {

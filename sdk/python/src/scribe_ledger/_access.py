@@ -42,7 +42,7 @@ class AccessLimit:
 
     async def guard(self, prove: Callable[[], Awaitable[T]]) -> T:
         """Fetch a proof with neighbors, or raise InclusionOnlyError if the limit is proven."""
-        if self._has_extracts or time.monotonic() >= self._limited_until:
+        if time.monotonic() >= self._limited_until:
             size = self._trust.size
             try:
                 result = await prove()
@@ -51,7 +51,8 @@ class AccessLimit:
                     raise
                 self._limited_until = time.monotonic() + _LIMIT_LIFETIME
             else:
-                self.note_allowed(size)
+                if not self._has_extracts:  # During an upgrade, the next member may have none.
+                    self.note_allowed(size)
                 return result
         raise InclusionOnlyError(
             "the server found no such version, but an access key with prefixes may not fetch "
@@ -68,7 +69,7 @@ class AccessLimit:
 
     async def requires_extracts(self) -> bool:
         """Report whether the client must accept nothing weaker in place of an extract."""
-        return self._has_extracts or bool((key := await self._prove_own()) and key.has_extracts)
+        return bool((key := await self._prove_own()) and key.has_extracts)
 
     async def prove_prefixes(self) -> Prefixes:
         """Return the access key's prefixes, or none unless the ledger proves them."""
@@ -79,7 +80,7 @@ class AccessLimit:
         return self._prefixes[0]
 
     async def _prove_limit(self) -> bool:
-        key = None if self._has_extracts else await self._prove_own()
+        key = await self._prove_own()
         return bool(key and key.prefixes and not key.has_neighbor_proofs and not key.has_extracts)
 
     async def _prove_own(self) -> _Definition | None:

@@ -204,9 +204,9 @@ async def _prove_first_page(prover: Prover, request: ProofRequest) -> tuple[Quer
 
 
 async def _prove_from_extract(prover: Prover, request: ProofRequest) -> tuple[QueryPage, Proven]:
-    async def fetch(at_least: int, _: bool) -> ExtractState:
+    async def fetch(at_least: int, is_retry: bool) -> ExtractState:
         at_least = max(at_least, prover.extracts.floor)  # so that the definition is recent
-        params = request.params(at_least) | {"extract": True}
+        params = request.params(at_least) | {"extract": True, "current": is_retry}
         state = await prover.extracts.fetch(build_get(request.path, params), QUERY)
         require(state.extract.record.seq >= at_least, "the proof covers too few entries")
         return state

@@ -36,6 +36,8 @@ interface Grant {
 export class AccessLimit {
   /** Set once the ledger is proven to offer extracts. Proofs of inclusion then no longer suffice. */
   hasExtracts = false;
+  /** Set once a member has served an extract. During an upgrade, the next one may have none. */
+  hasSeenExtract = false;
   private scope?: { prefixes: Scope; provenAt: number };
   /** Is like `allowedAt` for a proof that only an access key without prefixes gets. */
   private unlimitedAt = 0n;
@@ -99,7 +101,7 @@ export class AccessLimit {
     const { size } = this.trust;
     try {
       const result = await prove();
-      this.allowedAt = size;
+      if (!this.hasSeenExtract) this.allowedAt = size;
       return result;
     } catch (error) {
       if (!(error instanceof ForbiddenError)) throw error;

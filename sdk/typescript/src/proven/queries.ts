@@ -51,7 +51,7 @@ export async function* proveQuery(
   const request = { ...search, values: !keysOnly, atMost: atMost === 0n ? 1n : atMost, paging };
   const fetch = (atLeast?: bigint) => provePage(prover, request, atLeast, context);
   const fromSegments =
-    prover.states.isForbidden && prover.access.hasExtracts
+    prover.states.isForbidden && prover.access.hasSeenExtract
       ? undefined
       : await prover
           .proveCurrent(fetch, request.atMost, context, changesOf(request))
@@ -144,8 +144,8 @@ async function proveExtractPage(
   context: Context,
 ): Promise<ProvenPage> {
   const { values, atMost, paging } = request;
-  const state = await prover.proveExtract(atMost, (atLeast) => {
-    const path = queryPath(request, atLeast || undefined, { extract: true });
+  const state = await prover.proveExtract(atMost, (atLeast, current) => {
+    const path = queryPath(request, atLeast || undefined, { extract: true, current });
     return prover.states.get(path, context, MAX_EVIDENCE_BYTES, "query");
   });
   if (!state) throw new UnprovableError("the server offers this access key no proof of the query");

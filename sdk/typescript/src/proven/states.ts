@@ -106,7 +106,8 @@ export class StateProver {
     const { trust, access } = this.prover;
     const isPaused = (since = -Infinity) => performance.now() - since < PAUSE_MS;
     if (access.isLimitProven || (!kind && isPaused(this.forbiddenAt))) return undefined;
-    if (isPaused(this.pausedAt) && !(access.hasExtracts && this.isForbidden)) return undefined;
+    const mayHaveExtracts = access.hasExtracts || access.hasSeenExtract;
+    if (isPaused(this.pausedAt) && !(mayHaveExtracts && this.isForbidden)) return undefined;
     const [{ era, size: since }, held] = [trust, usesView ? this.validView() : undefined];
     const view = held?.view ?? new Map<bigint, never>();
     const request = newRequest(encodeView(since, view.keys()));
@@ -129,7 +130,7 @@ export class StateProver {
       size >= (this.validView()?.size ?? 0n)
     )
       this.held = learned;
-    if (kind) access.hasExtracts = true;
+    if (kind) access.hasSeenExtract = true;
     else {
       access.markUnlimited(since);
       this.forbiddenAt = undefined;
