@@ -23,6 +23,7 @@ type Table struct {
 	// Indexes derived from values.
 	keys    shardedMap[string, *parsedKey]
 	secrets shardedMap[Hash, *parsedKey] // sharded by the first byte
+	tenants prefixIndex
 
 	count, totalBytes int // of values
 }
@@ -168,6 +169,9 @@ func (t *Table) setKey(name string, value []byte, isCopy bool) {
 		for _, s := range before.key.Secrets {
 			delete(t.secrets.edit(s.SHA256[0], isCopy), s.SHA256)
 		}
+		for _, p := range before.key.tenantPrefixes() {
+			t.tenants = t.tenants.without(tenantPrefix{p, &before.key})
+		}
 		delete(keys, name)
 	}
 	if before, ok := values[name]; ok {
@@ -185,6 +189,9 @@ func (t *Table) setKey(name string, value []byte, isCopy bool) {
 	}
 	h := &parsedKey{*k, k.newPrincipal()}
 	keys[name] = h
+	for _, p := range k.tenantPrefixes() {
+		t.tenants = t.tenants.with(tenantPrefix{p, &h.key})
+	}
 	for _, s := range k.Secrets {
 		t.secrets.edit(s.SHA256[0], isCopy)[s.SHA256] = h
 	}

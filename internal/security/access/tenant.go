@@ -47,12 +47,51 @@ func (k *Key) validateTenantOptions() error {
 	return CheckTenant(k.Tenant)
 }
 
-// checkTenantPrefixes keeps a tenant from reading the access keys and the audit trail.
+// tenantPrefixes returns the prefixes of k if it has a tenant.
+func (k *Key) tenantPrefixes() []string {
+	if k.Tenant == "" {
+		return nil
+	}
+	return k.Prefixes
+}
+
+// checkTenantPrefixes keeps a tenant from reading the access keys, the audit trail and other tenants.
 func (t *Table) checkTenantPrefixes(k *Key) error {
-	for _, p := range k.Prefixes {
-		if k.Tenant != "" && (strings.HasPrefix(t.prefix, p) || strings.HasPrefix(p, t.prefix)) {
+	for _, p := range k.tenantPrefixes() {
+		if strings.HasPrefix(t.prefix, p) || strings.HasPrefix(p, t.prefix) {
 			return fmt.Errorf("the tenant's prefix %.40q overlaps the reserved prefix %s; choose another", p, t.prefix)
+		}
+		if other, ok := t.tenants.findOverlap(p, k.Tenant); ok {
+			return fmt.Errorf("the prefix %.40q overlaps the prefix %.40q of the tenant %s (access key %s); choose another, because tenants cannot share keys",
+				p, other.prefix, other.key.Tenant, other.key.Name)
 		}
 	}
 	return nil
+}
+
+// HasTenants reports whether any access key, even an expired one, has a tenant.
+func (t *Table) HasTenants() bool { return t != nil && len(t.tenants) > 0 }
+
+// TenantOf returns the tenant whose prefixes contain key, or "". The ledger must be protected.
+func (t *Table) TenantOf(key []byte) string {
+	if p, ok := t.tenants.findCovering(string(key)); ok {
+		return p.key.Tenant
+	}
+	return ""
+}
+
+// TenantSpans returns the sorted, disjoint ranges of keys that the access keys of a tenant cover.
+func (t *Table) TenantSpans(tenant string) (spans []Span) {
+	if t == nil {
+		return nil
+	}
+	var last string
+	for _, block := range t.tenants {
+		for _, p := range block {
+			if p.key.Tenant == tenant && (spans == nil || !strings.HasPrefix(p.prefix, last)) {
+				spans, last = append(spans, Span{Start: []byte(p.prefix), End: After(p.prefix)}), p.prefix
+			}
+		}
+	}
+	return spans
 }

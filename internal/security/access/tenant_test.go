@@ -4,8 +4,11 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -58,5 +61,41 @@ func TestAddingATenantDoesNotCopyTheTable(t *testing.T) {
 	}
 	if len(first.Keys()) != 1 || len(l.table.Keys()) != tenants+1 || l.table.Key("T77") == nil {
 		t.Errorf("the first table has %d keys, and the last %d", len(first.Keys()), len(l.table.Keys()))
+	}
+}
+
+func TestTenantPrefixesCannotOverlap(t *testing.T) {
+	l, random := newProtectedLedger(t), rand.New(rand.NewPCG(1, 2))
+	var held []Key
+	for i := range 2000 {
+		prefix := strconv.FormatInt(random.Int64N(1<<16)|1<<16, 4)[:5+random.IntN(5)]
+		k := Key{Name: "k" + strconv.Itoa(i), Tenant: "t" + strconv.Itoa(i%3), Role: Writer, Certificate: true, Prefixes: []string{prefix}}
+		owner, overlaps := "", false
+		for _, h := range held {
+			isCovered := strings.HasPrefix(prefix, h.Prefixes[0])
+			if isCovered {
+				owner = h.Tenant
+			}
+			overlaps = overlaps || h.Tenant != k.Tenant && (isCovered || strings.HasPrefix(h.Prefixes[0], prefix))
+		}
+		c, err := l.table.Add(k, "", now)
+		if got := l.table.TenantOf([]byte(prefix)); got != owner || (err != nil) != overlaps {
+			t.Fatalf("%s: got the tenant %q and %v, want %q and overlap %t", prefix, got, err, owner, overlaps)
+		}
+		if !overlaps {
+			l.apply(t, c, err)
+			held = append(held, k)
+		} else if i%2 == 0 {
+			c, err = l.table.Revoke(held[0].Name)
+			l.apply(t, c, err)
+			held = held[1:]
+		}
+	}
+	for _, k := range slices.Backward(held) {
+		c, err := l.table.Revoke(k.Name)
+		l.apply(t, c, err)
+	}
+	if l.table.HasTenants() {
+		t.Error("a revoked access key has kept its prefix")
 	}
 }
