@@ -128,13 +128,18 @@ func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds .
 		return nil
 	}
 	keys, err := subjectKeys(backend)
-	if err != nil {
+	node, ok := backend.(interface {
+		QualifySubjects(context.Context, []*ledger.Command) ([]string, error)
+	})
+	if err != nil || !ok {
 		return nil // the write reports why
 	}
-	for i, name := range names {
-		names[i] = subject.Qualify(cmds[0].Tenant, name)
+	lookup, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if names, err = node.QualifySubjects(lookup, cmds); err != nil {
+		return classifyError(err, false)
 	}
-	for step := range slices.Chunk(names[maxKeysPerTimeout:], maxKeysPerTimeout) {
+	for step := range slices.Chunk(slices.Compact(names)[maxKeysPerTimeout:], maxKeysPerTimeout) {
 		wait, cancel := context.WithTimeout(ctx, timeout)
 		err := prepareStep(wait, keys, step, cmds[0].UnlessErased)
 		if cancel(); err != nil {

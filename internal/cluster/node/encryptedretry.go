@@ -20,7 +20,7 @@ import (
 // subjects of its keys may also have changed, so it is compared under those of the first attempt.
 func (e *encrypter) resolveRetry(ctx context.Context, cmd *ledger.Command) *ledger.Result {
 	state := e.ledger.Erasure()
-	if e.keys == nil || !(state.HasStatuses() && hasSubject(cmd.Ops) || state.Revision > 0 && canInherit(cmd.Ops)) {
+	if e.keys == nil || !(state.HasStatuses() && hasSubject(cmd.Ops) || state.Revision > 0 && e.dependsOnSubjects(cmd)) {
 		return nil
 	}
 	first := e.findOutcome(cmd.IdempotencyKey)
@@ -39,10 +39,19 @@ func (e *encrypter) resolveRetry(ctx context.Context, cmd *ledger.Command) *ledg
 	return &ledger.Result{Receipt: first.Receipt}
 }
 
+// dependsOnSubjects reports whether the subjects that cmd gets depend on those that its keys have.
+func (e *encrypter) dependsOnSubjects(cmd *ledger.Command) bool {
+	return canInherit(cmd.Ops) || e.findGuestPuts(cmd) != nil
+}
+
 // compareEncrypted returns ErrIdempotencyMismatch unless cmd has the request hash of first, a write
 // with encrypted values. It sets first.Inherited.
 func (e *encrypter) compareEncrypted(ctx context.Context, cmd *ledger.Command, first *ledger.Outcome) error {
-	names, err := subjectsOf([]*ledger.Command{cmd})
+	kept, err := e.findKeptTenants(ctx, cmd, first)
+	if err != nil {
+		return err
+	}
+	names, err := subjectsOf([]*ledger.Command{cmd}, kept)
 	if err != nil {
 		return err
 	}
@@ -76,7 +85,7 @@ func (e *encrypter) compareEncrypted(ctx context.Context, cmd *ledger.Command, f
 // settleRetry completes the result of cmd, if that is about an earlier use of its idempotency key.
 func (e *encrypter) settleRetry(ctx context.Context, cmd *ledger.Command, r ledger.Result) ledger.Result {
 	// This member may have chosen the subjects before it applied the first attempt.
-	if errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && e.keys != nil && cmd.IdempotencyKey != "" && canInherit(cmd.Ops) {
+	if errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && e.keys != nil && cmd.IdempotencyKey != "" && e.dependsOnSubjects(cmd) {
 		if err := e.barrier(ctx); err != nil {
 			return ledger.Result{Err: err}
 		}

@@ -50,7 +50,7 @@ func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command, plan *s
 		plan = &subjectPlan{}
 	}
 	var keys []*subject.Key
-	names, err := subjectsOf(cmds)
+	names, err := subjectsOf(cmds, plan.kept)
 	revision := plan.revision
 	switch {
 	case err != nil:
@@ -110,7 +110,7 @@ func (e *encrypter) chooseKeys(ctx context.Context, cmds []*ledger.Command, name
 }
 
 // subjectsOf validates the ops that have a subject, and returns their qualified names in order.
-func subjectsOf(cmds []*ledger.Command) (names []string, err error) {
+func subjectsOf(cmds []*ledger.Command, kept keptTenants) (names []string, err error) {
 	for _, cmd := range cmds {
 		for i := range cmd.Ops {
 			op := &cmd.Ops[i]
@@ -124,7 +124,7 @@ func subjectsOf(cmds []*ledger.Command) (names []string, err error) {
 			if err := erasure.CheckName(op.Subject); err != nil {
 				return nil, fmt.Errorf("node: op %d: %w", i, err)
 			}
-			names = append(names, subject.Qualify(cmd.Tenant, op.Subject))
+			names = append(names, kept.qualify(cmd, op))
 		}
 	}
 	return names, nil

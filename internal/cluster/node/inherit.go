@@ -42,7 +42,8 @@ type subjectPlan struct {
 	revision, size uint64
 	guard          command.Guard                    // for the whole chain
 	inherited      map[*ledger.WriteOp]*subject.Key // not by name, which tenants can have in common
-	checksErased   bool                             // a write requires that its subjects were never erased
+	kept           keptTenants
+	checksErased   bool // a write requires that its subjects were never erased
 }
 
 // prepare turns a prefix of cmds, with at least one command, into encrypted commands or results.
@@ -146,6 +147,9 @@ func (e *encrypter) plan(ctx context.Context, cmds []*ledger.Command) (*subjectP
 
 // apply checks the conditions of w against the erasures, and gives its puts their subjects.
 func (p *subjectPlan) apply(ctx context.Context, w *plannedWrite) error {
+	if err := p.keepTenants(ctx, w.cmd); err != nil {
+		return err
+	}
 	if err := p.checkNeverErased(ctx, w.cmd); err != nil {
 		return err
 	}
@@ -188,7 +192,7 @@ func (p *subjectPlan) checkNeverErased(ctx context.Context, cmd *ledger.Command)
 		return nil
 	}
 	p.checksErased = true
-	names, err := subjectsOf([]*ledger.Command{cmd})
+	names, err := subjectsOf([]*ledger.Command{cmd}, p.kept)
 	if err != nil {
 		return err
 	}
@@ -196,7 +200,7 @@ func (p *subjectPlan) checkNeverErased(ctx context.Context, cmd *ledger.Command)
 	erased, err := p.keys.FindErased(ctx, names)
 	if i := slices.Index(erased, true); i >= 0 && err == nil {
 		return &ledger.SubjectError{NamesErased: true,
-			OpIndex: slices.IndexFunc(cmd.Ops, func(op ledger.WriteOp) bool { return subject.Qualify(cmd.Tenant, op.Subject) == names[i] })}
+			OpIndex: slices.IndexFunc(cmd.Ops, func(op ledger.WriteOp) bool { return p.kept.qualify(cmd, &op) == names[i] })}
 	}
 	return err
 }

@@ -26,26 +26,42 @@ func plainName(qualified string) string {
 	return qualified[strings.Index(qualified, tenantSeparator)+1:]
 }
 
+// ComputeID returns the ID for a qualified name, without a barrier. The ledger must have a key store.
+func (k *Keys) ComputeID(ctx context.Context, name string) (id erasure.SubjectID, _ error) {
+	r, err := k.keyring(ctx)
+	if err == nil {
+		id, _ = r.identify(name)
+	}
+	return id, err
+}
+
 // CheckTenant returns ErrUnknown unless a key in the store shows that the subject is the tenant's.
 func (k *Keys) CheckTenant(ctx context.Context, id erasure.SubjectID, tenant string) error {
-	r, err := k.currentKeyring(ctx)
+	name, err := k.ReadName(ctx, id)
 	if err != nil {
 		return err
+	}
+	if own, err := k.ComputeID(ctx, Qualify(tenant, name)); err != nil || own == id {
+		return err
+	}
+	return ErrUnknown
+}
+
+// ReadName returns the plain name of a subject, or ErrUnknown if the store has none of its keys.
+func (k *Keys) ReadName(ctx context.Context, id erasure.SubjectID) (string, error) {
+	if _, err := k.currentKeyring(ctx); err != nil {
+		return "", err
 	}
 	v, err := k.store.inventory(ctx, id)
 	if err != nil {
-		return err
+		return "", err
 	}
 	for _, keyID := range slices.Backward(v.keys) {
-		key, err := k.readKey(ctx, keyID)
-		if errors.As(err, new(*MissingKeyError)) {
-			continue
-		} else if err != nil {
-			return err
-		}
-		if own, _ := r.identify(Qualify(tenant, key.Name)); own == id {
-			return nil
+		if key, err := k.readKey(ctx, keyID); err == nil {
+			return key.Name, nil
+		} else if !errors.As(err, new(*MissingKeyError)) {
+			return "", err
 		}
 	}
-	return ErrUnknown
+	return "", ErrUnknown
 }
