@@ -2162,6 +2162,7 @@ components:
         tenant: {$ref: '#/components/schemas/Tenant'}
         subject: {$ref: '#/components/schemas/Subject'}
         subject_id: {$ref: '#/components/schemas/SubjectID'}
+        namesakes: {type: boolean, description: Only for describe. Also find the other subjects of this name even if this one is unknown.}
     SubjectReplay:
       type: object
       required: [subject_id, erased_through]
@@ -2178,6 +2179,23 @@ components:
         destroyed_through: {type: integer, format: int64, minimum: 0, description: The last generation whose keys were destroyed.}
         hold: {type: boolean}
         live_keys: {type: integer, format: int64, minimum: 0}
+        namesakes:
+          type: object
+          description: The other subjects of this name with values under the prefixes of the tenant, or of all tenants.
+          required: [subjects]
+          properties:
+            incomplete: {type: string, description: Why there may be more.}
+            subjects:
+              type: array
+              items:
+                type: object
+                required: [subject_id, count, seq, key]
+                properties:
+                  subject_id: {$ref: '#/components/schemas/SubjectID'}
+                  tenant: {$ref: '#/components/schemas/Tenant'}
+                  count: {type: integer, format: int64, minimum: 1, description: The values found that are not erased.}
+                  seq: {type: integer, format: int64, minimum: 0, description: The first of them.}
+                  key: {type: string}
         receipt: {$ref: '#/components/schemas/ErasureReceipt'}
         seq: {type: integer, format: int64, minimum: 0}
         time: {$ref: '#/components/schemas/Time'}

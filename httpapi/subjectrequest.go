@@ -3,6 +3,7 @@ package httpapi
 import (
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -25,6 +26,8 @@ type subjectRequest struct {
 	id     erasure.SubjectID
 	salt   erasure.Salt   // of name
 	status erasure.Status // to replay
+
+	wantsNamesakes bool
 }
 
 // subjectTrailName returns the name of a subject's entries in the audit trail.
@@ -47,6 +50,8 @@ func readSubjectRequest(c *call, isReplay bool) (*subjectRequest, error) {
 			}
 		case name == "tenant" && !isReplay:
 			r.tenant, err = scanTenant(s)
+		case name == "namesakes" && strings.HasSuffix(c.req.URL.Path, "/describe"):
+			r.wantsNamesakes, err = s.Boolean()
 		case name == "subject_id":
 			identifiers++
 			r.id, err = scanSubjectID(s)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -80,12 +81,17 @@ func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, tenant
 
 // describeSubject serves POST /v1/admin/subjects/describe.
 func (h subjectHandler) describeSubject(c *call) error {
-	return h.serveAction(c, false, func(ctx context.Context, _ *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
 		d, err := keys.Describe(ctx, r.id)
+		var namesakes *namesakeReport
+		if r.wantsNamesakes && (err == nil || errors.Is(err, subject.ErrUnknown)) {
+			namesakes, err = h.findNamesakes(ctx, c, keys, r)
+		}
 		return struct {
 			statusJSON
-			LiveKeys int `json:"live_keys"`
-		}{statusJSON{r.id, d.Status}, d.LiveKeys}, err
+			LiveKeys  int             `json:"live_keys"`
+			Namesakes *namesakeReport `json:"namesakes,omitempty"`
+		}{statusJSON{r.id, d.Status}, d.LiveKeys, namesakes}, err
 	})
 }
 

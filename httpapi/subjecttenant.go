@@ -39,6 +39,9 @@ func (h subjectHandler) identify(ctx context.Context, c *call, keys *subject.Key
 	switch {
 	case r.name != "":
 		r.id, r.salt, err = keys.Identify(ctx, subject.Qualify(r.tenant, r.name))
+		if r.wantsNamesakes && errors.Is(err, subject.ErrUnknown) && r.id != (erasure.SubjectID{}) {
+			return nil
+		}
 	case r.tenant != "":
 		if err = keys.CheckTenant(ctx, r.id, r.tenant); errors.Is(err, subject.ErrUnknown) && h.isRecordedFor(c, r.id, r.tenant) {
 			return nil // its keys are destroyed

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -46,7 +48,8 @@ they may be different people. Erase then requires --all-prefixes.
 The entries remain, with their keys, sizes, times and writers, so all proofs stay
 valid. Values that were written without a subject are not affected; erase reports
 those under the subject's keys, and the fields that indexes keep in clear. A later
-write for SUBJECT gets a new key.
+write for SUBJECT gets a new key. Erase also reports the values under a tenant's
+prefixes that belong to another subject of the same name.
 
 --output FILE saves the receipt, which anyone can check with scribe verify
 --proof. With --key, the command succeeds only if that key has signed the receipt.
@@ -81,16 +84,28 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 		return ec.replayList(ctx, c)
 	}
 	subject := ec.subject.parse(args[0])
+	namesakes := sync.OnceValue(func() *namesakeReport { return findNamesakes(ctx, c, subject) })
+	err := ec.eraseSubject(ctx, c, subject, namesakes)
+	if client.IsCode(err, client.CodeSubjectNotFound) && subject.Name != "" {
+		return ec.out.explainUnknownSubject(err, namesakes())
+	}
+	return err
+}
+
+func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject client.Subject, namesakes func() *namesakeReport) error {
 	if err := ec.checkPrefixes(ctx, c, subject); err != nil {
 		return err
 	}
 	if !ec.yes {
-		if err := ec.confirm(ctx, c, subject, args[0]); err != nil {
+		if err := ec.confirm(ctx, c, subject, cmp.Or(subject.Name, subject.ID)); err != nil {
 			return err
 		}
 	}
 	if _, err := ec.trust.applyToWrite(ctx, ec.env, ec.exit, c); err != nil {
 		return err
+	}
+	if subject.Name == "" {
+		namesakes() // the erasure destroys the name
 	}
 	r, err := c.Erase(ctx, subject)
 	if errors.As(err, new(*client.OutcomeUnknownError)) {
@@ -102,7 +117,7 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
-	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, r.SubjectID))
+	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, r.SubjectID), namesakes())
 }
 
 // confirm shows what an erasure affects, and asks whether to continue.

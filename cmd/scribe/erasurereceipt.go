@@ -46,7 +46,7 @@ func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.P
 	if err != nil {
 		return err
 	}
-	return vc.out.printErasure(r, true, "verified", nil)
+	return vc.out.printErasure(r, true, "verified", nil, nil)
 }
 
 // saveReceipt writes a receipt to a file, unless name is empty.
@@ -58,8 +58,8 @@ func saveReceipt(r *client.ErasureReceipt, name string) error {
 }
 
 // printErasure prints what a receipt states, and a conclusion that starts with verdict. signed
-// indicates that a trusted key has signed the receipt. plaintext may be nil.
-func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict string, plaintext *plaintextReport) error {
+// indicates that a trusted key has signed the receipt. The reports may be nil.
+func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict string, plaintext *plaintextReport, namesakes *namesakeReport) error {
 	time, fingerprint := r.Time().Format(humanize.TimeLayout), client.Fingerprint(r.VerifierKey)
 	if pr.json {
 		return json.NewEncoder(pr.stdout).Encode(struct {
@@ -76,8 +76,9 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			Fingerprint   string           `json:"fingerprint"`
 			Receipt       json.RawMessage  `json:"receipt"`
 			Plaintext     *plaintextReport `json:"plaintext,omitempty"`
+			Namesakes     *namesakeReport  `json:"namesakes,omitempty"`
 		}{true, signed, r.Subject, r.SubjectID, r.ErasedThrough, r.Complete, r.Hold, r.Record.Seq, time, r.Checkpoint.Origin,
-			fingerprint, bytes.TrimSpace(r.JSON()), plaintext})
+			fingerprint, bytes.TrimSpace(r.JSON()), plaintext, namesakes})
 	}
 	p := humanize.Printer{W: pr.stdout}
 	if r.Subject != "" {
@@ -97,6 +98,9 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 	p.Printf("%s: the ledger records that the subject's keys through generation %d %s\n", verdict, r.ErasedThrough, state)
 	if plaintext != nil {
 		plaintext.print(&p, r.SubjectID)
+	}
+	if namesakes != nil {
+		namesakes.print(&p)
 	}
 	return p.Err
 }

@@ -189,6 +189,6 @@ can fetch proofs may run it.`,
 		if err := saveReceipt(r, *output); err != nil {
 			return err
 		}
-		return out.printErasure(r, len(c.Verifiers()) > 0, "erased", nil)
+		return out.printErasure(r, len(c.Verifiers()) > 0, "erased", nil, nil)
 	})
 }

@@ -153,3 +153,67 @@ func TestAppendOnly(t *testing.T) {
 	})
 	log.wantList("GET /v1/range", "t/a=v t/b=v@ann t/c=v t/d=v t/e=v t/f=v t/g=v")
 }
+
+func TestAdminPutKeepsTheTenantsSubject(t *testing.T) {
+	admin, shop, _ := startTenants(t)
+	own := shop.put("shop/1", "v", "ann")
+	for _, key := range []string{"shop/2", "shop/3", "shop/4"} {
+		shop.put(key, "v", "ann")
+	}
+	shop.want(200, "DELETE /v1/kv/shop/2")
+	retry := func() string { return admin.want(201, "PUT /v1/kv/shop/1 w", of("ann"), "Idempotency-Key: k").body }
+	first := retry()
+	const ann = `,"subject":"ann"`
+	admin.want(201, batchOf(putOp("shop/2", "w", ann), putOp("shop/2", "x", ""), putOp("shop/new", "w", ann)))
+	admin.stream("", []string{putOp("shop/3", "w", "")}, of("ann"))
+	admin.put("shop/4", "w", "bob")
+	shop.admin(404, "describe", "bob")
+	shop.admin(200, "erase", "ann")
+	shop.wantList("GET /v1/range", "shop/1! shop/2! shop/3! shop/4=w@bob shop/new=w@ann")
+
+	admin.put("shop/1", "x", "bob")
+	if again := retry(); again != first {
+		t.Errorf("the retry got %s, want %s", again, first)
+	}
+	admin.want(422, "PUT /v1/kv/shop/1 w", of("bob"), "Idempotency-Key: k")
+	admin.want(409, batchOf(putOp("shop/2", "y", ann)), "X-Scribe-Unless-Erased: 1").has(`"op_index":0`)
+	if id := admin.put("shop/2", "y", "ann"); id != own {
+		t.Errorf("after the erasure, the subject is %s, want %s", id, own)
+	}
+}
+
+func TestAdminBulkUpdateCreatesNoSubjects(t *testing.T) {
+	admin, shop, _ := startTenants(t)
+	var ops []string
+	for i := range 300 {
+		ops = append(ops, putOp(fmt.Sprint("shop/", i), "v", fmt.Sprintf(`,"subject":"c%d"`, i%2)))
+	}
+	shop.want(201, batchOf(ops...))
+	admin.want(201, batchOf(ops...))
+	admin.admin(404, "describe", "c1")
+}
+
+func TestNamesakesStayWithinPrefixes(t *testing.T) {
+	admin, shop, clinic := startTenants(t)
+	find := func(c *caller, fields string) reply {
+		return c.want(200, `POST /v1/admin/subjects/describe {"namesakes":true,`+fields+`}`)
+	}
+	const ann, none = `"subject":"ann"`, `"namesakes":{"subjects":[]}`
+	shared, foreign := admin.put("clinic/0", "v", "ann"), clinic.put("clinic/1", "v", "ann")
+	admin.put("z", "v", "ann")
+	admin.put("shop/b", "v", "bob")
+	find(shop, ann).has(none)
+	admin.put("shop/0", "v", "ann")
+	shop.want(201, "PUT /v1/kv/shop/0 w")
+	own := shop.put("shop/1", "v", "ann")
+	for _, r := range []reply{find(shop, ann), find(shop, `"subject_id":"`+own+`"`), find(admin, ann+`,"tenant":"shop"`)} {
+		r.has(shared+`","count":2,`, `"key":"shop/0"`).lacks("clinic", "incomplete")
+	}
+	find(admin.as("part", "reader", `,"tenant":"shop","manage_subjects":true,"prefixes":["shop/1"]`), ann).has(none)
+	find(admin, ann).has(own+`","tenant":"shop"`, foreign+`","tenant":"clinic"`)
+	find(admin, ann+`,"tenant":"gone"`).has("incomplete")
+	shop.want(404, `POST /v1/admin/subjects/describe {"namesakes":true,"subject_id":"`+foreign+`"}`)
+	shop.want(400, `POST /v1/admin/subjects/erase {"namesakes":true,`+ann+`}`)
+	admin.admin(200, "erase", "ann")
+	find(shop, ann).has(none)
+}

@@ -1,6 +1,8 @@
 package security
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
@@ -20,10 +22,21 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 		as("alice", 0, "put "+name+"/0 shared --subject ann")
 	}
 	as("alice", 0, "key list", "tenant shop, append-only, manages subjects")
-	as("shop", 0, "erase ann --yes --json", `"count":0,"complete":true`)
+	as("shop", 0, "erase ann --yes --json", `"count":0,"complete":true`, `"key":"shop/0","command":"scribe erase ann"}]`)
+	as("alice", 0, "erase ann --yes --tenant shop", "not erased: a subject of the same name without a tenant has 1 value,")
+	as("shop", 0, "put shop/2 own --subject bob")
+	edited := filepath.Join(t.TempDir(), "edited.ndjson")
+	if err := os.WriteFile(edited, []byte(`{"key":"shop/2","value":"fixed","subject":"bob"}`+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	as("alice", 0, "import "+edited, "1 updated")
+	as("alice", 1, "erase bob", "nothing was erased", "has 2 values", "scribe erase bob --tenant shop")
+	as("alice", 0, "put shop/3 shared --subject o'neil")
+	as("shop", 1, "erase o'neil --yes --json", `"key":"shop/3","command":"scribe erase --id `)
+	as("alice", 1, "key add other --tenant other --prefix sh", `overlaps the prefix "shop/" of the tenant shop`)
 	as("alice", 1, "erase ann --yes", "clinic/ (clinic), shop/ (shop)", "--all-prefixes")
 	as("shop", 0, "get shop/0", "shared")
-	as("alice", 0, "erase ann --yes --all-prefixes")
+	as("alice", 0, "erase ann --yes --all-prefixes", "scribe erase ann --tenant clinic")
 	as("clinic", 0, "get clinic/1", "own")
 	as("alice", 0, "erase ann --yes --tenant clinic")
 	as("clinic", 1, "get clinic/1", "erased")
