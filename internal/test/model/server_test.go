@@ -1,11 +1,13 @@
 package model
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -33,8 +35,17 @@ type server struct {
 	name              string
 	archive, keyStore objstore.Store
 	log               testkit.Output
+	hasOlderMember    atomic.Bool
 	stop              func() // can be called repeatedly
 }
+
+// A backend can pretend that its cluster is being upgraded.
+type backend struct {
+	wiring.Backend
+	server *server
+}
+
+func (b backend) HasMemberWithoutTenants(context.Context) bool { return b.server.hasOlderMember.Load() }
 
 // A namedStore has a name of its own, by which a backup tells stores apart.
 type namedStore struct {
@@ -77,7 +88,7 @@ func (w *world) start(s *server) {
 	opts.Tier = wiring.TierOptions(c, s.archive, ranges)
 	n, err := node.Open(opts)
 	w.must(err)
-	api.Backend, api.Logger = httpapi.Always(wiring.NewBackend(n)), logger
+	api.Backend, api.Logger = httpapi.Always(backend{wiring.NewBackend(n), s}), logger
 	s.PipeServer = httpserver.ServePipes(httpapi.New(api).Server())
 	s.stop = func() {
 		s.stop = func() {}

@@ -217,3 +217,27 @@ func (w *world) size() uint64 {
 	w.must(err)
 	return status.TreeSize
 }
+
+func TestAccessKeyFromBeforeExtractsWorksDuringUpgrade(t *testing.T) {
+	withTenant(t, func(w *world) {
+		w.putKeys("t/a", 1)
+		w.server.hasOlderMember.Store(true)
+		_, err := w.plain.AddKey(w.ctx, client.NewAccessKey{AccessKey: client.AccessKey{Name: "early", Role: "writer", Tenant: "early"}})
+		if !client.IsCode(err, client.CodeBadRequest) {
+			w.t.Errorf("a tenant beside an older member: got %v, want a rejection", err)
+		}
+		var offered client.Guarantee
+		c := w.connectAs(w.addKey("older", "reader", "t/a"), proxy(func(r *http.Request) (*http.Response, error) {
+			if r = r.Clone(r.Context()); offered == client.Included && r.URL.Path == "/v1/proof/extract" {
+				r.URL.Path += "s"
+			}
+			return w.RoundTrip(r)
+		}), w.trust.originKey)
+		for _, offered = range []client.Guarantee{client.Current, client.Current, client.Included, client.Current} {
+			if v, err := c.Get(w.ctx, "t/a0", client.GetOptions{}); err != nil || v.Proven.Guarantee != offered {
+				w.t.Errorf("got %+v, %v, want the guarantee %s", v, err, offered)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}

@@ -403,7 +403,7 @@ func TestVerifiedCommands(t *testing.T) {
 }
 
 // The evidence must work under another reserved prefix, after the first access key is revoked.
-func TestDowngradeWithAnotherReservedPrefix(t *testing.T) {
+func TestOwnPrefixesWithAnotherReservedPrefix(t *testing.T) {
 	t.Parallel()
 	s := e2e.Start(t, e2e.Options{Env: []string{"SCRIBE_ACCESS_RESERVED_PREFIX=system/"}})
 	k := e2e.Protect(t, s)
@@ -412,8 +412,15 @@ func TestDowngradeWithAnotherReservedPrefix(t *testing.T) {
 	k.MustRun("key", "revoke", "alice", "--key-from", k.File("bob"))
 	s.Put("orders/1", "1")
 	c, _ := e2e.MeddledClient(t, s, client.Options{Key: k.Secret("orders")})
-	if v, err := c.Get(t.Context(), "orders/1", client.GetOptions{}); err != nil || v.Proven.Guarantee != client.Included {
-		t.Errorf("%+v, %v", v, err)
+	var keys []string
+	for e, err := range c.Range(t.Context(), client.RangeOptions{}) { // beyond the prefixes, which the client must prove
+		if err != nil || e.Proven.Guarantee != client.Current {
+			t.Fatalf("%+v, %v", e, err)
+		}
+		keys = append(keys, e.Key)
+	}
+	if len(keys) != 1 || keys[0] != "orders/1" {
+		t.Errorf("got %q, want orders/1", keys)
 	}
 }
 

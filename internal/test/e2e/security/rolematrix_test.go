@@ -220,7 +220,7 @@ func TestRoleMatrix(t *testing.T) {
 		}
 	}
 	writers := map[string]string{"": "scribe/audit/keys/alice", "alice": "", "admin": "", "writer": "", "writer-orders": "orders/",
-		"operator": "scribe/audit/members/"}
+		"operator": "scribe/audit/members/", ":filter": "~scribe-extract/"}
 	for _, e := range leader.Replay() { // rejected requests wrote nothing
 		own, writes := writers[e.Principal]
 		if e.Op != "segment" && !(writes && strings.HasPrefix(e.DecodedKey(t), own)) {

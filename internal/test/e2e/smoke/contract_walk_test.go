@@ -314,6 +314,7 @@ func (c *contract) walkAccess() {
 	state := stateproof.Request{Keys: [][]byte{[]byte("b")}}
 	c.send(200, "POST /v1/proof/extract?"+walkFresh+" "+string(state.Append(nil)), append(writer, "Content-Type", stateproof.MediaType)...)
 	c.send(200, "GET /v1/proof/changes?prefix=b&from=0&at_least=1&view=&"+walkFresh, writer...)
+	c.send(200, "GET /v1/proof/changes?as_of_time=2020-01-01T00:00:00Z", writer...)
 	tenant := bearer(c.send(201, `POST /v1/admin/keys {"name":"shop","tenant":"shop","append_only":true,"manage_subjects":true}`, admin...))
 	c.send(200, "GET /v1/whoami", tenant...)
 	c.send(403, "PUT /v1/kv/c", writer...)
