@@ -29,8 +29,13 @@ func (o *CompleteOptions) pageSize() uint64 { return cmp.Or(o.PageSize, defaultP
 // VerifyRange iterates over a key range in parts, each with a proof of completeness. All parts show
 // the newest versions among the same first AsOf entries of the ledger, however long the iteration
 // takes. AsOf is chosen as for VerifyLatest. Iteration stops at the first error. An empty range has
-// no parts.
+// no parts. The range must be within the prefixes of the access key.
 func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*Complete, error] {
+	return c.verifyRange(ctx, o, false)
+}
+
+// verifyRange implements VerifyRange. With isList, it omits the keys outside those prefixes, as a list does.
+func (c *Client) verifyRange(ctx context.Context, o CompleteOptions, isList bool) iter.Seq2[*Complete, error] {
 	whole := rangeOf(o.Prefix, o.Start, o.End)
 	claim := CompleteClaim{Start: whole.start, End: whole.end}
 	if o.AsOfSeq != nil {
@@ -49,7 +54,7 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 		if err == nil {
 			err = c.states.orWithExtracts(func(usesExtracts bool) error {
 				if usesExtracts {
-					return c.states.completeFromExtracts(ctx, &o, rest, yieldPart)
+					return c.states.completeFromExtracts(ctx, &o, rest, isList, yieldPart)
 				}
 				if rest.Start != claim.Start {
 					return fmt.Errorf("%w: the server has stopped proving the range", ErrUnprovable)

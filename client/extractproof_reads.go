@@ -95,8 +95,8 @@ func (sp *stateProver) latestFromExtracts(ctx context.Context, key string, o Lat
 	return &Latest{AsOf: found.size, Newest: s.record, Checkpoint: s.proven.Checkpoint}, nil
 }
 
-// completeFromExtracts implements VerifyRange.
-func (sp *stateProver) completeFromExtracts(ctx context.Context, o *CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) error {
+// completeFromExtracts implements verifyRange.
+func (sp *stateProver) completeFromExtracts(ctx context.Context, o *CompleteOptions, claim CompleteClaim, isList bool, yield func(*Complete) bool) error {
 	rest := stateproof.Range{Span: stateproof.Span{Start: []byte(claim.Start), End: []byte(claim.End)}, Limit: min(o.pageSize(), stateproof.MaxLimit)}
 	r := stateproof.Request{AsOf: claim.atMost, WholeLedger: o.AsOf > 0}
 	for hasRest, consistency := true, o.Consistency; hasRest; consistency = (Consistency{}) {
@@ -108,7 +108,7 @@ func (sp *stateProver) completeFromExtracts(ctx context.Context, o *CompleteOpti
 		if want := min(o.AsOf, cmp.Or(r.AsOf, o.AsOf)); s.Size < want {
 			return shortProofError(s.Size, want)
 		}
-		if !s.Covers(rest.Span, nil) { // Unlike a list, a Complete says that there are no other keys.
+		if !isList && !s.Covers(rest.Span, nil) {
 			return &scopeError{&Error{Endpoint: sp.c.describe(), Status: http.StatusForbidden, Code: CodeForbidden,
 				Detail: "the range extends beyond the prefixes that your access key allows"}}
 		}

@@ -32,6 +32,13 @@ func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield fu
 			return err
 		}
 		ctx, proof.AsOfSeq, proof.Consistency = withMinEntries(ctx, size), new(size-1), Consistency{}
+		if rp.c.states.usesExtracts() {
+			o.AsOfSeq, o.Consistency = proof.AsOfSeq, Consistency{}
+			if err := rp.c.states.listRange(ctx, &o, yield); !errors.Is(err, errNoStateProof) {
+				return err
+			}
+			proof.Start, proof.End = o.Start, o.End
+		}
 	}
 	if o.Reverse {
 		return rp.provenBackward(ctx, &o, proof, yield)
@@ -43,7 +50,7 @@ func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield fu
 // only entries at or before that time count. It returns 0 if the range cannot contain any key.
 func (rp *rangeProver) provenSize(ctx context.Context, proof CompleteOptions, asOf time.Time) (uint64, error) {
 	proof.PageSize = 1
-	for p, err := range rp.c.VerifyRange(ctx, proof) {
+	for p, err := range rp.c.verifyRange(ctx, proof, true) {
 		switch {
 		case err != nil:
 			return 0, err
@@ -60,7 +67,7 @@ func (rp *rangeProver) provenSize(ctx context.Context, proof CompleteOptions, as
 // same entries.
 func (rp *rangeProver) provenForward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
 	count := uint64(0)
-	for p, err := range rp.c.VerifyRange(ctx, proof) {
+	for p, err := range rp.c.verifyRange(ctx, proof, true) {
 		if err != nil {
 			return err
 		}
@@ -152,7 +159,7 @@ func (rp *rangeProver) provenBackward(ctx context.Context, o *RangeOptions, proo
 func (rp *rangeProver) yieldBackward(ctx context.Context, page []*Entry, proof CompleteOptions, values bool,
 	yield func(*Entry) bool) (more bool, _ error) {
 	left := page
-	for p, err := range rp.c.VerifyRange(ctx, proof) {
+	for p, err := range rp.c.verifyRange(ctx, proof, true) {
 		if err != nil {
 			return false, err
 		}
