@@ -32,13 +32,6 @@ func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield fu
 			return err
 		}
 		ctx, proof.AsOfSeq, proof.Consistency = withMinEntries(ctx, size), new(size-1), Consistency{}
-		if rp.c.states.usesExtracts() {
-			o.AsOfSeq, o.Consistency = proof.AsOfSeq, Consistency{}
-			if err := rp.c.states.listRange(ctx, &o, yield); !errors.Is(err, errNoStateProof) {
-				return err
-			}
-			proof.Start, proof.End = o.Start, o.End
-		}
 	}
 	if o.Reverse {
 		return rp.provenBackward(ctx, &o, proof, yield)

@@ -71,11 +71,6 @@ func (az *authorization) scopeFor(r *stateproof.Request) (stateproof.Scope, erro
 		}
 	}
 	all := az.scope()
-	for _, x := range r.Ranges {
-		if len(all.Spans(x.Span)) == 0 {
-			return nil, forbidden("the range is outside the prefixes that your access key allows")
-		}
-	}
 	if len(strings.Join(all, "")) <= maxScopeBytes {
 		return all, nil
 	}

@@ -29,6 +29,7 @@ func (r *indexProofRequest) proveFromExtract() error {
 		}
 		return sendStateProof(r.c, p)
 	}
+	opts.AtLeast = opts.Query.Size // a file also shows that its definition is current
 	e, err := l.ExtractAnswer(ctx, opts, r.record, r.cosignedCheckpoint)
 	if err != nil {
 		return extractError(err)
