@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -239,5 +240,24 @@ func TestAccessKeyFromBeforeExtractsWorksDuringUpgrade(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 		}
+	})
+}
+
+func TestConcurrentTenantReadsAreCurrent(t *testing.T) {
+	withTenant(t, func(w *world) {
+		var callers sync.WaitGroup
+		for i := range 8 {
+			callers.Go(func() {
+				for n := range 15 {
+					key, value := fmt.Sprint("u/", i), fmt.Sprint(n)
+					_, putErr := w.plain.Put(w.ctx, key, []byte(value), client.PutOptions{})
+					if v, err := w.tenant.Get(w.ctx, key, client.GetOptions{}); putErr != nil || err != nil || string(v.Data) != value {
+						w.t.Errorf("%s: got %+v, %v, want %s", key, v, errors.Join(putErr, err), value)
+					}
+				}
+			})
+		}
+		callers.Wait()
+		w.auditServer()
 	})
 }
