@@ -53,7 +53,7 @@ func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error)
 		if !isVisible {
 			return opts, indexNotFound(r.claim.Index)
 		}
-		opts.Scope, opts.Query.Visible = scope, scope.HasKey
+		opts.Scope, opts.Query.Prefixes = scope, scope
 	}
 	// The client's own state, if it gives the same answer, lets a repeated query use one extract.
 	if r.held != nil && o.AtMost == 0 && r.atLeast > 0 && !r.isCurrent {

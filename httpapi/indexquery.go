@@ -67,9 +67,7 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 		return h.sendEmptyList(c, p, send)
 	}
 	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.backend.NextSeq()
-	if c.auth.hasPrefixes() {
-		iq.Visible = c.auth.principal.Covers
-	}
+	iq.Prefixes = c.auth.scope()
 	if !x.Supplement.Exists {
 		p.coverage = new(coverage)
 	} else if start.from == nil {

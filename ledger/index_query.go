@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -37,6 +38,9 @@ type IndexQuery struct {
 	// Visible, if set, reports whether the query may see the document with this key. The rows of
 	// other documents affect neither Work nor Rest.
 	Visible func(key []byte) bool
+	// Prefixes, if set, replaces Visible with the keys that have one of them. The cost of the query
+	// then follows their documents. They must ascend, and none may start another.
+	Prefixes []string
 	// MaxWork, unless it is zero, ends the iteration once IndexIterator.Work has reached it.
 	MaxWork int
 	Yield   func() error // as in ScanOptions
@@ -82,7 +86,9 @@ func (l *Ledger) QueryIndex(q IndexQuery) (IndexIterator, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.AsOf = min(q.AsOf, q.Size-1)
+	if q.AsOf = min(q.AsOf, q.Size-1); len(q.Prefixes) > 0 {
+		q.Visible = stateproof.Scope(q.Prefixes).HasKey
+	}
 	it := &indexIterator{iterator: iterator{ledger: l, view: v, lazy: q.KeysOnly}, q: q, rest: q.Span}
 	if q.Rest != nil {
 		it.rest = q.Span.Intersect(*q.Rest)
@@ -96,11 +102,12 @@ func (it *indexIterator) openRows(m *rowMerger) { m.open(it.view, &it.q, it.rest
 
 type indexIterator struct {
 	iterator
-	q     IndexQuery
-	rows  rowMerger
-	ahead lookahead
-	rest  index.Span
-	row   []byte // the position of the row being examined
+	q       IndexQuery
+	rows    rowMerger
+	ahead   lookahead
+	skipper rowSkipper
+	rest    index.Span
+	row     []byte // the position of the row being examined
 
 	work, candidates int
 	isTruncated      bool
@@ -138,7 +145,7 @@ func (it *indexIterator) moveInto(s index.Span) bool {
 	if m.current == nil {
 		m.next()
 	}
-	for steps := 0; m.head() != nil; steps++ {
+	for steps := 0; it.err == nil && m.head() != nil; steps++ {
 		key, bound := m.position, s.Start
 		if it.q.Reverse {
 			bound = s.End
@@ -146,15 +153,15 @@ func (it *indexIterator) moveInto(s index.Span) bool {
 		switch isBefore := bytes.Compare(key, bound) < 0; {
 		case isBefore == it.q.Reverse && it.isVisible(m.head().Key):
 			return it.err == nil
+		case isBefore == it.q.Reverse && len(it.q.Prefixes) > 0 && steps%maxRowSteps == maxRowSteps-1:
+			it.skipHidden()
 		case isBefore == it.q.Reverse || steps < maxRowSteps:
 			m.next()
 		default:
 			m.seek(bound)
 		}
-		if steps%yieldKeys == yieldKeys-1 && it.q.Yield != nil {
-			if it.err = it.q.Yield(); it.err != nil {
-				break
-			}
+		if steps%yieldKeys == yieldKeys-1 && it.q.Yield != nil && it.err == nil {
+			it.err = it.q.Yield()
 		}
 	}
 	return false

@@ -12,7 +12,7 @@ import (
 
 // QueryExtractOptions specifies the extract of an index query.
 type QueryExtractOptions struct {
-	// Query reads the requested rows. Its AsOf must be below its Size, and its Visible must be that of Scope.
+	// Query reads the requested rows. Its AsOf must be below its Size, and it must see only the keys of Scope.
 	Query IndexQuery
 	Scope stateproof.Scope
 	Terms index.Query
