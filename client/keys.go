@@ -34,6 +34,9 @@ type AccessKey struct {
 	AppendOnly bool `json:"append_only,omitempty"`
 	// ManageSubjects allows the access key to list, describe, hold, release and erase Tenant's subjects.
 	ManageSubjects bool `json:"manage_subjects,omitempty"`
+	// NeedsRotation is set by Keys for an access key with Prefixes that is older than extracts. Until it
+	// is rotated, its clients accept results with the guarantee Included.
+	NeedsRotation bool `json:"needs_rotation,omitempty"`
 	// GeneratedSecret is set only in the result of AddKey, if the ledger generated the secret. It
 	// cannot be retrieved again.
 	GeneratedSecret string `json:"key,omitempty"`
@@ -92,7 +95,7 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 	if k.Tenant != "" && k.Role == "" {
 		k.Role = string(access.Writer)
 	}
-	k.GeneratedSecret = "" // not a field of the request
+	k.GeneratedSecret, k.NeedsRotation = "", false // not fields of the request
 	err = c.changeJSON(ctx, http.MethodPost, keysPath, struct {
 		AccessKey
 		Hash   *access.Hash `json:"secret_sha256,omitempty"`

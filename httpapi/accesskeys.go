@@ -26,6 +26,7 @@ type accessKeyJSON struct {
 	Tenant         string `json:"tenant,omitempty"`
 	AppendOnly     bool   `json:"append_only,omitempty"`
 	ManageSubjects bool   `json:"manage_subjects,omitempty"`
+	NeedsRotation  bool   `json:"needs_rotation,omitempty"` // lists only
 
 	Key             string    `json:"key,omitempty"`             // the secret, which is returned only once
 	PreviousExpires time.Time `json:"previous_expires,omitzero"` // rotation only
@@ -51,9 +52,11 @@ func (h keysHandler) listKeys(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := make([]accessKeyJSON, 0, len(keys.Keys()))
+	out, hasExtracts := make([]accessKeyJSON, 0, len(keys.Keys())), featureLevel(h.backend) >= access.LevelTenants
 	for _, k := range keys.Keys() {
-		out = append(out, accessKeyOf(&k))
+		listed := accessKeyOf(&k)
+		listed.NeedsRotation = hasExtracts && len(k.Prefixes) > 0 && !k.Extracts && !k.NeighborProofs
+		out = append(out, listed)
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Keys []accessKeyJSON `json:"keys"`

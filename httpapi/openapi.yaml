@@ -2656,6 +2656,7 @@ components:
         tenant: {$ref: '#/components/schemas/Tenant'}
         append_only: {type: boolean}
         manage_subjects: {type: boolean}
+        needs_rotation: {type: boolean, description: Clients accept proofs of inclusion until the access key is rotated.}
         key: {type: string}
         previous_expires: {type: string, format: date-time}
     Diagnosis:

@@ -289,6 +289,7 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 	if err != nil {
 		return err
 	}
+	defer kc.out.printNeededRotations(keys)
 	if kc.out.json {
 		return kc.out.printResult(struct {
 			Keys []client.AccessKey `json:"keys"`
@@ -313,6 +314,15 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 		endRow(formatTenantOptions(k))
 	}
 	return w.Flush()
+}
+
+// printNeededRotations names the access keys whose clients still accept weaker proofs.
+func (p *printer) printNeededRotations(keys []client.AccessKey) {
+	for _, k := range keys {
+		if k.NeedsRotation {
+			fmt.Fprintf(p.stderr, "note: clients of %[1]s still accept proofs of inclusion only; run scribe key rotate %[1]s\n", humanize.Key(k.Name))
+		}
+	}
 }
 
 // formatPrefixes returns the prefixes of k on one line.

@@ -83,6 +83,10 @@ func (uc *upgradeConfirmCmd) run(ctx context.Context, c *client.Client, _ []stri
 	if errors.As(err, &response) && (response.Status == http.StatusNotFound || response.Status == http.StatusMethodNotAllowed) {
 		return errors.New("the upgrade was not confirmed: the queried node runs an older version; upgrade it first")
 	}
+	if err == nil {
+		keys, _ := c.Keys(ctx) // only an admin can list them
+		defer uc.out.printNeededRotations(keys)
+	}
 	return uc.out.printMembershipChange("the upgrade is confirmed", out, err)
 }
 
