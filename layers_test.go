@@ -22,6 +22,7 @@ var layers = []map[string]string{
 	{
 		"internal/admin/bulk/spool": "",
 		"internal/base/backoff":     "",
+		"internal/base/integer":     "",
 		"internal/base/hashindex":   "",
 		"internal/base/humanize":    "",
 		"internal/base/jsonfilter":  "",
@@ -83,16 +84,16 @@ var layers = []map[string]string{
 		"internal/cluster/clock":       "merkle sign wire",
 		"internal/security/subject":    "erasure merkle objstore plaintext vfs watchdog wire",
 		"internal/server/config":       "bootstrap objstore plaintext sign",
-		"ledger/command":               "access erasure index manifest merkle sign tlog wire",
+		"ledger/command":               "access erasure index integer manifest merkle sign tlog wire",
 		"tier/archive":                 "manifest merkle objstore sign tlog vfs wire",
 		"tier/objstore/s3store":        "objstore",
 		"witness":                      "merkle metricset sign",
 	},
 	{
-		"internal/server/request":    "access command erasure jsonfilter listwire tlog",
+		"internal/server/request":    "access command erasure integer jsonfilter listwire tlog",
 		"internal/storage/keybackup": "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":   "config folder objstore reload s3store vfs",
-		"ledger": `access command condition erasure extractfile hashindex index keyfilter manifest memtable merkle
+		"ledger": `access command condition erasure extractfile hashindex index integer keyfilter manifest memtable merkle
 			metricset quota segfile sign sstable stateproof system tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
@@ -285,7 +286,7 @@ func TestOnlyXLSXImportsExcelize(t *testing.T) {
 // TestPureCores checks that the protocols, trees and codecs use no clock, network or file.
 func TestPureCores(t *testing.T) {
 	pure := []string{
-		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex",
+		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex", "internal/base/integer",
 		"internal/base/position", "internal/cluster/bootstrap", "internal/security/erasure", "internal/server/request",
 	}
 	// These parse times and addresses or name a duration, and need the packages that define those types.

@@ -82,12 +82,7 @@ func (c *call) explainAppendOnly(cmd *ledger.Command, err error) error {
 
 // isPut reports whether a committed version of key is a put.
 func (c *call) isPut(key []byte, seq uint64) (bool, error) {
-	if seq >= c.backend.NextSeq() { // the leader's response can precede the entry
-		if err := c.backend.Barrier(c.req.deadlineContext()); err != nil {
-			return false, err
-		}
-	}
-	_, err := c.backend.Peek(key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: seq})
+	_, err := c.peekCommitted(key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: seq})
 	if errors.As(err, new(*ledger.NotFoundError)) {
 		return false, nil
 	}

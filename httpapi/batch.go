@@ -88,6 +88,9 @@ func (h kvHandler) writeBatch(c *call) error {
 	c.resp.out = append(c.resp.out, `,"time":"`...)
 	c.resp.out = appendTime(c.resp.out, rc.Time)
 	c.resp.out = appendPrincipal(append(c.resp.out, '"'), cmd.Principal)
+	if c.resp.out, err = c.appendBalances(c.resp.out, cmd, &rc); err != nil {
+		return err
+	}
 	c.resp.out = append(c.resp.out, "}\n"...)
 	if wait.isWanted {
 		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc, wait.since)

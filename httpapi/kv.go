@@ -285,7 +285,7 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 	}
 	defer c.usage.expansion.release()
 	rc, err := h.backend.Write(c.req.deadlineContext(), cmd)
-	return rc, c.explainAppendOnly(cmd, err)
+	return rc, explainAdd(cmd, c.explainAppendOnly(cmd, err))
 }
 
 // completeCommand sets the fields of cmd that depend on the caller and on the headers of ri.

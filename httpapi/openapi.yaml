@@ -1901,6 +1901,7 @@ components:
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
+        bound_violated, integer_overflow, not_an_integer, add_to_subject,
         subject_erased]
     BinaryList:
       type: string
@@ -1954,6 +1955,9 @@ components:
         code: {$ref: '#/components/schemas/Code'}
         request_id: {type: string}
         op_index: {type: integer, format: int64, minimum: 0}
+        key: {type: string, description: The key of a rejected add.}
+        key_b64: {type: string, format: byte}
+        balance: {type: string, description: The value before a rejected add.}
     Failure:
       type: object
       required: [status, code, detail]
@@ -1983,7 +1987,10 @@ components:
       type: object
       required: [op]
       properties:
-        op: {type: string, enum: [put, delete, check]}
+        op: {type: string, enum: [put, delete, check, add]}
+        amount: {$ref: '#/components/schemas/Integer'}
+        min: {$ref: '#/components/schemas/Integer'}
+        max: {$ref: '#/components/schemas/Integer'}
         key: {type: string}
         key_b64: {type: string, format: byte}
         value: {type: string}
@@ -2002,6 +2009,9 @@ components:
         end_b64: {type: string, format: byte}
         prefix: {type: string}
         prefix_b64: {type: string, format: byte}
+    Integer:
+      description: A signed 128-bit integer of an add.
+      oneOf: [{type: string, pattern: '^[+-]?[0-9]+$'}, {type: integer}]
     StreamOperation:
       type: object
       required: [op]
@@ -2047,6 +2057,7 @@ components:
         count: {type: integer, format: int64, minimum: 0}
         time: {$ref: '#/components/schemas/Time'}
         principal: {type: string}
+        balances: {type: array, items: {type: string}, description: The result of each add.}
         checkpoint: {type: string, nullable: true}
         checkpoint_missing: {type: string}
         checkpoint_missing_code: {type: string}

@@ -52,6 +52,10 @@ const (
 	codeSubjectRequired   = "subject_required"
 	codeValueErased       = "value_erased"
 	codeSubjectNotFound   = "subject_not_found"
+	codeBoundViolated     = "bound_violated"
+	codeOverflow          = "integer_overflow"
+	codeNotInteger        = "not_an_integer"
+	codeAddToSubject      = "add_to_subject"
 	codeCorrupt           = "corrupt"
 	codeInternal          = "internal"
 	codeMemberUnknown     = "member_not_found"
@@ -86,6 +90,8 @@ type problem struct {
 	hasSeq    bool
 	seq       uint64
 	subjectID string // X-Scribe-Subject-Id of an erased value, or of one whose key is missing
+	key       []byte // of a rejected add
+	balance   string // before a rejected add, if that is an integer
 	allow     string // Allow header of a 405
 	size      int    // value size, for the Content-Range of a 416
 	closeConn bool   // the body was not fully read, so close the connection after responding
@@ -134,6 +140,8 @@ func failedOp(err error) (index int, isCheck, ok bool) {
 		return e.OpIndex, e.IsCheck, true
 	} else if e, ok := errors.AsType[*ledger.SubjectError](err); ok {
 		return e.OpIndex, false, true
+	} else if e, ok := errors.AsType[*ledger.AddError](err); ok {
+		return e.OpIndex, false, true
 	} else if e, ok := errors.AsType[*appendOnlyError](err); ok {
 		return e.index, false, true
 	}
@@ -180,6 +188,8 @@ func classifyError(err error, write bool) *problem {
 			detail: "the Idempotency-Key was used for a different request"}
 	case errors.Is(err, command.ErrTooManyRows):
 		return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge, detail: err.Error()}
+	case errors.Is(err, command.ErrAddUnsupported):
+		return badRequest(err.Error())
 	case errors.Is(err, ledger.ErrAnonymous):
 		return unauthenticated("the ledger became protected after this request was sent, and now requires an access key; nothing was written")
 	case errors.Is(err, ledger.ErrReserved):
@@ -338,6 +348,14 @@ func (p *problem) title() string {
 		return "The subject is under a legal hold"
 	case codeSubjectNotFound:
 		return "There is no such subject"
+	case codeBoundViolated:
+		return "An add would violate its bound"
+	case codeOverflow:
+		return "An integer is out of range"
+	case codeNotInteger:
+		return "The value is not an integer"
+	case codeAddToSubject:
+		return "An add cannot change a key with a subject"
 	case codeCorrupt:
 		return "Stored data is corrupt"
 	case codeMemberUnknown:
@@ -398,6 +416,12 @@ func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 	if p.hasOp {
 		dst = append(dst, `,"op_index":`...)
 		dst = strconv.AppendInt(dst, int64(p.opIndex), 10)
+	}
+	if p.key != nil {
+		dst = appendBytesField(append(dst, ','), "key", p.key)
+	}
+	if p.balance != "" {
+		dst = appendString(append(dst, `,"balance":`...), p.balance)
 	}
 	return append(dst, "}\n"...)
 }

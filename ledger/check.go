@@ -58,6 +58,9 @@ func (l *Ledger) lookUpVersions(ctx context.Context, w *Command) (Lookups, error
 	} else {
 		err = v.findEach(ctx, w, found)
 	}
+	if err == nil {
+		err = v.findBalances(w, &found)
+	}
 	if err != nil {
 		l.corruption.report(err)
 		return Lookups{}, err

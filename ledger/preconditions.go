@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -49,8 +50,8 @@ func evaluateOp(op *WriteOp, i int, newest Lookup) error {
 	return nil
 }
 
-// checkPreconditionsWithRetry evaluates the checks and then calls checkPreconditions, retrying
-// while the object store is unavailable.
+// checkPreconditionsWithRetry evaluates the checks and then calls checkPreconditions and
+// resolveAdds, retrying while the object store is unavailable.
 //
 // The store is needed in only two cases. First, a segment that was sealed after the lookups may
 // already be evicted, as during log replay or after a snapshot. Second, the command may come from
@@ -65,6 +66,9 @@ func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcom
 	}
 	err = a.retryColdReads(func() (err error) {
 		outcome, err = a.checkPreconditions(w, found)
+		if outcome == nil && err == nil && command.HasAdd(w.Ops) {
+			outcome, err = a.resolveAdds(w, found)
+		}
 		return err
 	})
 	return outcome, err

@@ -137,7 +137,9 @@ func decodeWrite(d *wire.Decoder, w *Write) {
 }
 
 func decodeOp(d *wire.Decoder, op *Op) {
-	op.Op = tlog.Op(d.U8())
+	if op.Op = tlog.Op(d.U8()); op.Op == opAdd {
+		op.Op, op.Add = tlog.OpPut, decodeAdd(d)
+	}
 	op.Key = d.Take(d.Uvarint())
 	op.ContentType = string(d.Take(uint64(d.U8())))
 	n := d.U8()

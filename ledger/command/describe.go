@@ -117,6 +117,8 @@ func describeWrite(w *Write) string {
 		op := &w.Ops[i]
 		if op.Op == tlog.OpDelete {
 			parts = append(parts, fmt.Sprintf("delete %.64q", op.Key))
+		} else if op.Add != nil {
+			parts = append(parts, fmt.Sprintf("add %v to %.64q", op.Add.Amount, op.Key))
 		} else {
 			parts = append(parts, fmt.Sprintf("put %.64q of %d bytes", op.Key, len(op.Value)))
 		}

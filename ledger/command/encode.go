@@ -12,42 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Commands are encoded in big-endian byte order:
-//
-//	kind u8 · time u64 · body
-//
-//	body of a write:   idempotency length u8 · idempotency key · request hash 32 (only with a key)
-//	                   principal length u8 · principal · op count uvarint · ops · optional lookups
-//	op:                op u8 · key length uvarint · key · content-type length u8 · content type
-//	                   condition count u8 · conditions · value length uvarint · value
-//	condition:         kind u8 · any u8 · seq count uvarint · seqs u64 …
-//	lookups:           version u8, 1 · ledger size uvarint · per conditional op, delete or check:
-//	                   state u8 (0 absent, 1 tombstone, 2 live) · seq uvarint (unless absent)
-//	body of a seal:    first seq u64 of the memtable to seal, or SealAny
-//	body of a record:  descriptor (tlog.Descriptor)
-//	body of a tree:    ledger size u64 that proofs should cover
-//	body of a check:   ledger size u64 · root of its tree 32
-//	body of a compaction:   first seq u64 · last seq u64 of the compacted segment
-//	body of a tiered:  first seq u64 · last seq u64 · segment root 32 · object bytes u64 · SHA-256 32
-//	                   · meta offset u64 · name length u16 · object name
-//	body of a reserved write:  prefix length u16 · prefix · key table revision u64
-//	                   · body of a write without lookups
-//	body of a reconciled write:  claims length u32 · claims · body of a write
-//	body of an extended write:   flags u8 · retention uvarint · Lookups.KeysUnusedBelow uvarint
-//	                   (only with a retention) · claims length u32 · claims · check count uvarint
-//	                   · checks · body of a write; the flags select the fields
-//	check:             is range u8 · key length uvarint · key · end length uvarint · end (only for
-//	                   a range) · condition
-//	body of an indexed write:  kind u8 · index revision uvarint · rows length uvarint · rows (see
-//	                   Rows) · body of a write of that kind
-//	body of an added or dropped index:  principal length u8 · principal · definition
-//	body of a backfill:  index ID uvarint · from seq uvarint · to seq uvarint · rows
-//	body of a supplement:  clear fields u8 · body of an added index, which has its ID in a rebuild
-//	body of a rebuild:   clear fields u8 · body of a backfill
-//	body of an encrypted write:  erasure revision u64 · follows u8 · kind u8 · body of that kind
-//	body of a guarded write:     ledger size u64 · flags u8 · body of an encrypted write
-//	body of an erasure change:   revision u64 · if it is 0, key store ID 16; otherwise subject ID 16
-//	                   · erased through u32 · destroyed through u32 · hold u8
+// docs/reference/format/command.md specifies the encoding.
 //
 // The timestamp is at a fixed offset, so the leader can stamp a command that another member
 // encoded.
@@ -111,6 +76,9 @@ func (w *Write) validate() (size int, err error) {
 			return 0, fmt.Errorf("ledger: op %d: %w", i, err)
 		}
 		size += 3 + len(op.Key) + len(op.ContentType) + len(op.Value) + 2*binary.MaxVarintLen64
+		if op.Add != nil {
+			size += 3 * maxIntegerBytes
+		}
 		for _, c := range op.Conditions {
 			size += c.maxBytes()
 		}
@@ -146,7 +114,11 @@ func (w *Write) append(b []byte) []byte {
 }
 
 func appendOp(b []byte, op *Op) []byte {
-	b = append(b, byte(op.Op))
+	if op.Add != nil {
+		b = op.Add.Append(append(b, opAdd))
+	} else {
+		b = append(b, byte(op.Op))
+	}
 	b = binary.AppendUvarint(b, uint64(len(op.Key)))
 	b = append(b, op.Key...)
 	b = append(b, byte(len(op.ContentType)))

@@ -32,6 +32,8 @@ type Lookups struct {
 	// Newest has one element per op that depends on its key, followed by one per check. It is empty
 	// if there are no lookups. For a range check, it holds any one entry that violates the check.
 	Newest []Lookup
+	// Balances has one element per add, unless Newest is empty.
+	Balances []Balance
 	// KeysUnusedBelow is a seq below which no entry retains an unexpired idempotency key that the
 	// write matches. It is encoded only for a write with a retention.
 	KeysUnusedBelow uint64
@@ -67,6 +69,9 @@ func (f *Lookups) validate(w *Write) error {
 	if n := Dependent(w.Ops) + len(w.Checks); n != len(f.Newest) {
 		return fmt.Errorf("%w: got %d lookups, but %d ops and checks need one", errLookups, len(f.Newest), n)
 	}
+	if n := countAdds(w.Ops); n != len(f.Balances) {
+		return fmt.Errorf("%w: got %d balances for %d adds", errLookups, len(f.Balances), n)
+	}
 	if f.Size == 0 {
 		return fmt.Errorf("%w: ledger size is zero", errLookups)
 	}
@@ -83,7 +88,7 @@ func (f *Lookups) maxBytes() int {
 	if len(f.Newest) == 0 {
 		return 0
 	}
-	return 1 + binary.MaxVarintLen64 + len(f.Newest)*(1+binary.MaxVarintLen64)
+	return 1 + binary.MaxVarintLen64 + len(f.Newest)*(1+binary.MaxVarintLen64) + len(f.Balances)*maxIntegerBytes
 }
 
 func (f *Lookups) append(b []byte) []byte {
@@ -104,6 +109,9 @@ func (f *Lookups) append(b []byte) []byte {
 		}
 		b = binary.AppendUvarint(b, x.Seq)
 	}
+	for _, balance := range f.Balances {
+		b = balance.Append(b)
+	}
 	return b
 }
 
@@ -121,6 +129,9 @@ func decodeLookups(d *wire.Decoder, w *Write) (f Lookups) {
 	f.Newest = make([]Lookup, n)
 	for i := range f.Newest {
 		f.Newest[i] = decodeLookup(d, f.Size)
+	}
+	for range countAdds(w.Ops) {
+		f.Balances = append(f.Balances, DecodeBalance(d))
 	}
 	return f
 }

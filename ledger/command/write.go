@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -110,6 +111,7 @@ type Op struct {
 	// Plaintext is the value before the node encrypted it. It is read only for the fields that an
 	// index has in clear, and is never encoded. It is a pointer to keep a large batch small.
 	Plaintext *[]byte
+	Add       *Add // see SetAdd
 }
 
 // IsPut reports whether the op is a put.
@@ -149,7 +151,9 @@ const (
 const LevelUnchanged = 4
 
 // DependsOnKey reports whether the op's outcome depends on the newest version of its key.
-func (op *Op) DependsOnKey() bool { return op.Op == tlog.OpDelete || len(op.Conditions) > 0 }
+func (op *Op) DependsOnKey() bool {
+	return op.Op == tlog.OpDelete || len(op.Conditions) > 0 || op.Add != nil
+}
 
 // validate checks the op against the limits.
 func (op *Op) validate() error {
@@ -164,6 +168,8 @@ func (op *Op) validate() error {
 		return fmt.Errorf("a content type must have at most %d bytes, got %d", MaxContentTypeBytes, len(op.ContentType))
 	case op.Op == tlog.OpDelete && (len(op.Value) > 0 || op.ContentType != ""):
 		return errors.New("a delete must not have a value or a content type")
+	case op.Add != nil && (op.ContentType != integer.ContentType || string(op.Value) != pendingSum):
+		return errors.New("an add must not have a value or a content type of its own")
 	case op.Subject != "":
 		return errors.New("a value with a subject must be encrypted first")
 	case len(op.Conditions) > maxConditions:

@@ -22,6 +22,7 @@ type description struct {
 	Homes []ownership.Mark `json:"homes,omitempty"`
 	// Tenants indicates support for tenants, append-only access keys and extracts.
 	Tenants bool `json:"tenants,omitempty"`
+	Adds    bool `json:"adds,omitempty"` // support for command.Add
 
 	hasResponded bool
 	isOlder      bool // the member has responded, but does not know the query
@@ -29,7 +30,7 @@ type description struct {
 
 // describe returns the result of a describeQuery.
 func (n *Node) describe() []byte {
-	b, _ := json.Marshal(description{Marks: n.owners.host.Marks(""), Homes: n.owners.host.Homes(), Tenants: true}) // cannot fail
+	b, _ := json.Marshal(description{Marks: n.owners.host.Marks(""), Homes: n.owners.host.Homes(), Tenants: true, Adds: true}) // cannot fail
 	return b
 }
 

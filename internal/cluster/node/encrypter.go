@@ -223,6 +223,9 @@ func hashEncrypted(ops []ledger.WriteOp, checks []ledger.Check) (sum merkle.Hash
 		} else {
 			e = erasure.Envelope{ContentType: op.ContentType}
 		}
+		if op.Add != nil {
+			b = op.Add.Append(append(b, 0)) // no op is 0
+		}
 		b = appendField(appendField(append(append(b, byte(op.Op)), e.Key.Subject[:]...), op.Key), e.ContentType)
 		h.Write(binary.AppendUvarint(appendConditions(b, op.Conditions...), uint64(len(op.Value))))
 		h.Write(value)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
@@ -89,6 +90,7 @@ func parseForwardBatch(b []byte) (*forwardBatch, error) {
 //	  not found:    op u32 · seq u64 · tombstone u8
 //	  precondition: op u32 · seq u64 · exists u8
 //	  check failed: the same, with the index of the check
+//	  add rejected: as for a precondition · balance, as in a command
 //	  mismatch:     nothing (the idempotency key was used for another request)
 //	  unavailable:  reason and detail as text
 //	  not leader:   nothing (not applied; another leader may propose it)
@@ -118,6 +120,7 @@ const (
 	// indexes or on erasures, has them.
 	codeCheckFailed  outcomeCode = 11
 	codeStaleLookups outcomeCode = 12
+	codeAddRejected  outcomeCode = 13 // only for a command with an add
 )
 
 // sentinelOutcomes lists the errors that a response encodes with a code alone. codeMismatch can
@@ -177,6 +180,7 @@ func (fr *forwardResponse) append(b []byte) []byte {
 	}
 	var absent *ledger.NotFoundError
 	var failed *ledger.PreconditionError
+	var add *ledger.AddError
 	var rejection *nodeapi.Unavailable
 	switch {
 	case err == nil:
@@ -195,6 +199,8 @@ func (fr *forwardResponse) append(b []byte) []byte {
 		return appendOp(codeCheckFailed, failed.OpIndex, failed.Seq, failed.Exists)
 	case failed != nil:
 		return appendOp(codePrecondition, failed.OpIndex, failed.Seq, failed.Exists)
+	case errors.As(err, &add):
+		return add.Balance.Append(appendOp(codeAddRejected, add.OpIndex, add.Seq, add.Exists))
 	case errors.As(err, &rejection):
 		return unavailable(rejection)
 	}
@@ -236,6 +242,8 @@ func (fr *forwardResponse) decode(r *requestReader) {
 		e := &ledger.PreconditionError{OpIndex: int(r.BE32()), IsCheck: code == codeCheckFailed, Seq: r.BE64()}
 		e.Exists = r.Bool()
 		fr.result.Err = e
+	case codeAddRejected:
+		fr.result.Err = &ledger.AddError{OpIndex: int(r.BE32()), Seq: r.BE64(), Exists: r.Bool(), Balance: command.DecodeBalance(&r.Decoder)}
 	case codeMismatch, codeAnonymous, codeReserved, codeKeysChanged, codeSignersNewer, codeStaleLookups:
 		fr.result.Err = sentinelOutcomes[code]
 	case codeUnavailable:

@@ -24,7 +24,8 @@ type plannedWrite struct {
 
 // isRejected reports whether the write has failed a rule of subjects.
 func (w plannedWrite) isRejected() bool {
-	return w.result != nil && (errors.As(w.result.Err, new(*ledger.SubjectError)) || errors.As(w.result.Err, new(*ledger.ErasedError)))
+	return w.result != nil && (errors.As(w.result.Err, new(*ledger.SubjectError)) || errors.As(w.result.Err, new(*ledger.ErasedError)) ||
+		errors.As(w.result.Err, new(*ledger.AddError)))
 }
 
 // resultOf returns the result of the write, given that of its proposal, if it had one.
@@ -162,6 +163,9 @@ func (p *subjectPlan) apply(ctx context.Context, w *plannedWrite) error {
 	sources, err := p.findSources(ctx, w.cmd.Ops)
 	if err != nil || len(sources) == 0 {
 		return err
+	}
+	if i := slices.IndexFunc(sources, func(s subjectSource) bool { return w.cmd.Ops[s.index].Add != nil }); i >= 0 {
+		return &ledger.AddError{OpIndex: sources[i].index, Balance: command.Balance{Failure: command.HasSubject}}
 	}
 	if w.cmd.CannotInherit {
 		return &ledger.SubjectError{OpIndex: sources[0].index, Reason: "this client cannot check the receipt of a write that inherits it " +

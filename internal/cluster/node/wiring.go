@@ -60,6 +60,7 @@ func (n *Node) createComponents() {
 	// Client requests.
 	n.queue = &proposalQueue{opts: &n.opts, raft: n.raft}
 	n.submitter = &submitter{
+		adds:   addSurvey{describeMembers: func(ctx context.Context) []description { return n.queries.describeMembers(ctx, n.opts.NodeID) }},
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
 		encrypter:      &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier, status: &n.status},

@@ -24,8 +24,8 @@ import (
 // is the ledger size at which the checks held.
 //
 // It returns these errors:
-//   - *ledger.NotFoundError, *ledger.PreconditionError or ledger.ErrIdempotencyMismatch if the
-//     command was rejected when it was applied. Nothing was appended.
+//   - *ledger.NotFoundError, *ledger.PreconditionError, *ledger.AddError or
+//     ledger.ErrIdempotencyMismatch if the command was rejected when it was applied. Nothing was appended.
 //   - *vfs.CorruptError or *ledger.ColdError if a precondition depends on a segment that is corrupt
 //     or cannot be read from the object store. Nothing was proposed.
 //   - command.ErrTooManyRows, *ledger.SubjectError or *ledger.ErasedError. Nothing was proposed.
@@ -60,7 +60,7 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 //
 // If the commands have too many index rows together, none is proposed, and every result is
 // command.ErrTooManyRows. Only its RowMeter can reject a single op in that way.
-// If a command with several ops has a
+// If a command with several ops, other than a batch, has a
 // *ledger.SubjectError, all later commands have it too, so that the caller can split that command
 // and keep the order.
 func (n *Node) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
@@ -81,6 +81,7 @@ type submitter struct {
 	barrier    func(context.Context) error // see Node.Barrier
 	// hasOlderMember reports whether a member runs a build that may limit all rows like ordinary ones.
 	hasOlderMember func(context.Context) bool
+	adds           addSurvey
 
 	encrypter    *encrypter
 	initialLevel *initialLevel
@@ -192,7 +193,7 @@ func (s *submitter) submitUnresolved(ctx context.Context, cmds []*ledger.Command
 		return slices.Repeat(proposed[:1], len(cmds))
 	}
 	rest := ledger.Result{Err: ledger.ErrStaleLookups}
-	if last := writes[len(writes)-1]; len(last.cmd.Ops) > 1 && last.isRejected() {
+	if last := writes[len(writes)-1]; len(last.cmd.Ops) > 1 && !last.cmd.IsBatch && last.isRejected() {
 		rest, writes = *last.result, writes[:len(writes)-1]
 	}
 	if !isComplete {
@@ -272,6 +273,11 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 	if err != nil {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "not all members support checks yet"}
 	}
+	if command.HasAdd(cmd.Ops) {
+		if err := s.admitAdds(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if cmd, err = s.encrypter.decryptForIndexes(ctx, cmd, indexes); err != nil {
 		return nil, err
 	}
@@ -291,6 +297,19 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 		done = make(chan outcome, 1)
 	}
 	return &proposal{data: data, rows: rows, done: done}, nil
+}
+
+// admitAdds returns an error unless the cluster can apply an add.
+func (s *submitter) admitAdds(ctx context.Context) error {
+	if !s.adds.hasPassed.Load() { // a survey means nothing before this node has contact with the others
+		if err := s.barrier(ctx); err != nil {
+			return err
+		}
+	}
+	if s.status.Load().Members.Level < command.LevelAdd || !s.adds.isSupported(ctx) {
+		return lookupError(ctx, command.ErrAddUnsupported)
+	}
+	return nil
 }
 
 // lookupError converts an error from the lookups for a write.

@@ -87,6 +87,11 @@ const (
 	fieldJSON
 	fieldSubject
 	fieldNoSubject
+	fieldAmount
+	fieldMin
+	fieldMax
+
+	addFields = fieldAmount | fieldMin | fieldMax
 )
 
 func opField(name []byte) int {
@@ -109,6 +114,12 @@ func opField(name []byte) int {
 		return fieldSubject
 	case "no_subject":
 		return fieldNoSubject
+	case "amount":
+		return fieldAmount
+	case "min":
+		return fieldMin
+	case "max":
+		return fieldMax
 	case "if_match":
 		return fieldIfMatch
 	case "if_none_match":
@@ -127,6 +138,8 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	op, err := decodeOpOrCheck(s, idem, new(command.Check))
 	if op.Op == opCheck {
 		return command.Op{}, s.Errorf(checkNotAllowed)
+	} else if op.Add != nil {
+		return command.Op{}, s.Errorf("an add is allowed only in POST /v1/batch")
 	}
 	return op, err
 }
@@ -135,6 +148,7 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 // the check argument.
 func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op, error) {
 	var op command.Op
+	var add command.Add
 	var seq uint64
 	var knowsErasure bool
 	seen, set := 0, 0
@@ -159,6 +173,8 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 			seq, err = s.Number("a seq")
 		case fieldStart, fieldStartB64, fieldEnd, fieldEndB64, fieldPrefix, fieldPrefixB64:
 			err = decodeBound(s, check, field)
+		case fieldAmount, fieldMin, fieldMax:
+			err = decodeAddField(s, &add, field, name)
 		case fieldNoSubject:
 			op.NoSubject, err = s.Boolean()
 		case fieldJSON:
@@ -172,6 +188,9 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		}
 		return err
 	})
+	if err == nil && (op.Op == opAdd || set&addFields != 0) {
+		err = finishAdd(s, &op, add, seen, set)
+	}
 	if err != nil {
 		return op, err
 	}
@@ -192,7 +211,7 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		err = s.Errorf(`only a check can have "start", "end", "prefix" or "unchanged_since"`)
 	case set&(fieldKey|fieldKeyB64) == 0 || set&(fieldKey|fieldKeyB64) == fieldKey|fieldKeyB64:
 		err = s.Errorf(`an operation must have either "key" or "key_b64"`)
-	case op.Op == tlog.OpPut && bits.OnesCount(uint(set&values)) != 1:
+	case op.Op == tlog.OpPut && op.Add == nil && bits.OnesCount(uint(set&values)) != 1:
 		err = s.Errorf(`a put must have exactly one of "value", "value_b64" and "json"`)
 	case seen&conditions == fieldIfUnchanged && set&conditions == 0: // several come from an encoder that omits nothing
 		err = s.Errorf(`"if_unchanged_since" is null; omit it to write unconditionally`)
@@ -263,10 +282,12 @@ func decodeText(s *Scanner, op *command.Op, field int) error {
 			op.Op = tlog.OpPut
 		case "delete":
 			op.Op = tlog.OpDelete
+		case "add":
+			op.Op = opAdd
 		case "check":
 			op.Op = opCheck
 		default:
-			return s.Errorf(`"op" must be "put" or "delete", or "check" in a batch`)
+			return s.Errorf(`"op" must be "put" or "delete", or "check" or "add" in a batch`)
 		}
 	case fieldKey:
 		op.Key = text

@@ -23,7 +23,7 @@ type DefaultSubject struct {
 
 // ApplyTo gives op the default, if op is such a put.
 func (d DefaultSubject) ApplyTo(op *command.Op) {
-	if op.IsPut() && op.Subject == "" && !op.NoSubject {
+	if op.IsPut() && op.Add == nil && op.Subject == "" && !op.NoSubject {
 		op.Subject, op.NoSubject = d.Name, d.NoSubject
 	}
 }

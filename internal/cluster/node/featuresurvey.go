@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -35,3 +36,26 @@ func (n *Node) HasMemberWithoutTenants(ctx context.Context) bool {
 }
 
 func (d description) lacksTenants() bool { return d.hasResponded && !d.Tenants }
+
+// An addSurvey finds out whether the members can apply adds, which early builds of their level cannot.
+// One success is final: once the log has an add, no member can run such a build anyway.
+type addSurvey struct {
+	describeMembers func(context.Context) []description
+
+	mu        sync.Mutex // held during a survey
+	hasPassed atomic.Bool
+}
+
+// isSupported reports whether no running member lacks adds.
+func (s *addSurvey) isSupported(ctx context.Context) bool {
+	if s.hasPassed.Load() {
+		return true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.hasPassed.Load() && ctx.Err() == nil {
+		lacksAdds := func(d description) bool { return d.hasResponded && !d.Adds }
+		s.hasPassed.Store(!slices.ContainsFunc(s.describeMembers(context.WithoutCancel(ctx)), lacksAdds))
+	}
+	return s.hasPassed.Load()
+}

@@ -1,0 +1,52 @@
+package request
+
+import (
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/ledger/command"
+)
+
+// opAdd represents "op":"add" while an operation is decoded.
+const opAdd = opCheck - 1
+
+// decodeAddField decodes the amount or a bound, which is a number or a string, into a.
+func decodeAddField(s *Scanner, a *command.Add, field int, name []byte) (err error) {
+	var text []byte
+	if s.skipSpace(); s.pos < len(s.b) && s.b[s.pos] == '"' {
+		text, err = s.scanString()
+	} else {
+		text, err = s.scanRawValue()
+	}
+	if err != nil {
+		return err
+	}
+	x, err := integer.Parse(text)
+	switch {
+	case err != nil:
+		return s.Errorf("%q is %v; write only digits and a sign, in the smallest unit, such as cents", name, err)
+	case field == fieldMin:
+		a.Min, a.HasMin = x, true
+	case field == fieldMax:
+		a.Max, a.HasMax = x, true
+	default:
+		a.Amount = x
+	}
+	return nil
+}
+
+// finishAdd validates the fields that concern an add, and completes op. seen includes the null fields.
+func finishAdd(s *Scanner, op *command.Op, a command.Add, seen, set int) error {
+	switch {
+	case op.Op != opAdd:
+		return s.Errorf(`only an add can have "amount", "min" or "max"`)
+	case set&fieldAmount == 0:
+		return s.Errorf(`an add must have an "amount"`)
+	case (seen&^set)&addFields != 0: // JavaScript encodes NaN as null
+		return s.Errorf(`a bound is null; omit it to add without that bound`)
+	case set&(fieldValue|fieldValueB64|fieldJSON|fieldContentType|fieldSubject) != 0 || op.NoSubject:
+		return s.Errorf(`an add must not have a value, a content type, a subject or "no_subject"`)
+	case a.HasMin && a.HasMax && a.Min.Cmp(a.Max) > 0:
+		return s.Errorf(`the "min" of an add must not exceed its "max"`)
+	}
+	op.SetAdd(&a)
+	return nil
+}

@@ -1,0 +1,77 @@
+package subjects
+
+import (
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+func addOp(key, amount, rest string) string {
+	return `{"op":"add","key":"` + key + `","amount":` + amount + rest + `}`
+}
+
+func TestAddsAreExactAndAtomic(t *testing.T) {
+	const largest = "170141183460469231731687303715884105727"
+	c := startNode(t)
+	c.want(201, batchOf(addOp("a", "100", ""), putOp("b", ` +07\n`, ""), putOp("text", "1.5", ""), putOp("huge", largest+"0", ""),
+		putOp("long", strings.Repeat("0", 40_000), ""), addOp("max", largest, ""))).has(`"balances":["100","` + largest + `"]`)
+	c.want(200, "POST /v1/admin/seal")
+	transfer := batchOf(`{"op":"check","key":"c","if_none_match":"*"}`, addOp("b", "60", ""), addOp("a", `"-60"`, `,"min":0`))
+	for range 2 {
+		c.want(201, transfer, "Idempotency-Key: t").has(`"balances":["67","40"]`)
+		c.want(409, transfer).has("bound_violated", `"op_index":2,"key":"a","balance":"40"`)
+		c.want(201, batchOf(addOp("b", "1", "")))
+	}
+	c.wantValue("b", "69", "")
+	c.want(201, batchOf(addOp("a", "1", ""), addOp("a", "1", `,"max":42`), `{"op":"delete","key":"a"}`, addOp("a", "-3", ""),
+		putOp("text", "8", ""), addOp("text", "1", ""), putOp("text", "", ""))).has(`["41","42","-3","9"]`)
+	for key, code := range map[string]string{"text": "not_an_integer", "long": "not_an_integer", "huge": "integer_overflow",
+		"max": "integer_overflow", "b": "bound_violated"} {
+		c.want(409, batchOf(addOp(key, "1", `,"max":69`))).has(code, `"key":"`+key)
+	}
+	c.want(412, batchOf(addOp("a", "1", `,"if_none_match":"*"`)))
+	for _, op := range []string{addOp("a", "1.0", ""), addOp("a", `"1,000"`, ""), addOp("a", largest+"0", ""), addOp("a", "null", ""),
+		addOp("a", "1", `,"min":null`), addOp("a", "1", `,"min":2,"max":1`), addOp("a", "1", `,"value":"1"`),
+		addOp("a", "1", `,"subject":"s"`), putOp("a", "1", `,"min":0`)} {
+		c.want(400, batchOf(op))
+	}
+	if got := c.stream("", []string{addOp("a", "1", "")}); got != "bad_request" {
+		t.Errorf("an add in a stream has the result %q", got)
+	}
+	c.wantValue("a", "-3", "")
+}
+
+func TestAddsWithSubjectsAndTenants(t *testing.T) {
+	admin, shop, clinic := startTenants(t)
+	payment := func(amount string) string { return batchOf(addOp("shop/b", amount, ""), putOp("shop/r", "7", "")) }
+	for range 2 {
+		shop.want(201, payment("5"), of("ann"), "Idempotency-Key: p").has(`["5"]`)
+	}
+	shop.want(422, payment("6"), of("ann"), "Idempotency-Key: p")
+	shop.wantValue("shop/b", "5", "")
+	shop.want(409, batchOf(addOp("shop/r", "1", ""))).has("add_to_subject")
+	shop.want(200, "DELETE /v1/kv/shop/r")
+	shop.want(409, batchOf(addOp("shop/r", "1", ""))).has("add_to_subject")
+	shop.want(409, batchOf(putOp("shop/n", "1", `,"subject":"ann"`), addOp("shop/n", "1", ""))).has("add_to_subject", `"op_index":1`)
+	clinic.want(403, batchOf(addOp("shop/b", "0", `,"min":9`))).lacks("balance")
+	admin.as("log", "writer", `,"tenant":"shop","append_only":true`).want(403, batchOf(addOp("shop/b", "1", "")))
+}
+
+func TestConcurrentAddsAcrossSeals(t *testing.T) {
+	c := startNode(t)
+	c.awaitIndex(c.connect(client.Options{}, nil).AddIndex(t.Context(), byCustomer()))
+	var wg sync.WaitGroup
+	for worker := range 8 {
+		wg.Go(func() {
+			for i := range 25 {
+				if c.want(201, batchOf(addOp("t/hot", "3", ""), addOp("t/hot", "-1", ""))); worker == 0 && i%8 == 0 {
+					c.want(200, "POST /v1/admin/seal")
+				}
+			}
+		})
+	}
+	wg.Wait()
+	c.wantValue("t/hot", "400", "")
+}

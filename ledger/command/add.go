@@ -1,0 +1,147 @@
+package command
+
+import (
+	"errors"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// LevelAdd is the feature level that an Add requires.
+const LevelAdd = 6
+
+// ErrAddUnsupported indicates that a member of the cluster could not apply an add.
+var ErrAddUnsupported = errors.New("an add requires feature level 6, and a version with adds on every member; see scribe upgrade")
+
+const (
+	// opAdd replaces tlog.OpPut in the encoding of an op with an Add.
+	opAdd = 4
+	// pendingSum is the value of an add until it is applied. An integer has no fields, so every sum
+	// has the same index rows.
+	pendingSum = "0"
+	// maxIntegerBytes is an upper bound on an encoded integer and a byte that precedes it.
+	maxIntegerBytes = 2 + integer.MaxValueBytes
+)
+
+// An Add makes the value of a put the sum of Amount and the key's balance. That is its value after the
+// earlier ops of the write, or 0 if it has none. The sum must be within the bounds that are set.
+type Add struct {
+	Amount, Min, Max integer.Int
+	HasMin, HasMax   bool
+}
+
+// SetAdd turns op into an add.
+func (op *Op) SetAdd(a *Add) {
+	op.Op, op.Add, op.ContentType, op.Value = tlog.OpPut, a, integer.ContentType, []byte(pendingSum)
+}
+
+// HasAdd reports whether one of the ops is an add.
+func HasAdd(ops []Op) bool { return countAdds(ops) > 0 }
+
+func countAdds(ops []Op) (n int) {
+	for i := range ops {
+		if ops[i].Add != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// An AddFailure is the reason why an add is rejected, or 0.
+type AddFailure uint8
+
+// The reasons. The first three can describe a balance.
+const (
+	NotInteger AddFailure = 1 + iota
+	BalanceOutOfRange
+	HasSubject
+	SumOutOfRange
+	BelowMin
+	AboveMax
+)
+
+// A Balance is the value of a key as an add sees it. The zero Balance is that of an absent key.
+type Balance struct {
+	Value   integer.Int
+	Failure AddFailure // of any add to this value
+}
+
+// BalanceOf returns the balance of a key whose newest version is a put with this content.
+func BalanceOf(contentType string, value []byte) Balance {
+	switch x, err := integer.ParseValue(value); {
+	case erasure.IsEnvelope(contentType):
+		return Balance{Failure: HasSubject}
+	case err == nil:
+		return Balance{Value: x}
+	case errors.Is(err, integer.ErrRange):
+		return Balance{Failure: BalanceOutOfRange}
+	}
+	return Balance{Failure: NotInteger}
+}
+
+// To returns the result of the add for a balance.
+func (a *Add) To(b Balance) (sum integer.Int, failure AddFailure) {
+	sum, ok := b.Value.Add(a.Amount)
+	switch {
+	case b.Failure != 0:
+		failure = b.Failure
+	case !ok:
+		failure = SumOutOfRange
+	case a.HasMin && sum.Cmp(a.Min) < 0:
+		failure = BelowMin
+	case a.HasMax && sum.Cmp(a.Max) > 0:
+		failure = AboveMax
+	}
+	return sum, failure
+}
+
+// Append appends the encoding of a.
+func (a *Add) Append(b []byte) []byte {
+	if b = wire.AppendBool(appendInteger(b, a.Amount), a.HasMin); a.HasMin {
+		b = appendInteger(b, a.Min)
+	}
+	if b = wire.AppendBool(b, a.HasMax); a.HasMax {
+		b = appendInteger(b, a.Max)
+	}
+	return b
+}
+
+func decodeAdd(d *wire.Decoder) *Add {
+	a := &Add{Amount: decodeInteger(d)}
+	if a.HasMin = d.Bool(); a.HasMin {
+		a.Min = decodeInteger(d)
+	}
+	if a.HasMax = d.Bool(); a.HasMax {
+		a.Max = decodeInteger(d)
+	}
+	return a
+}
+
+// Append appends the encoding of b.
+func (b Balance) Append(dst []byte) []byte {
+	return appendInteger(append(dst, byte(b.Failure)), b.Value)
+}
+
+// DecodeBalance reverses Balance.Append.
+func DecodeBalance(d *wire.Decoder) Balance {
+	failure := AddFailure(d.U8())
+	d.FailIf(failure > AboveMax)
+	return Balance{decodeInteger(d), failure}
+}
+
+func appendInteger(b []byte, x integer.Int) []byte {
+	at := len(b)
+	b = x.Append(append(b, 0))
+	b[at] = byte(len(b) - at - 1)
+	return b
+}
+
+// decodeInteger accepts only the spelling of appendInteger.
+func decodeInteger(d *wire.Decoder) integer.Int {
+	text := d.Take(uint64(d.U8()))
+	x, err := integer.Parse(text)
+	d.FailIf(err != nil || string(x.Append(make([]byte, 0, integer.MaxValueBytes))) != string(text))
+	return x
+}
