@@ -27,8 +27,10 @@ var errLimitedStaleness = fmt.Errorf("%w: the access key has prefixes and may no
 
 func isNotFound(err error) bool { return IsCode(err, CodeKeyNotFound, CodeVersionNotFound) }
 
-// isAboutKey reports whether err is a statement about a key: "not found" or a failed condition.
-func isAboutKey(err error) bool { return isNotFound(err) || IsCode(err, CodePreconditionFailed) }
+// isAboutKey reports whether err is a statement about a key: "not found", or a failed condition or add.
+func isAboutKey(err error) bool {
+	return isNotFound(err) || IsCode(err, CodePreconditionFailed) || isAboutBalance(err)
+}
 
 // rejectStrayStatement returns the error of a response, unless that states something about which
 // the call did not ask: that something is missing or erased, or that a condition failed. The caller
@@ -39,6 +41,8 @@ func (r *call) rejectStrayStatement(e *Error) error {
 	switch {
 	case e.Code == CodeErased:
 		isStray = !r.readsValue
+	case isAboutBalance(e):
+		isStray = r.target != batchPath
 	case !strings.HasSuffix(string(e.Code), "_not_found") && e.Code != CodePreconditionFailed:
 	case isUnder("/v1/kv/"), isUnder("/verify/"):
 		isStray = !isAboutKey(e)

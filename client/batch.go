@@ -1,20 +1,26 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/big"
 	"net/http"
 	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 )
 
-// A BatchOp is one operation of a batch. Its Op is OpPut or OpDelete, or OpCheck as returned by
-// CheckKey, CheckRange and CheckPrefix.
+const batchPath = "/v1/batch"
+
+// A BatchOp is one operation of a batch. Its Op is OpPut, OpDelete or OpAdd, or OpCheck as returned
+// by CheckKey, CheckRange and CheckPrefix.
 type BatchOp struct {
 	Op          Op
 	Key         string
@@ -23,18 +29,22 @@ type BatchOp struct {
 	If          Condition // evaluated against the state before the batch
 	Subject     string    // of a put; as in PutOptions
 	NoSubject   bool      // likewise
+	// Amount is that of an add, and Min and Max are its optional bounds; see [Client.Add]. An add
+	// sees the earlier operations of its batch.
+	Amount, Min, Max *big.Int
 }
 
 // A BatchReceipt describes the entries that a batch appended: Count entries starting at FirstSeq,
-// in the order of the puts and deletes. For a batch with only checks, Count is 0, FirstSeq is the
+// in the order of the writes. For a batch with only checks, Count is 0, FirstSeq is the
 // ledger size at which they held, and LastSeq and Time are zero.
 type BatchReceipt struct {
 	FirstSeq uint64
 	LastSeq  uint64
 	Count    uint64
 	Time     time.Time
-	Proven   Proven // as in Receipt; set only by BatchProven
-	Repeated bool   // as in Receipt
+	Proven   Proven   // as in Receipt; set only by BatchProven
+	Repeated bool     // as in Receipt
+	Balances Balances // one per add
 }
 
 type wireOp struct {
@@ -47,6 +57,9 @@ type wireOp struct {
 	EndB64      *string         `json:"end_b64,omitempty"`
 	Value       *string         `json:"value,omitempty"`
 	ValueB64    *string         `json:"value_b64,omitempty"`
+	Amount      string          `json:"amount,omitempty"`
+	Min         string          `json:"min,omitempty"`
+	Max         string          `json:"max,omitempty"`
 	ContentType string          `json:"content_type,omitempty"`
 	Subject     string          `json:"subject,omitempty"`
 	NoSubject   bool            `json:"no_subject,omitempty"`
@@ -72,6 +85,7 @@ func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
 	if o.Op == OpPut {
 		w.Value, w.ValueB64 = form(string(o.Value))
 	}
+	w.Amount, w.Min, w.Max = decimalOrEmpty(o.Amount), decimalOrEmpty(o.Min), decimalOrEmpty(o.Max)
 	switch o.If.kind {
 	case ifSeq:
 		if w.IfMatch = strconv.AppendUint(nil, o.If.seq, 10); o.If.isErased {
@@ -116,8 +130,9 @@ func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string
 	return c.writes.writeBatch(ctx, ops, idempotencyKey, false)
 }
 
-// BatchProven is like Batch, but also proves that the ledger has appended the operations. It
-// requires Options.Verifiers. If the proof fails, the outcome is unknown.
+// BatchProven is like Batch, but also proves that the ledger has appended the operations, and that
+// the balance of each add is the key's preceding version plus the amount. It requires
+// Options.Verifiers. If the proof fails, the outcome is unknown.
 func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
 	if !c.verifiesReads() {
 		return BatchReceipt{}, errors.New("client: BatchProven requires Options.Verifiers")
@@ -127,10 +142,7 @@ func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey 
 
 // writeBatch sends a batch for a client with verifier keys, and checks the response.
 func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (out BatchReceipt, err error) {
-	w, requested := wc.c.own.beginWrite(wc.c.keyOr(idempotencyKey), idempotencyKey != ""), make([]requestedOp, len(ops))
-	for i := range ops {
-		requested[i] = newRequestedOp(&ops[i])
-	}
+	w, requested := wc.c.own.beginWrite(wc.c.keyOr(idempotencyKey), idempotencyKey != ""), newRequestedBatch(ops)
 	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
 		out, err = wc.c.sendBatchInAnyForm(ctx, ops, w.idempotencyKey, idempotencyKey == "")
 		return err
@@ -142,6 +154,9 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 			return BatchReceipt{}, err
 		}
 		return out, nil
+	}
+	if err := acceptBalances(requested, out.Balances); err != nil {
+		return BatchReceipt{}, wc.c.own.unknownOutcome(w, err)
 	}
 	if out.Repeated, err = wc.checkNew(ctx, w, requested, out.FirstSeq); err == nil {
 		if err = wc.readBack(ctx, appendedFrom(out.FirstSeq, requested)); err == nil && prove {
@@ -181,7 +196,7 @@ func isShortened(o BatchOp) bool {
 func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, isGenerated bool, form byteForm) (BatchReceipt, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
-		if err := checkSubject(ops[i].Subject); err != nil {
+		if err := cmp.Or(checkSubject(ops[i].Subject), ops[i].checkAdd()); err != nil {
 			return BatchReceipt{}, fmt.Errorf("%w (operation %d)", err, i)
 		}
 		wire[i] = ops[i].toWireAs(form)
@@ -190,29 +205,30 @@ func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey st
 	if err != nil {
 		return BatchReceipt{}, err
 	}
-	const path = "/v1/batch"
-	r := &call{method: http.MethodPost, target: path, body: body, limit: 1 << 20,
+	r := &call{method: http.MethodPost, target: batchPath, body: body, limit: 1<<20 + int64(len(ops))*integer.MaxValueBytes,
 		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1"}, key: idempotencyKey, hasGeneratedKeys: isGenerated}
 	a, err := c.do(ctx, r)
 	if err != nil {
 		return BatchReceipt{}, err
 	}
 	var w struct {
-		FirstSeq *uint64 `json:"first_seq"`
-		Count    uint64  `json:"count"`
-		Time     string  `json:"time"`
-		TreeSize *uint64 `json:"tree_size"`
+		FirstSeq *uint64  `json:"first_seq"`
+		Count    uint64   `json:"count"`
+		Time     string   `json:"time"`
+		TreeSize *uint64  `json:"tree_size"`
+		Balances []string `json:"balances"`
 	}
-	err, writes := json.Unmarshal(a.body, &w), countWrites(ops)
+	err, writes := json.Unmarshal(a.body, &w), uint64(len(ops))-countOps(ops, OpCheck)
 	if err == nil && writes == 0 && w.Count == 0 && w.TreeSize != nil {
 		return BatchReceipt{FirstSeq: *w.TreeSize}, nil
 	}
-	if err != nil || w.FirstSeq == nil || w.Count != writes || writes == 0 {
-		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: path, Problem: "receipt does not match the batch"})
+	balances, ok := joinBalances(w.Balances)
+	if err != nil || w.FirstSeq == nil || w.Count != writes || writes == 0 || !ok || uint64(len(w.Balances)) != countOps(ops, OpAdd) {
+		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt does not match the batch"})
 	}
-	out := BatchReceipt{FirstSeq: *w.FirstSeq, LastSeq: *w.FirstSeq + w.Count - 1, Count: w.Count}
+	out := BatchReceipt{FirstSeq: *w.FirstSeq, LastSeq: *w.FirstSeq + w.Count - 1, Count: w.Count, Balances: balances}
 	if out.Time, err = parseTime(w.Time); err != nil {
-		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: path, Problem: "receipt has no time"})
+		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt has no time"})
 	}
 	return out, nil
 }

@@ -25,9 +25,9 @@ func CheckPrefix(prefix string, size uint64) BatchOp {
 	return CheckRange(prefix, string(access.After(prefix)), size)
 }
 
-func countWrites(ops []BatchOp) (n uint64) {
+func countOps(ops []BatchOp, kind Op) (n uint64) {
 	for i := range ops {
-		if ops[i].Op != OpCheck {
+		if ops[i].Op == kind {
 			n++
 		}
 	}
@@ -110,7 +110,7 @@ func (wc *writeChecker) confirmChecks(ctx context.Context, w pendingWrite, ops [
 	}
 	under, err := wc.c.awaitCheckpoint(ctx, out.FirstSeq)
 	if err == nil {
-		out.Proven, err = wc.proveConditions(ctx, ops, out.FirstSeq, under)
+		out.Proven, err = wc.proveConditions(ctx, ops, out.FirstSeq, under, nil)
 	}
 	return proofRequestError("proving the checks", err)
 }

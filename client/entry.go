@@ -22,6 +22,7 @@ const (
 	OpDelete  Op = "delete"
 	OpSegment Op = "segment" // the ledger's own record of a segment or in-memory tree
 	OpCheck   Op = "check"   // an operation of a batch that appends no entry; see CheckKey
+	OpAdd     Op = "add"     // an operation of a batch that appends a put; see Client.Add
 )
 
 // An Entry is one entry of the ledger. Its JSON form is that of the HTTP API.

@@ -4,10 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/big"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // A Code is an error code of the HTTP API.
@@ -49,6 +52,11 @@ const (
 
 	CodeIdempotencyKeyNotFound Code = "idempotency_key_not_found" // 404; see Client.Outcome
 
+	CodeBoundViolated   Code = "bound_violated"   // 409: the result of an add is outside its bounds
+	CodeIntegerOverflow Code = "integer_overflow" // 409: a value or a sum exceeds 128 bits
+	CodeNotAnInteger    Code = "not_an_integer"   // 409: the key of an add holds another value
+	CodeAddToSubject    Code = "add_to_subject"   // 409: the key of an add has a subject
+
 	CodeErased               Code = "erased" // 410: the value's subject was erased
 	CodeSubjectNotFound      Code = "subject_not_found"
 	CodeLegalHold            Code = "legal_hold"
@@ -75,9 +83,12 @@ type Error struct {
 	OpIndex    int // index of the batch operation that failed
 	HasOpIndex bool
 	// Proven is set if the client has proven that a version is missing or erased, or that a
-	// condition fails.
+	// condition or an add fails.
 	Proven    Proven
 	SubjectID string // with CodeErased; Seq is then the erased version
+
+	Key     string   // of a rejected add
+	Balance *big.Int // before that add, if its result violates a bound or overflows; otherwise nil
 
 	retryAfter time.Duration
 }
@@ -158,11 +169,14 @@ const maxProblemText = 1000
 func problemOf(a *response) *Error {
 	e := &Error{Endpoint: a.endpoint, Status: a.status, RequestID: a.header.Get("X-Request-ID")}
 	var p struct {
-		Title     string `json:"title"`
-		Detail    string `json:"detail"`
-		Code      Code   `json:"code"`
-		RequestID string `json:"request_id"`
-		OpIndex   *int   `json:"op_index"`
+		Title     string  `json:"title"`
+		Detail    string  `json:"detail"`
+		Code      Code    `json:"code"`
+		RequestID string  `json:"request_id"`
+		OpIndex   *int    `json:"op_index"`
+		Key       *string `json:"key"`
+		KeyB64    *string `json:"key_b64"`
+		Balance   string  `json:"balance"`
 	}
 	isProblem := strings.HasPrefix(a.header.Get("Content-Type"), "application/problem+json")
 	if isProblem && json.Unmarshal(a.body, &p) == nil {
@@ -170,6 +184,8 @@ func problemOf(a *response) *Error {
 		if p.RequestID != "" {
 			e.RequestID = p.RequestID
 		}
+		e.Key, _, _ = verify.JoinBytes(p.Key, p.KeyB64)
+		e.Balance = parseBalance(p.Balance)
 		if p.OpIndex != nil {
 			e.OpIndex, e.HasOpIndex = *p.OpIndex, true
 		}

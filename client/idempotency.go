@@ -35,6 +35,7 @@ type Outcome struct {
 	Count             uint64
 	Time              time.Time
 	LeafHash          merkle.Hash // of the first entry
+	Balances          Balances    // one per add
 }
 
 // Outcome looks up the write that this principal made with an idempotency key. The lookup is
@@ -45,20 +46,23 @@ type Outcome struct {
 // the write only with the same idempotency key.
 func (c *Client) Outcome(ctx context.Context, idempotencyKey string) (Outcome, error) {
 	var w struct {
-		FirstSeq *uint64 `json:"first_seq"`
-		Count    uint64  `json:"count"`
+		FirstSeq *uint64  `json:"first_seq"`
+		Count    uint64   `json:"count"`
+		Balances []string `json:"balances"`
 		wireReceipt
 	}
 	r := &call{method: http.MethodGet, target: keyPath("/v1/idempotency/", idempotencyKey)}
 	if err := c.doJSON(ctx, r, &w); err != nil {
 		return Outcome{}, err
 	}
-	if w.Seq = w.FirstSeq; w.Count == 0 {
+	balances, ok := joinBalances(w.Balances)
+	if w.Seq = w.FirstSeq; w.Count == 0 || !ok {
 		w.Seq = nil
 	}
 	first, err := w.toReceipt(r.target)
 	if err != nil {
 		return Outcome{}, err
 	}
-	return Outcome{FirstSeq: first.Seq, LastSeq: first.Seq + w.Count - 1, Count: w.Count, Time: first.Time, LeafHash: first.LeafHash}, nil
+	return Outcome{FirstSeq: first.Seq, LastSeq: first.Seq + w.Count - 1, Count: w.Count, Time: first.Time, LeafHash: first.LeafHash,
+		Balances: balances}, nil
 }

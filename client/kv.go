@@ -125,7 +125,8 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions
 	}
 	r := c.putCall(key, o)
 	r.body = value
-	return c.writes.writeOne(ctx, r, BatchOp{OpPut, key, value, o.ContentType, o.If, o.Subject, o.NoSubject}, o.IdempotencyKey != "", o.Prove)
+	op := BatchOp{Op: OpPut, Key: key, Value: value, ContentType: o.ContentType, If: o.If, Subject: o.Subject, NoSubject: o.NoSubject}
+	return c.writes.writeOne(ctx, r, op, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) putCall(key string, o PutOptions) *call {

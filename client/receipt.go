@@ -22,7 +22,8 @@ type writeChecker struct{ c *Client }
 type requestedOp struct {
 	record    tlog.Record // without seq, time and principal
 	condition Condition
-	isCheck   bool // only the key of record is set
+	isCheck   bool          // only the key of record is set
+	add       *requestedAdd // if set, acceptBalances completes record
 	// With a subject, record describes the plaintext, and readBack sets stored.
 	subject string
 	stored  *tlog.Record
@@ -204,13 +205,14 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 		return err
 	}
 	out.Unproven = ""
-	out.Proven, err = wc.proveConditions(ctx, []requestedOp{*op}, out.Seq, e.Checkpoint)
+	out.Proven, err = wc.proveConditions(ctx, []requestedOp{*op}, out.Seq, e.Checkpoint, nil)
 	return err
 }
 
 // proveConditions proves that the conditions of ops held when their entries were appended at seq
 // first. A record does not contain its condition, so a proxy could otherwise remove it unnoticed.
-func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, first uint64, under tlog.Checkpoint) (Proven, error) {
+// The same holds for the amount of an add. before has the versions of dependentKeys, or is nil.
+func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, first uint64, under tlog.Checkpoint, before []selection) (_ Proven, err error) {
 	proven := Proven{Guarantee: Included, Checkpoint: under}
 	if wc.c.opts.InclusionOnly {
 		return proven, nil
@@ -218,16 +220,17 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 	if ok, err := wc.proveRangeChecks(ctx, ops, first); !ok || err != nil {
 		return proven, err
 	}
-	before, err := wc.proveConditionKeys(ctx, ops, first)
-	if err != nil {
-		return proven, err
+	if before == nil {
+		if before, err = wc.proveDependentKeys(ctx, ops, first); err != nil {
+			return proven, err
+		}
 	}
 	for i := range ops {
 		op := &ops[i]
-		if op.condition == (Condition{}) {
+		if op.condition == (Condition{}) && op.add == nil {
 			continue
 		}
-		if op.isRangeCheck() {
+		if !op.dependsOnKey() {
 			proven.Guarantee, proven.AsOf = Current, first
 			continue
 		}
@@ -244,20 +247,35 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 		} else if !holds {
 			return proven, invalidProof("record", "entry %d was appended although its condition did not hold", first+uint64(len(withoutChecks(ops[:i]))))
 		}
+		if op.add.readsLedger() {
+			if err := wc.c.versions.proveSum(ctx, op.add, s.record); err != nil {
+				return proven, err
+			}
+		}
 		proven.Guarantee, proven.AsOf = Current, first
 	}
 	return proven, nil
 }
 
-// proveConditionKeys proves the key of each condition of ops among the first size entries, in one
-// request. It returns nothing if each key needs a proof of its own.
-func (wc *writeChecker) proveConditionKeys(ctx context.Context, ops []requestedOp, size uint64) ([]selection, error) {
-	var keys []string
+// dependsOnKey reports whether the outcome of op depends on its key's newest version before the batch.
+func (op *requestedOp) dependsOnKey() bool {
+	return op.condition != (Condition{}) && !op.isRangeCheck() || op.add.readsLedger()
+}
+
+// dependentKeys returns the key of each operation that depends on it.
+func dependentKeys(ops []requestedOp) (keys []string) {
 	for i := range ops {
-		if op := &ops[i]; op.condition != (Condition{}) && !op.isRangeCheck() {
-			keys = append(keys, string(op.record.Key))
+		if ops[i].dependsOnKey() {
+			keys = append(keys, string(ops[i].record.Key))
 		}
 	}
+	return keys
+}
+
+// proveDependentKeys proves the dependentKeys of ops among the first size entries, in one request.
+// It returns nothing if each key needs a proof of its own.
+func (wc *writeChecker) proveDependentKeys(ctx context.Context, ops []requestedOp, size uint64) ([]selection, error) {
+	keys := dependentKeys(ops)
 	if len(keys) < 2 || size == 0 {
 		return nil, nil
 	}
@@ -268,17 +286,21 @@ func (wc *writeChecker) proveConditionKeys(ctx context.Context, ops []requestedO
 	return found.selections, err
 }
 
-// proveBatch proves that the entries from r.FirstSeq are those of the requested puts and deletes.
+// proveBatch proves that the entries from r.FirstSeq are those of the requested writes.
 func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp, r *BatchReceipt) error {
 	ops, end := withoutChecks(requested), r.FirstSeq+r.Count
-	under, err := wc.c.awaitCheckpoint(ctx, end)
-	var records []tlog.Record // the proven records of the next operations
+	batch := batchSpan{r.FirstSeq, end, dependentKeys(requested)}
+	span, err := wc.proveSpan(ctx, batch)
+	if err != nil {
+		return fmt.Errorf("proving the batch: %w", err)
+	}
+	records := span.recordsFrom(r.FirstSeq) // the proven records of the next operations
 	var inherited []appendedOp
-	bundles := true
+	bundles := !span.isForbidden
 	for i := 0; i < len(ops) && err == nil; i++ {
 		seq := r.FirstSeq + uint64(i)
 		if len(records) == 0 && bundles {
-			records, err = wc.c.records.provenRecords(ctx, under, seq, min(end, seq+maxRun))
+			records, err = wc.c.records.provenRecords(ctx, span.under, seq, min(end, seq+maxRun))
 			bundles = !IsCode(err, CodeForbidden) // The access key may have prefixes.
 		}
 		if !bundles {
@@ -303,6 +325,6 @@ func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp,
 	if err != nil {
 		return fmt.Errorf("proving the batch: %w", err)
 	}
-	r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under)
+	r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, span.under, span.selectBefore(batch))
 	return err
 }

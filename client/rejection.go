@@ -9,7 +9,7 @@ import (
 )
 
 // Some rejections of a write are statements about a key: "not found" for a delete, and a failed
-// condition. A client with verifier keys proves them like the result of a read.
+// condition or add. A client with verifier keys proves them like the result of a read.
 
 // holds reports whether the condition holds for a key whose newest version is r, which may be nil.
 func (c Condition) holds(r *tlog.Record) bool {
@@ -26,12 +26,16 @@ func (c Condition) holds(r *tlog.Record) bool {
 
 func isLive(r *tlog.Record) bool { return r != nil && r.Op == tlog.OpPut }
 
-// isRejectedAt reports whether the ledger rejects op with code if the key's newest version is r.
-func (op *requestedOp) isRejectedAt(code Code, r *tlog.Record) bool {
-	if code == CodePreconditionFailed {
-		return !op.condition.holds(r)
+// justifyRejection reports whether the ledger rejects op with the code of e if the key's newest
+// version is r.
+func (wc *writeChecker) justifyRejection(ctx context.Context, e *Error, op *requestedOp, r *tlog.Record) (bool, error) {
+	switch {
+	case e.Code == CodePreconditionFailed:
+		return !op.condition.holds(r), nil
+	case op.add != nil:
+		return wc.c.versions.justifyAddRejection(ctx, e, op.add, r)
 	}
-	return op.record.Op == tlog.OpDelete && !isLive(r)
+	return isNotFound(e) && op.record.Op == tlog.OpDelete && !isLive(r), nil
 }
 
 // errRejectionOutdated indicates that the key's current state does not justify a rejection. Either
@@ -100,7 +104,15 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 	if state != nil {
 		w.rest = state.Seq
 	}
-	for older := []tlog.Record(nil); !op.isRejectedAt(rejection.Code, state); {
+	for older := []tlog.Record(nil); ; {
+		// Evaluating an add can cost a read, so skip from the current version to the rejected one.
+		if op.add == nil || state == s.record || state == nil || state.Seq <= rejection.Seq {
+			if ok, err := wc.justifyRejection(ctx, rejection, op, state); err != nil {
+				return err
+			} else if ok {
+				break
+			}
+		}
 		if since == 0 || state == nil || state.Seq < since {
 			return &ProofError{Step: "record", Err: errRejectionOutdated}
 		}

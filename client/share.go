@@ -29,11 +29,12 @@ const (
 	sharePause = time.Minute
 )
 
-// sharing holds a sharer for each kind of plain call.
+// sharing holds a sharer for each kind of plain call, and for the proofs of batches.
 type sharing struct {
 	gets, staleGets sharer[string, *Value]
 	txReads         sharer[[]string, *Values]
 	writes          sharer[*sharedWrite, writeResult]
+	spans           sharer[batchSpan, *provenSpan]
 }
 
 // canShare reports whether a call may use a request that lacks the values of ctx.

@@ -128,7 +128,8 @@ func (t *transaction) findEarlierCommit(ctx context.Context) (TxResult, error) {
 	case err != nil:
 		return TxResult{}, fmt.Errorf("looking up the transaction's idempotency key: %w", explainOldServer(err))
 	}
-	return TxResult{Receipt: BatchReceipt{FirstSeq: o.FirstSeq, LastSeq: o.LastSeq, Count: o.Count, Time: o.Time}, Repeated: true}, nil
+	receipt := BatchReceipt{FirstSeq: o.FirstSeq, LastSeq: o.LastSeq, Count: o.Count, Time: o.Time, Balances: o.Balances}
+	return TxResult{Receipt: receipt, Repeated: true}, nil
 }
 
 // explainOldServer converts the error for a missing route, and returns any other error unchanged.

@@ -28,10 +28,14 @@ type Tx struct {
 	ranges []*readRange
 	writes map[string]BatchOp
 	puts   map[string]TxPutOptions // of the last put of each key, even if a delete follows
+
+	adds      []*BatchOp // in the order of the calls; they follow writes
+	addsByKey map[string][]*BatchOp
 }
 
 func newTx(ctx context.Context, c *Client) *Tx {
-	return &Tx{ctx: ctx, snapshot: txSnapshot{c: c}, reads: map[string]*Value{}, writes: map[string]BatchOp{}}
+	return &Tx{ctx: ctx, snapshot: txSnapshot{c: c}, reads: map[string]*Value{}, writes: map[string]BatchOp{},
+		addsByKey: map[string][]*BatchOp{}}
 }
 
 // Get reads a key. Like [Client.Get], it returns an *Error with CodeKeyNotFound if the key has no
@@ -69,6 +73,9 @@ func (tx *Tx) GetMany(keys ...string) ([]*Value, error) {
 		case op.Op == "" && read != nil:
 			values[i] = new(*read) // The caller may modify its copy.
 			values[i].Data = bytes.Clone(read.Data)
+		}
+		if values[i], tx.err = tx.applyAdds(key, values[i]); tx.err != nil {
+			return nil, tx.err
 		}
 	}
 	return values, nil
@@ -127,7 +134,7 @@ func (tx *Tx) PutWith(key string, value []byte, o TxPutOptions) error {
 func (tx *Tx) Delete(key string) error { return tx.buffer(BatchOp{Op: OpDelete, Key: key}) }
 
 func (tx *Tx) buffer(op BatchOp) error {
-	if tx.err == nil {
+	if tx.discardAdds(op.Key) == nil {
 		tx.writes[op.Key] = op
 	}
 	return tx.err
@@ -152,8 +159,8 @@ func (tx *Tx) run(fn func(*Tx) error) ([]BatchOp, error) {
 	return tx.buildBatch(), nil
 }
 
-// buildBatch returns the writes in key order, and a condition or check for everything that was
-// read. Without writes it returns nil: the reads alone are consistent at the snapshot.
+// buildBatch returns the writes in key order, the adds, and a condition or check for everything that
+// was read. Without writes it returns nil: the reads alone are consistent at the snapshot.
 func (tx *Tx) buildBatch() (ops []BatchOp) {
 	unchecked := maps.Clone(tx.reads)
 	for _, key := range slices.Sorted(maps.Keys(tx.writes)) {
@@ -167,6 +174,9 @@ func (tx *Tx) buildBatch() (ops []BatchOp) {
 			delete(unchecked, key)
 		}
 		ops = append(ops, op)
+	}
+	for _, op := range tx.adds {
+		ops = append(ops, *op)
 	}
 	if len(ops) == 0 {
 		return nil

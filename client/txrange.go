@@ -3,6 +3,7 @@ package client
 import (
 	"bytes"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -56,7 +57,11 @@ func (tx *Tx) Range(o TxRangeOptions) iter.Seq2[*Entry, error] {
 		if tx.err = tx.snapshot.open(tx.ctx); tx.err != nil {
 			return tx.err
 		}
-		seen, count, own := new(whole), uint64(0), tx.writesIn(whole, o.Reverse)
+		own, err := tx.writesIn(whole, o.Reverse)
+		if err != nil {
+			return err
+		}
+		seen, count := new(whole), uint64(0)
 		tx.ranges = append(tx.ranges, seen)
 		var pageSize uint64
 		if o.Limit > 0 { // Each buffered write can hide one key.
@@ -79,15 +84,24 @@ func (tx *Tx) Range(o TxRangeOptions) iter.Seq2[*Entry, error] {
 	})
 }
 
-// writesIn returns the buffered writes of a range in the order of iteration.
-func (tx *Tx) writesIn(r readRange, reverse bool) (ops []BatchOp) {
+// writesIn returns the buffered writes of a range in the order of iteration. It returns the adds
+// of a key as a put of their result.
+func (tx *Tx) writesIn(r readRange, reverse bool) (ops []BatchOp, _ error) {
+	added := slices.DeleteFunc(slices.Sorted(maps.Keys(tx.addsByKey)), func(key string) bool { return !r.contains(key) })
+	sums, err := tx.GetMany(added...)
+	if err != nil {
+		return nil, err
+	}
+	for i, v := range sums {
+		ops = append(ops, BatchOp{Op: OpPut, Key: added[i], Value: v.Data, ContentType: v.ContentType})
+	}
 	for key, op := range tx.writes {
-		if r.contains(key) {
+		if r.contains(key) && tx.addsByKey[key] == nil {
 			ops = append(ops, op)
 		}
 	}
 	slices.SortFunc(ops, func(a, b BatchOp) int { return compareKeys(a.Key, b.Key, reverse) })
-	return ops
+	return ops, nil
 }
 
 func compareKeys(a, b string, reverse bool) int {

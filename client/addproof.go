@@ -1,0 +1,130 @@
+package client
+
+import (
+	"context"
+	"crypto/sha256"
+	"math/big"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// The record of an add has only the new balance. A client with verifier keys therefore repeats the
+// arithmetic on the key's proven preceding version.
+
+// A requestedAdd is an add with the earlier operations of its batch on the same key.
+type requestedAdd struct {
+	steps   []*BatchOp // the add is the last
+	balance *big.Int   // from the receipt
+}
+
+// newRequestedBatch returns the operations that the ledger must record for ops. It retains ops.
+func newRequestedBatch(ops []BatchOp) []requestedOp {
+	requested, steps := make([]requestedOp, len(ops)), map[string][]*BatchOp{}
+	hasAdds := countOps(ops, OpAdd) > 0
+	for i := range ops {
+		op := &ops[i]
+		if requested[i] = newRequestedOp(op); hasAdds && op.Op != OpCheck {
+			steps[op.Key] = append(steps[op.Key], op)
+		}
+		if op.Op == OpAdd {
+			requested[i].add = &requestedAdd{steps: steps[op.Key]}
+		}
+	}
+	return requested
+}
+
+// readsLedger reports whether a, which may be nil, is its batch's first write of the key.
+func (a *requestedAdd) readsLedger() bool { return a != nil && len(a.steps) == 1 }
+
+// acceptBalances completes the record of each add with its balance from the receipt. It checks all
+// that needs no proof: the bounds, and each sum whose operand the batch itself has written.
+func acceptBalances(ops []requestedOp, receipt Balances) error {
+	balances, last := receipt.Ints(), map[*BatchOp]operand{}
+	for i := range ops {
+		a, r := ops[i].add, &ops[i].record
+		if a == nil {
+			continue
+		}
+		a.balance, balances = balances[0], balances[1:]
+		op := a.steps[len(a.steps)-1]
+		if !op.isWithinBounds(a.balance) {
+			return invalidProof("value", "balance %v of %q violates a bound of its add", a.balance, op.Key)
+		}
+		if !a.readsLedger() {
+			previous := a.steps[len(a.steps)-2]
+			before := last[previous]
+			if previous.Op != OpAdd {
+				before = before.apply(previous)
+			}
+			if err := a.checkSum(before); err != nil {
+				return err
+			}
+		}
+		last[op] = operand{balance: a.balance}
+		value := a.balance.Append(nil, 10)
+		r.Op, r.ContentType, r.ValueSize, r.ValueHash = tlog.OpPut, integer.ContentType, uint64(len(value)), sha256.Sum256(value)
+	}
+	return nil
+}
+
+// checkSum checks that the add turns before into the balance of the receipt.
+func (a *requestedAdd) checkSum(before operand) error {
+	op := a.steps[len(a.steps)-1]
+	if after := before.apply(op); after.rejection != "" || after.balance.Cmp(a.balance) != 0 {
+		return invalidProof("value", "balance %v of %q is not the preceding version plus %v", a.balance, op.Key, op.Amount)
+	}
+	return nil
+}
+
+// proveSum is checkSum for an add that follows the proven version r, which may be nil.
+func (kp *keyProver) proveSum(ctx context.Context, a *requestedAdd, r *tlog.Record) error {
+	before, err := kp.proveOperand(ctx, r, new(big.Int).Sub(a.balance, a.steps[0].Amount))
+	if err != nil {
+		return err
+	}
+	return a.checkSum(before)
+}
+
+// proveOperand returns the operand of the proven version r. It reads the value unless that is the
+// canonical form of guess. Both may be nil.
+func (kp *keyProver) proveOperand(ctx context.Context, r *tlog.Record, guess *big.Int) (operand, error) {
+	switch value := []byte(decimalOrEmpty(guess)); {
+	case !isLive(r):
+		return zeroOperand(), nil
+	case verify.IsEncrypted(r) || r.ValueSize > integer.MaxValueBytes:
+		return parseOperand(nil, verify.IsEncrypted(r)), nil
+	case sha256.Sum256(value) == r.ValueHash:
+		return parseOperand(value, false), nil
+	}
+	v, err := kp.fetchValue(ctx, r, Consistency{})
+	if err != nil {
+		return operand{}, err
+	}
+	return parseOperand(v.Data, false), nil
+}
+
+// isAboutBalance reports whether err rejects an add because of the value of its key.
+func isAboutBalance(err error) bool {
+	return IsCode(err, CodeBoundViolated, CodeIntegerOverflow, CodeNotAnInteger)
+}
+
+// justifyAddRejection reports whether the ledger rejects the add with the code of e if the key's
+// newest version before the batch is r. If so, it replaces the claims of e with the proven ones.
+func (kp *keyProver) justifyAddRejection(ctx context.Context, e *Error, a *requestedAdd, r *tlog.Record) (bool, error) {
+	x, err := kp.proveOperand(ctx, r, e.Balance)
+	if err != nil {
+		return false, err
+	}
+	for i, op := range a.steps {
+		if x = x.apply(op); x.rejection != "" && op.Op == OpAdd && i < len(a.steps)-1 {
+			return false, nil // An earlier add fails first.
+		}
+	}
+	if x.rejection != e.Code {
+		return false, nil
+	}
+	e.Key, e.Balance = a.steps[0].Key, x.balance
+	return true, nil
+}

@@ -1,0 +1,118 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Concurrent batches have nearby seqs, so they share their proofs: one checkpoint, one run of
+// records, and the state of their keys before that run. Together, these determine the state that
+// each batch has seen.
+
+// A batchSpan is the entries [first, end) of a batch, and the keys on whose state it depends.
+type batchSpan struct {
+	first, end uint64
+	keys       []string
+}
+
+// A provenSpan is the proofs of one or more batches, which must not modify it. Its checkpoint covers
+// all of them, but the rest may not. A batch then fetches what is missing.
+type provenSpan struct {
+	under       tlog.Checkpoint
+	first       uint64
+	records     []tlog.Record // consecutive, from first
+	isForbidden bool          // the access key may not read entry bundles
+	// versions has each key's newest version before first, or nil, and then its versions in records.
+	versions map[string][]*tlog.Record
+	err      error
+}
+
+// proveSpan returns the proofs for a batch.
+func (wc *writeChecker) proveSpan(ctx context.Context, b batchSpan) (s *provenSpan, err error) {
+	if len(b.keys) > maxSharedProofKeys || !wc.c.canShare(ctx) {
+		s = wc.fetchSpan(ctx, []batchSpan{b})
+		return s, s.err
+	}
+	s, err = wc.c.sharing.spans.do(ctx, b, len(b.keys)*sharedKeyBytes, func(ctx context.Context, batches []batchSpan) ([]*provenSpan, error) {
+		s := wc.fetchSpan(ctx, batches)
+		if s.err != nil && !isVerdict(s.err) {
+			return nil, s.err
+		}
+		return slices.Repeat([]*provenSpan{s}, len(batches)), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s, s.err
+}
+
+func (wc *writeChecker) fetchSpan(ctx context.Context, batches []batchSpan) *provenSpan {
+	s, end := &provenSpan{first: batches[0].first}, uint64(0)
+	for _, b := range batches {
+		s.first, end = min(s.first, b.first), max(end, b.end)
+	}
+	if s.under, s.err = wc.c.awaitCheckpoint(ctx, end); s.err != nil {
+		return s
+	}
+	s.records, s.err = wc.c.records.provenRecords(ctx, s.under, s.first, min(end, s.first+maxRun))
+	if IsCode(s.err, CodeForbidden) {
+		s.isForbidden, s.err = true, nil
+	}
+	var keys []string
+	for _, b := range batches {
+		if len(s.recordsFrom(b.first)) > 0 {
+			keys = append(keys, b.keys...)
+		}
+	}
+	if len(keys) > 0 && s.first > 0 && !wc.c.opts.InclusionOnly {
+		slices.Sort(keys)
+		s.err = s.proveVersions(ctx, &wc.c.states, slices.Compact(keys))
+	}
+	return s
+}
+
+// proveVersions sets s.versions, unless the server has no state proof.
+func (s *provenSpan) proveVersions(ctx context.Context, states *stateProver, keys []string) error {
+	found, err := states.selectKeys(ctx, keys, stateproof.Request{AsOf: s.first}, Consistency{})
+	if errors.Is(err, errNoStateProof) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	s.versions = make(map[string][]*tlog.Record, len(keys))
+	for i, key := range keys {
+		s.versions[key] = []*tlog.Record{found.selections[i].record}
+	}
+	for i := range s.records {
+		if r := &s.records[i]; r.Op != tlog.OpSegment && s.versions[string(r.Key)] != nil {
+			s.versions[string(r.Key)] = append(s.versions[string(r.Key)], r)
+		}
+	}
+	return nil
+}
+
+// recordsFrom returns the records from seq on, which must not be before s.first.
+func (s *provenSpan) recordsFrom(seq uint64) []tlog.Record {
+	return s.records[min(seq-s.first, uint64(len(s.records))):]
+}
+
+// selectBefore returns the newest version of each key before b, one of the span's batches. It
+// returns nil if the span does not determine them.
+func (s *provenSpan) selectBefore(b batchSpan) []selection {
+	if s.versions == nil || len(s.recordsFrom(b.first)) == 0 {
+		return nil
+	}
+	before := make([]selection, len(b.keys))
+	for i, key := range b.keys {
+		for _, r := range s.versions[key] {
+			if r != nil && r.Seq < b.first {
+				before[i].record = r
+			}
+		}
+	}
+	return before
+}
