@@ -51,6 +51,7 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if r.upload != nil {
 		r.upload.attachTo(req)
 	}
+	req.Header.Set("User-Agent", userAgent())
 	for name, values := range d.opts.Header {
 		req.Header[name] = values
 	}

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,7 +52,7 @@ type Options struct {
 	// may share a request, which has none of the values of their contexts. Set it if HTTPClient
 	// depends on such values, or if a proxy authorizes or routes requests by their paths.
 	NoSharing bool
-	// Header is added to every request.
+	// Header is added to every request. It can replace the User-Agent, scribe-ledger-go/VERSION.
 	Header http.Header
 	// Name identifies the server in errors, for cases where its URL means nothing to the user. The
 	// default is the endpoint.
@@ -134,6 +135,7 @@ type Client struct {
 	shared  flightGroup               // proof fetches in progress
 	times   signedTimes
 	sharing sharing
+	writers sync.Map // its keys are the Writers with unsent operations or unreported failures
 
 	own      ownWrites
 	limit    accessLimit
@@ -272,14 +274,20 @@ func (c *Client) CloseIdleConnections() { c.opts.HTTPClient.CloseIdleConnections
 // whose transport returns ErrClosed is not retried, and that attempt counts as not sent.
 var ErrClosed = errors.New("the ledger is closed")
 
-// Close closes the idle connections and returns the result of Options.OnClose. For a client from
-// package embedded, it stops the ledger and releases its directory. Other clients need not be closed.
-func (c *Client) Close() error {
+// Close flushes the client's Writers, closes the idle connections and calls Options.OnClose. Its error
+// includes the failures that a Writer has not reported; it does not call their callbacks. For a client
+// from package embedded, it stops the ledger and releases its directory. Other clients need not be
+// closed once their Writers are flushed.
+func (c *Client) Close() (err error) {
+	unwritten := c.flushWriters()
 	c.CloseIdleConnections()
-	if c.opts.OnClose == nil {
-		return nil
+	if c.opts.OnClose != nil {
+		err = c.opts.OnClose()
 	}
-	return c.opts.OnClose()
+	if unwritten != nil {
+		return errors.Join(unwritten, err)
+	}
+	return err
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

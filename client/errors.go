@@ -197,7 +197,7 @@ func problemOf(a *response) *Error {
 	e.SubjectID = sanitizeText(a.header.Get("X-Scribe-Subject-Id"))
 	tag := a.header.Get("X-Scribe-Seq")
 	if tag == "" {
-		tag = strings.Trim(a.header.Get("ETag"), `"`)
+		tag = strings.Trim(strings.TrimPrefix(a.header.Get("ETag"), "W/"), `"`)
 	}
 	if seq, err := strconv.ParseUint(tag, 10, 64); err == nil {
 		e.Seq, e.HasSeq = seq, true

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -26,6 +27,30 @@ func (timeoutError) Unwrap() error { return context.DeadlineExceeded }
 
 // Timeout is called by url.Error.Timeout.
 func (timeoutError) Timeout() bool { return true }
+
+// liveness holds what a client's calls have learned about hangs. Its maps are from endpoint to time.
+type liveness struct {
+	probedAt    sync.Map // the last successful probe
+	silentSince sync.Map // the start of the first of the consecutive attempts that were given up
+}
+
+// recordAttempt records the result of an attempt. It reports whether the caller has given up on an
+// endpoint that has been silent for probeInterval. This detects a hang even if every call is
+// cancelled before its watchdog acts.
+func (l *liveness) recordAttempt(ctx context.Context, endpoint string, began time.Time, err error) (isSilent bool) {
+	if err == nil || ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
+		l.silentSince.Delete(endpoint)
+		return false
+	}
+	since, _ := l.silentSince.LoadOrStore(endpoint, began)
+	return ctx.Err() != nil && time.Since(since.(time.Time)) >= probeInterval
+}
+
+// hasRespondedWithin reports whether a probe of endpoint has succeeded within the last d.
+func (l *liveness) hasRespondedWithin(endpoint string, d time.Duration) bool {
+	at, ok := l.probedAt.Load(endpoint)
+	return ok && time.Since(at.(time.Time)) < d
+}
 
 // startWatchdog monitors endpoint until stop is called. If the endpoint hangs and a spare endpoint
 // responds, it calls cancel with errHangs. It probes the endpoint instead of timing the request,
@@ -47,6 +72,17 @@ func (d *dispatcher) startWatchdog(ctx context.Context, endpoint string, spare [
 			_ = sleep(ctx, interval) // The loop condition handles cancellation.
 		}
 	})
+}
+
+// A guardedReader runs a watchdog while it waits for bytes.
+type guardedReader struct {
+	io.Reader
+	startWatchdog func() (stop func())
+}
+
+func (r guardedReader) Read(p []byte) (int, error) {
+	defer r.startWatchdog()()
+	return r.Reader.Read(p)
 }
 
 // runAfter runs f after d. The stop function cancels f's context and waits for f to return.
@@ -73,8 +109,12 @@ func probeTime(ctx context.Context, spare int) time.Duration {
 	return probeInterval
 }
 
-// probe checks whether a node is running. Concurrent probes of one endpoint share a request.
+// probe checks whether a node is running. Concurrent probes of one endpoint share a request, and a
+// success is reused briefly, so that many idle watches cost no more than a few.
 func (d *dispatcher) probe(ctx context.Context, endpoint string, limit time.Duration) error {
+	if d.liveness.hasRespondedWithin(endpoint, limit/4) {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return d.probes.do(ctx, "probe "+endpoint, func() error {
@@ -86,7 +126,9 @@ func (d *dispatcher) probe(ctx context.Context, endpoint string, limit time.Dura
 		if resp.StatusCode >= http.StatusInternalServerError { // a proxy whose node is down
 			return &Error{Endpoint: endpoint, Status: resp.StatusCode}
 		}
-		_, err = io.Copy(io.Discard, io.LimitReader(resp.Body, maxProblemText))
+		if _, err = io.Copy(io.Discard, io.LimitReader(resp.Body, maxProblemText)); err == nil {
+			d.liveness.probedAt.Store(endpoint, time.Now())
+		}
 		return err
 	})
 }

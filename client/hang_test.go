@@ -110,3 +110,28 @@ func TestHangWithoutDeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestHangWithCancelledCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := among(t, "stopped well")
+		for i := range 6 {
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(300*time.Millisecond, cancel)
+			if err := c.Ping(ctx); (err == nil) != (i >= 4) {
+				t.Errorf("call %d: %v", i, err)
+			}
+		}
+	})
+}
+
+func TestHangDuringIdleWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, began := among(t, "cut well"), time.Now()
+		for _, err := range c.Watch(t.Context(), WatchOptions{}) {
+			if err = errors.Join(err, c.Ping(t.Context())); err != nil || time.Since(began) != 2*time.Second {
+				t.Errorf("%v after %v", err, time.Since(began))
+			}
+			break
+		}
+	})
+}

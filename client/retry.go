@@ -25,6 +25,7 @@ type dispatcher struct {
 	renewal   *renewal
 	routing   routing
 	probes    flightGroup // probes and surveys in progress
+	liveness  liveness
 	// hasBinaryLists indicates that the last response from /v1/get was binary.
 	hasBinaryLists atomic.Bool
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
@@ -134,8 +135,12 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 			spare = nil
 		}
 		var a *response
+		began := time.Now()
 		a, err = d.attempt(ctx, endpoint, spare, r)
-		d.recordAttempt(ctx, at, r, err)
+		isSilent := d.liveness.recordAttempt(ctx, endpoint, began, err)
+		if isSilent || ctx.Err() != context.Canceled {
+			d.recordAttempt(at, r, err)
+		}
 		if err == nil {
 			d.preferred.Store(at)
 			return a, nil
@@ -146,7 +151,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 			err, applied = readErr, false
 		}
 		maybeApplied = maybeApplied || applied
-		if again && (!repeatable || r.once) || ctx.Err() == context.DeadlineExceeded {
+		if again && (!repeatable || r.once) || ctx.Err() == context.DeadlineExceeded || isSilent {
 			d.preferred.Store((at + 1) % n) // The caller's own retry starts elsewhere.
 			break
 		}

@@ -150,8 +150,8 @@ func generationOf(h http.Header) uint64 {
 }
 
 // recordAttempt records the outcome of an attempt in the table.
-func (d *dispatcher) recordAttempt(ctx context.Context, at uint32, r *call, err error) {
-	if !d.routing.on.Load() || ctx.Err() == context.Canceled {
+func (d *dispatcher) recordAttempt(at uint32, r *call, err error) {
+	if !d.routing.on.Load() {
 		return
 	}
 	want := r.routingClass()

@@ -167,11 +167,13 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	defer cancel(nil)
 	silent := time.AfterFunc(watchSilence, func() { cancel(timeoutError(name + " has sent nothing for " + watchSilence.String())) })
 	defer silent.Stop()
-	r := w.newCall()
-	stop := w.c.guardAttempt(ctx, endpoint, w.c.spareEndpoints(endpoint, nil), r, cancel)
+	r, spare := w.newCall(), w.c.spareEndpoints(endpoint, nil)
+	// After leave, the client's next call starts elsewhere.
+	leave := func() { w.c.preferred.CompareAndSwap(at, (at+1)%uint32(len(w.c.endpoints))) }
+	stop := w.c.guardAttempt(ctx, endpoint, spare, r, cancel)
 	resp, err := w.c.sendRequest(ctx, endpoint, r)
 	if stop(); err != nil {
-		w.c.preferred.CompareAndSwap(at, (at+1)%uint32(len(w.c.endpoints))) // The next call starts elsewhere.
+		leave()
 		return err
 	}
 	defer resp.Body.Close()
@@ -192,7 +194,9 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
 	w.adoptPosition(resp.Header.Get("X-Scribe-Position"))
 	reportBeyondEnd(resp.Header, w.o.BeyondEnd)
-	lines := bufio.NewScanner(idleTimeoutReader{resp.Body, silent})
+	// A near deadline must not shorten the probes, because a watch is expected to be idle.
+	watchdog := func() func() { return w.c.startWatchdog(context.WithoutCancel(ctx), endpoint, spare, cancel) }
+	lines := bufio.NewScanner(guardedReader{idleTimeoutReader{resp.Body, silent}, watchdog})
 	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
 	// Drop a truncated last line.
 	lines.Split(func(b []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(b, false) })
@@ -204,6 +208,9 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 			return err
 		}
 		w.failures = 0
+	}
+	if context.Cause(ctx) == errHangs {
+		leave()
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
 		return w.c.tooLarge(name, w.c.opts.MaxResponseBytes)

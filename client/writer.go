@@ -1,35 +1,23 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"strconv"
-)
-
-// A Writer flushes when it holds this many operations or bytes.
-const (
-	writerOps   = 4096
-	writerBytes = 4 << 20
+	"slices"
+	"time"
 )
 
 // MaxWriterValueBytes is the largest value that a Writer accepts. Encoded in base64 with its key,
 // it fits the 64 MiB limit of a stream operation.
 const MaxWriterValueBytes = 47 << 20
 
-const streamPath = "/v1/stream"
-
 // Written is the outcome of one operation of a Writer.
 type Written struct {
 	Key     string
 	Receipt Receipt
-	Err     error // an *Error if the ledger rejected the operation and appended nothing
+	Err     error // an *Error if the ledger or a proxy rejected the operation
 }
 
 // A Writer writes many operations in few requests. Each operation succeeds or fails independently,
@@ -39,26 +27,29 @@ type Written struct {
 // unknown outcome are resent and applied once, provided that the ledger still remembers their
 // idempotency keys: see [GeneratedKeyRetention]. A Writer is not safe for concurrent use.
 // With Options.Verifiers, its receipts and rejections are checked like those of Put without Prove.
+//
+// If a proxy rejects a request with status 413, the Writer halves its requests. An operation that is
+// too large by itself fails with that status.
+//
+// Call Flush or [Client.Close] before the program exits.
 type Writer struct {
 	// UnlessErased rejects a put with CodeSubjectErased if it names a subject that was ever erased,
 	// even while the put is in flight. An older server ignores it. Set it before the first Write.
 	UnlessErased bool
+	// FlushInterval is how long an operation stays buffered before the Writer sends it in the
+	// background. The next Write or Flush reports the outcomes, and repeats a request that failed.
+	// The default is 1 s, and a negative value disables it. Set it before the first Write.
+	FlushInterval time.Duration
 
 	c    *Client
 	each func(Written) error
-	name string // prefix of its idempotency keys
-	sent uint64 // number of operations already flushed
 
-	body bytes.Buffer
-	keys []string // keys of the pending operations
-	// guarded holds the keys of pending operations that may be rejected. The ledger does not
-	// remember rejections, so a retried operation must not see a later operation on its key.
-	guarded map[string]bool
-	// With verifier keys: the pending operations, and the ledger size that the client knew before
-	// it first sent each.
-	requested []requestedOp
-	known     []uint64
-	unknown   bool // a failed Flush may have applied some pending operations
+	busy      chan struct{} // a lock for the fields below; held while sending
+	buffer    *writeBuffer
+	outcomes  []Written   // not yet passed to each
+	timer     *time.Timer // nil unless a background flush is scheduled
+	isOpen    bool        // the Writer is in c.writers
+	hasFailed bool        // the last background flush failed
 }
 
 // NewWriter returns a Writer. The callback, each, receives the outcome of every operation, in
@@ -68,8 +59,7 @@ func (c *Client) NewWriter(each func(Written) error) *Writer {
 	if each == nil {
 		each = func(w Written) error { return w.Err }
 	}
-	name := sha256.Sum256([]byte(c.opts.NewKey()))
-	return &Writer{c: c, each: each, name: hex.EncodeToString(name[:16]) + "-", guarded: make(map[string]bool)}
+	return &Writer{c: c, each: each, busy: make(chan struct{}, 1), buffer: newWriteBuffer(c)}
 }
 
 // Write adds an operation, which is durable after the next Flush at the latest. It may first flush
@@ -81,139 +71,112 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 	if err := checkSubject(op.Subject); err != nil {
 		return err
 	}
-	if len(w.keys) == writerOps || w.body.Len()+len(op.Value) > writerBytes || w.guarded[op.Key] {
+	if err := w.lock(ctx); err != nil {
+		return err
+	}
+	if w.hasFailed || len(w.outcomes) > 0 || !w.buffer.canAdd(&op) {
+		w.unlock()
 		if err := w.Flush(ctx); err != nil {
 			return err
 		}
-	}
-	wire := op.toWire()
-	wire.Idempotency = w.idempotencyKey(len(w.keys))
-	if err := json.NewEncoder(&w.body).Encode(&wire); err != nil {
-		return err
-	}
-	if w.c.verifiesReads() {
-		w.requested = append(w.requested, newRequestedOp(&op))
-	}
-	if w.keys = append(w.keys, op.Key); op.Op != OpPut || op.If != (Condition{}) {
-		w.guarded[op.Key] = true
-	}
-	return nil
-}
-
-// idempotencyKey returns the idempotency key of pending operation i.
-func (w *Writer) idempotencyKey(i int) string {
-	return w.name + strconv.FormatUint(w.sent+uint64(i), 36)
-}
-
-// Flush returns once every operation is durable or rejected. After an *OutcomeUnknownError, some
-// operations may have been applied. All operations stay in the Writer, and calling Flush again does
-// not apply any of them twice.
-func (w *Writer) Flush(ctx context.Context) error {
-	if len(w.keys) == 0 {
-		return nil
-	}
-	for known := w.c.own.knownSize(); len(w.known) < len(w.requested); {
-		w.known = append(w.known, known)
-	}
-	header := map[string]string{"Content-Type": mediaNDJSON, inheritHeader: "1"}
-	if w.UnlessErased {
-		header["X-Scribe-Unless-Erased"] = "1"
-	}
-	var outcomes []Written
-	_, err := w.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: w.body.Bytes(), change: true,
-		header: header, hasGeneratedKeys: true,
-		check: func(a *response) (err error) {
-			w.unknown = true
-			outcomes, err = w.parseOutcomes(a)
+		if err := w.lock(ctx); err != nil {
 			return err
-		}})
-	if err == nil {
-		err = w.checkOutcomes(ctx, outcomes)
-	} else if w.c.verifiesReads() && isAboutKey(err) { // Only an operation has a key.
-		w.unknown = true
-		err = proofRequestError("sending the operations", err)
-	}
-	if err != nil {
-		if errors.As(err, new(*OutcomeUnknownError)) {
-			w.unknown = true
-		} else if w.unknown {
-			err = &OutcomeUnknownError{Err: err}
 		}
+	}
+	defer w.unlock()
+	if w.setOpen(true); w.timer == nil && w.FlushInterval >= 0 {
+		ctx := context.WithoutCancel(ctx)
+		w.timer = time.AfterFunc(cmp.Or(w.FlushInterval, time.Second), func() {
+			_ = w.flushUnattended(ctx) // The next Write, Flush or Client.Close reports it.
+		})
+	}
+	return w.buffer.add(&op)
+}
+
+// Flush returns once every operation is durable or rejected. If it fails, the operations without an
+// outcome stay in the Writer, and are sent again only after another Write or Flush. After an
+// *OutcomeUnknownError, some of them may have been applied, but none is applied twice.
+func (w *Writer) Flush(ctx context.Context) error {
+	if err := w.lock(ctx); err != nil {
 		return err
 	}
-	w.sent, w.unknown = w.sent+uint64(len(w.keys)), false
-	w.body, w.keys = bytes.Buffer{}, w.keys[:0] // net/http may still be reading the old body.
-	w.requested, w.known = w.requested[:0], w.known[:0]
-	clear(w.guarded)
+	failure := w.send(ctx)
+	outcomes := w.outcomes
+	w.outcomes, w.hasFailed = nil, false
+	w.setOpen(false)
+	w.unlock() // The callback may use the Writer.
+	var err error
 	for _, o := range outcomes {
 		err = cmp.Or(err, w.each(o))
 	}
+	if failure != nil && err != nil {
+		return errors.Join(failure, err)
+	}
+	return cmp.Or(failure, err)
+}
+
+// flushUnattended sends the buffered operations from any goroutine, and so does not call the
+// callback. It returns the failures that the Writer's user has not seen.
+func (w *Writer) flushUnattended(ctx context.Context) error {
+	w.busy <- struct{}{}
+	defer w.unlock()
+	if !w.isOpen {
+		return nil
+	}
+	err := w.send(ctx)
+	if w.hasFailed = err != nil; err != nil {
+		err = fmt.Errorf("client: flushing %d operations of a Writer: %w", len(w.buffer.keys), err)
+	}
+	if i := slices.IndexFunc(w.outcomes, func(o Written) bool { return o.Err != nil }); i >= 0 {
+		err = errors.Join(err, fmt.Errorf("client: a Writer's operation on %q was rejected: %w", w.outcomes[i].Key, w.outcomes[i].Err))
+	}
+	w.setOpen(err != nil)
 	return err
 }
 
-// checkOutcomes checks every receipt and proves every rejection, if the client had verifier keys
-// when the operations were added.
-func (w *Writer) checkOutcomes(ctx context.Context, outcomes []Written) error {
-	if len(w.requested) != len(outcomes) {
-		return nil
+// send sends the buffered operations and keeps their outcomes. The caller must hold the lock.
+func (w *Writer) send(ctx context.Context) error {
+	if w.timer != nil {
+		w.timer.Stop()
+		w.timer = nil
 	}
-	var appended []appendedOp
-	for i := range outcomes {
-		if outcomes[i].Err == nil {
-			w.requested[i].isInherited = w.requested[i].canInherit && outcomes[i].Receipt.Encrypted
-			appended = append(appended, appendedOp{&w.requested[i], outcomes[i].Receipt.Seq})
-		}
-	}
-	if err := w.c.writes.readBack(ctx, appended); err != nil {
-		return proofRequestError("proving the operations", err)
-	}
-	for i := range outcomes {
-		o, ops := &outcomes[i], w.requested[i:i+1]
-		if rejection := o.Err; rejection != nil {
-			if o.Err = w.c.writes.checkRejection(ctx, rejection, ops, w.known[i]); o.Err != rejection {
-				return o.Err
-			}
-			continue
-		}
-		pending := pendingWrite{idempotencyKey: w.idempotencyKey(i), known: w.known[i]}
-		if err := w.c.writes.checkReceipt(ctx, pending, &ops[0], &o.Receipt); err != nil {
-			return err
-		}
-		w.c.own.recordWrite(ops, o.Receipt.Seq, o.Receipt.Time)
-	}
-	return nil
+	outcomes, err := w.buffer.sendAll(ctx, w.UnlessErased)
+	w.outcomes = append(w.outcomes, outcomes...)
+	return err
 }
 
-// parseOutcomes parses a response that must contain the final outcome of every operation.
-func (w *Writer) parseOutcomes(a *response) ([]Written, error) {
-	out := make([]Written, 0, len(w.keys))
-	for text := range bytes.Lines(a.body) {
-		if len(out) == len(w.keys) {
-			break // A node that is shutting down may append a final line.
-		}
-		var line struct {
-			wireReceipt
-			wireFailure
-		}
-		err := json.Unmarshal(text, &line)
-		one := Written{Key: w.keys[len(out)]}
-		switch {
-		case err != nil:
-			err = &ProtocolError{Path: streamPath, Problem: "invalid line: " + err.Error()}
-		case line.Status >= http.StatusInternalServerError || line.Resume != nil:
-			err = line.toError(a.endpoint, a.header)
-		case line.Status != 0:
-			one.Err = line.toError(a.endpoint, a.header)
-		default:
-			one.Receipt, err = line.toReceipt(streamPath)
-		}
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, one)
+// setOpen records whether Client.Close has anything to send or report for w. The caller must hold
+// the lock.
+func (w *Writer) setOpen(isOpen bool) {
+	if !isOpen {
+		w.c.writers.Delete(w)
+	} else if !w.isOpen {
+		w.c.writers.Store(w, nil)
 	}
-	if len(out) < len(w.keys) {
-		return nil, &ProtocolError{Path: streamPath, Problem: fmt.Sprintf("response covers %d of %d operations", len(out), len(w.keys))}
+	w.isOpen = isOpen
+}
+
+// lock acquires the lock. It fails only if ctx ends while a background flush is in progress.
+func (w *Writer) lock(ctx context.Context) error {
+	select {
+	case w.busy <- struct{}{}:
+		return nil
+	default:
 	}
-	return out, nil
+	select {
+	case w.busy <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return &OutcomeUnknownError{Err: withCause(ctx, "waiting for a background flush", ctx.Err())}
+	}
+}
+
+func (w *Writer) unlock() { <-w.busy }
+
+// flushWriters flushes the client's Writers, and returns the failures that they have not reported.
+func (c *Client) flushWriters() (err error) {
+	for w := range c.writers.Range {
+		err = errors.Join(err, w.(*Writer).flushUnattended(context.Background()))
+	}
+	return err
 }

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/verify"
@@ -68,6 +69,7 @@ func TestWriterRetriesWithoutDuplicates(t *testing.T) {
 		got = append(got, fmt.Sprint(o.Key, " ", o.Receipt.Seq, IsCode(o.Err, CodeKeyNotFound)))
 		return nil
 	})
+	w.FlushInterval = -1
 	// A retry of the rejected delete must not see the put that follows it.
 	err := w.Write(t.Context(), BatchOp{Op: OpDelete, Key: "0"})
 	want = append(want, "0 0 true")
@@ -114,10 +116,97 @@ func TestWriterContinuesAfterRejections(t *testing.T) {
 		t.Errorf("rejected delete: err = %v", err)
 	}
 	large := make([]byte, writerBytes+1)
-	if err := w.Write(ctx, BatchOp{Op: OpPut, Key: "\xff", Value: large}); err != nil || w.body.Len() > 2*len(large) {
-		t.Fatalf("a body of %d bytes: %v", w.body.Len(), err)
+	if err := w.Write(ctx, BatchOp{Op: OpPut, Key: "\xff", Value: large}); err != nil || w.buffer.body.Len() > 2*len(large) {
+		t.Fatalf("a body of %d bytes: %v", w.buffer.body.Len(), err)
 	}
 	if err := w.Flush(ctx); err != nil || len(f.all) != 1 || f.all[0].Key != "\xff" || !bytes.Equal(f.all[0].Value, large) {
 		t.Errorf("%d entries: %v", len(f.all), err)
+	}
+}
+
+// streamingTo returns a client that calls f without a network. If reject returns a status for a
+// request, it is not applied.
+func streamingTo(t *testing.T, f *fake, reject func(*http.Request) int) *Client {
+	return stubTransport(func(r *http.Request) (int, string, error) {
+		if status := reject(r); status != 0 {
+			return status, "{}", nil
+		}
+		response := httptest.NewRecorder()
+		f.ServeHTTP(response, r)
+		return response.Code, response.Body.String(), nil
+	}).client(t, "http://node")
+}
+
+func TestWriterFlushesInTheBackground(t *testing.T) {
+	f, _ := newFake(t)
+	synctest.Test(t, func(t *testing.T) {
+		var status atomic.Int32
+		c := streamingTo(t, f, func(*http.Request) int { return int(status.Load()) })
+		w, put := c.NewWriter(nil), BatchOp{Op: OpPut, Key: "a"}
+		writeAndWait := func(op BatchOp, entries int) {
+			t.Helper()
+			ctx, cancel := context.WithCancel(t.Context())
+			err := w.Write(ctx, op)
+			cancel()
+			time.Sleep(time.Second)
+			if synctest.Wait(); err != nil || len(f.all) != entries {
+				t.Fatalf("%d entries, want %d: %v", len(f.all), entries, err)
+			}
+		}
+		writeAndWait(put, 1)
+		writeAndWait(BatchOp{Op: OpDelete, Key: "absent"}, 1)
+		if closed, written := c.Close(), w.Write(t.Context(), put); !IsCode(closed, CodeKeyNotFound) || !IsCode(written, CodeKeyNotFound) {
+			t.Errorf("after a rejection, Close returns %v, and Write %v", closed, written)
+		}
+		status.Store(http.StatusForbidden)
+		writeAndWait(put, 1)
+		if c.Close() == nil || w.Write(t.Context(), put) == nil {
+			t.Error("a failed background flush is not reported")
+		}
+		status.Store(0)
+		if err := c.Close(); err != nil || len(f.all) != 1 {
+			t.Errorf("Close sent an operation whose failure was reported: %v", err)
+		}
+		writeAndWait(put, 3)
+		w.FlushInterval = -1
+		writeAndWait(put, 3)
+		if err := c.Close(); err != nil || len(f.all) != 4 {
+			t.Errorf("%d entries after Close: %v", len(f.all), err)
+		}
+	})
+}
+
+func TestWriterShrinksRequests(t *testing.T) {
+	f, _ := newFake(t)
+	small := 0
+	c := streamingTo(t, f, func(r *http.Request) int {
+		if r.ContentLength > 1000 {
+			return http.StatusRequestEntityTooLarge
+		} else if small++; small == 2 {
+			return http.StatusForbidden
+		}
+		return 0
+	})
+	var got, want []string
+	w := c.NewWriter(func(o Written) error {
+		got = append(got, fmt.Sprintf("%s %T", o.Key, o.Err))
+		return nil
+	})
+	w.FlushInterval = -1
+	for i := range 50 {
+		op, outcome := BatchOp{Op: OpPut, Key: strconv.Itoa(i)}, " <nil>"
+		if i == 30 {
+			op.Value, outcome = make([]byte, 1000), " *client.Error"
+		}
+		want = append(want, op.Key+outcome)
+		if err := w.Write(t.Context(), op); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.Flush(t.Context()); err == nil || len(got) == 0 || len(got) != len(f.all) {
+		t.Errorf("a flush that fails halfway has %d outcomes for %d entries: %v", len(got), len(f.all), err)
+	}
+	if err := w.Flush(t.Context()); err != nil || !slices.Equal(got, want) || len(f.all) != 49 {
+		t.Errorf("%d entries, outcomes %q: %v", len(f.all), got, err)
 	}
 }

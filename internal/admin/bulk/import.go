@@ -150,6 +150,7 @@ func (m *importer) writeMissing(ctx context.Context) error {
 		return failure
 	})
 	w.UnlessErased = !m.IncludeErased
+	w.FlushInterval = -1 // A failed import must not continue in the background.
 	err := m.missing.forEachSorted(ctx, func(it *item) error {
 		waiting = append(waiting, it)
 		return w.Write(ctx, it.batchOp())

@@ -1,0 +1,220 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"strconv"
+)
+
+// A Writer flushes when it holds this many operations or bytes.
+const (
+	writerOps   = 4096
+	writerBytes = 4 << 20
+)
+
+const streamPath = "/v1/stream"
+
+// A writeBuffer holds the pending operations of a Writer, and sends them as streams. It is not safe
+// for concurrent use.
+type writeBuffer struct {
+	c          *Client
+	name       string // prefix of the idempotency keys
+	sent       uint64 // number of operations that have an outcome
+	maxRequest int    // limits the bytes of a request with several operations; lowered by a 413
+
+	body bytes.Buffer // one line per operation
+	keys []string
+	// guarded holds the keys of pending operations that may be rejected. The ledger does not
+	// remember rejections, so a retried operation must not see a later operation on its key.
+	guarded map[string]bool
+	// With verifier keys: the pending operations, and the ledger size that the client knew before
+	// it first sent each.
+	requested []requestedOp
+	known     []uint64
+	unknown   int // number of leading operations that a failed request may have applied
+}
+
+func newWriteBuffer(c *Client) *writeBuffer {
+	name := sha256.Sum256([]byte(c.opts.NewKey()))
+	return &writeBuffer{c: c, name: hex.EncodeToString(name[:16]) + "-", maxRequest: math.MaxInt, guarded: make(map[string]bool)}
+}
+
+// canAdd reports whether op can be sent together with the pending operations.
+func (b *writeBuffer) canAdd(op *BatchOp) bool {
+	return len(b.keys) < writerOps && b.body.Len()+len(op.Value) <= writerBytes && !b.guarded[op.Key]
+}
+
+func (b *writeBuffer) add(op *BatchOp) error {
+	wire := op.toWire()
+	wire.Idempotency = b.idempotencyKey(len(b.keys))
+	if err := json.NewEncoder(&b.body).Encode(&wire); err != nil {
+		return err
+	}
+	if b.c.verifiesReads() {
+		b.requested = append(b.requested, newRequestedOp(op))
+	}
+	if b.keys = append(b.keys, op.Key); op.Op != OpPut || op.If != (Condition{}) {
+		b.guarded[op.Key] = true
+	}
+	return nil
+}
+
+// idempotencyKey returns the idempotency key of pending operation i.
+func (b *writeBuffer) idempotencyKey(i int) string {
+	return b.name + strconv.FormatUint(b.sent+uint64(i), 36)
+}
+
+// sendAll sends the operations in order, and returns the outcomes of those that it has removed.
+// After an error, the others remain pending.
+func (b *writeBuffer) sendAll(ctx context.Context, unlessErased bool) (all []Written, _ error) {
+	for known := b.c.own.knownSize(); len(b.known) < len(b.requested); {
+		b.known = append(b.known, known)
+	}
+	for len(b.keys) > 0 {
+		n, size := b.nextRequest()
+		outcomes, err := b.send(ctx, n, size, unlessErased)
+		if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusRequestEntityTooLarge {
+			if n > 1 {
+				b.maxRequest = size / 2
+				continue
+			}
+			outcomes = []Written{{Key: b.keys[0], Err: err}}
+		} else if err != nil {
+			return all, err
+		}
+		b.remove(n, size)
+		all = append(all, outcomes...)
+	}
+	clear(b.guarded)
+	return all, nil
+}
+
+// nextRequest returns the number and size of the leading operations that fit one request.
+func (b *writeBuffer) nextRequest() (n, size int) {
+	for line := range bytes.Lines(b.body.Bytes()) {
+		if n > 0 && size+len(line) > b.maxRequest {
+			break
+		}
+		n, size = n+1, size+len(line)
+	}
+	return n, size
+}
+
+// remove removes the first n operations, which have size bytes.
+func (b *writeBuffer) remove(n, size int) {
+	// Operations that were added before the client had verifier keys are not in requested.
+	verified := max(0, n-(len(b.keys)-len(b.requested)))
+	b.requested, b.known = b.requested[verified:], b.known[verified:]
+	b.keys, b.sent, b.unknown = b.keys[n:], b.sent+uint64(n), max(0, b.unknown-n)
+	// net/http may still be reading the removed bytes, so they are not reused.
+	if b.body = *bytes.NewBuffer(b.body.Bytes()[size:]); len(b.keys) == 0 {
+		b.body = bytes.Buffer{}
+	}
+}
+
+// send sends the first n operations, which have size bytes, as one stream.
+func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) (outcomes []Written, err error) {
+	header := map[string]string{"Content-Type": mediaNDJSON, inheritHeader: "1"}
+	if unlessErased {
+		header["X-Scribe-Unless-Erased"] = "1"
+	}
+	maybeApplied := false
+	_, err = b.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
+		header: header, hasGeneratedKeys: true,
+		check: func(a *response) (err error) {
+			maybeApplied = true
+			outcomes, err = parseOutcomes(a, b.keys[:n])
+			return err
+		}})
+	if err == nil {
+		err = b.checkOutcomes(ctx, outcomes)
+	} else if b.c.verifiesReads() && isAboutKey(err) { // Only an operation has a key.
+		maybeApplied = true
+		err = proofRequestError("sending the operations", err)
+	}
+	if err == nil {
+		return outcomes, nil
+	}
+	isUnknown := errors.As(err, new(*OutcomeUnknownError))
+	if maybeApplied || isUnknown {
+		b.unknown = max(b.unknown, n)
+	}
+	if b.unknown > 0 && !isUnknown {
+		err = &OutcomeUnknownError{Err: err}
+	}
+	return nil, err
+}
+
+// checkOutcomes checks every receipt and proves every rejection, if the client had verifier keys
+// when the operations were added.
+func (b *writeBuffer) checkOutcomes(ctx context.Context, outcomes []Written) error {
+	if len(b.requested) != len(b.keys) {
+		return nil
+	}
+	var appended []appendedOp
+	for i := range outcomes {
+		if outcomes[i].Err == nil {
+			b.requested[i].isInherited = b.requested[i].canInherit && outcomes[i].Receipt.Encrypted
+			appended = append(appended, appendedOp{&b.requested[i], outcomes[i].Receipt.Seq})
+		}
+	}
+	if err := b.c.writes.readBack(ctx, appended); err != nil {
+		return proofRequestError("proving the operations", err)
+	}
+	for i := range outcomes {
+		o, ops := &outcomes[i], b.requested[i:i+1]
+		if rejection := o.Err; rejection != nil {
+			if o.Err = b.c.writes.checkRejection(ctx, rejection, ops, b.known[i]); o.Err != rejection {
+				return o.Err
+			}
+			continue
+		}
+		pending := pendingWrite{idempotencyKey: b.idempotencyKey(i), known: b.known[i]}
+		if err := b.c.writes.checkReceipt(ctx, pending, &ops[0], &o.Receipt); err != nil {
+			return err
+		}
+		b.c.own.recordWrite(ops, o.Receipt.Seq, o.Receipt.Time)
+	}
+	return nil
+}
+
+// parseOutcomes parses a response that must contain the final outcome for each of keys.
+func parseOutcomes(a *response, keys []string) ([]Written, error) {
+	out := make([]Written, 0, len(keys))
+	for text := range bytes.Lines(a.body) {
+		if len(out) == len(keys) {
+			break // A node that is shutting down may append a final line.
+		}
+		var line struct {
+			wireReceipt
+			wireFailure
+		}
+		err := json.Unmarshal(text, &line)
+		one := Written{Key: keys[len(out)]}
+		switch {
+		case err != nil:
+			err = &ProtocolError{Path: streamPath, Problem: "invalid line: " + err.Error()}
+		case line.Status >= http.StatusInternalServerError || line.Resume != nil:
+			err = line.toError(a.endpoint, a.header)
+		case line.Status != 0:
+			one.Err = line.toError(a.endpoint, a.header)
+		default:
+			one.Receipt, err = line.toReceipt(streamPath)
+		}
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, one)
+	}
+	if len(out) < len(keys) {
+		return nil, &ProtocolError{Path: streamPath, Problem: fmt.Sprintf("response covers %d of %d operations", len(out), len(keys))}
+	}
+	return out, nil
+}
