@@ -120,7 +120,7 @@ sdk-tools:
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools; done
 
 .PHONY: test-sdk
-test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python, Node.js and Chromium)
+test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python, Node.js, Chromium and nginx)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools lint test; done
 	$(GO) test -tags sdk -count 1 -parallel 4 $(E2E)/sdk
 
@@ -265,7 +265,7 @@ prism: ## run the contract test through Prism, a proxy that validates against op
 
 .PHONY: proxies
 proxies: ## test the configurations of docs/operations/proxies.md in rolling restarts under load (needs nginx and haproxy)
-	PATH="$$PATH:/usr/sbin" $(GO) test $(E2E)/api -tags proxies -run '^TestProxies' -count 1 -v
+	$(GO) test $(E2E)/api -tags proxies -run '^TestProxies' -count 1 -v
 
 .PHONY: migration
 migration: ## import 100,000 revisions from etcd, kill the import halfway and compare every revision (needs etcd 3.6)

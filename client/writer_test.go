@@ -132,7 +132,7 @@ func streamingTo(t *testing.T, f *fake, reject func(*http.Request) int) *Client 
 			return status, "{}", nil
 		}
 		response := httptest.NewRecorder()
-		f.ServeHTTP(response, r)
+		f.stream(response, r)
 		return response.Code, response.Body.String(), nil
 	}).client(t, "http://node")
 }

@@ -21,6 +21,7 @@ import (
 // A cosigner is a fake witness that cosigns every checkpoint.
 type cosigner struct {
 	Env        string       // configures a policy with this witness
+	Policy     string       // the text of that policy
 	FailStatus atomic.Int32 // error status to respond with; 0 for none
 }
 
@@ -42,8 +43,8 @@ func NewCosigner(t *testing.T) *cosigner {
 		fmt.Fprintln(rw, "— north", base64.StdEncoding.EncodeToString(slices.Concat(id[:4], binary.BigEndian.AppendUint64(nil, now), signature)))
 	}))
 	t.Cleanup(server.Close)
-	policy := fmt.Sprintf("witness north north+%x+%s %s\nquorum north\n", id[:4], base64.StdEncoding.EncodeToString(public), server.URL)
-	w.Env = "SCRIBE_WITNESS_POLICY_FILE=" + SaveText(t, filepath.Join(t.TempDir(), "policy"), policy)
+	w.Policy = fmt.Sprintf("witness north north+%x+%s %s\nquorum north\n", id[:4], base64.StdEncoding.EncodeToString(public), server.URL)
+	w.Env = "SCRIBE_WITNESS_POLICY_FILE=" + SaveText(t, filepath.Join(t.TempDir(), "policy"), w.Policy)
 	return w
 }
 

@@ -26,7 +26,7 @@ func TestProxiesPassAll(t *testing.T) {
 	c := e2e.FormCluster(t, e2e.ClusterOptions{})
 	try := func(name, program, config, path string) {
 		t.Run(name, func(t *testing.T) {
-			d := e2e.Workspace{Process: startProxy(c, t, program, config, path), WorkDir: t.TempDir()}
+			d := e2e.Workspace{Process: e2e.StartProxy(c, t, program, config, path), WorkDir: t.TempDir()}
 			for _, key := range []string{".", "..", "a//b", "a/../b", "a b+%2F?#", strings.Repeat("é", 2048)} {
 				d.WantOutput(fmt.Sprintf("k='%s'; scribe put \"$k\" %[2]s; scribe verify \"$k\" --value %[2]s; scribe history \"$k\"", key, name))
 			}
@@ -111,7 +111,7 @@ func restartBehindProxies(t *testing.T, graceful bool) {
 	for _, program := range []string{"nginx", "haproxy"} {
 		page, _ := proxyConfigs(t, program)
 		for _, setup := range [][2]string{{"page", page}, {"defaults", withDefaults(page)}} {
-			proxy := startProxy(c, t, program, setup[1], "")
+			proxy := e2e.StartProxy(c, t, program, setup[1], "")
 			for _, kind := range []string{"key", "no-key"} {
 				loads = append(loads, &proxiedLoad{name: program + "/" + setup[0] + "/" + kind, program: program, proxy: proxy,
 					tuned: setup[0] == "page", keyed: kind == "key"})
@@ -181,7 +181,7 @@ func TestProxiesRepeat(t *testing.T) {
 			config = withDefaults(config)
 		}
 		config = regexp.MustCompile(`10\.0\.0\.\d:8001`).ReplaceAllString(config, lossy.Listener.Addr().String())
-		a, err := startProxy(new(e2e.Cluster), t, tc.program, config, "").Try(e2e.QuickClient, "PUT", fmt.Sprint("/v1/kv/", i), []byte("v"), tc.headers...)
+		a, err := e2e.StartProxy(new(e2e.Cluster), t, tc.program, config, "").Try(e2e.QuickClient, "PUT", fmt.Sprint("/v1/kv/", i), []byte("v"), tc.headers...)
 		if err != nil {
 			t.Fatal(err)
 		}

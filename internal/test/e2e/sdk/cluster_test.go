@@ -45,14 +45,7 @@ func sdkLeaderKilled(t *testing.T) {
 	c := e2e.FormCluster(t, e2e.ClusterOptions{})
 	options := sdkRequest{"verify": []string{c.Nodes[0].VerifierKey()}, "attempts": 100}
 	ledger := newLedgerReader(t, client.Options{Rounds: 20}, c.Nodes[0].URL(""), c.Nodes[1].URL(""), c.Nodes[2].URL(""))
-	for _, p := range c.Nodes {
-		e2e.Eventually(t, func() string {
-			if !p.HasSigningKey() {
-				return fmt.Sprintf("node %d lacks the signing key", p.ID)
-			}
-			return ""
-		})
-	}
+	e2e.AwaitSigningKey(t, c.Nodes...)
 	forEachLanguage(t, func(t *testing.T, watcher *driver) {
 		leader, prefix := c.Leader(), watcher.name+"/"
 		puts := &workload{driver: watcher.newDriver(t), request: func(i int) sdkRequest { return putRequest(fmt.Sprint(prefix, "puts/", i), "v") }}

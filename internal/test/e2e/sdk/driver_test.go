@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -18,20 +19,31 @@ import (
 //
 //	op        fields                                                    result
 //	open      endpoints, verify, state_file, access_key, ca_file,       {}
-//	          max_age_ms, attempts, timeout_ms
+//	          max_age_ms, attempts, timeout_ms, access_key_file,
+//	          cert_file, key_file, policy, proxy
+//	close                                                               {}; closes only the client
 //	put       key, value, content_type, if_seq, if_absent,              {"seq"}
-//	          idempotency_key, prove
+//	          idempotency_key, prove, cancel_ms
 //	delete    key, if_seq, idempotency_key                              {"seq"}
-//	get       key, seq, as_of, as_of_time                               ENTRY or null
+//	get       key, seq, as_of, as_of_time, stale, max_staleness_ms,     ENTRY or null
+//	          cancel_ms
 //	get_many  keys                                                      a list of ENTRY or null
 //	history   key, page_size                                            all versions, newest first
 //	range     prefix, start, end, reverse, as_of, as_of_time, filter,   all entries
-//	          page_size
+//	          page_size, stale, max_staleness_ms
 //	entries   from, prefix, page_size                                   all but segment records
 //	watch     from, prefix, count                                       the first count of those
-//	batch     ops, idempotency_key                                      {"first_seq"}
+//	watch_batches  from, prefix, count                                  count lists of ENTRY
+//	batch     ops, idempotency_key, prove                               {"first_seq", "balances"}
+//	add       key, amount, min, max, idempotency_key, prove             {"seq", "balances"}
+//	transact  ops, idempotency_key                                      {"balances", "reads"}
 //	transfer  from, to, amount                                          {}
-//	bulk      prefix, count                                             {"seqs"}
+//	bulk      prefix, count, value_size                                 {"seqs"}
+//	writer_open  flush_ms                                               {}; it has no callback
+//	writer_put   key, value, if_absent                                  {}
+//	writer_close                                                        {}
+//	json      key, value                                                {"receipt", "entry"} as JSON texts
+//	get_integer  key, field                                             that field of the JSON value
 //	put_file  key, path                                                 {"seq"}
 //	get_file  key, path                                                 {"seq"}
 //	evidence  prefix, start, end, history, as_of_time, from_time,       the records; writes the page
@@ -42,7 +54,11 @@ import (
 // if_seq and if_absent. A transfer is one transaction that reads and writes two keys with decimal
 // values, of which an absent one is 0. bulk writes the key prefix + i, with 8 digits, and the value
 // "v" + i for each i below count, with the bulk writer. The history of an unknown key is empty.
-// open closes the previous client.
+// open closes the previous client. value_size pads each value with dots.
+//
+// An add can also be one of ops. Its numbers, and the result of get_integer, are decimal strings.
+// The ops of transact are adds, puts and gets, and reads has the value of each get. cancel_ms cancels
+// a call from outside, if the language can. At the end of stdin, a driver exits and closes nothing.
 func TestSDK(t *testing.T) {
 	t.Cleanup(func() {
 		for _, l := range languages {
@@ -54,6 +70,8 @@ func TestSDK(t *testing.T) {
 	for name, scenario := range map[string]func(*testing.T){
 		"one-node": sdkOneNode, "leader-killed": sdkLeaderKilled, "lost-responses": sdkLostResponses,
 		"access": sdkAccess, "rotation": sdkRotation, "trust-file": sdkTrustFile, "evidence": sdkEvidence,
+		"add": sdkAdd, "hung-member": sdkHungMember, "writer": sdkWriter, "renewal": sdkRenewal, "witness": sdkWitness,
+		"failover": sdkFailover, "restore": sdkRestore, "conventions": sdkConventions, "nginx": sdkNginx,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },
@@ -91,15 +109,43 @@ func forEachLanguage(t *testing.T, test func(t *testing.T, d *driver)) {
 	}
 }
 
+// A driverGroup has one driver per language. It takes them through the stages of a scenario
+// together, so that a fault is injected once for all of them.
+type driverGroup struct {
+	t       *testing.T
+	drivers []*driver // nil until a language's first stage
+}
+
+func newDriverGroup(t *testing.T) driverGroup { return driverGroup{t, make([]*driver, len(languages))} }
+
+// run runs a stage as a subtest for each language concurrently, and waits for all of them.
+func (g driverGroup) run(stage string, test func(t *testing.T, d *driver)) {
+	var running sync.WaitGroup
+	for i, l := range languages {
+		running.Go(func() {
+			g.t.Run(l.name+"/"+stage, func(t *testing.T) {
+				if g.drivers[i] == nil {
+					g.drivers[i] = l.newDriver(g.t)
+				}
+				test(t, &driver{l, t, g.drivers[i].program})
+			})
+		})
+	}
+	running.Wait()
+}
+
 // An sdkAnswer is the result of a request, or its error.
 type sdkAnswer struct {
 	OK json.RawMessage `json:"ok"`
 	// Kind is condition_failed, unauthenticated, forbidden, server, unavailable, outcome_unknown,
-	// verification, inconclusive, unprovable, invalid (rejected before sending), or crash for anything else.
+	// verification, inconclusive, unprovable, add_rejected, cancelled, invalid (rejected before
+	// sending), or crash for anything else.
 	Kind           string `json:"error"`
 	Message        string `json:"message"`
 	Code           string `json:"code"`            // of the HTTP API, if any
 	IdempotencyKey string `json:"idempotency_key"` // with outcome_unknown
+	Key            []byte `json:"key"`             // with add_rejected
+	Balance        string `json:"balance"`         // likewise
 }
 
 func (a sdkAnswer) String() string {
@@ -114,19 +160,28 @@ type sdkReceipt struct {
 	Seq      uint64   `json:"seq"`
 	FirstSeq uint64   `json:"first_seq"`
 	Seqs     []uint64 `json:"seqs"`
+	Balances []string `json:"balances"`
+	Reads    [][]byte `json:"reads"`
 }
 
 // A driver serves the requests of one test, one at a time.
 type driver struct {
 	*language
-	t     *testing.T
-	serve func(sdkRequest) sdkAnswer
+	t *testing.T
+	program
+}
+
+// A program is the user of a client.
+type program interface {
+	serve(sdkRequest) sdkAnswer
+	// exit ends the program in an orderly way, and returns the errors that it reports then.
+	exit() string
 }
 
 // newDriver returns a driver for the rest of a test, which must begin with open.
 func (l *language) newDriver(t *testing.T) *driver {
 	if l.command == nil {
-		return &driver{l, t, (&goDriver{t: t}).serve}
+		return &driver{l, t, &goDriver{t: t}}
 	}
 	var p *driverProcess
 	select {
@@ -135,13 +190,13 @@ func (l *language) newDriver(t *testing.T) *driver {
 		p = startDriverProcess(t, l.command)
 	}
 	t.Cleanup(func() {
-		if t.Failed() {
+		if t.Failed() || p.cmd.ProcessState != nil {
 			p.stop()
 		} else {
 			l.idle <- p
 		}
 	})
-	return &driver{l, t, p.serve}
+	return &driver{l, t, p}
 }
 
 // call sends a request, and fails the test if the client crashes. It may run in any goroutine.
@@ -163,10 +218,16 @@ func (d *driver) open(options sdkRequest, endpoints ...string) {
 // write sends a request that must succeed, and returns its receipt.
 func (d *driver) write(r sdkRequest) (receipt sdkReceipt) {
 	d.t.Helper()
-	if a := d.call(r); a.Kind != "" || json.Unmarshal(a.OK, &receipt) != nil {
+	d.decode(r, &receipt)
+	return receipt
+}
+
+// decode sends a request that must succeed, and decodes its result.
+func (d *driver) decode(r sdkRequest, result any) {
+	d.t.Helper()
+	if a := d.call(r); a.Kind != "" || json.Unmarshal(a.OK, result) != nil {
 		d.t.Fatalf("%v: %v", r, a)
 	}
-	return receipt
 }
 
 // wantError sends a request that must fail. want lists the allowed kinds, separated by spaces.

@@ -111,7 +111,7 @@ func (g *goDriver) checkEvidence(r sdkRequest) ([]*sdkEntry, error) {
 
 func evidenceEntries(file *client.EvidenceFile) (entries []*sdkEntry) {
 	for _, r := range file.Records {
-		entries = append(entries, &sdkEntry{r.Key, r.Seq, r.Op == tlog.OpDelete, r.Value, r.ContentType})
+		entries = append(entries, &sdkEntry{r.Key, r.Seq, r.Op == tlog.OpDelete, r.Value, r.ContentType, client.Batch{}})
 	}
 	return entries
 }

@@ -45,7 +45,7 @@ func sdkForged(t *testing.T, jsonOnly bool) {
 	ledger, g := newLedgerReader(t, client.Options{}, node.URL("")), startGateway(t, node)
 	g.jsonOnly = jsonOnly
 	pad := func(s *e2e.Process, count int) {
-		if _, err := (&goDriver{t, newLedgerReader(t, client.Options{}, s.URL("")).Client}).bulk(t.Context(), "pad/", count); err != nil {
+		if _, err := (&goDriver{t: t, c: newLedgerReader(t, client.Options{}, s.URL("")).Client}).bulk(t.Context(), "pad/", count, 0); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,13 +5,14 @@ package sdk
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"math/big"
+	"net/http"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -19,18 +20,32 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/witness"
 )
 
 // A goDriver serves the driver protocol with package client, in the test's own process.
 type goDriver struct {
-	t *testing.T
-	c *client.Client
+	t      *testing.T
+	c      *client.Client
+	writer *client.Writer
+}
+
+// exit does what a deferred Close does, because Go runs no code of a library at exit.
+func (g *goDriver) exit() string {
+	if err := g.c.Close(); err != nil {
+		return err.Error()
+	}
+	return ""
 }
 
 func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 	ctx, cancel := context.WithTimeout(g.t.Context(), 2*e2e.WaitTimeout)
 	defer cancel()
+	if r["cancel_ms"] != nil {
+		defer time.AfterFunc(r.duration("cancel_ms"), cancel).Stop()
+	}
 	result, err := g.dispatch(ctx, r)
 	if err == nil {
 		ok, _ := json.Marshal(result) // It has only plain fields.
@@ -39,6 +54,8 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 	a := sdkAnswer{Kind: "unavailable", Message: err.Error()}
 	rejection, isRejection := errors.AsType[*client.Error](err)
 	switch unknown, isUnknown := errors.AsType[*client.OutcomeUnknownError](err); {
+	case ctx.Err() == context.Canceled:
+		a.Kind = "cancelled"
 	case ctx.Err() != nil:
 		a.Kind = "crash"
 	case isUnknown:
@@ -49,6 +66,12 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 		a.Kind = "inconclusive"
 	case errors.Is(err, client.ErrUnprovable):
 		a.Kind = "unprovable"
+	case errors.Is(err, integer.ErrRange):
+		a.Kind = "invalid"
+	case client.IsCode(err, client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject):
+		if a.Kind, a.Code, a.Key = "add_rejected", string(rejection.Code), []byte(rejection.Key); rejection.Balance != nil {
+			a.Balance = rejection.Balance.String()
+		}
 	case isRejection:
 		kinds := map[client.Code]string{client.CodePreconditionFailed: "condition_failed",
 			client.CodeUnauthenticated: "unauthenticated", client.CodeForbidden: "forbidden"}
@@ -59,6 +82,7 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 
 func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	key, prefix, pageSize := r.text("key"), r.text("prefix"), uint64(fieldOf[int](r, "page_size"))
+	consistency := client.Consistency{Stale: fieldOf[bool](r, "stale"), MaxStaleness: r.duration("max_staleness_ms")}
 	switch idempotencyKey := fieldOf[string](r, "idempotency_key"); r["op"] {
 	case "open":
 		return struct{}{}, g.open(r)
@@ -68,7 +92,7 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	case "delete":
 		return toReceipt(g.c.Delete(ctx, key, client.DeleteOptions{If: r.condition(), IdempotencyKey: idempotencyKey}))
 	case "get":
-		v, err := g.c.Get(ctx, key, client.GetOptions{Version: r.selector()})
+		v, err := g.c.Get(ctx, key, client.GetOptions{Version: r.selector(), Consistency: consistency})
 		return toEntry(key, v), ignoreNotFound(err)
 	case "get_many":
 		return g.getMany(ctx, fieldOf[[][]byte](r, "keys"))
@@ -77,7 +101,7 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 		return versions, ignoreNotFound(err)
 	case "range":
 		o := client.RangeOptions{Prefix: prefix, Start: r.text("start"), End: r.text("end"), Reverse: fieldOf[bool](r, "reverse"),
-			AsOfSeq: r.seq("as_of"), AsOfTime: fieldOf[time.Time](r, "as_of_time"), PageSize: pageSize}
+			AsOfSeq: r.seq("as_of"), AsOfTime: fieldOf[time.Time](r, "as_of_time"), PageSize: pageSize, Consistency: consistency}
 		if filter := fieldOf[[]string](r, "filter"); filter != nil {
 			o.Filter = &client.Filter{Expr: "(" + strings.Join(filter, ") and (") + ")"}
 		}
@@ -86,21 +110,51 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 		return collectEntries(g.c.Entries(ctx, client.EntriesOptions{From: fieldOf[uint64](r, "from"), Prefix: prefix, PageSize: pageSize}), 0)
 	case "watch":
 		return collectEntries(g.c.Watch(ctx, client.WatchOptions{From: r.seq("from"), Prefix: prefix}), fieldOf[int](r, "count"))
+	case "watch_batches":
+		return g.watchBatches(ctx, client.WatchOptions{From: r.seq("from"), Prefix: prefix}, fieldOf[int](r, "count"))
 	case "batch":
 		var ops []client.BatchOp
 		for _, op := range fieldOf[[]sdkRequest](r, "ops") {
-			ops = append(ops, client.BatchOp{Op: client.Op(fieldOf[string](op, "op")), Key: op.text("key"),
-				Value: fieldOf[[]byte](op, "value"), If: op.condition()})
+			ops = append(ops, op.batchOp())
 		}
-		receipt, err := g.c.Batch(ctx, ops, idempotencyKey)
-		return sdkReceipt{FirstSeq: receipt.FirstSeq}, err
+		send := g.c.Batch
+		if fieldOf[bool](r, "prove") {
+			send = g.c.BatchProven
+		}
+		receipt, err := send(ctx, ops, idempotencyKey)
+		return sdkReceipt{FirstSeq: receipt.FirstSeq, Balances: strings.Fields(string(receipt.Balances))}, err
+	case "add":
+		balance, receipt, err := g.c.Add(ctx, key, r.integer("amount"), client.AddOptions{Min: r.integer("min"), Max: r.integer("max"),
+			IdempotencyKey: idempotencyKey, Prove: fieldOf[bool](r, "prove")})
+		return sdkReceipt{Seq: receipt.FirstSeq, Balances: []string{balance.String()}}, err
+	case "transact":
+		return g.transact(ctx, fieldOf[[]sdkRequest](r, "ops"), idempotencyKey)
 	case "transfer":
 		return struct{}{}, g.c.Transact(ctx, func(tx *client.Tx) error {
 			amount := fieldOf[int](r, "amount")
 			return cmp.Or(addAmount(tx, r.text("from"), -amount), addAmount(tx, r.text("to"), amount))
 		})
 	case "bulk":
-		return g.bulk(ctx, prefix, fieldOf[int](r, "count"))
+		return g.bulk(ctx, prefix, fieldOf[int](r, "count"), fieldOf[int](r, "value_size"))
+	case "writer_open":
+		g.writer = g.c.NewWriter(nil)
+		g.writer.FlushInterval = r.duration("flush_ms")
+		return struct{}{}, nil
+	case "writer_put":
+		return struct{}{}, g.writer.Write(ctx, r.with("op", "put").batchOp())
+	case "writer_close":
+		return struct{}{}, g.writer.Flush(ctx)
+	case "close":
+		return struct{}{}, g.c.Close()
+	case "json":
+		return g.serializeResults(ctx, key, fieldOf[[]byte](r, "value"))
+	case "get_integer":
+		var fields map[string]*big.Int
+		v, err := g.c.Get(ctx, key, client.GetOptions{})
+		if err == nil {
+			err = json.Unmarshal(v.Data, &fields)
+		}
+		return fields[fieldOf[string](r, "field")].String(), err
 	case "evidence":
 		return g.makeEvidence(ctx, r)
 	case "check_evidence":
@@ -127,15 +181,19 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 func (g *goDriver) open(r sdkRequest) (err error) {
 	o := client.Options{Verifiers: fieldOf[[]string](r, "verify"), StateFile: fieldOf[string](r, "state_file"),
 		Key: fieldOf[string](r, "access_key"), Rounds: fieldOf[int](r, "attempts"),
-		MaxAge:         time.Duration(fieldOf[int](r, "max_age_ms")) * time.Millisecond,
-		AttemptTimeout: time.Duration(fieldOf[int](r, "timeout_ms")) * time.Millisecond}
-	if name := fieldOf[string](r, "ca_file"); name != "" {
-		pem, err := os.ReadFile(name)
-		if err != nil {
+		MaxAge: r.duration("max_age_ms"), AttemptTimeout: r.duration("timeout_ms")}
+	files := client.CredentialFiles{AccessKey: fieldOf[string](r, "access_key_file"), CA: fieldOf[string](r, "ca_file"),
+		Cert: fieldOf[string](r, "cert_file"), CertKey: fieldOf[string](r, "key_file")}
+	if o.Credentials, err = files.Open(); err != nil {
+		return err
+	}
+	if text := fieldOf[string](r, "policy"); text != "" {
+		if o.Policy, err = witness.ParsePolicy([]byte(text)); err != nil {
 			return err
 		}
-		o.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
-		o.TLS.RootCAs.AppendCertsFromPEM(pem)
+	}
+	if proxy := fieldOf[string](r, "proxy"); proxy != "" {
+		o.HTTPClient = &http.Client{Transport: &http.Transport{Proxy: func(*http.Request) (*url.URL, error) { return url.Parse(proxy) }}}
 	}
 	if g.c, err = client.New(fieldOf[[]string](r, "endpoints"), o); err == nil {
 		g.t.Cleanup(g.c.CloseIdleConnections)
@@ -158,19 +216,65 @@ func (g *goDriver) getMany(ctx context.Context, keys [][]byte) (out []*sdkEntry,
 	return out, nil
 }
 
-func (g *goDriver) bulk(ctx context.Context, prefix string, count int) (out sdkReceipt, err error) {
+func (g *goDriver) bulk(ctx context.Context, prefix string, count, size int) (out sdkReceipt, err error) {
 	w := g.c.NewWriter(func(w client.Written) error {
 		out.Seqs = append(out.Seqs, w.Receipt.Seq)
 		return w.Err
 	})
 	for i := 0; i < count && err == nil; i++ {
-		key, value := bulkEntry(prefix, i)
+		key, value := bulkEntry(prefix, i, size)
 		err = w.Write(ctx, client.BatchOp{Op: client.OpPut, Key: key, Value: []byte(value)})
 	}
 	if err == nil {
 		err = w.Flush(ctx)
 	}
 	return out, err
+}
+
+func (g *goDriver) watchBatches(ctx context.Context, o client.WatchOptions, count int) (out [][]*sdkEntry, _ error) {
+	for entries, err := range g.c.WatchBatches(ctx, o) {
+		if err != nil {
+			return nil, err
+		}
+		var batch []*sdkEntry
+		for _, e := range entries {
+			batch = append(batch, newSDKEntry(e))
+		}
+		if out = append(out, batch); len(out) == count {
+			break
+		}
+	}
+	return out, nil
+}
+
+func (g *goDriver) serializeResults(ctx context.Context, key string, value []byte) (texts map[string]string, _ error) {
+	receipt, err := g.c.Put(ctx, key, value, client.PutOptions{})
+	for e, readErr := range g.c.History(ctx, key, client.HistoryOptions{Values: true, Limit: 1}) {
+		receiptText, receiptErr := json.Marshal(receipt)
+		entryText, entryErr := json.Marshal(e)
+		texts, err = map[string]string{"receipt": string(receiptText), "entry": string(entryText)}, cmp.Or(err, readErr, receiptErr, entryErr)
+	}
+	return texts, err
+}
+
+func (g *goDriver) transact(ctx context.Context, ops []sdkRequest, idempotencyKey string) (sdkReceipt, error) {
+	var reads [][]byte
+	result, err := g.c.TransactWith(ctx, client.TxOptions{IdempotencyKey: idempotencyKey}, func(tx *client.Tx) (err error) {
+		reads = nil
+		for _, r := range ops {
+			switch op := r.batchOp(); op.Op {
+			case client.OpAdd:
+				err = cmp.Or(err, tx.Add(op.Key, op.Amount, client.TxAddOptions{Min: op.Min, Max: op.Max}))
+			case client.OpPut:
+				err = cmp.Or(err, tx.Put(op.Key, op.Value))
+			default:
+				v, readErr := tx.Get(op.Key)
+				reads, err = append(reads, cmp.Or(v, &client.Value{}).Data), cmp.Or(err, ignoreNotFound(readErr))
+			}
+		}
+		return err
+	})
+	return sdkReceipt{Balances: strings.Fields(string(result.Receipt.Balances)), Reads: reads}, err
 }
 
 func addAmount(tx *client.Tx, key string, amount int) error {
@@ -183,6 +287,11 @@ func addAmount(tx *client.Tx, key string, amount int) error {
 		return err
 	}
 	return tx.Put(key, []byte(strconv.Itoa(balance+amount)))
+}
+
+func (r sdkRequest) batchOp() client.BatchOp {
+	return client.BatchOp{Op: client.Op(fieldOf[string](r, "op")), Key: r.text("key"), Value: fieldOf[[]byte](r, "value"),
+		If: r.condition(), Amount: r.integer("amount"), Min: r.integer("min"), Max: r.integer("max")}
 }
 
 func (r sdkRequest) condition() (c client.Condition) {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,15 +21,16 @@ import (
 
 // An sdkEntry is a version in a driver's answer.
 type sdkEntry struct {
-	Key         []byte `json:"key"`
-	Seq         uint64 `json:"seq"`
-	Deleted     bool   `json:"deleted"`
-	Value       []byte `json:"value"` // omitted for a tombstone
-	ContentType string `json:"content_type"`
+	Key         []byte       `json:"key"`
+	Seq         uint64       `json:"seq"`
+	Deleted     bool         `json:"deleted"`
+	Value       []byte       `json:"value"` // omitted for a tombstone
+	ContentType string       `json:"content_type"`
+	Batch       client.Batch `json:"batch"`
 }
 
 func newSDKEntry(e *client.Entry) *sdkEntry {
-	return &sdkEntry{[]byte(e.Key), e.Seq, e.Op == client.OpDelete, e.Value, e.ContentType}
+	return &sdkEntry{[]byte(e.Key), e.Seq, e.Op == client.OpDelete, e.Value, e.ContentType, e.Batch}
 }
 
 func (e *sdkEntry) String() string {
@@ -133,7 +135,8 @@ func (r sdkRequest) correctResult(entries []*client.Entry) (lines []string) {
 // A ledgerReader reads a ledger directly, as the model for a client under test.
 type ledgerReader struct {
 	*client.Client
-	read []*client.Entry // indexed by seq
+	mu   sync.Mutex
+	read []*client.Entry // indexed by seq; guarded by mu
 }
 
 func newLedgerReader(t *testing.T, o client.Options, endpoints ...string) *ledgerReader {
@@ -148,6 +151,8 @@ func newLedgerReader(t *testing.T, o client.Options, endpoints ...string) *ledge
 // entries returns all entries of the ledger.
 func (l *ledgerReader) entries(t *testing.T) []*client.Entry {
 	t.Helper()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	for e, err := range l.Entries(t.Context(), client.EntriesOptions{From: uint64(len(l.read))}) {
 		if err != nil {
 			t.Fatal(err)
@@ -180,8 +185,9 @@ func (l *ledgerReader) wantWrites(t *testing.T, prefix string, want ...string) (
 	return seqs
 }
 
-func bulkEntry(prefix string, i int) (key, value string) {
-	return fmt.Sprintf("%s%08d", prefix, i), fmt.Sprint("v", i)
+func bulkEntry(prefix string, i, size int) (key, value string) {
+	value = fmt.Sprint("v", i)
+	return fmt.Sprintf("%s%08d", prefix, i), value + strings.Repeat(".", max(0, size-len(value)))
 }
 
 // wantBulk checks that each entry of a bulk write is in the ledger once, at the seq of its receipt.
@@ -189,8 +195,8 @@ func (l *ledgerReader) wantBulk(t *testing.T, r sdkRequest, receipt sdkReceipt) 
 	t.Helper()
 	var want []string
 	for i := range fieldOf[int](r, "count") {
-		key, value := bulkEntry("", i)
-		want = append(want, key+"="+value)
+		key, value := bulkEntry("", i, fieldOf[int](r, "value_size"))
+		want = append(want, key+"="+abbreviate([]byte(value)))
 	}
 	wantSeqs(t, receipt.Seqs, l.wantWrites(t, r.text("prefix"), want...))
 }
@@ -200,4 +206,14 @@ func wantSeqs(t *testing.T, receipts, ledger []uint64) {
 	if !slices.Equal(receipts, ledger) {
 		t.Errorf("the receipts have the seqs %.300s, and the ledger has %.300s", fmt.Sprint(receipts), fmt.Sprint(ledger))
 	}
+}
+
+// addKey creates an access key, and returns its secret.
+func (l *ledgerReader) addKey(t *testing.T, key client.AccessKey) string {
+	t.Helper()
+	secret := client.DrawSecret()
+	if _, err := l.AddKey(t.Context(), client.NewAccessKey{AccessKey: key, Secret: secret}); err != nil {
+		t.Fatal(err)
+	}
+	return secret
 }

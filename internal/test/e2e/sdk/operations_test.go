@@ -27,7 +27,7 @@ func sdkOneNode(t *testing.T) {
 			for name, check := range map[string]func(*session){
 				"keys": (*session).checkKeys, "dot-keys": (*session).checkDotKeys, "conditions": (*session).checkConditions,
 				"lists": (*session).checkLists, "filters": (*session).checkFilters, "batches": (*session).checkBatches,
-				"bulk": (*session).checkBulk, "large": (*session).checkLargeValue,
+				"bulk": (*session).checkBulk, "large": (*session).checkLargeValue, "whole-batches": (*session).checkWholeBatches,
 			} {
 				t.Run(mode+"/"+name, func(t *testing.T) { check(newSession(t, d, node, ledger)) })
 			}
@@ -44,7 +44,7 @@ type session struct {
 }
 
 func newSession(t *testing.T, d *driver, node *e2e.Process, ledger *ledgerReader) *session {
-	return &session{driver{d.language, t, d.serve}, node, ledger, t.Name() + "/"}
+	return &session{driver{d.language, t, d.program}, node, ledger, t.Name() + "/"}
 }
 
 func (s *session) put(key, value string) sdkRequest { return putRequest(s.prefix+key, value) }
@@ -212,4 +212,31 @@ func (s *session) checkLargeValue() {
 	seq := s.write(s.on("put_file", "k").with("path", filepath.Join(dir, "in"))).Seq
 	wantSeqs(s.t, []uint64{seq}, s.wantWrites("k="+abbreviate(value)))
 	s.check(s.on("get_file", "k").with("path", filepath.Join(dir, "out")), s.on("get", "k"))
+}
+
+// checkWholeBatches checks that entries name their batch, and that a watch can group them by it.
+func (s *session) checkWholeBatches() {
+	first := s.write(batchRequest(s.put("a", "1"), putRequest("elsewhere", "2"), s.put("b", "3"))).FirstSeq
+	s.write(s.put("a", "4"))
+	second := s.write(batchRequest(s.on("delete", "a"), s.put("c", "5"))).FirstSeq
+	x, y := client.Batch{FirstSeq: first, Count: 3}, client.Batch{FirstSeq: second, Count: 2}
+	watch := s.list("watch").with("from", first).with("count", 5)
+	wantBatches := func(r sdkRequest, want ...client.Batch) {
+		var got []sdkEntry
+		if s.decode(r, &got); !slices.EqualFunc(got, want, func(e sdkEntry, b client.Batch) bool { return e.Batch == b }) {
+			s.t.Errorf("%v: got %v, want the batches %v", r, got, want)
+		}
+	}
+	wantBatches(s.on("history", "a"), y, client.Batch{}, x)
+	wantBatches(s.list("entries").with("from", first), x, x, client.Batch{}, y, y)
+	wantBatches(watch, x, x, client.Batch{}, y, y)
+
+	all := watch.correctResult(s.ledger.entries(s.t))
+	for _, from := range []uint64{first, first + 2} { // A watch from inside a batch gets all of it.
+		var got [][]*sdkEntry
+		s.decode(s.list("watch_batches").with("from", from).with("count", 3), &got)
+		if want := [][]string{all[:2], all[2:3], all[3:]}; fmt.Sprint(got) != fmt.Sprint(want) {
+			s.t.Errorf("the batches from %d are %v, want %v", from, got, want)
+		}
+	}
 }

@@ -5,6 +5,7 @@ package sdk
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"os/exec"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 // A driverProcess is a running driver of an SDK.
 type driverProcess struct {
 	cmd      *exec.Cmd
+	stdin    io.Closer
 	requests *json.Encoder
 	answers  *json.Decoder
 	stderr   e2e.Output
@@ -34,7 +36,7 @@ func startDriverProcess(t *testing.T, command []string) *driverProcess {
 	if err := p.cmd.Start(); err != nil {
 		t.Fatalf("start the driver: %v; make test-sdk builds it", err)
 	}
-	p.requests, p.answers = json.NewEncoder(stdin), json.NewDecoder(stdout)
+	p.stdin, p.requests, p.answers = stdin, json.NewEncoder(stdin), json.NewDecoder(stdout)
 	return p
 }
 
@@ -49,6 +51,16 @@ func (p *driverProcess) serve(r sdkRequest) (a sdkAnswer) {
 		return sdkAnswer{Kind: "crash", Message: fmt.Sprintf("the driver exited or hung: %v\n%s", err, p.stderr.Tail(4<<10))}
 	}
 	return a
+}
+
+func (p *driverProcess) exit() string {
+	defer time.AfterFunc(2*e2e.WaitTimeout, func() { _ = p.cmd.Process.Kill() }).Stop()
+	before := len(p.stderr.String())
+	p.stdin.Close()
+	if err := p.cmd.Wait(); err != nil {
+		fmt.Fprintln(&p.stderr, err)
+	}
+	return p.stderr.String()[before:]
 }
 
 func (p *driverProcess) stop() {

@@ -5,6 +5,8 @@ package sdk
 import (
 	"fmt"
 	"maps"
+	"math/big"
+	"time"
 )
 
 // An sdkRequest is a request to a driver. Its keys and values are of type []byte.
@@ -41,6 +43,16 @@ func (r sdkRequest) seq(name string) *uint64 {
 		return nil
 	}
 	return new(r[name].(uint64))
+}
+
+func (r sdkRequest) duration(name string) time.Duration {
+	return time.Duration(fieldOf[int](r, name)) * time.Millisecond
+}
+
+// integer returns a field that is a decimal string, or nil if it is absent.
+func (r sdkRequest) integer(name string) *big.Int {
+	n, _ := new(big.Int).SetString(fieldOf[string](r, name), 10)
+	return n
 }
 
 func putRequest(key, value string) sdkRequest {

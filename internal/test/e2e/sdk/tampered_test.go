@@ -143,7 +143,7 @@ func (w *tamperedSession) write() e2e.CallResult {
 		o.Got, o.Err = []string{"rejected"}, nil
 	case a.Kind == "":
 		o.Err = json.Unmarshal(a.OK, &receipt)
-		e := sdkEntry{[]byte(op.Key), receipt.Seq, op.Op == client.OpDelete, op.Value, fieldOf[string](r, "content_type")}
+		e := sdkEntry{[]byte(op.Key), receipt.Seq, op.Op == client.OpDelete, op.Value, fieldOf[string](r, "content_type"), client.Batch{}}
 		o.Got, w.Written = []string{fmt.Sprint(&e)}, receipt.Seq+1
 	}
 	o.Want = func(entries []*client.Entry) []string {

@@ -29,10 +29,7 @@ func sdkAccess(t *testing.T) {
 		{Name: "limited", Role: "writer", Prefixes: []string{"own/"}},
 		{Name: "neighbors", Role: "writer", Prefixes: []string{"own/"}, NeighborProofs: true}} {
 		ledger = newLedgerReader(t, client.Options{Key: secrets["admin"], HTTPClient: e2e.ClientTrusting(t, ca, true)}, url)
-		secrets[key.Name] = client.DrawSecret()
-		if _, err := ledger.AddKey(t.Context(), client.NewAccessKey{AccessKey: key, Secret: secrets[key.Name]}); err != nil {
-			t.Fatal(err)
-		}
+		secrets[key.Name] = ledger.addKey(t, key)
 	}
 	verifiers, err := ledger.FetchVerifiers(t.Context())
 	if err != nil {
