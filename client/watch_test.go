@@ -22,13 +22,16 @@ type turn struct {
 	silent bool // the body never ends
 }
 
-// A dialogue is a transport that expects exactly its turns.
+// A dialogue is a transport that expects exactly its turns, and answers every probe.
 type dialogue struct {
 	t     *testing.T
 	turns []turn
 }
 
 func (d *dialogue) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/livez" {
+		return &http.Response{StatusCode: 200, Body: http.NoBody}, nil
+	}
 	if len(d.turns) == 0 || r.URL.String() != "http://"+d.turns[0].url {
 		d.t.Fatalf("%s is asked for; left are %+v", r.URL, d.turns)
 	}

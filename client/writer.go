@@ -68,7 +68,10 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 	if len(op.Value) > MaxWriterValueBytes { // It would fail every stream and block all later operations.
 		return fmt.Errorf("client: a Writer accepts values of up to %d MiB, but the value of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))
 	}
-	if err := checkSubject(op.Subject); err != nil {
+	if op.Op == OpAdd {
+		return fmt.Errorf("client: a Writer cannot add to %q; use Add or Batch", op.Key)
+	}
+	if err := cmp.Or(checkSubject(op.Subject), op.checkAdd()); err != nil {
 		return err
 	}
 	if err := w.lock(ctx); err != nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -111,6 +112,9 @@ func TestWriterContinuesAfterRejections(t *testing.T) {
 	w, ctx := c.NewWriter(nil), t.Context()
 	if err := w.Write(ctx, BatchOp{Op: OpPut, Key: "a", Value: make([]byte, MaxWriterValueBytes+1)}); err == nil {
 		t.Error("a value that no stream takes is added")
+	}
+	if err := w.Write(ctx, BatchOp{Op: OpAdd, Key: "a", Amount: big.NewInt(1)}); err == nil {
+		t.Error("a Writer accepts an add")
 	}
 	if err := errors.Join(w.Write(ctx, BatchOp{Op: OpDelete, Key: "a"}), w.Flush(ctx)); !IsCode(err, CodeKeyNotFound) {
 		t.Errorf("rejected delete: err = %v", err)

@@ -127,7 +127,7 @@ func (g driverGroup) run(stage string, test func(t *testing.T, d *driver)) {
 				if g.drivers[i] == nil {
 					g.drivers[i] = l.newDriver(g.t)
 				}
-				test(t, &driver{l, t, g.drivers[i].program})
+				test(t, g.drivers[i].in(t))
 			})
 		})
 	}
@@ -167,21 +167,20 @@ type sdkReceipt struct {
 // A driver serves the requests of one test, one at a time.
 type driver struct {
 	*language
-	t *testing.T
-	program
+	t     *testing.T
+	serve func(sdkRequest) sdkAnswer
+	// exit ends the program in an orderly way, and returns the errors that it reports then.
+	exit func() string
 }
 
-// A program is the user of a client.
-type program interface {
-	serve(sdkRequest) sdkAnswer
-	// exit ends the program in an orderly way, and returns the errors that it reports then.
-	exit() string
-}
+// in returns the same driver for a subtest.
+func (d *driver) in(t *testing.T) *driver { return &driver{d.language, t, d.serve, d.exit} }
 
 // newDriver returns a driver for the rest of a test, which must begin with open.
 func (l *language) newDriver(t *testing.T) *driver {
 	if l.command == nil {
-		return &driver{l, t, &goDriver{t: t}}
+		g := &goDriver{t: t}
+		return &driver{l, t, g.serve, g.exit}
 	}
 	var p *driverProcess
 	select {
@@ -196,7 +195,7 @@ func (l *language) newDriver(t *testing.T) *driver {
 			l.idle <- p
 		}
 	})
-	return &driver{l, t, p}
+	return &driver{l, t, p.serve, p.exit}
 }
 
 // call sends a request, and fails the test if the client crashes. It may run in any goroutine.

@@ -56,7 +56,7 @@ func sdkHungMember(t *testing.T) {
 	})
 	e2e.Eventually(t, func() string {
 		const metric = "scribe_http_open_watches"
-		if n := hung.Metric(metric) + other.Metric(metric) + leader.Metric(metric); n < float64(started.Load()) {
+		if n := hung.Process.Metric(metric) + other.Process.Metric(metric) + leader.Process.Metric(metric); n < float64(started.Load()) {
 			return fmt.Sprint(n, " watches are open")
 		}
 		return ""
@@ -88,13 +88,15 @@ func sdkHungMember(t *testing.T) {
 
 	connect("stale")
 	entries, staleGet, staleRange := ledger.entries(t), get.with("stale", true), prefixRequest("range", "k").with("stale", true)
-	group.run("stale", func(_ *testing.T, d *driver) { d.wantRead(entries, staleGet, staleRange) })
+	group.run("stale", func(_ *testing.T, d *driver) { 
+		d.wantRead(entries, staleGet, staleRange, staleGet.with("max_staleness_ms", 60_000))
+	})
 	leader.Kill()
 	other.Kill()
 	e2e.AwaitNoLeader(hung)
 	group.run("no-quorum", func(_ *testing.T, d *driver) {
 		d.open(sdkRequest{"attempts": 1}, hung.URL(""))
-		d.wantRead(entries, staleGet, staleRange, staleGet.with("max_staleness_ms", 3_600_000))
+		d.wantRead(entries, staleGet, staleRange)
 		d.wantError(staleGet.with("max_staleness_ms", 1), "server unavailable")
 	})
 }

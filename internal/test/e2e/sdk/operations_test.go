@@ -44,7 +44,7 @@ type session struct {
 }
 
 func newSession(t *testing.T, d *driver, node *e2e.Process, ledger *ledgerReader) *session {
-	return &session{driver{d.language, t, d.program}, node, ledger, t.Name() + "/"}
+	return &session{*d.in(t), node, ledger, t.Name() + "/"}
 }
 
 func (s *session) put(key, value string) sdkRequest { return putRequest(s.prefix+key, value) }

@@ -43,7 +43,7 @@ func sdkTampered(t *testing.T, jsonOnly bool) {
 			g.mu.Unlock()
 			defer g.mu.Lock()
 			return d.serve(r)
-		}}
+		}, d.exit}
 		options := sdkRequest{"verify": []string{w.Node.VerifierKey()}, "state_file": filepath.Join(w.dir, "ledger.trust"), "attempts": 1}
 		w.Reconnect = func() {
 			w.Written = 0
