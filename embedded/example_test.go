@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"math/big"
 	"os"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -42,4 +43,28 @@ func ExampleOpen() {
 	}
 	fmt.Printf("%s\n", v.Data)
 	// Output: one book
+}
+
+// An add changes a balance without reading it, and enforces its bounds.
+func ExampleOpenMemory() {
+	c, err := embedded.OpenMemory()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	for _, cents := range []int64{100, -30, -71} {
+		balance, _, err := c.Add(context.Background(), "accounts/alice", big.NewInt(cents), client.AddOptions{Min: new(big.Int), Prove: true})
+		switch {
+		case client.IsCode(err, client.CodeBoundViolated):
+			fmt.Println("insufficient funds")
+		case err != nil:
+			fmt.Println(err)
+		default:
+			fmt.Println(balance)
+		}
+	}
+	// Output:
+	// 100
+	// 70
+	// insufficient funds
 }

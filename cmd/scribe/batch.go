@@ -35,7 +35,7 @@ func newBatchCommand(run *runner, env *environment, out *printer, exit *exitPoli
 	bc := &batchCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "batch [FILE | -]",
-		Short: "Append several puts and deletes atomically",
+		Short: "Append several puts, deletes and adds atomically",
 		Long: `Batch reads up to 10,000 operations from FILE or standard input and appends
 either all of them or none. The operations are JSON objects, given one after
 another, in an array, or as {"ops":[…]}. Error messages number them from 0.
@@ -44,6 +44,9 @@ Fields: op (put or delete), key or key_b64, value, value_b64 or json (any JSON
 value, stored byte for byte), content_type, subject, no_subject (true), if_match
 (a seq, or "SEQ-erased" for an erased value), if_none_match ("*"). A condition
 that is null is ignored.
+
+An operation with op "add" has a key, an amount, and optionally a min, a max and
+a condition; see scribe add. Its numbers are JSON integers or strings.
 
 An operation with op "check" writes nothing, and fails the batch unless its
 condition holds. It has a key with if_match or if_none_match; or it has a key, a
@@ -95,15 +98,22 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 			Proven   *provenJSON `json:"proven,omitempty"`
 		}{0, r.FirstSeq, toProvenJSON(r.Proven)}, "all checks hold at %d entries; nothing was written", r.FirstSeq)
 	}
-	bc.out.noteRepeated(r.Repeated)
+	return bc.out.printBatchReceipt(r)
+}
+
+// printBatchReceipt prints the receipt of a batch that has appended entries.
+func (pr *printer) printBatchReceipt(r client.BatchReceipt) error {
+	pr.noteRepeated(r.Repeated)
 	at := r.Time.Format(humanize.TimeLayout)
-	return bc.out.printResult(struct {
+	return pr.printResult(struct {
 		FirstSeq uint64      `json:"first_seq"`
 		LastSeq  uint64      `json:"last_seq"`
 		Count    uint64      `json:"count"`
 		Time     string      `json:"time"`
+		Balances []string    `json:"balances,omitempty"`
 		Proven   *provenJSON `json:"proven,omitempty"`
-	}{r.FirstSeq, r.LastSeq, r.Count, at, toProvenJSON(r.Proven)}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
+	}{r.FirstSeq, r.LastSeq, r.Count, at, strings.Fields(string(r.Balances)), toProvenJSON(r.Proven)},
+		"%s  %s%s", humanize.Indexes(r.FirstSeq, r.LastSeq), at, describeBalances(r.Balances))
 }
 
 // parseBatch parses operations in any of the three forms. It rejects unknown fields, which could be
@@ -192,6 +202,7 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		IfMatch     *batchIfMatch    `json:"if_match"`
 		IfNoneMatch string           `json:"if_none_match"`
 		checkFields
+		addFields
 	}
 	var mistyped *json.UnmarshalTypeError
 	switch err := d.Decode(&w); {
@@ -199,8 +210,12 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		return op, fmt.Errorf("unexpected JSON %s: an operation is an object of strings, except that a seq is an integer", mistyped.Value)
 	case err != nil:
 		return op, err
-	case w.Op != client.OpPut && w.Op != client.OpDelete && w.Op != client.OpCheck:
-		return op, errors.New(`op must be "put" or "delete", or "check" to write nothing`)
+	case w.Op != client.OpPut && w.Op != client.OpDelete && w.Op != client.OpAdd && w.Op != client.OpCheck:
+		return op, errors.New(`op must be "put", "delete" or "add", or "check" to write nothing`)
+	case w.Op != client.OpAdd && w.addFields != (addFields{}):
+		return op, errors.New("only an add can have amount, min or max")
+	case w.Op == client.OpAdd && (w.Amount.n == nil || w.Value != nil || w.ValueB64 != nil || w.JSON != nil || w.ContentType != ""):
+		return op, errors.New("an add requires an amount, and must not have a value or a content type")
 	case w.Op != client.OpCheck && w.checkFields.isSet():
 		return op, errors.New("only a check can have start, end, prefix, unchanged_since or if_unchanged_since")
 	case w.Op == client.OpCheck && (w.Value != nil || w.ValueB64 != nil || w.JSON != nil || w.ContentType != ""):
@@ -221,7 +236,8 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	case w.IfNoneMatch != "" && (w.IfNoneMatch != "*" || w.IfMatch != nil):
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
-	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType, NoSubject: w.NoSubject}
+	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType, NoSubject: w.NoSubject,
+		Amount: w.Amount.n, Min: w.Min.n, Max: w.Max.n}
 	if w.Subject.present {
 		op.Subject = *w.Subject.value
 	}

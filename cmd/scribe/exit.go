@@ -98,6 +98,7 @@ func detailedExitCode(err error) int {
 		return exitNotFound
 	case errors.Is(err, errHeld), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
 		client.CodePreconditionFailed, client.CodeIdempotencyMismatch,
+		client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
 		client.CodeAccessKeyConflict, client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict
 	case client.IsCode(err, client.CodeIndexBuilding):

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -36,10 +37,12 @@ func (oc *outcomeCmd) run(ctx context.Context, c *client.Client, args []string) 
 	}
 	at := o.Time.Format(humanize.TimeLayout)
 	return oc.out.printResult(struct {
-		FirstSeq uint64 `json:"first_seq"`
-		LastSeq  uint64 `json:"last_seq"`
-		Count    uint64 `json:"count"`
-		Time     string `json:"time"`
-		LeafHash string `json:"leaf_hash"`
-	}{o.FirstSeq, o.LastSeq, o.Count, at, o.LeafHash.String()}, "%s  %s", humanize.Indexes(o.FirstSeq, o.LastSeq), at)
+		FirstSeq uint64   `json:"first_seq"`
+		LastSeq  uint64   `json:"last_seq"`
+		Count    uint64   `json:"count"`
+		Time     string   `json:"time"`
+		LeafHash string   `json:"leaf_hash"`
+		Balances []string `json:"balances,omitempty"`
+	}{o.FirstSeq, o.LastSeq, o.Count, at, o.LeafHash.String(), strings.Fields(string(o.Balances))},
+		"%s  %s%s", humanize.Indexes(o.FirstSeq, o.LastSeq), at, describeBalances(o.Balances))
 }

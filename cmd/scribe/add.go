@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/big"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+)
+
+// addCmd implements scribe add.
+type addCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	addFields
+	idempotencyKey       string
+	ifMatch, ifNoneMatch string
+	trust                trustFlags
+}
+
+// addFields are the fields of a batch operation that only an add has.
+type addFields struct {
+	Amount integerValue `json:"amount"`
+	Min    integerValue `json:"min"`
+	Max    integerValue `json:"max"`
+}
+
+func newAddCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	ac := &addCmd{env: env, out: out, exit: exit}
+	cmd := &cobra.Command{
+		Use:   "add KEY AMOUNT",
+		Short: "Add to the integer that a key holds",
+		Long: `Add atomically adds AMOUNT, which may be negative, to the decimal integer that
+KEY holds, and prints the receipt with the new balance. A key without a live
+version counts as 0. Numbers are signed integers of up to 128 bits.
+
+If the new balance would be below --min or above --max, the command fails and
+appends nothing. To move an amount between keys, use scribe batch.
+
+` + provenWriteHelp,
+		Example: `  scribe add credits/alice 100
+  scribe add credits/alice -30 --min 0`,
+		Args: cobra.MatchAll(cobra.ExactArgs(2), checkConditionFlags),
+	}
+	cmd.Flags().Var(&ac.Min, "min", "fail if the new balance would be below `N`")
+	cmd.Flags().Var(&ac.Max, "max", "fail if the new balance would be above `N`")
+	cmd.Flags().StringVar(&ac.idempotencyKey, "idempotency-key", "",
+		"idempotency key, for safely retrying a write whose outcome is unknown")
+	addConditionFlags(cmd, &ac.ifMatch, &ac.ifNoneMatch)
+	ac.trust.addFlags(cmd)
+	return run.withClient(cmd, ac.run)
+}
+
+func (ac *addCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	ac.exit.writes = true
+	if err := ac.Amount.Set(args[1]); err != nil {
+		return &usageError{"AMOUNT is " + err.Error()}
+	}
+	o := client.AddOptions{Min: ac.Min.n, Max: ac.Max.n, IdempotencyKey: ac.idempotencyKey}
+	if o.If, err = parseCondition(ac.ifMatch, ac.ifNoneMatch); err != nil {
+		return err
+	}
+	if o.Prove, err = ac.trust.applyToWrite(ctx, ac.env, ac.exit, c); err != nil {
+		return err
+	}
+	_, r, err := c.Add(ctx, args[0], ac.Amount.n, o)
+	if err != nil {
+		return err
+	}
+	return ac.out.printBatchReceipt(r)
+}
+
+// describeBalances returns the end of a receipt's line.
+func describeBalances(b client.Balances) string {
+	switch {
+	case b == "":
+		return ""
+	case strings.Contains(string(b), " "):
+		return "  balances " + string(b)
+	}
+	return "  balance " + string(b)
+}
+
+// An integerValue is an optional number of an add, as a flag or in JSON.
+type integerValue struct{ n *big.Int }
+
+func (v *integerValue) Set(text string) error {
+	if _, err := integer.Parse([]byte(text)); err != nil {
+		return err
+	}
+	v.n, _ = new(big.Int).SetString(text, 10)
+	return nil
+}
+
+func (v *integerValue) String() string {
+	if v.n == nil {
+		return ""
+	}
+	return v.n.String()
+}
+
+func (*integerValue) Type() string { return "integer" }
+
+// UnmarshalJSON accepts an integer or a string. It rejects null, which would remove a bound.
+func (v *integerValue) UnmarshalJSON(data []byte) error {
+	if err := v.Set(strings.Trim(string(data), `"`)); err != nil {
+		return fmt.Errorf("%.50s is %w", data, err)
+	}
+	return nil
+}
