@@ -78,7 +78,7 @@ var layers = []map[string]string{
 		"internal/security/verify": "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs erasure evidence jsonfilter listwire merkle plaintext position reload sign stateproof system tlog trust verify",
+		"client":                       "access backoff certs erasure evidence integer jsonfilter listwire merkle plaintext position reload sign stateproof system tlog trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
@@ -121,7 +121,7 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter listwire logflow
-			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign stateproof subject system tlog trust vfs`,
+			index integer ledger manifest merkle metricset nodeapi objstore position quota request runbook sign stateproof subject system tlog trust vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
@@ -153,7 +153,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed backup bootstrap bulk certs client
-			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect keybackup migrate objopen
+			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect integer keybackup migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",

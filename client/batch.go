@@ -207,9 +207,9 @@ func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey st
 	}
 	r := &call{method: http.MethodPost, target: batchPath, body: body, limit: 1<<20 + int64(len(ops))*integer.MaxValueBytes,
 		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1"}, key: idempotencyKey, hasGeneratedKeys: isGenerated}
-	a, err := c.do(ctx, r)
-	if err != nil {
-		return BatchReceipt{}, err
+	result := c.shareWrite(ctx, &c.sharing.batches, r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0)
+	if result.err != nil {
+		return BatchReceipt{}, result.err
 	}
 	var w struct {
 		FirstSeq *uint64  `json:"first_seq"`
@@ -218,7 +218,7 @@ func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey st
 		TreeSize *uint64  `json:"tree_size"`
 		Balances []string `json:"balances"`
 	}
-	err, writes := json.Unmarshal(a.body, &w), uint64(len(ops))-countOps(ops, OpCheck)
+	err, writes := json.Unmarshal(result.document, &w), uint64(len(ops))-countOps(ops, OpCheck)
 	if err == nil && writes == 0 && w.Count == 0 && w.TreeSize != nil {
 		return BatchReceipt{FirstSeq: *w.TreeSize}, nil
 	}

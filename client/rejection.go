@@ -105,16 +105,24 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 		w.rest = state.Seq
 	}
 	for older := []tlog.Record(nil); ; {
-		// Evaluating an add can cost a read, so skip from the current version to the rejected one.
-		if op.add == nil || state == s.record || state == nil || state.Seq <= rejection.Seq {
-			if ok, err := wc.justifyRejection(ctx, rejection, op, state); err != nil {
-				return err
-			} else if ok {
-				break
-			}
+		if ok, err := wc.justifyRejection(ctx, rejection, op, state); err != nil {
+			return err
+		} else if ok {
+			break
 		}
 		if since == 0 || state == nil || state.Seq < since {
 			return &ProofError{Step: "record", Err: errRejectionOutdated}
+		}
+		if op.add != nil || wc.c.states.usesExtracts() { // A walk has no values, and reveals neighboring keys.
+			seq := state.Seq - 1
+			if op.add != nil { // Skip to the version that the server names.
+				seq = min(seq, max(rejection.Seq, since-1))
+			}
+			if s, err = wc.c.versions.proveSelected(ctx, key, AsOfSeq(seq), Consistency{}, false); s == nil || err != nil {
+				return err
+			}
+			state = s.record
+			continue
 		}
 		if len(older) == 0 {
 			if older, err = w.next(ctx); err != nil {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
@@ -33,7 +34,7 @@ const (
 type sharing struct {
 	gets, staleGets sharer[string, *Value]
 	txReads         sharer[[]string, *Values]
-	writes          sharer[*sharedWrite, writeResult]
+	writes, batches sharer[*sharedWrite, writeResult]
 	spans           sharer[batchSpan, *provenSpan]
 }
 
@@ -223,7 +224,7 @@ func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], se
 	defer time.AfterFunc(s.patience(r), func() { close(r.overdue) }).Stop()
 	if results, err := s.sendTimed(ctx, r.calls, send); err == nil {
 		r.results = results
-	} else if IsCode(err, CodeNoRoute, codeMediaType) {
+	} else if IsCode(err, CodeNoRoute, codeMediaType) || errors.Is(err, errNoListedBatches) {
 		s.mu.Lock()
 		s.pausedUntil = time.Now().Add(sharePause)
 		s.mu.Unlock()

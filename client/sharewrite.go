@@ -13,13 +13,19 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
 )
 
-// Concurrent puts and deletes share a list of writes. The ledger identifies each of them like the
-// request that it stands for. A list is therefore sent only once: a write without a final result is
-// sent again alone with the same idempotency key, and is retried within its own deadline.
+// Concurrent puts and deletes share a list of writes, and so do batches. The ledger identifies each
+// of them like the request that it stands for. A list is therefore sent only once: a write without
+// a final result is sent again alone with the same idempotency key, within its own deadline.
+
+// maxSharedOps limits the operations of a batch in a list.
+const maxSharedOps = 16
+
+// errNoListedBatches indicates that a node accepts only puts and deletes in a list.
+var errNoListedBatches = errors.New("client: the node does not support batches in a list of writes")
 
 var writeListHeader = map[string]string{"Content-Type": listwire.WritesMediaType}
 
-// A sharedWrite is a put or delete that may be sent with others.
+// A sharedWrite is a put, delete or batch that may be sent with others.
 type sharedWrite struct {
 	ctx  context.Context // of its caller
 	call *call
@@ -32,9 +38,10 @@ type sharedWrite struct {
 
 // A writeResult is the result of a sharedWrite. Unless it is final, the write must be sent alone.
 type writeResult struct {
-	receipt Receipt
-	err     error
-	isFinal bool
+	receipt  Receipt // of a put or delete
+	document []byte  // the receipt of a batch
+	err      error
+	isFinal  bool
 }
 
 // isRejection reports whether the request for r has applied nothing.
@@ -44,14 +51,20 @@ func (r writeResult) isRejection() bool {
 
 // sendWrite sends r, which is a put or delete of key.
 func (c *Client) sendWrite(ctx context.Context, r *call, key string, prove bool) (Receipt, error) {
+	result := c.shareWrite(ctx, &c.sharing.writes, r, key, !prove)
+	return result.receipt, result.err
+}
+
+// shareWrite sends r, together with other writes of s if it is eligible and small.
+func (c *Client) shareWrite(ctx context.Context, s *sharer[*sharedWrite, writeResult], r *call, key string, isEligible bool) writeResult {
 	size := len(key) + len(r.body) + len(r.key) + len(r.header["Content-Type"])
-	if prove || size > maxSharedValueBytes || !r.isListable() || !c.canShare(ctx) || r.checkSendable(ctx) != nil {
-		return c.sendWriteAlone(ctx, r)
+	if !isEligible || size > maxSharedValueBytes || !r.isListable() || !c.canShare(ctx) || r.checkSendable(ctx) != nil {
+		return c.sendUnlisted(ctx, r)
 	}
 	w := &sharedWrite{ctx: ctx, call: r, key: key}
-	result, err := c.sharing.writes.do(ctx, w, size, c.sendWrites)
+	result, err := s.do(ctx, w, size, c.sendWrites)
 	if err == nil && !result.isFinal {
-		result.receipt, result.err = c.sendWriteAlone(ctx, r)
+		result = c.sendUnlisted(ctx, r)
 	}
 	// No sender that locks w later reads the caller's value.
 	w.mu.Lock()
@@ -62,7 +75,31 @@ func (c *Client) sendWrite(ctx context.Context, r *call, key string, prove bool)
 	if err != nil && w.maybeApplied && !errors.As(err, new(*OutcomeUnknownError)) {
 		err = r.outcomeUnknown(err)
 	}
-	return result.receipt, err
+	result.err = err
+	return result
+}
+
+// sendUnlisted sends a write in a request of its own.
+func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
+	if r.listedKind() != listwire.Batch {
+		receipt, err := c.sendWriteAlone(ctx, r)
+		return writeResult{receipt: receipt, err: err, isFinal: true}
+	}
+	a, err := c.do(ctx, r)
+	if err != nil {
+		return writeResult{err: err, isFinal: true}
+	}
+	return writeResult{document: a.body, isFinal: true}
+}
+
+func (r *call) listedKind() listwire.Kind {
+	switch r.method {
+	case http.MethodPut:
+		return listwire.Put
+	case http.MethodDelete:
+		return listwire.Delete
+	}
+	return listwire.Batch
 }
 
 // isListable reports whether a write in a list can stand for r. HTTP may trim a header, and a list
@@ -78,8 +115,7 @@ func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]write
 	if len(writes) == 1 {
 		own := *writes[0].call // An overdue list may be reading the original.
 		own.header = maps.Clone(own.header)
-		receipt, err := c.sendWriteAlone(ctx, &own)
-		results[0] = writeResult{receipt, err, true}
+		results[0] = c.sendUnlisted(ctx, &own)
 		return results, nil
 	}
 	var body []byte
@@ -100,6 +136,9 @@ func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]write
 				writes[i].setNotApplied()
 			}
 		}
+		if IsCode(err, CodeBadRequest) && writes[0].call.listedKind() == listwire.Batch {
+			return nil, errNoListedBatches
+		}
 		return nil, err
 	}
 	return results, a.parseWriteResults(writes, sent, results)
@@ -114,7 +153,7 @@ func (d *dispatcher) appendWrite(list []byte, w *sharedWrite) (_ []byte, ok bool
 	}
 	w.maybeApplied = true
 	r := w.call
-	item := listwire.Write{IsDelete: r.method == http.MethodDelete, Key: []byte(w.key), Value: r.body}
+	item := listwire.Write{Kind: r.listedKind(), Key: []byte(w.key), Value: r.body}
 	for i, name := range listwire.WriteHeaders {
 		switch {
 		case name == "Idempotency-Key":
@@ -159,7 +198,10 @@ func (a *response) parseWriteResults(writes []*sharedWrite, sent []int, results 
 
 // toWriteResult returns what the call would have returned if r had been its response.
 func (a *response) toWriteResult(c *call, r *listwire.Result) writeResult {
-	if r.Status == 0 {
+	switch r.Status {
+	case http.StatusCreated:
+		return writeResult{isFinal: c.listedKind() == listwire.Batch, document: r.Document}
+	case 0:
 		return writeResult{isFinal: true, receipt: Receipt{Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), LeafHash: r.Leaf,
 			Size: r.Size, Principal: string(r.Principal), Encrypted: r.IsEncrypted}}
 	}
@@ -167,7 +209,7 @@ func (a *response) toWriteResult(c *call, r *listwire.Result) writeResult {
 	if r.HasSeq {
 		header.Set("X-Scribe-Seq", strconv.FormatUint(r.Seq, 10))
 	}
-	err := c.rejectStrayStatement(problemOf(&response{endpoint: a.endpoint, status: r.Status, header: header, body: r.Problem}))
+	err := c.rejectStrayStatement(problemOf(&response{endpoint: a.endpoint, status: r.Status, header: header, body: r.Document}))
 	// Any other problem may be temporary, or caused by another write of the list.
 	return writeResult{err: err, isFinal: isAboutKey(err)}
 }

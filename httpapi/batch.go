@@ -27,22 +27,9 @@ func (h kvHandler) writeBatch(c *call) error {
 	if err != nil {
 		return err
 	}
-	header := c.req.Header
-	if len(header["If-Match"])+len(header["If-None-Match"])+len(header["If-Unmodified-Since"])+len(header[ifUnchanged]) > 0 {
-		return badRequest("the preconditions of a batch must be in its operations, not in headers")
-	}
-	idem, err := idempotencyKey(header)
+	headers, err := parseBatchHeaders(c.req.Header)
 	if err != nil {
 		return err
-	}
-	subject, err := parseSubjectHeaders(header)
-	if err != nil {
-		return err
-	}
-	media, _, err := mime.ParseMediaType(header.Get("Content-Type"))
-	if err != nil || media != mediaJSON && media != mediaBinaryBatch {
-		return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
-			detail: "the Content-Type of a batch must be " + mediaJSON + " or " + mediaBinaryBatch}
 	}
 	limits := h.opt.requestLimits()
 	body, err := c.body.readAll(limits.Bytes, limits.BatchTooLarge)
@@ -50,16 +37,8 @@ func (h kvHandler) writeBatch(c *call) error {
 		return err
 	}
 	c.body.unread = false
-	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true}
-	c.req.setRequestHash(cmd, nil, body)
 	defer c.usage.expansion.release() // before an error is sent, which the client may be slow to read
-	batch, err := decodeBatch(&c.usage.expansion, media, body, limits)
-	if err == nil && subject != (request.DefaultSubject{}) {
-		err = setDefaultSubject(&batch, subject, limits)
-	}
-	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; err == nil {
-		err = h.checkFeatureLevel(c, cmd.Ops)
-	}
+	cmd, batch, err := h.newBatchCommand(c, &c.req, headers, body)
 	if err == nil {
 		err = h.admitChecks(c, &batch)
 	}
@@ -79,24 +58,64 @@ func (h kvHandler) writeBatch(c *call) error {
 		c.resp.sendJSON(http.StatusOK, append(c.resp.out, "}\n"...))
 		return nil
 	}
-	c.resp.out = append(c.resp.out[:0], `{"first_seq":`...)
-	c.resp.out = strconv.AppendUint(c.resp.out, rc.FirstSeq, 10)
-	c.resp.out = append(c.resp.out, `,"last_seq":`...)
-	c.resp.out = strconv.AppendUint(c.resp.out, rc.FirstSeq+rc.Count-1, 10)
-	c.resp.out = append(c.resp.out, `,"count":`...)
-	c.resp.out = strconv.AppendUint(c.resp.out, rc.Count, 10)
-	c.resp.out = append(c.resp.out, `,"time":"`...)
-	c.resp.out = appendTime(c.resp.out, rc.Time)
-	c.resp.out = appendPrincipal(append(c.resp.out, '"'), cmd.Principal)
-	if c.resp.out, err = c.appendBalances(c.resp.out, cmd, &rc); err != nil {
+	if c.resp.out, err = c.appendBatchReceipt(c.resp.out[:0], cmd, &rc); err != nil {
 		return err
 	}
-	c.resp.out = append(c.resp.out, "}\n"...)
 	if wait.isWanted {
 		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc, wait.since)
 	}
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil
+}
+
+// batchHeaders holds the headers that determine how the body of a batch becomes a command.
+type batchHeaders struct {
+	idempotencyKey, media string
+	subject               request.DefaultSubject
+}
+
+func parseBatchHeaders(header http.Header) (b batchHeaders, err error) {
+	if len(header["If-Match"])+len(header["If-None-Match"])+len(header["If-Unmodified-Since"])+len(header[ifUnchanged]) > 0 {
+		return b, badRequest("the preconditions of a batch must be in its operations, not in headers")
+	}
+	b.idempotencyKey, err = idempotencyKey(header)
+	if err != nil {
+		return b, err
+	}
+	b.subject, err = parseSubjectHeaders(header)
+	if err != nil {
+		return b, err
+	}
+	b.media, _, err = mime.ParseMediaType(header.Get("Content-Type"))
+	if err != nil || b.media != mediaJSON && b.media != mediaBinaryBatch {
+		return b, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
+			detail: "the Content-Type of a batch must be " + mediaJSON + " or " + mediaBinaryBatch}
+	}
+	return b, nil
+}
+
+// newBatchCommand decodes the body of the request ri. The caller must release c.usage.expansion.
+func (h kvHandler) newBatchCommand(c *call, ri *requestInfo, headers batchHeaders, body []byte) (*ledger.Command, request.Batch, error) {
+	cmd, limits := &ledger.Command{IdempotencyKey: headers.idempotencyKey, IsBatch: true}, h.opt.requestLimits()
+	ri.setRequestHash(cmd, nil, body)
+	batch, err := decodeBatch(&c.usage.expansion, headers.media, body, limits)
+	if err == nil && headers.subject != (request.DefaultSubject{}) {
+		err = setDefaultSubject(&batch, headers.subject, limits)
+	}
+	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; err == nil {
+		err = h.checkFeatureLevel(c, cmd.Ops)
+	}
+	return cmd, batch, err
+}
+
+// appendBatchReceipt appends the JSON receipt of a batch that has appended entries.
+func (c *call) appendBatchReceipt(dst []byte, cmd *ledger.Command, rc *ledger.Receipt) ([]byte, error) {
+	dst = strconv.AppendUint(append(dst, `{"first_seq":`...), rc.FirstSeq, 10)
+	dst = strconv.AppendUint(append(dst, `,"last_seq":`...), rc.FirstSeq+rc.Count-1, 10)
+	dst = strconv.AppendUint(append(dst, `,"count":`...), rc.Count, 10)
+	dst = appendTime(append(dst, `,"time":"`...), rc.Time)
+	dst, err := c.appendBalances(appendPrincipal(append(dst, '"'), cmd.Principal), cmd, rc)
+	return append(dst, "}\n"...), err
 }
 
 // decodeBatch decodes a body, after charging e for the operations and checks that the decoder

@@ -2048,6 +2048,7 @@ components:
         count: {type: integer, format: int64, minimum: 1}
         time: {$ref: '#/components/schemas/Time'}
         leaf_hash: {$ref: '#/components/schemas/Hash'}
+        balances: {type: array, items: {type: string}, description: "The result of each add, and any other integer with the content type of a balance."}
     BatchReceipt:
       type: object
       required: [first_seq, count, time]

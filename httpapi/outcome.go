@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -39,37 +40,46 @@ func (h kvHandler) getOutcome(c *call) error {
 			detail: "no write of yours with this idempotency key is remembered: it was rejected, has not been applied yet, or its key has expired"}
 	}
 	rc := &found.Receipt
-	if err := h.checkEntriesCovered(c, rc); err != nil {
+	balances, err := h.inspectWrite(c, rc)
+	if err != nil {
 		return err
 	}
 	c.resp.addReceiptHeaders(rc)
 	return c.resp.encodeJSON(http.StatusOK, struct {
-		FirstSeq uint64 `json:"first_seq"`
-		LastSeq  uint64 `json:"last_seq"`
-		Count    uint64 `json:"count"`
-		Time     string `json:"time"`
-		LeafHash string `json:"leaf_hash"`
-	}{rc.FirstSeq, rc.FirstSeq + rc.Count - 1, rc.Count, string(appendTime(nil, rc.Time)), rc.LeafHash.String()})
+		FirstSeq uint64   `json:"first_seq"`
+		LastSeq  uint64   `json:"last_seq"`
+		Count    uint64   `json:"count"`
+		Time     string   `json:"time"`
+		LeafHash string   `json:"leaf_hash"`
+		Balances []string `json:"balances,omitempty"`
+	}{rc.FirstSeq, rc.FirstSeq + rc.Count - 1, rc.Count, string(appendTime(nil, rc.Time)), rc.LeafHash.String(), balances})
 }
 
-// checkEntriesCovered checks that the caller's prefixes cover the keys of a write. An earlier
-// access key with the same name may have had other prefixes.
-func (h kvHandler) checkEntriesCovered(c *call, rc *ledger.Receipt) error {
-	if !c.auth.hasPrefixes() {
-		return nil
-	}
+// inspectWrite returns the balances among the entries of a write. It also checks that the caller's
+// prefixes cover their keys, because an earlier access key with the same name may have had others.
+func (h kvHandler) inspectWrite(c *call, rc *ledger.Receipt) (balances []string, _ error) {
 	it, err := h.backend.Entries(ledger.EntriesOptions{From: rc.FirstSeq, KeysOnly: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer it.Close()
 	for range rc.Count {
 		if !it.Next() {
-			return cmp.Or(it.Err(), ledger.ErrVersionNotFound)
+			return nil, cmp.Or(it.Err(), ledger.ErrVersionNotFound)
 		}
-		if err := c.auth.checkKey(it.Entry().Key); err != nil {
-			return err
+		e := it.Entry()
+		if err := c.auth.checkKey(e.Key); err != nil {
+			return nil, err
+		}
+		if e.ContentType != integer.ContentType || e.ValueSize > integer.MaxValueBytes || !c.auth.canReadValues() {
+			continue
+		}
+		if e, err = h.backend.Peek(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
+			return nil, err
+		}
+		if n, err := integer.ParseValue(e.Value); err == nil {
+			balances = append(balances, n.String())
 		}
 	}
-	return nil
+	return balances, nil
 }

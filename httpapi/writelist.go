@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A list of writes is a stream whose items stand for PUT and DELETE requests. Unlike an operation
+// A list of writes is a stream whose items stand for puts, deletes and batches. Unlike an operation
 // of other streams, an item has the request hash, retention and problem of such a request, so a
 // client can repeat either one as the other. The list is short, and is read before it is committed.
 
@@ -57,7 +57,7 @@ func (h kvHandler) writeList(c *call) error {
 		result := ledger.Result{Err: w.rejected}
 		if w.rejected == nil {
 			result, results = results[0], results[1:]
-			result.Err = c.explainAppendOnly(w.cmd, result.Err)
+			result.Err = explainAdd(w.cmd, c.explainAppendOnly(w.cmd, result.Err))
 		}
 		c.resp.out = appendWriteResult(c, c.resp.out, w.cmd, &result)
 	}
@@ -110,8 +110,11 @@ func (h kvHandler) decodeWriteList(c *call, body []byte) (writes []listedWrite, 
 
 // prepareListedWrite returns the command of the request that w stands for. item has its headers.
 func (h kvHandler) prepareListedWrite(c *call, item *requestInfo, w *listwire.Write) (*ledger.Command, error) {
+	if w.Kind == listwire.Batch {
+		return h.prepareListedBatch(c, item, w.Value)
+	}
 	op := ledger.WriteOp{Op: tlog.OpPut, Key: w.Key, Value: w.Value}
-	if item.Method = http.MethodPut; w.IsDelete {
+	if item.Method = http.MethodPut; w.Kind == listwire.Delete {
 		item.Method, op = http.MethodDelete, ledger.WriteOp{Op: tlog.OpDelete, Key: w.Key}
 	}
 	if err := request.CheckKeyLength(len(op.Key), h.maxKeyBytes(op.Op)); err != nil {
@@ -128,12 +131,45 @@ func (h kvHandler) prepareListedWrite(c *call, item *requestInfo, w *listwire.Wr
 	return &s.cmd, h.completeCommand(c, item, &s.cmd)
 }
 
+// prepareListedBatch is prepareListedWrite for a batch.
+func (h kvHandler) prepareListedBatch(c *call, item *requestInfo, body []byte) (*ledger.Command, error) {
+	item.Method = http.MethodPost
+	headers, err := parseBatchHeaders(item.Header)
+	if err != nil {
+		return nil, err
+	}
+	if limits := h.opt.requestLimits(); len(body) > limits.Bytes {
+		return nil, limits.BatchTooLarge()
+	}
+	cmd, _, err := h.newBatchCommand(c, item, headers, body)
+	if err != nil {
+		return nil, err
+	}
+	if len(cmd.Checks) > 0 {
+		return nil, badRequest("a batch in a list of writes cannot have checks; send it to /v1/batch")
+	}
+	for i := range cmd.Ops {
+		if err := c.auth.checkWritable(cmd.Ops[i].Key); err != nil {
+			return nil, classifyError(err, false).atOp(i)
+		}
+	}
+	return cmd, h.completeCommand(c, item, cmd)
+}
+
+// appendWriteResult appends the result of cmd, which may be nil if r has an error.
 func appendWriteResult(c *call, dst []byte, cmd *ledger.Command, r *ledger.Result) []byte {
+	isBatch := cmd != nil && cmd.IsBatch
+	if isBatch && r.Err == nil {
+		receipt, err := c.appendBatchReceipt(make([]byte, 0, 256), cmd, &r.Receipt)
+		if r.Err = err; err == nil {
+			return listwire.AppendResult(dst, &listwire.Result{Status: http.StatusCreated, Document: receipt})
+		}
+	}
 	if r.Err != nil {
-		p := c.explain(problemOf(r.Err, true, false))
+		p := c.explain(problemOf(r.Err, true, isBatch))
 		c.logFailure(p, r.Err)
 		return listwire.AppendResult(dst, &listwire.Result{Status: p.status, Seq: p.seq, HasSeq: p.hasSeq,
-			SubjectID: []byte(p.subjectID), Problem: appendProblem(nil, p, c.req.id)})
+			SubjectID: []byte(p.subjectID), Document: appendProblem(nil, p, c.req.id)})
 	}
 	rc, op := &r.Receipt, &cmd.Ops[0]
 	return listwire.AppendResult(dst, &listwire.Result{Seq: rc.FirstSeq, Time: rc.Time, Leaf: rc.LeafHash, Size: uint64(len(op.Value)),

@@ -41,10 +41,12 @@ func samples() map[string][]byte {
 	page = AppendEntry(AppendAbsent(append(page, 'v')), &Entry{Op: 1, Flags: KeyMissing | Lost, Size: 7})
 	writes := AppendWrite(nil, &Write{Key: []byte("k"), Value: []byte("v"), Headers: [9]string{"key", 8: "1"}})
 	results := AppendResult(nil, &Result{Seq: 1, Time: 2, Leaf: merkle.Hash{3}, Size: 4, Principal: []byte("p"), IsEncrypted: true})
+	writes = AppendWrite(writes, &Write{Kind: Batch, Value: []byte("{}")})
+	results = AppendResult(results, &Result{Status: 201, Document: []byte("{}")})
 	return map[string][]byte{
 		"page": AppendTrailer(page, &Trailer{Next: "n", Index: "i", HasCoverage: true, Uncovered: 1, Size: 2, Position: "p", Remaining: 3}),
-		"keys": AppendKey(AppendKey(nil, "a"), "\xff\x00"), "writes": AppendWrite(writes, &Write{IsDelete: true, Key: []byte("k")}),
-		"results": AppendResult(results, &Result{Status: 412, Seq: 5, HasSeq: true, SubjectID: []byte("id"), Problem: []byte("{}")}),
+		"keys": AppendKey(AppendKey(nil, "a"), "\xff\x00"), "writes": AppendWrite(writes, &Write{Kind: Delete, Key: []byte("k")}),
+		"results": AppendResult(results, &Result{Status: 412, Seq: 5, HasSeq: true, SubjectID: []byte("id"), Document: []byte("{}")}),
 	}
 }
 
@@ -65,7 +67,8 @@ func TestMalformedListsAreRejected(t *testing.T) {
 	malformed := map[string][][]byte{
 		"page": {append(bytes.Clone(page), 0), pageOf(Entry{Op: 4}), pageOf(Entry{Op: 1, Flags: 16}), pageOf(Entry{Op: 1, Salt: []byte{1}}),
 			pageOf(Entry{Op: 1, SubjectID: []byte{1}}), pageOf(Entry{Op: 1, Flags: HasValue, Size: 1 << 63})},
-		"writes":  {AppendWrite(nil, &Write{IsDelete: true, Value: []byte("v")})},
+		"writes": {AppendWrite(nil, &Write{Kind: Delete, Value: []byte("v")}), AppendWrite(nil, &Write{Kind: Batch, Key: []byte("k")}),
+			AppendWrite(nil, &Write{Kind: Batch + 1})},
 		"results": {AppendResult(nil, &Result{Status: 200}), AppendResult(nil, &Result{Status: 600})},
 	}
 	for n := range page {

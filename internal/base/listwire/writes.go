@@ -18,16 +18,26 @@ const (
 var WriteHeaders = [...]string{"Idempotency-Key", "X-Scribe-Idempotency-Retention", "Content-Type", "If-Match", "If-None-Match",
 	"X-Scribe-If-Unchanged-Since", "X-Scribe-Subject", "X-Scribe-No-Subject", "X-Scribe-Inherit-Subject"}
 
-// A Write stands for one PUT or DELETE request.
+// A Kind is the request that a write stands for.
+type Kind uint8
+
+// The kinds of writes.
+const (
+	Put    Kind = iota
+	Delete      // has no value
+	Batch       // has no key; the value is the body of POST /v1/batch
+)
+
+// A Write stands for one request.
 type Write struct {
-	IsDelete   bool
+	Kind       Kind
 	Key, Value []byte
 	Headers    [len(WriteHeaders)]string // an empty header is absent
 }
 
 // AppendWrite appends an item of a list of writes.
 func AppendWrite(b []byte, w *Write) []byte {
-	b = wire.AppendBytes(wire.AppendBytes(wire.AppendBool(b, w.IsDelete), w.Key), w.Value)
+	b = wire.AppendBytes(wire.AppendBytes(append(b, byte(w.Kind)), w.Key), w.Value)
 	for _, value := range w.Headers {
 		b = wire.AppendBytes(b, value)
 	}
@@ -38,8 +48,8 @@ func AppendWrite(b []byte, w *Write) []byte {
 func DecodeWrites(b []byte, each func(*Write) error) error {
 	var w Write
 	return decodeAll(b, func(d *decoder) {
-		w.IsDelete, w.Key, w.Value = d.Bool(), d.bytes(), d.bytes()
-		d.FailIf(w.IsDelete && len(w.Value) > 0)
+		w.Kind, w.Key, w.Value = Kind(d.U8()), d.bytes(), d.bytes()
+		d.FailIf(w.Kind > Batch || w.Kind == Delete && len(w.Value) > 0 || w.Kind == Batch && len(w.Key) > 0)
 		for i := range w.Headers {
 			if value := d.bytes(); string(value) != w.Headers[i] { // Most headers repeat.
 				w.Headers[i] = string(value)
@@ -50,7 +60,7 @@ func DecodeWrites(b []byte, each func(*Write) error) error {
 
 // A Result is the receipt of a write, or its problem.
 type Result struct {
-	Status int // 0 for a receipt
+	Status int // 0 for the receipt of a put or delete, and 201 for that of a batch
 	// Seq is that of the receipt. With HasSeq, it is the X-Scribe-Seq of the problem.
 	Seq uint64
 
@@ -62,13 +72,13 @@ type Result struct {
 
 	HasSeq    bool
 	SubjectID []byte // X-Scribe-Subject-Id
-	Problem   []byte // the JSON document
+	Document  []byte // the problem, or the receipt of a batch, in JSON
 }
 
 // AppendResult appends an item of a list of results.
 func AppendResult(b []byte, r *Result) []byte {
 	if b = appendUint(appendUint(b, uint64(r.Status)), r.Seq); r.Status != 0 {
-		return wire.AppendBytes(wire.AppendBytes(wire.AppendBool(b, r.HasSeq), r.SubjectID), r.Problem)
+		return wire.AppendBytes(wire.AppendBytes(wire.AppendBool(b, r.HasSeq), r.SubjectID), r.Document)
 	}
 	b = append(binary.AppendVarint(b, r.Time), r.Leaf[:]...)
 	return wire.AppendBool(wire.AppendBytes(appendUint(b, r.Size), r.Principal), r.IsEncrypted)
@@ -80,8 +90,8 @@ func DecodeResults(b []byte, each func(*Result) error) error {
 	return decodeAll(b, func(d *decoder) {
 		status := d.Uvarint()
 		if r = (Result{Status: int(status), Seq: d.Uvarint()}); status != 0 {
-			d.FailIf(status < http.StatusBadRequest || status > 599)
-			r.HasSeq, r.SubjectID, r.Problem = d.Bool(), d.bytes(), d.bytes()
+			d.FailIf(status < http.StatusBadRequest && status != http.StatusCreated || status > 599)
+			r.HasSeq, r.SubjectID, r.Document = d.Bool(), d.bytes(), d.bytes()
 			return
 		}
 		r.Time = d.Varint()
