@@ -18,6 +18,8 @@ Fields = dict[str, Any]
 
 IS_ASYNC = "--async" in sys.argv
 ERROR_KINDS: list[tuple[type[Exception], str]] = [
+    (asyncio.TimeoutError, "cancelled"),
+    (scribe.AddRejectedError, "add_rejected"),
     (scribe.ConditionFailedError, "condition_failed"),
     (scribe.UnauthenticatedError, "unauthenticated"),
     (scribe.ForbiddenError, "forbidden"),
@@ -31,12 +33,16 @@ ERROR_KINDS: list[tuple[type[Exception], str]] = [
     (scribe.StateFileError, "invalid"),
     (ValueError, "invalid"),
 ]
-RENAMED = {"from": "from_seq", "as_of_time": "as_of", "count": "limit"}
+RENAMED = {"from": "from_seq", "as_of_time": "as_of", "count": "limit", "flush": "flush_interval"}
 TIMES = ["as_of_time", "from_time", "to_time"]
 
 
 async def result_of(call: Any) -> Any:
     return await call if inspect.isawaitable(call) else call
+
+
+async def list_of(items: Any) -> list[Any]:
+    return [item async for item in items] if isinstance(items, AsyncIterable) else list(items)
 
 
 def to_arguments(fields: Fields) -> Fields:
@@ -47,6 +53,12 @@ def to_arguments(fields: Fields) -> Fields:
             value = b64decode(value)
         elif name == "as_of_time":
             value = parse_time(value)
+        elif name in ("amount", "min", "max"):
+            value = int(value)
+        elif name.endswith("_ms"):
+            name, value = name.removesuffix("_ms"), value / 1000
+        elif name == "access_key_file":
+            name, value = "access_key", Path(value)
         elif name == "filter":
             value = " and ".join(f"({text})" for text in value)
         arguments[RENAMED.get(name, name)] = value
@@ -65,33 +77,38 @@ def encode_entry(entry: scribe.Entry | None) -> Fields | None:
         return None
     fields = {"key": b64encode(entry.key_bytes).decode(), "seq": entry.seq}
     fields |= {"deleted": entry.deleted, "content_type": entry.content_type}
+    fields["batch"] = entry.batch and entry.batch.to_dict()
     return fields if entry.value is None else fields | {"value": b64encode(entry.value).decode()}
+
+
+def encode_balances(receipt: scribe.Receipt | None) -> Fields:
+    return {"balances": [str(balance) for balance in receipt.balances] if receipt else []}
 
 
 class Driver:
     client: Any = None
+    writer: Any = None
 
     async def serve(self, op: str, fields: Fields) -> Any:
-        if op in ("put", "delete"):
-            return {"seq": (await result_of(getattr(self.client, op)(**to_arguments(fields)))).seq}
+        if (millis := fields.pop("cancel_ms", None)) and IS_ASYNC:
+            return await asyncio.wait_for(self.serve(op, fields), millis / 1000)
+        if op in ("put", "add", "delete"):
+            receipt = await result_of(getattr(self.client, op)(**to_arguments(fields)))
+            return {"seq": receipt.seq} | encode_balances(receipt)
         if op in ("history", "range", "entries", "watch"):
-            entries = getattr(self.client, op)(**to_arguments(fields))
-            if isinstance(entries, AsyncIterable):
-                entries = [entry async for entry in entries]
+            entries = await list_of(getattr(self.client, op)(**to_arguments(fields)))
             return [encode_entry(entry) for entry in entries]
         return await getattr(self, op)(fields)
 
     async def open(self, fields: Fields) -> Fields:
-        await self.close()
-        for name in ("max_age", "timeout"):
-            if f"{name}_ms" in fields:
-                fields[name] = fields.pop(f"{name}_ms") / 1000
-        self.client = (scribe.AsyncClient if IS_ASYNC else scribe.Client)(**fields)
+        await self.close({})
+        self.client = (scribe.AsyncClient if IS_ASYNC else scribe.Client)(**to_arguments(fields))
         return {}
 
-    async def close(self) -> None:
+    async def close(self, _: Fields) -> Fields:
         if self.client:
             await result_of(self.client.aclose() if IS_ASYNC else self.client.close())
+        return {}
 
     async def get(self, fields: Fields) -> Fields | None:
         return encode_entry(await result_of(self.client.get(**to_arguments(fields))))
@@ -102,9 +119,54 @@ class Driver:
         return [encode_entry(entry) for entry in entries]
 
     async def batch(self, fields: Fields) -> Fields:
-        kinds = {"put": scribe.Put, "delete": scribe.Delete, "check": scribe.Check}
+        kinds = {
+            "put": scribe.Put,
+            "add": scribe.Add,
+            "delete": scribe.Delete,
+            "check": scribe.Check,
+        }
         ops = [kinds[op.pop("op")](**to_arguments(op)) for op in fields.pop("ops", [])]
-        return {"first_seq": (await result_of(self.client.batch(ops, **fields))).seq}
+        receipt = await result_of(self.client.batch(ops, **fields))
+        return {"first_seq": receipt.seq} | encode_balances(receipt)
+
+    async def transact(self, fields: Fields) -> Fields:
+        steps = [(op.pop("op"), to_arguments(op)) for op in fields.pop("ops", [])]
+
+        def blocking(tx: scribe.Transaction) -> list[Any]:
+            return [getattr(tx, op)(**arguments) for op, arguments in steps]
+
+        async def suspending(tx: scribe.AsyncTransaction) -> list[Any]:
+            return [await result_of(getattr(tx, op)(**arguments)) for op, arguments in steps]
+
+        done = await result_of(self.client.transact(suspending if IS_ASYNC else blocking, **fields))
+        entries = [e for (op, _), e in zip(steps, done.value or [], strict=False) if op == "get"]
+        reads = [entry and b64encode(entry.value).decode() for entry in entries]
+        return {"reads": reads} | encode_balances(done.receipt)
+
+    async def watch_batches(self, fields: Fields) -> list[list[Fields | None]]:
+        batches = await list_of(self.client.watch_batches(**to_arguments(fields)))
+        return [[encode_entry(entry) for entry in batch] for batch in batches]
+
+    async def writer_open(self, fields: Fields) -> Fields:
+        self.writer = self.client.writer(**to_arguments(fields))
+        return {}
+
+    async def writer_put(self, fields: Fields) -> Fields:
+        await result_of(self.writer.put(**to_arguments(fields)))
+        return {}
+
+    async def writer_close(self, _: Fields) -> Fields:
+        await result_of(self.writer.aclose() if IS_ASYNC else self.writer.close())
+        return {}
+
+    async def json(self, fields: Fields) -> Fields:
+        receipt = await result_of(self.client.put(**to_arguments(fields)))
+        entry = await result_of(self.client.get(b64decode(fields["key"])))
+        return {"receipt": json.dumps(receipt.to_dict()), "entry": json.dumps(entry.to_dict())}
+
+    async def get_integer(self, fields: Fields) -> str:
+        entry = await result_of(self.client.get(b64decode(fields["key"])))
+        return str(entry.json()[fields["field"]])
 
     async def transfer(self, fields: Fields) -> Fields:
         amount = fields["amount"]
@@ -134,7 +196,8 @@ class Driver:
 
         writer = self.client.writer(collect)
         for i in range(fields["count"]):
-            await result_of(writer.put(prefix + b"%08d" % i, f"v{i}"))
+            value = f"v{i}".ljust(fields.get("value_size", 0), ".")
+            await result_of(writer.put(prefix + b"%08d" % i, value))
         await result_of(writer.flush())
         return {"seqs": seqs}
 
@@ -165,24 +228,26 @@ class Driver:
 
 def describe(error: Exception) -> Fields:
     kind = next((kind for cls, kind in ERROR_KINDS if isinstance(error, cls)), "crash")
+    balance = getattr(error, "balance", None)
     return {
         "error": kind,
         "message": traceback.format_exc() if kind == "crash" else str(error),
         "code": getattr(error, "code", ""),
         "idempotency_key": getattr(error, "idempotency_key", None) or "",
+        "key": b64encode(getattr(error, "key", "").encode(errors="surrogateescape")).decode(),
+        "balance": None if balance is None else str(balance),
     }
 
 
 async def main() -> None:
     driver = Driver()
-    for line in sys.stdin:
+    while line := await asyncio.to_thread(sys.stdin.readline):
         fields = {name: value for name, value in json.loads(line).items() if value is not None}
         try:
             answer = {"ok": await driver.serve(fields.pop("op"), fields)}
         except Exception as error:
             answer = describe(error)
         print(json.dumps(answer), flush=True)
-    await driver.close()
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ The guide is docs/guides/python.md in the Scribe Ledger repository.
 from ._async_client import AsyncClient
 from ._client import Client, Transaction, Writer
 from ._errors import (
+    AddRejectedError,
     ClientTooOldError,
     ConditionFailedError,
     ConflictError,
@@ -30,6 +31,7 @@ from ._errors import (
     UnavailableError,
     UnknownKeyError,
     UnprovableError,
+    UnwitnessedError,
     VerificationError,
 )
 from ._evidence import check_evidence, evidence_html, evidence_key, fingerprint
@@ -39,11 +41,13 @@ from ._offline import (
     check_erasure_receipt,
     check_history,
     check_latest,
+    check_policy,
     check_proof,
     check_range,
 )
-from ._operations import Check, Delete, Operation, Put
+from ._operations import Add, Check, Delete, Operation, Put
 from ._results import (
+    Batch,
     Checkpoint,
     Entry,
     Erasure,
@@ -65,9 +69,12 @@ from ._transaction import AsyncTransaction
 from ._writer import AsyncWriter
 
 __all__ = [
+    "Add",
+    "AddRejectedError",
     "AsyncClient",
     "AsyncTransaction",
     "AsyncWriter",
+    "Batch",
     "Check",
     "Checkpoint",
     "Client",
@@ -109,6 +116,7 @@ __all__ = [
     "UnavailableError",
     "UnknownKeyError",
     "UnprovableError",
+    "UnwitnessedError",
     "ValueStream",
     "VerificationError",
     "Writer",
@@ -118,6 +126,7 @@ __all__ = [
     "check_evidence",
     "check_history",
     "check_latest",
+    "check_policy",
     "check_proof",
     "check_range",
     "evidence_html",

@@ -10,6 +10,7 @@ from base64 import b64decode
 from collections.abc import Awaitable, Callable
 from typing import NamedTuple, TypeVar
 
+from ._consistency import current_stale_read
 from ._credentials import Credentials
 from ._errors import ProofDeniedError, UnprovableError, require
 from ._proofs.extract import Prefixes
@@ -54,6 +55,8 @@ class AccessLimit:
                 if not self._has_extracts:  # During an upgrade, the next member may have none.
                     self.note_allowed(size)
                 return result
+        if (read := current_stale_read()) and read.has_signed_time:
+            raise UnprovableError("the access key may not fetch the proofs that bound staleness")
         raise InclusionOnlyError(
             "the server found no such version, but an access key with prefixes may not fetch "
             "proofs of absence; use an access key that was added with --neighbor-proofs"

@@ -1,11 +1,12 @@
 """The API of the package. `Client` runs the same methods with blocking I/O."""
 
-import math
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping
 from contextlib import ExitStack
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Any, TypeVar
 
+from ._consistency import reading
 from ._credentials import DEFAULT_ENDPOINT, Credentials, Verify, load_verifiers, parse_endpoints
 from ._encoding import (
     AsOf,
@@ -20,6 +21,7 @@ from ._encoding import (
     encode_keys,
     seq_after,
     to_bytes,
+    to_seconds,
 )
 from ._evidence_request import Form, request_evidence, request_index_evidence
 from ._indexes import (
@@ -34,7 +36,8 @@ from ._indexes import (
 )
 from ._io import IO, AsyncIO
 from ._key_chain import add_key_chain
-from ._operations import NO_JSON, Delete, Operation, Put
+from ._operations import NO_JSON, Add, Delete, Operation, Put
+from ._proofs.policy import Policy
 from ._proven_reads import ProvenReads
 from ._prover import Prover
 from ._reads import Listing, Reads, take
@@ -50,15 +53,17 @@ from ._results import (
     SubjectStatus,
     TransactionResult,
 )
+from ._route import Route
+from ._stale_reads import StaleReads
 from ._statefile import StateFile
 from ._streams import Source, Spool, ValueStream
 from ._subjects import Subjects
 from ._transaction import AsyncTransaction, transact
 from ._transport import Transport
 from ._trust import Trust
-from ._watch import OnErasure
+from ._watch import OnErasure, flatten
 from ._write_checks import WriteChecks
-from ._writer import AsyncWriter, OnResult
+from ._writer import AsyncWriter, OnResult, flush_writers
 from ._writes import Writes
 
 T = TypeVar("T")
@@ -79,6 +84,11 @@ class AsyncClient:
         key_file: Its private key, unless `cert_file` contains it.
         timeout: The seconds for which an endpoint may be silent before the next one is tried.
         attempts: How often a call tries each endpoint.
+        policy: A witness policy, as text or a `Path`. Every checkpoint needs its cosignatures.
+        proxy: The URL of an HTTP forward proxy.
+        headers: Added to every request. They can replace the User-Agent.
+
+    The files of `access_key`, `ca_file`, `cert_file` and `key_file` are reread when they change.
     """
 
     _io_layer: type[IO] = AsyncIO
@@ -96,24 +106,31 @@ class AsyncClient:
         key_file: FileName | None = None,
         timeout: float | timedelta = 15,
         attempts: int = 5,
+        policy: FileName | None = None,
+        proxy: str | None = None,
+        headers: Mapping[str, str] | None = None,
     ) -> None:
         check_int(attempts, "attempts", least=1)
         urls = parse_endpoints(endpoints)
         credentials = Credentials(urls, access_key, ca_file, cert_file, key_file)
-        layer, seconds = self._io_layer(credentials.tls), _to_seconds(timeout, "timeout")
-        self._transport = transport = Transport(layer, urls, credentials, seconds, attempts)
+        route = Route(urls, credentials, proxy, headers or {})
+        layer, seconds = self._io_layer(route), to_seconds(timeout, "timeout")
+        self._transport = transport = Transport(layer, urls, route, seconds, attempts)
         self._trust, self._reads, checks = None, Reads(transport), None
         self._prover: Prover | None = None
         if verify is not None or state_file is not None:
             given = [] if verify is None else load_verifiers(verify)
             file = None if state_file is None else StateFile(state_file)
-            self._trust = Trust(transport, given, file)
-            age = None if max_age is None else _to_seconds(max_age, "max_age")
+            self._trust = Trust(transport, given, file, None if policy is None else Policy(policy))
+            age = None if max_age is None else to_seconds(max_age, "max_age")
             self._prover = prover = Prover(transport, self._trust, age)
             self._reads = ProvenReads(transport, prover)
-            checks = WriteChecks(prover, has_secret=credentials.has_secret)
+            checks = WriteChecks(prover, credentials)
         elif max_age is not None:
             raise ValueError("max_age requires verify")
+        elif policy is not None:
+            raise ValueError("policy requires verify")
+        self._stale = StaleReads(transport, self._prover)
         self._subjects = Subjects(transport, self._trust)
         self._writes = Writes(transport, checks)
 
@@ -124,8 +141,11 @@ class AsyncClient:
         await self.aclose()
 
     async def aclose(self) -> None:
-        """Close all connections."""
-        await self._transport.close()
+        """Flush the client's writers, and close all connections."""
+        try:
+            await flush_writers(self._transport)
+        finally:
+            await self._transport.close()
 
     @property
     def pin(self) -> Checkpoint | None:
@@ -216,18 +236,34 @@ class AsyncClient:
         """Append a tombstone, like `put`. Raise NotFoundError if the key has no live version."""
         return await self._writes.write(Delete(key, if_seq=if_seq), idempotency_key, prove)
 
+    async def add(
+        self,
+        key: Key,
+        amount: int,
+        *,
+        min: int | None = None,
+        max: int | None = None,
+        if_seq: int | str | None = None,
+        if_absent: bool = False,
+        idempotency_key: str | None = None,
+        prove: bool = False,
+    ) -> Receipt:
+        """Apply a batch of one `Add`. The receipt has the new `balance`."""
+        op = Add(key, amount, min=min, max=max, if_seq=if_seq, if_absent=if_absent)
+        return await self.batch([op], idempotency_key=idempotency_key, prove=prove)
+
     async def batch(
         self, ops: Iterable[Operation], *, idempotency_key: str | None = None, prove: bool = False
     ) -> Receipt:
         """Apply all operations or none. Their conditions see the state before the batch.
 
-        `prove` also proves the entries and their conditions, and requires `verify`.
+        `prove` also proves the entries, conditions and balances, and requires `verify`.
         """
         ops = list(ops)
         if not ops:
             raise ValueError("a batch needs at least one operation")
         if not all(isinstance(op, Operation) for op in ops):
-            raise TypeError("the operations of a batch must be Put, Delete or Check")
+            raise TypeError("the operations of a batch must be Add, Put, Delete or Check")
         if prove and not self._trust:
             raise ValueError("proving a batch requires verify")
         return await self._writes.batch(ops, idempotency_key, prove=prove)
@@ -380,41 +416,72 @@ class AsyncClient:
         check_int(attempts, "attempts", least=1)
         return await transact(self._reads, self._writes, function, idempotency_key, attempts)
 
-    def writer(self, on_result: OnResult | None = None) -> AsyncWriter:
+    def writer(
+        self, on_result: OnResult | None = None, *, flush_interval: float | timedelta | None = 1
+    ) -> AsyncWriter:
         """Return a bulk writer. `on_result` receives each key with its receipt or its rejection.
 
-        Without `on_result`, a flush raises its first rejection.
+        Without `on_result`, a flush raises its first rejection. An operation is sent at most
+        `flush_interval` seconds after it was added, unless that is None.
         """
-        return AsyncWriter(self._writes, on_result)
+        interval = None if flush_interval is None else to_seconds(flush_interval, "flush_interval")
+        return AsyncWriter(self._writes, on_result, interval)
 
-    async def get(self, key: Key, *, seq: int | None = None, as_of: AsOf = None) -> Entry | None:
+    async def get(
+        self,
+        key: Key,
+        *,
+        seq: int | None = None,
+        as_of: AsOf = None,
+        stale: bool = False,
+        max_staleness: float | timedelta | None = None,
+    ) -> Entry | None:
         """Return the live version of a key, or None. Raise ErasedError if its value is erased.
 
         `seq` selects exactly that version, and `as_of` the one that was newest at a seq or time.
+
+        With `stale`, a node responds from its own state, which may lag. `max_staleness` implies
+        that, and limits the lag in seconds.
         """
         _check_version(seq, as_of)
-        return await self._reads.get(encode_key(key), seq, as_of)
+        read = partial(self._reads.get, encode_key(key), seq, as_of)
+        return await self._stale.call(read, stale, max_staleness)
 
     async def get_stream(
-        self, key: Key, *, seq: int | None = None, as_of: AsOf = None
+        self,
+        key: Key,
+        *,
+        seq: int | None = None,
+        as_of: AsOf = None,
+        stale: bool = False,
+        max_staleness: float | timedelta | None = None,
     ) -> ValueStream | None:
         """Like `get`, but return the value as a temporary file, which has been checked in full."""
         _check_version(seq, as_of)
         spool = Spool()
         with ExitStack() as cleanup:
             cleanup.enter_context(spool.file)
-            if not (entry := await self._reads.get(encode_key(key), seq, as_of, spool)):
+            read = partial(self._reads.get, encode_key(key), seq, as_of, spool)
+            if not (entry := await self._stale.call(read, stale, max_staleness)):
                 return None
             cleanup.pop_all()
         return ValueStream(spool, entry)
 
-    async def get_many(self, keys: Iterable[Key], *, as_of: AsOf = None) -> list[Entry | None]:
+    async def get_many(
+        self,
+        keys: Iterable[Key],
+        *,
+        as_of: AsOf = None,
+        stale: bool = False,
+        max_staleness: float | timedelta | None = None,
+    ) -> list[Entry | None]:
         """Return the live version of each key, or None, from one state of the ledger.
 
         An erased version is returned with `erased` set, and without a value.
         """
         check_as_of(as_of)
-        return (await self._reads.get_many(encode_keys(keys), as_of))[0]
+        read = partial(self._reads.get_many, encode_keys(keys), as_of)
+        return (await self._stale.call(read, stale, max_staleness))[0]
 
     def history(
         self,
@@ -427,11 +494,14 @@ class AsyncClient:
         keys_only: bool = False,
         limit: int | None = None,
         page_size: int = 1000,
+        stale: bool = False,
+        max_staleness: float | timedelta | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate over the versions of a key, including tombstones, newest first."""
         check_as_of(as_of)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        return take(self._reads.history(encode_key(key), as_of, listing), limit)
+        entries = self._reads.history(encode_key(key), as_of, listing)
+        return take(self._stale.iterate(entries, stale, max_staleness), limit)
 
     def range(
         self,
@@ -447,6 +517,8 @@ class AsyncClient:
         keys_only: bool = False,
         limit: int | None = None,
         page_size: int = 1000,
+        stale: bool = False,
+        max_staleness: float | timedelta | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate in key order over the live keys with a prefix, from `start` to before `end`.
 
@@ -456,7 +528,8 @@ class AsyncClient:
         check_as_of(as_of)
         keys = KeyRange.of(prefix, start, end)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        return take(self._reads.range(keys, as_of, listing, reverse=reverse), limit)
+        entries = self._reads.range(keys, as_of, listing, reverse=reverse)
+        return take(self._stale.iterate(entries, stale, max_staleness), limit)
 
     def query(
         self,
@@ -475,6 +548,8 @@ class AsyncClient:
         limit: int | None = None,
         page_size: int = 1000,
         on_coverage: OnCoverage = None,
+        stale: bool = False,
+        max_staleness: float | timedelta | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate over the documents that an index selects, ordered by their fields.
 
@@ -487,7 +562,10 @@ class AsyncClient:
         check_as_of(as_of)
         search = to_search(index, eq, from_, to, history)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        return take(self._reads.query(search, as_of, listing, reverse, on_coverage), limit)
+        if on_coverage:  # The calls that it makes must not become stale.
+            on_coverage = reading(None)(on_coverage)
+        entries = self._reads.query(search, as_of, listing, reverse, on_coverage)
+        return take(self._stale.iterate(entries, stale, max_staleness), limit)
 
     def entries(
         self,
@@ -501,11 +579,14 @@ class AsyncClient:
         keys_only: bool = False,
         limit: int | None = None,
         page_size: int = 1000,
+        stale: bool = False,
+        max_staleness: float | timedelta | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate in seq order over puts and deletes, from a seq or after an `Entry.position`."""
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
         first = _first_seq(from_seq, after) or 0
-        return take(self._reads.entries(to_bytes(prefix, "prefix"), first, after, listing), limit)
+        entries = self._reads.entries(to_bytes(prefix, "prefix"), first, after, listing)
+        return take(self._stale.iterate(entries, stale, max_staleness), limit)
 
     def watch(
         self,
@@ -524,8 +605,29 @@ class AsyncClient:
         `on_erasure` receives each `Erasure`, in order with the entries. Its error ends the watch.
         """
         listing, first = Listing(filter, None, None, keys_only, limit), _first_seq(from_seq, after)
-        entries = self._reads.watch(to_bytes(prefix, "prefix"), first, after, listing, on_erasure)
-        return take(entries, limit)
+        events = self._reads.watch(to_bytes(prefix, "prefix"), first, after, listing, on_erasure)
+        return take(flatten(events), limit)
+
+    def watch_batches(
+        self,
+        prefix: Key = "",
+        *,
+        from_seq: int | None = None,
+        after: str | None = None,
+        filter: str | None = None,
+        keys_only: bool = False,
+        limit: int | None = None,
+        on_erasure: OnErasure | None = None,
+    ) -> AsyncGenerator[list[Entry], None]:
+        """Like `watch`, but yield the selected entries of a batch together, and others alone.
+
+        A `from_seq` inside a batch selects all of it. `limit` counts the lists. To resume, pass
+        the last entry's `position` as `after`.
+        """
+        listing, first = Listing(filter, None, None, keys_only, limit), _first_seq(from_seq, after)
+        prefix = to_bytes(prefix, "prefix")
+        events = self._reads.watch(prefix, first, after, listing, on_erasure, whole_batches=True)
+        return take(events, limit)
 
     async def plaintext_versions(self, subject_id: str) -> AsyncGenerator[Entry, None]:
         """Iterate over the puts that have no subject, of the keys that ever had this one.
@@ -539,13 +641,6 @@ class AsyncClient:
                 async for version in self.history(entry.key, keys_only=True):
                     if not version.deleted and not version.subject_id:
                         yield version
-
-
-def _to_seconds(duration: float | timedelta, name: str) -> float:
-    seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
-    if not isinstance(seconds, int | float) or not 0 < seconds < math.inf:
-        raise ValueError(f"{name} must be a positive number of seconds, got {duration!r}")
-    return min(seconds, 1e9)
 
 
 def _check_version(seq: int | None, as_of: AsOf) -> None:

@@ -3,16 +3,16 @@
 import functools
 import inspect
 import sys
-from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable, Mapping
 from datetime import timedelta
-from types import TracebackType
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from types import GenericAlias, TracebackType
+from typing import Any, Concatenate, ParamSpec, TypeVar, get_args
 
 from ._async_client import AsyncClient
 from ._credentials import DEFAULT_ENDPOINT, Verify
 from ._encoding import FileName
 from ._io import BlockingIO, run
-from ._results import Checkpoint, Entry, TransactionResult
+from ._results import Checkpoint, TransactionResult
 from ._transaction import AsyncTransaction
 from ._writer import AsyncWriter, OnResult
 
@@ -31,11 +31,12 @@ def _blocking(
 
 
 def _iterating(
-    method: Callable[Concatenate[Any, P], AsyncGenerator[Entry, None]],
-) -> Callable[Concatenate[Any, P], Generator[Entry, None, None]]:
+    method: Callable[Concatenate[Any, P], AsyncGenerator[T, None]],
+) -> Callable[Concatenate[Any, P], Generator[T, None, None]]:
     wrapper = _wrap(method, _iterate)
-    returns = Generator[Entry, None, None]
-    vars(wrapper)["__signature__"] = inspect.signature(method).replace(return_annotation=returns)
+    signature = inspect.signature(method)
+    returns = GenericAlias(Generator, (*get_args(signature.return_annotation), None))
+    vars(wrapper)["__signature__"] = signature.replace(return_annotation=returns)
     return wrapper
 
 
@@ -49,7 +50,7 @@ def _wrap(
     return wrapper
 
 
-def _iterate(entries: AsyncGenerator[Entry, None]) -> Generator[Entry, None, None]:
+def _iterate(entries: AsyncGenerator[T, None]) -> Generator[T, None, None]:
     try:
         while entry := _advance(entries):
             yield entry
@@ -57,7 +58,7 @@ def _iterate(entries: AsyncGenerator[Entry, None]) -> Generator[Entry, None, Non
         run(entries.aclose())
 
 
-def _advance(entries: AsyncGenerator[Entry, None]) -> Entry | None:
+def _advance(entries: AsyncGenerator[T, None]) -> T | None:
     # An event loop in this thread would adopt the generators, and end them when it shuts down.
     hooks = sys.get_asyncgen_hooks()
     sys.set_asyncgen_hooks(None, None)
@@ -83,6 +84,7 @@ class Transaction:
     get_many = _blocking(AsyncTransaction.get_many)
     range = _iterating(AsyncTransaction.range)
     put = _delegate(AsyncTransaction.put)
+    add = _delegate(AsyncTransaction.add)
     delete = _delegate(AsyncTransaction.delete)
 
 
@@ -107,6 +109,7 @@ class Writer:
     put = _blocking(AsyncWriter.put)
     delete = _blocking(AsyncWriter.delete)
     flush = _blocking(AsyncWriter.flush)
+    close = _blocking(AsyncWriter.aclose)
 
 
 class Client:
@@ -125,6 +128,9 @@ class Client:
         key_file: FileName | None = None,
         timeout: float | timedelta = 15,
         attempts: int = 5,
+        policy: FileName | None = None,
+        proxy: str | None = None,
+        headers: Mapping[str, str] | None = None,
     ) -> None:
         self._core = _BlockingCore(
             endpoints,
@@ -137,6 +143,9 @@ class Client:
             key_file=key_file,
             timeout=timeout,
             attempts=attempts,
+            policy=policy,
+            proxy=proxy,
+            headers=headers,
         )
 
     def __enter__(self) -> "Client":
@@ -146,7 +155,7 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Close all connections."""
+        """Flush the client's writers, and close all connections."""
         run(self._core.aclose())
 
     @property
@@ -176,16 +185,20 @@ class Client:
 
         return run(self._core.transact(attempt, idempotency_key=idempotency_key, attempts=attempts))
 
-    def writer(self, on_result: OnResult | None = None) -> Writer:
+    def writer(
+        self, on_result: OnResult | None = None, *, flush_interval: float | timedelta | None = 1
+    ) -> Writer:
         """Return a bulk writer. `on_result` receives each key with its receipt or its rejection.
 
-        Without `on_result`, a flush raises its first rejection.
+        Without `on_result`, a flush raises its first rejection. An operation is sent at most
+        `flush_interval` seconds after it was added, unless that is None.
         """
-        return Writer(self._core.writer(on_result))
+        return Writer(self._core.writer(on_result, flush_interval=flush_interval))
 
     put = _blocking(AsyncClient.put)
     put_stream = _blocking(AsyncClient.put_stream)
     delete = _blocking(AsyncClient.delete)
+    add = _blocking(AsyncClient.add)
     batch = _blocking(AsyncClient.batch)
     get = _blocking(AsyncClient.get)
     get_stream = _blocking(AsyncClient.get_stream)
@@ -206,4 +219,5 @@ class Client:
     range = _iterating(AsyncClient.range)
     entries = _iterating(AsyncClient.entries)
     watch = _iterating(AsyncClient.watch)
+    watch_batches = _iterating(AsyncClient.watch_batches)
     plaintext_versions = _iterating(AsyncClient.plaintext_versions)

@@ -1,6 +1,7 @@
 """Validation of arguments, and conversions of keys, times and text files."""
 
 import codecs
+import math
 import os
 import re
 from collections.abc import Iterable
@@ -114,6 +115,13 @@ def seq_after(position: str) -> int:
     if not (match := _POSITION.fullmatch(position)):
         raise ValueError(f"invalid position {position!r:.60}: expected an Entry.position")
     return int(match[1]) + 1
+
+
+def to_seconds(duration: float | timedelta, name: str) -> float:
+    seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if not isinstance(seconds, int | float) or not 0 < seconds < math.inf:
+        raise ValueError(f"{name} must be a positive number of seconds, got {duration!r}")
+    return min(seconds, 1e9)
 
 
 def to_micros(time: datetime) -> int:

@@ -26,6 +26,17 @@ class ConditionFailedError(ServerError):
     """The condition of a write or a check did not hold."""
 
 
+class AddRejectedError(ServerError):
+    """An add to `key` failed, so its batch appended nothing.
+
+    `code` is bound_violated, integer_overflow, not_an_integer or add_to_subject. `balance` is the
+    key's value before the add, if that is a 128-bit integer.
+    """
+
+    key: str = ""
+    balance: int | None = None
+
+
 class NotFoundError(ServerError):
     """The key to delete has no live version."""
 
@@ -125,8 +136,12 @@ class LostTailError(RollbackError):
         self.seen = seen
 
 
+class UnwitnessedError(InconclusiveError):
+    """A checkpoint lacks cosignatures that the policy requires."""
+
+
 class StaleError(InconclusiveError):
-    """The response predates `max_age` or a key rotation, or evidence ends too early."""
+    """The response predates `max_age`, `max_staleness` or a key rotation, or ends too early."""
 
 
 class UnprovableError(ScribeError):
@@ -157,6 +172,7 @@ def reject_stray_statement(target: str, error: ServerError) -> ScribeError:
     condition in the response to any of its requests for the result.
     """
     is_statement = error.code.endswith("_not_found") or error.code in _OTHER_STATEMENTS
+    is_statement |= error.code in _ADD_CODES
     allowed = next((codes for path, codes in _STATEMENTS if target.startswith(path)), None)
     if is_statement and allowed is not None and error.code not in allowed:
         return VerificationError(f"invalid proof: the server withholds it: {error}")
@@ -188,7 +204,9 @@ def outcome_unknown(cause: Exception, idempotency_key: str | None) -> OutcomeUnk
     return OutcomeUnknownError(message, idempotency_key)
 
 
+_ADD_CODES = "bound_violated", "integer_overflow", "not_an_integer", "add_to_subject"
 _CLASS_BY_CODE: dict[str, type[ServerError]] = {
+    **dict.fromkeys(_ADD_CODES, AddRejectedError),
     "precondition_failed": ConditionFailedError,
     "key_not_found": NotFoundError,
     "version_not_found": NotFoundError,

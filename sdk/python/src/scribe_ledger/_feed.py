@@ -3,7 +3,14 @@
 from collections import deque
 from contextlib import suppress
 
-from ._errors import ProofDeniedError, ServerError, UnavailableError, VerificationError, require
+from ._errors import (
+    ProofDeniedError,
+    ScribeError,
+    ServerError,
+    UnavailableError,
+    VerificationError,
+    require,
+)
 from ._proofs.erasure import check_status
 from ._proofs.record import Record
 from ._prover import Prover
@@ -36,6 +43,23 @@ class Feed:
         proven = Proven("current", self._under, entry.seq + 1)
         checked = await check_entry(self._prover, entry, record, proven, self._listing)
         self._advance()
+        return checked
+
+    def rewind(self, seq: int) -> None:
+        """Continue at an entry, and load the records again."""
+        self._next, self._covered, self._records = seq, seq, deque()
+
+    async def check_batch(self, entries: list[Entry], end: int) -> list[Entry]:
+        """Check that entries are all the selected ones before end."""
+        if end > self._under.size:
+            self._under = await self._prover.trust.fetch_current(end)
+        first = self._next
+        try:
+            checked = [await self.check(entry) for entry in entries]
+            await self.skip_to(end)
+        except ScribeError:
+            self.rewind(first)
+            raise
         return checked
 
     async def check_erasure(self, claimed: Erasure, status: str) -> Erasure:

@@ -1,5 +1,6 @@
 """Applies filters to proven lists. A server cannot prove what a filter has omitted."""
 
+from collections.abc import Callable
 from contextlib import aclosing
 from dataclasses import replace
 from typing import Literal
@@ -7,6 +8,7 @@ from typing import Literal
 from ._errors import server_error
 from ._expression import compile_filter
 from ._reads import Entries, Listing
+from ._results import Entry
 from ._transport import Transport
 
 
@@ -26,22 +28,32 @@ def apply_filter(
     return _select(transport, entries, listing, order) if listing.is_filtered else entries
 
 
-async def _select(
-    transport: Transport, entries: Entries, listing: Listing, order: str | None
-) -> Entries:
+def compile_selector(transport: Transport, listing: Listing) -> Callable[[Entry], Entry | None]:
+    """Return a function that applies the filter expression to an entry of the unfiltered list."""
     try:
         matches, hint = compile_filter(listing.filter) if listing.filter else (None, "")
     except ValueError as error:  # The error does not depend on who evaluates the filter.
         raise server_error(f"400 bad_request: filter: {error}", 400, "bad_request") from None
     transport.report_hint(hint)
+
+    def select(entry: Entry) -> Entry | None:
+        # Nothing proves that a value whose key is missing does not match.
+        if matches and not entry.key_missing and not matches(entry.value or b""):
+            return None
+        return replace(entry, value=None) if listing.keys_only else entry
+
+    return select
+
+
+async def _select(
+    transport: Transport, entries: Entries, listing: Listing, order: str | None
+) -> Entries:
+    select = compile_selector(transport, listing)
     async with aclosing(entries):
         async for entry in entries:
             is_early = listing.from_time and entry.time < listing.from_time
             is_late = listing.to_time and entry.time >= listing.to_time
             if (is_early and order == "newest first") or (is_late and order == "oldest first"):
                 return
-            if is_early or is_late:
-                continue
-            # Nothing proves that a value whose key is missing does not match.
-            if not matches or entry.key_missing or matches(entry.value or b""):
-                yield replace(entry, value=None) if listing.keys_only else entry
+            if not is_early and not is_late and (selected := select(entry)):
+                yield selected

@@ -9,16 +9,21 @@ Both use httpx transports directly, which follow no redirect and read no proxy v
 
 import asyncio
 import os
-import ssl
+import threading
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from contextlib import AbstractAsyncContextManager, suppress
 from functools import lru_cache
-from typing import Generic, NamedTuple, Protocol, TypeVar, cast
+from typing import Any, Generic, NamedTuple, Protocol, TypeVar, cast
 
 import httpx
 
+from ._route import Route
+
 T = TypeVar("T")
+Job = Callable[[], Coroutine[Any, Any, None]]
+Lock = AbstractAsyncContextManager[None]
+OnSocket = Callable[[Any], None] | None  # receives the socket that carries a request
 
 _MAX_IDLE = 128  # transports
 _MAX_WAITING = 128  # requests of an event loop that await their response headers
@@ -33,18 +38,60 @@ class Exchange(NamedTuple):
     close: Callable[[], Awaitable[None]]
 
 
+class Timer(Protocol):
+    def cancel(self) -> None: ...
+
+
 class IO(Protocol):
-    def __init__(self, tls: ssl.SSLContext) -> None: ...
+    def __init__(self, route: Route) -> None: ...
 
     def wrap_body(self, chunks: Iterator[bytes]) -> Iterator[bytes] | AsyncIterator[bytes]: ...
 
-    async def send(self, request: httpx.Request) -> Exchange: ...
+    async def send(self, request: httpx.Request, on_socket: OnSocket = None) -> Exchange: ...
 
     async def sleep(self, seconds: float) -> None: ...
 
     async def call_blocking(self, function: Callable[[], T]) -> T: ...
 
+    def call_later(self, seconds: float, job: Job) -> Timer: ...
+
+    def create_lock(self) -> Lock: ...
+
     async def close(self) -> None: ...
+
+
+class _Link(Generic[T]):
+    """A transport, with the TLS settings that it was created from and the sockets that it has."""
+
+    def __init__(self, kind: Callable[..., T], route: Route) -> None:
+        self.tls = route.credentials.tls
+        self.transport = kind(verify=self.tls, proxy=route.proxy)
+        self._sockets: dict[bytes, Any] = {}  # by host and port
+
+    def track_socket(
+        self, request: httpx.Request, on_socket: Callable[[Any], None]
+    ) -> Callable[[str, dict[str, Any]], None]:
+        """Report the request's socket. Return the trace callback that reports a new one."""
+        address = request.url.netloc
+        on_socket(self._sockets.get(address))
+
+        def trace(event: str, info: dict[str, Any]) -> None:
+            if event.endswith((".connect_tcp.complete", ".start_tls.complete")):
+                self._sockets[address] = info["return_value"].get_extra_info("socket")
+                on_socket(self._sockets[address])
+
+        return trace
+
+
+class _ThreadLock:
+    def __init__(self) -> None:
+        self._lock = threading.RLock()  # A signal handler must not wait for its own thread.
+
+    async def __aenter__(self) -> None:
+        self._lock.acquire()
+
+    async def __aexit__(self, *_: object) -> None:
+        self._lock.release()
 
 
 class _Pool(Generic[T]):
@@ -65,7 +112,7 @@ class _Pool(Generic[T]):
         owner = self._owner()
         with suppress(IndexError):
             while self._owners.get(transport := self._idle.pop()) != owner:
-                self._owners.pop(transport, None)
+                self.discard(transport)
             return transport
         self._owners[transport := self._create()] = owner
         return transport
@@ -75,8 +122,11 @@ class _Pool(Generic[T]):
         if transport in self._owners and len(self._idle) < _MAX_IDLE:
             self._idle.append(transport)
             return True
-        self._owners.pop(transport, None)
+        self.discard(transport)
         return False
+
+    def discard(self, transport: T) -> None:
+        self._owners.pop(transport, None)
 
     def drain(self) -> list[T]:
         """Return the caller's transports, including those in use, for it to close."""
@@ -85,8 +135,10 @@ class _Pool(Generic[T]):
 
 
 class AsyncIO:
-    def __init__(self, tls: ssl.SSLContext) -> None:
-        self._pool = _Pool(lambda: httpx.AsyncHTTPTransport(verify=tls), asyncio.get_running_loop)
+    def __init__(self, route: Route) -> None:
+        self._credentials = route.credentials
+        self._jobs: set[asyncio.Task[None]] = set()  # An event loop holds only weak references.
+        self._pool = _Pool(lambda: _Link(httpx.AsyncHTTPTransport, route), asyncio.get_running_loop)
         # A semaphore works on only one event loop.
         self._slots_of = lru_cache(maxsize=1)(lambda _: asyncio.Semaphore(_MAX_WAITING))
 
@@ -94,15 +146,24 @@ class AsyncIO:
         for chunk in chunks:
             yield chunk
 
-    async def send(self, request: httpx.Request) -> Exchange:
+    async def send(self, request: httpx.Request, on_socket: OnSocket = None) -> Exchange:
         async def release() -> None:
-            if not self._pool.release(transport):
-                await transport.aclose()
+            if not self._pool.release(link):
+                await link.transport.aclose()
 
         async with self._slots_of(asyncio.get_running_loop()):
-            transport = self._pool.acquire()
+            while (link := self._pool.acquire()).tls is not self._credentials.tls:
+                self._pool.discard(link)
+                await link.transport.aclose()
+            if on_socket:
+                track = link.track_socket(request, on_socket)
+
+                async def trace(event: str, info: dict[str, Any]) -> None:
+                    track(event, info)
+
+                request.extensions["trace"] = trace
             try:
-                response = await transport.handle_async_request(request)
+                response = await link.transport.handle_async_request(request)
             except BaseException:
                 await release()
                 raise
@@ -126,26 +187,41 @@ class AsyncIO:
     async def call_blocking(self, function: Callable[[], T]) -> T:
         return await asyncio.to_thread(function)
 
+    def call_later(self, seconds: float, job: Job) -> Timer:
+        def start() -> None:
+            self._jobs.add(task := asyncio.create_task(job()))
+            task.add_done_callback(self._jobs.discard)
+
+        return asyncio.get_running_loop().call_later(seconds, start)
+
+    def create_lock(self) -> Lock:
+        return asyncio.Lock()
+
     async def close(self) -> None:
-        for transport in self._pool.drain():
-            await transport.aclose()
+        for link in self._pool.drain():
+            await link.transport.aclose()
 
 
 class BlockingIO:
-    def __init__(self, tls: ssl.SSLContext) -> None:
-        self._pool = _Pool(lambda: httpx.HTTPTransport(verify=tls), os.getpid)
+    def __init__(self, route: Route) -> None:
+        self._credentials = route.credentials
+        self._pool = _Pool(lambda: _Link(httpx.HTTPTransport, route), os.getpid)
 
     def wrap_body(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
         return chunks
 
-    async def send(self, request: httpx.Request) -> Exchange:
+    async def send(self, request: httpx.Request, on_socket: OnSocket = None) -> Exchange:
         def release() -> None:
-            if not self._pool.release(transport):
-                transport.close()
+            if not self._pool.release(link):
+                link.transport.close()
 
-        transport = self._pool.acquire()
+        while (link := self._pool.acquire()).tls is not self._credentials.tls:
+            self._pool.discard(link)
+            link.transport.close()
+        if on_socket:
+            request.extensions["trace"] = link.track_socket(request, on_socket)
         try:
-            response = transport.handle_request(request)
+            response = link.transport.handle_request(request)
         except BaseException:
             release()
             raise
@@ -167,9 +243,19 @@ class BlockingIO:
     async def call_blocking(self, function: Callable[[], T]) -> T:
         return function()
 
+    def call_later(self, seconds: float, job: Job) -> Timer:
+        timer = threading.Timer(seconds, lambda: run(job()))
+        timer.daemon = True
+        with suppress(RuntimeError):  # No thread can start while the interpreter exits.
+            timer.start()
+        return timer
+
+    def create_lock(self) -> Lock:
+        return _ThreadLock()
+
     async def close(self) -> None:
-        for transport in self._pool.drain():
-            transport.close()
+        for link in self._pool.drain():
+            link.transport.close()
 
 
 def withhold_body() -> Iterator[bytes]:

@@ -10,6 +10,7 @@ import os
 from ._credentials import Verify, load_verifiers
 from ._encoding import (
     AsOf,
+    FileName,
     Key,
     KeyRange,
     Value,
@@ -26,6 +27,7 @@ from ._proofs.chain import Page
 from ._proofs.envelope import NO_SUBJECT, SubjectClaim
 from ._proofs.keychain import follow_chain
 from ._proofs.note import check_signature, parse_checkpoint
+from ._proofs.policy import Policy
 from ._results import Checkpoint, Entry, ErasureReceipt, Evidence, Proven
 
 Saved = str | bytes | os.PathLike[str]
@@ -117,6 +119,12 @@ def check_checkpoint(note: Saved, verify: Verify) -> Checkpoint:
     checkpoint = parse_checkpoint(_load(note))
     check_signature(checkpoint, load_verifiers(verify))
     return checkpoint
+
+
+def check_policy(checkpoint: Checkpoint, policy: FileName) -> None:
+    """Check the `checkpoint` of a verified result against a witness policy, as text or a `Path`."""
+    if shortfall := Policy(policy).find_shortfall(checkpoint):
+        raise shortfall
 
 
 def check_consistency(proof: Saved, older: Checkpoint, newer: Checkpoint) -> None:

@@ -19,13 +19,15 @@ from ._encoding import (
 # The default of json=, which cannot be None, because None is a JSON value.
 NO_JSON: Any = ...
 
+INT128 = range(-(1 << 127), 1 << 127)
+
 _ENCODER = jsonlib.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 _ERASED_TAG = re.compile(r"([0-9]{1,20})-erased")
 _PLAIN_TEXT = re.compile(rb"[ !#-\[\]-~]*")
 
 
 class Operation:
-    """The base class of `Put`, `Delete` and `Check`."""
+    """The base class of `Put`, `Add`, `Delete` and `Check`."""
 
     __slots__ = (
         "content_type",
@@ -105,6 +107,33 @@ class Put(Operation):
             self.content_type = clean_header(content_type, "content_type", 114 if subject else 255)
 
 
+class Add(Operation):
+    """Add a signed amount to a key whose value is a decimal integer. An absent key counts as 0.
+
+    The batch fails with AddRejectedError unless the result is from `min` to `max`.
+    """
+
+    __slots__ = ("amount", "max", "min")
+    kind = "add"
+
+    def __init__(
+        self,
+        key: Key,
+        amount: int,
+        *,
+        min: int | None = None,
+        max: int | None = None,
+        if_seq: int | str | None = None,
+        if_absent: bool = False,
+    ) -> None:
+        super().__init__(key, if_seq=if_seq, if_absent=if_absent)
+        self.amount = _check_int128(amount, "amount")
+        self.min = None if min is None else _check_int128(min, "min")
+        self.max = None if max is None else _check_int128(max, "max")
+        if min is not None and max is not None and min > max:
+            raise ValueError(f"min {min} exceeds max {max}")
+
+
 class Delete(Operation):
     """Append a tombstone for a live key. With `if_seq`, the key must be at that version."""
 
@@ -161,7 +190,18 @@ def encode_fields(op: Operation) -> bytes:
         fields += b',"if_none_match":"*"'
     if op.kind == "put":
         fields += b',"value%b"' % _encode_data(op.value)
+    elif isinstance(op, Add):
+        numbers = (b"amount", op.amount), (b"min", op.min), (b"max", op.max)
+        fields += b"".join(b',"%b":"%d"' % (name, n) for name, n in numbers if n is not None)
     return fields
+
+
+def _check_int128(number: int, name: str) -> int:
+    if not isinstance(number, int) or isinstance(number, bool):
+        raise TypeError(f"{name} must be an int, not {type(number).__name__}")
+    if int(number) not in INT128:
+        raise ValueError(f"{name} must be from -2**127 to 2**127 - 1")
+    return int(number)
 
 
 def _encode_data(data: bytes) -> bytes:

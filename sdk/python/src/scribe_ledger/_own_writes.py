@@ -7,6 +7,7 @@ import threading
 from collections.abc import Iterable, Sequence
 from typing import Generic, NamedTuple, TypeVar
 
+from ._consistency import current_stale_read, reading
 from ._errors import RollbackError, require
 from ._results import Checkpoint
 from ._trust import Trust
@@ -82,6 +83,9 @@ class OwnWrites:
         """Return a checkpoint of all committed entries, including the client's own writes."""
         known = self.known_size
         pin = await self._trust.fetch_current()
+        if pin.size < known and current_stale_read():
+            with reading(None):
+                pin = await self._trust.fetch_current()
         if pin.size < (known := min(known, self.known_size)):  # A failover voids receipts.
             raise lost_receipt(known)
         return pin

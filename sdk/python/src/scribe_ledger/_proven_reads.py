@@ -9,7 +9,7 @@ from ._access import InclusionOnlyError
 from ._encoding import AsOf, KeyRange, seq_after, to_micros
 from ._errors import ServerError, VerificationError, require
 from ._feed import Feed
-from ._filter import apply_filter, without_filter
+from ._filter import apply_filter, compile_selector, without_filter
 from ._indexes import OnCoverage
 from ._proofs.extractproof import ExtractState
 from ._proofs.query import Search
@@ -21,7 +21,7 @@ from ._results import Entry, check_readable
 from ._streams import Spool
 from ._transport import Transport
 from ._values import check_entry, check_read, read_value, to_value
-from ._watch import OnErasure, watch
+from ._watch import Events, OnErasure, watch
 from ._wire import ANY_BYTES, Params
 
 _MAX_UNPROVEN_BYTES = 16 << 20  # of the values that wait for their proof in a reverse range
@@ -89,16 +89,28 @@ class ProvenReads(Reads):
         entries = self._list_feed(prefix, from_seq, after, without_filter(listing), listing)
         return apply_filter(self._transport, entries, listing, order="oldest first")
 
-    def watch(
+    async def watch(
         self,
         prefix: bytes,
         from_seq: int | None,
         after: str | None,
         listing: Listing,
         on_erasure: OnErasure | None,
-    ) -> Entries:
-        entries = self._follow(prefix, from_seq, after, without_filter(listing), on_erasure)
-        return apply_filter(self._transport, entries, listing)
+        *,
+        whole_batches: bool = False,
+    ) -> Events:
+        select, unfiltered = compile_selector(self._transport, listing), without_filter(listing)
+        pin = await self._prover.trust.fetch_current()
+        if from_seq is None:  # A start that the server names could skip entries.
+            from_seq = pin.size
+        feed = Feed(self._prover, pin, prefix, from_seq, unfiltered)
+        params: Params = {"prefix": prefix, "keys_only": unfiltered.keys_only}
+        params |= {"whole_batches": whole_batches}
+        events = watch(self._transport, params, from_seq, after, on_erasure, feed)
+        async with aclosing(events):
+            async for entries in events:
+                if selected := list(filter(None, map(select, entries))):
+                    yield selected
 
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         """Values are checked against their records instead."""
@@ -285,24 +297,6 @@ class ProvenReads(Reads):
             yield await feed.check(entry)
         await feed.skip_to(size)
 
-    async def _follow(
-        self,
-        prefix: bytes,
-        from_seq: int | None,
-        after: str | None,
-        listing: Listing,
-        on_erasure: OnErasure | None,
-    ) -> Entries:
-        pin = await self._prover.trust.fetch_current()
-        if from_seq is None:  # A start that the server names could skip entries.
-            from_seq = pin.size
-        feed = Feed(self._prover, pin, prefix, from_seq, listing)
-        params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
-        entries = watch(self._transport, params, from_seq, after, on_erasure, feed)
-        async with aclosing(entries):
-            async for entry in entries:
-                yield entry
-
     async def _join_values(
         self, page: Selected, list_run: Callable[[list[Record], Listing], Entries], listing: Listing
     ) -> Entries:
@@ -329,6 +323,7 @@ class ProvenReads(Reads):
 
 
 def _to_entry(record: Record, page: Selected, listing: Listing) -> Entry:
+    batch = page.state.proof.find_batch(record.seq) if page.state else None
     if page.state and not listing.keys_only and (opened := page.state.open(record)):
-        return record.to_entry(opened[0], page.proven, opened[1])
-    return record.to_entry(None, page.proven)
+        return record.to_entry(opened[0], page.proven, opened[1], batch=batch)
+    return record.to_entry(None, page.proven, batch=batch)

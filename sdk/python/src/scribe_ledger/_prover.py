@@ -8,6 +8,7 @@ from itertools import accumulate
 from typing import NamedTuple, TypeVar
 
 from ._access import AccessLimit, InclusionOnlyError
+from ._consistency import current_stale_read
 from ._encoding import AsOf, KeyRange
 from ._errors import (
     ProofDeniedError,
@@ -87,7 +88,7 @@ class Prover:
         Return None if there is no state proof.
         """
         own_seqs, end = [self.own.last_seq_of(key) for key in keys], _size_at(as_of)
-        whole = whole and not (end and end <= self.trust.size)
+        whole = whole and not current_stale_read() and not (end and end <= self.trust.size)
         found: list[Newest] = []
         while True:
             wanted = _take_keys(keys[len(found) : len(found) + _MAX_KEYS])

@@ -7,7 +7,7 @@ from contextlib import aclosing
 from dataclasses import dataclass, replace
 from datetime import datetime
 from hashlib import sha256
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
 from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
@@ -16,7 +16,7 @@ from ._proofs.query import Search
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport
-from ._watch import OnErasure, watch
+from ._watch import Events, OnErasure, watch
 from ._wire import (
     ANY_BYTES,
     MAX_RESPONSE_BYTES,
@@ -30,6 +30,7 @@ from ._wire import (
     position_header,
 )
 
+T = TypeVar("T")
 Entries = AsyncGenerator[Entry, None]
 
 _MAX_PAGE_SIZE = 10_000
@@ -200,9 +201,12 @@ class Reads:
         after: str | None,
         listing: Listing,
         on_erasure: OnErasure | None,
-    ) -> Entries:
+        *,
+        whole_batches: bool = False,
+    ) -> Events:
         params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
-        return watch(self._transport, params | listing.conditions, from_seq, after, on_erasure)
+        params |= listing.conditions | {"whole_batches": whole_batches}
+        return watch(self._transport, params, from_seq, after, on_erasure)
 
     async def _list(
         self,
@@ -249,7 +253,7 @@ class Reads:
             raise ValueError("the content does not match its Repr-Digest")
 
 
-async def take(entries: Entries, limit: int | None) -> Entries:
+async def take(entries: AsyncGenerator[T, None], limit: int | None) -> AsyncGenerator[T, None]:
     """Yield at most limit entries, without reading another."""
     async with aclosing(entries):
         count = 0

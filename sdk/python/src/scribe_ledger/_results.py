@@ -6,13 +6,14 @@ from datetime import datetime
 from typing import Any, Generic, Literal, NamedTuple, TypeVar
 
 from ._errors import erased_error, server_error
+from ._serializable import Serializable
 
 T = TypeVar("T")
 FieldType = Literal["text", "number", "time"]
 
 
 @dataclass(frozen=True, slots=True)
-class Checkpoint:
+class Checkpoint(Serializable):
     """The root of the ledger's first `size` entries. `note` is its text, with the signatures."""
 
     origin: str
@@ -22,7 +23,7 @@ class Checkpoint:
 
 
 @dataclass(frozen=True, slots=True)
-class Proven:
+class Proven(Serializable):
     """What a signed checkpoint proves about a result.
 
     "inclusion" means that the entry is in the ledger. "current" means that, among the first `as_of`
@@ -35,14 +36,28 @@ class Proven:
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class Batch(Serializable):
+    """The `count` entries that one batch or transaction appended. No proof covers this."""
+
+    first_seq: int
+    count: int
+
+    @property
+    def end_seq(self) -> int:
+        """The seq after the last entry."""
+        return self.first_seq + self.count
+
+
+@dataclass(frozen=True, slots=True)
+class Entry(Serializable):
     """One version of a key.
 
     A key that is not UTF-8 has surrogate escapes, like a file name, and every call accepts it in
     that form. `value` is None for a tombstone, and if values were not requested. `position` is the
     point after the entry, from which `entries` and `watch` can resume. An unverified `get` reports
     neither `position` nor `principal`. `proven` is None unless the client verifies, and
-    `value_sha256` is None unless the entry comes from a proof.
+    `value_sha256` is None unless the entry comes from a proof. Lists and watches report the
+    `batch` that wrote the entry, if any.
 
     An encrypted value has a `subject_id`, and its `value_sha256` is that of the ciphertext. The
     name `subject` is known only together with the value. An `erased` entry has neither, and nor
@@ -67,6 +82,7 @@ class Entry:
     _salt: bytes | None = field(default=None, repr=False, compare=False)
     key_missing: bool = False
     lost: bool = False
+    batch: Batch | None = field(default=None, repr=False, compare=False)
 
     @property
     def key_bytes(self) -> bytes:
@@ -99,12 +115,13 @@ def check_readable(entry: Entry | None) -> None:
 
 
 @dataclass(frozen=True, slots=True)
-class Receipt:
+class Receipt(Serializable):
     """The `count` entries that a write appended, starting at `seq`.
 
     A batch of only checks has a count of 0, no time, and the size of the ledger as its seq.
     `repeated` indicates that a verifying client knew the entries before it sent the write. With
-    `prove`, a put or delete has a portable `proof` for `check_proof`.
+    `prove`, a put or delete has a portable `proof` for `check_proof`. `balances` has the result of
+    each add, in order.
     """
 
     seq: int
@@ -113,10 +130,18 @@ class Receipt:
     repeated: bool = False
     proof: str | None = field(default=None, repr=False)
     proven: Proven | None = field(default=None, repr=False)
+    balances: tuple[int, ...] = ()
+
+    @property
+    def balance(self) -> int:
+        """The result of the only add."""
+        if len(self.balances) != 1:
+            raise ValueError(f"the write had {len(self.balances)} adds; use balances")
+        return self.balances[0]
 
 
 @dataclass(frozen=True, slots=True)
-class TransactionResult(Generic[T]):
+class TransactionResult(Serializable, Generic[T]):
     """The return `value` of a transaction's function, and the `receipt` of its writes, if any.
 
     If `repeated` is set, an earlier call with the same idempotency key was applied. The receipt is
@@ -129,7 +154,7 @@ class TransactionResult(Generic[T]):
 
 
 @dataclass(frozen=True, slots=True)
-class SubjectStatus:
+class SubjectStatus(Serializable):
     """A subject, as the server describes it. Each erasure starts a new generation of its keys.
 
     `erased_through` is the last generation whose erasure was ordered, and `destroyed_through` the
@@ -144,7 +169,7 @@ class SubjectStatus:
 
 
 @dataclass(frozen=True, slots=True)
-class Erasure:
+class Erasure(Serializable):
     """Tells a watcher to drop the values with this `subject_id` that it has received so far.
 
     Entry `seq` records the erasure. A watch can resume after its `position`.
@@ -157,7 +182,7 @@ class Erasure:
 
 
 @dataclass(frozen=True, slots=True)
-class ErasureReceipt:
+class ErasureReceipt(Serializable):
     """A verified receipt. It proves that entry `seq` recorded an erasure, not that no copy remains.
 
     Only the receipt that `erase` returns for a name proves the name `subject`. `json` is the
@@ -181,7 +206,7 @@ class ErasureReceipt:
 
 
 @dataclass(frozen=True, slots=True)
-class Evidence:
+class Evidence(Serializable):
     """What a saved proof shows about the ledger's first `as_of` entries.
 
     `entries` includes tombstones. A page of a history omits the versions before `from_seq`, and a
@@ -196,7 +221,7 @@ class Evidence:
 
 
 @dataclass(frozen=True, slots=True)
-class EvidenceClaim:
+class EvidenceClaim(Serializable):
     """The keys and the period for which an evidence file is complete.
 
     `prefix`, `start` and `end` are empty unless they restrict the keys. With `history`, the records
@@ -222,7 +247,7 @@ class IndexField(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Index:
+class Index(Serializable):
     """An index, as the server describes it. It answers queries once it is ready.
 
     `progress` is from 0 to 1. `documents` counts indexed versions, and `skipped` the others by
@@ -247,7 +272,7 @@ class Index:
 
 
 @dataclass(frozen=True, slots=True)
-class IndexCoverage:
+class IndexCoverage(Serializable):
     """States whether the answer to a query may omit documents.
 
     `uncovered` counts the documents that may match, but that the index cannot evaluate: they are
@@ -264,7 +289,7 @@ class IndexCoverage:
 
 
 @dataclass(frozen=True, slots=True)
-class IndexClaim:
+class IndexClaim(Serializable):
     """The query that an evidence file answers. `coverage` states whether the answer is complete.
 
     The index covers `fields` of the JSON values under `index_prefix`. `eq` has the
@@ -289,7 +314,7 @@ class IndexClaim:
 
 
 @dataclass(frozen=True, slots=True)
-class EvidenceFile:
+class EvidenceFile(Serializable):
     """A verified evidence file.
 
     Attributes:

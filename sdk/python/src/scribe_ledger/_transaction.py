@@ -1,13 +1,15 @@
 """Serializable transactions: see docs/guides/transactions.md."""
 
+from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any, TypeVar
 
+from ._balances import balance_after, parse_balance, sum_adds, to_put
 from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
-from ._errors import ConflictError, ProtocolError, ScribeError, ServerError
-from ._operations import NO_JSON, Check, Delete, Operation, Put, RangeCheck
+from ._errors import AddRejectedError, ConflictError, ProtocolError, ScribeError, ServerError
+from ._operations import NO_JSON, Add, Check, Delete, Operation, Put, RangeCheck
 from ._reads import Entries, Listing, Reads, Snapshot, take
 from ._results import Entry, TransactionResult, check_readable
 from ._transport import backoff
@@ -31,7 +33,8 @@ class AsyncTransaction:
         self._failure: Exception | None = None
         self._reads: dict[bytes, Entry | None] = {}
         self._ranges: list[RangeCheck] = []
-        self._writes: dict[bytes, Operation] = {}
+        self._writes: dict[bytes, list[Operation]] = {}  # by key, in order
+        self._adds: list[Add] = []
         self._subjects: dict[bytes, tuple[str | None, bool]] = {}  # of the last put of each key
 
     async def get(self, key: Key) -> Entry | None:
@@ -46,8 +49,8 @@ class AsyncTransaction:
     async def get_many(self, keys: Iterable[Key]) -> list[Entry | None]:
         """Read several keys, like `get`. An erased version is returned with `erased` set."""
         wanted = encode_keys(keys)
-        await self._read([key for key in wanted if key not in self._writes])
-        return [_to_entry(self._writes[k]) if k in self._writes else self._reads[k] for k in wanted]
+        await self._read([key for key in wanted if not sum_adds(self._writes.get(key, ()))[0]])
+        return [_apply(self._writes.get(key, []), self._reads.get(key)) for key in wanted]
 
     def range(
         self,
@@ -84,12 +87,29 @@ class AsyncTransaction:
                 subject=subject,
                 no_subject=no_subject,
             )
-            self._writes[op.key], self._subjects[op.key] = op, (subject, no_subject)
+            self._subjects[op.key] = subject, no_subject
+            self._overwrite(op)
+
+    def add(self, key: Key, amount: int, *, min: int | None = None, max: int | None = None) -> None:
+        """Buffer an `Add`. It reads nothing, so it conflicts only if the key is also read.
+
+        The commit checks the bounds, and its receipt has the balances in the order of the calls.
+        """
+        with self._guard():
+            self._adds.append(op := Add(key, amount, min=min, max=max))
+            self._writes.setdefault(op.key, []).append(op)
 
     def delete(self, key: Key) -> None:
         """Buffer a delete. If the key has no live version, nothing is appended for it."""
         with self._guard():
-            self._writes[encode_key(key)] = Delete(key)
+            self._overwrite(Delete(key))
+
+    def _overwrite(self, op: Operation) -> None:
+        """Buffer a put or delete, which replaces another unless an add depends on that."""
+        writes = self._writes.setdefault(op.key, [])
+        if writes and writes[-1].kind != "add":
+            writes.pop()
+        writes.append(op)
 
     @contextmanager
     def _guard(self) -> Iterator[None]:
@@ -121,15 +141,16 @@ class AsyncTransaction:
         self._ranges.append(check)
         # The buffered writes that are still to be merged, with the next one at the end.
         own = sorted(self._writes.items(), reverse=not reverse)
-        own = [(key, op) for key, op in own if key in keys]
+        own = [(key, writes.copy()) for key, writes in own if key in keys]
         stored = self._source.range(keys, size - 1, listing, reverse=reverse, position=position)
         head: Entry | None = None
         while True:
             with self._guard():
                 head = head or (await anext(stored, None) if size else None)
             if own and (not head or _is_at_or_before(own[-1][0], head.key_bytes, reverse)):
-                key, op = own.pop()
-                entry, head = _to_entry(op), None if head and head.key_bytes == key else head
+                key, writes = own.pop()
+                base, head = (head, None) if head and head.key_bytes == key else (None, head)
+                entry = _apply(writes, base)
             elif head:
                 key, entry, head = head.key_bytes, head, None
             else:
@@ -141,16 +162,25 @@ class AsyncTransaction:
 
     async def _build_batch(self) -> list[Operation]:
         """Return the writes, and a condition or check for everything that was read."""
-        deleted = [key for key, op in self._writes.items() if op.kind == "delete"]
+        deleted = [key for key, writes in self._writes.items() if writes[0].kind == "delete"]
         if deleted or self._failure:
             await self._read(deleted)  # A batch can delete only live keys.
-        ops = {k: op for k, op in self._writes.items() if op.kind == "put" or self._reads[k]}
-        if not ops:
+        queues = {key: deque(writes) for key, writes in self._writes.items()}
+        for key in deleted:
+            if not self._reads[key]:
+                queues[key].popleft()
+        if not any(queues.values()):
             return []
         for key, entry in self._reads.items():
-            op = ops.setdefault(key, Check(key, if_absent=True))
+            if not queues.get(key):
+                queues[key] = deque([Check(key, if_absent=True)])
+            op = queues[key][0]
             op.if_seq, op.if_absent = entry.seq if entry else None, entry is None
-        return [*(ops[key] for key in sorted(ops)), *self._ranges]
+        ops: list[Operation] = []
+        for add in self._adds:  # Their order is that of the balances.
+            while not ops or ops[-1] is not add:
+                ops.append(queues[add.key].popleft())
+        return [*ops, *(op for key in sorted(queues) for op in queues[key]), *self._ranges]
 
 
 async def transact(
@@ -214,9 +244,26 @@ def _is_at_or_before(a: bytes, b: bytes, reverse: bool) -> bool:
     return a >= b if reverse else a <= b
 
 
-def _to_entry(op: Operation) -> Entry | None:
-    if op.kind == "delete":
+def _sum_balance(writes: list[Operation], stored: Entry | None) -> int:
+    base, amount = sum_adds(writes)
+    start = balance_after(base) if base else parse_balance(stored.value or b"") if stored else 0
+    has_subject = base.subject if base else stored and stored.subject_id
+    if start is not None and not has_subject:
+        return start + amount
+    key, code = decode_key(writes[0].key), "add_to_subject" if has_subject else "not_an_integer"
+    error = AddRejectedError(f"409 {code}: cannot add to {key!r:.200}")
+    error.status, error.code, error.key = 409, code, key
+    raise error
+
+
+def _apply(writes: list[Operation], stored: Entry | None) -> Entry | None:
+    """Return the version that the buffered writes of a key leave."""
+    if not writes:
+        return stored
+    if (op := writes[-1]).kind == "delete":
         return None
+    if op.kind == "add":
+        op = to_put(op, _sum_balance(writes, stored))
     now = datetime.now(timezone.utc)
     return Entry(
         decode_key(op.key),

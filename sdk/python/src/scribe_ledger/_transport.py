@@ -7,10 +7,11 @@ import re
 import time
 from collections.abc import Awaitable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 
 import httpx
 
-from ._credentials import Credentials
+from ._consistency import StaleRead, current_stale_read
 from ._errors import (
     ProtocolError,
     ServerError,
@@ -19,8 +20,10 @@ from ._errors import (
     reject_stray_statement,
 )
 from ._io import IO, Exchange, withhold_body
+from ._route import Route
 from ._streams import Spool, Upload
-from ._wire import Request, Response, parse_problem
+from ._watchdog import HangError, Watchdog
+from ._wire import TOO_LARGE, Request, Response, parse_digits, parse_problem
 
 _MIN_BACKOFF, _MAX_BACKOFF = 0.1, 2.0
 _MAX_RATE_LIMIT_WAIT = 60
@@ -30,8 +33,11 @@ _MIN_BYTES_PER_SECOND = 16 << 10
 _LARGE_BODY = 1 << 20
 _EARLY_REJECTION_TIMEOUT = 2
 _WATCH_SILENCE = 30  # three heartbeats
+# A rotation without overlap invalidates a secret just before the new one reaches its file.
+_NEW_SECRET_POLLS, _NEW_SECRET_INTERVAL = 10, 0.1
+_LAG_CODES = "bad_request", "no_route", "key_not_found", "version_not_found"
 
-_LOG = logging.getLogger("scribe_ledger")
+LOG = logging.getLogger("scribe_ledger")
 
 # With TLS 1.3, a client learns that its certificate was rejected only after it has sent a request.
 _REJECTED_CERTIFICATE = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA)")
@@ -59,13 +65,15 @@ class Transport:
         self,
         layer: IO,
         endpoints: list[httpx.URL],
-        credentials: Credentials,
+        route: Route,
         timeout: float,
         attempts: int,
     ) -> None:
         self.io = layer
         self.endpoints = endpoints
-        self.credentials = credentials
+        self.route, self.credentials = route, route.credentials
+        self._watchdog = Watchdog(route, endpoints, self.leave) if len(endpoints) > 1 else None
+        self._accepted: int | None = None  # the revision of the credentials that last worked
         self._timeout = timeout
         self._attempts = attempts
         self._preferred = 0  # the endpoint that the next call tries first
@@ -74,13 +82,15 @@ class Transport:
 
     async def close(self) -> None:
         self._is_closed = True
+        if self._watchdog:
+            self._watchdog.close()
         await self.io.close()
 
     def report_hint(self, hint: str) -> None:
         """Log a hint about a query, unless it is empty or repeats the previous one."""
         if hint and hint != self._last_hint:
             self._last_hint = hint
-            _LOG.warning("hint: %s", hint)
+            LOG.warning("hint: %s", hint)
 
     def retention_header(self) -> dict[str, str]:
         """Ask the ledger to remember a generated idempotency key as long as retries can last."""
@@ -88,10 +98,34 @@ class Transport:
         seconds = min(max(seconds + _MAX_RATE_LIMIT_WAIT, _MIN_RETENTION), 1 << 31)
         return {"X-Scribe-Idempotency-Retention": str(math.ceil(seconds))}
 
-    def prefer_next_endpoint(self) -> None:
-        self._preferred = (self._preferred + 1) % len(self.endpoints)
+    def leave(self, endpoint: int, spare: int | None = None) -> None:
+        """Start later calls at a spare endpoint or the next one, unless they have moved already."""
+        if self._preferred == endpoint:
+            self._preferred = (endpoint + 1) % len(self.endpoints) if spare is None else spare
 
     async def send(self, request: Request) -> Response:
+        if (read := current_stale_read()) and (response := await self._send_stale(request, read)):
+            return response
+        return await self._send(request)
+
+    async def _send_stale(self, request: Request, read: StaleRead) -> Response | None:
+        """Return None if the node may lack entries that a verified read needs."""
+        stale = replace(request, target=read.add_to(request.target))
+        if not read.least_size:
+            return await self._send(stale)
+        size = read.least_size()
+        try:
+            response = await self._send(stale)
+        except ServerError as error:
+            # Only the leader can record an extract, whereas a state proof has a local substitute.
+            needs_leader = error.code == "proof_unavailable" and request.target != "/v1/proof/state"
+            if needs_leader or error.code in _LAG_CODES:
+                return None
+            raise
+        applied = parse_digits(response.headers.get("X-Scribe-Applied", ""))
+        return None if applied is not None and applied + 1 < size else response
+
+    async def _send(self, request: Request) -> Response:
         """Try the endpoints in rounds, until one gives a final response."""
         failures: dict[httpx.URL, Exception] = {}
         may_be_applied = False
@@ -101,7 +135,7 @@ class Transport:
             for index in (i % count for i in range(first, first + count)):
                 url = self.endpoints[index]
                 try:
-                    response = await self._attempt(url, request)
+                    response = await self._attempt_with_renewal(index, request)
                 except (LinkError, ServerError, ProtocolError) as error:
                     failures[url] = failure = error
                 else:
@@ -133,20 +167,49 @@ class Transport:
         raise unavailable from failure
 
     async def read_chunk(self, exchange: Exchange) -> bytes:
-        self._check_open()
+        self.check_open()
         try:
             return await exchange.read()
         except (httpx.TransportError, OSError) as error:
             raise self._describe(error) from None
 
-    async def _attempt(self, url: httpx.URL, request: Request) -> Response:
-        self._check_open()
+    async def _attempt_with_renewal(self, endpoint: int, request: Request) -> Response:
+        """Make an attempt, and another if it failed with credentials that have since changed."""
+        used = self.credentials.refresh()
+        try:
+            response = await self._attempt(endpoint, request)
+        except LinkError as error:
+            if self.credentials.refresh(is_urgent=True) == used:
+                raise
+            if request.is_write and error.was_sent:  # The caller must account for this attempt.
+                raise
+        except ServerError as error:
+            if error.status != 401 or not await self._await_renewal(used):
+                raise
+        else:
+            self._accepted = used
+            return response
+        return await self._attempt(endpoint, request)
+
+    async def _await_renewal(self, rejected: int) -> bool:
+        """Report whether the credentials have changed. Wait for that once, if they used to work."""
+        may_change = self._accepted == rejected and self.credentials.has_secret_file
+        polls = _NEW_SECRET_POLLS if may_change else 0
+        while self.credentials.refresh(is_urgent=True) == rejected:
+            if (polls := polls - 1) < 0:
+                self._accepted = None
+                return False
+            await self.io.sleep(_NEW_SECRET_INTERVAL)
+        return True
+
+    async def _attempt(self, endpoint: int, request: Request) -> Response:
+        self.check_open()
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), self._timeout)
-        exchange = await self._start(url, request, timeouts)
+        exchange = await self._start(endpoint, request, timeouts)
         self.report_hint(exchange.headers.get("X-Scribe-Hint", ""))
         if request.is_watch and exchange.status == 200:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
-            return Response(exchange.headers, unread=exchange)
+            return Response(exchange.headers, unread=exchange, endpoint=endpoint)
         try:
             if not 200 <= exchange.status < 300 and exchange.status != request.reads_status:
                 body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
@@ -161,31 +224,21 @@ class Transport:
             request.check(response)
         return response
 
-    async def _start(
-        self, url: httpx.URL, request: Request, timeouts: dict[str, float]
-    ) -> Exchange:
+    async def _start(self, endpoint: int, request: Request, timeouts: dict[str, float]) -> Exchange:
         """Send a request, and return once the headers of the response have arrived."""
-        headers, body = self.credentials.authorize(request.headers), request.body
+        url, body = self.endpoints[endpoint], request.body
 
         def send(
             content: bytes | Iterator[bytes] | None, extra: dict[str, str]
         ) -> Awaitable[Exchange]:
-            # httpx would normalize a target that is part of the URL.
-            target = url.raw_path.rstrip(b"/") + request.target.encode()
-            return self.io.send(
-                httpx.Request(
-                    request.method,
-                    url,
-                    headers=[(k.encode(), v.encode()) for k, v in (headers | extra).items()],
-                    content=self.io.wrap_body(content)
-                    if isinstance(content, Iterator)
-                    else content,
-                    extensions={"target": target, "timeout": timeouts},
-                )
-            )
+            data = self.io.wrap_body(content) if isinstance(content, Iterator) else content
+            headers = request.headers | extra
+            built = self.route.build(request.method, url, request.target, headers, data, timeouts)
+            if self._watchdog:
+                return self._watchdog.send(self.io, endpoint, built)
+            return self.io.send(built)
 
-        # A node applies the lines of a stream as they arrive, and any other body only as a whole.
-        if not isinstance(body, Spool) and (len(body or b"") < _LARGE_BODY or request.is_stream):
+        if not isinstance(body, Spool) and len(body or b"") < _LARGE_BODY:
             try:
                 return await send(body, {})
             except (httpx.TransportError, OSError) as error:
@@ -196,15 +249,20 @@ class Transport:
             return await send(upload.chunks(), length)
         except (httpx.TransportError, OSError) as error:
             failure = self._describe(error)
-            if upload.is_complete or not failure.was_sent:
+            if not failure.was_sent:
                 raise failure from None
-            if not isinstance(error, httpx.TimeoutException):
-                # A node that rejects a request early resets the connection, and asyncio discards
+            # A node applies the lines of a stream as they arrive, and other bodies only as a whole.
+            failure.was_sent = upload.is_complete or request.is_stream
+            if not upload.is_complete and not isinstance(error, httpx.TimeoutException):
+                # A server that rejects a request early resets the connection, and asyncio discards
                 # the response. Sending only the headers recovers it, and cannot apply the write.
                 timeouts["read"] = min(self._timeout, _EARLY_REJECTION_TIMEOUT)
                 with suppress(httpx.TransportError, OSError):
-                    return await send(withhold_body(), length | {"Expect": "100-continue"})
-            raise LinkError(str(failure), was_sent=False) from None
+                    exchange = await send(withhold_body(), length | {"Expect": "100-continue"})
+                    if not failure.was_sent or exchange.status == TOO_LARGE:
+                        return exchange
+                    await exchange.close()
+            raise failure from None
 
     async def _read_body(self, exchange: Exchange, limit: int, sink: Spool | None) -> bytes:
         chunks: list[bytes] = []
@@ -221,16 +279,18 @@ class Transport:
         return b"".join(chunks)
 
     def _describe(self, error: Exception) -> LinkError:
+        if isinstance(error, HangError):
+            return LinkError(str(error), was_sent=error.was_sent)
         if isinstance(error, httpx.TimeoutException):
             was_sent = not isinstance(error, httpx.ConnectTimeout)
             return LinkError(f"no response within {self._timeout:g} s", was_sent=was_sent)
         text = self.credentials.redact(str(error)) or "the connection was lost"
-        is_unsent = isinstance(error, httpx.ConnectError) or (
+        is_unsent = isinstance(error, httpx.ConnectError | httpx.ProxyError) or (
             not isinstance(error, httpx.ProtocolError) and _REJECTED_CERTIFICATE.search(text)
         )
         return LinkError(text, was_sent=not is_unsent)
 
-    def _check_open(self) -> None:
+    def check_open(self) -> None:
         if self._is_closed:
             raise RuntimeError("the client is closed")
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from datetime import datetime, timezone
 
+from ._consistency import current_stale_read, reading
 from ._errors import (
     ForbiddenError,
     ForkError,
@@ -18,12 +19,14 @@ from ._errors import (
     StaleError,
     UnprovableError,
     VerificationError,
+    require,
 )
 from ._proofs import merkle
 from ._proofs.inclusion import parse_consistency
 from ._proofs.keys import MAX_CHANGES, Change, Keys, parse_valid_changes
 from ._proofs.note import Signer, Verifier, parse_checkpoint, signers_of
 from ._proofs.origin import descends, is_across_restore
+from ._proofs.policy import Policy
 from ._proofs.state import State
 from ._results import Checkpoint
 from ._statefile import StateFile
@@ -38,14 +41,24 @@ REQUIRE_SIGNATURE = {"X-Scribe-Signature": "required"}
 
 _MAX_PREFIXES = 64
 _CHECKPOINT_ATTEMPTS = 5
+# A ledger contacts its witnesses once a second, and by default waits 5 s for them.
+_COSIGN_POLLS, _COSIGN_INTERVAL = 40, 0.25
 _MAX_LOST_PINS = 3  # The client and its state file can each have one.
 
 
 class Trust:
     """Safe for concurrent use. The lock is never held during I/O."""
 
-    def __init__(self, transport: Transport, given: list[Verifier], file: StateFile | None) -> None:
+    def __init__(
+        self,
+        transport: Transport,
+        given: list[Verifier],
+        file: StateFile | None,
+        policy: Policy | None,
+    ) -> None:
         self._transport, self._given, self._file = transport, given, file
+        self._policy = policy
+        self._witnessed: Checkpoint | None = None  # meets the policy, and is a prefix of the pin
         self._lock = threading.Lock()
         self._saved = file.load() if file else None  # always covered by the keys and the pin
         stored = self._saved.keys if self._saved else Keys()
@@ -103,7 +116,8 @@ class Trust:
             if attempt:  # An archive or an older server may lag by a second.
                 await self._transport.io.sleep(backoff(attempt))
             try:
-                note = await self.fetch("/checkpoint", params={"current": True})
+                with reading(None if attempt else current_stale_read()):
+                    note = await self.fetch("/checkpoint", params={"current": True})
             except ServerError as error:
                 if error.code == "no_route":  # A new ledger has not signed anything yet.
                     continue
@@ -120,12 +134,23 @@ class Trust:
         while True:
             await self._check_signature(seen)
             keys = self.keys
+            await self._await_witnesses(seen)
             pin = await self._advance(seen, paths or {})
             if is_floor:
                 self.raise_floor(seen.size)
             await self._save()
+            await self._await_witnesses(self.pin or pin)  # It may be from the state file.
             if self.keys == keys:  # Otherwise the signer may have been retired.
                 return pin
+
+    async def check_signed_prefix(self, prefix: Checkpoint, under: Checkpoint) -> None:
+        """Check that a trusted key has signed a note about a prefix of an accepted checkpoint."""
+        is_within = prefix.origin == under.origin and prefix.size <= under.size
+        require(is_within, "the signed time is not within the checkpoint")
+        if not self._is_signed(prefix):
+            await self._follow_key_changes()
+            self.keys.check(prefix, datetime.now(timezone.utc))
+        await self._check_same_tree(under, prefix, {})
 
     async def accept_loss(self) -> range:
         """Replace a pin whose entries were lost, and return their seqs."""
@@ -156,6 +181,32 @@ class Trust:
         """The caller holds the lock."""
         self.pin, self._era, self._floor = pin, self._era + 1, pin.size
         self._prefixes.clear()
+        self._witnessed = None
+
+    async def _await_witnesses(self, seen: Checkpoint) -> None:
+        """Unless seen meets the policy, pin a checkpoint that does and that is at least as large.
+
+        The ledger proves a new entry before its witnesses have responded.
+        """
+        if not self._policy or _reaches(self._witnessed, seen):
+            return
+        if not (shortfall := self._policy.find_shortfall(seen)):
+            return
+        for _ in range(_COSIGN_POLLS):
+            try:
+                note = await self.fetch("/checkpoint")
+            except ServerError as error:
+                if error.code != "no_route":
+                    raise
+            else:
+                published = parse_checkpoint(note.decode(errors="surrogateescape"))
+                if _reaches(published, seen) and not self._policy.find_shortfall(published):
+                    await self._check_signature(published)
+                    await self._advance(published, {})
+                    self._witnessed = published
+                    return
+            await self._transport.io.sleep(_COSIGN_INTERVAL)
+        raise shortfall
 
     async def _check_signature(self, seen: Checkpoint) -> None:
         signers = {signer for signer in signers_of(seen.note) if signer.name == seen.origin}
@@ -321,6 +372,10 @@ class Trust:
 def link_sizes(since: int, seen: Checkpoint, path: list[bytes]) -> Paths:
     """Return the consistency proof of a response to a request that named the size since."""
     return {(min(since, seen.size), max(since, seen.size)): path}
+
+
+def _reaches(a: Checkpoint | None, b: Checkpoint) -> bool:
+    return bool(a and a.size >= b.size and (a.origin == b.origin or descends(b.origin, a.origin)))
 
 
 def _is_newer(a: Checkpoint, b: Checkpoint) -> bool:

@@ -19,7 +19,7 @@ async def check_entry(
     """Return the entry of a record, with the value that the server listed for it."""
     claim = _claim_of(listed)
     known = SubjectClaim(erased=claim.erased) if listed.value is None else claim
-    entry = record.to_entry(listed.value, proven, known)
+    entry = record.to_entry(listed.value, proven, known, batch=listed.batch)
     if listed.key_missing:
         entry = replace(entry, key_missing=True, lost=listed.lost)
     require(entry == listed, "a listed entry does not match its record")

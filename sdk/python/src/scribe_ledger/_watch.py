@@ -7,7 +7,7 @@ from contextlib import aclosing, suppress
 from typing import Any, Protocol
 
 from ._encoding import seq_after
-from ._errors import ProtocolError, ServerError, UnavailableError
+from ._errors import ProtocolError, ServerError, UnauthenticatedError, UnavailableError
 from ._io import Exchange
 from ._results import Entry, Erasure
 from ._transport import LinkError, Transport, backoff, is_transient
@@ -24,11 +24,14 @@ from ._wire import (
 
 # Receives the erasures of a watch. An asynchronous client awaits its result, if that is awaitable.
 OnErasure = Callable[[Erasure], object]
+Events = AsyncGenerator[list[Entry], None]  # Each has one entry, or those of a whole batch.
 
 
 class Checker(Protocol):
     """Proves the events of a watch."""
 
+    def rewind(self, seq: int) -> None: ...
+    async def check_batch(self, entries: list[Entry], end: int) -> list[Entry]: ...
     async def check(self, entry: Entry) -> Entry: ...
     async def check_erasure(self, claimed: Erasure, status: str) -> Erasure: ...
 
@@ -40,22 +43,27 @@ async def watch(
     after: str | None,
     on_erasure: OnErasure | None,
     checker: Checker | None = None,
-) -> AsyncGenerator[Entry, None]:
+) -> Events:
     """Yield each entry once. Once a node has accepted the watch, transient errors never end it."""
-    cursor = _Cursor(from_seq, after)
+    is_whole = bool(params.get("whole_batches"))
+    cursor, endpoint = _Cursor(from_seq, after, is_whole), 0
     failures, has_begun, is_in_callback = 0, False, False
     params = params | {"erasures": on_erasure is not None}
     while True:
         target = build_target("/v1/watch", params=params | cursor.params)
         request = Request("GET", target, {"Accept": "application/x-ndjson"}, is_watch=True)
         try:
-            exchange = (await transport.send(request)).unread
+            response = await transport.send(request)
+            exchange, endpoint = response.unread, response.endpoint
             if exchange is None:
                 raise ProtocolError("the response is not a watch")
             try:
                 if "erasures" in exchange.headers.get("X-Scribe-Ignored", "").split(", "):
                     raise ProtocolError("the node cannot report erasures; upgrade the node")
-                cursor.start(exchange)
+                may_rewind = is_whole and not has_begun and not after
+                first = cursor.start(exchange, may_rewind=may_rewind)
+                if checker and may_rewind:
+                    checker.rewind(first)
                 has_begun = True
                 async with aclosing(_read_lines(transport, exchange)) as lines:
                     async for line in lines:
@@ -68,10 +76,8 @@ async def watch(
                                 await result
                             is_in_callback = False
                             cursor.advance(erasure.seq + 1, erasure.position)
-                        elif line and (entry := cursor.parse_line(line)):
-                            entry = await checker.check(entry) if checker else entry
-                            cursor.advance(entry.seq + 1, entry.position)
-                            yield entry
+                        elif line and (entries := cursor.parse_line(line)):
+                            yield await cursor.take(entries, checker)
                         failures = 0
             finally:
                 await exchange.close()
@@ -79,10 +85,11 @@ async def watch(
             # Data that is corrupt on one node may be intact on another.
             is_local = isinstance(error, ServerError) and error.status == 500
             has_spare = failures + 1 < len(transport.endpoints)
-            can_resume = is_transient(error) or (is_local and has_spare)
+            may_be_rotated = isinstance(error, UnauthenticatedError) and not failures
+            can_resume = is_transient(error) or may_be_rotated or (is_local and has_spare)
             if not has_begun or is_in_callback or not can_resume:
                 raise
-        transport.prefer_next_endpoint()
+        transport.leave(endpoint)
         await transport.io.sleep(backoff(failures))
         failures += 1
 
@@ -90,18 +97,33 @@ async def watch(
 class _Cursor:
     """The point from which a watch resumes: a seq, and its position if that is known."""
 
-    def __init__(self, seq: int | None, position: str | None) -> None:
-        self._seq, self._position = seq, position
+    def __init__(self, seq: int | None, position: str | None, is_whole: bool) -> None:
+        self._seq, self._position, self._is_whole = seq, position, is_whole
+        self._batch_end = 0  # No later event may have entries of a batch that was yielded.
 
     @property
     def params(self) -> Params:
         return {"from": self._seq, "cursor": self._position}
 
-    def start(self, exchange: Exchange) -> None:
+    def start(self, exchange: Exchange, *, may_rewind: bool) -> int:
+        """Return the first seq. With may_rewind, the node can move it to the start of a batch."""
         with parsing("watch"):
             first = parse_uint(int(exchange.headers["X-Scribe-From"]))
-        seq = first if self._seq is None else self._seq
+        seq = first if self._seq is None or (may_rewind and first < self._seq) else self._seq
         self.advance(seq, exchange.headers.get("X-Scribe-Position"))
+        return seq
+
+    async def take(self, entries: list[Entry], checker: Checker | None) -> list[Entry]:
+        """Check the entries of an event, and move past them."""
+        last = entries[-1]
+        if self._is_whole and last.batch:
+            if checker:
+                entries = await checker.check_batch(entries, last.batch.end_seq)
+            self._batch_end = last.batch.end_seq
+        elif checker:
+            entries = [await checker.check(last)]
+        self.advance(last.seq + 1, last.position)
+        return entries
 
     def advance(self, seq: int, position: str | None) -> None:
         if seq != self._seq:
@@ -120,18 +142,31 @@ class _Cursor:
             through = parse_uint(fields["erased_through"])
             return Erasure(str(fields["subject_id"]), through, seq, position), str(fields["status"])
 
-    def parse_line(self, line: bytes) -> Entry | None:
-        """Return the entry on a line, or raise the error with which the node ends the watch."""
+    def parse_line(self, line: bytes) -> list[Entry]:
+        """Return the entries on a line, or raise the error with which the node ends the watch."""
         with parsing("line of a watch"):
             fields = json.loads(line)
             if "resume" in fields:
                 if fields.get("position") and parse_uint(fields["resume"]) > (self._seq or 0):
                     self.advance(fields["resume"], fields["position"])
                 raise parse_failure(fields)
-            entry = parse_entry(fields)
-            if entry and entry.seq < (self._seq or 0):
-                raise ValueError(f"got entry {entry.seq}, want {self._seq} or later")
-            return entry
+            listed = fields["entries"] if self._is_whole else [fields]
+            entries = list(filter(None, map(parse_entry, listed)))
+            least = max(self._seq or 0, self._batch_end)
+            for entry in entries:
+                if entry.seq < least:
+                    raise ValueError(f"got entry {entry.seq}, want {least} or later")
+                if len(entries) > 1 and (not entry.batch or entry.batch != entries[0].batch):
+                    raise ValueError("the entries of an event are not those of one batch")
+                least = entry.seq + 1
+            return entries
+
+
+async def flatten(events: Events) -> AsyncGenerator[Entry, None]:
+    async with aclosing(events):
+        async for entries in events:
+            for entry in entries:
+                yield entry
 
 
 async def _read_lines(transport: Transport, exchange: Exchange) -> AsyncGenerator[bytes, None]:

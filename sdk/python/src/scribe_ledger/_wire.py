@@ -11,11 +11,12 @@ from urllib.parse import quote
 
 import httpx
 
+from ._balances import parse_balance
 from ._encoding import AsOf, decode_key, format_time, parse_time
-from ._errors import ProtocolError, ServerError, server_error
+from ._errors import AddRejectedError, ProtocolError, ServerError, server_error
 from ._io import Exchange
 from ._proofs.record import SYSTEM_PRINCIPALS
-from ._results import Entry
+from ._results import Batch, Entry
 from ._streams import Spool
 
 Params = dict[str, str | bytes | int | datetime | tuple[str, ...] | None]
@@ -23,6 +24,7 @@ Params = dict[str, str | bytes | int | datetime | tuple[str, ...] | None]
 # A page can hold a value of 64 MiB in which every byte is escaped.
 MAX_RESPONSE_BYTES = 512 << 20
 ANY_BYTES = "application/octet-stream"
+TOO_LARGE = 413
 
 
 @dataclass(slots=True)
@@ -31,6 +33,7 @@ class Response:
     body: bytes = b""
     unread: Exchange | None = None  # the response to a watch, which the caller must close
     status: int = 200
+    endpoint: int = 0  # the index of the endpoint that serves the watch
 
 
 @dataclass(slots=True)
@@ -108,6 +111,11 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
         fields = {name: field for name, field in fields.items() if name != "subject"}
     if not all(isinstance(fields.get(name, ""), str) for name in ("subject", "subject_id")):
         raise ValueError(f"entry {seq} has an invalid subject")
+    batch = None
+    if claimed := fields.get("batch"):
+        batch = Batch(parse_uint(claimed["first_seq"]), parse_uint(claimed["count"]))
+        if not batch.first_seq <= seq < batch.end_seq:
+            raise ValueError(f"entry {seq} is not part of its batch")
     return Entry(
         key,
         seq,
@@ -124,6 +132,7 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
         _salt=b64decode(fields["salt"], validate=True) if "salt" in fields else None,
         key_missing=key_missing,
         lost=key_missing and fields.get("lost") is True,
+        batch=batch,
     )
 
 
@@ -138,8 +147,9 @@ def parse_problem(status: int, headers: Mapping[str, str], text: str) -> ServerE
         problem = {"detail": "redirects are not followed; use the address of a node"}
     error = parse_failure(problem | {"status": status})
     error.request_id = headers.get("X-Request-ID", "")
-    error.seq = _parse_digits(headers.get("X-Scribe-Seq") or headers.get("ETag", "").strip('"'))
-    error.retry_after = _parse_digits(headers.get("Retry-After", "")) or 0
+    tag = headers.get("ETag", "").removeprefix("W/").strip('"')  # A proxy may weaken it.
+    error.seq = parse_digits(headers.get("X-Scribe-Seq") or tag)
+    error.retry_after = parse_digits(headers.get("Retry-After", "")) or 0
     return error
 
 
@@ -153,6 +163,8 @@ def parse_failure(fields: dict[str, Any]) -> ServerError:
     error = server_error(printable.strip(": "), status, code)
     if type(fields.get("op_index")) is int:
         error.op_index = fields["op_index"]
+    if isinstance(error, AddRejectedError):
+        error.balance = parse_balance(str(fields.get("balance")).encode(errors="replace"))
     return error
 
 
@@ -162,5 +174,5 @@ def _encode_param(value: str | bytes | int | datetime) -> str:
     return quote(format_time(value) if isinstance(value, datetime) else value, safe="")
 
 
-def _parse_digits(text: str) -> int | None:
+def parse_digits(text: str) -> int | None:
     return int(text) if text.isascii() and text.isdigit() and len(text) <= 20 else None

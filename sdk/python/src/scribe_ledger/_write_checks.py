@@ -7,9 +7,12 @@ from hashlib import sha256
 from typing import Any, NamedTuple
 
 from ._access import InclusionOnlyError
+from ._add_checks import check_opening, is_add_rejected, resolve_adds
 from ._appended import Appended, check_appended, prove_appended
+from ._credentials import Credentials
 from ._encoding import parse_time, to_micros
 from ._errors import (
+    AddRejectedError,
     ConditionFailedError,
     NotFoundError,
     ProofDeniedError,
@@ -58,10 +61,10 @@ def parse_claim(fields: dict[str, Any]) -> Claim:
 
 
 class WriteChecks:
-    def __init__(self, prover: Prover, *, has_secret: bool) -> None:
+    def __init__(self, prover: Prover, credentials: Credentials) -> None:
         self.own, self.trust = prover.own, prover.trust
         self._prover = prover
-        self._has_secret = has_secret  # Otherwise the principal can change.
+        self._credentials = credentials
 
     async def check_receipt(
         self,
@@ -80,7 +83,7 @@ class WriteChecks:
         if not appended.is_encrypted:  # The leaf of an encrypted value cannot be predicted.
             is_same &= claim.leaf == appended.compute_leaf(claim.principal)
         require(is_same, "the receipt does not match the request")
-        self.own.check_principal(claim.principal, is_proven=False)
+        self._check_principal(claim.principal, is_proven=False)
         is_repeated, proven = await self._check_new(write, [op], claim.seq, spool), None
         if claim.proof:
             record, checkpoint = check_portable(claim.proof)
@@ -92,10 +95,8 @@ class WriteChecks:
             paths = link_sizes(since, checkpoint, claim.consistency)
             await self.trust.accept(checkpoint, paths)
             await check_appended(self._prover, [appended], [record], checkpoint)
-            self.own.check_principal(
-                claim.principal, is_proven=self._has_secret and not is_repeated
-            )
-            proven = await self._prove_conditions([op], claim.seq, checkpoint)
+            self._check_principal(claim.principal, is_proven=not is_repeated)
+            proven = await self._prove_conditions([op], {}, claim.seq, checkpoint)
         self.own.record(write, [op.key], claim.seq)
         self.own.note_time(to_micros(claim.time))
         return Receipt(claim.seq, claim.time, 1, is_repeated, claim.proof, proven)
@@ -109,7 +110,7 @@ class WriteChecks:
     ) -> bool:
         """A fast path of check_receipt for unconditional puts. If it fails, check each receipt."""
         principal = claims[0].principal
-        self.own.check_principal(principal, is_proven=False)
+        self._check_principal(principal, is_proven=False)
         micros = {time: to_micros(time) for time in {claim.time for claim in claims}}
         for op, (seq, time, size, _, leaf, _, is_encrypted, _) in zip(ops, claims, strict=True):
             fields = op.key, op.content_type.encode(), principal, len(op.value)
@@ -124,6 +125,7 @@ class WriteChecks:
     async def check_batch(
         self, write: Pending, ops: Sequence[Operation], receipt: Receipt, *, prove: bool
     ) -> Receipt:
+        ops, opening = resolve_adds(ops, receipt.balances)
         writes = [op for op in ops if op.kind != "check"]
         if writes:
             receipt = replace(receipt, repeated=await self._check_new(write, ops, receipt.seq))
@@ -133,10 +135,10 @@ class WriteChecks:
         appended = (Appended(op, seq, receipt.time) for seq, op in seqs if receipt.time)
         if prove:
             under = await self.trust.fetch_current(receipt.seq + len(writes))
-            is_proven = self._has_secret and not receipt.repeated
             for record in await prove_appended(self._prover, list(appended), under):
-                self.own.check_principal(record.principal, is_proven=is_proven)
-            receipt = replace(receipt, proven=await self._prove_conditions(ops, receipt.seq, under))
+                self._check_principal(record.principal, is_proven=not receipt.repeated)
+            proven = await self._prove_conditions(ops, opening, receipt.seq, under)
+            receipt = replace(receipt, proven=proven)
         else:
             await self.prove_encrypted(appended)
         if writes:
@@ -152,11 +154,13 @@ class WriteChecks:
 
         With since, any state that the key had from that ledger size on suffices.
         """
-        if not isinstance(rejection, ConditionFailedError | NotFoundError):
+        if not isinstance(rejection, AddRejectedError | ConditionFailedError | NotFoundError):
             return True
         index = rejection.op_index or 0
         require(0 <= index < len(ops), "the rejection names no operation of the request")
         op = ops[index]
+        if isinstance(rejection, AddRejectedError):
+            return await self._is_add_justified(rejection, ops[: index + 1], since)
         if isinstance(op, RangeCheck):
             return await self._is_range_changed(op, rejection.seq)
         try:
@@ -169,6 +173,29 @@ class WriteChecks:
             return True
         rejection.seq = state.seq if state else None
         return True
+
+    async def _is_add_justified(
+        self, rejection: AddRejectedError, ops: Sequence[Operation], since: int | None
+    ) -> bool:
+        """A busy key has too many versions to search, so the rejection selects the state."""
+        if ops[-1].kind != "add":
+            return False
+        try:
+            if since is None or rejection.code == "add_to_subject":  # It names no version.
+                state, _, _ = await self._prover.prove_version(ops[-1].key)
+            else:
+                size = since if rejection.seq is None else max(since, rejection.seq + 1)
+                await self.trust.fetch_current()
+                state = await self._prove_state(ops[-1].key, size)
+            rejection.seq = state.seq if state else None
+            return await is_add_rejected(self._prover, rejection, ops, state)
+        except InclusionOnlyError:
+            return True
+
+    def _check_principal(self, name: bytes, *, is_proven: bool) -> None:
+        """Only a secret fixes the principal, and a new one may belong to another access key."""
+        if self._credentials.has_secret and not self._credentials.has_rotated_secret:
+            self.own.check_principal(name, is_proven=is_proven)
 
     async def _check_new(
         self, write: Pending, ops: Sequence[Operation], first: int, spool: Spool | None = None
@@ -198,17 +225,19 @@ class WriteChecks:
         require(is_same, "the repeated entry does not match the request")
 
     async def _prove_conditions(
-        self, ops: Sequence[Operation], first: int, under: Checkpoint
+        self, ops: Sequence[Operation], opening: dict[bytes, int], first: int, under: Checkpoint
     ) -> Proven:
-        """A record does not contain its condition, so a proxy could remove it unnoticed."""
+        """A record does not contain its condition or amount, so a proxy could alter them."""
         conditional = [op for op in ops if has_condition(op)]
+        keys = list(dict.fromkeys([*(op.key for op in conditional), *opening]))
         try:
-            states = await self._prove_states([op.key for op in conditional], first)
-            for op, state in zip(conditional, states, strict=True):
-                require(_holds(op, state), "the write was applied although a condition failed")
+            states = dict(zip(keys, await self._prove_states(keys, first), strict=True))
+            is_met = all(_holds(op, states[op.key]) for op in conditional)
+            require(is_met, "the write was applied although a condition failed")
+            await check_opening(self._prover, opening, states)
         except InclusionOnlyError:
             return Proven("inclusion", under)
-        return Proven("current", under, first) if conditional else Proven("inclusion", under)
+        return Proven("current", under, first) if keys else Proven("inclusion", under)
 
     async def _prove_states(self, keys: list[bytes], size: int) -> list[Record | None]:
         if len(keys) > 1 and size and (found := await self._prover.prove_keys(keys, size - 1)):

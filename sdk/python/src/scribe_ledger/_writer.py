@@ -1,51 +1,57 @@
-"""Bulk writes."""
+"""Bulk writers, which decide when buffered operations are sent and report their results."""
 
+import atexit
 import inspect
-import json
+import math
+import os
+import sys
+import time
+from collections import deque
 from collections.abc import Callable
+from contextlib import AsyncExitStack
+from functools import cache
 from types import TracebackType
 from typing import Any
 
 from ._encoding import Key, Value, decode_key
-from ._errors import (
-    ConditionFailedError,
-    NotFoundError,
-    OutcomeUnknownError,
-    ScribeError,
-    ServerError,
-    UnavailableError,
-    VerificationError,
-    outcome_unknown,
-)
-from ._operations import NO_JSON, Delete, Operation, Put, encode_fields, has_condition
-from ._own_writes import Pending
+from ._errors import OutcomeUnknownError, ServerError, UnavailableError
+from ._io import BlockingIO, Timer, run
+from ._operations import NO_JSON, Delete, Operation, Put
 from ._results import Receipt
-from ._wire import Request, Response, parse_failure, parsing
-from ._write_checks import Claim, parse_claim
-from ._writes import INHERIT_HEADER, Writes, generate_idempotency_key, unjustified
+from ._transport import LOG, Transport
+from ._write_buffer import Outcome, WriteBuffer
+from ._write_checks import Claim
+from ._writes import Writes
 
 OnResult = Callable[[str, Receipt | ServerError], object]
 
-_MAX_OPS = 4096
-_MAX_BYTES = 4 << 20
 _MAX_VALUE_BYTES = 47 << 20  # In base64, it fits the 64 MiB of a line.
+
+# The writers that owe their caller a result or an error, with the process that they belong to.
+_unfinished: dict["AsyncWriter", int] = {}
 
 
 class AsyncWriter:
     """Writes many operations in few requests. Each succeeds or fails independently, in order.
 
-    An operation is durable after the next flush, which happens when the buffer is full and at the
-    end of a `with` block. If a flush fails, the writer keeps the operations, and flushing again
+    An operation is durable after the next flush. That happens when the buffer is full, after the
+    flush interval, and when the `with` block, the client or the program ends. The results of a
+    flush in the background are reported by the writer's next call.
+
+    If a call fails to flush, the writer keeps the operations until it is used again, and then
     applies none of them twice. A writer is for one thread or task at a time.
     """
 
-    def __init__(self, writes: Writes, on_result: OnResult | None) -> None:
+    def __init__(self, writes: Writes, on_result: OnResult | None, interval: float | None) -> None:
         if inspect.iscoroutinefunction(on_result):
             raise TypeError("on_result cannot be an async function; pass a plain function")
-        self._writes, self._on_result = writes, on_result
-        self._name, self._count = generate_idempotency_key(), 0
-        self._is_flushing = self._has_ended = False
-        self._clear()
+        self._transport, self._on_result, self._interval = writes.transport, on_result, interval
+        self._lock = self._transport.io.create_lock()  # excludes the timer
+        self._buffer = WriteBuffer(writes)
+        self._results: deque[tuple[Operation, Outcome]] = deque()  # not reported yet
+        self._timer: Timer | None = None
+        self._due: float | None = None  # the time of the next flush, if one is pending
+        self._is_sending = self._has_ended = False
 
     async def __aenter__(self) -> "AsyncWriter":
         self._has_ended = False
@@ -57,11 +63,15 @@ class AsyncWriter:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        """Flush, as a file does, unless the block was cancelled or the ledger is unreachable."""
+        """Flush, as a file does, unless a flush has just found the ledger unreachable."""
         self._has_ended = True
-        is_down = isinstance(error, UnavailableError | OutcomeUnknownError)
-        if isinstance(error, Exception | None) and not is_down:
+        if self in _unfinished or not isinstance(error, UnavailableError | OutcomeUnknownError):
             await self.flush()
+
+    async def aclose(self) -> None:
+        """Flush, and accept no more operations."""
+        self._has_ended = True
+        await self.flush()
 
     async def put(
         self,
@@ -95,122 +105,117 @@ class AsyncWriter:
 
     async def flush(self) -> None:
         """Return once every operation is durable or rejected, and report the results."""
-        self._check_idle()
-        if not (ops := self._ops):
-            return
-        self._is_flushing = True
         try:
-            results = await self._send()
-            await self._check(results)
-        except OutcomeUnknownError:
-            self._may_be_applied = True
+            async with self._lock:
+                await self._send()
+        except Exception:
+            self._cancel_flush()  # The caller may now write the operations in another way.
+            _unfinished.pop(self, None)
+            if self._on_result:
+                self._report()
             raise
-        except ScribeError as error:
-            if not self._may_be_applied:
-                raise
-            raise outcome_unknown(error, None) from error
-        except BaseException:  # for example, a cancellation
-            self._may_be_applied = True
-            raise
+        _unfinished.pop(self, None)
+        self._report()
+
+    async def _add(self, op: Operation) -> None:
+        if self._has_ended:
+            raise RuntimeError("the writer is closed, or its with block has ended")
+        if len(op.value) > _MAX_VALUE_BYTES:
+            raise ValueError("a writer accepts values of up to 47 MiB; use put_stream")
+        while True:
+            async with self._lock:
+                # The timer may have failed, or the caller may never yield to the event loop.
+                is_overdue = self._due is not None and time.monotonic() >= self._due
+                if not is_overdue and not self._results and self._buffer.can_add(op):
+                    if self._due is None:
+                        self._schedule_flush()
+                    self._buffer.add(op)
+                    return
+            await self.flush()
+
+    def _schedule_flush(self) -> None:
+        self._transport.check_open()
+        _unfinished[self] = pid = os.getpid()
+        _register_exit(pid)
+        self._due = time.monotonic() + (self._interval or math.inf)
+        self._start_timer()
+
+    def _start_timer(self) -> None:
+        if self._interval:
+            self._timer = self._transport.io.call_later(self._interval, self._flush_in_background)
+
+    def _cancel_flush(self) -> None:
+        self._due = None
+        if self._timer:
+            self._timer.cancel()
+
+    async def _flush_in_background(self) -> None:
+        async with self._lock:
+            if self._due is None:
+                return
+            try:
+                await self._send()
+            except Exception as error:
+                LOG.warning("a writer cannot flush, and will try again: %s", error)
+                self._start_timer()
+                return
+            if not self._results:
+                _unfinished.pop(self, None)
+
+    async def _send(self) -> None:
+        if self._is_sending:  # The caller is a signal handler.
+            raise RuntimeError("the writer is already flushing")
+        try:
+            self._is_sending = True
+            while self._buffer:
+                sent = await self._buffer.send_next()
+                self._results += (r for r in sent if self._on_result or not isinstance(r[1], Claim))
         finally:
-            self._is_flushing = False
-        self._clear()
-        for op, result in zip(ops, results, strict=True):
+            self._is_sending = False
+        self._cancel_flush()
+
+    def _report(self) -> None:
+        """Report the results so far. An error discards the rest of them."""
+        results = [self._results.popleft() for _ in range(len(self._results))]
+        for op, result in results:
             if self._on_result:
                 reported = Receipt(result.seq, result.time) if isinstance(result, Claim) else result
                 self._on_result(decode_key(op.key), reported)
             elif isinstance(result, ServerError):
-                result.args = (f"cannot {op.kind} {decode_key(op.key)!r:.200}: {result}",)
+                more = f" (the first of {len(results)} rejections)" if len(results) > 1 else ""
+                result.args = (f"cannot {op.kind} {decode_key(op.key)!r:.200}: {result}{more}",)
                 raise result
 
-    async def _add(self, op: Operation) -> None:
-        self._check_idle()
-        if self._has_ended:
-            raise RuntimeError("the writer's with block has ended; write inside the block")
-        if len(op.value) > _MAX_VALUE_BYTES:
-            raise ValueError("a writer accepts values of up to 47 MiB; use put_stream")
-        is_full = len(self._ops) == _MAX_OPS or len(self._body) + len(op.value) > _MAX_BYTES
-        if is_full or op.key in self._guarded:
-            await self.flush()
-        self._count += 1
-        key = f"{self._name}-{self._count:x}"
-        self._body += b'{%b,"idempotency_key":"%b"}\n' % (encode_fields(op), key.encode())
-        self._ops.append(op)
-        self._keys.append(key)
-        if op.kind == "delete" or has_condition(op):
-            self._guarded.add(op.key)
 
-    async def _send(self) -> list[Claim | ServerError]:
-        transport, checks = self._writes.transport, self._writes.checks
-        known_size = checks.own.known_size if checks else 0
-        self._known_sizes += [known_size] * (len(self._ops) - len(self._known_sizes))
-        outcomes: list[Claim | ServerError] = []
+async def flush_writers(transport: Transport) -> None:
+    """Flush the writers of a client, even if some of them fail."""
+    async with AsyncExitStack() as flushes:
+        for writer in reversed(_list_unfinished()):
+            if writer._transport is transport:
+                flushes.push_async_callback(writer.flush)
 
-        def parse(response: Response) -> None:
-            self._may_be_applied = True
-            outcomes[:] = _parse_outcomes(response.body, len(self._ops))
 
-        headers = transport.retention_header() | {"Content-Type": "application/x-ndjson"}
-        headers |= INHERIT_HEADER
-        body = bytes(self._body)
-        request = Request(
-            "POST", "/v1/stream", headers, body, is_write=True, is_stream=True, check=parse
-        )
+def _list_unfinished() -> list[AsyncWriter]:
+    return [writer for writer, pid in _unfinished.copy().items() if pid == os.getpid()]
+
+
+@cache
+def _register_exit(pid: int) -> None:
+    """Arrange the final flush, once in each process."""
+    atexit.register(_flush_at_exit)
+    if util := sys.modules.get("multiprocessing.util"):  # Its workers skip atexit.
+        util.Finalize(None, _flush_at_exit, exitpriority=0)
+
+
+def _flush_at_exit() -> None:
+    writers = _list_unfinished()
+    # The event loops have ended, but the same coroutines run with blocking I/O.
+    for writer in [w for w in writers if not isinstance(w._transport.io, BlockingIO)]:
+        writer._transport.io = layer = BlockingIO(writer._transport.route)
+        writer._lock = layer.create_lock()
+    for writer in writers:
         try:
-            await transport.send(request)
-        except (ConditionFailedError, NotFoundError) as rejection:
-            if not checks:
-                raise
-            self._may_be_applied = True
-            message = f"the rejection names no operation of the request: {rejection}"
-            raise VerificationError(message) from None
-        return outcomes
-
-    async def _check(self, outcomes: list[Claim | ServerError]) -> None:
-        if not (checks := self._writes.checks):
-            return
-        await checks.prove_encrypted(
-            outcome.appended(op)
-            for op, outcome in zip(self._ops, outcomes, strict=True)
-            if isinstance(outcome, Claim) and (op.subject or outcome.is_encrypted)
-        )
-        claims = [outcome for outcome in outcomes if isinstance(outcome, Claim)]
-        is_plain = len(claims) == len(outcomes) and not self._guarded
-        if is_plain and checks.accept_in_bulk(self._ops, self._keys, claims, self._known_sizes[-1]):
-            return
-        pending = zip(self._ops, self._keys, self._known_sizes, outcomes, strict=True)
-        for op, key, known_size, outcome in pending:
-            if isinstance(outcome, Claim):
-                await checks.check_receipt(Pending(key, known_size, may_repeat=False), op, outcome)
-            elif not await checks.is_justified(outcome, [op], known_size):
-                raise unjustified(outcome)
-
-    def _check_idle(self) -> None:
-        if self._is_flushing:
-            raise RuntimeError("the writer is flushing; use one writer per thread or task")
-
-    def _clear(self) -> None:
-        self._body = bytearray()
-        self._ops: list[Operation] = []
-        self._keys: list[str] = []  # idempotency keys
-        self._known_sizes: list[int] = []  # of the ledger, before each operation was first sent
-        # The keys of operations that may be rejected. The ledger does not remember rejections, so
-        # a repeated operation must not see a later operation on its key.
-        self._guarded: set[bytes] = set()
-        self._may_be_applied = False
-
-
-def _parse_outcomes(body: bytes, count: int) -> list[Claim | ServerError]:
-    """Parse a response, which must have the final outcome of every operation."""
-    outcomes: list[Claim | ServerError] = []
-    with parsing("response to /v1/stream"):
-        for fields in json.loads(b"[%b]" % b",".join(body.splitlines()[:count])):
-            if "status" not in fields:
-                outcomes.append(parse_claim(fields))
-            elif fields["status"] < 500 and "resume" not in fields:
-                outcomes.append(parse_failure(fields))
-            else:
-                raise parse_failure(fields)
-        if len(outcomes) != count:
-            raise ValueError(f"it covers {len(outcomes)} of {count} operations")
-    return outcomes
+            run(writer.flush())
+        except Exception as error:
+            unsent = f" with {len(writer._buffer)} unconfirmed writes" if writer._buffer else ""
+            print(f"scribe_ledger: a writer failed at exit{unsent}: {error}", file=sys.stderr)

@@ -3,9 +3,12 @@
 import json
 import secrets
 from collections.abc import Sequence
+from typing import Any
 
-from ._encoding import clean_header, parse_time
+from ._balances import MAX_BALANCE_BYTES
+from ._encoding import clean_header, decode_key, parse_time
 from ._errors import (
+    AddRejectedError,
     InconclusiveError,
     OutcomeUnknownError,
     ProtocolError,
@@ -97,7 +100,7 @@ class Writes:
         request.is_write = count > 0
         response = await self._send(request, write, ops)
         try:
-            receipt = _parse_batch_receipt(response, count)
+            receipt = _parse_batch_receipt(response, count, sum(op.kind == "add" for op in ops))
             if self.checks:
                 return await self.checks.check_batch(write, ops, receipt, prove=prove)
             return receipt
@@ -118,7 +121,8 @@ class Writes:
         with parsing("outcome"):
             fields = json.loads(response.body)
             seq, count = parse_uint(fields["first_seq"]), parse_uint(fields["count"])
-            return Receipt(seq, parse_time(fields["time"]), count, repeated=True)
+            time, balances = parse_time(fields["time"]), _parse_balances(fields)
+            return Receipt(seq, time, count, repeated=True, balances=balances)
 
     def _begin(self, request: Request, key: str | None, *, is_new_key: bool = False) -> Pending:
         if key is None:
@@ -146,6 +150,8 @@ class Writes:
                     self.checks.own.keep_unsettled(write)
                 raise
             except ServerError as error:
+                if isinstance(error, AddRejectedError) and 0 <= (error.op_index or 0) < len(ops):
+                    error.key = decode_key(ops[error.op_index or 0].key)
                 if not self.checks:
                     raise
                 rejection = error
@@ -170,11 +176,22 @@ def unjustified(rejection: ServerError) -> VerificationError:
     return VerificationError(f"the key's proven state contradicts the rejection {rejection}")
 
 
-def _parse_batch_receipt(response: Response, count: int) -> Receipt:
+def _parse_batch_receipt(response: Response, count: int, adds: int) -> Receipt:
     with parsing("receipt"):
         fields = json.loads(response.body)
         if fields["count"] != count:
             raise ValueError(f"it does not count {count} writes")
         if count == 0:
             return Receipt(parse_uint(fields["tree_size"]), None, 0)
-        return Receipt(parse_uint(fields["first_seq"]), parse_time(fields["time"]), count)
+        if len(balances := _parse_balances(fields)) != adds:
+            raise ValueError(f"it does not have {adds} balances")
+        seq, time = parse_uint(fields["first_seq"]), parse_time(fields["time"])
+        return Receipt(seq, time, count, balances=balances)
+
+
+def _parse_balances(fields: dict[str, Any]) -> tuple[int, ...]:
+    texts = fields.get("balances", [])
+    balances = tuple(int(text[:MAX_BALANCE_BYTES]) for text in texts)
+    if list(map(str, balances)) != texts:
+        raise ValueError("a balance is not a decimal integer")
+    return balances

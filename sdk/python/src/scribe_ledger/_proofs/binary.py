@@ -1,12 +1,13 @@
 """The encoding of state proofs and their requests: see docs/reference/format/state-proof.md."""
 
+from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, TypeVar
 
 from .._encoding import KeyRange
 from .._errors import VerificationError, require
-from .._results import Checkpoint
+from .._results import Batch, Checkpoint
 from .chain import DESCRIPTOR
 from .note import parse_checkpoint
 from .record import SEGMENT, Record, parse_record
@@ -94,10 +95,13 @@ class Proof:
             KeyRange(reader.take_bytes(), reader.take_bytes()) for _ in reader.take_count()
         ]
         self.values = dict(reader.take_steps(reader.take_value))
-        for _ in reader.take_count():  # An Entry does not name its batch.
-            reader.take_uint()
-            reader.take_uint()
+        self._batches = list(reader.take_batches())
         require(reader.offset == len(data), "the state proof has trailing bytes")
+
+    def find_batch(self, seq: int) -> Batch | None:
+        """Return the batch that the server claims for an entry."""
+        i = bisect_right(self._batches, seq, key=lambda batch: batch.first_seq)
+        return self._batches[i - 1] if i and seq < self._batches[i - 1].end_seq else None
 
 
 class Reader:
@@ -136,6 +140,12 @@ class Reader:
         for _ in self.take_count():
             number += self.take_uint() + 1
             yield number, take_item()
+
+    def take_batches(self) -> Iterator[Batch]:
+        end = 0
+        for _ in self.take_count():
+            yield (batch := Batch(end + self.take_uint(), self.take_uint()))
+            end = batch.end_seq
 
     def take_record(self) -> Record:
         return parse_record(self.take_bytes())

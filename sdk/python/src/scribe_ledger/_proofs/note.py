@@ -40,11 +40,11 @@ class Verifier(NamedTuple):
         return self.signer.name
 
 
-def parse_verifier(text: str) -> Verifier:
+def parse_verifier(text: str, key_type: int = 1) -> Verifier:
     """Parse a verifier key. The error does not quote the text, which could be a private key."""
     if match := _VERIFIER.fullmatch(text):
         origin, key_id, key = match[1], bytes.fromhex(match[2]), b64decode(match[3])
-        if key[0] == 1 and sha256(origin.encode() + b"\n" + key).digest()[:4] == key_id:
+        if key[0] == key_type and sha256(origin.encode() + b"\n" + key).digest()[:4] == key_id:
             return Verifier(text, Signer(origin, key_id), key[1:])
     raise ValueError(
         "invalid verifier key: expected origin+hash+base64, as printed by scribe checkpoint --key"

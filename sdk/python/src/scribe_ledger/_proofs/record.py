@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from .._encoding import MAX_KEY_BYTES, AsOf, decode_key, from_micros, to_micros
 from .._errors import ProtocolError, VerificationError, require
-from .._results import Entry, Proven
+from .._results import Batch, Entry, Proven
 from .envelope import NO_SUBJECT, Envelope, SubjectClaim, parse_envelope
 from .merkle import EMPTY_HASH, leaf_hash
 
@@ -116,6 +116,7 @@ class Record(NamedTuple):
         proven: Proven | None,
         claim: SubjectClaim = NO_SUBJECT,
         default_type: str = "",
+        batch: Batch | None = None,
     ) -> Entry:
         """Return the entry, with a value and a claim that have been checked."""
         envelope = self.envelope
@@ -134,6 +135,7 @@ class Record(NamedTuple):
             claim.name,
             envelope.subject_id if envelope else None,
             claim.erased,
+            batch=batch,
         )
 
 

@@ -1,0 +1,94 @@
+"""Verifies the balances and the rejections of adds against proven records."""
+
+from collections.abc import Mapping, Sequence
+from hashlib import sha256
+
+from ._balances import (
+    MAX_BALANCE_BYTES,
+    balance_after,
+    find_violation,
+    parse_balance,
+    sum_adds,
+    to_put,
+)
+from ._errors import AddRejectedError, VerificationError, require
+from ._operations import INT128, Add, Operation
+from ._proofs.record import PUT, Record
+from ._prover import Prover
+from ._results import Entry
+
+_WRONG_SUM = "a balance is not the preceding version plus the amount"
+
+
+def resolve_adds(
+    ops: Sequence[Operation], balances: Sequence[int]
+) -> tuple[list[Operation], dict[bytes, int]]:
+    """Check a receipt's balances against their bounds and the earlier operations of the batch.
+
+    Return the batch with puts in place of adds, and the balances that keys must have had before.
+    """
+    resolved, opening, claimed = [], {}, iter(balances)
+    last: dict[bytes, Operation] = {}
+    for op in ops:
+        if isinstance(op, Add):
+            before = next(claimed) - op.amount
+            require(not find_violation(op, before), "a balance is outside its bounds")
+            if op.key in last:
+                require(balance_after(last[op.key]) == before, _WRONG_SUM)
+            else:
+                opening[op.key] = before
+            op = to_put(op, before + op.amount)
+        if op.kind != "check":
+            last[op.key] = op
+        resolved.append(op)
+    return resolved, opening
+
+
+async def check_opening(
+    prover: Prover, opening: Mapping[bytes, int], states: Mapping[bytes, Record | None]
+) -> None:
+    """Check that the versions before a batch have the balances that its receipt implies."""
+    for key, balance in opening.items():
+        require(await _read_balance(prover, states[key], balance) == balance, _WRONG_SUM)
+
+
+async def is_add_rejected(
+    prover: Prover, rejection: AddRejectedError, ops: Sequence[Operation], state: Record | None
+) -> bool:
+    """Report whether the last of ops gets the rejection if state is its key's newest version."""
+    *earlier, add = ops
+    if not isinstance(add, Add):
+        return False
+    writes = [op for op in earlier if op.key == add.key and op.kind != "check"]
+    if rejection.code == "add_to_subject":
+        return rejection.balance is None and await _has_subject(prover, writes, state)
+    base, amount = sum_adds(writes)
+    likely = (rejection.balance or 0) - amount
+    start = balance_after(base) if base else await _read_balance(prover, state, likely)
+    before = None if start is None else start + amount
+    reported = before if before is not None and before in INT128 else None
+    return (rejection.code, rejection.balance) == (find_violation(add, before), reported)
+
+
+async def _has_subject(prover: Prover, writes: list[Operation], state: Record | None) -> bool:
+    for op in reversed(writes):
+        if op.subject or op.no_subject:
+            return bool(op.subject)
+    if state and state.op != PUT and state.seq:  # A deleted key keeps its subject.
+        state = (await prover.prove_version(state.key, state.seq - 1)).record
+    return bool(state and state.envelope)
+
+
+async def _read_balance(prover: Prover, state: Record | None, likely: int) -> int | None:
+    """Return the integer in a version, or None. The likely one needs no request."""
+    if not state or state.op != PUT:
+        return 0
+    if state.envelope or state.size > MAX_BALANCE_BYTES:
+        return None
+    if state.digest == sha256(b"%d" % likely).digest():
+        return likely
+    read = await prover.reads.fetch_value(state.key, state.seq, None)
+    if not isinstance(read, Entry) or read.value is None:
+        raise VerificationError(f"the server withholds the value of entry {state.seq}")
+    state.check_value(read.value)
+    return parse_balance(read.value)

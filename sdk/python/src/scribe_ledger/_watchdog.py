@@ -1,0 +1,193 @@
+"""Detects an endpoint that hangs.
+
+It probes the endpoint instead of timing the request, which may be slow for good reasons. The probes
+run in a thread, also for asyncio, so that they outlive a cancelled call and its event loop.
+"""
+
+import os
+import socket
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from typing import Any
+
+import httpx
+
+from ._io import IO, BlockingIO, Exchange, run
+from ._route import Route
+
+_PROBE_INTERVAL = 1.0  # the silence that causes a probe, and the timeout of the probe
+_VERDICT_TIME = 2.5 * _PROBE_INTERVAL  # A hang is normally detected by then.
+
+
+class HangError(httpx.TimeoutException):
+    def __init__(self, *, was_sent: bool = True) -> None:
+        super().__init__("no response to this request or to /livez")
+        self.was_sent = was_sent
+
+
+@dataclass(eq=False, slots=True)
+class _Flight:
+    """A request in flight to the endpoint with an index."""
+
+    endpoint: int
+    is_abandoned: bool = False
+    _socket: Any = None
+
+    async def start(self, layer: IO, request: httpx.Request) -> Exchange:
+        # A connection cannot be interrupted before it is established, so the first try is short.
+        timeouts = request.extensions["timeout"]
+        if (limit := timeouts["connect"]) > _VERDICT_TIME:
+            timeouts["connect"] = _VERDICT_TIME
+            try:
+                return await layer.send(request, self.attach)
+            except httpx.ConnectTimeout:
+                if self.is_abandoned:
+                    raise
+            timeouts["connect"] = limit
+        return await layer.send(request, self.attach)
+
+    @contextmanager
+    def explaining(self) -> Iterator[None]:
+        """Convert the error that `abandon` causes to HangError."""
+        try:
+            yield
+        except (httpx.TransportError, OSError) as error:
+            if not self.is_abandoned:
+                raise
+            is_unsent = isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
+            raise HangError(was_sent=not is_unsent) from None
+
+    def attach(self, connection: Any) -> None:
+        self._socket = connection
+
+    def abandon(self) -> None:
+        """Wake the thread or task that waits for the connection."""
+        self.is_abandoned, connection = True, self._socket
+        with suppress(OSError):
+            if isinstance(connection, socket.socket):
+                # SSLSocket.shutdown would first turn off encryption for a concurrent write.
+                socket.socket.shutdown(connection, socket.SHUT_RDWR)
+            elif connection:
+                connection.shutdown(socket.SHUT_RDWR)
+
+
+class Watchdog:
+    """Abandons the requests to an endpoint that fails a probe while another one responds.
+
+    `on_hang` receives the indexes of both. Safe for concurrent use.
+    """
+
+    def __init__(
+        self,
+        route: Route,
+        endpoints: list[httpx.URL],
+        on_hang: Callable[[int, int], None],
+    ) -> None:
+        self._route, self._endpoints, self._on_hang = route, endpoints, on_hang
+        self._reset()
+
+    def _reset(self) -> None:
+        self._pid, self._lock = os.getpid(), threading.Lock()
+        self._flights: set[_Flight] = set()
+        self._due: dict[int, float] = {}  # the time of the next probe of each awaited endpoint
+        self._is_running = False
+
+    async def send(self, layer: IO, endpoint: int, request: httpx.Request) -> Exchange:
+        """Send a request. Until its exchange is closed, a hang raises HangError."""
+        self._begin(flight := _Flight(endpoint))
+        is_waiting = False
+
+        async def read() -> bytes:
+            nonlocal is_waiting
+            is_waiting = True
+            with flight.explaining():
+                if not (chunk := await exchange.read()) and flight.is_abandoned:
+                    raise HangError
+            is_waiting = False
+            return chunk
+
+        async def close() -> None:
+            self._end(flight, has_response=not is_waiting)
+            await exchange.close()
+
+        try:
+            with flight.explaining():
+                exchange = await flight.start(layer, request)
+        except BaseException:
+            self._end(flight, has_response=False)
+            raise
+        return Exchange(exchange.status, exchange.headers, read, close)
+
+    def _begin(self, flight: _Flight) -> None:
+        if self._pid != os.getpid():  # The thread and the requests are the parent's.
+            self._reset()
+        with self._lock:
+            self._flights.add(flight)
+            self._due.setdefault(flight.endpoint, time.monotonic() + _PROBE_INTERVAL)
+            if not self._is_running:
+                with suppress(RuntimeError):  # No thread can start while the interpreter exits.
+                    threading.Thread(target=self._run, name="scribe-watchdog", daemon=True).start()
+                    self._is_running = True
+
+    def _end(self, flight: _Flight, *, has_response: bool) -> None:
+        """Forget a request. Without a response, its endpoint is still probed."""
+        # No lock is taken, because the garbage collector can end a watch in any thread.
+        flight.attach(None)
+        self._flights.discard(flight)
+        if has_response:
+            self._due.pop(flight.endpoint, None)
+
+    def close(self) -> None:
+        self._flights.clear()
+        self._due.clear()
+
+    def _run(self) -> None:
+        layer = BlockingIO(self._route)
+        while upcoming := self._find_next_probe():
+            due, endpoint = upcoming
+            time.sleep(max(0, due - time.monotonic()))
+            if self._due.get(endpoint) == due:
+                self._check(layer, endpoint)
+                self._due.pop(endpoint, None)
+        run(layer.close())
+
+    def _find_next_probe(self) -> tuple[float, int] | None:
+        with self._lock:
+            for flight in self._flights.copy():
+                self._due.setdefault(flight.endpoint, time.monotonic() + _PROBE_INTERVAL)
+            probes = [(due, endpoint) for endpoint, due in self._due.copy().items()]
+            self._is_running = bool(probes)
+            return min(probes, default=None)
+
+    def _check(self, layer: BlockingIO, endpoint: int) -> None:
+        # A refused connection is no hang: a node that has closed its port finishes its requests.
+        if self._probe(layer, endpoint) is not None:
+            return
+        count = len(self._endpoints)
+        for spare in ((endpoint + i) % count for i in range(1, count)):
+            if self._probe(layer, spare):
+                self._on_hang(endpoint, spare)
+                for flight in self._flights.copy():
+                    if flight.endpoint == endpoint:
+                        flight.abandon()
+                return
+
+    def _probe(self, layer: BlockingIO, endpoint: int) -> bool | None:
+        """Report whether a node is running, or return None after a timeout."""
+        timeouts = dict.fromkeys(("connect", "read", "write", "pool"), _PROBE_INTERVAL)
+        request = self._route.build("GET", self._endpoints[endpoint], "/livez", {}, None, timeouts)
+        try:
+            exchange = run(layer.send(request))
+            try:
+                if run(exchange.read()):
+                    run(exchange.read())  # Reaching the end keeps the connection.
+            finally:
+                run(exchange.close())
+        except httpx.TimeoutException:
+            return None
+        except (httpx.TransportError, OSError):
+            return False
+        return exchange.status < 500  # Otherwise it is a proxy whose node is down.
