@@ -4,31 +4,24 @@ import sys
 from datetime import datetime, timezone
 from pathlib import Path
 
-from scribe_ledger import Client, Transaction
-
-
-class InsufficientFundsError(Exception):
-    pass
+from scribe_ledger import Add, AddRejectedError, Client, ConditionFailedError, Put
 
 
 def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> bool:
     """Apply a payment once, however often it is submitted. Report whether this call applied it."""
     if cents <= 0:
         raise ValueError(f"the amount must be positive, got {cents}")
-
-    def transfer(tx: Transaction) -> bool:
-        if tx.get(f"payments/{payment_id}"):
-            return False
-        for account, change in ((payer, -cents), (payee, cents)):
-            entry = tx.get(f"balances/{account}")
-            balance = (entry.json() if entry else 0) + change
-            if balance < 0 and account != "bank":
-                raise InsufficientFundsError(f"{account} lacks {-balance} cents")
-            tx.put(f"balances/{account}", json=balance)
-        tx.put(f"payments/{payment_id}", json={"from": payer, "to": payee, "cents": cents})
-        return True
-
-    return bool(ledger.transact(transfer).value)
+    record = {"from": payer, "to": payee, "cents": cents}
+    transfer = [
+        Add(f"balances/{payer}", -cents, min=None if payer == "bank" else 0),
+        Add(f"balances/{payee}", cents),
+        Put(f"payments/{payment_id}", json=record, if_absent=True),
+    ]
+    try:
+        ledger.batch(transfer, prove=True)
+    except ConditionFailedError:
+        return False
+    return True
 
 
 def balances(ledger: Client, as_of: datetime) -> dict[str, int]:
@@ -50,8 +43,8 @@ def main(url: str, key_file: str) -> None:
         print("applied twice:", pay(ledger, "2", "alice", "bob", 2_500))
         try:
             pay(ledger, "3", "bob", "alice", 9_900)
-        except InsufficientFundsError as error:
-            print("declined:", error)
+        except AddRejectedError as error:
+            print(f"declined: {error.key} has only {error.balance} cents")
         now = datetime.now(timezone.utc)
         print("end of last month:", balances(ledger, month_end(now.year, now.month - 1)))
         print("end of this month, so far:", balances(ledger, month_end(now.year, now.month)))

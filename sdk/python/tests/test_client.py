@@ -151,6 +151,14 @@ def test_writer_rejects_operations_after_its_block(client: Client, prefix: str) 
     assert values(client.history(prefix)) == [b"2", b"1"]
 
 
+def test_filtered_watch_starts_inside_a_batch(client: Client, prefix: str) -> None:
+    first = client.batch([Put(f"{prefix}{n}", json={"n": n}) for n in range(3)]).seq
+    for n in (1, 4):
+        client.put(prefix, json={"n": n})
+    batches = client.watch_batches(prefix, from_seq=first + 2, filter="n != 1", limit=2)
+    assert [[entry.json()["n"] for entry in batch] for batch in batches] == [[0, 2], [4]]
+
+
 def test_streams_use_bounded_memory(client: Client, prefix: str) -> None:
     chunks, digest = [bytes([i]) * (1 << 20) for i in range(16)], hashlib.sha256()
     tracemalloc.start()
@@ -208,6 +216,10 @@ def test_iterator_outlives_an_event_loop(client: Client, prefix: str) -> None:
         (lambda c: c.put_stream("a", ""), "pass an open binary file"),
         (lambda c: c.put_stream("a", Path("file.bin")), "pass an open binary file"),
         (lambda c: c.writer(asyncio.Queue[str]().put), "cannot be an async function"),
+        (lambda c: c.add("a", 1.0), "amount must be an int"),
+        (lambda c: c.add("a", 1, min=False), "min must be an int"),
+        (lambda c: c.add("a", 1, min=1, max=0), "exceeds max"),
+        (lambda c: c.range(max_staleness=0), "positive number"),
         (lambda c: c.entries(after=12), "pass a seq as from_seq"),
         (lambda c: c.batch([("a", "b")]), "Put, Delete or Check"),
         (lambda c: c.watch(after="12"), "invalid position"),

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import scribe_ledger as scribe
-from proxy import Proxy, problem, url_of
+from proxy import Call, Proxy, Reply, problem, url_of
 from scribe_ledger import AsyncClient, AsyncTransaction, Client, Put, Transaction
 from scribe_ledger.testing import Node
 
@@ -63,6 +63,76 @@ def test_transaction_sees_its_writes(client: Client, prefix: str) -> None:
     assert again.repeated
     assert again.receipt
     assert again.receipt.seq == result.receipt.seq
+
+
+def test_transaction_mixes_adds_and_writes(client: Client, prefix: str) -> None:
+    a, b, c, d, e = (prefix + name for name in "abcde")
+    client.batch([Put(a, "10"), Put(b, "20")])
+
+    def edit(tx: Transaction) -> list[str]:
+        tx.delete(b)
+        tx.put(c, "30")
+        for key in (e, d, c, b, a, a):
+            tx.add(key, 1)
+        tx.put(d, "text")
+        tx.delete(e)
+        return [entry.text for entry in tx.range(prefix)]
+
+    result = client.transact(edit, attempts=1)
+    assert result.value == [e.text for e in client.range(prefix)] == ["12", "1", "31", "text"]
+    assert result.receipt
+    assert result.receipt.balances == (31, 1, 11, 12)
+
+    def overdraw(tx: Transaction) -> None:
+        tx.add(a, -13, min=0)
+        tx.delete(a)
+
+    with pytest.raises(scribe.AddRejectedError, match="bound_violated"):
+        client.transact(overdraw)
+
+
+def test_rejected_add_to_a_busy_key(proxy: Proxy, node: Node, prefix: str) -> None:
+    def credit_around(call: Call) -> Reply:
+        other.add(prefix, 1)
+        reply = call.forward()
+        other.add(prefix, 1)
+        return reply
+
+    proxy.has_state_proofs = True
+    proxy.handle = lambda call: credit_around(call) if "batch" in call.target else call.forward()
+    with Client(node.url) as other, Client(proxy.url, verify=node.verifier_key) as client:
+        with pytest.raises(scribe.AddRejectedError) as caught:
+            client.add(prefix, -4, min=0)
+        assert caught.value.balance == 3
+
+
+def test_cancelled_writer_flushes(node: Node, prefix: str) -> None:
+    async def write(client: AsyncClient) -> None:
+        async with client.writer(flush_interval=None) as writer:
+            await writer.put(prefix, "")
+            await asyncio.Event().wait()
+
+    async def main() -> None:
+        async with AsyncClient(node.url) as client:
+            task = asyncio.create_task(write(client))
+            await asyncio.sleep(0)
+            task.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await task
+            assert await client.get(prefix)
+
+    asyncio.run(main())
+
+
+def test_worker_process_flushes(node: Node, prefix: str) -> None:
+    script = f"""
+import multiprocessing, scribe_ledger
+def write(): scribe_ledger.Client({node.url!r}).writer(flush_interval=None).put({prefix!r}, "")
+multiprocessing.get_context("fork").Process(target=write).start()
+"""
+    subprocess.check_call([sys.executable, "-c", script])
+    with Client(node.url) as client:
+        assert client.get(prefix)
 
 
 @pytest.mark.parametrize(

@@ -360,3 +360,13 @@ def test_watch_reports_erasures(node: Node, verify: bool) -> None:
         assert list(client.plaintext_versions(receipt.subject_id)) == []
         plain = client.put(prefix + "a", "v", no_subject=True).seq
         assert [entry.seq for entry in client.plaintext_versions(receipt.subject_id)] == [plain]
+
+
+def test_add_to_a_subject(client: Client, prefix: str) -> None:
+    put, add = scribe.Put(prefix, "1", subject=prefix), scribe.Add(prefix, 1)
+    with pytest.raises(scribe.AddRejectedError, match="add_to_subject"):
+        client.batch([put, add])
+    for earlier in (put, scribe.Delete(prefix)):
+        client.batch([earlier])
+        with pytest.raises(scribe.AddRejectedError, match="add_to_subject"):
+            client.batch([add])

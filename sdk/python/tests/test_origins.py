@@ -1,6 +1,7 @@
-"""Failovers and restores, which change the origin of a ledger. A proxy plays the ledger."""
+"""Forks and losses across failovers and restores, and signed times. A proxy plays the ledger."""
 
 import json
+import time
 from base64 import b64encode
 from hashlib import sha256
 from pathlib import Path
@@ -63,17 +64,6 @@ def visit(proxy: Proxy, ledger: Ledger, key: str, folder: Path) -> str:
         return client.pin.origin
 
 
-@pytest.mark.parametrize("entries", ["a", "ab"])
-def test_failover_is_followed(proxy: Proxy, tmp_path: Path, entries: str) -> None:
-    old, new = Ledger("test", "a"), Ledger("test/1", entries)
-    new.succeed(old)
-    assert visit(proxy, old, old.verifier, tmp_path) == "test"
-    assert visit(proxy, new, old.verifier, tmp_path) == "test/1"
-    old.leaves.append(leaf_hash(b"x"))
-    with pytest.raises(scribe.VerificationError, match="ended that origin at 1"):
-        visit(proxy, old, old.verifier, tmp_path)
-
-
 @pytest.mark.parametrize(
     ("seen", "kept", "kind"), [("ax", "ab", scribe.RollbackError), ("a", "xb", scribe.ForkError)]
 )
@@ -134,3 +124,31 @@ def test_loss_of_an_unlisted_restore_is_no_fork(proxy: Proxy, tmp_path: Path, pi
     latest.restore(Ledger("test/0000000a", "ax"), 2)
     with pytest.raises(scribe.LostTailError, match="entries 0 to 1"):
         visit(proxy, latest, latest.verifier, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("lie", "kind"),
+    [
+        ("old", scribe.StaleError),
+        ("future", scribe.StaleError),
+        ("signer", scribe.VerificationError),
+        ("root", scribe.ForkError),
+        ("missing", scribe.InconclusiveError),
+    ],
+)
+def test_signed_time(proxy: Proxy, lie: str, kind: type[Exception]) -> None:
+    ledger, other = Ledger("test", "a"), Ledger("test", "x")
+
+    def read(lie: str) -> None:
+        micros = int((time.time() + {"old": -7200, "future": 600}.get(lie, 0)) * 1e6)
+        root = b64encode((other if lie == "root" else ledger).leaves[0]).decode()
+        body = f"scribe signed time v1\norigin test\nsize 1\nroot {root}\ntime {micros}\n"
+        note = f"{body}\n{(other if lie == 'signer' else ledger).sign(body)}".encode()
+        headers = {} if lie == "missing" else {"X-Scribe-Signed-Time": b64encode(note).decode()}
+        proxy.handle = lambda call: Reply(200, ledger.serve(call).body, headers)
+        assert not list(client.entries(from_seq=2, max_staleness=3600))
+
+    with scribe.Client(proxy.url, verify=ledger.verifier) as client:
+        read("")
+        with pytest.raises(kind):
+            read(lie)

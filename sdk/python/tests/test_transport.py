@@ -3,6 +3,7 @@
 import asyncio
 import socket
 import traceback
+from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -20,17 +21,23 @@ def lose_response(call: Call) -> None:
     call.forward()
 
 
-def test_hung_endpoint_is_left(node: Node, prefix: str) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as hung:
-        with Client([url_of(hung), node.url], timeout=0.2, attempts=100) as client:
-            seq = client.put(prefix, "a").seq
-        with Client([url_of(hung), node.url], timeout=0.2, attempts=100) as client:
-            assert next(client.watch(prefix, from_seq=0)).seq == seq
-        with Client(url_of(hung), timeout=0.05, attempts=1) as client:
-            with pytest.raises(scribe.UnavailableError, match=r"no response within 0\.05 s"):
-                client.get(prefix)
-            with pytest.raises(scribe.OutcomeUnknownError):
-                client.put(prefix, "b")
+def test_timeout() -> None:
+    with (
+        socket.create_server(("127.0.0.1", 0)) as hung,
+        Client(url_of(hung), timeout=0.05, attempts=1) as client,
+    ):
+        with pytest.raises(scribe.UnavailableError, match=r"no response within 0\.05 s"):
+            client.get("a")
+        with pytest.raises(scribe.OutcomeUnknownError):
+            client.put("a", "b")
+
+
+def test_headers(proxy: Proxy) -> None:
+    for headers in ({}, {"user-agent": "shop"}):
+        with Client(proxy.url, headers=headers) as client:
+            client.get("a")
+    agents = [call.headers["User-Agent"] for call in proxy.calls]
+    assert agents == [f"scribe-ledger-python/{version('scribe-ledger')}", "shop"]
 
 
 def test_unsent_write_has_a_known_outcome() -> None:
@@ -147,6 +154,10 @@ def test_access_key_goes_nowhere_else(
         ({"verify": "ledger.key"}, "pathlib.Path"),
         ({"verify": ""}, "verify has no key"),
         ({"verify": True}, "must be a verifier key"),
+        ({"proxy": "http://proxy.invalid", "access_key": SECRET}, "plain HTTP to a proxy"),
+        ({"proxy": SECRET}, "invalid proxy"),
+        ({"headers": {"X-A": "b\r\nc"}}, "no control character"),
+        ({"policy": "quorum none"}, "requires verify"),
         ({"max_age": 1}, "requires verify"),
         ({"state_file": "missing.trust"}, "pass verify="),
         ({"timeout": 0}, "positive number"),

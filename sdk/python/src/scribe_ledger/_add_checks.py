@@ -8,7 +8,6 @@ from ._balances import (
     balance_after,
     find_violation,
     parse_balance,
-    sum_adds,
     to_put,
 )
 from ._errors import AddRejectedError, VerificationError, require
@@ -62,12 +61,22 @@ async def is_add_rejected(
     writes = [op for op in earlier if op.key == add.key and op.kind != "check"]
     if rejection.code == "add_to_subject":
         return rejection.balance is None and await _has_subject(prover, writes, state)
-    base, amount = sum_adds(writes)
+    base, amount = _sum_adds(writes)
     likely = (rejection.balance or 0) - amount
     start = balance_after(base) if base else await _read_balance(prover, state, likely)
     before = None if start is None else start + amount
     reported = before if before is not None and before in INT128 else None
     return (rejection.code, rejection.balance) == (find_violation(add, before), reported)
+
+
+def _sum_adds(writes: Sequence[Operation]) -> tuple[Operation | None, int]:
+    """Return the last put or delete among the writes of one key, and the amount added since."""
+    amount = 0
+    for op in reversed(writes):
+        if not isinstance(op, Add):
+            return op, amount
+        amount += op.amount
+    return None, amount
 
 
 async def _has_subject(prover: Prover, writes: list[Operation], state: Record | None) -> bool:

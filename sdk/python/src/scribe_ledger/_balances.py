@@ -1,7 +1,6 @@
 """The arithmetic of adds, as the ledger performs it."""
 
 import re
-from collections.abc import Sequence
 
 from ._operations import INT128, Add, Operation, Put
 
@@ -38,13 +37,3 @@ def to_put(add: Operation, balance: int) -> Put:
     put = Put(add.key, str(balance), content_type=_CONTENT_TYPE, no_subject=True)
     put.if_seq, put.if_absent = add.if_seq, add.if_absent
     return put
-
-
-def sum_adds(writes: Sequence[Operation]) -> tuple[Operation | None, int]:
-    """Return the last put or delete among the writes of one key, and the amount added since."""
-    amount = 0
-    for op in reversed(writes):
-        if not isinstance(op, Add):
-            return op, amount
-        amount += op.amount
-    return None, amount

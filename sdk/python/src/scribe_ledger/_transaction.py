@@ -1,15 +1,14 @@
 """Serializable transactions: see docs/guides/transactions.md."""
 
-from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any, TypeVar
 
-from ._balances import balance_after, parse_balance, sum_adds, to_put
+from ._balances import balance_after, find_violation, parse_balance, to_put
 from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
 from ._errors import AddRejectedError, ConflictError, ProtocolError, ScribeError, ServerError
-from ._operations import NO_JSON, Add, Check, Delete, Operation, Put, RangeCheck
+from ._operations import INT128, NO_JSON, Add, Check, Delete, Operation, Put, RangeCheck
 from ._reads import Entries, Listing, Reads, Snapshot, take
 from ._results import Entry, TransactionResult, check_readable
 from ._transport import backoff
@@ -33,8 +32,9 @@ class AsyncTransaction:
         self._failure: Exception | None = None
         self._reads: dict[bytes, Entry | None] = {}
         self._ranges: list[RangeCheck] = []
-        self._writes: dict[bytes, list[Operation]] = {}  # by key, in order
-        self._adds: list[Add] = []
+        self._writes: dict[bytes, list[Operation]] = {}  # at most one put or delete, and then adds
+        self._adds: list[Add] = []  # in the order of the calls
+        self._replaced: list[list[Operation]] = []  # Other writes may rely on their bounds.
         self._subjects: dict[bytes, tuple[str | None, bool]] = {}  # of the last put of each key
 
     async def get(self, key: Key) -> Entry | None:
@@ -49,8 +49,9 @@ class AsyncTransaction:
     async def get_many(self, keys: Iterable[Key]) -> list[Entry | None]:
         """Read several keys, like `get`. An erased version is returned with `erased` set."""
         wanted = encode_keys(keys)
-        await self._read([key for key in wanted if not sum_adds(self._writes.get(key, ()))[0]])
-        return [_apply(self._writes.get(key, []), self._reads.get(key)) for key in wanted]
+        await self._read([key for key in wanted if _needs_read(self._writes.get(key, []))])
+        with self._guard():
+            return [_apply(self._writes.get(key, []), self._reads.get(key)) for key in wanted]
 
     def range(
         self,
@@ -94,6 +95,7 @@ class AsyncTransaction:
         """Buffer an `Add`. It reads nothing, so it conflicts only if the key is also read.
 
         The commit checks the bounds, and its receipt has the balances in the order of the calls.
+        A later put or delete of the key replaces the add, whose bounds must hold at the snapshot.
         """
         with self._guard():
             self._adds.append(op := Add(key, amount, min=min, max=max))
@@ -105,11 +107,9 @@ class AsyncTransaction:
             self._overwrite(Delete(key))
 
     def _overwrite(self, op: Operation) -> None:
-        """Buffer a put or delete, which replaces another unless an add depends on that."""
-        writes = self._writes.setdefault(op.key, [])
-        if writes and writes[-1].kind != "add":
-            writes.pop()
-        writes.append(op)
+        if (writes := self._writes.get(op.key)) and writes[-1].kind == "add":
+            self._replaced.append(writes)
+        self._writes[op.key] = [op]
 
     @contextmanager
     def _guard(self) -> Iterator[None]:
@@ -150,7 +150,8 @@ class AsyncTransaction:
             if own and (not head or _is_at_or_before(own[-1][0], head.key_bytes, reverse)):
                 key, writes = own.pop()
                 base, head = (head, None) if head and head.key_bytes == key else (None, head)
-                entry = _apply(writes, base)
+                with self._guard():
+                    entry = _apply(writes, base)
             elif head:
                 key, entry, head = head.key_bytes, head, None
             else:
@@ -162,25 +163,23 @@ class AsyncTransaction:
 
     async def _build_batch(self) -> list[Operation]:
         """Return the writes, and a condition or check for everything that was read."""
-        deleted = [key for key, writes in self._writes.items() if writes[0].kind == "delete"]
-        if deleted or self._failure:
-            await self._read(deleted)  # A batch can delete only live keys.
-        queues = {key: deque(writes) for key, writes in self._writes.items()}
-        for key in deleted:
-            if not self._reads[key]:
-                queues[key].popleft()
-        if not any(queues.values()):
+        ops = {key: writes[0] for key, writes in self._writes.items() if writes[0].kind != "add"}
+        # A batch can delete only live keys.
+        needed = [key for key, op in ops.items() if op.kind == "delete"]
+        needed += [writes[0].key for writes in self._replaced if _needs_read(writes)]
+        if needed or self._failure:
+            await self._read(needed)
+        for writes in self._replaced:
+            _sum_balance(writes, self._reads.get(writes[0].key))
+        replaced = {op for writes in self._replaced for op in writes}
+        adds = [add for add in self._adds if add not in replaced]
+        ops = {key: op for key, op in ops.items() if op.kind == "put" or self._reads[key]}
+        if not ops and not adds:
             return []
         for key, entry in self._reads.items():
-            if not queues.get(key):
-                queues[key] = deque([Check(key, if_absent=True)])
-            op = queues[key][0]
+            op = ops.setdefault(key, Check(key, if_absent=True))
             op.if_seq, op.if_absent = entry.seq if entry else None, entry is None
-        ops: list[Operation] = []
-        for add in self._adds:  # Their order is that of the balances.
-            while not ops or ops[-1] is not add:
-                ops.append(queues[add.key].popleft())
-        return [*ops, *(op for key in sorted(queues) for op in queues[key]), *self._ranges]
+        return [*(ops[key] for key in sorted(ops)), *adds, *self._ranges]
 
 
 async def transact(
@@ -217,7 +216,8 @@ async def transact(
             if isinstance(tx._failure, ServerError) and tx._failure.code == "history_changed":
                 conflict = tx._failure
                 continue
-            if may_be_applied and not tx._failure and (earlier := await find_earlier_commit()):
+            is_verdict = isinstance(tx._failure, AddRejectedError | None)
+            if may_be_applied and is_verdict and (earlier := await find_earlier_commit()):
                 return earlier
             raise
         finally:
@@ -244,16 +244,32 @@ def _is_at_or_before(a: bytes, b: bytes, reverse: bool) -> bool:
     return a >= b if reverse else a <= b
 
 
+def _needs_read(writes: list[Operation]) -> bool:
+    """Report whether the result of a key's buffered writes depends on its stored version."""
+    return not writes or writes[0].kind == "add"
+
+
 def _sum_balance(writes: list[Operation], stored: Entry | None) -> int:
-    base, amount = sum_adds(writes)
-    start = balance_after(base) if base else parse_balance(stored.value or b"") if stored else 0
-    has_subject = base.subject if base else stored and stored.subject_id
-    if start is not None and not has_subject:
-        return start + amount
-    key, code = decode_key(writes[0].key), "add_to_subject" if has_subject else "not_an_integer"
-    error = AddRejectedError(f"409 {code}: cannot add to {key!r:.200}")
-    error.status, error.code, error.key = 409, code, key
-    raise error
+    """Return the result of a key's buffered adds, or raise the ledger's error for them."""
+    if _needs_read(writes):
+        balance = parse_balance(stored.value or b"") if stored else 0
+        subject = stored.subject_id if stored else None
+    else:
+        balance, subject = balance_after(writes[0]), writes[0].subject
+    if subject or balance is None:
+        raise _add_rejected(writes[0], "add_to_subject" if subject else "not_an_integer", None)
+    for add in (op for op in writes if isinstance(op, Add)):
+        if code := find_violation(add, balance):
+            raise _add_rejected(add, code, balance if balance in INT128 else None)
+        balance += add.amount
+    return balance
+
+
+def _add_rejected(op: Operation, code: str, balance: int | None) -> AddRejectedError:
+    key = decode_key(op.key)
+    error = AddRejectedError(f"409 {code}: an add to {key!r:.200} fails in this transaction")
+    error.status, error.code, error.key, error.balance = 409, code, key, balance
+    return error
 
 
 def _apply(writes: list[Operation], stored: Entry | None) -> Entry | None:

@@ -35,6 +35,7 @@ _EARLY_REJECTION_TIMEOUT = 2
 _WATCH_SILENCE = 30  # three heartbeats
 # A rotation without overlap invalidates a secret just before the new one reaches its file.
 _NEW_SECRET_POLLS, _NEW_SECRET_INTERVAL = 10, 0.1
+_REPLACED = "the node belongs to a cluster that a failover has replaced"
 _LAG_CODES = "bad_request", "no_route", "key_not_found", "version_not_found"
 
 LOG = logging.getLogger("scribe_ledger")
@@ -77,6 +78,8 @@ class Transport:
         self._timeout = timeout
         self._attempts = attempts
         self._preferred = 0  # the endpoint that the next call tries first
+        self._generations = [0] * len(endpoints)  # Each failover increases that of the ledger.
+        self._generation = 0
         self._is_closed = False
         self._last_hint = ""  # every page of a list repeats its hint
 
@@ -205,7 +208,14 @@ class Transport:
     async def _attempt(self, endpoint: int, request: Request) -> Response:
         self.check_open()
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), self._timeout)
+        if self._generations[endpoint] < self._generation:
+            await self._confirm_generation(endpoint, timeouts)
         exchange = await self._start(endpoint, request, timeouts)
+        # A failure may be a proxy's, and a node's own reports whether a write was applied.
+        is_from_node = exchange.status < 300 or "X-Scribe-Region" in exchange.headers
+        if is_from_node and not self._note_generation(endpoint, exchange) and exchange.status < 500:
+            await exchange.close()
+            raise LinkError(_REPLACED)
         self.report_hint(exchange.headers.get("X-Scribe-Hint", ""))
         if request.is_watch and exchange.status == 200:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
@@ -223,6 +233,25 @@ class Transport:
         if request.check:
             request.check(response)
         return response
+
+    def _note_generation(self, endpoint: int, exchange: Exchange) -> bool:
+        """Record an endpoint's generation, and report whether it is the newest."""
+        if len(self.endpoints) == 1:
+            return True
+        generation = parse_digits(exchange.headers.get("X-Scribe-Generation", "")) or 0
+        self._generations[endpoint] = generation
+        self._generation = max(self._generation, generation)
+        return generation == self._generation
+
+    async def _confirm_generation(self, endpoint: int, timeouts: dict[str, float]) -> None:
+        """Check that an endpoint has joined the new cluster. The former one would lose a write."""
+        try:
+            exchange = await self._start(endpoint, Request("GET", "/health"), timeouts)
+        except LinkError as error:
+            raise LinkError(str(error), was_sent=False) from None
+        await exchange.close()
+        if not self._note_generation(endpoint, exchange):
+            raise LinkError(_REPLACED, was_sent=False)
 
     async def _start(self, endpoint: int, request: Request, timeouts: dict[str, float]) -> Exchange:
         """Send a request, and return once the headers of the response have arrived."""
