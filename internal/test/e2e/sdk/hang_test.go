@@ -88,7 +88,7 @@ func sdkHungMember(t *testing.T) {
 
 	connect("stale")
 	entries, staleGet, staleRange := ledger.entries(t), get.with("stale", true), prefixRequest("range", "k").with("stale", true)
-	group.run("stale", func(_ *testing.T, d *driver) { 
+	group.run("stale", func(_ *testing.T, d *driver) {
 		d.wantRead(entries, staleGet, staleRange, staleGet.with("max_staleness_ms", 60_000))
 	})
 	leader.Kill()

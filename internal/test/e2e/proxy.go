@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 )
 
@@ -36,7 +35,7 @@ func StartProxy(c *Cluster, t *testing.T, program, config, path string) *Process
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p.Cmd.Stdout, p.Cmd.Stderr, p.Cmd.SysProcAttr = p.Log, p.Log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p.Cmd.Stdout, p.Cmd.Stderr = p.Log, p.Log
 	if err := p.Cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
