@@ -1,5 +1,6 @@
 """Serializable transactions: see docs/guides/transactions.md."""
 
+import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from datetime import datetime, timezone
@@ -201,11 +202,13 @@ async def transact(
 
     if not is_new_key and (earlier := await find_earlier_commit()):
         return earlier
-    conflict = None
+    conflict, began = None, 0.0
     for attempt in range(attempts):
         if attempt:
-            await writes.transport.io.sleep(backoff(attempt - 1, 0.002, 0.5))
-        tx = AsyncTransaction(reads)
+            # A wait that is shorter than a few attempts would only lead to the next conflict.
+            least = max(0.002, 4 * (time.monotonic() - began))
+            await writes.transport.io.sleep(backoff(attempt - 1, least, 0.5))
+        tx, began = AsyncTransaction(reads), time.monotonic()
         # A function that writes nothing may have seen the effect of a concurrent call with the
         # same key. Its verdict, such as "insufficient funds", would hide that the call was applied.
         may_be_applied = not is_new_key or attempt > 0
