@@ -136,7 +136,7 @@ var layers = []map[string]string{
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
 		"internal/admin/migrate":   "access client humanize spool system tlog",
-		"internal/admin/reconcile": "access client command erasure index manifest merkle recovery system tlog",
+		"internal/admin/reconcile": "access client command erasure index integer manifest merkle recovery system tlog",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
 	},

@@ -38,7 +38,8 @@ func newReconcileCommand(run *runner, env *environment, conn *connector, prompt 
 		Long: `Reconcile fetches the unreplicated writes (the tail) from the members that a
 failover left behind, and shows the most recent tail next to what has been
 written since. It changes nothing unless --append is given:
-  all        append every write, even over newer versions, which stay in history
+  all        append every write, even over newer versions, which stay in history,
+             but never over a changed balance
   unchanged  append only the writes whose key has no newer version, and a
              transaction only if what it read is unchanged too
   none       append nothing, but record the decision

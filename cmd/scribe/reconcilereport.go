@@ -156,6 +156,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
 		{reconcile.IndexChange, "indexes that were added or dropped, which is never repeated"},
 		{reconcile.SubjectConflict, "UNENCRYPTED VALUES of keys that have since been given a subject, which are never appended"},
+		{reconcile.BalanceConflict, "BATCHES WITH A CHANGED BALANCE, which are never appended; send them again with their idempotency keys"},
 		{reconcile.SubjectChange, "ERASURES OR LEGAL HOLDS, which are never repeated"},
 		{reconcile.Reserved, "audit trail and reconcile entries, which are never appended"},
 	} {

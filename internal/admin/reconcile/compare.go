@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
@@ -38,6 +39,8 @@ const (
 	SubjectChange State = "subject_change"
 	// an unencrypted put of a key that has since been given a subject; never appended
 	SubjectConflict State = "subject_conflict"
+	// its batch would replace a balance that differs from the one in the lost region; never appended
+	BalanceConflict State = "balance_conflict"
 	Reserved        State = "reserved" // any other entry under the reserved prefix or Prefix; never appended
 )
 
@@ -57,6 +60,11 @@ func (r *Row) isPending() bool {
 }
 
 func (r *Row) isPlainPut() bool { return r.Op == client.OpPut && !erasure.IsEnvelope(r.ContentType) }
+
+// isBalance reports whether an add has written the row, or the version of key that it would replace.
+func (r *Row) isBalance(key *keyState) bool {
+	return key.isBalance || r.ContentType == integer.ContentType
+}
 
 // Counts holds the number of rows in each state.
 type Counts map[State]uint64
@@ -215,7 +223,7 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 	if newest == nil {
 		return keyState{}, err
 	}
-	state := keyState{live: newest.Op == client.OpPut, next: newest.Seq + 1}
+	state := keyState{live: newest.Op == client.OpPut, next: newest.Seq + 1, isBalance: newest.ContentType == integer.ContentType}
 	if state.hasSubject, err = t.hasSubject(ctx, newest); err != nil || newest.Seq < t.Common {
 		return state, err
 	}

@@ -22,6 +22,7 @@
 //     version is appended only on the condition that its key is unchanged.
 //   - With Unchanged, each version is written on the condition that its key has not changed since
 //     it was looked up. A transaction also has the condition that its reads are unchanged (reads.go).
+//   - With any choice, a balance is appended only on top of the version that it was derived from.
 //   - The versions of a key are appended in order. The ledger's own entries are never appended.
 //   - Only one window of values is in memory at a time.
 package reconcile

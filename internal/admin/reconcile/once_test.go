@@ -28,6 +28,10 @@ func TestEachWriteTakesEffectOnce(t *testing.T) {
 		{"same value by another request", "k=1#1", "k=1#2", "k=1 k=1", 1},
 		{"transaction that read other versions", "k=1#1", "k=2#1", "k=2", 0},
 		{"transaction that wrote other keys", "a=1,b=1#1", "c=1,d=1#1", "c=1 d=1", 0},
+		{"unchanged balances", "a=+9,b=+1#1 a=+8,c=+1#2", "k=1", "k=1 a=+9 b=+1 a=+8 c=+1", 4},
+		{"changed balance, and one derived from its batch", "a=+9,b=+1#1 a=+8,c=+1#2 d=+1", "b=+1", "b=+1 d=+1", 1},
+		{"put over a changed balance", "b=5", "b=+1", "b=+1", 0},
+		{"balance derived from a superseded put", "a=9,o=1#1 a=+8#2 o=2#3", "o=2#3", "o=2", 0},
 		{"forgotten key", "o=pending#1 k=1", "o=pending#1 o=paid", "o=pending o=paid k=1", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -68,6 +72,13 @@ func TestLaterWriteIsRetriedDuringTheRun(t *testing.T) {
 	f.beforeWrite(2, func() { f.write("o=paid#2") })
 	f.must(f.append(All))
 	f.want("o=paid"+filler, windowEntries)
+}
+
+func TestBalanceChangesDuringTheRun(t *testing.T) {
+	f := newFork(t, "", "b=+1", "")
+	f.beforeWrite(2, func() { f.write("b=+7") })
+	f.must(f.append(All))
+	f.want("b=+7", 0)
 }
 
 func TestAllAppendsToABusyKey(t *testing.T) {

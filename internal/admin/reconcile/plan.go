@@ -13,6 +13,7 @@ type keyState struct {
 	next  uint64        // all versions have a lower seq
 	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
 
+	isBalance         bool // an add has written the newest version
 	hasSubject        bool
 	isEncryptedInTail bool // a write of the current window would give it a subject
 }
@@ -33,6 +34,8 @@ type planner struct {
 	// For each key, the first write to that key that is not appended although the key is unchanged.
 	// Later writes of the key must not overtake that write.
 	held map[string]uint64
+	// For each key, the first write to that key that was retried or superseded.
+	skipped map[string]uint64
 	// For each key, the last write to that key whose retry could still be recognized.
 	lastKeyed map[string]uint64
 	changes   map[string]int // how often clients have changed each key between plan and append
@@ -41,7 +44,7 @@ type planner struct {
 
 func newPlanner(reads *readSet) *planner {
 	return &planner{reads: reads, retried: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
-		lastKeyed: map[string]uint64{}, changes: map[string]int{}, lastLinkedRetry: map[string]uint64{}}
+		lastKeyed: map[string]uint64{}, changes: map[string]int{}, lastLinkedRetry: map[string]uint64{}, skipped: map[string]uint64{}}
 }
 
 // noteRetry records that the client repeated w after the histories diverged. isLinked indicates
@@ -83,29 +86,36 @@ func (p *planner) canBeSuperseded(w *write, key string) bool {
 
 // classify returns the state of a write that has no companion. keys must have all of its keys.
 func (p *planner) classify(w *write, keys map[string]*keyState) State {
-	if p.retried[w.seq()] {
-		return Retried
+	hasRow := func(is func(*Row, *keyState) bool) bool {
+		return slices.ContainsFunc(w.rows, func(r *Row) bool { return is(r, keys[r.Key()]) })
 	}
-	if slices.ContainsFunc(w.rows, func(r *Row) bool {
+	follows := func(first map[string]uint64, r *Row) bool {
+		at, ok := first[r.Key()]
+		return ok && at < w.position
+	}
+	hasChanged := func(r *Row, key *keyState) bool { return key.since != nil || follows(p.held, r) }
+	state, omitted := Uncertain, p.held
+	switch {
+	case p.retried[w.seq()]:
+		state, omitted = Retried, p.skipped
+	case hasRow(func(r *Row, key *keyState) bool {
+		return r.isBalance(key) && (hasChanged(r, key) || follows(p.skipped, r))
+	}):
+		state = BalanceConflict
+	case hasRow(func(r *Row, _ *keyState) bool {
 		return p.lastRetry[r.Key()] > w.seq() || p.lastLinkedRetry[r.Key()] > w.firstPosition
-	}) {
-		return Superseded
-	}
-	state := Conflict
-	if slices.ContainsFunc(w.rows, func(r *Row) bool { return r.isPlainPut() && keys[r.Key()].hasSubject && keys[r.Key()].since != nil }) {
+	}):
+		state, omitted = Superseded, p.skipped
+	case hasRow(func(r *Row, key *keyState) bool { return r.isPlainPut() && key.hasSubject && key.since != nil }):
 		state = SubjectConflict
-	} else if !p.reads.isStale(w) && !slices.ContainsFunc(w.rows, func(r *Row) bool {
-		at, isHeld := p.held[r.Key()]
-		return keys[r.Key()].since != nil || isHeld && at < w.position
-	}) {
-		if w.seq() >= p.reads.known {
-			return Missing
-		}
-		state = Uncertain
+	case p.reads.isStale(w) || hasRow(hasChanged):
+		state = Conflict
+	case w.seq() >= p.reads.known:
+		return Missing
 	}
 	for _, r := range w.rows {
-		if at, isHeld := p.held[r.Key()]; keys[r.Key()].since == nil && (!isHeld || at > w.position) {
-			p.held[r.Key()] = w.position
+		if keys[r.Key()].since == nil && !follows(omitted, r) {
+			omitted[r.Key()] = w.position
 		}
 	}
 	return state
@@ -169,7 +179,7 @@ func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, l
 		version := client.BatchOp{Op: r.Op, Key: r.Key(), Value: r.Value, ContentType: r.ContentType}
 		// The lost region knew this subject, so the write has opted out of it.
 		version.NoSubject = r.isPlainPut() && (key.hasSubject || key.isEncryptedInTail)
-		if choice == Unchanged || p.canBeSuperseded(w, r.Key()) {
+		if choice == Unchanged || r.isBalance(key) || p.canBeSuperseded(w, r.Key()) {
 			version.If = client.IfUnchangedSince(key.next)
 		}
 		s.versions, live[key] = append(s.versions, version), r.Op == client.OpPut

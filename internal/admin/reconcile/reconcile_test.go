@@ -15,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -39,6 +40,14 @@ func valueOf(short string) []byte {
 		return append([]byte(short), make([]byte, largePadding)...)
 	}
 	return []byte(short)
+}
+
+// contentTypeOf makes a value with a plus sign the result of an add.
+func contentTypeOf(value []byte) string {
+	if bytes.HasPrefix(value, []byte("+")) {
+		return integer.ContentType
+	}
+	return "text/x"
 }
 
 // fork is a running ledger, and the tail of another history of it.
@@ -120,7 +129,7 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 		e := recovery.TailEntry{Value: value, Record: tlog.Record{Op: tlog.OpDelete, Seq: tree.Size(), Time: time, Key: []byte(key),
 			ValueSize: uint64(len(value)), ValueHash: sha256.Sum256(value)}}
 		if put {
-			e.Op, e.ContentType = tlog.OpPut, "text/x"
+			e.Op, e.ContentType = tlog.OpPut, contentTypeOf(value)
 		}
 		if key == filterKey {
 			e.Principal = system.FilterPrincipal
@@ -170,7 +179,7 @@ const filterKey = "scribe-filter/0"
 func opsOf(word string) (ops []client.BatchOp) {
 	for op := range strings.SplitSeq(word, ",") {
 		if key, value, put := strings.Cut(op, "="); put {
-			ops = append(ops, client.BatchOp{Op: client.OpPut, Key: key, Value: valueOf(value), ContentType: "text/x"})
+			ops = append(ops, client.BatchOp{Op: client.OpPut, Key: key, Value: valueOf(value), ContentType: contentTypeOf([]byte(value))})
 		} else {
 			ops = append(ops, client.BatchOp{Op: client.OpDelete, Key: key})
 		}
@@ -195,7 +204,7 @@ func (f *fork) write(words string) (seq uint64) {
 			f.must(err)
 			seq = receipt.FirstSeq
 		case ops[0].Op == client.OpPut:
-			receipt, err := f.user.Put(f.Context(), ops[0].Key, ops[0].Value, client.PutOptions{ContentType: "text/x", IdempotencyKey: key})
+			receipt, err := f.user.Put(f.Context(), ops[0].Key, ops[0].Value, client.PutOptions{ContentType: ops[0].ContentType, IdempotencyKey: key})
 			f.must(err)
 			seq = receipt.Seq
 		default:
@@ -223,7 +232,7 @@ func (f *fork) want(history string, companions int) {
 		case strings.HasPrefix(e.Key, Prefix):
 		case e.Op == client.OpDelete:
 			words = append(words, e.Key)
-		case e.ContentType == "text/x" && bytes.Equal(e.Value, valueOf(short)):
+		case e.ContentType == contentTypeOf(e.Value) && bytes.Equal(e.Value, valueOf(short)):
 			words = append(words, e.Key+"="+short)
 		}
 	}
