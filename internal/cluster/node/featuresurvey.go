@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/singleflight"
 )
 
 // tenantSurveyLifetime is how long a node relies on a survey that has found no older member.
@@ -42,20 +44,21 @@ func (d description) lacksTenants() bool { return d.hasResponded && !d.Tenants }
 type addSurvey struct {
 	describeMembers func(context.Context) []description
 
-	mu        sync.Mutex // held during a survey
+	surveys   singleflight.Group
 	hasPassed atomic.Bool
 }
 
-// isSupported reports whether no running member lacks adds.
+// isSupported reports whether no running member lacks adds. Concurrent calls share a survey.
 func (s *addSurvey) isSupported(ctx context.Context) bool {
-	if s.hasPassed.Load() {
-		return true
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.hasPassed.Load() && ctx.Err() == nil {
-		lacksAdds := func(d description) bool { return d.hasResponded && !d.Adds }
-		s.hasPassed.Store(!slices.ContainsFunc(s.describeMembers(context.WithoutCancel(ctx)), lacksAdds))
+	if !s.hasPassed.Load() {
+		<-s.surveys.DoChan("", func() (any, error) {
+			if !slices.ContainsFunc(s.describeMembers(context.WithoutCancel(ctx)), description.lacksAdds) {
+				s.hasPassed.Store(true)
+			}
+			return nil, nil
+		})
 	}
 	return s.hasPassed.Load()
 }
+
+func (d description) lacksAdds() bool { return d.hasResponded && !d.Adds }

@@ -307,7 +307,7 @@ func (s *submitter) admitAdds(ctx context.Context) error {
 		}
 	}
 	if s.status.Load().Members.Level < command.LevelAdd || !s.adds.isSupported(ctx) {
-		return lookupError(ctx, command.ErrAddUnsupported)
+		return command.ErrAddUnsupported
 	}
 	return nil
 }
