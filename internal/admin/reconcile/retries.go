@@ -9,9 +9,11 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -189,7 +191,8 @@ func (f *retryFinder) isRetried(ctx context.Context, w *write) (bool, error) {
 	} else if f.tail.hasNoKey(w) {
 		return false, nil
 	}
-	if before <= f.tail.Common {
+	// Another payment of the same amount leads to the same balances.
+	if before <= f.tail.Common || !slices.ContainsFunc(w.rows, func(r *Row) bool { return r.ContentType != integer.ContentType }) {
 		return false, nil
 	}
 	for _, r := range w.rows {
