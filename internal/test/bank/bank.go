@@ -79,6 +79,9 @@ func (b *Bank) complete(ctx context.Context, c *client.Client, id string, transa
 			books{tx}.put(journalPrefix+id, 1)
 			return transact(books{tx})
 		})
+		if client.IsCode(err, client.CodeBoundViolated) && !errors.As(err, new(*client.OutcomeUnknownError)) {
+			err = errDeclined
+		}
 		isDone = err == nil || errors.Is(err, errDeclined)
 		b.locked(func() {
 			b.counts.Conflicts += max(runs-1, 0)
@@ -118,7 +121,7 @@ func (b *Bank) handleFailure(ctx context.Context, err error) {
 		return
 	}
 	if client.Refused(err) || errors.Is(err, client.ErrInconclusive) || errors.As(err, new(*client.ProtocolError)) || errors.Is(err, errors.ErrUnsupported) ||
-		client.IsCode(err, client.CodeBadRequest, client.CodeIdempotencyMismatch, client.CodeHistoryChanged, "internal") {
+		client.IsCode(err, client.CodeBadRequest, client.CodeIdempotencyMismatch, client.CodeHistoryChanged, client.CodeNotAnInteger, "internal") {
 		b.locked(func() { b.anomaly = cmp.Or(b.anomaly, err) })
 	}
 	select {
@@ -129,24 +132,26 @@ func (b *Bank) handleFailure(ctx context.Context, err error) {
 
 // CheckLedger replays the ledger after the tellers have stopped, and returns the first anomaly.
 func (b *Bank) CheckLedger(ctx context.Context, c *client.Client) error {
-	s, applied := state{}, map[string]uint64{}
+	s, applied, current := state{}, map[string]uint64{}, ""
 	for e, err := range c.Entries(ctx, client.EntriesOptions{}) {
 		if err != nil {
 			return err
 		}
-		switch id, endsBatch := strings.CutPrefix(e.Key, journalPrefix); {
-		case endsBatch:
+		switch id, isJournal := strings.CutPrefix(e.Key, journalPrefix); {
+		case isJournal:
 			if _, twice := applied[id]; twice || b.declined[id] {
 				return fmt.Errorf("entry %d applies transaction %s, which was declined or already applied", e.Seq, id)
 			}
-			if err := s.check(); err != nil {
-				return fmt.Errorf("after transaction %s at entry %d: %w", id, e.Seq, err)
-			}
-			applied[id] = e.Seq
+			current, applied[id] = id, e.Batch.FirstSeq+e.Batch.Count-1
 		case e.Op == client.OpPut && strings.HasPrefix(e.Key, "bank/"):
 			s[e.Key] = parseNumber(e.Value)
 		case e.Op == client.OpDelete:
 			delete(s, e.Key)
+		}
+		if last, ok := applied[current]; ok && last == e.Seq {
+			if err := s.check(); err != nil {
+				return fmt.Errorf("after transaction %s at entry %d: %w", current, e.Seq, err)
+			}
 		}
 	}
 	for id, seq := range b.committed {

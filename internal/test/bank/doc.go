@@ -6,6 +6,8 @@
 //
 //   - A transfer keeps the total constant and no balance negative. It relies on the conditions of
 //     its writes. Some transfers go from an account to itself.
+//   - A payment is a transfer made of adds, and relies on the minimum of its debit. Some payments
+//     debit with a put, and only credit with an add.
 //   - A guard goes off duty only if the other guard is on duty. This relies on the check of a key's
 //     version; without it, there is write skew.
 //   - A vault opens only if the other vault has no key. This relies on the check of an absent key.

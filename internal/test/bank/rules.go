@@ -16,8 +16,7 @@ const (
 	guardPrefix   = "bank/guard/" // 1 if on duty
 	loanPrefix    = "bank/loan/"
 	vaultPrefix   = "bank/vault/" // exists while the vault is open
-	// Every transaction that writes also creates a key with this prefix. It sorts after the other
-	// keys, so it is the last entry of its batch.
+	// Every transaction that writes also creates a key with this prefix.
 	journalPrefix = "journal/"
 )
 

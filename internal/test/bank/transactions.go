@@ -3,6 +3,7 @@ package bank
 import (
 	"errors"
 	"fmt"
+	"math/big"
 	"math/rand/v2"
 	"strconv"
 
@@ -26,6 +27,10 @@ func (b books) get(key string) int {
 }
 
 func (b books) put(key string, n int) { _ = b.tx.Put(key, strconv.AppendInt(nil, int64(n), 10)) }
+
+func (b books) add(account string, amount int) error {
+	return b.tx.Add(account, big.NewInt(int64(amount)), client.TxAddOptions{Min: new(big.Int)})
+}
 
 func (b books) list(o client.TxRangeOptions) state {
 	found := state{}
@@ -58,13 +63,17 @@ func (b books) withdraw(account string, amount int) error {
 func drawTransaction(r *rand.Rand, id string) func(books) error {
 	from, to := fmt.Sprint(accountPrefix, r.IntN(accounts)), fmt.Sprint(accountPrefix, r.IntN(accounts))
 	amount, own, reverse := 1+r.IntN(openingBalance), r.IntN(2), r.IntN(2) == 0
-	switch r.IntN(4) {
+	switch r.IntN(6) {
 	case 0:
 		return func(b books) error { return b.transfer(from, to, amount) }
 	case 1:
 		return func(b books) error { return b.changeGuard(own) }
 	case 2:
 		return func(b books) error { return b.useVault(own) }
+	case 3:
+		return func(b books) error { return errors.Join(b.add(from, -amount), b.add(to, amount)) }
+	case 4:
+		return func(b books) error { return errors.Join(b.withdraw(from, amount), b.add(to, amount)) }
 	}
 	return func(b books) error { return b.lend(from, loanPrefix+id, 1+amount/10, reverse) }
 }
