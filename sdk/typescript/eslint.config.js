@@ -27,6 +27,14 @@ export default ts.config(
   },
   {
     files: ["**/*.mjs"],
-    languageOptions: { globals: { Buffer: "readonly", console: "readonly", process: "readonly" } },
+    languageOptions: {
+      globals: {
+        AbortSignal: "readonly",
+        DOMException: "readonly",
+        Buffer: "readonly",
+        console: "readonly",
+        process: "readonly",
+      },
+    },
   },
 );

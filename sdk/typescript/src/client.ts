@@ -1,27 +1,33 @@
+import type { Amount } from "./balance.js";
 import type { CallOptions } from "./base/async.js";
 import { type Data, toByteString, toBytes } from "./base/bytes.js";
+import { Closable } from "./base/closable.js";
 import { requireEd25519 } from "./base/ed25519.js";
 import { rangeOf, toKey } from "./base/keyrange.js";
-import { formatNanos } from "./base/time.js";
+import { isBlob, isBytes } from "./base/runtime.js";
+import { serializable } from "./base/serialize.js";
 import type { Entry, Version } from "./entry.js";
 import { type Loss, checkArgument } from "./errors.js";
 import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
 import { addKeyChain } from "./evidence/keychain.js";
 import { requestEvidence, requestIndexEvidence } from "./evidence/request.js";
-import { selectEntries } from "./filter/selection.js";
-import { type Context, Transport, parseAccessKey } from "./http/transport.js";
+import { type Filtering, selectEntries, selectEvents } from "./filter/selection.js";
+import { parseAccessKey } from "./http/credentials.js";
+import { type Context, Transport } from "./http/transport.js";
 import { type Source, ValueUpload } from "./http/upload.js";
 import { isDotSegment } from "./http/url.js";
 import { type Index, addIndex, dropIndex, listIndexes, rebuildIndex, toSearch } from "./indexes.js";
 import {
   type BatchOp,
   type Operation,
+  newAdd,
   newOperation,
   parseOperation,
   stringify,
   withJsonType,
 } from "./operation.js";
 import {
+  type AddOptions,
   type AsOfOptions,
   type ClientOptions,
   type DeleteOptions,
@@ -36,8 +42,10 @@ import {
   type PutOptions,
   type QueryOptions,
   type RangeOptions,
+  type ReadOptions,
   type RebuildOptions,
   type Seq,
+  VERIFYING,
   type WatchOptions,
   type WriteOptions,
   checkArray,
@@ -46,7 +54,6 @@ import {
   toSelector,
   toSeq,
 } from "./options.js";
-import { hashSecret } from "./proven/access.js";
 import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
 import { Prover } from "./proven/prover.js";
 import { ProvenReader } from "./proven/reader.js";
@@ -55,10 +62,12 @@ import { PlainReader, type Reader, type Target } from "./reader.js";
 import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from "./subjects.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
+import { flushWriters } from "./unflushed.js";
 import { type Checkpoint, parseVerifiers } from "./verify/note.js";
 import { watch } from "./watch.js";
 import { Writer, type WriterOptions } from "./writer.js";
 import {
+  type AddReceipt,
   type BatchReceipt,
   type Claim,
   type Receipt,
@@ -66,29 +75,32 @@ import {
   countWrites,
   prepareBatch,
   prepareOne,
+  toBatchReceipt,
   toReceipt,
   toWriteKey,
 } from "./writes.js";
 
 /**
- * A client of one ledger. It is safe for concurrent use, and holds nothing that must be closed.
+ * A client of one ledger. It is safe for concurrent use, and needs closing only for its writers.
  * With the option `verify`, every call checks its result against a signed checkpoint.
  */
-export class Client {
+export class Client extends Closable {
   readonly #transport: Transport;
   readonly #prover?: Prover;
   readonly #reader: Reader;
 
   /** Takes the URLs of one or more nodes, and sends nothing yet. */
   constructor(endpoints: string | URL | readonly (string | URL)[], options: ClientOptions = {}) {
+    super();
     checkOptions(options, KNOWN.client);
-    const { verify, trust, maxAgeMs, accessKey = options.fetch?.accessKey } = options;
+    const { verify, trust, maxAgeMs, fetch } = options;
     const verifies = verify !== undefined || trust !== undefined;
     this.#transport = new Transport([endpoints].flat(), options, verifies);
     if (!verifies) {
       // An unset environment variable must not turn verification off.
       checkArgument(!("verify" in options), "verify is undefined; pass a verifier key, or omit it");
-      checkArgument(maxAgeMs === undefined, "maxAgeMs requires the option verify");
+      for (const name of VERIFYING)
+        checkArgument(options[name] === undefined, `${name} requires the option verify`);
       this.#reader = new PlainReader(this.#transport);
       return;
     }
@@ -101,18 +113,24 @@ export class Client {
       trust === undefined || typeof trust.update === "function",
       "trust must be a store, such as trustFile(path)",
     );
-    const identity = {
-      secretHash: accessKey === undefined ? undefined : hashSecret(parseAccessKey(accessKey)),
-      certificateName: options.fetch?.certificateName,
-    };
+    checkArgument(
+      !("policy" in options) || options.policy,
+      "policy is empty; pass one, or omit it",
+    );
+    const identity = () => ({
+      accessKey:
+        this.#transport.credentials.current().accessKey ??
+        (fetch?.accessKey && parseAccessKey(fetch.accessKey)),
+      certificateName: fetch?.certificateName,
+    });
     const verifiers = verify === undefined ? [] : parseVerifiers(verify);
-    this.#prover = new Prover(this.#transport, verifiers, identity, trust, maxAgeMs);
+    this.#prover = new Prover(this.#transport, verifiers, identity, options);
     this.#reader = new ProvenReader(this.#prover);
   }
 
   /** Returns the live version of a key, or null if it has none. It may throw an ErasedError. */
   async get(key: Data, options: GetOptions = {}): Promise<Version | null> {
-    return this.#reader.get(toKey(key), toTarget(options), { signal: options.signal });
+    return this.#reader.get(toKey(key), toTarget(options), this.#readContext(options));
   }
 
   /**
@@ -123,14 +141,17 @@ export class Client {
     key: Data,
     options: GetOptions = {},
   ): Promise<Version<ReadableStream<Uint8Array>> | null> {
-    return this.#reader.getStream(toKey(key), toTarget(options), { signal: options.signal });
+    return this.#reader.getStream(toKey(key), toTarget(options), this.#readContext(options));
   }
 
   /** Reads several keys from one state of the ledger. Erased versions have `erased` set. */
-  async getMany(keys: readonly Data[], options: AsOfOptions = {}): Promise<(Version | null)[]> {
+  async getMany(
+    keys: readonly Data[],
+    options: AsOfOptions & ReadOptions = {},
+  ): Promise<(Version | null)[]> {
     checkOptions(options, KNOWN.getMany);
     checkArray("keys", keys);
-    const context = { signal: options.signal };
+    const context = this.#readContext(options);
     const selector = toSelector(options);
     return (await this.#reader.getMany(keys.map(toKey), selector, context, true)).versions;
   }
@@ -139,36 +160,42 @@ export class Client {
   async *history(key: Data, options: HistoryOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.history);
     yield* selectEntries(options, "newestFirst", this.#filtering, (listing) =>
-      this.#reader.history(toKey(key), toSelector(options), listing, { signal: options.signal }),
+      this.#reader.history(toKey(key), toSelector(options), listing, this.#readContext(options)),
     );
   }
 
   /** Lists live keys in order, all from one state of the ledger. */
   async *range(options: RangeOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.range);
-    const { reverse = false, signal } = options;
+    const { reverse = false } = options;
     yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
-      this.#reader.range(rangeOf(options), toSelector(options), reverse, listing, { signal }),
+      this.#reader.range(
+        rangeOf(options),
+        toSelector(options),
+        reverse,
+        listing,
+        this.#readContext(options),
+      ),
     );
   }
 
   /** Lists the documents that an index selects, ordered by their fields, from one state. */
   async *query(index: string, options: QueryOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.query);
-    const { reverse = false, signal } = options;
+    const { reverse = false } = options;
     const search = { ...toSearch(index, options), onCoverage: options.onCoverage };
     yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
-      this.#reader.query(search, toSelector(options), reverse, listing, { signal }),
+      this.#reader.query(search, toSelector(options), reverse, listing, this.#readContext(options)),
     );
   }
 
   /** Lists the puts and deletes of the ledger in seq order. */
   async *entries(options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.entries);
-    const { prefix = "", after, signal } = options;
+    const { prefix = "", after } = options;
     const feed = { prefix: toByteString(prefix), from: toFirstSeq(options) ?? 0n, after };
     yield* selectEntries(options, "oldestFirst", this.#filtering, (listing) =>
-      this.#reader.entries(feed, listing, { signal }),
+      this.#reader.entries(feed, listing, this.#readContext(options)),
     );
   }
 
@@ -177,22 +204,15 @@ export class Client {
    * `after` or `fromTime`, it starts with the first entry after the iteration has connected.
    */
   async *watch(options: WatchOptions = {}): AsyncGenerator<Entry, void> {
-    checkOptions(options, KNOWN.watch);
-    const { prefix = "", after, fromTime, onInterrupt, onErasure, signal } = options;
-    const from = toFirstSeq(options) ?? (this.#verifies && fromTime !== undefined ? 0n : undefined);
-    yield* selectEntries(options, "oldestFirst", this.#filtering, ({ query, keysOnly }) => {
-      const request = {
-        prefix: toByteString(prefix),
-        from,
-        after,
-        onInterrupt,
-        onErasure,
-        query: { ...query, keys_only: keysOnly },
-      };
-      return this.#reader instanceof ProvenReader
-        ? this.#reader.watch(request, keysOnly, { signal })
-        : watch(this.#transport, request, { signal });
-    });
+    for await (const [entry] of this.#watch(options, false)) yield entry;
+  }
+
+  /**
+   * Is like `watch`, but yields the selected entries of a batch together, and any other entry alone.
+   * If `from` is inside a batch, it starts with that whole batch. `limit` counts arrays.
+   */
+  watchBatches(options: WatchOptions = {}): AsyncGenerator<Entry[], void> {
+    return this.#watch(options, true);
   }
 
   /**
@@ -217,11 +237,11 @@ export class Client {
   async put(key: Data, value: Data, options: PutOptions = {}): Promise<Receipt> {
     checkOptions(options, KNOWN.put);
     // The value is hashed and sent later, when the caller may have reused its buffer.
-    const copy = value instanceof Uint8Array ? new Uint8Array(value) : value;
+    const copy = isBytes(value) ? new Uint8Array(value) : value;
     return this.#writeOne(newOperation("put", toKey(key), copy, options), options);
   }
 
-  /** Appends `JSON.stringify(value)` with the content type `application/json`. */
+  /** Appends a value as JSON, in which a bigint is a number, with the type `application/json`. */
   async putJson(key: Data, value: unknown, options: PutOptions = {}): Promise<Receipt> {
     return this.put(key, stringify(value), withJsonType(options));
   }
@@ -229,7 +249,7 @@ export class Client {
   /** Is like `put` for a large value. A stream serves only one call, even if that fails. */
   async putStream(key: Data, source: Source, options: PutOptions = {}): Promise<Receipt> {
     checkOptions(options, KNOWN.put);
-    const contentType = options.contentType ?? (source instanceof Blob ? source.type : undefined);
+    const contentType = options.contentType ?? (isBlob(source) ? source.type : undefined);
     const op = newOperation("put", toKey(key), "", { ...options, contentType });
     const upload = await ValueUpload.create(source, this.#verifies);
     try {
@@ -245,12 +265,31 @@ export class Client {
     return this.#writeOne(newOperation("delete", toKey(key), "", options), options);
   }
 
+  /**
+   * Adds to the decimal integer in a key, which counts as 0 if it is absent. It throws an
+   * AddRejectedError if the result would pass a bound.
+   */
+  async add(key: Data, amount: Amount, options: AddOptions = {}): Promise<AddReceipt> {
+    checkOptions(options, KNOWN.add);
+    const { idempotencyKey, prove, signal } = options;
+    const {
+      firstSeq,
+      time = "",
+      balances = [],
+    } = await this.#writeBatch(
+      [newAdd(key, amount, options)],
+      toWriteKey(idempotencyKey),
+      { signal },
+      prove,
+    );
+    return serializable({ seq: firstSeq, time, balance: balances[0] });
+  }
+
   /** Applies all operations or none. Conditions see the state before the batch. */
   async batch(ops: readonly BatchOp[], options: WriteOptions = {}): Promise<BatchReceipt> {
     checkOptions(options, KNOWN.batch);
     checkArray("ops", ops);
     const { idempotencyKey, prove, signal } = options;
-    checkArgument(this.#verifies || !prove, "a batch with prove requires the option verify");
     return this.#writeBatch(ops.map(parseOperation), toWriteKey(idempotencyKey), { signal }, prove);
   }
 
@@ -270,6 +309,11 @@ export class Client {
   writer(options: WriterOptions = {}): Writer {
     checkOptions(options, KNOWN.writer);
     return new Writer(this.#transport, this.#prover, options);
+  }
+
+  /** Flushes the client's writers. The client has no other resources, and remains usable. */
+  close(): Promise<void> {
+    return flushWriters(this.#transport);
   }
 
   /** Adds an index over fields of JSON values. It succeeds if the same index exists already. */
@@ -333,7 +377,7 @@ export class Client {
     const { signal } = options;
     checkArgument(this.#prover, "checkpoint requires the option verify");
     await this.#prover.trust.load({ signal });
-    return { ...(await this.#prover.currentCheckpoint({ signal })) };
+    return serializable({ ...(await this.#prover.currentCheckpoint({ signal })) });
   }
 
   /**
@@ -344,7 +388,7 @@ export class Client {
   async acceptLoss(options: CallOptions = {}): Promise<Loss | null> {
     checkOptions(options, KNOWN.checkpoint);
     checkArgument(this.#prover, "acceptLoss requires the option verify");
-    return this.#prover.trust.acceptLoss({ signal: options.signal });
+    return this.#prover.trust.acceptLoss({ signal: options.signal }).then(serializable);
   }
 
   /** Returns the evidence of an index's query. */
@@ -360,7 +404,7 @@ export class Client {
     const file: Evidence = await ("index" in options
       ? requestIndexEvidence(this.#transport, this.#prover, this.#reader, options)
       : requestEvidence(this.#transport, this.#prover, options));
-    return addKeyChain(this.#transport, file, { signal: options.signal });
+    return addKeyChain(this.#transport, file, { signal: options.signal }).then(serializable);
   }
 
   /**
@@ -374,10 +418,12 @@ export class Client {
     const value = options.value === undefined ? undefined : toBytes(options.value);
     const { erased, signal } = options;
     checkArgument(!(value && erased), "set only one of value and erased");
-    return proveInclusion(this.#prover, toKey(key), toSeq(seq), { value, erased }, { signal });
+    return proveInclusion(this.#prover, toKey(key), toSeq(seq), { value, erased }, { signal }).then(
+      serializable,
+    );
   }
 
-  get #filtering(): { isLocal: boolean; onHint?: (text: string) => void } {
+  get #filtering(): Filtering {
     return { isLocal: this.#verifies, onHint: this.#transport.onHint };
   }
 
@@ -387,6 +433,41 @@ export class Client {
 
   get #subjects(): Subjects {
     return new Subjects(this.#transport, this.#prover);
+  }
+
+  #readContext({
+    signal,
+    maxStalenessMs: maxMs,
+    stale = maxMs !== undefined,
+  }: ReadOptions): Context {
+    checkArgument(
+      maxMs === undefined || (stale && Number.isSafeInteger(maxMs) && maxMs > 0),
+      "maxStalenessMs must be a positive integer, and applies only to a stale read",
+    );
+    const prover = this.#prover;
+    return stale
+      ? { signal, stale: { maxMs, minSize: prover && (() => prover.knownSize) } }
+      : { signal };
+  }
+
+  async *#watch(options: WatchOptions, wholeBatches: boolean): AsyncGenerator<Entry[], void> {
+    checkOptions(options, KNOWN.watch);
+    const { prefix = "", after, fromTime, onInterrupt, onErasure, signal } = options;
+    const from = toFirstSeq(options) ?? (this.#verifies && fromTime !== undefined ? 0n : undefined);
+    yield* selectEvents(options, this.#filtering, ({ query, keysOnly }) => {
+      const request = {
+        prefix: toByteString(prefix),
+        from,
+        after,
+        wholeBatches,
+        onInterrupt,
+        onErasure,
+        query: { ...query, keys_only: keysOnly },
+      };
+      return this.#reader instanceof ProvenReader
+        ? this.#reader.watch(request, keysOnly, { signal })
+        : watch(this.#transport, request, { signal });
+    });
   }
 
   async #writeOne(op: Operation, options: WriteOptions, upload?: ValueUpload): Promise<Receipt> {
@@ -405,10 +486,12 @@ export class Client {
     context: Context,
     prove = false,
   ): Promise<BatchReceipt> {
+    checkArgument(
+      this.#verifies || !prove,
+      "an add or a batch with prove requires the option verify",
+    );
     const send = prepareBatch(this.#transport, ops, key, prove, context);
-    const { seq, time } = await this.#send({ ops, key, prove, send }, context);
-    const count = countWrites(ops);
-    return { firstSeq: seq, count, time: count > 0 ? formatNanos(time) : undefined };
+    return toBatchReceipt(await this.#send({ ops, key, prove, send }, context), countWrites(ops));
   }
 
   #send(write: CheckedWrite, context: Context): Promise<Claim> {

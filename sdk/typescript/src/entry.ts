@@ -1,5 +1,7 @@
 import { type ByteString, type Bytes, fromByteString, toExactText, toText } from "./base/bytes.js";
 import type { Fields } from "./base/fields.js";
+import { isBytes } from "./base/runtime.js";
+import { parseExactly, serializable, toJsonFields } from "./base/serialize.js";
 import { formatNanos } from "./base/time.js";
 import { ErasedError, ProtocolError, ScribeError, ServerError } from "./errors.js";
 import { type SubjectClaim, parseEnvelope, parseSubjectClaim } from "./verify/envelope.js";
@@ -17,10 +19,17 @@ export type Guarantee = "current" | "inclusion";
 /** The fields of a record that a list shows. */
 export type Metadata = Omit<LedgerRecord, "valueHash">;
 
+/** The entries that one batch has appended. No proof covers this. */
+export interface Batch {
+  firstSeq: bigint;
+  count: number;
+}
+
 /** An entry as the server lists it, or as a proof shows it. */
 export interface Listed {
   record: Metadata;
   value?: Bytes;
+  batch?: Batch;
   proven?: Guarantee;
   subject?: SubjectClaim;
   /** Set if the server claims that it lacks the key that encrypts the value. */
@@ -83,15 +92,32 @@ export class Version<Value = Bytes> {
   /** Returns the value as text. It throws if there is no value in memory, or if it is not UTF-8. */
   text(): string {
     checkReadable(this);
-    const text = this.value instanceof Uint8Array ? toExactText(this.value) : undefined;
+    const text = isBytes(this.value) ? toExactText(this.value) : undefined;
     if (text !== undefined) return text;
-    const problem = this.value instanceof Uint8Array ? "is not UTF-8" : "is absent or was not read";
+    const problem = isBytes(this.value) ? "is not UTF-8" : "is absent or was not read";
     throw new ScribeError(`the value of entry ${this.seq} ${problem}`);
   }
 
-  /** Parses the value as JSON. The type is the caller's claim, and is not checked. */
-  json<T = unknown>(): T {
-    return JSON.parse(this.text().replace(/^\ufeff/, "")) as T;
+  /**
+   * Parses the value as JSON. The type is the caller's claim, and is not checked. With `bigint`,
+   * every integer becomes a bigint, so that none is rounded.
+   */
+  json<T = unknown>(options?: { bigint?: boolean }): T {
+    return (options?.bigint ? parseExactly : JSON.parse)(this.text().replace(/^\ufeff/, "")) as T;
+  }
+
+  /** Has the key and the value as text or, if they are not UTF-8, in `keyBase64` and `valueBase64`. */
+  toJSON(): Record<string, unknown> {
+    const { value, ...fields } = { ...this }; // An unreadable value is not enumerable.
+    const encode = (name: string, bytes: Uint8Array) => {
+      const text = toExactText(bytes);
+      return text === undefined ? { [name + "Base64"]: bytes } : { [name]: text };
+    };
+    return toJsonFields({
+      ...fields,
+      ...encode("key", this.keyBytes),
+      ...(isBytes(value) && encode("value", value)),
+    });
   }
 }
 
@@ -102,6 +128,8 @@ export class Entry extends Version<Bytes | undefined> {
   readonly size: number;
   /** The entry's hash in the ledger tree, in hex. */
   readonly leafHash: string;
+  /** Undefined unless the entry is known to be part of a batch. */
+  readonly batch?: Batch;
 
   /** @internal */
   constructor(listed: Listed) {
@@ -110,11 +138,16 @@ export class Entry extends Version<Bytes | undefined> {
     this.op = record.op;
     this.size = Number(record.size);
     this.leafHash = record.leaf;
+    this.batch = serializable(listed.batch);
   }
 
   /** The place just after this entry. Pass it as `after` to continue a watch or a list. */
   get position(): string {
     return positionOf(this.seq, this.leafHash);
+  }
+
+  override toJSON(): Record<string, unknown> {
+    return { ...super.toJSON(), position: this.position };
   }
 }
 
@@ -157,14 +190,22 @@ export function parseListed(fields: Fields): Listed {
   if (value && BigInt(value.length) !== record.size) {
     throw new ProtocolError(`the value of entry ${record.seq} differs from its size`);
   }
+  const batch = fields.has("batch") ? parseBatch(fields.object("batch"), record.seq) : undefined;
   const isSet = (name: string) => fields.has(name) && fields.boolean(name);
   if (isSet("key_missing")) {
     if (value || isSet("erased"))
       throw new ProtocolError(`entry ${record.seq} cannot lack its key`);
     const subject = { id: fields.string("subject_id"), erased: false };
-    return { record, subject, missing: { lost: isSet("lost") } };
+    return { record, batch, subject, missing: { lost: isSet("lost") } };
   }
   const subject = parseSubjectClaim(fields);
   if (value && subject?.erased) throw new ProtocolError(`erased entry ${record.seq} has a value`);
-  return { record, value, subject };
+  return { record, batch, value, subject };
+}
+
+function parseBatch(fields: Fields, seq: bigint): Batch {
+  const [firstSeq, count] = [fields.uint("first_seq"), fields.uint("count")];
+  if (seq < firstSeq || seq >= firstSeq + count)
+    throw new ProtocolError(`entry ${seq} is not part of its batch`);
+  return { firstSeq, count: Number(count) };
 }

@@ -20,6 +20,8 @@ export interface Problem {
   opIndex?: number;
   seq?: bigint;
   retryAfterMs?: number;
+  key?: Uint8Array;
+  balance?: bigint;
 }
 
 /** The server rejected a request. A write was not applied. */
@@ -47,6 +49,32 @@ export class ServerError extends ScribeError {
 /** A condition or check did not hold, or every attempt of a transaction conflicted. */
 export class ConditionFailedError extends ServerError {
   override name = "ConditionFailedError";
+}
+
+export const ADD_REJECTIONS = [
+  "bound_violated",
+  "integer_overflow",
+  "not_an_integer",
+  "add_to_subject",
+] as const;
+
+export type AddRejectionCode = (typeof ADD_REJECTIONS)[number];
+
+/** An add was rejected, and with it the whole batch. A verifying client has proven the reason. */
+export class AddRejectedError extends ServerError {
+  override name = "AddRejectedError";
+  declare readonly code: AddRejectionCode;
+  readonly key: string;
+  readonly keyBytes: Uint8Array;
+  /** The balance before the add, if the key has one. */
+  balance?: bigint;
+
+  constructor(message: string, problem: Problem) {
+    super(message, problem);
+    this.keyBytes = problem.key ?? new Uint8Array();
+    this.key = new TextDecoder().decode(this.keyBytes);
+    this.balance = problem.balance;
+  }
 }
 
 /** The access key is missing, unknown, expired or revoked. */
@@ -137,6 +165,15 @@ export class ClientTooOldError extends InconclusiveError {
   override name = "ClientTooOldError";
 }
 
+/** A checkpoint lacks cosignatures that the witness policy requires. */
+export class UnwitnessedError extends InconclusiveError {
+  override name = "UnwitnessedError";
+
+  constructor(size: bigint, shortfall: string) {
+    super(`the checkpoint of ${size} entries does not meet the policy: ${shortfall}`);
+  }
+}
+
 /** The server lacks entries that the client has seen. It may only be behind. */
 export class RollbackError extends InconclusiveError {
   override name = "RollbackError";
@@ -165,7 +202,7 @@ export class LostTailError extends RollbackError {
   }
 }
 
-/** The response predates `maxAgeMs` or a key rotation, or evidence ends earlier than requested. */
+/** The response predates an age limit or a key rotation, or evidence ends earlier than requested. */
 export class StaleError extends InconclusiveError {
   override name = "StaleError";
 }
@@ -195,7 +232,7 @@ export function isNotFound(error: unknown): error is ServerError {
 
 /** Reports whether an error is a statement about a key, which must be proven like a read. */
 export function isRejection(error: unknown): error is ServerError {
-  return isNotFound(error) || hasCode(error, "precondition_failed");
+  return isNotFound(error) || hasCode(error, "precondition_failed", ...ADD_REJECTIONS);
 }
 
 /** Enforces one rule of verification. */

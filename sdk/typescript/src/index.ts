@@ -4,6 +4,7 @@ export {
   checkConsistency,
   checkHistory,
   checkLatest,
+  checkPolicy,
   checkProof,
   checkRange,
 } from "./offline.js";
@@ -14,6 +15,7 @@ export { trustStorage } from "./proven/store.js";
 export { checkErasureReceipt } from "./subjects.js";
 export { tracePath } from "./trace.js";
 export {
+  AddRejectedError,
   ClientTooOldError,
   ConditionFailedError,
   ErasedError,
@@ -34,22 +36,26 @@ export {
   UnavailableError,
   UnknownKeyError,
   UnprovableError,
+  UnwitnessedError,
   VerificationError,
 } from "./errors.js";
 
+export type { Amount, BalanceBounds } from "./balance.js";
 export type { CallOptions } from "./base/async.js";
 export type { Data } from "./base/bytes.js";
 export type { Ed25519Verify } from "./base/ed25519.js";
 export type { Bounds } from "./base/keyrange.js";
 export type { Time } from "./base/time.js";
-export type { Entry, Guarantee, Version } from "./entry.js";
+export type { Batch, Entry, Guarantee, Version } from "./entry.js";
 export type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
+export type { AccessKeySource } from "./http/credentials.js";
 export type { Fetch } from "./http/transport.js";
 export type { Source } from "./http/upload.js";
 export type { Index } from "./indexes.js";
 export type { Coverage, ProvenEntry } from "./offline.js";
 export type { BatchOp } from "./operation.js";
 export type {
+  AddOptions,
   AsOfOptions,
   ClientOptions,
   Condition,
@@ -65,6 +71,7 @@ export type {
   PutOptions,
   QueryOptions,
   RangeOptions,
+  ReadOptions,
   RebuildOptions,
   Seq,
   SubjectOption,
@@ -83,4 +90,4 @@ export type { PathStep } from "./verify/merkle.js";
 export type { Checkpoint, VerifierKeys } from "./verify/note.js";
 export type { Op } from "./verify/record.js";
 export type { Writer, WriterOptions, WriterResult } from "./writer.js";
-export type { BatchReceipt, Receipt } from "./writes.js";
+export type { AddReceipt, BatchReceipt, Receipt } from "./writes.js";

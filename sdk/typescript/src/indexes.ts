@@ -4,6 +4,7 @@ import { sleep } from "./base/async.js";
 import { type Data, checkData, toByteString, toBytes, toData } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import { JsonNumber } from "./base/json.js";
+import { isDate } from "./base/runtime.js";
 import { ProtocolError, ScribeError, checkArgument } from "./errors.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
 import type { Query } from "./http/url.js";
@@ -139,7 +140,7 @@ function checkName(name: string): void {
 }
 
 function toTerm(value: IndexValue): string {
-  const text: unknown = value instanceof Date ? value.toJSON() : value;
+  const text: unknown = isDate(value) ? value.toJSON() : value;
   checkArgument(
     ["string", "bigint", "boolean"].includes(typeof text) || Number.isFinite(text),
     "eq, from and to must be strings, finite numbers, booleans or valid dates",

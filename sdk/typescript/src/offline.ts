@@ -3,6 +3,7 @@
 
 import { type Bytes, type Data, decodeFile, toByteString, toBytes } from "./base/bytes.js";
 import { type Bounds, rangeOf, toKey } from "./base/keyrange.js";
+import { serializable } from "./base/serialize.js";
 import { Entry } from "./entry.js";
 import { UnprovableError, check } from "./errors.js";
 import { type AsOfOptions, type Seq, checkOptions, toSelector, toSeq } from "./options.js";
@@ -23,6 +24,7 @@ import {
   parseVerifiers,
   verifySigned,
 } from "./verify/note.js";
+import { findShortfall, parsePolicy } from "./verify/policy.js";
 import { type RangePage, verifyHistory, verifyRange } from "./verify/range.js";
 import { type LedgerRecord, verifyPlaintext } from "./verify/record.js";
 
@@ -48,7 +50,13 @@ export async function checkCheckpoint(note: Data, keys: VerifierKeys): Promise<C
   const verifiers = parseVerifiers(keys);
   const checkpoint = parseCheckpoint(decodeFile(note));
   await verifySigned(checkpoint, verifiers);
-  return checkpoint;
+  return serializable(checkpoint);
+}
+
+/** Verifies that the checkpoint of a checked proof or file meets a witness policy. */
+export async function checkPolicy(checkpoint: Checkpoint, policy: Data): Promise<void> {
+  const shortfall = await findShortfall(parsePolicy(policy), checkpoint);
+  check(!shortfall, `the checkpoint does not meet the policy: ${shortfall}`);
 }
 
 /**
@@ -83,7 +91,7 @@ export async function checkProof(
     }
     await verifyPlaintext(record, value);
   }
-  return { entry: new ProvenEntry(record, value), checkpoint };
+  return serializable({ entry: new ProvenEntry(record, value), checkpoint });
 }
 
 /** Verifies, from a response of `/v1/proof/consistency`, that `newer` only appends to `older`. */
@@ -98,7 +106,7 @@ export async function checkConsistency(
   ];
   check(older.origin === newer.origin, "the checkpoints have different origins");
   verifyPrefix(older, newer, parseConsistency(decodeFile(proof), older, newer));
-  return { older, newer };
+  return serializable({ older, newer });
 }
 
 /**
@@ -128,7 +136,11 @@ export async function checkLatest(
       since.size <= checkpoint.size ? [since, checkpoint] : [checkpoint, since];
     verifyPrefix(older, newer, consistency ?? []);
   }
-  return { checkpoint, asOf, entry: record ? new ProvenEntry(record, value, subject) : null };
+  return serializable({
+    checkpoint,
+    asOf,
+    entry: record ? new ProvenEntry(record, value, subject) : null,
+  });
 }
 
 /**
@@ -148,7 +160,7 @@ export async function checkHistory(
     toSelector(request),
   );
   await verifySigned(page.checkpoint, verifiers);
-  return { ...page, entries: records.map((record) => new ProvenEntry(record)) };
+  return serializable({ ...page, entries: records.map((record) => new ProvenEntry(record)) });
 }
 
 /**
@@ -180,5 +192,5 @@ export async function checkRange(
   check(proven.length > 0 && !proven.at(-1)?.next, "the last page of the range is missing");
   const entries = proven.flatMap((page) => page.records.map((record) => new ProvenEntry(record)));
   const checkpoints = proven.map((page) => page.checkpoint);
-  return { checkpoint: checkpoints[0], checkpoints, asOf: proven[0].asOf, entries };
+  return serializable({ checkpoint: checkpoints[0], checkpoints, asOf: proven[0].asOf, entries });
 }

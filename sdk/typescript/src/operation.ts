@@ -1,3 +1,4 @@
+import { type Addition, type Amount, type BalanceBounds, toAddition } from "./balance.js";
 import {
   type ByteString,
   type Data,
@@ -9,6 +10,7 @@ import {
   toText,
 } from "./base/bytes.js";
 import { type Bounds, type KeyRange, rangeOf, toKey } from "./base/keyrange.js";
+import { stringifyExactly, toJsonFields } from "./base/serialize.js";
 import { checkArgument } from "./errors.js";
 import { toHeaderValue } from "./http/url.js";
 import {
@@ -25,15 +27,17 @@ import { isSubjectName } from "./verify/envelope.js";
 export type BatchOp =
   | ({ op: "put"; key: Data; value: Data; contentType?: string } & Condition & SubjectOption)
   | ({ op: "put"; key: Data; json: unknown } & Condition & SubjectOption)
+  | ({ op: "add"; key: Data; amount: Amount } & Condition & BalanceBounds)
   | ({ op: "delete" | "check"; key: Data } & Condition)
   | ({ op: "check"; ifUnchangedSince: Seq } & Bounds);
 
 /** A validated operation. */
 export interface Operation {
-  op: "put" | "delete" | "check";
+  op: "put" | "add" | "delete" | "check";
   key: ByteString;
   /** Replaces the key in a check of a range. */
   range?: KeyRange;
+  addition?: Addition;
   value: Data;
   contentType: ByteString;
   subject?: ByteString;
@@ -49,6 +53,7 @@ export const JSON_TYPE = "application/json";
 
 const FIELDS = {
   put: ["op", "key", "value", "json", "contentType", "subject", "noSubject", ...CONDITION],
+  add: ["op", "key", "amount", "min", "max", ...CONDITION],
   delete: ["op", "key", ...CONDITION],
   check: ["op", "key", "prefix", "start", "end", ...CONDITION],
 };
@@ -93,6 +98,10 @@ export function newOperation(
   };
 }
 
+export function newAdd(key: Data, amount: Amount, options: Condition & BalanceBounds): Operation {
+  return { ...newOperation("add", toKey(key), "", options), addition: toAddition(amount, options) };
+}
+
 /** Returns a valid name. The error does not quote the name, because it may be logged. */
 export function checkSubject(name: unknown): string {
   checkArgument(
@@ -103,7 +112,7 @@ export function checkSubject(name: unknown): string {
 }
 
 export function parseOperation(op: BatchOp): Operation {
-  checkArgument(Object.hasOwn(FIELDS, op.op), 'op must be "put", "delete" or "check"');
+  checkArgument(Object.hasOwn(FIELDS, op.op), 'op must be "put", "add", "delete" or "check"');
   checkOptions(op, FIELDS[op.op]);
   if (!("key" in op)) {
     checkArgument(
@@ -116,6 +125,7 @@ export function parseOperation(op: BatchOp): Operation {
     !("prefix" in op || "start" in op || "end" in op),
     "a check has either a key or a range",
   );
+  if (op.op === "add") return newAdd(op.key, op.amount, op);
   if (op.op !== "put") return newOperation(op.op, toKey(op.key), "", op);
   if (!("json" in op)) return newOperation("put", toKey(op.key), op.value, op);
   checkArgument(!("value" in op), "a put has either value or json");
@@ -123,7 +133,7 @@ export function parseOperation(op: BatchOp): Operation {
 }
 
 export function stringify(value: unknown): string {
-  const text = JSON.stringify(value) as string | undefined;
+  const text = stringifyExactly(value);
   checkArgument(text !== undefined, "the value has no JSON form");
   return text;
 }
@@ -152,6 +162,7 @@ export function encodeOperation(op: Operation, idempotencyKey?: string): string 
     ? encodeKey("start", op.range.start) + encodeKey("end", op.range.end)
     : encodeKey("key", op.key);
   if (op.op === "put") json += encodeValue(op.value);
+  if (op.addition) json += "," + JSON.stringify(toJsonFields(op.addition)).slice(1, -1);
   if (op.contentType) json += `,"content_type":${JSON.stringify(toText(op.contentType))}`;
   if (op.subject) json += `,"subject":${JSON.stringify(toText(op.subject))}`;
   if (op.noSubject) json += `,"no_subject":true`;

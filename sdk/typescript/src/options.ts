@@ -1,3 +1,4 @@
+import type { BalanceBounds } from "./balance.js";
 import type { CallOptions } from "./base/async.js";
 import { parseUint } from "./base/fields.js";
 import type { Bounds } from "./base/keyrange.js";
@@ -20,6 +21,17 @@ export interface ClientOptions extends TransportOptions {
   trust?: TrustStore;
   /** Rejects a state whose newest entry is older than this. It requires `verify`. */
   maxAgeMs?: number;
+  /** The content of a witness policy file, which every checkpoint must meet. It requires `verify`. */
+  policy?: Data;
+  /** Declares that the ledger has regions, so that `maxStalenessMs` must always be proven. */
+  requireSignedTime?: boolean;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** Reads the state of the responding member, even if that lags or has no quorum. */
+  stale?: boolean;
+  /** Limits how far that state may lag. It implies `stale`. */
+  maxStalenessMs?: number;
 }
 
 /** Selects an earlier state of the ledger. Set at most one of the two. */
@@ -30,7 +42,7 @@ export interface AsOfOptions extends CallOptions {
   asOfTime?: Time;
 }
 
-export interface GetOptions extends AsOfOptions {
+export interface GetOptions extends AsOfOptions, ReadOptions {
   /** Exactly the version with this seq. */
   seq?: Seq;
 }
@@ -57,7 +69,7 @@ export interface FilterOptions extends CallOptions {
   limit?: number;
 }
 
-export interface ListOptions extends FilterOptions {
+export interface ListOptions extends FilterOptions, ReadOptions {
   /** The number of entries per request, up to 10,000. The default is 1,000. */
   pageSize?: number;
 }
@@ -184,6 +196,8 @@ export interface WriteOptions extends CallOptions {
 
 export interface DeleteOptions extends WriteOptions, Condition {}
 
+export interface AddOptions extends WriteOptions, Condition, BalanceBounds {}
+
 export interface SubjectOption {
   /**
    * Encrypts the value under this subject's key, so that `erase` can make it unreadable. By default,
@@ -247,18 +261,30 @@ export function checkArray(name: string, items: unknown): void {
 export const CONDITION = ["ifSeq", "ifAbsent", "ifUnchangedSince"];
 const WRITE = ["signal", "idempotencyKey", "prove"];
 const AS_OF = ["asOf", "asOfTime"];
+const STALE = ["stale", "maxStalenessMs"];
+export const VERIFYING = ["maxAgeMs", "policy", "requireSignedTime"] as const;
 const FORM = ["totals", "neighbors"];
 const BOUNDS = ["prefix", "start", "end"];
 const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];
-const LIST = [...FILTER, "toTime", "pageSize"];
+const LIST = [...FILTER, ...STALE, "toTime", "pageSize"];
 const TERMS = ["eq", "from", "to", "history"];
 const FEED = ["prefix", "from", "after"];
 
 /** The options of each call. */
 export const KNOWN = {
-  client: ["verify", "trust", "maxAgeMs", "accessKey", "attempts", "timeoutMs", "fetch", "onHint"],
-  get: ["signal", "seq", ...AS_OF],
-  getMany: ["signal", ...AS_OF],
+  client: [
+    "verify",
+    "trust",
+    ...VERIFYING,
+    "accessKey",
+    "userAgent",
+    "attempts",
+    "timeoutMs",
+    "fetch",
+    "onHint",
+  ],
+  get: ["signal", "seq", ...AS_OF, ...STALE],
+  getMany: ["signal", ...AS_OF, ...STALE],
   history: [...LIST, ...AS_OF],
   range: [...LIST, ...AS_OF, ...BOUNDS, "reverse"],
   query: [...LIST.filter((name) => name !== "op"), ...AS_OF, ...TERMS, "reverse", "onCoverage"],
@@ -266,6 +292,7 @@ export const KNOWN = {
   watch: [...FILTER, ...FEED, "onInterrupt", "onErasure"],
   put: [...WRITE, ...CONDITION, "contentType", "subject", "noSubject"],
   delete: [...WRITE, ...CONDITION],
+  add: [...WRITE, ...CONDITION, "min", "max"],
   batch: WRITE,
   transact: ["signal", "idempotencyKey", "attempts"],
   checkpoint: ["signal"],
@@ -277,5 +304,5 @@ export const KNOWN = {
   indexes: ["signal"],
   dropIndex: ["signal"],
   subjects: ["signal"],
-  writer: ["signal", "onResult"],
+  writer: ["signal", "onResult", "flushIntervalMs"],
 };

@@ -3,6 +3,7 @@
 import { type Data, decodeFile, toBytes, toText } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import { formatJson } from "./base/json.js";
+import { serializable } from "./base/serialize.js";
 import { formatNanos } from "./base/time.js";
 import { UnprovableError, check, checkArgument } from "./errors.js";
 import { addKeyChain } from "./evidence/keychain.js";
@@ -49,7 +50,7 @@ export async function checkErasureReceipt(file: Data, keys: VerifierKeys): Promi
   const [verifiers, json] = [parseVerifiers(keys), decodeFile(file)];
   const erasure = await verifyErasure(parseProof(json));
   await verifySigned(erasure.checkpoint, await keysForFile(erasure.checkpoint, verifiers));
-  return toReceipt(erasure, json);
+  return serializable(toReceipt(erasure, json));
 }
 
 /** The calls about subjects. Without a prover, a receipt is checked under the key that it names. */
@@ -99,12 +100,12 @@ export class Subjects {
   private async accept(json: string, context: Context): Promise<ErasureReceipt> {
     const erasure = await verifyErasure(parseProof(json));
     await this.prover?.trust.accept(erasure.checkpoint, context);
-    return addKeyChain(this.transport, toReceipt(erasure, json), context);
+    return addKeyChain(this.transport, toReceipt(erasure, json), context).then(serializable);
   }
 
   private async post(action: string, subject: Subject, context: Context): Promise<Fields> {
     const target =
-      subject instanceof Object
+      typeof subject === "object" && subject
         ? { subject_id: checkId(subject.id) }
         : { subject: checkSubject(subject) };
     const request = {

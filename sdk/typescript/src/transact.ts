@@ -1,13 +1,18 @@
 import { type CallOptions, backoff, sleep } from "./base/async.js";
 import { Fields } from "./base/fields.js";
-import { formatNanos } from "./base/time.js";
 import { ConditionFailedError, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { keyPath } from "./http/url.js";
 import type { Operation } from "./operation.js";
 import { PlainReader, type Reader } from "./reader.js";
 import { Transaction } from "./transaction.js";
-import { type BatchReceipt, type WriteKey, toWriteKey } from "./writes.js";
+import {
+  type BatchReceipt,
+  type WriteKey,
+  parseBatchReceipt,
+  toBatchReceipt,
+  toWriteKey,
+} from "./writes.js";
 
 const MIN_BACKOFF_MS = 2;
 const MAX_BACKOFF_MS = 500;
@@ -87,11 +92,7 @@ async function lookUp(
     const outcome = Fields.parse(
       await transport.get(keyPath("/v1/idempotency/", key.idempotencyKey), context),
     );
-    return {
-      firstSeq: outcome.uint("first_seq"),
-      count: Number(outcome.uint("count")),
-      time: formatNanos(outcome.time("time")),
-    };
+    return toBatchReceipt(parseBatchReceipt(outcome), Number(outcome.uint("count")));
   } catch (error) {
     if (hasCode(error, "idempotency_key_not_found")) return undefined;
     throw error;

@@ -1,3 +1,4 @@
+import type { Amount, BalanceBounds } from "./balance.js";
 import { Mutex } from "./base/async.js";
 import { type ByteString, type Data, EMPTY, toBytes } from "./base/bytes.js";
 import {
@@ -10,18 +11,19 @@ import {
   rangeOfKey,
   toKey,
 } from "./base/keyrange.js";
-import { Version, checkReadable, toVersion } from "./entry.js";
+import { type Listed, type Version, checkReadable, toVersion } from "./entry.js";
 import { ProtocolError, ScribeError } from "./errors.js";
 import type { Context } from "./http/transport.js";
-import { type Operation, newOperation, stringify, withJsonType } from "./operation.js";
+import { type Operation, newAdd, newOperation, stringify, withJsonType } from "./operation.js";
 import { type SubjectOption, checkOptions } from "./options.js";
 import type { PlainReader, Reader } from "./reader.js";
+import { type Change, WriteSet, applyChange } from "./writeset.js";
 
 const PAGE_SIZE = 1000;
 
 /**
- * One attempt of a transaction. It reads from one state of the ledger, and buffers the last write
- * of each key. Reads see the buffered writes, which have the seq -1, and no meaningful time or
+ * One attempt of a transaction. It reads from one state of the ledger, and buffers its writes
+ * until the end. Reads see the buffered writes, which have the seq -1, and no meaningful time or
  * `subjectId`. A failed call fails the transaction, even if the function catches the error.
  */
 export class Transaction {
@@ -31,7 +33,7 @@ export class Transaction {
   readonly #mutex = new Mutex();
   readonly #reads = new Map<ByteString, Version | null>();
   readonly #ranges: KeyRange[] = [];
-  readonly #writes = new Map<ByteString, Operation>();
+  readonly #writes = new WriteSet();
   /** The choice of the last put of each key that made one. Later puts inherit it. */
   readonly #subjects = new Map<ByteString, SubjectOption>();
   /** The number of entries in the state, which the first read selects. */
@@ -58,11 +60,9 @@ export class Transaction {
 
   async getMany(keys: readonly Data[]): Promise<(Version | null)[]> {
     const wanted = this.#guard(() => keys.map(toKey));
-    const written = wanted.map((key) => this.#writes.get(key));
-    await this.#read(wanted.filter((_, i) => !written[i]));
-    return wanted.map((key, i) =>
-      written[i] ? versionOf(written[i]) : (this.#reads.get(key) ?? null),
-    );
+    const changes = wanted.map((key): Change => this.#writes.changes.get(key) ?? { key });
+    await this.#read(wanted.filter((_, i) => !changes[i].write));
+    return changes.map((change) => applyChange(change, this.#reads.get(change.key) ?? null));
   }
 
   /** Lists live keys. The commit checks that the part which was read has not changed. */
@@ -72,19 +72,20 @@ export class Transaction {
     if (isEmpty(whole)) return;
     const { reverse = false } = options;
     const order = (a: ByteString, b: ByteString) => (reverse ? compare(b, a) : compare(a, b));
-    const own = [...this.#writes.values()].filter((op) => contains(whole, op.key));
+    const own = [...this.#writes.changes.values()].filter((op) => contains(whole, op.key));
     own.sort((a, b) => order(b.key, a.key));
     const seen = { ...whole };
     this.#ranges.push(seen);
     const reach = (key: ByteString) =>
       Object.assign(seen, reverse ? { start: key } : { end: rangeOfKey(key).end });
 
-    /** Yields the buffered puts up to `key`, and reports whether `key` itself is buffered. */
-    function* ownUpTo(key?: ByteString): Generator<Version, boolean> {
+    /** Yields the buffered changes up to a stored key, and reports whether that has one. */
+    function* ownUpTo(stored?: Listed): Generator<Version, boolean> {
+      const key = stored?.record.key;
       for (let op = own.at(-1); op && (!key || order(op.key, key) <= 0); op = own.at(-1)) {
         own.pop();
         reach(op.key);
-        const version = versionOf(op);
+        const version = applyChange(op, stored && op.key === key ? toVersion(stored) : null);
         if (version) yield version;
         if (op.key === key) return true;
       }
@@ -98,7 +99,7 @@ export class Transaction {
         ? this.#reader.range(whole, { seq: size - 1n }, reverse, listing, this.#context)
         : [];
       for await (const listed of stored) {
-        if (yield* ownUpTo(listed.record.key)) continue;
+        if (yield* ownUpTo(listed)) continue;
         reach(listed.record.key);
         yield toVersion(listed);
       }
@@ -116,7 +117,7 @@ export class Transaction {
       const inherits = !("subject" in options) && !options.noSubject;
       const choice = inherits ? this.#subjects.get(name) : undefined;
       const all = { ...options, ...choice };
-      this.#writes.set(name, newOperation("put", name, new Uint8Array(toBytes(value)), all));
+      this.#writes.record(newOperation("put", name, new Uint8Array(toBytes(value)), all));
       if (all.subject !== undefined) this.#subjects.set(name, { subject: all.subject });
       else if (all.noSubject) this.#subjects.set(name, { noSubject: true });
     });
@@ -130,20 +131,30 @@ export class Transaction {
     );
   }
 
+  /**
+   * Adds to a balance at the commit, which also checks the bounds. It reads nothing, so it causes
+   * no conflict. A later read of the key includes the amount, and a put or delete replaces it.
+   * Both read the balance to check the bounds, and so can conflict.
+   */
+  add(key: Data, amount: Amount, bounds: BalanceBounds = {}): void {
+    this.#guard(() => {
+      checkOptions(bounds, ["min", "max"]);
+      this.#writes.record(newAdd(key, amount, bounds));
+    });
+  }
+
   /** Removes a key. If it has no live version, the transaction appends nothing for it. */
   delete(key: Data): void {
     const op = this.#guard(() => newOperation("delete", toKey(key), "", {}));
-    this.#writes.set(op.key, op);
+    this.#writes.record(op);
   }
 
   /** @internal Calls `body`, and returns its result with the batch that commits the transaction. */
   async run<T>(body: (tx: Transaction) => T | Promise<T>): Promise<[T, Operation[]]> {
     try {
       const result = await body(this);
-      // A batch can delete only live keys. This also waits for reads that are still in flight.
-      await this.#read(
-        [...this.#writes.values()].filter((op) => op.op === "delete").map((op) => op.key),
-      );
+      // This also waits for reads that are still in flight.
+      await this.#read(this.#writes.keysToRead());
       return [result, this.#buildBatch()];
     } catch (error) {
       throw this.#failure ? this.#failure.error : error;
@@ -153,23 +164,14 @@ export class Transaction {
   }
 
   #buildBatch(): Operation[] {
-    const ops = new Map<ByteString, Operation>();
-    for (const [key, op] of this.#writes)
-      if (op.op === "put" || this.#reads.get(key)) ops.set(key, op);
-    if (ops.size === 0) return []; // The reads alone are consistent.
-    for (const [key, read] of this.#reads) {
-      const condition = read ? { ifSeq: read.seq } : { ifAbsent: true };
-      ops.set(key, {
-        ...(ops.get(key) ?? newOperation("check", key, "", condition)),
-        ...condition,
-      });
-    }
+    const ops = this.#writes.toBatch(this.#reads);
+    if (ops.length === 0) return []; // The reads alone are consistent.
     const unchanged = { ifUnchangedSince: this.#size ?? 0n };
     const checks = this.#ranges.map((range) => ({
       ...newOperation("check", EMPTY, "", unchanged),
       range,
     }));
-    return [...[...ops.values()].sort((a, b) => compare(a.key, b.key)), ...checks];
+    return [...ops, ...checks];
   }
 
   /** Reads the keys that have not been read yet, and returns the size of the state. */
@@ -220,10 +222,4 @@ export class Transaction {
     this.#failure ??= { error };
     throw error;
   }
-}
-
-function versionOf({ op, key, value, contentType, subject: name }: Operation): Version | null {
-  const record = { key, contentType, seq: -1n, time: 0n, principal: EMPTY };
-  const subject = name ? { id: "", erased: false, name } : undefined;
-  return op === "put" ? new Version({ record, subject }, toBytes(value).slice()) : null;
 }

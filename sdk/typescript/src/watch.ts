@@ -1,6 +1,7 @@
 import { sleep } from "./base/async.js";
 import type { ByteString } from "./base/bytes.js";
 import { Fields, parseUint } from "./base/fields.js";
+import { serializable } from "./base/serialize.js";
 import { type Listed, parseListed, positionOf } from "./entry.js";
 import { ProtocolError, ScribeError, ServerError, UnavailableError } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
@@ -8,6 +9,7 @@ import { checkApplied, errorOfProblem, isTemporary } from "./http/problem.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
 import { type Query, withQuery } from "./http/url.js";
 import { type Erasure, type WatchOptions, seqAfter } from "./options.js";
+import type { FeedChecker } from "./proven/feed.js";
 import { checkOrder } from "./reader.js";
 
 /** How long a node may be silent before it is abandoned: three heartbeats. */
@@ -19,26 +21,24 @@ export interface WatchRequest {
   from?: bigint;
   after?: string;
   query: Query;
-  /** Verifies an entry. After a temporary failure, it is called again with the same entry. */
-  verify?: (listed: Listed) => Promise<Listed>;
-  /** Is like `verify` for the erasure that an entry records with this status. */
-  verifyErasure?: (claimed: Erasure, status: string) => Promise<Erasure>;
+  wholeBatches: boolean;
+  checker?: FeedChecker;
   onInterrupt?: (error: unknown) => void;
   onErasure?: WatchOptions["onErasure"];
 }
 
-/** Yields each entry once. Once a node has accepted the watch, it outlasts any outage. */
+/** Yields the entries of each event once. After a node has accepted it, it outlasts any outage. */
 export async function* watch(
   transport: Transport,
   request: WatchRequest,
   context: Context,
-): AsyncGenerator<Listed> {
-  const { prefix, query, verify, verifyErasure, onInterrupt, onErasure } = request;
+): AsyncGenerator<Listed[]> {
+  const { prefix, query, wholeBatches, checker, onInterrupt, onErasure } = request;
   let { from, after } = request;
   const adopt = (position: string | null) => {
     if (position && seqAfter(position) === from) after = position;
   };
-  for (let failures = 0, hasBegun = false, isInCallback = false; ;) {
+  for (let failures = 0, eventEnd = 0n, hasBegun = false, isInCallback = false; ;) {
     let exchange: Exchange | undefined;
     try {
       const path = withQuery("/v1/watch", {
@@ -47,18 +47,25 @@ export async function* watch(
         from,
         cursor: after,
         erasures: !!onErasure,
+        whole_batches: wholeBatches,
       });
       const headers = { accept: "application/x-ndjson" };
       exchange = await transport.send({ path, headers, staysOpen: true }, context, (open) => open);
       const received = exchange.response.headers;
       checkApplied("filter", received);
       checkApplied("erasures", received);
-      from ??= parseUint(received.get("x-scribe-from") ?? "");
+      checkApplied("whole_batches", received);
+      const start = parseUint(received.get("x-scribe-from") ?? "");
+      from ??= start;
       if (from === undefined) throw new ProtocolError("a watch lacks X-Scribe-From");
+      if (wholeBatches && !hasBegun && !after && start !== undefined && start < from) {
+        from = start; // The requested seq is inside a batch.
+        checker?.rewind(start);
+      }
       adopt(received.get("x-scribe-position"));
       hasBegun = true;
 
-      for await (const line of exchange.lines(SILENCE_MS)) {
+      for await (const line of exchange.lines(SILENCE_MS, transport.watchdog)) {
         context.signal?.throwIfAborted();
         if (line.length > 0) {
           const fields = Fields.parse(line);
@@ -73,18 +80,20 @@ export async function* watch(
             const event = fields.object("erasure");
             let erasure = parseErasure(event);
             checkOrder(erasure.seq >= from && seqAfter(erasure.position) === erasure.seq + 1n);
-            if (verifyErasure) erasure = await verifyErasure(erasure, event.string("status"));
+            if (checker) erasure = await checker.verifyErasure(erasure, event.string("status"));
             [from, after, isInCallback] = [erasure.seq + 1n, erasure.position, true];
-            await onErasure(erasure);
+            await onErasure(serializable(erasure));
             [isInCallback, failures] = [false, 0];
             continue;
           }
-          const claimed = parseListed(fields);
-          checkOrder(claimed.record.seq >= from);
-          const listed = verify ? await verify(claimed) : claimed;
-          const { seq, leaf } = listed.record;
-          [from, after] = [seq + 1n, positionOf(seq, leaf)];
-          yield listed;
+          const claimed = wholeBatches ? parseBatchEvent(fields) : [parseListed(fields)];
+          const { record, batch } = claimed[claimed.length - 1];
+          checkOrder(claimed[0].record.seq >= from && claimed[0].record.seq >= eventEnd);
+          const end =
+            wholeBatches && batch ? batch.firstSeq + BigInt(batch.count) : record.seq + 1n;
+          const entries = checker ? await checker.verifyEvent(claimed, end) : claimed;
+          [from, after, eventEnd] = [record.seq + 1n, positionOf(record.seq, record.leaf), end];
+          yield entries;
         }
         failures = 0;
       }
@@ -94,9 +103,13 @@ export async function* watch(
       context.signal?.throwIfAborted();
       // Data that is corrupt on one node may be intact on another.
       const hasSpare = ++failures < transport.endpoints.length;
+      // A node ends an open watch when its credentials expire.
+      const mayRenew = !!exchange && transport.credentials.canChange;
       const canResume =
         error instanceof ServerError
-          ? isTemporary(error) || (error.status === 500 && hasSpare)
+          ? isTemporary(error) ||
+            (error.status === 500 && hasSpare) ||
+            (error.status === 401 && mayRenew)
           : error instanceof UnavailableError || !(error instanceof ScribeError);
       if (!hasBegun || isInCallback || !canResume) throw error;
       if (exchange) transport.avoid(exchange.endpoint);
@@ -106,6 +119,18 @@ export async function* watch(
       exchange?.close();
     }
   }
+}
+
+function parseBatchEvent(event: Fields): Listed[] {
+  const entries = event.objects("entries").map(parseListed);
+  const { firstSeq, count } = entries.at(0)?.batch ?? {};
+  const follows = ({ record, batch }: Listed, i: number) =>
+    batch &&
+    batch.firstSeq === firstSeq &&
+    batch.count === count &&
+    record.seq > entries[i].record.seq;
+  checkOrder(entries.length > 0 && entries.slice(1).every(follows));
+  return entries;
 }
 
 function parseErasure(event: Fields): Erasure {

@@ -1,30 +1,16 @@
 import { type CallOptions, Mutex, sleep } from "./base/async.js";
-import { type ByteString, type Data, toBytes, toText } from "./base/bytes.js";
-import { Fields } from "./base/fields.js";
+import { type Data, toBytes, toText } from "./base/bytes.js";
+import { Closable } from "./base/closable.js";
 import { toKey } from "./base/keyrange.js";
-import { OutcomeUnknownError, ServerError, checkArgument, isRejection } from "./errors.js";
-import type { Exchange } from "./http/exchange.js";
-import { errorOfProblem } from "./http/problem.js";
-import type { Request, Transport } from "./http/transport.js";
-import {
-  INHERIT_HEADER,
-  type Operation,
-  encodeOperation,
-  hasCondition,
-  isEncrypted,
-  newOperation,
-  stringify,
-  withJsonType,
-} from "./operation.js";
+import { serializable } from "./base/serialize.js";
+import { Chunk, ChunkSender, type Outcome } from "./chunk.js";
+import { OutcomeUnknownError, ServerError, checkArgument } from "./errors.js";
+import type { Transport } from "./http/transport.js";
+import { type Operation, newOperation, stringify, withJsonType } from "./operation.js";
 import { type Condition, type SubjectOption, checkOptions } from "./options.js";
-import { type Appended, type Digest, proveAppended } from "./proven/appended.js";
-import { isJustified } from "./proven/conditions.js";
-import { type Prover, proofFailure } from "./proven/prover.js";
-import { digestOf, forgiveFailover, unjustified, verifyReceipt } from "./proven/writes.js";
-import { type Claim, parsePlainReceipt, parseReceipt, randomKey } from "./writes.js";
+import type { Prover } from "./proven/prover.js";
+import { trackWriter, untrackWriter } from "./unflushed.js";
 
-const MAX_CHUNK_OPS = 4096;
-const MAX_CHUNK_BYTES = 4 << 20;
 /** In base64 and with its key, a value of this size fits into a line of a stream. */
 const MAX_VALUE_BYTES = 47 << 20;
 
@@ -36,57 +22,51 @@ export type WriterResult =
 export interface WriterOptions extends CallOptions {
   /** Receives the outcome of every operation, in order. Without it, a rejection is thrown. */
   onResult?: (result: WriterResult) => void;
+  /** How long an operation may stay buffered. The default is 1000, and Infinity disables the timer. */
+  flushIntervalMs?: number;
 }
 
 type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
 
-/** The operations of one request. */
-class Chunk {
-  /** The prefix of the idempotency keys of the operations. */
-  readonly name = randomKey();
-  readonly ops: Operation[] = [];
-  readonly digests: Digest[] = [];
-  /**
-   * The keys of operations that may be rejected. The ledger does not remember rejections, so such
-   * an operation must not see a later one on its key when the request is repeated.
-   */
-  readonly guarded = new Set<ByteString>();
-  readonly lines: string[] = [];
-  /** The approximate size of the request. */
-  size = 0;
-  /** The ledger's size before the chunk was first sent. From then on, the chunk is closed. */
-  known?: bigint;
-  mayBeApplied = false;
-
-  canAdd(op: Operation): boolean {
-    const hasSpace =
-      this.ops.length < MAX_CHUNK_OPS && this.size + op.value.length <= MAX_CHUNK_BYTES;
-    return hasSpace && this.known === undefined && !this.guarded.has(op.key);
-  }
-}
-
 /**
  * Writes many operations in few requests. Each succeeds or fails independently, and they are
- * applied once, in order. Await each call, which bounds memory, and finish with `flush`.
+ * applied once, in order. Await each call, which bounds memory, and finish with `close`.
  *
  * If a request fails, a later call throws. All operations that have no outcome stay queued,
  * including that of this call, and `flush` sends them again.
  */
-export class Writer {
+export class Writer extends Closable {
   readonly #chunks: Chunk[] = [];
   readonly #mutex = new Mutex();
-  readonly #transport: Transport;
-  readonly #prover?: Prover;
+  readonly #sender: ChunkSender;
   readonly #options: WriterOptions;
+  readonly #intervalMs: number;
+  #timer?: ReturnType<typeof setTimeout>;
   #background?: Promise<void>;
-  /** Errors of background requests that no call has thrown yet. */
-  readonly #failures: unknown[] = [];
+  /** The failure of the last background request, until a call throws it or a retry succeeds. */
+  #failure?: { error: unknown };
+  /** The first rejection, or error of `onResult`, that no call has thrown yet. */
+  #rejection?: { error: unknown };
+  /** The number of running or waiting calls of `#drain` that send all chunks. */
+  #fullDrains = 0;
+  #isClosed = false;
 
   /** @internal */
   constructor(transport: Transport, prover: Prover | undefined, options: WriterOptions) {
-    this.#transport = transport;
-    this.#prover = prover;
+    super();
+    const { flushIntervalMs: ms = 1000 } = options;
+    checkArgument(
+      ms === Infinity || (ms > 0 && ms < 2 ** 31),
+      "flushIntervalMs must be from 1 to 2147483647, or Infinity",
+    );
+    this.#sender = new ChunkSender(transport, prover);
     this.#options = options;
+    this.#intervalMs = ms;
+  }
+
+  /** The number of operations that have no outcome yet. */
+  get pending(): number {
+    return this.#chunks.reduce((count, chunk) => count + chunk.items.length, 0);
   }
 
   async put(
@@ -108,145 +88,116 @@ export class Writer {
   }
 
   /** Resolves once every operation is durable or rejected. */
-  async flush(): Promise<void> {
-    await this.#awaitBackground();
-    await this.#drain(0);
-    await this.#awaitBackground(); // A concurrent call may have sent some of the operations.
+  flush(): Promise<void> {
+    return this.#flush(this.#options.signal);
   }
 
-  /** Queues an operation, and reports whether that has closed an earlier chunk. */
+  /** Rejects further operations and flushes, even if the writer's signal has already aborted. */
+  close(): Promise<void> {
+    const { signal } = this.#options;
+    this.#isClosed = true;
+    return this.#flush(signal?.aborted ? undefined : signal);
+  }
+
+  /** @internal Sends all but the last `keep` chunks in the background. */
+  startFlush(keep = 0): void {
+    const { signal } = this.#options;
+    this.#background = this.#drain(keep, signal).catch((error: unknown) => {
+      this.#failure = { error };
+      if (!signal?.aborted) this.#scheduleFlush();
+    });
+  }
+
+  async #flush(signal?: AbortSignal): Promise<void> {
+    try {
+      await this.#drain(0, signal);
+    } catch (error) {
+      // The caller now decides whether the remaining operations are sent again.
+      this.#stopFlushing();
+      throw error;
+    }
+    this.#throwUnreported();
+  }
+
+  /** Queues an operation, and reports whether `#sendClosed` has something to send or to throw. */
   #add(op: Operation): boolean {
+    checkArgument(!this.#isClosed, "the writer is closed");
     const isSmall =
       op.value.length <= MAX_VALUE_BYTES / 3 || toBytes(op.value).length <= MAX_VALUE_BYTES;
     checkArgument(isSmall, "a writer accepts values of up to 47 MiB; use putStream");
     let chunk = this.#chunks.at(-1);
     if (!chunk?.canAdd(op)) this.#chunks.push((chunk = new Chunk()));
-    const line = encodeOperation(op, chunk.name + String(chunk.ops.length));
-    chunk.lines.push(line);
-    chunk.size += line.length;
-    chunk.ops.push(op);
-    if (this.#prover) chunk.digests.push(digestOf(op));
-    if (op.op !== "put" || hasCondition(op)) chunk.guarded.add(op.key);
-    return chunk.ops.length === 1 && this.#chunks.length > 1;
+    chunk.add(op, !!this.#sender.prover);
+    this.#scheduleFlush();
+    return (
+      (chunk.items.length === 1 && this.#chunks.length > 1) || !!(this.#rejection ?? this.#failure)
+    );
+  }
+
+  #scheduleFlush(): void {
+    if (this.#timer) return;
+    trackWriter(this, this.#sender.transport);
+    if (this.#intervalMs === Infinity) return;
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      // Overlapping retries would keep the process alive throughout an outage.
+      if (this.#fullDrains === 0) this.startFlush();
+    }, this.#intervalMs);
+    // The end of the program flushes too, and need not wait for the timer.
+    this.#timer.unref?.();
+  }
+
+  #stopFlushing(): void {
+    clearTimeout(this.#timer);
+    this.#timer = this.#failure = undefined;
+    if (!this.#rejection) untrackWriter(this);
   }
 
   /** Starts to send the closed chunks, so that the server works while the next one is filled. */
   async #sendClosed(): Promise<void> {
-    await this.#awaitBackground();
-    this.#background = this.#drain(1).catch((error: unknown) => void this.#failures.push(error));
+    await this.#background;
+    this.#throwUnreported();
+    this.startFlush(1);
     await sleep(0); // A loop of calls would otherwise keep the request from leaving.
   }
 
-  async #awaitBackground(): Promise<void> {
-    await this.#background;
-    if (this.#failures.length > 0) throw this.#failures.shift();
+  #throwUnreported(): void {
+    const unreported = this.#rejection ?? this.#failure;
+    this.#rejection = this.#failure = undefined;
+    if (this.#chunks.length === 0) this.#stopFlushing();
+    if (unreported) throw unreported.error;
   }
 
-  #drain(keep: number): Promise<void> {
-    return this.#mutex.run(async () => {
+  #drain(keep: number, signal?: AbortSignal): Promise<void> {
+    if (keep === 0) this.#fullDrains++;
+    const drained = this.#mutex.run(async () => {
       while (this.#chunks.length > keep) {
         const [chunk] = this.#chunks;
-        const outcomes = await this.#send(chunk);
-        this.#chunks.shift();
-        this.#report(chunk, outcomes);
+        const outcomes = await this.#sender.send(chunk, { signal });
+        const items = chunk.items.splice(0, outcomes.length);
+        if (chunk.items.length === 0) this.#chunks.shift();
+        this.#failure = undefined;
+        items.forEach(({ op }, i) => this.#report(op, outcomes[i]));
       }
+      if (this.#chunks.length === 0) this.#stopFlushing();
     });
+    return keep === 0 ? drained.finally(() => this.#fullDrains--) : drained;
   }
 
-  async #send(chunk: Chunk): Promise<(Claim | ServerError)[]> {
-    const context = { signal: this.#options.signal };
-    await this.#prover?.trust.load(context);
-    chunk.known ??= this.#prover?.knownSize ?? 0n;
-    const request: Request = {
-      method: "POST",
-      path: "/v1/stream",
-      headers: { "content-type": "application/x-ndjson", ...INHERIT_HEADER },
-      body: toBytes(chunk.lines.join("\n") + "\n"),
-      write: { isBrief: true },
-    };
-    try {
-      const outcomes = await this.#transport.send(request, context, (exchange) =>
-        readOutcomes(exchange, chunk),
-      );
-      if (this.#prover) await verifyOutcomes(this.#prover, chunk, chunk.known, outcomes, context);
-      return outcomes;
-    } catch (error) {
-      const isUnknown = error instanceof OutcomeUnknownError;
-      // Only an operation can be rejected in this way, so a response to the whole request is false.
-      chunk.mayBeApplied ||= isUnknown || isRejection(error);
-      throw chunk.mayBeApplied && !isUnknown
-        ? new OutcomeUnknownError(undefined, proofFailure(error))
-        : error;
-    }
-  }
-
-  /** Reports every outcome, and then throws the first error. */
-  #report({ ops }: Chunk, outcomes: (Claim | ServerError)[]): void {
+  #report(op: Operation, outcome: Outcome | OutcomeUnknownError): void {
     const { onResult } = this.#options;
-    const errors: unknown[] = onResult
-      ? []
-      : outcomes.filter((outcome) => outcome instanceof ServerError);
-    for (let i = 0; onResult && i < outcomes.length; i++) {
-      const [key, outcome] = [toText(ops[i].key), outcomes[i]];
-      try {
-        onResult(
-          outcome instanceof ServerError ? { key, error: outcome } : { key, seq: outcome.seq },
-        );
-      } catch (error) {
-        errors.push(error);
-      }
+    try {
+      if (outcome instanceof OutcomeUnknownError || (outcome instanceof ServerError && !onResult))
+        throw outcome;
+      onResult?.(
+        outcome instanceof ServerError
+          ? { key: toText(op.key), error: outcome }
+          : serializable({ key: toText(op.key), seq: outcome.seq }),
+      );
+    } catch (error) {
+      this.#rejection ??= { error };
     }
-    if (errors.length > 0) throw errors[0];
   }
 }
 
 const PUT_OPTIONS = ["contentType", "subject", "noSubject", "ifSeq", "ifAbsent"];
-
-/** Reads the final outcome of every operation, or throws so that the chunk is sent again. */
-async function readOutcomes(exchange: Exchange, chunk: Chunk): Promise<(Claim | ServerError)[]> {
-  chunk.mayBeApplied = true;
-  const lines = toText(await exchange.bytes())
-    .split("\n")
-    .slice(0, -1);
-  const outcomes = lines.slice(0, chunk.ops.length).map((line, i) => {
-    const plain = parsePlainReceipt(line);
-    if (plain) return plain;
-    const fields = Fields.parse(line);
-    if (!fields.has("status")) return parseReceipt(fields);
-    const subject = `key ${JSON.stringify(toText(chunk.ops[i].key).slice(0, 200))}: `;
-    const error = errorOfProblem(fields, undefined, subject);
-    if (error.status >= 500 || fields.has("resume")) throw error;
-    return error;
-  });
-  if (outcomes.length < chunk.ops.length)
-    throw new Error("the response ended before the last receipt");
-  return outcomes;
-}
-
-async function verifyOutcomes(
-  prover: Prover,
-  chunk: Chunk,
-  known: bigint,
-  outcomes: (Claim | ServerError)[],
-  context: CallOptions,
-): Promise<void> {
-  const encrypted: Appended[] = [];
-  for (let i = 0; i < outcomes.length; i++) {
-    const [op, outcome] = [chunk.ops[i], outcomes[i]];
-    if (outcome instanceof ServerError) {
-      if (isRejection(outcome) && !(await isJustified(prover, outcome, [op], known, context)))
-        throw unjustified();
-      continue;
-    }
-    const pending = { idempotencyKey: chunk.name + String(i), known, mayRepeat: false };
-    if (!prover.own.canClaim(pending, outcome.seq)) {
-      await forgiveFailover(prover, pending, context);
-      chunk.known = known = pending.known;
-    }
-    verifyReceipt(prover, pending, [op], chunk.digests[i], outcome);
-    prover.own.record(pending, [op.key], outcome);
-    if (isEncrypted(op, outcome.encrypted))
-      encrypted.push({ ...outcome, op, digest: chunk.digests[i], encrypted: true });
-  }
-  await proveAppended(prover, encrypted, context);
-}

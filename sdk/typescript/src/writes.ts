@@ -1,5 +1,7 @@
+import { parseBalance } from "./balance.js";
 import { type ByteString, EMPTY, toBytes, toHex, toByteString } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
+import { serializable } from "./base/serialize.js";
 import type { Hash } from "./base/sha256.js";
 import { formatNanos, parseNanos } from "./base/time.js";
 import { ProtocolError, checkArgument } from "./errors.js";
@@ -14,7 +16,7 @@ import {
 } from "./operation.js";
 import type { Hint } from "./proven/lineage.js";
 
-const MAX_RECEIPT_BYTES = 1 << 20;
+const MAX_RECEIPT_BYTES = 8 << 20;
 const PLAIN_RECEIPT =
   /^\{"seq":(\d{1,15}),"time":"([^"]+)","leaf_hash":"([0-9a-f]{64})","key":"[^"\\]*","size":(\d{1,15})(?:,"principal":"([\w.@-]+)")?\}$/;
 
@@ -27,6 +29,11 @@ export interface Receipt {
   proof?: string;
 }
 
+/** The result of an add. */
+export interface AddReceipt extends Omit<Receipt, "proof"> {
+  balance: bigint;
+}
+
 /** The result of a batch, which has appended `count` entries starting at `firstSeq`. */
 export interface BatchReceipt {
   /** For a batch of only checks, the number of entries at which they held. */
@@ -34,12 +41,15 @@ export interface BatchReceipt {
   count: number;
   /** The time of the entries, if there are any. */
   time?: string;
+  /** The result of each add in order, if there are any. */
+  balances?: bigint[];
 }
 
 /** What the server claims about a write. Only the receipt of a single write has `entry`. */
 export interface Claim {
   seq: bigint;
   time: bigint;
+  balances?: bigint[];
   entry?: { size: bigint; principal: ByteString; leaf: Hash };
   /** Set if the value of a single write has a subject, which it may have inherited. */
   encrypted?: boolean;
@@ -100,7 +110,23 @@ export function parsePlainReceipt(line: string): Claim | undefined {
 }
 
 export function toReceipt({ seq, time, proof }: Claim): Receipt {
-  return { seq, time: formatNanos(time), ...(proof && { proof }) };
+  return serializable({ seq, time: formatNanos(time), ...(proof && { proof }) });
+}
+
+export function parseBatchReceipt(fields: Fields): Claim {
+  const balances = fields.has("balances")
+    ? fields.strings("balances").map(parseBalance)
+    : undefined;
+  return { seq: fields.uint("first_seq"), time: fields.time("time"), balances };
+}
+
+export function toBatchReceipt({ seq, time, balances }: Claim, count: number): BatchReceipt {
+  return serializable({
+    firstSeq: seq,
+    count,
+    time: count > 0 ? formatNanos(time) : undefined,
+    ...(balances && { balances }),
+  });
 }
 
 /** Returns a function that sends a put or delete, always with the same body. */
@@ -156,7 +182,11 @@ export function prepareBatch(
       throw new ProtocolError("the receipt does not match the batch");
     if (count === 0n) return { seq: fields.uint("tree_size"), time: 0n };
     const checkpoint = prove ? fields.string("checkpoint", "") : undefined;
-    return { seq: fields.uint("first_seq"), time: fields.time("time"), checkpoint };
+    const claim = parseBatchReceipt(fields);
+    const adds = ops.filter((op) => op.addition).length;
+    if (adds > 0 && claim.balances?.length !== adds)
+      throw new ProtocolError("the receipt does not have one balance for each add");
+    return { ...claim, checkpoint, balances: adds > 0 ? claim.balances : undefined };
   });
 }
 

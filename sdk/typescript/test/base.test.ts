@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { formatJson, parseJson } from "../dist/base/json.js";
 import { Sha256 } from "../dist/base/sha256.js";
+import { USER_AGENT } from "../dist/http/transport.js";
 import { REPOSITORY } from "./harness.js";
 
 test("SHA-256 agrees with Node.js at every padding boundary", () => {
@@ -47,4 +48,5 @@ test("the repository's manifest describes the same package", () => {
   });
   delete root["//"];
   expect(own).toMatchObject(root);
+  expect(USER_AGENT).toBe(`scribe-ledger-typescript/${own.version}`);
 });

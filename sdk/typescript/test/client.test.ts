@@ -135,6 +135,54 @@ describe.each(["verified", "plain"])("%s", (mode) => {
     expect(await once()).toEqual({ repeated: true, receipt });
   });
 
+  test("a transaction's adds combine with its other writes and its ranges", async () => {
+    const client = connect();
+    const [prefix, a, b, c, d] = ["", "a", "b", "c", "d"].map((name) => at(`sums/${name}`));
+    await client.put(b, " +10\n");
+    const read = async (list: AsyncIterable<{ text(): string }>) =>
+      (await collect(list)).map((version) => version.text());
+    const { value, receipt } = await client.transact((tx) => {
+      tx.put(c, "100");
+      tx.delete(a);
+      for (const key of [c, b, a, b, d]) tx.add(key, 1);
+      tx.delete(d);
+      return read(tx.range({ prefix }));
+    });
+    expect(value).toEqual(["1", "12", "101"]);
+    expect(await read(client.range({ prefix }))).toEqual(value);
+    expect(receipt?.balances).toEqual([101n, 11n, 1n, 12n]);
+    const overdrawn = client.transact((tx) => {
+      tx.add(a, -2, { min: 0 });
+      tx.put(a, "0");
+    });
+    await expect(overdrawn).rejects.toMatchObject({ code: "bound_violated", key: a, balance: 1n });
+  });
+
+  test("every kind of read can be stale, and includes the client's writes", async () => {
+    const [client, key, stale] = [connect(), at("stale"), true];
+    const reads = [
+      async () => (await client.getMany([key], { stale }))[0],
+      () => client.get(key, { stale, asOfTime: "2100-01-01T00:00:00Z" }),
+      () => client.get(key, { maxStalenessMs: 60_000 }),
+      async () => (await collect(client.history(key, { stale })))[0],
+      async () => (await collect(client.entries({ prefix: key, stale }))).at(-1),
+    ];
+    for (const read of reads) {
+      const { seq } = await client.put(key, "v");
+      expect((await read())?.seq).toBe(seq);
+    }
+  });
+
+  test("await using closes a writer, also after an abort", async () => {
+    const [client, controller] = [connect(), new AbortController()];
+    {
+      await using writer = client.writer({ signal: controller.signal, flushIntervalMs: Infinity });
+      await writer.put(at("disposed"), "v");
+      controller.abort();
+    }
+    expect((await client.get(at("disposed")))?.text()).toBe("v");
+  });
+
   test("a swallowed failure still fails a transaction", async () => {
     const client = connect();
     const result = client.transact(async (tx) => {
@@ -316,9 +364,40 @@ test("saved range pages verify offline only if all are present", async () => {
   await expect(checkRange(pages[0], ledger.key, { prefix: "saved/" })).rejects.toThrow("last page");
 });
 
+test("results serialize as JSON, and a bigint survives putJson", async () => {
+  const client = new Client(ledger.url, { verify: ledger.key });
+  const document = { n: -(2n ** 70n) - 1n, list: [0.5, "7", null] };
+  const { firstSeq } = await client.batch([
+    { op: "put", key: "json/a", json: document },
+    { op: "put", key: "json/b", value: new Uint8Array([255]) },
+  ]);
+  expect((await client.get("json/a"))?.json({ bigint: true })).toEqual(document);
+  const results = [
+    await collect(client.history("json/b")),
+    await client.add("json/c", 5),
+    await client.add("json/c", 1, { max: 5 }).catch((error: unknown) => error),
+    await client.transact((tx) => tx.add("json/c", 1)),
+    await client.prove("json/a", firstSeq),
+    await client.evidence({ prefix: "json/a" }),
+    await client.checkpoint(),
+  ];
+  const seq = String(firstSeq);
+  expect(JSON.parse(JSON.stringify(results))).toMatchObject([
+    [{ valueBase64: "/w==", batch: { firstSeq: seq, count: 2 } }],
+    { balance: "5" },
+    { code: "bound_violated", key: "json/c", balance: "5" },
+    { receipt: { balances: ["6"] } },
+    { path: { index: seq } },
+    { records: [{ seq }] },
+    { size: expect.any(String) },
+  ]);
+});
+
 test("bad input is rejected before anything is sent", async () => {
   const client = new Client(ledger.url, { fetch: () => Promise.reject(new Error("sent")) });
   const calls = [
+    ...[0.5, 2 ** 53, true, "1"].map((amount) => () => client.add("k", amount as never)),
+    () => client.add("k", 1, { min: undefined }),
     () => client.put("", "v"),
     () => client.put("k", "\ud800"),
     () => client.put("k", {} as never),

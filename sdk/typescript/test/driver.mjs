@@ -4,9 +4,11 @@ import { createWriteStream, openAsBlob, readFileSync, writeFileSync } from "node
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import * as scribe from "scribe-ledger";
-import { tlsFetch, trustFile } from "scribe-ledger/node";
+import { accessKeyFile, tlsFetch, trustFile } from "scribe-ledger/node";
 
 const KINDS = [
+  [scribe.AddRejectedError, "add_rejected"],
+  [DOMException, "cancelled"],
   [scribe.ConditionFailedError, "condition_failed"],
   [scribe.UnauthenticatedError, "unauthenticated"],
   [scribe.ForbiddenError, "forbidden"],
@@ -27,34 +29,49 @@ const defined = (fields) =>
   Object.fromEntries(Object.entries(fields).filter(([, v]) => v !== undefined));
 const condition = (r) => defined({ ifSeq: r.if_seq, ifAbsent: r.if_absent });
 const asOf = (r) => ({ asOf: r.as_of, asOfTime: r.as_of_time });
+const staleness = (r) => ({ stale: r.stale, maxStalenessMs: r.max_staleness_ms });
+const cancel = (r) => ({ signal: r.cancel_ms && AbortSignal.timeout(r.cancel_ms) });
+const bounds = (r) => defined({ min: r.min && BigInt(r.min), max: r.max && BigInt(r.max) });
+const writing = (r) => ({ idempotencyKey: r.idempotency_key, prove: r.prove });
+const watching = (r) => ({ from: r.from, prefix: decode(r.prefix), limit: r.count });
+
+async function fetchOf(r) {
+  if (r.ca_file) return tlsFetch({ caFile: r.ca_file, certFile: r.cert_file, keyFile: r.key_file });
+  if (!r.proxy) return undefined;
+  const { ProxyAgent, fetch } = await import("undici");
+  const dispatcher = new ProxyAgent(r.proxy);
+  return (url, init) => fetch(url, { ...init, dispatcher });
+}
 
 function entryOf(entry) {
   if (!entry) return null;
-  const { keyBytes, seq, op, value, contentType } = entry;
+  const { keyBytes, seq, op, value, contentType, batch } = entry;
   return {
     key: encode(keyBytes),
     seq,
     deleted: op === "delete",
     value: encode(value),
     content_type: contentType,
+    batch: batch && { first_seq: batch.firstSeq, count: batch.count },
   };
 }
 
-async function collect(entries) {
+async function collect(entries, convert = entryOf) {
   const list = [];
-  for await (const entry of entries) list.push(entryOf(entry));
+  for await (const entry of entries) list.push(convert(entry));
   return list;
 }
 
-let client;
+let client, openWriter;
 
 const operations = {
-  open(r) {
+  async open(r) {
     client = new scribe.Client(r.endpoints ?? [], {
       ...(r.verify && { verify: r.verify }),
+      ...(r.policy && { policy: r.policy }),
       trust: r.state_file && trustFile(r.state_file),
-      accessKey: r.access_key,
-      fetch: r.ca_file && tlsFetch({ ca: readFileSync(r.ca_file) }),
+      accessKey: r.access_key_file ? accessKeyFile(r.access_key_file) : r.access_key,
+      fetch: await fetchOf(r),
       maxAgeMs: r.max_age_ms,
       attempts: r.attempts,
       timeoutMs: r.timeout_ms,
@@ -66,15 +83,18 @@ const operations = {
       .put(decode(r.key), decode(r.value), {
         ...condition(r),
         contentType: r.content_type,
-        idempotencyKey: r.idempotency_key,
-        prove: r.prove,
+        ...writing(r),
+        ...cancel(r),
       })
       .then(({ seq }) => ({ seq })),
   delete: (r) =>
     client
       .delete(decode(r.key), { ...condition(r), idempotencyKey: r.idempotency_key })
       .then(({ seq }) => ({ seq })),
-  get: async (r) => entryOf(await client.get(decode(r.key), { seq: r.seq, ...asOf(r) })),
+  get: async (r) =>
+    entryOf(
+      await client.get(decode(r.key), { seq: r.seq, ...asOf(r), ...staleness(r), ...cancel(r) }),
+    ),
   get_many: async (r) => (await client.getMany((r.keys ?? []).map(decode))).map(entryOf),
   history: (r) => collect(client.history(decode(r.key), { pageSize: r.page_size })),
   range(r) {
@@ -89,20 +109,45 @@ const operations = {
         filter,
         pageSize: r.page_size,
         ...asOf(r),
+        ...staleness(r),
       }),
     );
   },
   entries: (r) =>
     collect(client.entries({ from: r.from, prefix: decode(r.prefix), pageSize: r.page_size })),
-  watch: (r) => collect(client.watch({ from: r.from, prefix: decode(r.prefix), limit: r.count })),
+  watch: (r) => collect(client.watch(watching(r))),
+  watch_batches: (r) => collect(client.watchBatches(watching(r)), (batch) => batch.map(entryOf)),
+  async add(r) {
+    const { seq, balance } = await client.add(decode(r.key), BigInt(r.amount), {
+      ...bounds(r),
+      ...writing(r),
+    });
+    return { seq, balances: [String(balance)] };
+  },
   async batch(r) {
     const ops = r.ops.map((op) => ({
       op: op.op,
       key: decode(op.key),
       ...condition(op),
       ...(op.op === "put" && { value: decode(op.value) }),
+      ...(op.op === "add" && { amount: BigInt(op.amount), ...bounds(op) }),
     }));
-    return { first_seq: (await client.batch(ops, { idempotencyKey: r.idempotency_key })).firstSeq };
+    const { firstSeq, balances } = await client.batch(ops, writing(r));
+    return { first_seq: firstSeq, balances: balances?.map(String) };
+  },
+  async transact(r) {
+    const body = async (tx) => {
+      const reads = [];
+      for (const op of r.ops) {
+        const key = decode(op.key);
+        if (op.op === "add") tx.add(key, BigInt(op.amount), bounds(op));
+        else if (op.op === "put") tx.put(key, decode(op.value));
+        else reads.push(encode((await tx.get(key))?.value));
+      }
+      return reads;
+    };
+    const { value, receipt } = await client.transact(body, { idempotencyKey: r.idempotency_key });
+    return { reads: value, balances: receipt?.balances?.map(String) };
   },
   async transfer(r) {
     await client.transact(async (tx) => {
@@ -124,12 +169,25 @@ const operations = {
     for (let i = 0; i < r.count; i++) {
       await writer.put(
         Buffer.concat([decode(r.prefix), Buffer.from(String(i).padStart(8, "0"))]),
-        `v${i}`,
+        `v${i}`.padEnd(r.value_size ?? 0, "."),
       );
     }
     await writer.flush();
     return { seqs };
   },
+  writer_open(r) {
+    openWriter = client.writer({ flushIntervalMs: r.flush_ms });
+    return {};
+  },
+  writer_put: (r) => openWriter.put(decode(r.key), decode(r.value), condition(r)).then(() => ({})),
+  writer_close: () => openWriter.close().then(() => ({})),
+  close: () => client.close().then(() => ({})),
+  json: async (r) => ({
+    receipt: JSON.stringify(await client.put(decode(r.key), decode(r.value))),
+    entry: JSON.stringify(await client.get(decode(r.key))),
+  }),
+  get_integer: async (r) =>
+    String((await client.get(decode(r.key))).json({ bigint: true })[r.field]),
   async evidence(r) {
     const [prefix, start, end] = [r.prefix, r.start, r.end].map(decode);
     const period = { asOfTime: r.as_of_time, fromTime: r.from_time, toTime: r.to_time };
@@ -160,7 +218,9 @@ for await (const line of createInterface({ input: process.stdin })) {
     answer = {
       error: kind ?? "crash",
       message: kind ? error.message : error.stack,
-      code: error.code,
+      code: error.code?.toString(),
+      key: encode(error.keyBytes),
+      balance: error.balance?.toString(),
       idempotency_key: error.idempotencyKey,
     };
   }

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { Fetch } from "scribe-ledger";
 
-export const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
+export const PACKAGE = resolve(fileURLToPath(import.meta.url), "../..");
 export const REPOSITORY = resolve(PACKAGE, "../..");
 const NODE = resolve(process.env.TEST_SCRIBE_NODE ?? join(REPOSITORY, ".bin/scribe-node"));
 export const SCRIBE = join(dirname(NODE), "scribe");

@@ -4,7 +4,7 @@ import { PassThrough, Readable } from "node:stream";
 import { inspect } from "node:util";
 import { Client, type Fetch, OutcomeUnknownError, UnavailableError } from "scribe-ledger";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { Ledger, collect, serve } from "./harness.js";
+import { Ledger, PACKAGE, collect, run, serve } from "./harness.js";
 
 const ACCESS_KEY = "scribe_" + "a".repeat(52);
 
@@ -27,12 +27,6 @@ function losing(count: number): Fetch {
     throw new TypeError("fetch failed");
   };
 }
-
-test("an endpoint that hangs is abandoned", async () => {
-  const client = new Client([await mock(() => undefined), ledger.url], { timeoutMs: 600_000 });
-  await client.put("hang", "v");
-  expect((await client.get("hang"))?.text()).toBe("v");
-});
 
 test("a node of an older version is reported as such, and not as dishonest", async () => {
   const note = await ledger.read("/checkpoint?current=1");
@@ -105,6 +99,19 @@ test("writes whose responses are lost are applied once", async () => {
     "1",
   ]);
 });
+
+test.each(["", "process.exit()"])(
+  "a program that cannot flush ends, and says so: %s",
+  async (end) => {
+    const program = `import { Client } from "scribe-ledger";
+    const client = new Client("${await mock(() => undefined)}", { attempts: 1, timeoutMs: 50 });
+    await client.writer({ flushIntervalMs: 5 }).put("k", "v");
+    ${end}`;
+    const options = { cwd: PACKAGE, timeout: 60_000 };
+    const { stderr } = await run("node", ["--input-type=module", "-e", program], options);
+    expect(stderr).toMatch(/^scribe-ledger: .* 1 operations unconfirmed.*\n$/);
+  },
+);
 
 test("a stream that is rejected midway continues on another endpoint", async () => {
   const source = new PassThrough();

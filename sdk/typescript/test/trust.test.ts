@@ -4,6 +4,7 @@ import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import {
   Client,
+  type Fetch,
   ForkError,
   InconclusiveError,
   LostTailError,
@@ -15,7 +16,7 @@ import {
   checkProof,
 } from "scribe-ledger";
 import { tlsFetch, trustFile } from "scribe-ledger/node";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Ledger, collect, jsonOnly, tampering } from "./harness.js";
 
 let ledger: Ledger;
@@ -240,4 +241,25 @@ test("a response from before a rotation is stale", async () => {
   await expect(client.get("a")).rejects.toThrow(StaleError);
   delayed = undefined;
   expect((await client.get("a"))?.proven).toBe("current");
+});
+
+test("a bounded stale read needs a recent, signed time", async () => {
+  ledger.flags = ["--region", "eu"];
+  await ledger.start();
+  await connect().put("a", "1", { prove: true });
+  const get = (edit: (note: string) => string) => {
+    const send: Fetch = async (url, init) => {
+      const response = await fetch(url, init);
+      const [headers, name] = [new Headers(response.headers), "x-scribe-signed-time"];
+      headers.set(name, btoa(edit(atob(headers.get(name) ?? ""))));
+      return new Response(response.body, { status: response.status, headers });
+    };
+    const options = { verify: ledger.key, fetch: send, requireSignedTime: true };
+    return new Client(ledger.url, options).get("a", { maxStalenessMs: 600_000 });
+  };
+  await expect.poll(async () => (await get(String))?.text(), { timeout: 60_000 }).toBe("1");
+  await expect(get(() => "")).rejects.toThrow(InconclusiveError);
+  await expect(get((note) => note.replace("time 1", "time 2"))).rejects.toThrow(VerificationError);
+  const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() + 3_600_000);
+  await expect(get(String).finally(() => clock.mockRestore())).rejects.toThrow(StaleError);
 });

@@ -25,15 +25,30 @@ const splitTemplate = {
   },
 };
 
-// esbuild cannot drop the methods of Client that the console never calls. This omits the code behind
-// the two largest, to keep the bundle within its budget.
+// esbuild cannot drop the methods and options of Client that the console never uses. This omits the
+// modules behind the largest, to keep the bundle within its budget.
+const UNUSED = [
+  "writer",
+  "unflushed",
+  "transact",
+  "http.stale",
+  "http.upload",
+  "proven.writes",
+  "proven.signedtime",
+  "verify.policy",
+];
 const omitUnused = {
   name: "omit-unused",
   setup({ onLoad }) {
-    onLoad({ filter: /typescript[\\/]src[\\/](writer|transact)\.ts$/ }, () => ({
-      contents: `function omitted() { throw new Error("build.js omits this part of the SDK"); }
-        export { omitted as Writer, omitted as transact };`,
-    }));
+    onLoad({ filter: new RegExp(`typescript.src.(${UNUSED.join("|")})\\.ts$`) }, ({ path }) => {
+      const names = readFileSync(path, "utf8").match(
+        /(?<=^export (async )?(function|class) )\w+/gm,
+      );
+      return {
+        contents: `function omitted() { throw new Error("build.js omits this part of the SDK"); }
+          export { ${names.map((name) => `omitted as ${name}`).join()} };`,
+      };
+    });
   },
 };
 

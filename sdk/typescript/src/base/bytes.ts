@@ -1,4 +1,5 @@
 import { checkArgument } from "../errors.js";
+import { isBytes } from "./runtime.js";
 
 /** A key or value: text, which is stored as UTF-8, or bytes. */
 export type Data = string | Uint8Array;
@@ -25,7 +26,7 @@ export function checkData(data: unknown): asserts data is Data {
   if (typeof data === "string") {
     checkArgument(data.isWellFormed(), "text has a lone surrogate, which UTF-8 cannot encode");
   } else {
-    checkArgument(data instanceof Uint8Array, "a key or value must be a string or a Uint8Array");
+    checkArgument(isBytes(data), "a key or value must be a string or a Uint8Array");
   }
 }
 

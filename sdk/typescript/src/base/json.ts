@@ -8,14 +8,16 @@ export class JsonNumber {
 export type JsonObject = Map<string, Json>;
 export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject;
 
+type Duplicates = "reject" | "first" | "last";
+
 const MAX_DEPTH = 2000;
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 // eslint-disable-next-line no-control-regex -- JSON forbids these characters in a string.
 const UNESCAPED = /[^"\\\x00-\x1f]*/y;
 
 /** Parses JSON, or throws a SyntaxError. `duplicates` decides what a repeated name means. */
-export function parseJson(text: string, duplicates: "reject" | "first" = "reject"): Json {
-  const parser = new Parser(text, duplicates === "reject");
+export function parseJson(text: string, duplicates: Duplicates = "reject"): Json {
+  const parser = new Parser(text, duplicates);
   const value = parser.value(0);
   if (parser.peek() !== undefined) parser.fail("trailing data");
   return value;
@@ -45,7 +47,7 @@ class Parser {
 
   constructor(
     private readonly text: string,
-    private readonly rejectsDuplicates: boolean,
+    private readonly duplicates: Duplicates,
   ) {}
 
   value(depth: number): Json {
@@ -90,8 +92,8 @@ class Parser {
       const name = this.string();
       this.expect(":");
       const value = this.value(depth);
-      if (!members.has(name)) members.set(name, value);
-      else if (this.rejectsDuplicates) this.fail("duplicate name");
+      if (!members.has(name) || this.duplicates === "last") members.set(name, value);
+      else if (this.duplicates === "reject") this.fail("duplicate name");
     } while (this.accept(","));
     this.expect("}");
     return members;

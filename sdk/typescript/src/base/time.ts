@@ -1,4 +1,5 @@
 import { checkArgument } from "../errors.js";
+import { isDate } from "./runtime.js";
 
 /** A Date, or RFC 3339 text, which can be more precise. */
 export type Time = Date | string;
@@ -27,7 +28,7 @@ function parseRfc3339(text: string): bigint | undefined {
 
 /** Converts an argument to nanoseconds since the epoch. */
 export function toNanos(time: Time): bigint {
-  const nanos = parseNanos(time instanceof Date ? time.toJSON() : time);
+  const nanos = parseNanos(isDate(time) ? time.toJSON() : time);
   checkArgument(nanos !== undefined, "a time must be a Date or text like 2026-03-01T10:00:00Z");
   return nanos;
 }

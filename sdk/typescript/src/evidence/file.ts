@@ -1,6 +1,7 @@
 // The two forms of an evidence file: a JSON document, and a page that embeds one.
 
 import { type Data, checkData, toBytes } from "../base/bytes.js";
+import { serializable } from "../base/serialize.js";
 import { sha256 } from "../base/sha256.js";
 import { ClientTooOldError, VerificationError, check, checkArgument } from "../errors.js";
 import { MAX_EVIDENCE_BYTES, namedKeyOf } from "../verify/document.js";
@@ -24,7 +25,12 @@ export async function checkEvidence(file: Data, keys: VerifierKeys): Promise<Evi
   const [verifiers, json] = [parseVerifiers(keys), extractDocument(file)];
   const statement = await verifyEvidence(json);
   const claim = "query" in statement ? toIndexClaim(statement) : toRangeClaim(statement.claim);
-  return toEvidence(json, claim, statement, await keysForFile(statement.checkpoint, verifiers));
+  return toEvidence(
+    json,
+    claim,
+    statement,
+    await keysForFile(statement.checkpoint, verifiers),
+  ).then(serializable);
 }
 
 /** Returns the HTML form: one page that verifies and shows the evidence without a network. */

@@ -12,17 +12,55 @@ import { compileFilter } from "./expression.js";
 type Order = "oldestFirst" | "newestFirst" | "byKey";
 
 /**
- * Reads a list and applies the options that select among its entries. If `isLocal` is set, the
- * client reads the whole list and filters it, and passes the filter's hint to `onHint`. Otherwise
- * the server filters, and the transport reports the hint.
+ * If `isLocal` is set, the client reads the whole list and filters it, and passes the filter's hint
+ * to `onHint`. Otherwise the server filters, and the transport reports the hint.
  */
+export interface Filtering {
+  isLocal: boolean;
+  onHint?: (text: string) => void;
+}
+
+/** Reads a list and applies the options that select among its entries. */
 export async function* selectEntries(
   options: ListOptions,
   order: Order,
-  { isLocal, onHint }: { isLocal: boolean; onHint?: (text: string) => void },
+  filtering: Filtering,
   read: (listing: Listing) => AsyncIterable<Listed>,
 ): AsyncGenerator<Entry, void> {
-  const { filter, op, keysOnly = false, limit = Infinity, signal } = options;
+  const selection = compileSelection(options, filtering);
+  if (!selection) return;
+  let count = 0;
+  for await (const listed of read(selection.listing)) {
+    options.signal?.throwIfAborted();
+    if (selection.isBeyond(listed, order)) return;
+    const entry = selection.select(listed);
+    if (!entry) continue;
+    yield entry;
+    if (++count === options.limit) return;
+  }
+}
+
+/** Is like `selectEntries` for the events of a watch. It skips those without a selected entry. */
+export async function* selectEvents(
+  options: ListOptions,
+  filtering: Filtering,
+  read: (listing: Listing) => AsyncIterable<Listed[]>,
+): AsyncGenerator<Entry[], void> {
+  const selection = compileSelection(options, filtering);
+  if (!selection) return;
+  let count = 0;
+  for await (const event of read(selection.listing)) {
+    options.signal?.throwIfAborted();
+    const entries = event.flatMap((listed) => selection.select(listed) ?? []);
+    if (entries.length === 0) continue;
+    yield entries;
+    if (++count === options.limit) return;
+  }
+}
+
+/** Validates the options. It returns undefined if the limit is 0. */
+function compileSelection(options: ListOptions, { isLocal, onHint }: Filtering) {
+  const { filter, op, keysOnly = false, limit = Infinity } = options;
   const [from, to] = [options.fromTime, options.toTime].map((time) =>
     time === undefined ? time : toNanos(time),
   );
@@ -34,7 +72,7 @@ export async function* selectEntries(
     filter === undefined || (typeof filter === "string" && filter),
     "filter must be a nonempty string",
   );
-  if (limit === 0) return;
+  if (limit === 0) return undefined;
   const pageSize = options.pageSize ?? Math.min(isLocal && isFiltered ? Infinity : limit, 1000);
   checkArgument(
     Number.isInteger(pageSize) && pageSize > 0 && pageSize <= 10_000,
@@ -49,24 +87,20 @@ export async function* selectEntries(
     from_time: timeParameter(from),
     to_time: timeParameter(to),
   };
-  let count = 0;
-  for await (const listed of read({
-    pageSize,
-    keysOnly: keysOnly && !matches,
-    query: isLocal ? {} : query,
-  })) {
-    signal?.throwIfAborted();
-    const { record, value } = listed;
-    const [isEarly, isLate] = [
-      record.time < (from ?? record.time),
-      to !== undefined && record.time >= to,
-    ];
-    if ((isEarly && order === "newestFirst") || (isLate && order === "oldestFirst")) return;
-    if (isEarly || isLate || (op ? record.op !== op : record.op === "segment")) continue;
-    if (isSystemRecord(record)) continue;
-    // Nothing proves that a value whose key is missing does not match.
-    if (matches && !listed.missing && !(record.op === "put" && value && matches(value))) continue;
-    yield new Entry(keysOnly ? { ...listed, value: undefined } : listed);
-    if (++count === limit) return;
-  }
+  const isEarly = ({ record }: Listed) => from !== undefined && record.time < from;
+  const isLate = ({ record }: Listed) => to !== undefined && record.time >= to;
+  return {
+    listing: { pageSize, keysOnly: keysOnly && !matches, query: isLocal ? {} : query },
+    isBeyond: (listed: Listed, order: Order) =>
+      (order === "newestFirst" && isEarly(listed)) || (order === "oldestFirst" && isLate(listed)),
+    select(listed: Listed): Entry | undefined {
+      const { record, value } = listed;
+      if (isEarly(listed) || isLate(listed) || isSystemRecord(record)) return undefined;
+      if (op ? record.op !== op : record.op === "segment") return undefined;
+      // Nothing proves that a value whose key is missing does not match.
+      if (matches && !listed.missing && !(record.op === "put" && value && matches(value)))
+        return undefined;
+      return new Entry(keysOnly ? { ...listed, value: undefined } : listed);
+    },
+  };
 }

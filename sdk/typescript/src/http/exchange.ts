@@ -2,6 +2,7 @@ import { abortable, chunksOf, onAbort } from "../base/async.js";
 import { type Bytes, concat } from "../base/bytes.js";
 import { ProtocolError, UnavailableError } from "../errors.js";
 import { describeFailure } from "./problem.js";
+import type { Watchdog } from "./watchdog.js";
 
 /** The largest response that is held in memory, unless its route has a lower limit. */
 export const MAX_RESPONSE_BYTES = 512 << 20;
@@ -12,6 +13,7 @@ export class Exchange {
   private readonly controller = new AbortController();
   private readonly unsubscribe: () => void;
   private timer?: ReturnType<typeof setTimeout>;
+  private stopMonitor?: () => void;
   private isComplete = false;
 
   constructor(
@@ -49,16 +51,20 @@ export class Exchange {
     return chunks.length === 1 ? chunks[0] : concat(chunks);
   }
 
-  /** Yields the body and closes the exchange. The timeout applies to the wait for each chunk. */
-  async *chunks(idleMs = this.timeoutMs): AsyncGenerator<Uint8Array> {
-    try {
+  /** Yields the body and closes the exchange. The timeout and the watchdog apply to each wait. */
+  async *chunks(idleMs = this.timeoutMs, watchdog?: Watchdog): AsyncGenerator<Uint8Array> {
+    const resume = () => {
       this.extend(idleMs);
+      this.stopMonitor = watchdog?.monitor(this);
+    };
+    try {
+      resume();
       for await (const chunk of this.response.body
         ? chunksOf(this.response.body, this.signal)
         : []) {
         this.pause();
         yield chunk;
-        this.extend(idleMs);
+        resume();
       }
     } catch (cause) {
       this.caller?.throwIfAborted();
@@ -72,9 +78,9 @@ export class Exchange {
   }
 
   /** Yields the complete lines of the body, without their newlines. */
-  async *lines(idleMs: number): AsyncGenerator<Uint8Array> {
+  async *lines(idleMs: number, watchdog: Watchdog): AsyncGenerator<Uint8Array> {
     let [pending, size]: [Uint8Array[], number] = [[], 0];
-    for await (let chunk of this.chunks(idleMs)) {
+    for await (let chunk of this.chunks(idleMs, watchdog)) {
       for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10)) {
         yield concat([...pending, chunk.subarray(0, end)]);
         [pending, size, chunk] = [[], 0, chunk.subarray(end + 1)];
@@ -86,6 +92,7 @@ export class Exchange {
 
   /** Stops the timeout while the caller, and not the server, is being waited for. */
   pause(): void {
+    this.stopMonitor?.();
     clearTimeout(this.timer);
   }
 

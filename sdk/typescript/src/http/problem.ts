@@ -1,5 +1,10 @@
+import { parseBalance } from "../balance.js";
 import { Fields, parseUint } from "../base/fields.js";
+import { isBrowser } from "../base/runtime.js";
+import { serializable } from "../base/serialize.js";
 import {
+  ADD_REJECTIONS,
+  AddRejectedError,
   ConditionFailedError,
   ForbiddenError,
   type Problem,
@@ -26,7 +31,9 @@ const STATEMENTS: [RegExp, string[]][] = [
 
 /** Converts an error response, which may come from a proxy. */
 export function errorOfResponse(status: number, headers: Headers, body: string): ServerError {
-  const seq = parseUint(headers.get("x-scribe-seq") ?? headers.get("etag")?.slice(1, -1) ?? "");
+  // A proxy that compresses makes the tag weak.
+  const tag = headers.get("etag")?.replace(/^W\/|"/g, "");
+  const seq = parseUint(headers.get("x-scribe-seq") ?? tag ?? "");
   const retryAfterMs = Number(headers.get("retry-after")) * 1000 || undefined;
   if (headers.get("content-type")?.startsWith("application/problem+json")) {
     try {
@@ -55,6 +62,8 @@ export function errorOfProblem(
     status: known?.status ?? Number(fields.uint("status")),
     code,
     opIndex: opIndex === undefined ? undefined : Number(opIndex),
+    key: fields.hasBytes("key") ? fields.bytes("key") : undefined,
+    balance: fields.has("balance") ? parseBalance(fields.string("balance")) : undefined,
   });
 }
 
@@ -97,7 +106,7 @@ export function mayHaveApplied(error: unknown): boolean {
 
 /** Reports whether a browser may have blocked a request, which it reports like a network error. */
 export function mayBeBlocked(error: unknown): boolean {
-  return "location" in globalThis && error instanceof TypeError;
+  return isBrowser() && error instanceof TypeError;
 }
 
 export function isHandshakeFailure(error: unknown): boolean {
@@ -119,6 +128,8 @@ function newServerError(detail: string, problem: Problem): ServerError {
   const message = `${problem.status} ${problem.code}`.trim().concat(": ", detail);
   const safe = message.replace(/scribe_[a-z2-7]{16,}/gi, "[key]").replace(/[\s\p{Cc}]+/gu, " ");
   const classes = { 401: UnauthenticatedError, 403: ForbiddenError, 412: ConditionFailedError };
-  const Class = (classes as Partial<Record<number, typeof ServerError>>)[problem.status];
-  return new (Class ?? ServerError)(safe.slice(0, 1000).trim(), problem);
+  const Class = ADD_REJECTIONS.some((code) => code === problem.code)
+    ? AddRejectedError
+    : (classes as Partial<Record<number, typeof ServerError>>)[problem.status];
+  return serializable(new (Class ?? ServerError)(safe.slice(0, 1000).trim(), problem));
 }

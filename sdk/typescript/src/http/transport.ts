@@ -1,7 +1,7 @@
-import { type CallOptions, backoff, sleep } from "../base/async.js";
-import { type ByteString, type Data, decodeFile, toText } from "../base/bytes.js";
+import { type CallOptions, abortable, backoff, sleep } from "../base/async.js";
+import { type ByteString, type Data, toText } from "../base/bytes.js";
+import { isBrowser } from "../base/runtime.js";
 import {
-  InvalidArgumentError,
   OutcomeUnknownError,
   ProtocolError,
   ServerError,
@@ -9,7 +9,9 @@ import {
   VerificationError,
   checkArgument,
 } from "../errors.js";
+import { type AccessKeySource, Credentials, type Presented } from "./credentials.js";
 import { Exchange } from "./exchange.js";
+import { Generations, OUTDATED } from "./generations.js";
 import {
   describeFailure,
   errorOfResponse,
@@ -19,7 +21,9 @@ import {
   mayHaveApplied,
   rejectStrayStatement,
 } from "./problem.js";
-import { isPlain, parseEndpoint } from "./url.js";
+import { type Staleness, sendStale } from "./stale.js";
+import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
+import { Watchdog } from "./watchdog.js";
 
 /** The part of `fetch` that the client uses. */
 export interface Fetch {
@@ -28,11 +32,18 @@ export interface Fetch {
   certificateName?: string;
   /** The access key that it adds to requests by itself, if any. The client does not send it. */
   accessKey?: string;
+  /** Reloads its TLS settings, and returns a value that changes with them. */
+  reload?: (wasRejected: boolean) => unknown;
 }
 
 export interface TransportOptions {
-  /** An access key, or the content of its file. It is never sent over plain HTTP off the machine. */
-  accessKey?: Data;
+  /**
+   * An access key, the content of its file, or a source such as `accessKeyFile(path)`. It is never
+   * sent over plain HTTP off the machine.
+   */
+  accessKey?: Data | AccessKeySource;
+  /** Replaces the User-Agent header. It has no effect in a browser. */
+  userAgent?: string;
   /** How often a call tries each endpoint. The default is 5, and 1 disables retries. */
   attempts?: number;
   /** Limits one attempt, or the wait for each chunk of a stream. The default is one minute. */
@@ -47,6 +58,7 @@ export interface TransportOptions {
 export interface Context extends CallOptions {
   /** A position that the ledger's history must contain. */
   position?: string;
+  stale?: Staleness;
 }
 
 /** A request body that is produced for each attempt. */
@@ -76,18 +88,26 @@ export interface Request {
 
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
-/** How long a request waits before its endpoint is probed, and the timeout of that probe. */
-const PROBE_MS = 1000;
+export const USER_AGENT = "scribe-ledger-typescript/0.1.0";
+/** How often a call is repeated because its credentials have changed. */
+const MAX_RENEWALS = 2;
 const MAX_PROBLEM_BYTES = 1 << 20;
 const MIN_RETENTION_SECONDS = 600;
 
 /** Sends requests: it chooses the endpoint, retries, and abandons endpoints that hang. */
 export class Transport {
   readonly endpoints: readonly string[];
+  readonly credentials: Credentials;
+  readonly watchdog: Watchdog;
   readonly #headers: Record<string, string> = {};
   private readonly attempts: number;
   private readonly timeoutMs: number;
-  private readonly fetch: Fetch;
+  private readonly fetch: (
+    exchange: Exchange,
+    path: string,
+    init: RequestInit,
+  ) => Promise<Response>;
+  private readonly generations = new Generations();
   readonly onHint?: (text: string) => void;
   private preferred = 0;
 
@@ -96,7 +116,7 @@ export class Transport {
     options: TransportOptions,
     needsSignatures: boolean,
   ) {
-    const { attempts = 5, timeoutMs = 60_000, fetch: send } = options;
+    const { attempts = 5, timeoutMs = 60_000, fetch: send, userAgent = USER_AGENT } = options;
     checkArgument(endpoints.length > 0, "a client needs at least one endpoint");
     checkArgument(Number.isInteger(attempts) && attempts > 0, "attempts must be 1 or more");
     checkArgument(timeoutMs > 0 && timeoutMs < 2 ** 31, "timeoutMs must be from 1 to 2147483647");
@@ -104,12 +124,26 @@ export class Transport {
     this.attempts = attempts;
     this.timeoutMs = timeoutMs;
     this.onHint = options.onHint;
-    this.fetch = (url, init) => (send ?? fetch)(url, init);
+    this.fetch = async ({ endpoint, signal }, path, init) => {
+      const response = await (send ?? fetch)(endpoint + path, {
+        ...FETCH_DEFAULTS,
+        ...init,
+        signal,
+      });
+      if (this.endpoints.length > 1) this.generations.observe(endpoint, response);
+      return response;
+    };
+    this.credentials = new Credentials(options.accessKey, send);
+    // In a browser, the header would need the permission of a CORS preflight.
+    if (!isBrowser()) this.#headers["user-agent"] = toHeaderValue("userAgent", userAgent, 255);
+    const headers = { ...this.#headers };
+    this.watchdog = new Watchdog(this.endpoints, (probe) =>
+      this.fetch(probe, "/livez", { headers }),
+    );
     if (needsSignatures) this.#headers["x-scribe-signature"] = "required";
     if (options.accessKey === undefined) return;
     const plain = this.endpoints.find(isPlain);
     checkArgument(!plain, `an access key cannot be sent over plain HTTP to ${plain}; use https://`);
-    this.#headers.authorization = `Bearer ${parseAccessKey(options.accessKey)}`;
   }
 
   /** Returns the body of a successful GET. */
@@ -123,19 +157,22 @@ export class Transport {
     context: Context,
     read: (exchange: Exchange) => T | Promise<T>,
   ): Promise<T> {
+    if (context.stale) return sendStale(this, request, context, read);
     const { signal } = context;
     const { write, upload } = request;
     const { length } = this.endpoints;
     const failures = new Map<string, unknown>();
-    let [isUncertain, limitedMs, rounds] = [false, 0, this.attempts];
+    let [isUncertain, limitedMs, rounds, renewals] = [false, 0, this.attempts, 0];
     try {
       for (let attempt = 0, first = this.preferred; ; attempt++) {
         signal?.throwIfAborted();
         const at = (first + attempt) % length;
+        const presented = this.credentials.current();
         const exchange = new Exchange(this.endpoints[at], this.timeoutMs, signal);
         try {
-          const result = await this.attempt(exchange, request, context, read);
+          const result = await this.attempt(exchange, presented, request, context, read);
           if (!request.staysOpen) exchange.close();
+          this.credentials.markAccepted(presented);
           this.preferred = at;
           return result;
         } catch (thrown) {
@@ -145,7 +182,14 @@ export class Transport {
           if (upload?.failure) throw upload.failure;
           isUncertain ||= mayHaveApplied(error);
           const isInvalid = error instanceof ProtocolError || error instanceof VerificationError;
+          const mayRenew = !isInvalid && renewals < MAX_RENEWALS && (upload?.canRepeat() ?? true);
+          if (mayRenew && (await this.credentials.renew(presented, error, signal))) {
+            renewals++;
+            attempt--;
+            continue;
+          }
           if (error instanceof ServerError ? !isTemporary(error) : isInvalid) throw error;
+          // Also after a cancellation: the caller may never wait long enough for the watchdog.
           this.avoid(exchange.endpoint);
           signal?.throwIfAborted();
           if (request.hasFallback && mayBeBlocked(error)) throw error;
@@ -179,20 +223,29 @@ export class Transport {
 
   private async attempt<T>(
     exchange: Exchange,
+    { accessKey }: Presented,
     request: Request,
     context: Context,
     read: (exchange: Exchange) => T | Promise<T>,
   ): Promise<T> {
+    const isOutdated = () => this.generations.isOutdated(exchange.endpoint);
+    if (isOutdated()) await abortable(this.watchdog.probe(exchange.endpoint), exchange.signal);
+    if (isOutdated()) throw new ServerError(OUTDATED, { status: 503, code: "outdated" });
     const { method, path, write, upload } = request;
     const headers = { ...this.#headers, ...request.headers };
+    if (accessKey) headers.authorization = `Bearer ${accessKey}`;
     if (context.position) headers["x-scribe-if-position"] = context.position;
     if (write?.idempotencyKey) headers["idempotency-key"] = write.idempotencyKey;
     if (write?.isBrief) headers["x-scribe-idempotency-retention"] = this.retention();
     const body = upload?.open(exchange) ?? (request.body as BodyInit | undefined);
-    const stopWatchdog = this.startWatchdog(exchange, upload);
+    const stopWatchdog = this.watchdog.monitor(exchange, upload?.canRepeat.bind(upload));
     try {
-      const init = { ...FETCH_DEFAULTS, method, headers, body, signal: exchange.signal };
-      const response = (exchange.response = await this.fetch(exchange.endpoint + path, init));
+      const response = (exchange.response = await this.fetch(exchange, path, {
+        method,
+        headers,
+        body,
+      }));
+      if (response.status < 500 && isOutdated()) throw new Error(OUTDATED);
       const hint = response.headers.get("x-scribe-hint");
       if (hint) this.onHint?.(hint);
       if (response.ok || response.status === request.readsStatus) return await read(exchange);
@@ -200,42 +253,6 @@ export class Transport {
       throw rejectStrayStatement(path, errorOfResponse(response.status, response.headers, problem));
     } finally {
       stopWatchdog();
-    }
-  }
-
-  /**
-   * Aborts an exchange if its endpoint ignores a probe that another endpoint answers. A request
-   * that is merely slow, such as a large upload, keeps its whole timeout.
-   */
-  private startWatchdog(exchange: Exchange, upload?: Upload): () => void {
-    const spares = this.endpoints.filter((endpoint) => endpoint !== exchange.endpoint);
-    if (spares.length === 0) return () => undefined;
-    let isStopped = false;
-    const inspect = async () => {
-      if ((await this.probe(exchange.endpoint)) === "hangs") {
-        const states = await Promise.all(spares.map((spare) => this.probe(spare)));
-        if (!isStopped && states.includes("responds") && (upload?.canRepeat() ?? true)) {
-          exchange.abort(new Error("no response to the request or to /livez"));
-        }
-      }
-      if (!isStopped) timer = setTimeout(() => void inspect(), PROBE_MS);
-    };
-    let timer = setTimeout(() => void inspect(), PROBE_MS);
-    return () => {
-      isStopped = true;
-      clearTimeout(timer);
-    };
-  }
-
-  private async probe(endpoint: string): Promise<"responds" | "fails" | "hangs"> {
-    const exchange = new Exchange(endpoint, PROBE_MS);
-    try {
-      await this.fetch(endpoint + "/livez", { ...FETCH_DEFAULTS, signal: exchange.signal });
-      return "responds";
-    } catch {
-      return exchange.signal.aborted ? "hangs" : "fails";
-    } finally {
-      exchange.close();
     }
   }
 
@@ -259,14 +276,6 @@ const FETCH_DEFAULTS = {
 /** Returns the wait after round `n`, counting from 1. */
 export function retryDelay(n: number): number {
   return backoff(n, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
-}
-
-export function parseAccessKey(file: Data): string {
-  const key = decodeFile(file).trim();
-  if (/^scribe_[a-z2-7]{52}$/i.test(key)) return key;
-  throw new InvalidArgumentError(
-    'invalid access key: expected "scribe_" followed by 52 letters and digits',
-  );
 }
 
 function unavailable(failures: Map<string, unknown>): UnavailableError {

@@ -1,4 +1,5 @@
 import { chunksOf, streamOf } from "../base/async.js";
+import { isBlob, isBrowser, isBytes } from "../base/runtime.js";
 import { checkArgument } from "../errors.js";
 import { Sha256 } from "../base/sha256.js";
 import type { Exchange } from "./exchange.js";
@@ -26,7 +27,7 @@ export class ValueUpload implements Upload {
     private readonly source: Source,
     private readonly hashes: boolean,
   ) {
-    if (source instanceof Blob) return;
+    if (isBlob(source)) return;
     checkArgument(!taken.has(source), "an earlier call has used the stream; open it again");
     taken.add(source);
     this.rest = "getReader" in source ? chunksOf(source) : source[Symbol.asyncIterator]();
@@ -38,23 +39,21 @@ export class ValueUpload implements Upload {
 
   static async create(source: Source, hashes: boolean): Promise<ValueUpload> {
     const isStream =
-      source instanceof Object && ("getReader" in source || Symbol.asyncIterator in source);
-    checkArgument(
-      isStream || source instanceof Blob,
-      "putStream needs a Blob or a stream of bytes",
-    );
+      typeof source === "object" &&
+      !!source &&
+      ("getReader" in source || Symbol.asyncIterator in source);
+    checkArgument(isStream || isBlob(source), "putStream needs a Blob or a stream of bytes");
     const upload = new ValueUpload(source, hashes);
     if (canStreamRequests()) return upload;
     // The browser keeps a large Blob on disk.
-    const blob =
-      source instanceof Blob ? source : await new Response(streamOf(upload.read())).blob();
+    const blob = isBlob(source) ? source : await new Response(streamOf(upload.read())).blob();
     const buffered = new ValueUpload(blob, hashes);
     if (hashes) await streamOf(buffered.read()).pipeTo(new WritableStream());
     return buffered;
   }
 
   open(exchange: Exchange): Blob | ReadableStream<Uint8Array> {
-    if (this.source instanceof Blob && !canStreamRequests()) return this.source.slice();
+    if (isBlob(this.source) && !canStreamRequests()) return this.source.slice();
     return streamOf(this.read(exchange));
   }
 
@@ -69,11 +68,11 @@ export class ValueUpload implements Upload {
 
   private async *read(exchange?: Exchange): AsyncGenerator<Uint8Array> {
     const { source } = this;
-    const chunks = source instanceof Blob ? chunksOf(source.stream()) : this.resume(exchange);
+    const chunks = isBlob(source) ? readBlob(source) : this.resume(exchange);
     const hash = new Sha256();
     try {
       for await (const chunk of chunks) {
-        checkArgument(chunk instanceof Uint8Array, "a stream must yield Uint8Array chunks");
+        checkArgument(isBytes(chunk), "a stream must yield Uint8Array chunks");
         if (this.hashes) hash.update(chunk);
         exchange?.extend();
         if (chunk.length > 0) yield chunk;
@@ -101,12 +100,23 @@ export class ValueUpload implements Upload {
   }
 }
 
+/** Yields the content of a Blob. That of jsdom can be read only with a FileReader. */
+async function* readBlob(blob: Blob): AsyncGenerator<Uint8Array> {
+  if (typeof blob.stream === "function") return yield* chunksOf(blob.stream());
+  yield await new Promise<Uint8Array>((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(new Uint8Array(reader.result as ArrayBuffer));
+    reader.onerror = () => reject(reader.error);
+    reader.readAsArrayBuffer(blob);
+  });
+}
+
 /** Copies a chunk, because its source may reuse the buffer. */
 function copyChunk(next: IteratorResult<Uint8Array>): IteratorResult<Uint8Array> {
-  return next.value instanceof Uint8Array ? { value: new Uint8Array(next.value) } : next;
+  return isBytes(next.value) ? { value: new Uint8Array(next.value) } : next;
 }
 
 /** Reports whether fetch accepts a stream as a body. Browsers do so only over HTTP/2, if at all. */
 function canStreamRequests(): boolean {
-  return !("location" in globalThis);
+  return !isBrowser();
 }

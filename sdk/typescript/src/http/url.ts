@@ -1,4 +1,5 @@
 import { type ByteString, toByteString } from "../base/bytes.js";
+import { hasTag } from "../base/runtime.js";
 import { formatNanos } from "../base/time.js";
 import { checkArgument } from "../errors.js";
 import type { Selector } from "../verify/record.js";
@@ -12,7 +13,7 @@ export type Query = Record<string, string | string[] | bigint | number | boolean
 /** Validates an endpoint, and returns its URL without a trailing slash. */
 export function parseEndpoint(endpoint: string | URL): string {
   const url =
-    typeof endpoint === "string" || endpoint instanceof URL
+    typeof endpoint === "string" || hasTag(endpoint, "URL")
       ? parseUrl(String(endpoint))
       : undefined;
   checkArgument(
@@ -41,7 +42,7 @@ export function keyPath(route: string, key: ByteString): string {
 }
 
 export function withQuery(path: string, query: Query): string {
-  let separator = "?";
+  let separator = path.includes("?") ? "&" : "?";
   for (const [name, value] of Object.entries(query)) {
     if (value === undefined || value === false || value === "") continue;
     for (const item of [value].flat()) {

@@ -1,2 +1,3 @@
+export { accessKeyFile } from "./reload.js";
 export { type TlsOptions, tlsFetch } from "./tls.js";
 export { trustFile } from "./trustfile.js";

@@ -1,15 +1,17 @@
-import { X509Certificate } from "node:crypto";
+import { X509Certificate, createPrivateKey } from "node:crypto";
+import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import { Readable, pipeline } from "node:stream";
-import { type SecureContext, createSecureContext } from "node:tls";
+import { createSecureContext } from "node:tls";
 import { chunksOf, streamOf } from "../base/async.js";
 import { type Data, decodeFile } from "../base/bytes.js";
-import { InvalidArgumentError, checkArgument, messageOf } from "../errors.js";
+import { checkArgument } from "../errors.js";
 import type { Fetch } from "../http/transport.js";
 import { checkOptions } from "../options.js";
+import { reloading } from "./reload.js";
 
-/** The contents of PEM files. */
+/** The contents of PEM files, or the paths of files that are read again when they change. */
 export interface TlsOptions {
   /** The certificate authorities to trust, instead of those of Node.js. */
   ca?: Data;
@@ -17,38 +19,63 @@ export interface TlsOptions {
   cert?: Data;
   /** The private key of the client certificate. */
   key?: Data;
+  caFile?: string | URL;
+  certFile?: string | URL;
+  keyFile?: string | URL;
 }
+
+/** The connections that use one set of PEM files. */
+interface Pool {
+  pems: (string | undefined)[];
+  agent: Agent;
+  certificateName?: string;
+}
+
+const PEMS = ["ca", "cert", "key"] as const;
 
 /** An idle connection is closed before a node would close it, which could race with a request. */
 const IDLE_MS = 4000;
 
 /** Returns a value for the option `fetch` that uses a private CA or a client certificate. */
 export function tlsFetch(options: TlsOptions): Fetch {
-  checkOptions(options, ["ca", "cert", "key"]);
-  const [ca, cert, key] = [options.ca, options.cert, options.key].map((pem) =>
-    pem === undefined ? pem : decodeFile(pem),
+  checkOptions(
+    options,
+    PEMS.flatMap((name) => [name, `${name}File`]),
   );
-  checkArgument(
-    (cert === undefined) === (key === undefined),
-    "tlsFetch needs both cert and key, or neither",
-  );
-  let secureContext: SecureContext;
-  let certificateName: string | undefined;
-  try {
-    if (ca !== undefined) new X509Certificate(ca);
-    if (cert !== undefined)
-      certificateName = /^CN=(.*)$/m.exec(new X509Certificate(cert).subject)?.[1];
-    secureContext = createSecureContext({ ca, cert, key });
-  } catch (cause) {
-    throw new InvalidArgumentError(
-      `tlsFetch needs the contents of PEM files, not their paths: ${messageOf(cause)}`,
-      { cause },
-    );
-  }
-  const agent = new Agent({ keepAlive: true, timeout: IDLE_MS, secureContext });
+  const hasFiles = PEMS.some((name) => options[`${name}File`] !== undefined);
+  const failure = hasFiles
+    ? "tlsFetch cannot use its files"
+    : "tlsFetch needs the contents of PEM files, or their paths as caFile, certFile and keyFile";
+  const reload = reloading<Pool>(failure, (previous) => loadPool(options, previous));
   const send: Fetch = (url, init) =>
-    url.startsWith("https:") ? sendWith(agent, url, init) : fetch(url, init);
-  return Object.assign(send, { certificateName });
+    url.startsWith("https:") ? sendWith(reload(false).agent, url, init) : fetch(url, init);
+  if (hasFiles) send.reload = (wasRejected) => reload(wasRejected).agent;
+  return Object.defineProperty(send, "certificateName", {
+    enumerable: true,
+    get: () => reload(false).certificateName,
+  });
+}
+
+/** Returns a new pool if the settings have changed. The previous one drains by its idle timeout. */
+function loadPool(options: TlsOptions, previous?: Pool): Pool {
+  const pems = PEMS.map((name) => {
+    const [content, path] = [options[name], options[`${name}File`]];
+    checkArgument(content === undefined || path === undefined, `set either ${name} or ${name}File`);
+    const pem = path === undefined ? content : readFileSync(path);
+    return pem === undefined ? pem : decodeFile(pem);
+  });
+  if (previous?.pems.every((pem, i) => pem === pems[i])) return previous;
+  const [ca, cert, key] = pems;
+  checkArgument((cert === undefined) === (key === undefined), "set both cert and key, or neither");
+  if (ca !== undefined) new X509Certificate(ca);
+  const certificate = cert === undefined ? cert : new X509Certificate(cert);
+  checkArgument(
+    certificate?.checkPrivateKey(createPrivateKey(key ?? "")) ?? true,
+    "the key does not match the certificate",
+  );
+  const secureContext = createSecureContext({ ca, cert, key });
+  const agent = new Agent({ keepAlive: true, timeout: IDLE_MS, secureContext });
+  return { pems, agent, certificateName: /^CN=(.*)$/m.exec(certificate?.subject ?? "")?.[1] };
 }
 
 async function sendWith(

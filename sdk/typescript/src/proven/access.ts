@@ -19,7 +19,7 @@ const LIMIT_LIFETIME_MS = 60_000;
 
 /** What the client authenticates with. As on the server, a secret takes precedence. */
 export interface Identity {
-  secretHash?: Hash;
+  accessKey?: string;
   certificateName?: string;
 }
 
@@ -48,7 +48,7 @@ export class AccessLimit {
   constructor(
     private readonly transport: Transport,
     private readonly trust: Trust,
-    readonly identity: Identity,
+    readonly identity: () => Identity,
   ) {}
 
   get isLimitProven(): boolean {
@@ -97,7 +97,9 @@ export class AccessLimit {
     prove: () => Promise<T>,
     context: Context,
   ): Promise<T | typeof LIMITED> {
-    if (this.isLimitProven) return LIMITED;
+    // Inclusion does not show that a version is the newest one as of a signed time.
+    const needsMore = context.stale?.isProven;
+    if (this.isLimitProven && !needsMore) return LIMITED;
     const { size } = this.trust;
     try {
       const result = await prove();
@@ -109,7 +111,7 @@ export class AccessLimit {
       if (grant && !isInScope(grant.prefixes, key)) throw error;
       const isLimited =
         grant?.prefixes.length && !grant.hasNeighborProofs && grant.seq >= this.allowedAt;
-      if (!isLimited || this.hasExtracts) throw forbiddenProof(error);
+      if (!isLimited || this.hasExtracts || needsMore) throw forbiddenProof(error);
       this.provenAt = performance.now();
       return LIMITED;
     }
@@ -154,17 +156,17 @@ export class AccessLimit {
   }
 
   private authenticatesAs(key: Fields): boolean {
-    const { secretHash, certificateName } = this.identity;
-    if (!secretHash) return isSet(key, "certificate") && key.string("name") === certificateName;
+    const { accessKey, certificateName } = this.identity();
+    if (!accessKey) return isSet(key, "certificate") && key.string("name") === certificateName;
     return (
       key.has("secrets") &&
-      key.objects("secrets").some((secret) => secret.hash("sha256") === secretHash)
+      key.objects("secrets").some((secret) => secret.hash("sha256") === hashSecret(accessKey))
     );
   }
 }
 
 /** Returns the hash by which the ledger knows an access key. */
-export function hashSecret(accessKey: string): Hash {
+function hashSecret(accessKey: string): Hash {
   const digits = accessKey.toLowerCase().slice("scribe_".length);
   const bits = digits.replace(/./g, (c) =>
     "abcdefghijklmnopqrstuvwxyz234567".indexOf(c).toString(2).padStart(5, "0"),

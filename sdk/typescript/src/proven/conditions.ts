@@ -2,15 +2,16 @@
 // contain its condition, so a proxy could otherwise remove or invent one unnoticed.
 
 import { EMPTY } from "../base/bytes.js";
-import { type ServerError, check, hasCode } from "../errors.js";
+import { AddRejectedError, type ServerError, check, hasCode } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { type Operation, hasCondition } from "../operation.js";
 import { type LedgerRecord, isVersionIn } from "../verify/record.js";
 import { LIMITED } from "./access.js";
+import { isAddJustified } from "./balances.js";
 import { proveChanges } from "./changes.js";
 import type { Prover } from "./prover.js";
 import { min } from "./records.js";
-import { select, selectAll } from "./versions.js";
+import { select, selectEach } from "./versions.js";
 
 /** Proves the conditions of `ops` among the first `size` entries, as far as the access key allows. */
 export async function proveConditions(
@@ -24,20 +25,18 @@ export async function proveConditions(
   const isChanged = await hasChange(prover, ranges, since, size, context);
   check(isChanged !== true, "the batch was accepted although a checked range had changed");
   const guarded = ops.filter((op) => !op.range && hasCondition(op));
-  const [keys, request] = [guarded.map((op) => op.key), { values: false, asOf: size }];
-  const found =
-    size > 0n && keys.length > 1 ? await selectAll(prover, keys, request, context) : undefined;
-  for (const [i, op] of guarded.entries()) {
-    const state =
-      found?.selections[i] ??
-      (size > 0n ? await select(prover, op.key, { seq: size - 1n }, false, context) : {});
-    if (state === LIMITED) return;
-    check(holds(op, state.record), "the write was accepted although a condition did not hold");
-  }
+  const states = await selectEach(
+    prover,
+    guarded.map((op) => op.key),
+    size,
+    context,
+  );
+  const allHold = states === LIMITED || guarded.every((op, i) => holds(op, states[i].record));
+  check(allHold, "the write was accepted although a condition did not hold");
 }
 
 /**
- * Reports whether a proven state justifies "not found" or a failed condition. That is the current
+ * Reports whether a proven state justifies the rejection of a write. That is the current
  * state or, if `since` is set, one that the key has had since the ledger had that many entries.
  */
 export async function isJustified(
@@ -49,6 +48,8 @@ export async function isJustified(
 ): Promise<boolean> {
   const op = ops.at(rejection.opIndex ?? 0);
   check(op, "the rejection names an operation that was not sent");
+  if (rejection instanceof AddRejectedError)
+    return isAddJustified(prover, rejection, ops.slice(0, ops.indexOf(op) + 1), since, context);
   const isCondition = rejection.code === "precondition_failed";
   if (op.range) {
     const { seq } = rejection;
@@ -60,7 +61,7 @@ export async function isJustified(
     return true;
   }
   for (let seq: bigint | undefined; ;) {
-    const state = seq === -1n ? {} : await select(prover, op.key, { seq }, false, context);
+    const state = await select(prover, op.key, { seq }, false, context);
     if (state === LIMITED) return true;
     const { record } = state;
     if (isCondition ? !holds(op, record) : op.op === "delete" && record?.op !== "put") {

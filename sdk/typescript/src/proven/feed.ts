@@ -31,6 +31,26 @@ export class FeedChecker {
     return proven;
   }
 
+  /** Verifies that the entries of an event are all the next ones below `end`. */
+  async verifyEvent(entries: Listed[], end: bigint): Promise<Listed[]> {
+    const start = this.ahead.at(-1)?.seq ?? this.end;
+    try {
+      const verified: Listed[] = [];
+      for (const listed of entries)
+        verified.push({ proven: "current", ...(await this.verify(listed)) });
+      await this.skipTo(end);
+      return verified;
+    } catch (error) {
+      this.rewind(start);
+      throw error;
+    }
+  }
+
+  /** Continues at an earlier seq. */
+  rewind(seq: bigint): void {
+    [this.ahead, this.end] = [[], seq];
+  }
+
   /** Returns the erasure that an entry proves with this status. */
   async verifyErasure(claimed: Erasure, status: string): Promise<Erasure> {
     const { seq } = claimed;

@@ -34,7 +34,7 @@ export async function verifyListed(
   keysOnly: boolean,
   context: Context,
 ): Promise<Listed> {
-  const { record: claimed, value, subject, missing } = listed;
+  const { record: claimed, value, subject, missing, batch } = listed;
   const fields = ["seq", "time", "op", "key", "size", "principal", "leaf"] as const;
   // JSON replaces invalid UTF-8 in a content type.
   const isSame =
@@ -42,17 +42,19 @@ export async function verifyListed(
     toText(claimed.contentType) === toText(plainTypeOf(record));
   check(isSame, "a listed entry differs from its proven record");
   if (subject?.erased) {
-    return { record, subject: await prover.erasures.prove(record, subject.id, context) };
+    return { record, batch, subject: await prover.erasures.prove(record, subject.id, context) };
   }
   const envelope = verifySubjectId(record, subject);
-  if (missing) return { record, subject, missing };
+  if (missing) return { record, batch, subject, missing };
   if (value) await verifyPlaintext(record, value, subject);
   else if (!keysOnly && (record.size > 0n || envelope)) {
     throw new UnprovableError(
       `entry ${record.seq} came without its value; set keysOnly if the access key may not read values`,
     );
   }
-  return keysOnly ? { record } : { record, value: value ?? new Uint8Array(), subject };
+  return keysOnly
+    ? { record, batch }
+    : { record, batch, value: value ?? new Uint8Array(), subject };
 }
 
 export async function* proveHistory(

@@ -81,10 +81,6 @@ export class OwnWrites {
     if (seq > this.size) this.size = seq;
   }
 
-  checkPrincipal(name: ByteString): void {
-    check(name === (this.principal ?? name), "the entry names another writer than the access key");
-  }
-
   /** Returns a function that rejects a version older than the writes that are known now. */
   expect(key: ByteString, { seq, time }: Selector): (selected?: { seq: bigint }) => void {
     const own = this.versions.get(key);

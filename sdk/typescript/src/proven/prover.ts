@@ -9,19 +9,22 @@ import {
   hasCode,
   isRejection,
 } from "../errors.js";
+import { linearizable } from "../http/stale.js";
 import type { Context, Transport } from "../http/transport.js";
 import { isDotSegment, keyPath, timeParameter, withQuery } from "../http/url.js";
+import type { ClientOptions } from "../options.js";
 import { PlainReader } from "../reader.js";
 import { type Included, verifyInclusion } from "../verify/inclusion.js";
 import { type Checkpoint, originOf } from "../verify/note.js";
+import { parsePolicy } from "../verify/policy.js";
 import { type LedgerRecord, isClientRecord } from "../verify/record.js";
 import { AccessLimit, type Identity, forbiddenProof } from "./access.js";
 import { Erasures } from "./erasures.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { OwnWrites } from "./ownwrites.js";
 import { MAX_RUN, RecordReader, max, min } from "./records.js";
+import { pinRecentTime } from "./signedtime.js";
 import { StateProver } from "./states.js";
-import type { TrustStore } from "./store.js";
 import { Trust } from "./trust.js";
 
 /** How often a request is repeated if its extract is too old. */
@@ -56,6 +59,9 @@ export class Prover {
   readonly erasures: Erasures;
   readonly plain: PlainReader;
   readonly states = new StateProver(this);
+  readonly maxAgeMs?: number;
+  /** Set if the ledger is declared or proven to sign times. */
+  signsTimes: boolean;
   private ownWrites: OwnWrites;
   /** The newest entry whose time is proven. */
   private newest?: LedgerRecord;
@@ -64,11 +70,17 @@ export class Prover {
   constructor(
     readonly transport: Transport,
     verifiers: readonly string[],
-    identity: Identity,
-    store?: TrustStore,
-    readonly maxAgeMs?: number,
+    identity: () => Identity,
+    { trust: store, policy, maxAgeMs, requireSignedTime }: ClientOptions,
   ) {
-    this.trust = new Trust(transport, verifiers, store);
+    this.trust = new Trust(
+      transport,
+      verifiers,
+      store,
+      policy === undefined ? policy : parsePolicy(policy),
+    );
+    this.signsTimes = requireSignedTime ?? false;
+    this.maxAgeMs = maxAgeMs;
     this.records = new RecordReader(transport);
     this.access = new AccessLimit(transport, this.trust, identity);
     this.erasures = new Erasures(transport, this.trust);
@@ -88,11 +100,25 @@ export class Prover {
     return max(this.trust.size, this.own.size);
   }
 
+  /** Loads the trust state and, once per call, proves the bound of a stale read. */
+  async beginRead(context: Context): Promise<void> {
+    const { stale } = context;
+    await this.trust.load(context);
+    if (stale?.maxMs) stale.isProven ??= await pinRecentTime(this, stale.maxMs, context);
+  }
+
+  checkPrincipal(name: ByteString): void {
+    const isExpected =
+      name === (this.own.principal ?? name) || this.transport.credentials.hasKeyChanged;
+    check(isExpected, "the entry names another writer than the access key");
+  }
+
   /** Returns a checkpoint of everything that is committed, including the client's own writes. */
   async currentCheckpoint(context: Context): Promise<Checkpoint> {
     const known = this.knownSize;
     const pin = await this.trust.refresh(context);
     if (pin.size < min(known, this.knownSize)) {
+      if (context.stale) return this.currentCheckpoint(linearizable(context));
       throw new RollbackError("the checkpoint omits a write for which the client has a receipt");
     }
     return pin;

@@ -125,8 +125,21 @@ export class ProvenReader implements Reader {
     return this.iterate(context, this.proveEntries(feed, listing, context));
   }
 
-  watch(request: WatchRequest, keysOnly: boolean, context: Context): AsyncGenerator<Listed> {
-    return this.iterate(context, this.proveWatch(request, keysOnly, context));
+  async *watch(
+    request: WatchRequest,
+    keysOnly: boolean,
+    context: Context,
+  ): AsyncGenerator<Listed[]> {
+    const { prover } = this;
+    try {
+      await prover.beginRead(context);
+      // A start that the server names could skip entries.
+      const from = request.from ?? (await prover.currentCheckpoint(context)).size;
+      const checker = new FeedChecker(prover, request.prefix, keysOnly, from, context);
+      yield* watch(prover.transport, { ...request, from, checker }, context);
+    } catch (error) {
+      throw proofFailure(error);
+    }
   }
 
   /** Is like `getVersion`, but returns a version whose encryption key is missing or corrupt too. */
@@ -171,19 +184,6 @@ export class ProvenReader implements Reader {
       yield await checker.verify(listed);
     }
     await checker.skipTo(size);
-  }
-
-  private async *proveWatch(
-    request: WatchRequest,
-    keysOnly: boolean,
-    context: Context,
-  ): AsyncGenerator<Listed> {
-    // A start that the server names could skip entries.
-    const from = request.from ?? (await this.prover.currentCheckpoint(context)).size;
-    const checker = new FeedChecker(this.prover, request.prefix, keysOnly, from, context);
-    const verify = (listed: Listed) => checker.verify(listed);
-    const verifyErasure = checker.verifyErasure.bind(checker);
-    yield* watch(this.prover.transport, { ...request, from, verify, verifyErasure }, context);
   }
 
   /**
@@ -236,7 +236,7 @@ export class ProvenReader implements Reader {
 
   private async run<T>(context: Context, read: () => Promise<T>): Promise<T> {
     try {
-      await this.prover.trust.load(context);
+      await this.prover.beginRead(context);
       return await read();
     } catch (error) {
       // The caller may not read the value at all, whether or not it could be proven.
@@ -246,7 +246,7 @@ export class ProvenReader implements Reader {
 
   private async *iterate(context: Context, list: AsyncIterable<Listed>): AsyncGenerator<Listed> {
     try {
-      await this.prover.trust.load(context);
+      await this.prover.beginRead(context);
       for await (const listed of list) yield { proven: "current", ...listed };
     } catch (error) {
       throw proofFailure(error);

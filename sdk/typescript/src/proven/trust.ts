@@ -1,4 +1,4 @@
-import { Mutex } from "../base/async.js";
+import { Mutex, sleep } from "../base/async.js";
 import { type Data, decodeFile } from "../base/bytes.js";
 import { Fields } from "../base/fields.js";
 import type { Json } from "../base/json.js";
@@ -12,11 +12,13 @@ import {
   ScribeError,
   StaleError,
   TrustStoreError,
+  UnwitnessedError,
   check,
   hasCode,
   messageOf,
 } from "../errors.js";
 import { checkApplied } from "../http/problem.js";
+import { linearizable } from "../http/stale.js";
 import type { Context, Transport } from "../http/transport.js";
 import {
   type Keyring,
@@ -38,6 +40,7 @@ import {
   signersOf,
   verifySigned,
 } from "../verify/note.js";
+import { type Policy, findShortfall } from "../verify/policy.js";
 import { MAX_STATE_BYTES, formatState, parseState } from "../verify/state.js";
 import {
   type Hint,
@@ -53,6 +56,11 @@ import type { TrustStore } from "./store.js";
 
 /** The client and its store can each have a lost pin. */
 const MAX_LOST_PINS = 3;
+/** The checkpoint of everything that is committed. */
+const CURRENT = "/checkpoint?current=1";
+/** A ledger contacts its witnesses once per second, and by default waits 5 s for them. */
+const COSIGN_POLLS = 40;
+const COSIGN_INTERVAL_MS = 250;
 
 /**
  * The trusted keys and the pin, which is the newest accepted checkpoint. All accepted checkpoints
@@ -76,6 +84,7 @@ export class Trust {
     private readonly transport: Transport,
     private readonly given: readonly string[],
     private readonly store?: TrustStore,
+    private readonly policy?: Policy,
   ) {
     this.keys = newKeyring(given);
   }
@@ -100,44 +109,70 @@ export class Trust {
 
   /** Verifies that a checkpoint is signed and consistent with the pin, and pins the newer one. */
   async accept(seen: Checkpoint, context: Context, hint?: Hint, stateSize?: bigint): Promise<void> {
-    await this.verifyAndPin(seen, context, hint);
+    const shortfall = await this.verifyAndPin(seen, context, hint);
+    if (shortfall) await this.awaitCosigned(seen, shortfall, context);
     this.demanded = max(this.stateSize, min(seen.size, stateSize));
   }
 
-  private async verifyAndPin(seen: Checkpoint, context: Context, hint?: Hint): Promise<void> {
-    if (this.accepted.get(seen.note)) return;
-    await this.mutex.run(async () => {
+  /** If a checkpoint does not meet the policy, it pins nothing and returns the reason. */
+  private async verifyAndPin(seen: Checkpoint, context: Context, hint?: Hint) {
+    if (this.accepted.get(seen.note)) return undefined;
+    return this.mutex.run(async () => {
       while (!this.accepted.get(seen.note)) {
         await this.merge(context);
         await this.verifySignature(seen, context);
+        const shortfall = this.policy && (await findShortfall(this.policy, seen));
+        if (shortfall) return shortfall;
         await this.advance(seen, context, hint);
         if (await this.save(context)) this.accepted.set(seen.note, true);
       }
+      return undefined;
     }, context.signal);
+  }
+
+  /** Waits until a checkpoint is a prefix of a published one that meets the policy. */
+  private async awaitCosigned(seen: Checkpoint, shortfall: string, context: Context) {
+    for (let polls = 0; polls < COSIGN_POLLS; polls++) {
+      try {
+        const published = await this.fetchCheckpoint("/checkpoint", context);
+        if (published.size >= seen.size && !(await this.verifyAndPin(published, context)))
+          return await this.verifyConsistent(seen, published, context);
+      } catch (error) {
+        if (!hasCode(error, "no_route")) throw error;
+      }
+      await sleep(COSIGN_INTERVAL_MS, context.signal);
+    }
+    throw new UnwitnessedError(seen.size, shortfall);
+  }
+
+  /** Applies the policy to a pin, which a client without that policy may have stored. */
+  private async witnessed(pin: Checkpoint, context: Context): Promise<Checkpoint> {
+    const shortfall =
+      this.policy &&
+      !this.accepted.get(pin.note) &&
+      (await findShortfall({ ...this.policy, logs: [] }, pin));
+    if (shortfall) await this.awaitCosigned(pin, shortfall, context);
+    return pin;
   }
 
   /** Accepts a checkpoint of everything that is committed, and returns the pin. */
   async refresh(context: Context): Promise<Checkpoint> {
     const earlier = this.pin;
-    const seen = await this.fetchCurrent(context);
+    const seen = await this.fetchCheckpoint(CURRENT, context);
     await this.accept(seen, context);
     // A ledger that was rolled back can present a checkpoint that has already been accepted.
     if (earlier?.origin === seen.origin && seen.size < earlier.size) {
       await verifySameTree(this.transport, earlier, seen, context);
     }
-    return this.pin ?? seen;
+    return this.witnessed(this.pin ?? seen, context);
   }
 
-  /** Returns the server's checkpoint of everything that is committed, without verifying it. */
-  private async fetchCurrent(context: Context): Promise<Checkpoint> {
-    const note = await this.transport.send(
-      { path: "/checkpoint?current=1" },
-      context,
-      (exchange) => {
-        checkApplied("current", exchange.response.headers);
-        return exchange.bytes(MAX_PROOF_BYTES);
-      },
-    );
+  /** Returns a checkpoint without verifying it. */
+  private async fetchCheckpoint(path: string, context: Context): Promise<Checkpoint> {
+    const note = await this.transport.send({ path }, context, (exchange) => {
+      checkApplied("current", exchange.response.headers);
+      return exchange.bytes(MAX_PROOF_BYTES);
+    });
     return parseCheckpoint(new TextDecoder().decode(note));
   }
 
@@ -168,7 +203,9 @@ export class Trust {
 
   /** Returns an accepted checkpoint of at least `size` entries. */
   async cover(size: bigint, context: Context): Promise<Checkpoint> {
-    const pin = this.pin && this.pin.size >= size ? this.pin : await this.refresh(context);
+    if (this.pin && this.pin.size >= size) return this.witnessed(this.pin, context);
+    const pin = await this.refresh(context);
+    if (pin.size < size && context.stale) return this.cover(size, linearizable(context));
     check(pin.size >= size, "no signed checkpoint covers an entry that the server has shown");
     return pin;
   }
@@ -176,6 +213,11 @@ export class Trust {
   /** Returns the keys that may sign a checkpoint now. */
   keysFor({ origin }: Checkpoint): string[] {
     return validKeys(this.keys, origin, nowNanos());
+  }
+
+  /** Follows the ledger's key changes. */
+  async updateKeys(context: Context): Promise<void> {
+    await this.mutex.run(() => this.followChanges(context), context.signal);
   }
 
   private async verifySignature(seen: Checkpoint, context: Context): Promise<void> {
@@ -211,7 +253,7 @@ export class Trust {
     let newer = this.pin;
     // The pin moves only after the keys have changed.
     if (!newer || newer.size <= seen.size) {
-      newer = await this.fetchCurrent(context).catch(() => undefined);
+      newer = await this.fetchCheckpoint(CURRENT, context).catch(() => undefined);
       if (!newer || !(await isSigned(newer, this.keysFor(newer)))) return;
     }
     if (newer.origin !== seen.origin || newer.size <= seen.size) return;

@@ -84,6 +84,7 @@ export async function select(
   withValue: boolean,
   context: Context,
 ): Promise<Selection | typeof LIMITED> {
+  if (selector.seq === -1n) return {};
   return prover.access.unlessLimited(
     key,
     async () => {
@@ -102,6 +103,27 @@ export async function select(
     },
     context,
   );
+}
+
+/** Proves the newest version of each key among the first `size` entries, without values. */
+export async function selectEach(
+  prover: Prover,
+  keys: readonly ByteString[],
+  size: bigint,
+  context: Context,
+): Promise<Selection[] | typeof LIMITED> {
+  const found =
+    size > 0n &&
+    keys.length > 1 &&
+    (await selectAll(prover, keys, { values: false, asOf: size }, context));
+  if (found) return found.selections;
+  const selections: Selection[] = [];
+  for (const key of keys) {
+    const selection = await select(prover, key, { seq: size - 1n }, false, context);
+    if (selection === LIMITED) return LIMITED;
+    selections.push(selection);
+  }
+  return selections;
 }
 
 /** Yields the versions that a selector admits, newest first and without gaps, in nonempty pages. */

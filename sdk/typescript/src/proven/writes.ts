@@ -15,6 +15,7 @@ import { verifyPortable } from "../verify/inclusion.js";
 import { parseCheckpoint } from "../verify/note.js";
 import type { Claim, Send, WriteKey } from "../writes.js";
 import { type Digest, expectedLeaf, proveAppended } from "./appended.js";
+import { proveSums, settleAdds } from "./balances.js";
 import { isJustified, proveConditions } from "./conditions.js";
 import type { PendingWrite } from "./ownwrites.js";
 import { type Prover, proofFailure } from "./prover.js";
@@ -82,6 +83,8 @@ export async function sendChecked(
   }
 
   try {
+    const settled = claim.balances ? settleAdds(writes, claim.balances) : writes;
+    for (const i of digests.keys()) if (settled[i].addition) digests[i] = digestOf(settled[i]);
     if (upload) {
       check(upload.sent, "the receipt arrived before the whole value was sent");
       digests[0] = { size: upload.sent.size, hash: upload.sent.digest() };
@@ -93,15 +96,26 @@ export async function sendChecked(
     else if (claim.seq < pending.known && !prover.own.hasReceipt(claim.seq))
       await proveRepeated(
         prover,
-        writes[0],
-        digests.at(0) ?? digestOf(writes[0]),
+        settled[0],
+        digests.at(0) ?? digestOf(settled[0]),
         claim.seq,
         context,
       );
     verifyReceipt(prover, pending, ops, digests[0], claim);
     if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted)))
-      await proveEntries(prover, write, digests, claim, claim.seq >= pending.known, context);
-    if (prove) await proveConditions(prover, ops, claim.seq, context);
+      await proveEntries(
+        prover,
+        settled,
+        prove,
+        digests,
+        claim,
+        claim.seq >= pending.known,
+        context,
+      );
+    if (prove) {
+      await proveConditions(prover, ops, claim.seq, context);
+      if (claim.balances) await proveSums(prover, settled, claim.seq, context);
+    }
   } catch (error) {
     throw unknown(error);
   }
@@ -131,7 +145,7 @@ export function verifyReceipt(
       : expectedLeaf({ op: ops[0], digest, seq, time }, entry.principal);
     const isSame = entry.size === BigInt(digest.size) && entry.leaf === leaf;
     check(isSame, "the receipt does not match the request");
-    own.checkPrincipal(entry.principal);
+    prover.checkPrincipal(entry.principal);
   }
   check(
     ops.every(({ ifSeq }) => ifSeq === undefined || ifSeq < seq),
@@ -178,21 +192,20 @@ async function proveRepeated(
 /** Proves the entries of a write: all of them with `prove`, and otherwise the encrypted ones. */
 async function proveEntries(
   prover: Prover,
-  { ops, prove }: CheckedWrite,
+  ops: Operation[],
+  prove: boolean,
   digests: Digest[],
   claim: Claim,
   isNew: boolean,
   context: Context,
 ): Promise<void> {
   const { seq, time, proof, hint } = claim;
-  const writes = ops
-    .filter((op) => op.op !== "check")
-    .flatMap((op, i) => {
-      const encrypted = isEncrypted(op, claim.encrypted);
-      return prove || encrypted
-        ? { op, digest: digests[i], seq: seq + BigInt(i), time, encrypted }
-        : [];
-    });
+  const writes = ops.flatMap((op, i) => {
+    const encrypted = isEncrypted(op, claim.encrypted);
+    return prove || encrypted
+      ? { op, digest: digests[i], seq: seq + BigInt(i), time, encrypted }
+      : [];
+  });
   const first = proof ? verifyPortable(proof) : undefined;
   const checkpoint = claim.checkpoint ? parseCheckpoint(claim.checkpoint) : first?.checkpoint;
   if (checkpoint) await prover.trust.accept(checkpoint, context, hint);
@@ -200,8 +213,8 @@ async function proveEntries(
   check(!first || first.record.seq === seq, "the proof in the receipt is that of another entry");
   const records = await proveAppended(prover, writes, context, first?.record);
   for (const { principal } of records) {
-    prover.own.checkPrincipal(principal);
-    if (isNew && prover.access.identity.secretHash) prover.own.principal = principal;
+    prover.checkPrincipal(principal);
+    if (isNew && prover.access.identity().accessKey) prover.own.principal = principal;
   }
 }
 

@@ -12,6 +12,7 @@ import {
 } from "../base/bytes.js";
 import { verifyEd25519 } from "../base/ed25519.js";
 import { parseUint } from "../base/fields.js";
+import { isBytes } from "../base/runtime.js";
 import { startHash } from "../base/sha256.js";
 import { VerificationError, check, checkArgument } from "../errors.js";
 
@@ -48,7 +49,7 @@ export function isVerifier(text: string): boolean {
 /** Parses verifier keys. Its errors never quote the input, which could be a private key. */
 export function parseVerifiers(keys: VerifierKeys): string[] {
   const files = (Array.isArray(keys) ? keys : [keys]) as Data[];
-  const isText = files.every((file) => typeof file === "string" || file instanceof Uint8Array);
+  const isText = files.every((file) => typeof file === "string" || isBytes(file));
   const verifiers = isText ? files.flatMap((file) => decodeFile(file).match(/\S+/g) ?? [""]) : [];
   checkArgument(
     verifiers.length > 0 && verifiers.every(isVerifier),
@@ -109,7 +110,7 @@ export async function verifySigned(
   );
 }
 
-function splitNote(note: string): { body: string; signatures: Signature[] } {
+export function splitNote(note: string): { body: string; signatures: Signature[] } {
   check(!/[^\n -~\x80-\uffff]/.test(note) && note.isWellFormed(), "a note has invalid characters");
   const end = note.indexOf("\n\n") + 1;
   if (end === 0) return { body: note, signatures: [] };
@@ -128,11 +129,11 @@ function splitNote(note: string): { body: string; signatures: Signature[] } {
   return { body: note.slice(0, end), signatures };
 }
 
-function publicKeyOf(verifier: string): ByteString | undefined {
+/** Returns the Ed25519 key in a verifier key of a type, by default that of a log. */
+export function publicKeyOf(verifier: string, type = "\x01"): ByteString | undefined {
   const match = /^([^\s+]+)\+([0-9a-f]{8})\+(\S+)$/.exec(verifier);
   const key = match && fromBase64(match[3]);
-  if (!match || key?.length !== 33 || key[0] !== "\x01" || !verifier.isWellFormed())
-    return undefined;
+  if (!match || key?.length !== 33 || key[0] !== type || !verifier.isWellFormed()) return undefined;
   const name = toByteString(match[1] + "\n");
   const id = startHash().update(name).update(key).digest().slice(0, 8);
   return id === match[2] ? (key.slice(1) as ByteString) : undefined;

@@ -3,6 +3,7 @@
 import { type ByteString, fromByteString, toByteString, toHex, toText } from "../../base/bytes.js";
 import type { KeyRange } from "../../base/keyrange.js";
 import type { Hash } from "../../base/sha256.js";
+import type { Batch } from "../../entry.js";
 import { check } from "../../errors.js";
 import { type Checkpoint, parseCheckpoint } from "../note.js";
 
@@ -43,6 +44,8 @@ export interface StateProof {
   parts: Part[];
   spans: KeyRange[];
   values: Map<bigint, ClaimedValue>;
+  /** In ascending order. */
+  batches: Batch[];
 }
 
 /** What a proof shows of one segment or in-memory tree. */
@@ -105,6 +108,7 @@ function list<T>(items: readonly T[], encode: (item: T) => string): string {
 export function decodeProof(body: Uint8Array): StateProof {
   const d = new Decoder(body);
   check(d.take(1)[0] === VERSION, MALFORMED);
+  let end = 0n;
   const proof: StateProof = {
     checkpoint: parseCheckpoint(toText(d.bytes())),
     consistency: d.hashes(),
@@ -122,9 +126,12 @@ export function decodeProof(body: Uint8Array): StateProof {
       const name = d.bytes();
       return { name, salt: name ? d.bytes(32) : undefined, data: d.take(d.number()) };
     }),
+    batches: d.list(() => {
+      const [firstSeq, count] = [end + d.uint(), d.number()];
+      end = firstSeq + BigInt(count);
+      return { firstSeq, count };
+    }),
   };
-  // The entries of this package have no batches.
-  const end = d.list(() => d.uint() + d.uint()).reduce((sum, n) => sum + n, 0n);
   check(end <= MAX_UINT && d.remaining === 0, MALFORMED);
   return proof;
 }

@@ -4,6 +4,7 @@
 import type { ByteString, Bytes } from "../../base/bytes.js";
 import { type KeyRange, contains, isEmpty } from "../../base/keyrange.js";
 import { type Hash, startHash } from "../../base/sha256.js";
+import type { Batch } from "../../entry.js";
 import { check } from "../../errors.js";
 import { type SubjectClaim, envelopeOf } from "../envelope.js";
 import { type Extract, type Scope, covers, isInScope } from "../extract.js";
@@ -117,16 +118,28 @@ export class State {
   /** Returns a proven record with its verified value, if the proof has that. */
   async withValue(
     record: LedgerRecord,
-  ): Promise<{ record: LedgerRecord; value?: Bytes; subject?: SubjectClaim }> {
+  ): Promise<{ record: LedgerRecord; value?: Bytes; subject?: SubjectClaim; batch?: Batch }> {
+    const batch = findBatch(this.proof.batches, record.seq);
     const claimed = this.proof.values.get(record.seq);
-    if (!claimed || record.op !== "put") return { record };
+    if (!claimed || record.op !== "put") return { record, batch };
     const { name, salt, data } = claimed;
     const id = envelopeOf(record)?.subjectId ?? "";
     const subject = name ? { id, erased: false, name, salt } : undefined;
     const value = new Uint8Array(data);
     await verifyPlaintext(record, value, subject);
-    return { record, value, subject };
+    return { record, value, subject, batch };
   }
+}
+
+function findBatch(batches: Batch[], seq: bigint): Batch | undefined {
+  for (let [low, high] = [0, batches.length]; low < high;) {
+    const middle = (low + high) >>> 1;
+    const batch = batches[middle];
+    if (seq < batch.firstSeq) high = middle;
+    else if (seq - batch.firstSeq >= batch.count) low = middle + 1;
+    else return batch;
+  }
+  return undefined;
 }
 
 /** Returns the number of blocks in the key filter of a segment. */

@@ -1,0 +1,68 @@
+// The arithmetic of an atomic add.
+
+import { type ByteString, type Data, toByteString } from "./base/bytes.js";
+import { type AddRejectionCode, ProtocolError, checkArgument } from "./errors.js";
+
+/** A signed 128-bit integer. A number must be a safe integer. */
+export type Amount = bigint | number;
+
+/** The inclusive bounds of the balance after an add. */
+export interface BalanceBounds {
+  min?: Amount;
+  max?: Amount;
+}
+
+/** The validated arguments of an add. */
+export interface Addition {
+  amount: bigint;
+  min?: bigint;
+  max?: bigint;
+}
+
+/** A balance, or the reason why there is none. */
+export type Balance = bigint | AddRejectionCode;
+
+export const BALANCE_TYPE = "application/json;kind=balance" as ByteString;
+export const MAX_BALANCE_BYTES = 64;
+
+export function toAddition(amount: Amount, bounds: BalanceBounds): Addition {
+  // An unset variable must not remove a bound.
+  const [min, max] = (["min", "max"] as const).map((name) =>
+    name in bounds ? toInteger(name, bounds[name]) : undefined,
+  );
+  checkArgument(min === undefined || max === undefined || min <= max, "min must not exceed max");
+  return { amount: toInteger("amount", amount), min, max };
+}
+
+/** Returns the balance that a stored value represents. */
+export function balanceOf(value: Data): Balance {
+  const text = value.length <= MAX_BALANCE_BYTES ? toByteString(value) : "";
+  if (!/^[ \t\r\n]*[+-]?\d+[ \t\r\n]*$/.test(text)) return "not_an_integer";
+  return isInRange(BigInt(text)) ? BigInt(text) : "integer_overflow";
+}
+
+/** Parses a balance in a response. */
+export function parseBalance(text: string): bigint {
+  const balance = balanceOf(text);
+  if (typeof balance !== "bigint") throw new ProtocolError("a balance is not a 128-bit integer");
+  return balance;
+}
+
+export function applyAddition(before: Balance, { amount, min, max }: Addition): Balance {
+  if (typeof before !== "bigint") return before;
+  const sum = before + amount;
+  if (!isInRange(sum)) return "integer_overflow";
+  return sum < (min ?? sum) || sum > (max ?? sum) ? "bound_violated" : sum;
+}
+
+function toInteger(name: string, n: Amount | undefined): bigint {
+  checkArgument(
+    n !== undefined && (typeof n === "bigint" ? isInRange(n) : Number.isSafeInteger(n)),
+    `${name} must be a signed 128-bit bigint, or a safe integer`,
+  );
+  return BigInt(n);
+}
+
+function isInRange(n: bigint): boolean {
+  return BigInt.asIntN(128, n) === n;
+}

@@ -1,0 +1,35 @@
+// Detects the runtime and built-in types. Test environments such as jsdom mix the globals of two
+// realms, so neither `location` nor `instanceof` is reliable.
+
+interface Process {
+  versions?: { node?: string; electron?: string };
+  on(event: "beforeExit" | "exit", listener: () => void): void;
+}
+
+/** Returns the process of Node.js or of a compatible runtime. */
+export function nodeProcess(): Process | undefined {
+  const { process } = globalThis as { process?: Process };
+  return process?.versions?.node ? process : undefined;
+}
+
+/** Reports whether the global `fetch` is that of a browser. */
+export function isBrowser(): boolean {
+  const versions = nodeProcess()?.versions;
+  return "location" in globalThis && (!versions || !!versions.electron);
+}
+
+export function hasTag(value: unknown, tag: string): boolean {
+  return Object.prototype.toString.call(value) === `[object ${tag}]`;
+}
+
+export function isBytes(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array || hasTag(value, "Uint8Array");
+}
+
+export function isBlob(value: unknown): value is Blob {
+  return hasTag(value, "Blob") || hasTag(value, "File");
+}
+
+export function isDate(value: unknown): value is Date {
+  return hasTag(value, "Date");
+}

@@ -1,0 +1,57 @@
+import { parseUint } from "../base/fields.js";
+import { VerificationError, hasCode, isNotFound } from "../errors.js";
+import type { Exchange } from "./exchange.js";
+import type { Context, Request, Transport } from "./transport.js";
+import { withQuery } from "./url.js";
+
+/** Lets any member serve the requests of a call from its own state. */
+export interface Staleness {
+  maxMs?: number;
+  /** For a verified read: returns how many entries a member must have to serve a request. */
+  minSize?: () => bigint;
+  /** Set if the pin covers a signed time within `maxMs`. */
+  isProven?: boolean;
+}
+
+const LAGS = Symbol("lags");
+
+export function linearizable(context: Context): Context {
+  return { ...context, stale: undefined };
+}
+
+/**
+ * Sends a request as a stale read. In a verified read, it repeats the request as a linearizable one
+ * if the member lacks entries that the client knows.
+ */
+export async function sendStale<T>(
+  transport: Transport,
+  request: Request,
+  context: Context,
+  read: (exchange: Exchange) => T | Promise<T>,
+): Promise<T> {
+  const [maxMs, minSize] = [context.stale?.maxMs, context.stale?.minSize?.()];
+  const path = withQuery(request.path, {
+    consistency: "stale",
+    max_staleness: maxMs && `${maxMs}ms`,
+  });
+  try {
+    const result = await transport.send<T | typeof LAGS>(
+      { ...request, path },
+      linearizable(context),
+      (exchange) => {
+        const applied = parseUint(exchange.response.headers.get("x-scribe-applied") ?? "");
+        if (applied === undefined || applied + 1n >= (minSize ?? 0n)) return read(exchange);
+        exchange.close();
+        return LAGS;
+      },
+    );
+    if (result !== LAGS) return result;
+  } catch (error) {
+    // The transport reports "not found" from a proof route as a withheld proof.
+    const cause = error instanceof VerificationError ? error.cause : error;
+    const mayLag =
+      isNotFound(cause) || hasCode(cause, "no_route", "bad_request", "subject_not_found");
+    if (minSize === undefined || !mayLag) throw error;
+  }
+  return transport.send(request, linearizable(context), read);
+}

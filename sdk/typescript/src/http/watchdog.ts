@@ -1,0 +1,61 @@
+import { Exchange } from "./exchange.js";
+
+/** How long a request waits before its endpoint is probed, and the timeout of that probe. */
+const PROBE_MS = 1000;
+
+type Liveness = "responds" | "fails" | "hangs";
+
+/** Detects endpoints that hang. A request that is merely slow keeps its whole timeout. */
+export class Watchdog {
+  /** The probes in flight, which concurrent requests share. */
+  private readonly probes = new Map<string, Promise<Liveness>>();
+
+  constructor(
+    private readonly endpoints: readonly string[],
+    private readonly getLivez: (probe: Exchange) => Promise<Response>,
+  ) {}
+
+  /**
+   * Aborts an exchange if its endpoint ignores a probe that another endpoint answers. It returns a
+   * function that stops the monitoring.
+   */
+  monitor(exchange: Exchange, canRepeat = () => true): () => void {
+    const spares = this.endpoints.filter((endpoint) => endpoint !== exchange.endpoint);
+    if (spares.length === 0) return () => undefined;
+    let isStopped = false;
+    const moveTo = async (spare: string) => {
+      if ((await this.probe(spare)) === "responds" && !isStopped && canRepeat())
+        exchange.abort(new Error("no response to the request or to /livez"));
+    };
+    const inspect = async () => {
+      if ((await this.probe(exchange.endpoint)) === "hangs") await Promise.all(spares.map(moveTo));
+      if (!isStopped) timer = setTimeout(() => void inspect(), PROBE_MS);
+    };
+    let timer = setTimeout(() => void inspect(), PROBE_MS);
+    return () => {
+      isStopped = true;
+      clearTimeout(timer);
+    };
+  }
+
+  probe(endpoint: string): Promise<Liveness> {
+    const probe =
+      this.probes.get(endpoint) ??
+      this.sendProbe(endpoint).finally(() => this.probes.delete(endpoint));
+    this.probes.set(endpoint, probe);
+    return probe;
+  }
+
+  private async sendProbe(endpoint: string): Promise<Liveness> {
+    const exchange = new Exchange(endpoint, PROBE_MS);
+    try {
+      exchange.response = await this.getLivez(exchange);
+      await exchange.bytes(1 << 20); // The connection can then be reused.
+      return exchange.response.status < 500 ? "responds" : "fails";
+    } catch {
+      return exchange.signal.aborted ? "hangs" : "fails";
+    } finally {
+      exchange.close();
+    }
+  }
+}

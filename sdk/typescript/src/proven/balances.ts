@@ -1,0 +1,127 @@
+// Proves the arithmetic of adds. The ledger stores only the resulting balance, so a proxy could
+// otherwise alter an amount or a bound, or invent a rejection.
+
+import {
+  BALANCE_TYPE,
+  type Balance,
+  MAX_BALANCE_BYTES,
+  applyAddition,
+  balanceOf,
+} from "../balance.js";
+import { type ByteString, toByteString } from "../base/bytes.js";
+import { sha256 } from "../base/sha256.js";
+import { type AddRejectedError, UnprovableError, check } from "../errors.js";
+import type { Context } from "../http/transport.js";
+import type { Operation } from "../operation.js";
+import { envelopeOf } from "../verify/envelope.js";
+import type { LedgerRecord } from "../verify/record.js";
+import { LIMITED } from "./access.js";
+import { readBack } from "./inclusion.js";
+import type { Prover } from "./prover.js";
+import { max } from "./records.js";
+import { select, selectEach } from "./versions.js";
+
+/** Replaces each add with the put that its claimed balance implies, which must be within bounds. */
+export function settleAdds(writes: Operation[], balances: bigint[]): Operation[] {
+  let next = 0;
+  return writes.map((op) => {
+    if (!op.addition) return op;
+    const balance = balances[next++];
+    const isAllowed = applyAddition(balance - op.addition.amount, op.addition) === balance;
+    check(isAllowed, "the add was accepted although it violates a bound");
+    return { ...op, op: "put", value: String(balance), contentType: BALANCE_TYPE, noSubject: true };
+  });
+}
+
+/** Proves that each settled add, in a batch that follows `size` entries, has added its amount. */
+export async function proveSums(
+  prover: Prover,
+  writes: Operation[],
+  size: bigint,
+  context: Context,
+): Promise<void> {
+  const violation = "a balance is not the preceding version plus the amount";
+  const previous = new Map<ByteString, Operation>();
+  const opening = new Map<ByteString, bigint>();
+  for (const op of writes) {
+    if (op.addition) {
+      const [before, earlier] = [
+        BigInt(op.value as string) - op.addition.amount,
+        previous.get(op.key),
+      ];
+      if (earlier) check(balanceWrittenBy(earlier) === before, violation);
+      else opening.set(op.key, before);
+    }
+    previous.set(op.key, op);
+  }
+  const states = await selectEach(prover, [...opening.keys()], size, context);
+  if (states === LIMITED)
+    throw new UnprovableError("the access key may not fetch the proof of the preceding balance");
+  for (const [i, before] of [...opening.values()].entries())
+    check((await readBalance(prover, states[i].record, before, context)) === before, violation);
+}
+
+/** Is like `isJustified` for the last of `ops`. It corrects the rejection's balance and seq. */
+export async function isAddJustified(
+  prover: Prover,
+  rejection: AddRejectedError,
+  ops: readonly Operation[],
+  since: bigint | undefined,
+  context: Context,
+): Promise<boolean> {
+  const { key, addition } = ops[ops.length - 1];
+  check(
+    addition && toByteString(rejection.keyBytes) === key,
+    "the rejection names an add that was not sent",
+  );
+  const earlier = ops.slice(0, -1).filter((op) => op.key === key && op.op !== "check");
+  if (rejection.code === "add_to_subject")
+    return earlier.some((op) => op.subject) || hasSubject(prover, key, since, context);
+
+  // A busy key changes faster than its versions could be searched, so the rejection names one.
+  const seq = since === undefined ? since : max(since - 1n, rejection.seq ?? -1n);
+  const state = await select(prover, key, { seq }, false, context);
+  if (state === LIMITED) return true;
+  let before = await readBalance(prover, state.record, rejection.balance, context);
+  for (const op of earlier)
+    before = op.addition ? applyAddition(before, op.addition) : balanceWrittenBy(op);
+  rejection.seq = state.record?.seq;
+  rejection.balance = typeof before === "bigint" ? before : undefined;
+  return applyAddition(before, addition) === rejection.code;
+}
+
+/** Reports whether the newest put of a key has a subject now, or had one from `since` on. */
+async function hasSubject(
+  prover: Prover,
+  key: ByteString,
+  since: bigint | undefined,
+  context: Context,
+): Promise<boolean> {
+  for (let seq: bigint | undefined; ;) {
+    const state = await select(prover, key, { seq }, false, context);
+    if (state === LIMITED) return true;
+    const { record } = state;
+    if (record && envelopeOf(record)) return true;
+    if (!record || (record.op === "put" && record.seq < (since ?? Infinity))) return false;
+    seq = record.seq - 1n;
+  }
+}
+
+function balanceWrittenBy({ op, value }: Operation): Balance {
+  return op === "delete" ? 0n : balanceOf(value);
+}
+
+/** Returns the balance of a proven version. It fetches the value unless that is `expected`. */
+async function readBalance(
+  prover: Prover,
+  record: LedgerRecord | undefined,
+  expected: bigint | undefined,
+  context: Context,
+): Promise<Balance> {
+  if (record?.op !== "put") return 0n;
+  if (envelopeOf(record)) return "add_to_subject";
+  if (record.size > MAX_BALANCE_BYTES) return "not_an_integer";
+  const text = toByteString(String(expected ?? ""));
+  if (record.valueHash === sha256(text)) return balanceOf(text);
+  return balanceOf((await readBack(prover, record, context)).value ?? "");
+}

@@ -1,0 +1,47 @@
+import { createHash, generateKeyPairSync, sign } from "node:crypto";
+import { InvalidArgumentError, VerificationError, checkPolicy } from "scribe-ledger";
+import { expect, test } from "vitest";
+
+const BODY = `example.com/log\n7\n${btoa("r".repeat(32))}\n`;
+
+function newWitness(name: string) {
+  const { publicKey, privateKey } = generateKeyPairSync("ed25519");
+  const raw = publicKey.export({ type: "spki", format: "der" }).subarray(-32);
+  const key = Buffer.concat([Buffer.of(4), raw]);
+  const id = createHash("sha256").update(`${name}\n`).update(key).digest().subarray(0, 4);
+  const signature = sign(null, Buffer.from(`cosignature/v1\ntime 1\n${BODY}`), privateKey);
+  const bytes = Buffer.concat([id, Buffer.alloc(7), Buffer.of(1), signature]);
+  return {
+    key: `${name}+${id.toString("hex")}+${key.toString("base64")}`,
+    line: `— ${name} ${bytes.toString("base64")}\n`,
+  };
+}
+
+const [a, b, c, d] = ["a", "b", "c", "d"].map(newWitness);
+const WITNESSES = [a, b, c, d].map(({ key }) => `witness ${key[0]} ${key}\n`).join("");
+
+function check(rules: string, signers: { line: string }[], body = BODY): Promise<void> {
+  const note = `${body}\n${signers.map(({ line }) => line).join("")}`;
+  return checkPolicy({ origin: "example.com/log", size: 7n, root: "", note }, WITNESSES + rules);
+}
+
+test("nested groups count each valid cosignature once", async () => {
+  const rules = "# comment\ngroup most 2 a b c\ngroup both all most d\nquorum both";
+  await check(rules, [a, c, d]);
+  await expect(check(rules, [a, b, c])).rejects.toThrow("no cosignature of d");
+  await expect(check(rules, [a, a, d])).rejects.toThrow(VerificationError);
+  await expect(check(rules, [a, c, d], BODY.replace("7", "8"))).rejects.toThrow("is invalid");
+});
+
+test("a policy that could count a witness wrongly is rejected", async () => {
+  for (const line of [
+    "group g 2 a a",
+    "group g 0 a",
+    "group g all",
+    "group g any g",
+    `witness g ${a.key}`,
+    "quorum none",
+  ])
+    await expect(check(`${line}\nquorum a`, [a]), line).rejects.toThrow(InvalidArgumentError);
+  await expect(check("", [a])).rejects.toThrow("no quorum");
+});
