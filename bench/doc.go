@@ -9,6 +9,7 @@
 //   - indexes compares indexed queries with SQLite, and measures what indexes cost a write.
 //   - subjects measures what encryption costs a request, and how long an erasure takes.
 //   - tenants compares the verified calls of tenants with those of an unlimited access key.
+//   - payments compares transfers into one account with PostgreSQL.
 //   - soak runs an hour of mixed load.
 //   - wrongkeys measures the effect of a flood of invalid access keys on valid clients.
 package bench
