@@ -41,7 +41,7 @@ func (h kvHandler) getOutcome(c *call) error {
 	}
 	rc := &found.Receipt
 	balances, err := h.inspectWrite(c, rc)
-	if err != nil {
+	if err != nil && c.auth.hasPrefixes() { // Otherwise the outcome is known, even without its balances.
 		return err
 	}
 	c.resp.addReceiptHeaders(rc)

@@ -23,7 +23,7 @@ func TestGoClientGuide(t *testing.T) {
 		source.WriteString(m[1])
 	}
 	program := strings.NewReplacer(
-		"import (\n", "import (\n\"encoding/json\"\n\"errors\"\n\"strconv\"\n", // used only by the later blocks
+		"import (\n", "import (\n\"encoding/json\"\n\"errors\"\n\"math/big\"\n\"strconv\"\n", // used only by the later blocks
 		"http://127.0.0.1:8001", s.URL(""),
 	).Replace(source.String())
 	file := filepath.Join(t.TempDir(), "main.go")
