@@ -168,6 +168,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	c.versions, c.ranges, c.writes = keyProver{c: c}, rangeProver{c}, writeChecker{c}
 	c.states.c, c.sharing.writes.isTentative = c, writeResult.isRejection
 	c.sharing.batches.isTentative = writeResult.isRejection
+	c.sharing.batches.gathers, c.sharing.spans.gathers = true, true
 	c.opts.NoSharing = opts.NoSharing || hasCallHeader(opts.Header)
 	c.needsSignature = c.verifiesReads
 	c.times.seen.Store(opts.RequireSignedTime)

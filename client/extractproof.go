@@ -201,5 +201,5 @@ func (s *provenState) position() string {
 
 func stateCall(path string, q *query, r *stateproof.Request) *call {
 	return &call{method: http.MethodPost, target: path + q.String(), body: r.Append(nil), limit: maxProofPageBytes,
-		header: map[string]string{"Content-Type": stateproof.MediaType}}
+		header: map[string]string{"Content-Type": stateproof.MediaType}, optional: []string{"following"}}
 }

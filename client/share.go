@@ -22,6 +22,8 @@ const (
 	// A call waits for earlier requests, which may be stuck, for twice their usual duration, within these
 	// bounds. A shorter wait would split the calls into many small requests just when the server is busy.
 	minShareWait, maxShareWait = 5 * time.Millisecond, 25 * time.Millisecond
+	// gatherWait is how long the first call of a burst waits for the others; see sharer.gathers.
+	gatherWait = 300 * time.Microsecond
 	// A shared request is as slow as its slowest call, which may wait for an object store. Its calls are
 	// therefore also sent alone after patienceFactor times the usual duration, within these bounds.
 	patienceFactor           = 4
@@ -62,10 +64,15 @@ type sharer[In, Out any] struct {
 	// call that was also sent alone.
 	isTentative func(Out) bool
 
+	// gathers makes calls share a request even while few are in flight, if the last one was shared.
+	// It suits calls that arrive in bursts, whose first calls would otherwise delay all others.
+	gathers bool
+
 	usual atomic.Int64 // the smoothed duration of successful requests
 
 	mu       sync.Mutex
 	inFlight int
+	isBursty bool                    // gathers is set, and the last request that started from next had several calls
 	next     *sharedRequest[In, Out] // accepts more calls; may be nil
 	// pausedUntil is zero unless a node has not supported a shared request.
 	pausedUntil time.Time
@@ -162,7 +169,7 @@ func (s *sharer[In, Out]) patience(r *sharedRequest[In, Out]) time.Duration {
 func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sharedSender[In, Out]) (*sharedRequest[In, Out], int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.inFlight < maxUnsharedRequests && s.next == nil || ctx.Err() != nil || !s.pausedUntil.IsZero() && time.Now().Before(s.pausedUntil) {
+	if s.inFlight < maxUnsharedRequests && s.next == nil && !s.isBursty || ctx.Err() != nil || !s.pausedUntil.IsZero() && time.Now().Before(s.pausedUntil) {
 		s.inFlight++
 		return nil, 0
 	}
@@ -171,7 +178,11 @@ func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sha
 		shared, cancel := context.WithCancel(context.Background())
 		s.next = &sharedRequest[In, Out]{deadline: deadline, cancel: cancel,
 			start: make(chan struct{}), alone: make(chan struct{}), overdue: make(chan struct{}), done: make(chan struct{})}
-		go s.run(shared, s.next, send)
+		wait := min(max(2*time.Duration(s.usual.Load()), minShareWait), maxShareWait)
+		if s.inFlight < maxUnsharedRequests {
+			wait = gatherWait
+		}
+		go s.run(shared, s.next, wait, send)
 	}
 	r := s.next
 	if !hasDeadline || !r.deadline.IsZero() && deadline.After(r.deadline) {
@@ -190,14 +201,14 @@ func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sha
 // startNext lets the next request start. The caller must hold mu.
 func (s *sharer[In, Out]) startNext() {
 	close(s.next.start)
-	s.next = nil
+	s.isBursty, s.next = s.gathers && len(s.next.calls) > 1, nil
 	s.inFlight++
 }
 
-// run sends r once it may start.
-func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], send sharedSender[In, Out]) {
+// run sends r once it may start, or after wait.
+func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], wait time.Duration, send sharedSender[In, Out]) {
 	defer r.cancel()
-	timer := time.NewTimer(min(max(2*time.Duration(s.usual.Load()), minShareWait), maxShareWait))
+	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
 	case <-r.start:

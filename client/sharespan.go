@@ -55,42 +55,58 @@ func (wc *writeChecker) fetchSpan(ctx context.Context, batches []batchSpan) *pro
 	for _, b := range batches {
 		s.first, end = min(s.first, b.first), max(end, b.end)
 	}
-	if s.under, s.err = wc.c.awaitCheckpoint(ctx, end); s.err != nil {
-		return s
-	}
-	s.records, s.err = wc.c.records.provenRecords(ctx, s.under, s.first, min(end, s.first+maxRun))
-	if IsCode(s.err, CodeForbidden) {
-		s.isForbidden, s.err = true, nil
-	}
+	count := min(end-s.first, maxRun, stateproof.MaxFollowing)
 	var keys []string
 	for _, b := range batches {
-		if len(s.recordsFrom(b.first)) > 0 {
+		if b.first-s.first < count {
 			keys = append(keys, b.keys...)
 		}
 	}
-	if len(keys) > 0 && s.first > 0 && !wc.c.opts.InclusionOnly {
-		slices.Sort(keys)
-		s.err = s.proveVersions(ctx, &wc.c.states, slices.Compact(keys))
+	slices.Sort(keys)
+	if s.err = s.proveState(ctx, wc.c, slices.Compact(keys), count); s.err == nil && s.under.Size < end {
+		s.under, s.err = wc.c.awaitCheckpoint(ctx, end)
 	}
-	return s
-}
-
-// proveVersions sets s.versions, unless the server has no state proof.
-func (s *provenSpan) proveVersions(ctx context.Context, states *stateProver, keys []string) error {
-	found, err := states.selectKeys(ctx, keys, stateproof.Request{AsOf: s.first}, Consistency{})
-	if errors.Is(err, errNoStateProof) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	s.versions = make(map[string][]*tlog.Record, len(keys))
-	for i, key := range keys {
-		s.versions[key] = []*tlog.Record{found.selections[i].record}
+	if s.err == nil && s.records == nil {
+		if s.records, s.err = wc.c.records.provenRecords(ctx, s.under, s.first, s.first+count); IsCode(s.err, CodeForbidden) {
+			s.isForbidden, s.err = true, nil
+		}
 	}
 	for i := range s.records {
 		if r := &s.records[i]; r.Op != tlog.OpSegment && s.versions[string(r.Key)] != nil {
 			s.versions[string(r.Key)] = append(s.versions[string(r.Key)], r)
 		}
+	}
+	return s
+}
+
+// proveState sets the checkpoint and the first version of each key, if one state proof has them.
+// Unless it is from an older node, that proof also has the count records.
+func (s *provenSpan) proveState(ctx context.Context, c *Client, keys []string, count uint64) error {
+	if len(keys) == 0 || len(firstRequestOf(keys)) < len(keys) || s.first == 0 || c.opts.InclusionOnly || c.states.usesExtracts() {
+		return nil
+	}
+	r := &stateproof.Request{AsOf: s.first}
+	for _, key := range keys {
+		r.Keys = append(r.Keys, []byte(key))
+	}
+	var q query
+	q.addUint("following", count)
+	state, err := c.states.proveFromSegments(ctx, r, &q)
+	if errors.Is(err, errNoStateProof) || err == nil && state.Size != s.first {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	s.under, s.records, s.versions = state.proven.Checkpoint, state.Following(count), make(map[string][]*tlog.Record, len(keys))
+	for _, key := range keys {
+		found, err := state.selectKey(key)
+		if err == nil {
+			err = c.own.versionOf(key).checkNotLost(AsOfSeq(s.first-1), found.record)
+		}
+		if err != nil {
+			return err
+		}
+		s.versions[key] = []*tlog.Record{found.record}
 	}
 	return nil
 }

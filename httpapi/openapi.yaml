@@ -503,6 +503,7 @@ paths:
         The request and the response are binary; see docs/reference/format/state-proof.md. After
         409 proof_unavailable, use the JSON proofs.
       parameters:
+        - {name: following, in: query, schema: {type: integer, minimum: 0, maximum: 2048}, description: The number of entries after the requested state to prove too.}
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
         - $ref: '#/components/parameters/If-Position'

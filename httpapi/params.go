@@ -54,7 +54,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/proof/latest/*key":    "as_of since tail value" + version + fresh,
 		"POST /v1/proof/extract":       fresh,
 		"GET /v1/proof/changes":        "prefix from at_least as_of_time view" + fresh,
-		"POST /v1/proof/state":         fresh,
+		"POST /v1/proof/state":         fresh + " following",
 		"GET /v1/proof/history/*key":   "as_of limit" + version + fresh,
 		"GET /v1/proof/erasure/:id":    fresh,
 		"GET /v1/admin/subjects":       page + fresh,

@@ -92,6 +92,9 @@ func (h proofHandler) proveState(c *call) error {
 	if err != nil {
 		return err
 	}
+	if opts.Following, err = h.parseFollowing(c, opts.AsOf); err != nil {
+		return err
+	}
 	prover, err := c.stateProver(len(opts.Keys)+len(opts.Histories) > 0)
 	if err == nil && isStateScan(&opts.Request) {
 		err = c.admitScan()
@@ -100,11 +103,27 @@ func (h proofHandler) proveState(c *call) error {
 		return err
 	}
 	defer c.usage.expansion.release()
+	if node, ok := h.backend.(interface{ CountWaitingWrites(uint64) }); ok && opts.Following > 0 {
+		node.CountWaitingWrites(opts.Following)
+	}
 	p, err := h.buildStateProof(c, prover, opts)
 	if err != nil {
 		return stateProofError(err)
 	}
 	return sendStateProof(c, p)
+}
+
+// parseFollowing returns how many entries after the state of size asOf are requested and exist.
+func (h proofHandler) parseFollowing(c *call, asOf uint64) (uint64, error) {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return 0, err
+	}
+	n, _, err := q.getUint("following")
+	if err != nil || n > stateproof.MaxFollowing || n > 0 && asOf == 0 {
+		return 0, badRequest("following must be a number up to " + strconv.Itoa(stateproof.MaxFollowing) + ", and requires the size of the state")
+	}
+	return min(n, max(h.backend.NextSeq(), asOf)-asOf), nil
 }
 
 // stateProofMemory returns the memory that a proof takes until it is encoded: the records and hashes,
@@ -136,7 +155,8 @@ func stateRequestTooLarge() error {
 func (h proofHandler) buildStateProof(c *call, prover StateProver, opts ledger.StateProofOptions) (*ledger.StateProof, error) {
 	opts.MaxTail = longTail
 	if !opts.Lagging && h.canRecordTree() {
-		opts.MaxTail = shortTail
+		// A client that proves many writes already holds most of the tail.
+		opts.MaxTail = min(shortTail+16*int(opts.Following), longTail)
 	}
 	size := h.backend.NextSeq()
 	p, err := prover.ProveState(opts, c.read.signedCheckpointFor)

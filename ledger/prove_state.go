@@ -20,6 +20,8 @@ import (
 type StateProofOptions struct {
 	stateproof.Request     // AtLeast must not exceed the ledger's size
 	MaxTail            int // the maximum number of entries in the tail
+	// Following is the number of entries from AsOf on to show too. The ledger must have them.
+	Following uint64
 	// Lagging accepts a checkpoint that covers neither the newest versions nor the client's pin.
 	Lagging bool
 	Bytes   int // ranges and histories end once the proof has this size
@@ -153,7 +155,7 @@ func (b *stateProver) needsChain() bool { return len(b.pending)+len(b.Ranges)+le
 
 // minCheckpoint returns the size of the smallest checkpoint that the proof can use.
 func (b *stateProver) minCheckpoint(next uint64) uint64 {
-	size := max(1, b.AtLeast, min(b.AsOf, next))
+	size := max(1, b.AtLeast, min(b.AsOf+b.Following, next))
 	if b.WholeLedger {
 		size = max(size, next)
 	}
@@ -223,10 +225,11 @@ func (b *stateProver) prove() error {
 }
 
 // readTail adds the entries of the tail that the client lacks, and the keys' versions among them.
+// It also adds the requested entries after the state.
 func (b *stateProver) readTail() error {
 	p, isSearched, size := b.proof, len(b.Ranges)+len(b.Histories) > 0, 0
 	slices.Sort(b.unsorted)
-	for seq := p.Sorted; seq < p.Size; seq++ {
+	for seq := min(p.Sorted, p.Size); seq < p.Size+b.Following; seq++ {
 		_, isRequested := slices.BinarySearch(b.unsorted, seq)
 		isHeld := b.Held.Has(seq)
 		if isHeld && !isRequested && !isSearched {
@@ -239,7 +242,7 @@ func (b *stateProver) readTail() error {
 		if isRequested {
 			b.addPut(e)
 		}
-		if isSearched && e.Op != tlog.OpSegment {
+		if isSearched && seq < p.Size && e.Op != tlog.OpSegment {
 			b.tail = append(b.tail, e)
 		}
 		if isHeld {

@@ -29,6 +29,9 @@ func (n *Node) Covering(ctx context.Context, size uint64) (sign.Signed, error) {
 	return n.signer.Covering(ctx, size)
 }
 
+// CountWaitingWrites is like [signer.Daemon.CountWaitingWrites].
+func (n *Node) CountWaitingWrites(entries uint64) { n.signer.CountWaitingWrites(entries) }
+
 // BeginCovering is the non-blocking form of Covering, for manual mode. A zero deadline means no
 // deadline.
 func (n *Node) BeginCovering(size uint64, deadline time.Time) *signer.Pending {

@@ -65,6 +65,10 @@ func (w *waiters) roundInterval(unsigned uint64) time.Duration {
 	return 10 * time.Millisecond
 }
 
+// CountWaitingWrites notes that the next caller waits on behalf of the writers of that many entries,
+// which can shorten the interval between rounds.
+func (d *Daemon) CountWaitingWrites(entries uint64) { d.waiters.arrived.Add(entries) }
+
 // demandedSize returns the largest tree size that a caller is waiting for, or 0.
 func (w *waiters) demandedSize(now time.Time) uint64 {
 	w.mu.Lock()

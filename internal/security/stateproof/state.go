@@ -15,9 +15,26 @@ type State struct {
 	Extract  *Extract  // the newest part, in a proof from extracts
 
 	tail      []*knownEntry // from the end of the segments up to Size
+	later     []*knownEntry // those that the checkpoint covers, from Size on
 	uncovered uint64        // the entries below it are in no segment of the proof
 	values    []Value
 	batches   []Run
+}
+
+// MaxFollowing limits the entries after its state that a proof shows on request.
+const MaxFollowing = 2048
+
+// Following returns the records of the n entries after the state, or nil unless all are proven.
+func (s *State) Following(n uint64) []tlog.Record {
+	run, err := View{entries: s.later}.run(s.Size, s.Size+n)
+	if err != nil {
+		return nil
+	}
+	records := make([]tlog.Record, len(run))
+	for i, e := range run {
+		records[i] = e.Record
+	}
+	return records
 }
 
 // Newest returns the newest version of key, which may be a delete, or nil if the key has none.

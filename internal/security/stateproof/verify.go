@@ -26,6 +26,9 @@ func (v View) verify(p *Proof, c tlog.Checkpoint, verifyPart func(View, *State, 
 	if s.tail, err = known.run(p.Sorted, p.Size); err != nil {
 		return nil, v, err
 	}
+	from, _ := known.find(p.Size)
+	to, _ := known.find(c.Size)
+	s.later = known.entries[from:to]
 	for i := range p.Parts {
 		g := &s.Segments[i]
 		if err := verifyPart(known, s, &p.Parts[i], g); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -177,7 +178,7 @@ func (c *caller) whileBusyWithBatches(o client.Options, via transportFunc, f fun
 	}, func(b *busyClient) {
 		send, paths := b.Batch, []string{"/v1/batch", "/v1/batch"}
 		if len(o.Verifiers) > 0 {
-			send, paths = b.BatchProven, append([]string{"/checkpoint", "/checkpoint"}, paths...)
+			send, paths = b.BatchProven, append([]string{"/v1/proof/state", "/v1/proof/state"}, paths...)
 		}
 		for _, path := range paths {
 			stuck.Store(path)
@@ -240,24 +241,46 @@ func TestListedBatchCannotHaveChecks(t *testing.T) {
 func TestSharedProofsExposeOnlyTheAlteredBatch(t *testing.T) {
 	n := startNode(t)
 	n.want(201, "PUT /v1/kv/hot 100")
-	var stateProofs atomic.Int32
-	n.whileBusyWithBatches(client.Options{Verifiers: n.verifiers()}, func(r *http.Request) (*http.Response, error) {
-		if r.URL.Path == "/v1/proof/state" {
-			stateProofs.Add(1)
-		}
-		return n.editWrites(`"amount":"3"`, `"amount":"4"`)(r)
-	}, func(b *busyClient) {
-		for i := range int64(6) {
-			b.start(func() {
-				r, err := b.BatchProven(b.t.Context(), []client.BatchOp{addOf(fmt.Sprint("own/", i), 10), addOf("hot", i)}, "")
-				if client.Refused(err) != (i == 3) || (r.Proven.Guarantee == client.Current) == (i == 3) {
-					b.t.Errorf("batch %d: %+v, %v", i, r, err)
+	for _, query := range []string{"unchanged", "", "following=11"} { // An older node ignores the query.
+		var stateProofs, others atomic.Int32
+		n.whileBusyWithBatches(client.Options{Verifiers: n.verifiers()}, func(r *http.Request) (*http.Response, error) {
+			if r.URL.Path == "/v1/proof/state" {
+				if stateProofs.Add(1); query != "unchanged" {
+					r.URL.RawQuery = query
 				}
-			})
+			} else if r.Method == http.MethodGet {
+				others.Add(1)
+			}
+			return n.editWrites(`"amount":"3"`, `"amount":"4"`)(r)
+		}, func(b *busyClient) {
+			for i := range int64(6) {
+				b.start(func() {
+					r, err := b.BatchProven(b.t.Context(), []client.BatchOp{addOf(fmt.Sprint("own/", i), 10), addOf("hot", i)}, "")
+					if client.Refused(err) != (i == 3) || (r.Proven.Guarantee == client.Current) == (i == 3) {
+						b.t.Errorf("query %q, batch %d: %+v, %v", query, i, r, err)
+					}
+				})
+			}
+			b.wantRequests(sharedWrite)
+		})
+		if stateProofs.Load() != 1 || (others.Load() == 1) != (query == "unchanged") { // The altered batch reads a value.
+			t.Errorf("query %q: %d state proofs and %d other reads", query, stateProofs.Load(), others.Load())
 		}
-		b.wantRequests(sharedWrite)
-	})
-	if got := stateProofs.Load(); got != 1 {
-		t.Errorf("%d state proofs, want 1", got)
+	}
+}
+
+func TestFollowingEntriesAreBounded(t *testing.T) {
+	n := startNode(t)
+	last := decode[struct{ Seq uint64 }](n, n.want(201, "PUT /v1/kv/a").body).Seq
+	ask := func(status, following int, asOf uint64) reply {
+		r := stateproof.Request{AsOf: asOf}
+		return n.want(status, fmt.Sprintf("POST /v1/proof/state?following=%d %s", following, r.Append(nil)), "Content-Type: "+stateproof.MediaType)
+	}
+	ask(400, 1, 0)
+	ask(400, stateproof.MaxFollowing+1, 1)
+	for asOf, want := range map[uint64]int{last: 1, last + 1: 0, last + 9: 0} {
+		if p, err := stateproof.Decode([]byte(ask(200, stateproof.MaxFollowing, asOf).body)); err != nil || len(p.Entries) != want {
+			t.Errorf("as of %d: %+v, %v", asOf, p, err)
+		}
 	}
 }
