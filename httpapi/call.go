@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
@@ -250,6 +251,9 @@ func (c *call) fail(err error) {
 // explain returns the reason why the call's lease was ended, in place of p, which is then only a
 // consequence. It returns p itself if the lease is intact, or if the request may have taken effect.
 func (c *call) explain(p *problem) *problem {
+	if p.code == codePrecondition && strings.Contains(c.req.Header.Get("If-Match"), "W/") {
+		p.detail += "; If-Match has a weak tag, as a compressing proxy makes it, which never matches: remove its W/"
+	}
 	ended := c.lease.ended.Load()
 	if ended == nil || p.code == codeOutcomeUnknown || p.status == http.StatusInternalServerError {
 		return p

@@ -173,7 +173,7 @@ func FuzzParseETags(f *testing.F) {
 			return
 		}
 		for _, tag := range tags.tags {
-			if tags.any || !tag.isErased && !tags.matches(tag.seq) {
+			if tags.any || tags.matchStrong(tag.seq) && tag.weak && len(tags.tags) == 1 || !tags.matchWeak(tag.seq) {
 				t.Fatalf("%q is %+v", field, tags)
 			}
 		}

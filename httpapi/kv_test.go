@@ -233,8 +233,7 @@ func TestConditionalRead(t *testing.T) {
 		{`If-Match: *`, 200},
 		{`If-Match: "0", "1"`, 200},
 		{`If-Match: "0"`, 412},
-		{`If-Match: W/"1"`, 200},
-		{`If-Match: W/"0"`, 412},
+		{`If-Match: W/"1"`, 412},
 		{"If-Modified-Since: " + date(0), 304},
 		{"If-Modified-Since: " + date(time.Hour), 304},
 		{"If-Modified-Since: " + date(-time.Second), 200},
@@ -321,7 +320,7 @@ func TestConditionalWrite(t *testing.T) {
 		{`If-None-Match: W/"0"`, 412},
 		{`If-None-Match: "3", "0"`, 412},
 		{`If-Match: "5"`, 412},
-		{`If-Match: W/"5"`, 412},
+		{`If-Match: W/"0"`, 412},
 		{`If-Match: "0x0"`, 412},
 		{`If-Match: "00"`, 412},
 		{`If-Match: ""`, 412},
@@ -344,7 +343,7 @@ func TestConditionalWrite(t *testing.T) {
 	r.put("/v1/kv/a", "y", `If-None-Match: "1"`).wantStatus(t, 201).wantHeaders(t, "Etag", `"3"`)
 	r.put("/v1/kv/a", "y", `If-Match: *`, `If-None-Match: "1"`).wantStatus(t, 201)
 	r.do("DELETE", "/v1/kv/a", "", `If-Match: "3"`).wantProblem(t, 412, codePrecondition)
-	r.do("DELETE", "/v1/kv/a", "", `If-Match: W/"4"`).wantStatus(t, 200).wantHeaders(t, "Etag", `"5"`)
+	r.do("DELETE", "/v1/kv/a", "", `If-Match: "4"`).wantStatus(t, 200).wantHeaders(t, "Etag", `"5"`)
 	// A tombstone is not a live version: If-Match cannot match it, and it does not fail
 	// If-None-Match.
 	p = r.put("/v1/kv/a", "z", `If-Match: "5"`)

@@ -21,11 +21,9 @@ type etags struct {
 
 // etag is an entity tag that this server could have issued: the decimal seq of a version. Other
 // well-formed tags match nothing and are dropped.
-//
-// Unlike in RFC 9110 §13.1.1, a weak tag satisfies If-Match. Only a compressing proxy makes a tag
-// weak, and the seq still identifies the version exactly.
 type etag struct {
-	seq uint64
+	seq  uint64
+	weak bool
 	// isErased marks the tag of a version whose value is erased. Only a write can match it.
 	isErased bool
 }
@@ -54,7 +52,7 @@ func parseETags(h http.Header, name string) (etags, error) {
 			}
 			return t, nil
 		}
-		tag := strings.TrimPrefix(rest, "W/")
+		tag, weak := strings.CutPrefix(rest, "W/")
 		if tag == "" || tag[0] != '"' {
 			return etags{}, bad
 		}
@@ -75,13 +73,24 @@ func parseETags(h http.Header, name string) (etags, error) {
 		found = true
 		opaque, isErased := strings.CutSuffix(opaque, request.ErasedTagSuffix)
 		if seq, err := strconv.ParseUint(opaque, 10, 64); err == nil && strconv.FormatUint(seq, 10) == opaque {
-			t.tags = append(t.tags, etag{seq: seq, isErased: isErased})
+			t.tags = append(t.tags, etag{seq: seq, weak: weak, isErased: isErased})
 		}
 	}
 }
 
-// matches reports whether t names the version with this seq.
-func (t *etags) matches(seq uint64) bool {
+// matchStrong implements the If-Match comparison, in which a weak tag never matches (RFC 9110
+// §8.8.3.2).
+func (t *etags) matchStrong(seq uint64) bool {
+	for _, tag := range t.tags {
+		if tag.seq == seq && !tag.weak && !tag.isErased {
+			return true
+		}
+	}
+	return t.any
+}
+
+// matchWeak implements the If-None-Match comparison.
+func (t *etags) matchWeak(seq uint64) bool {
 	for _, tag := range t.tags {
 		if tag.seq == seq && !tag.isErased {
 			return true
@@ -111,7 +120,9 @@ func (ri *requestInfo) parseConditions() ([]ledger.Condition, error) {
 	if match.present {
 		cond := ledger.Condition{Kind: ledger.IfMatch, Any: match.any, KnowsErasure: match.namesErasedVersion()}
 		for _, tag := range match.tags {
-			cond.Seqs = append(cond.Seqs, tag.seq)
+			if !tag.weak {
+				cond.Seqs = append(cond.Seqs, tag.seq)
+			}
 		}
 		conds = append(conds, cond)
 	}
@@ -151,14 +162,14 @@ func evaluatePreconditions(h http.Header, e *ledger.Entry) (notModified bool, er
 	failed := &problem{status: http.StatusPreconditionFailed, code: codePrecondition, hasSeq: true, seq: e.Seq,
 		detail: "the selected version is " + strconv.FormatUint(e.Seq, 10)}
 	if match.present {
-		if !match.matches(e.Seq) {
+		if !match.matchStrong(e.Seq) {
 			return false, failed
 		}
 	} else if t, ok := httpDate(h, "If-Unmodified-Since"); ok && modified > t {
 		return false, failed
 	}
 	if noneMatch.present {
-		return noneMatch.matches(e.Seq), nil
+		return noneMatch.matchWeak(e.Seq), nil
 	}
 	if t, ok := httpDate(h, "If-Modified-Since"); ok {
 		return modified <= t, nil

@@ -154,7 +154,7 @@ func TestPreconditions(t *testing.T) {
 	s.Do("PUT", "/v1/kv/k", []byte("1"), "If-Match", `"0"`).WantStatus(201)
 	stale := s.Do("PUT", "/v1/kv/k", []byte("x"), "If-Match", `"0"`)
 	stale.WantHeader("Etag", `"1"`).WantProblem(412, "precondition_failed")
-	s.Do("PUT", "/v1/kv/k", []byte("x"), "If-Match", `W/"0"`).WantProblem(412, "precondition_failed")
+	s.Do("PUT", "/v1/kv/k", []byte("x"), "If-Match", `W/"1"`).WantProblem(412, "precondition_failed")
 	s.Do("PUT", "/v1/kv/k", []byte("2"), "If-Match", `"7", "1"`).WantStatus(201)
 	s.Do("PUT", "/v1/kv/k", []byte("3"), "If-Match", "*").WantStatus(201)
 	s.Do("PUT", "/v1/kv/k", []byte("x"), "If-None-Match", `"3"`).WantProblem(412, "precondition_failed")

@@ -34,8 +34,10 @@ func sdkNginx(t *testing.T) {
 	if !strings.HasPrefix(tag, "W/") {
 		t.Errorf("nginx did not weaken the ETag %s", tag)
 	}
-	nginx.Put("k", "2", "If-Match", tag)
-	nginx.Do("PUT", "/v1/kv/k", nil, "If-Match", tag).WantStatus(412)
+	if body := nginx.Do("PUT", "/v1/kv/k", nil, "If-Match", tag).WantStatus(412).Body; !strings.Contains(string(body), "remove its W/") {
+		t.Errorf("the rejection does not name the weak tag: %s", body)
+	}
+	nginx.Put("k", "2", "If-Match", strings.TrimPrefix(tag, "W/"))
 
 	checkImport(t, nginx, node, ledger)
 }
