@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -24,7 +26,7 @@ type batchSpan struct {
 type provenSpan struct {
 	under       tlog.Checkpoint
 	first       uint64
-	records     []tlog.Record // consecutive, from first
+	records     []tlog.Record // from first; without gaps, except for the entries that a tenant cannot see
 	isForbidden bool          // the access key may not read entry bundles
 	// versions has each key's newest version before first, or nil, and then its versions in records.
 	versions map[string][]*tlog.Record
@@ -63,7 +65,14 @@ func (wc *writeChecker) fetchSpan(ctx context.Context, batches []batchSpan) *pro
 		}
 	}
 	slices.Sort(keys)
-	if s.err = s.proveState(ctx, wc.c, slices.Compact(keys), count); s.err == nil && s.under.Size < end {
+	prove := s.proveState
+	if wc.c.states.usesExtracts() {
+		prove = s.proveFromExtracts
+	}
+	if keys = slices.Compact(keys); len(keys) > 0 && len(firstRequestOf(keys)) == len(keys) && s.first > 0 && !wc.c.opts.InclusionOnly {
+		s.err = prove(ctx, wc.c, keys, count)
+	}
+	if s.err == nil && s.under.Size < end {
 		s.under, s.err = wc.c.awaitCheckpoint(ctx, end)
 	}
 	if s.err == nil && s.records == nil {
@@ -82,9 +91,6 @@ func (wc *writeChecker) fetchSpan(ctx context.Context, batches []batchSpan) *pro
 // proveState sets the checkpoint and the first version of each key, if one state proof has them.
 // Unless it is from an older node, that proof also has the count records.
 func (s *provenSpan) proveState(ctx context.Context, c *Client, keys []string, count uint64) error {
-	if len(keys) == 0 || len(firstRequestOf(keys)) < len(keys) || s.first == 0 || c.opts.InclusionOnly || c.states.usesExtracts() {
-		return nil
-	}
 	r := &stateproof.Request{AsOf: s.first}
 	for _, key := range keys {
 		r.Keys = append(r.Keys, []byte(key))
@@ -111,9 +117,36 @@ func (s *provenSpan) proveState(ctx context.Context, c *Client, keys []string, c
 	return nil
 }
 
-// recordsFrom returns the records from seq on, which must not be before s.first.
+// proveFromExtracts is proveState for a tenant. Its two proofs are requested together, so that they
+// can wait for the same checkpoint.
+func (s *provenSpan) proveFromExtracts(ctx context.Context, c *Client, keys []string, count uint64) error {
+	var records []tlog.Record
+	var changesErr error
+	var changes sync.WaitGroup
+	changes.Go(func() { records, _, changesErr = c.states.proveChanges(ctx, "", s.first, s.first+count) })
+	found, err := c.states.selectKeys(ctx, keys, stateproof.Request{AsOf: s.first}, Consistency{})
+	changes.Wait()
+	if isVerdict(changesErr) {
+		return changesErr
+	} else if isVerdict(err) {
+		return err
+	} else if err != nil || changesErr != nil || found.size != s.first {
+		return nil // Each batch tries the proofs of its own entries.
+	}
+	s.records = slices.DeleteFunc(records, func(r tlog.Record) bool { return r.Seq >= s.first+count })
+	s.versions = make(map[string][]*tlog.Record, len(keys))
+	for i, key := range keys {
+		s.versions[key] = []*tlog.Record{found.selections[i].record}
+	}
+	return nil
+}
+
+// recordsFrom returns the records from seq on, or none if the span lacks that entry.
 func (s *provenSpan) recordsFrom(seq uint64) []tlog.Record {
-	return s.records[min(seq-s.first, uint64(len(s.records))):]
+	if i, ok := slices.BinarySearchFunc(s.records, seq, func(r tlog.Record, seq uint64) int { return cmp.Compare(r.Seq, seq) }); ok {
+		return s.records[i:]
+	}
+	return nil
 }
 
 // selectBefore returns the newest version of each key before b, one of the span's batches. It

@@ -250,6 +250,7 @@ func (c *call) fail(err error) {
 
 // explain returns the reason why the call's lease was ended, in place of p, which is then only a
 // consequence. It returns p itself if the lease is intact, or if the request may have taken effect.
+// It also completes a 412 that a weak tag has caused.
 func (c *call) explain(p *problem) *problem {
 	if p.code == codePrecondition && strings.Contains(c.req.Header.Get("If-Match"), "W/") {
 		p.detail += "; If-Match has a weak tag, as a compressing proxy makes it, which never matches: remove its W/"

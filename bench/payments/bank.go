@@ -30,8 +30,20 @@ func openBank(ctx context.Context, nodes []*localnode.Node) (_ *bank, err error)
 		urls = append(urls, n.URL())
 	}
 	b := &bank{}
-	if b.plain, err = client.New(urls, client.Options{}); err != nil {
+	var opts client.Options
+	if b.plain, err = client.New(urls, opts); err != nil {
 		return nil, err
+	}
+	if *asTenant {
+		for _, k := range []client.AccessKey{{Name: "admin", Role: "admin"}, {Name: "bank", Tenant: "bank", Prefixes: []string{"accounts/", "transfers/"}}} {
+			if k, err = b.plain.AddKey(ctx, client.NewAccessKey{AccessKey: k}); err != nil {
+				return nil, err
+			}
+			opts.Key = k.GeneratedSecret
+			if b.plain, err = client.New(urls, opts); err != nil {
+				return nil, err
+			}
+		}
 	}
 	ops := make([]client.BatchOp, 1+*accounts)
 	for i := range ops {
@@ -42,9 +54,9 @@ func openBank(ctx context.Context, nodes []*localnode.Node) (_ *bank, err error)
 			return nil, err
 		}
 	}
-	verifiers, err := b.plain.FetchVerifiers(ctx)
+	opts.Verifiers, err = b.plain.FetchVerifiers(ctx)
 	if err == nil {
-		b.verifying, err = client.New(urls, client.Options{Verifiers: verifiers})
+		b.verifying, err = client.New(urls, opts)
 	}
 	return b, err
 }

@@ -25,6 +25,7 @@ var (
 	callers     = flag.Int("callers", 64, "concurrent callers")
 	rounds      = flag.Int("rounds", 3, "rounds, in which each row is measured once")
 	seconds     = flag.Int("seconds", 2, "duration of one measurement")
+	asTenant    = flag.Bool("tenant", false, "pay with the access key of a tenant")
 	only        = flag.String("rows", "", "measure only the rows that match this `regexp`")
 )
 
