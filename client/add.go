@@ -51,11 +51,7 @@ func (b Balances) Ints() (ints []*big.Int) {
 
 // parseBalance returns nil unless text is an integer in range.
 func parseBalance(text string) *big.Int {
-	if _, err := integer.ParseValue([]byte(text)); err != nil {
-		return nil
-	}
-	n, _ := new(big.Int).SetString(text, 10)
-	return n
+	return parseOperand([]byte(text), false).balance
 }
 
 // joinBalances converts the balances of a response, and reports whether all are canonical.
@@ -109,7 +105,7 @@ func parseOperand(value []byte, hasSubject bool) operand {
 	case err != nil:
 		return operand{rejection: CodeNotAnInteger}
 	default:
-		return operand{balance: parseBalance(n.String())}
+		return operand{balance: n.Big()}
 	}
 }
 

@@ -104,6 +104,9 @@ func printRow(ctx context.Context, c *client.Client, w io.Writer, row *reconcile
 		state += ", unconfirmed"
 	}
 	key, lost := humanize.Key(row.Key()), previewWrite(row.Op, row.Size, row.Value, row.Principal, erasure.IsEnvelope(row.ContentType))
+	if row.Amount != "" {
+		lost = "add " + row.Amount + ": " + lost
+	}
 	if row.State == reconcile.IndexChange {
 		key, lost = "-", "index "+describeIndexChange(row)
 	}
@@ -156,7 +159,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
 		{reconcile.IndexChange, "indexes that were added or dropped, which is never repeated"},
 		{reconcile.SubjectConflict, "UNENCRYPTED VALUES of keys that have since been given a subject, which are never appended"},
-		{reconcile.BalanceConflict, "BATCHES WITH A CHANGED BALANCE, which are never appended; send them again with their idempotency keys"},
+		{reconcile.BalanceConflict, "BATCHES WITH A CHANGED BALANCE, which are never appended; --json shows the amounts and idempotency keys with which to send them again"},
 		{reconcile.SubjectChange, "ERASURES OR LEGAL HOLDS, which are never repeated"},
 		{reconcile.Reserved, "audit trail and reconcile entries, which are never appended"},
 	} {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"maps"
+	"math/big"
 	"slices"
 	"strings"
 	"sync"
@@ -53,6 +54,11 @@ type Row struct {
 	Subject *erasure.SubjectID `json:"subject_id,omitempty"` // of a SubjectChange, whose Value is the status
 	// the key's newest version, without its value, if a client wrote it after the histories diverged
 	Since *client.Entry `json:"since,omitempty"`
+
+	// The remaining fields are set only for a BalanceConflict.
+	Batch          *uint64 `json:"batch,omitempty"` // the seq of the write's first row
+	IdempotencyKey string  `json:"idempotency_key,omitempty"`
+	Amount         string  `json:"amount,omitempty"` // of an add
 }
 
 func (r *Row) isPending() bool {
@@ -105,20 +111,23 @@ func (t *Tail) Show(ctx context.Context, visit func(*Row) error) (Counts, error)
 	if err != nil {
 		return nil, err
 	}
-	return t.walkRows(visit, func(window []*write) error {
+	return t.walkRows(ctx, visit, func(window []*write) error {
 		_, err := p.refreshStates(ctx, window)
 		return err
 	})
 }
 
 // walkRows calls work to determine the states of each window's rows, then visits and counts them.
-func (t *Tail) walkRows(visit func(*Row) error, work func([]*write) error) (Counts, error) {
-	counts := Counts{}
+func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, work func([]*write) error) (Counts, error) {
+	counts, amounts := Counts{}, amountFinder{t, map[string]*big.Int{}}
 	return counts, t.forEachWindow(func(window []*write) error {
 		if err := work(window); err != nil {
 			return err
 		}
 		for _, w := range window {
+			if err := amounts.describe(ctx, w); err != nil {
+				return err
+			}
 			for _, r := range w.rows {
 				counts[r.State]++
 				if err := visit(r); err != nil {

@@ -74,6 +74,17 @@ func TestLaterWriteIsRetriedDuringTheRun(t *testing.T) {
 	f.want("o=paid"+filler, windowEntries)
 }
 
+func TestBalanceConflictsShowTheirPayments(t *testing.T) {
+	f, got := newFork(t, "a=10", "a=+7,b=+3#p a=+6,b=+4,r=1#q", "b=+1"), ""
+	_, err := f.tail.Show(t.Context(), func(r *Row) error {
+		got += fmt.Sprintf("%d%s:%s%s ", *r.Batch, r.IdempotencyKey, r.Key(), r.Amount)
+		return nil
+	})
+	if want := "1p:a-3 1p:b3 3q:a-1 3q:b1 3q:r "; err != nil || got != want {
+		t.Errorf("got %q and %v, want %q", got, err, want)
+	}
+}
+
 func TestBalanceChangesDuringTheRun(t *testing.T) {
 	f := newFork(t, "", "b=+1", "")
 	f.beforeWrite(2, func() { f.write("b=+7") })

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/big"
 	"math/bits"
 	"strconv"
 )
@@ -92,6 +93,12 @@ func (x Int) Append(b []byte) []byte {
 	}
 	high, low := bits.Div64(uint64(x.hi), x.lo, 1e19)
 	return fmt.Appendf(b, "%d%019d", high, low)
+}
+
+// Big returns x as a new big.Int.
+func (x Int) Big() *big.Int {
+	n := big.NewInt(x.hi)
+	return n.Add(n.Lsh(n, 64), new(big.Int).SetUint64(x.lo))
 }
 
 func (x Int) String() string { return string(x.Append(nil)) }

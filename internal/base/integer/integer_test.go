@@ -20,7 +20,7 @@ func parseBoth(t *testing.T, text string) (Int, *big.Int) {
 		want, wantErr = new(big.Int), ErrRange
 	}
 	got, err := ParseValue([]byte(text))
-	if !errors.Is(err, wantErr) || got.String() != want.String() {
+	if !errors.Is(err, wantErr) || got.String() != want.String() || got.Big().Cmp(want) != 0 {
 		t.Fatalf("ParseValue(%q) = %v, %v, want %v, %v", text, got, err, want, wantErr)
 	}
 	return got, want
