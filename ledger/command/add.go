@@ -13,7 +13,7 @@ import (
 const LevelAdd = 6
 
 // ErrAddUnsupported indicates that a member of the cluster could not apply an add.
-var ErrAddUnsupported = errors.New("an add requires feature level 6, and a version with adds on every member; see scribe upgrade")
+var ErrAddUnsupported = errors.New("not every member supports adds")
 
 const (
 	// opAdd replaces tlog.OpPut in the encoding of an op with an Add.

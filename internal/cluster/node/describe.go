@@ -24,6 +24,7 @@ type description struct {
 	Tenants bool `json:"tenants,omitempty"`
 	Adds    bool `json:"adds,omitempty"` // support for command.Add
 
+	member       uint64
 	hasResponded bool
 	isOlder      bool // the member has responded, but does not know the query
 }
@@ -44,7 +45,7 @@ func (x *queryExchange) describeMembers(ctx context.Context, self uint64) []desc
 	for i, id := range ids {
 		wg.Go(func() {
 			b, err := x.exchange(ctx, id, describeQuery)
-			all[i].hasResponded = err == nil
+			all[i].member, all[i].hasResponded = id, err == nil
 			all[i].isOlder = err == nil && json.Unmarshal(b, &all[i]) != nil
 		})
 	}

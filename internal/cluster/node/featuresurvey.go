@@ -2,12 +2,15 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
+
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // tenantSurveyLifetime is how long a node relies on a survey that has found no older member.
@@ -48,17 +51,15 @@ type addSurvey struct {
 	hasPassed atomic.Bool
 }
 
-// isSupported reports whether no running member lacks adds. Concurrent calls share a survey.
-func (s *addSurvey) isSupported(ctx context.Context) bool {
-	if !s.hasPassed.Load() {
-		<-s.surveys.DoChan("", func() (any, error) {
-			if !slices.ContainsFunc(s.describeMembers(context.WithoutCancel(ctx)), description.lacksAdds) {
-				s.hasPassed.Store(true)
+// check returns command.ErrAddUnsupported if a running member lacks adds. Concurrent calls share a survey.
+func (s *addSurvey) check(ctx context.Context) error {
+	return (<-s.surveys.DoChan("", func() (any, error) {
+		for _, d := range s.describeMembers(context.WithoutCancel(ctx)) {
+			if d.hasResponded && !d.Adds {
+				return nil, fmt.Errorf("%w: upgrade node %d", command.ErrAddUnsupported, d.member)
 			}
-			return nil, nil
-		})
-	}
-	return s.hasPassed.Load()
+		}
+		s.hasPassed.Store(true)
+		return nil, nil
+	})).Err
 }
-
-func (d description) lacksAdds() bool { return d.hasResponded && !d.Adds }

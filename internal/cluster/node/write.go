@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -301,15 +302,16 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 
 // admitAdds returns an error unless the cluster can apply an add.
 func (s *submitter) admitAdds(ctx context.Context) error {
-	if !s.adds.hasPassed.Load() { // a survey means nothing before this node has contact with the others
-		if err := s.barrier(ctx); err != nil {
-			return err
-		}
+	if s.adds.hasPassed.Load() {
+		return nil
 	}
-	if s.status.Load().Members.Level < command.LevelAdd || !s.adds.isSupported(ctx) {
-		return command.ErrAddUnsupported
+	if err := s.barrier(ctx); err != nil { // a survey means nothing before this node has contact with the others
+		return err
 	}
-	return nil
+	if s.status.Load().Members.Level < command.LevelAdd {
+		return fmt.Errorf("%w: they require feature level %d; see scribe upgrade", command.ErrAddUnsupported, command.LevelAdd)
+	}
+	return s.adds.check(ctx)
 }
 
 // lookupError converts an error from the lookups for a write.
