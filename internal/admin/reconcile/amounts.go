@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"fmt"
 	"math/big"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -23,7 +24,8 @@ func (f *amountFinder) describe(ctx context.Context, w *write) error {
 			after = new(big.Int)
 		}
 		if r.State == BalanceConflict {
-			if r.Batch = new(w.seq()); w.request != nil {
+			r.Batch, r.IdempotencyKey = new(w.seq()), fmt.Sprintf("lost-%.32s", w.rows[0].LeafHash)
+			if w.request != nil {
 				r.IdempotencyKey = sentKey(w.request.Key)
 			}
 		}

@@ -56,9 +56,9 @@ type Row struct {
 	Since *client.Entry `json:"since,omitempty"`
 
 	// The remaining fields are set only for a BalanceConflict.
-	Batch          *uint64 `json:"batch,omitempty"` // the seq of the write's first row
-	IdempotencyKey string  `json:"idempotency_key,omitempty"`
-	Amount         string  `json:"amount,omitempty"` // of an add
+	Batch          *uint64 `json:"batch,omitempty"`           // the seq of the write's first row
+	IdempotencyKey string  `json:"idempotency_key,omitempty"` // derived from the write, if it had none
+	Amount         string  `json:"amount,omitempty"`          // of an add
 }
 
 func (r *Row) isPending() bool {
