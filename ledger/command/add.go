@@ -25,6 +25,9 @@ const (
 	maxIntegerBytes = 2 + integer.MaxValueBytes
 )
 
+// An Int is a signed 128-bit integer.
+type Int = integer.Int
+
 // An Add makes the value of a put the sum of Amount and the key's balance. That is its value after the
 // earlier ops of the write, or 0 if it has none. The sum must be within the bounds that are set.
 type Add struct {
@@ -124,8 +127,14 @@ func (b Balance) Append(dst []byte) []byte {
 	return appendInteger(append(dst, byte(b.Failure)), b.Value)
 }
 
-// DecodeBalance reverses Balance.Append.
-func DecodeBalance(d *wire.Decoder) Balance {
+// ParseBalance reverses Balance.Append, and reports whether data is valid.
+func ParseBalance(data []byte) (Balance, bool) {
+	d := wire.NewDecoder(data)
+	b := decodeBalance(&d)
+	return b, d.Done()
+}
+
+func decodeBalance(d *wire.Decoder) Balance {
 	failure := AddFailure(d.U8())
 	d.FailIf(failure > AboveMax)
 	return Balance{decodeInteger(d), failure}

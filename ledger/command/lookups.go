@@ -131,7 +131,7 @@ func decodeLookups(d *wire.Decoder, w *Write) (f Lookups) {
 		f.Newest[i] = decodeLookup(d, f.Size)
 	}
 	for range countAdds(w.Ops) {
-		f.Balances = append(f.Balances, DecodeBalance(d))
+		f.Balances = append(f.Balances, decodeBalance(d))
 	}
 	return f
 }

@@ -90,7 +90,7 @@ func parseForwardBatch(b []byte) (*forwardBatch, error) {
 //	  not found:    op u32 · seq u64 · tombstone u8
 //	  precondition: op u32 · seq u64 · exists u8
 //	  check failed: the same, with the index of the check
-//	  add rejected: as for a precondition · balance, as in a command
+//	  add rejected: as for a precondition · length u16 · balance, as in a command
 //	  mismatch:     nothing (the idempotency key was used for another request)
 //	  unavailable:  reason and detail as text
 //	  not leader:   nothing (not applied; another leader may propose it)
@@ -200,7 +200,7 @@ func (fr *forwardResponse) append(b []byte) []byte {
 	case failed != nil:
 		return appendOp(codePrecondition, failed.OpIndex, failed.Seq, failed.Exists)
 	case errors.As(err, &add):
-		return add.Balance.Append(appendOp(codeAddRejected, add.OpIndex, add.Seq, add.Exists))
+		return wire.AppendText(appendOp(codeAddRejected, add.OpIndex, add.Seq, add.Exists), string(add.Balance.Append(nil)), maxDetailBytes)
 	case errors.As(err, &rejection):
 		return unavailable(rejection)
 	}
@@ -243,7 +243,10 @@ func (fr *forwardResponse) decode(r *requestReader) {
 		e.Exists = r.Bool()
 		fr.result.Err = e
 	case codeAddRejected:
-		fr.result.Err = &ledger.AddError{OpIndex: int(r.BE32()), Seq: r.BE64(), Exists: r.Bool(), Balance: command.DecodeBalance(&r.Decoder)}
+		e := &ledger.AddError{OpIndex: int(r.BE32()), Seq: r.BE64(), Exists: r.Bool()}
+		balance, ok := command.ParseBalance([]byte(r.Text(maxDetailBytes)))
+		r.FailIf(!ok)
+		e.Balance, fr.result.Err = balance, e
 	case codeMismatch, codeAnonymous, codeReserved, codeKeysChanged, codeSignersNewer, codeStaleLookups:
 		fr.result.Err = sentinelOutcomes[code]
 	case codeUnavailable:
