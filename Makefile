@@ -12,7 +12,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,etcd,netns,proxies,regions,runbook,sdk,upgrade
+TAGS := alerts,containers,etcd,netns,proxies,regions,runbook,sdk,sql,upgrade
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
@@ -85,7 +85,7 @@ clean: ## remove build outputs
 E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
 UNIT = $(shell $(GO) list ./... | grep -vE '/internal/test/(e2e/.*|sim)$$')
-# The end-to-end suites other than smoke and sdk, slowest first.
+# The end-to-end suites other than smoke, sdk and sql, slowest first.
 SUITES ?= cluster security storage regions docs api cli alerts
 
 # Many tests mostly wait, so at least four packages run at a time, and the simulation runs beside the
@@ -123,6 +123,21 @@ sdk-tools:
 test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python, Node.js, Chromium and nginx)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools lint test; done
 	$(GO) test -tags sdk -count 1 -parallel 4 $(E2E)/sdk
+
+SQL_TOOLS := $(BIN)/sql-tools
+SQL_SCRIPTS := examples/postgres
+
+$(SQL_TOOLS)/stamp: $(E2E)/sql/requirements.txt sdk/python/requirements-dev.txt
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile $(addprefix -r ,$^) -e sdk/python
+	touch $@
+
+.PHONY: test-sql
+test-sql: $(SQL_TOOLS)/stamp $(BIN)/versitygw ## test the exchange of data with DuckDB, PostgreSQL and Ion (needs Python and Debian's postgresql)
+	$(SQL_TOOLS)/bin/ruff check --no-cache --config sdk/python/pyproject.toml $(SQL_SCRIPTS)
+	$(SQL_TOOLS)/bin/ruff format --no-cache --config sdk/python/pyproject.toml --check $(SQL_SCRIPTS)
+	$(SQL_TOOLS)/bin/mypy --strict --cache-dir $(SQL_TOOLS)/mypy $(SQL_SCRIPTS)
+	$(GO) test -tags sql -count 1 -parallel 4 $(E2E)/sql
 
 # The console's bundle is committed, so only a change to the console or the SDK needs Node.js.
 CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C internal/server/console/web

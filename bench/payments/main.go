@@ -19,14 +19,13 @@ import (
 const openingBalance = 1_000_000_000
 
 var (
-	nodeBin     = flag.String("node", ".bin/scribe-node", "the scribe-node `program`")
-	postgresBin = flag.String("postgres", "/usr/lib/postgresql/15/bin", "the `directory` of PostgreSQL's programs")
-	accounts    = flag.Int("accounts", 10_000, "paying accounts")
-	callers     = flag.Int("callers", 64, "concurrent callers")
-	rounds      = flag.Int("rounds", 3, "rounds, in which each row is measured once")
-	seconds     = flag.Int("seconds", 2, "duration of one measurement")
-	asTenant    = flag.Bool("tenant", false, "pay with the access key of a tenant")
-	only        = flag.String("rows", "", "measure only the rows that match this `regexp`")
+	nodeBin  = flag.String("node", ".bin/scribe-node", "the scribe-node `program`")
+	accounts = flag.Int("accounts", 10_000, "paying accounts")
+	callers  = flag.Int("callers", 64, "concurrent callers")
+	rounds   = flag.Int("rounds", 3, "rounds, in which each row is measured once")
+	seconds  = flag.Int("seconds", 2, "duration of one measurement")
+	asTenant = flag.Bool("tenant", false, "pay with the access key of a tenant")
+	only     = flag.String("rows", "", "measure only the rows that match this `regexp`")
 )
 
 // A row is one workload on one system.
@@ -54,9 +53,9 @@ func run() error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	var pg postgres
-	defer pg.stop()
-	if err := pg.start(ctx); err != nil {
+	var pg database
+	defer pg.Stop()
+	if err := pg.open(ctx); err != nil {
 		return err
 	}
 	rows := pg.rows()
