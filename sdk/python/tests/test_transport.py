@@ -1,6 +1,7 @@
 """Retries, endpoints that fail, and where access keys are sent."""
 
 import asyncio
+import select
 import socket
 import traceback
 from importlib.metadata import version
@@ -191,3 +192,16 @@ def test_hint_is_logged_once(client: Client, prefix: str, caplog: pytest.LogCapt
         assert not list(client.range(prefix, filter=expression))
     (hint,) = (r.getMessage() for r in caplog.records if r.name == "scribe_ledger")
     assert "write 500 without quotes" in hint
+
+
+def test_call_skips_a_second_hung_endpoint(node: Node, prefix: str) -> None:
+    address = "127.0.0.1", 0
+    with socket.create_server(address) as first, socket.create_server(address) as second:
+        hung = [f"http://127.0.0.1:{server.getsockname()[1]}" for server in (first, second)]
+        with Client([*hung, node.url], timeout=60) as client:
+            assert client.get(prefix) is None
+        targets = set()
+        while select.select([second], [], [], 0)[0]:
+            with second.accept()[0] as connection:
+                targets.add(connection.recv(1024).split()[1])
+        assert targets <= {b"/livez"}

@@ -5,6 +5,7 @@ import math
 import random
 import re
 import time
+from bisect import bisect_left
 from collections.abc import Awaitable, Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -132,10 +133,9 @@ class Transport:
         """Try the endpoints in rounds, until one gives a final response."""
         failures: dict[httpx.URL, Exception] = {}
         may_be_applied = False
-        first, count = self._preferred, len(self.endpoints)
         rounds = limited = 0
         while True:
-            for index in (i % count for i in range(first, first + count)):
+            for index in self._iterate_round():
                 url = self.endpoints[index]
                 try:
                     response = await self._attempt_with_renewal(index, request)
@@ -153,7 +153,7 @@ class Transport:
                         raise outcome_unknown(failure, key) from failure
                     self._preferred = index
                     raise failure
-                self._preferred = (index + 1) % count
+                self.leave(index)
             asked = failure.retry_after if isinstance(failure, ServerError) else 0
             is_limited = isinstance(failure, ServerError) and failure.status == 429
             if is_limited and 0 < asked <= _MAX_RATE_LIMIT_WAIT - limited and self._attempts > 1:
@@ -168,6 +168,12 @@ class Transport:
         if may_be_applied:
             raise outcome_unknown(unavailable, request.headers.get("Idempotency-Key")) from failure
         raise unavailable from failure
+
+    def _iterate_round(self) -> Iterator[int]:
+        """Yield each endpoint once. The watchdog may change the preferred one meanwhile."""
+        untried = list(range(len(self.endpoints)))
+        while untried:
+            yield untried.pop(bisect_left(untried, self._preferred) % len(untried))
 
     async def read_chunk(self, exchange: Exchange) -> bytes:
         self.check_open()

@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from queue import SimpleQueue
 from typing import Any
 
 import httpx
@@ -166,14 +167,30 @@ class Watchdog:
         # A refused connection is no hang: a node that has closed its port finishes its requests.
         if self._probe(layer, endpoint) is not None:
             return
-        count = len(self._endpoints)
-        for spare in ((endpoint + i) % count for i in range(1, count)):
-            if self._probe(layer, spare):
-                self._on_hang(endpoint, spare)
-                for flight in self._flights.copy():
-                    if flight.endpoint == endpoint:
-                        flight.abandon()
-                return
+        if (spare := self._find_spare(layer, endpoint)) is not None:
+            self._on_hang(endpoint, spare)
+            for flight in self._flights.copy():
+                if flight.endpoint == endpoint:
+                    flight.abandon()
+
+    def _find_spare(self, layer: BlockingIO, endpoint: int) -> int | None:
+        """Probe the other endpoints concurrently, and return the first that responds."""
+        spares = [i for i in range(len(self._endpoints)) if i != endpoint]
+        results: SimpleQueue[int | None] = SimpleQueue()
+
+        def probe(spare: int) -> None:
+            responds = None
+            try:
+                responds = self._probe(layer, spare)
+            finally:
+                results.put(spare if responds else None)
+
+        for spare in spares:
+            try:
+                threading.Thread(target=probe, args=(spare,), daemon=True).start()
+            except RuntimeError:  # The interpreter is exiting.
+                probe(spare)
+        return next((found for _ in spares if (found := results.get()) is not None), None)
 
     def _probe(self, layer: BlockingIO, endpoint: int) -> bool | None:
         """Report whether a node is running, or return None after a timeout."""

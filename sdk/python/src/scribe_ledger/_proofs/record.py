@@ -13,7 +13,6 @@ from .envelope import NO_SUBJECT, Envelope, SubjectClaim, parse_envelope
 from .merkle import EMPTY_HASH, leaf_hash
 
 PUT, DELETE, SEGMENT = 1, 2, 3
-MAX_RECORD_BYTES = 4668
 
 # All system entries have this key prefix and one of these principals.
 SYSTEM_ROOT = b"\xff" * 12
