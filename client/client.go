@@ -137,6 +137,8 @@ type Client struct {
 	sharing sharing
 	writers sync.Map // its keys are the Writers with unsent operations or unreported failures
 
+	isReleased atomic.Bool // Close has begun, and Options.OnClose makes that final
+
 	own      ownWrites
 	limit    accessLimit
 	records  recordReader
@@ -281,6 +283,7 @@ var ErrClosed = errors.New("the ledger is closed")
 // from package embedded, it stops the ledger and releases its directory. Other clients need not be
 // closed once their Writers are flushed.
 func (c *Client) Close() (err error) {
+	c.isReleased.Store(c.opts.OnClose != nil)
 	unwritten := c.flushWriters()
 	c.CloseIdleConnections()
 	if c.opts.OnClose != nil {

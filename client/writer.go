@@ -63,7 +63,8 @@ func (c *Client) NewWriter(each func(Written) error) *Writer {
 }
 
 // Write adds an operation, which is durable after the next Flush at the latest. It may first flush
-// earlier operations; if that fails, op is not added. Write does not retain op.Value.
+// earlier operations; if that fails, op is not added, so repeat the call. Write does not retain
+// op.Value. It returns ErrClosed once an embedded ledger is closed.
 func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 	if len(op.Value) > MaxWriterValueBytes { // It would fail every stream and block all later operations.
 		return fmt.Errorf("client: a Writer accepts values of up to %d MiB, but the value of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))
@@ -87,7 +88,11 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 		}
 	}
 	defer w.unlock()
-	if w.setOpen(true); w.timer == nil && w.FlushInterval >= 0 {
+	w.setOpen(true) // From here on, a concurrent Client.Close flushes op.
+	if w.c.isReleased.Load() {
+		return ErrClosed
+	}
+	if w.timer == nil && w.FlushInterval >= 0 {
 		ctx := context.WithoutCancel(ctx)
 		w.timer = time.AfterFunc(cmp.Or(w.FlushInterval, time.Second), func() {
 			_ = w.flushUnattended(ctx) // The next Write, Flush or Client.Close reports it.

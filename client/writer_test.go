@@ -180,6 +180,19 @@ func TestWriterFlushesInTheBackground(t *testing.T) {
 	})
 }
 
+func TestWriterRejectsWritesToAClosedLedger(t *testing.T) {
+	f, _ := newFake(t)
+	c := streamingTo(t, f, func(*http.Request) int { return 0 })
+	c.opts.OnClose = func() error { return nil }
+	w, put := c.NewWriter(nil), BatchOp{Op: OpPut, Key: "a"}
+	if err := errors.Join(w.Write(t.Context(), put), c.Close()); err != nil || len(f.all) != 1 {
+		t.Fatalf("%d entries after Close: %v", len(f.all), err)
+	}
+	if err := w.Write(t.Context(), put); !errors.Is(err, ErrClosed) {
+		t.Errorf("Write after Close returns %v", err)
+	}
+}
+
 func TestWriterShrinksRequests(t *testing.T) {
 	f, _ := newFake(t)
 	small := 0

@@ -124,6 +124,36 @@ def test_cancelled_writer_flushes(node: Node, prefix: str) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.parametrize(
+    "steps",
+    [
+        "atexit.register(put, 'ab'); w = create()",
+        "w = create(); atexit.register(put, 'ab')",
+        "w = create(); atexit.register(put, 'b'); put('a')",
+        # The child must have its own timer, and must not use the parent's idempotency keys.
+        "w = create(); put('a')\n"
+        "if not os.fork(): put('b'); next(client.watch(prefix + 'b', from_seq=0)); os._exit(0)\n"
+        "w.put('other/' + prefix, ''); w.flush(); os.wait()",
+    ],
+)
+def test_writes_at_exit_and_after_fork(node: Node, prefix: str, steps: str) -> None:
+    script = f"""
+import atexit, os, signal
+os.register_at_fork(after_in_child=lambda: signal.alarm(30))
+prefix = {prefix!r}
+def create():
+    global client
+    from scribe_ledger import Client
+    return (client := Client({node.url!r})).writer()
+def put(keys):
+    for key in keys: w.put(prefix + key, key)
+{steps}
+"""
+    subprocess.check_call([sys.executable, "-c", script])
+    with Client(node.url) as client:
+        assert [e.text for key in "ab" for e in client.history(prefix + key)] == ["a", "b"]
+
+
 def test_worker_process_flushes(node: Node, prefix: str) -> None:
     script = f"""
 import multiprocessing, scribe_ledger

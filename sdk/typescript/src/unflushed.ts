@@ -10,6 +10,7 @@ let isListening = false;
 
 export function trackWriter(writer: Writer, transport: Transport): void {
   writers.set(writer, transport);
+  if (nodeProcess()?._exiting) warn(writer, 'a listener of "exit" cannot send requests');
   if (isListening) return;
   isListening = true;
   nodeProcess()?.on("beforeExit", () => {

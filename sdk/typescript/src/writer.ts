@@ -6,7 +6,13 @@ import { serializable } from "./base/serialize.js";
 import { Chunk, ChunkSender, type Outcome } from "./chunk.js";
 import { OutcomeUnknownError, ServerError, checkArgument } from "./errors.js";
 import type { Transport } from "./http/transport.js";
-import { type Operation, newOperation, stringify, withJsonType } from "./operation.js";
+import {
+  type Operation,
+  encodeOperation,
+  newOperation,
+  stringify,
+  withJsonType,
+} from "./operation.js";
 import { type Condition, type SubjectOption, checkOptions } from "./options.js";
 import type { Prover } from "./proven/prover.js";
 import { trackWriter, untrackWriter } from "./unflushed.js";
@@ -33,7 +39,8 @@ type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
  * applied once, in order. Await each call, which bounds memory, and finish with `close`.
  *
  * If a request fails, a later call throws. All operations that have no outcome stay queued,
- * including that of this call, and `flush` sends them again.
+ * including that of this call, and `flush` sends them again. If the next call repeats the one that
+ * threw, its operation is applied only once.
  */
 export class Writer extends Closable {
   readonly #chunks: Chunk[] = [];
@@ -49,6 +56,10 @@ export class Writer extends Closable {
   #rejection?: { error: unknown };
   /** The number of running or waiting calls of `#drain` that send all chunks. */
   #fullDrains = 0;
+  /** The operation of the latest call, unless that was a flush. */
+  #latest?: Operation;
+  /** That operation, if its call threw. It has its own chunk, which the timer does not send. */
+  #repeatable?: Operation;
   #isClosed = false;
 
   /** @internal */
@@ -109,6 +120,7 @@ export class Writer extends Closable {
   }
 
   async #flush(signal?: AbortSignal): Promise<void> {
+    this.#latest = this.#repeatable = undefined;
     try {
       await this.#drain(0, signal);
     } catch (error) {
@@ -125,13 +137,19 @@ export class Writer extends Closable {
     const isSmall =
       op.value.length <= MAX_VALUE_BYTES / 3 || toBytes(op.value).length <= MAX_VALUE_BYTES;
     checkArgument(isSmall, "a writer accepts values of up to 47 MiB; use putStream");
+    const repeatable = this.#repeatable;
+    this.#latest = op;
+    this.#repeatable = undefined;
+    if (repeatable && encodeOperation(repeatable, "") === encodeOperation(op, "")) {
+      this.#scheduleFlush();
+      return true;
+    }
+    const hasError = !!(this.#rejection ?? this.#failure);
     let chunk = this.#chunks.at(-1);
-    if (!chunk?.canAdd(op)) this.#chunks.push((chunk = new Chunk()));
+    if (hasError || !chunk?.canAdd(op)) this.#chunks.push((chunk = new Chunk()));
     chunk.add(op, !!this.#sender.prover);
     this.#scheduleFlush();
-    return (
-      (chunk.items.length === 1 && this.#chunks.length > 1) || !!(this.#rejection ?? this.#failure)
-    );
+    return hasError || (chunk.items.length === 1 && this.#chunks.length > 1);
   }
 
   #scheduleFlush(): void {
@@ -141,7 +159,7 @@ export class Writer extends Closable {
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       // Overlapping retries would keep the process alive throughout an outage.
-      if (this.#fullDrains === 0) this.startFlush();
+      if (this.#fullDrains === 0) this.startFlush(this.#repeatable ? 1 : 0);
     }, this.#intervalMs);
     // The end of the program flushes too, and need not wait for the timer.
     this.#timer.unref?.();
@@ -155,7 +173,9 @@ export class Writer extends Closable {
 
   /** Starts to send the closed chunks, so that the server works while the next one is filled. */
   async #sendClosed(): Promise<void> {
+    const op = this.#latest;
     await this.#background;
+    if (op === this.#latest && (this.#rejection ?? this.#failure)) this.#repeatable = op;
     this.#throwUnreported();
     this.startFlush(1);
     await sleep(0); // A loop of calls would otherwise keep the request from leaving.

@@ -254,6 +254,20 @@ describe.each(["verified", "plain"])("%s", (mode) => {
     expect((await client.get(at("reused")))?.text()).toBe("one");
   });
 
+  test.each(["repeat", "continue"])("a put that throws is applied once: %s", async (how) => {
+    const [client, key] = [connect(), at(`thrown/${how}`)];
+    const writer = client.writer({ flushIntervalMs: 1 });
+    await writer.delete(key);
+    await expect.poll(() => writer.pending, { timeout: 20_000 }).toBe(0);
+    await expect(writer.put(key, "1")).rejects.toMatchObject({ code: "key_not_found" });
+    if (how === "repeat") await writer.put(key, "1");
+    for (const value of "211") await writer.put(key, value);
+    await writer.close();
+    let values = "";
+    for await (const entry of client.history(key)) values += entry.text();
+    expect([...values].sort().join("")).toBe("1112");
+  });
+
   test("a writer's rejection names the key", async () => {
     const writer = connect().writer();
     await writer.delete(at("never"));

@@ -100,12 +100,12 @@ test("writes whose responses are lost are applied once", async () => {
   ]);
 });
 
-test.each(["", "process.exit()"])(
+test.each(["await put()", "await put(); process.exit()", "process.on('exit', put)"])(
   "a program that cannot flush ends, and says so: %s",
   async (end) => {
     const program = `import { Client } from "scribe-ledger";
     const client = new Client("${await mock(() => undefined)}", { attempts: 1, timeoutMs: 50 });
-    await client.writer({ flushIntervalMs: 5 }).put("k", "v");
+    const put = () => client.writer({ flushIntervalMs: 5 }).put("k", "v");
     ${end}`;
     const options = { cwd: PACKAGE, timeout: 60_000 };
     const { stderr } = await run("node", ["--input-type=module", "-e", program], options);

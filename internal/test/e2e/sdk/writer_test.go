@@ -3,6 +3,7 @@
 package sdk
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -41,6 +42,22 @@ func sdkWriter(t *testing.T) {
 		s.awaitKey("a")
 		s.wantError(closeWriter, "condition_failed")
 		s.wantWrites("a=1")
+	})
+	group.run("repeated", func(t *testing.T, d *driver) {
+		s, want := buffer(d, node.URL(""), timed), []string{"a=1"}
+		s.write(s.put("a", "2").with("op", "writer_put").with("if_absent", true))
+		s.awaitKey("a")
+		e2e.Eventually(t, func() string {
+			value := strconv.Itoa(len(want))
+			put := s.put("b", value).with("op", "writer_put")
+			if want = append(want, "b="+value); d.call(put).Kind != "condition_failed" {
+				return "no write has reported the rejection"
+			}
+			s.write(put)
+			return ""
+		})
+		s.write(closeWriter)
+		s.wantWrites(want...)
 	})
 	for _, op := range []string{"writer_close", "close"} {
 		group.run(op, func(_ *testing.T, d *driver) {

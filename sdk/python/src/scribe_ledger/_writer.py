@@ -14,7 +14,7 @@ from types import TracebackType
 from typing import Any
 
 from ._encoding import Key, Value, decode_key
-from ._errors import OutcomeUnknownError, ServerError, UnavailableError
+from ._errors import OutcomeUnknownError, ScribeError, ServerError, UnavailableError
 from ._io import BlockingIO, Timer, run
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._results import Receipt
@@ -29,6 +29,7 @@ _MAX_VALUE_BYTES = 47 << 20  # In base64, it fits the 64 MiB of a line.
 
 # The writers that owe their caller a result or an error, with the process that they belong to.
 _unfinished: dict["AsyncWriter", int] = {}
+_exiting: set[int] = set()  # has this process once its final flush has begun
 
 
 class AsyncWriter:
@@ -46,12 +47,22 @@ class AsyncWriter:
         if inspect.iscoroutinefunction(on_result):
             raise TypeError("on_result cannot be an async function; pass a plain function")
         self._transport, self._on_result, self._interval = writes.transport, on_result, interval
+        self._writes, self._has_ended = writes, False
+        self._reset()
+
+    def _reset(self) -> None:
+        self._pid = os.getpid()
         self._lock = self._transport.io.create_lock()  # excludes the timer
-        self._buffer = WriteBuffer(writes)
+        self._buffer = WriteBuffer(self._writes)
         self._results: deque[tuple[Operation, Outcome]] = deque()  # not reported yet
         self._timer: Timer | None = None
         self._due: float | None = None  # the time of the next flush, if one is pending
-        self._is_sending = self._has_ended = False
+        self._is_sending = False
+
+    def _reset_after_fork(self) -> None:
+        """Leave the buffered operations, the idempotency keys and the timer to the parent."""
+        if self._pid != os.getpid():
+            self._reset()
 
     async def __aenter__(self) -> "AsyncWriter":
         self._has_ended = False
@@ -85,7 +96,7 @@ class AsyncWriter:
         if_seq: int | str | None = None,
         if_absent: bool = False,
     ) -> None:
-        """Add a put. If this first flushes earlier operations and that fails, it is not added."""
+        """Add a put. If this raises the error of an earlier operation, repeat the call."""
         await self._add(
             Put(
                 key,
@@ -105,6 +116,7 @@ class AsyncWriter:
 
     async def flush(self) -> None:
         """Return once every operation is durable or rejected, and report the results."""
+        self._reset_after_fork()
         try:
             async with self._lock:
                 await self._send()
@@ -122,6 +134,7 @@ class AsyncWriter:
             raise RuntimeError("the writer is closed, or its with block has ended")
         if len(op.value) > _MAX_VALUE_BYTES:
             raise ValueError("a writer accepts values of up to 47 MiB; use put_stream")
+        self._reset_after_fork()
         while True:
             async with self._lock:
                 # The timer may have failed, or the caller may never yield to the event loop.
@@ -130,13 +143,27 @@ class AsyncWriter:
                     if self._due is None:
                         self._schedule_flush()
                     self._buffer.add(op)
-                    return
+                    break
+            try:
+                await self.flush()
+            except ScribeError as error:
+                call = f"the {op.kind} of {decode_key(op.key)!r:.200}"
+                error.args = (f"{error}; {call} was not buffered, so repeat it",)
+                raise
+        if self._pid in _exiting:
+            await self._flush_or_print()
+
+    async def _flush_or_print(self) -> None:
+        try:
             await self.flush()
+        except Exception as error:
+            unsent = f" with {len(self._buffer)} unconfirmed writes" if self._buffer else ""
+            print(f"scribe_ledger: a writer failed at exit{unsent}: {error}", file=sys.stderr)
 
     def _schedule_flush(self) -> None:
         self._transport.check_open()
-        _unfinished[self] = pid = os.getpid()
-        _register_exit(pid)
+        _unfinished[self] = self._pid
+        _register_exit(self._pid)
         self._due = time.monotonic() + (self._interval or math.inf)
         self._start_timer()
 
@@ -207,15 +234,13 @@ def _register_exit(pid: int) -> None:
         util.Finalize(None, _flush_at_exit, exitpriority=0)
 
 
+@atexit.register  # If an exit handler makes the first write, _register_exit comes too late.
 def _flush_at_exit() -> None:
+    _exiting.add(os.getpid())
     writers = _list_unfinished()
     # The event loops have ended, but the same coroutines run with blocking I/O.
     for writer in [w for w in writers if not isinstance(w._transport.io, BlockingIO)]:
         writer._transport.io = layer = BlockingIO(writer._transport.route)
         writer._lock = layer.create_lock()
     for writer in writers:
-        try:
-            run(writer.flush())
-        except Exception as error:
-            unsent = f" with {len(writer._buffer)} unconfirmed writes" if writer._buffer else ""
-            print(f"scribe_ledger: a writer failed at exit{unsent}: {error}", file=sys.stderr)
+        run(writer._flush_or_print())

@@ -3,6 +3,8 @@
 
 interface Process {
   versions?: { node?: string; electron?: string };
+  /** Set by Node.js while the listeners of "exit" run. */
+  _exiting?: boolean;
   on(event: "beforeExit" | "exit", listener: () => void): void;
 }
 
