@@ -14,7 +14,7 @@ import (
 func proxyConfigs(t *testing.T, program string) (root, prefixed string) {
 	const page = "docs/operations/proxies.md"
 	blocks := regexp.MustCompile("(?s)```"+program+"\n(.*?)```").FindAllStringSubmatch(e2e.ReadFiles(t, page)[page], -1)
-	if len(blocks) != 2 {
+	if len(blocks) != map[string]int{"nginx": 3, "haproxy": 2}[program] { // The third is for TLS.
 		t.Fatalf("%s has %d blocks for %s", page, len(blocks), program)
 	}
 	root, prefixed = blocks[0][1], blocks[1][1]
