@@ -33,7 +33,7 @@ func TestPostgresCopyBalancesThroughKills(t *testing.T) {
 	var db postgres.Server
 	t.Cleanup(db.Stop)
 	testkit.NoError(t, db.Start(ctx, e2e.FreePorts(t, 1)[0], ""))
-	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: append(e2e.SharedDirStore(t), e2e.NewMasterKeyFile(t).Env())})
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: []string{"SCRIBE_ERASURE_DIR=" + t.TempDir(), e2e.NewMasterKeyFile(t).Env()}})
 	e2e.AwaitSigningKey(t, c.Nodes...)
 	verifier := e2e.SaveText(t, filepath.Join(dir, "ledger.key"), c.Nodes[0].VerifierKey())
 	keys := e2e.Protect(t, e2e.ProcessesOf(c.Nodes)...)
