@@ -30,19 +30,23 @@ func newImportCommand(run *runner, env *environment, out *printer) *cobra.Comman
 	ic := &importCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "import FILE...",
-		Short: "Import CSV, TSV, Excel, NDJSON, JSON or directories",
+		Short: "Import CSV, TSV, Excel, NDJSON, JSON, logs or directories",
 		Long: `Import reads files, directories, or - for standard input. With --key, each row
 becomes a JSON value. Without it, a file must contain keys and values, as
 printed by export and range --json. Each file in a directory becomes a value,
 with its path as the key.
 
-The cells of an .xlsx workbook are imported as they are displayed. Text may be
-compressed with gzip or Zstandard.
+Cells become strings, unless --infer-types or --types makes them numbers, dates
+or booleans. A workbook's cell is imported as displayed, or in full if its format
+hides a part. Text may be compressed with gzip or Zstandard.
 
 All input is validated before the first write, and only data that the ledger
 does not already have is written. After an interruption, the same command
 therefore resumes without creating duplicates. If the input is ambiguous, nothing
 is written, and the error names the line and the flags that decide it.
+
+With --lines, each line of a log is a record, and --key is optional. Lines from a
+pipe are validated and written as they arrive.
 
 With --subject or --subject-column, each value is encrypted for its subject, so
 that scribe erase can make it unreadable. A row without a subject is an error.
@@ -87,15 +91,27 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "treat quotes in a table as ordinary characters")
 	addAmbiguityFlags(cmd, &ic.opts.File)
 	addContainerFlags(cmd, &ic.opts.File)
+	f.BoolVar(&ic.opts.File.Workbook.ZeroResults, "zero-results", false, "accept a workbook's column of formulas whose saved results are all 0")
+	addTypeFlags(cmd, &ic.opts.File.Types)
+	f.BoolVar(&ic.opts.File.Log, "lines", false, "import a log, with one record per line")
+	for _, name := range strings.Fields("format csv tsv separator columns header-line last-line skip-lines types infer-types") {
+		cmd.MarkFlagsMutuallyExclusive("lines", name)
+	}
 	return run.withClient(cmd, ic.addMigration(cmd))
 }
 
 func (ic *importCmd) run(ctx context.Context, c *client.Client, args []string) error {
-	switch {
+	switch file, types := ic.opts.File, ic.opts.File.Types; {
 	case ic.opts.Duplicates != "" && ic.opts.Duplicates != bulk.First && ic.opts.Duplicates != bulk.Last:
 		return &usageError{fmt.Sprintf("--duplicates must be first or last, not %q", ic.opts.Duplicates)}
-	case ic.opts.File.HeaderLine < 0 || ic.opts.File.LastLine < 0:
+	case file.HeaderLine < 0 || file.LastLine < 0:
 		return &usageError{"line numbers start at 1"}
+	case types.IsSet() && file.Key == nil:
+		return &usageError{"--types and --infer-types require --key"}
+	case !types.IsSet() && (types.DecimalMark != "" || types.DateOrder != "" || types.Zone != nil):
+		return &usageError{"--decimal-mark, --date-order and --time-zone require --types or --infer-types"}
+	case file.Log && file.Subject != nil && file.Key == nil:
+		return &usageError{"--lines with a subject requires --key, because the default keys hold hashes that would outlive an erasure"}
 	}
 	ic.opts.Stdin = ic.env.stdin
 	end := ic.out.observeBulk(&ic.opts.Observer)

@@ -124,8 +124,18 @@ func (pr *printer) printIndexes(indexes []client.Index) error {
 		if err := pr.printResult(x, "%s", text); err != nil {
 			return err
 		}
+		pr.noteTypeMismatch(x)
 	}
 	return nil
+}
+
+// noteTypeMismatch warns if an index is empty because the documents' fields have other types.
+func (pr *printer) noteTypeMismatch(x client.Index) {
+	if n := x.Counts; x.Ready && n != nil && n.Documents == 0 && n.Skipped.WrongType > 0 {
+		fmt.Fprintf(pr.stderr, "scribe: index %s matches no document, because their fields do not have the types %s; "+
+			"a number must not be a string, and a time must be a date or RFC 3339. For a table, repeat scribe import "+
+			"with --infer-types or --types\n", x.Name, describeIndexFields(x))
+	}
 }
 
 func describeIndexState(x client.Index) string {

@@ -89,6 +89,7 @@ func (b *indexBuild) finish(ctx context.Context, c *client.Client, x client.Inde
 	if x, err = b.await(ctx, c, name); err != nil {
 		return fmt.Errorf("the ledger is building index %s, but waiting for it failed: %w", name, err)
 	}
+	b.out.noteTypeMismatch(x)
 	text := "index " + name + " is ready"
 	if n := x.Counts; n != nil {
 		text += ": " + humanize.Count(int(n.Documents), "document", "documents")

@@ -63,6 +63,19 @@ func (qc *indexQueryCmd) run(ctx context.Context, c *client.Client, args []strin
 		return err
 	}
 	qc.opts.KeysOnly = qc.opts.KeysOnly || !qc.out.json
-	qc.opts.OnCoverage = func(v client.IndexCoverage) { qc.out.noteOmissions(args[0], v) }
-	return qc.out.printEntries(c.Query(ctx, args[0], qc.opts))
+	hasUncovered := false
+	qc.opts.OnCoverage = func(v client.IndexCoverage) {
+		hasUncovered = v.Uncovered > 0
+		qc.out.noteOmissions(args[0], v)
+	}
+	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts)); err != nil || !hasUncovered {
+		return err
+	}
+	indexes, _ := c.Indexes(ctx) // the explanation is optional
+	for _, x := range indexes {
+		if x.Name == args[0] {
+			qc.out.noteTypeMismatch(x)
+		}
+	}
+	return nil
 }

@@ -76,6 +76,9 @@ func (m *importer) planWrite(ctx context.Context, live *cursor, it *item) error 
 	case e.Erased:
 		m.revived++
 		it.replaces = replacesErased
+	case m.File.Log && m.Duplicates != Last:
+		return fmt.Errorf("%s would replace another value of the key %q; use another --prefix for a new log, "+
+			"or omit --key to derive the keys from the content", m.describeOrigin(it), it.Key)
 	case e.SubjectID == "" && it.Subject != "":
 		m.encrypted++
 	}
@@ -88,7 +91,7 @@ func (m *importer) skipIfSettled(it *item, e *client.Entry) bool {
 	switch {
 	case it.isSatisfiedBy(e):
 		m.result.Unchanged++
-	case e != nil && m.KeepExisting:
+	case e != nil && (m.KeepExisting || m.File.Log && m.Duplicates == First):
 		m.result.Kept++
 	case e != nil && e.Erased && !it.Delete && !m.IncludeErased:
 		m.result.Erased++

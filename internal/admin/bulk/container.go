@@ -16,19 +16,20 @@ const zipSignature = "PK\x03\x04"
 // *io.SectionReader, it is not copied and its progress is reported.
 func (r *reader) readFile(in io.Reader, name string) error {
 	buffered := bufio.NewReader(in)
+	file, isFile := in.(*io.SectionReader)
+	if r.Log && !isFile && r.flush != nil && r.isPlainLog(buffered) {
+		return r.followLog(buffered)
+	}
 	head, err := buffered.Peek(len(zipSignature))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	_, named := CutCompression(name)
 	compression, isZIP := detectCompression(head), string(head) == zipSignature
-	file, isFile := in.(*io.SectionReader)
 	switch {
 	case len(head) < len(zipSignature) && (named != "" || FormatOf(name) == XLSX):
 		return fmt.Errorf("the file is truncated: it has only %d bytes; copy or download it again", len(head))
-	case compression == "" && !isZIP && isFile:
-		return r.readText(r.measure(file))
-	case compression == "" && !isZIP:
+	case compression == "" && !isZIP && !isFile && !r.Types.IsSet():
 		return r.readText(buffered)
 	case !isFile:
 		var copied spool.Buffer
@@ -38,10 +39,24 @@ func (r *reader) readFile(in io.Reader, name string) error {
 		}
 		file = io.NewSectionReader(&copied, 0, copied.Size())
 	}
-	if isZIP {
-		return r.readWorkbook(file)
+	read := func(r *reader) error {
+		switch {
+		case isZIP:
+			return r.readWorkbook(file)
+		case compression == "":
+			return r.readText(r.measure(file))
+		}
+		return r.readCompressed(io.NewSectionReader(file, 0, file.Size()), compression)
 	}
-	return r.readCompressed(io.NewSectionReader(file, 0, file.Size()), compression)
+	if r.Types.IsSet() { // a column's last cell can decide how its first is read
+		survey := *r
+		survey.isSurvey, survey.Note = true, nil
+		if err := read(&survey); err != nil {
+			return err
+		}
+		r.types = survey.types
+	}
+	return read(r)
 }
 
 // measure returns a reader of the whole file that reports its progress.

@@ -108,7 +108,7 @@ func (d *delimitedRows) checkQuotes(r row) error {
 	isRow := func(line string) bool {
 		n := strings.Count(line, separator) + 1
 		isProse := !d.scanner.spaced && strings.Contains(",;", separator) && strings.Contains(line, separator+" ")
-		return !isProse && (n == d.width || d.Pad && 1 < n && n < d.width)
+		return !isProse && (n == d.width || n == len(cells) && n > d.width || d.Pad && 1 < n && n < d.width)
 	}
 	// Below a numeric id, a line that starts with a word is prose.
 	hasID := kindOf(cells[0]) == figureCell

@@ -14,6 +14,8 @@
 // The conditions protect against in-flight writes of a killed run and against a concurrent import,
 // without relying on the ledger to remember idempotency keys.
 //
+// A log from a pipe passes through the stages repeatedly, whenever its next read could block.
+//
 // An export lists the keys at a single point in time and sorts them by seq, which restores the
 // order of an imported file.
 //
@@ -26,7 +28,8 @@
 // [ReadRecords] and [Writer] handle CSV, TSV, NDJSON and JSON arrays, and workbooks through
 // package xlsx. Text may be compressed with gzip or Zstandard. A file holds either rows, which are
 // values whose keys come from a [Template], or entries, which have explicit key and value fields. A
-// table row becomes a JSON object of strings, in column order.
+// table row becomes a JSON object, in column order. Its fields are strings unless [TypeOptions] are
+// set, in which case a first pass over the file determines each column's notation.
 //
 // Each row of a table is compared with the header and with a profile of the rows above it, to
 // recognize other headers, totals and footers. A word or a sum alone yields only a note. A row is
@@ -34,8 +37,8 @@
 // option says so.
 //
 // Invariants:
-//   - Cell text is preserved exactly. Numbers, dates and spaces are not interpreted. A workbook's
-//     cells have the text that they display.
+//   - Cell text is preserved exactly, unless its column has a type. A workbook's cells have the
+//     text that they display, unless that hides a part of the value. Neither exception affects keys.
 //   - Ambiguous input is an error that names the line and the scribe import flag that resolves it.
 //     Anything skipped, other than empty rows and unnamed empty columns, is reported to
 //     ReadOptions.Note.

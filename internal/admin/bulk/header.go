@@ -114,13 +114,23 @@ func (r *reader) checkTitles(h header) error {
 	return nil
 }
 
-// columnNames returns the column names. A column with an empty name must be empty.
+// isHeaderAssumed reports whether the first row is the header only because no option identifies one.
+func (r *reader) isHeaderAssumed() bool {
+	return r.Columns == nil && r.HeaderLine == 0 && r.Key != nil && r.Key.requiredFields() == nil
+}
+
+// columnNames returns the column names, which may be empty or repeated.
 func (r *reader) columnNames(header row) ([]string, error) {
 	names := slices.Clone(header.cells)
 	if r.Columns != nil {
 		names = slices.Clone(r.Columns)
 	}
-	unconfirmed := r.Columns == nil && r.HeaderLine == 0 && r.Key != nil && r.Key.requiredFields() == nil
+	unconfirmed := r.isHeaderAssumed()
+	isSentence := len(names) == 1 && r.extension == ".log" && strings.Contains(names[0], " ")
+	if unconfirmed && r.Format == "" && (isSentence || clockPattern.MatchString(names[0])) {
+		return nil, fmt.Errorf("%s looks like a log line, not a header; %s, and --header-line %d confirms the header",
+			r.quoteRow(header), logHint, header.line)
+	}
 	seen := make(map[string]int)
 	for i, typed := range names {
 		name := cleanName(typed)
@@ -133,7 +143,7 @@ func (r *reader) columnNames(header row) ([]string, error) {
 		if unconfirmed && isNumber(name) {
 			return nil, fmt.Errorf("%s looks like data, not a column name; use --columns if there is no header, otherwise --header-line", quoteExcerpt(name))
 		}
-		if other := seen[name]; other > 0 && name != "" {
+		if other := seen[name]; other > 0 && name != "" && (r.Columns != nil || r.Key == nil) {
 			return nil, fmt.Errorf("columns %d and %d are both named %s; rename one, or use --header-line %d with --columns",
 				other, i+1, quoteExcerpt(name), header.line)
 		}

@@ -93,6 +93,7 @@ type importer struct {
 	input   sorter // all records, sorted by key
 	missing sorter // records to write, in input order
 	shared  string // longest common prefix of all keys
+	planned int64  // writes that reached the last stage
 	result  Result
 
 	hasSubjects bool // some record has one
@@ -108,26 +109,46 @@ type importer struct {
 // Import writes the records in the named files and directories, skipping those that the ledger
 // already has.
 func Import(ctx context.Context, c *client.Client, names []string, o ImportOptions) (Result, error) {
-	m := &importer{ImportOptions: o, c: c, names: names, input: sorter{compare: byKey}, missing: sorter{compare: byOrder}}
-	defer m.input.close()
-	defer m.missing.close()
+	m := &importer{ImportOptions: o, c: c, names: names}
+	m.resetSorters()
+	defer m.resetSorters()
 	err := m.readInput(ctx)
 	if err == nil {
-		err = m.compareWithLedger(ctx)
+		err = m.flushInput(ctx)
 	}
-	if err != nil {
+	if err != nil && m.planned == 0 {
 		return Result{}, fmt.Errorf("nothing was written: %w", err)
 	}
-	m.input.close()
-	err = m.writeMissing(ctx)
 	if m.result.Erased > 0 {
 		m.notef("records of erased subjects are skipped (%d); --include-erased writes them again", m.result.Erased)
 	}
 	if err != nil {
 		return m.result, fmt.Errorf("%d of %d writes are confirmed; repeat the command to retry the rest: %w",
-			m.result.Added+m.result.Updated+m.result.Deleted, m.missing.count, err)
+			m.result.Added+m.result.Updated+m.result.Deleted, m.planned, err)
 	}
 	return m.result, nil
+}
+
+// resetSorters discards the pending records and their temporary files.
+func (m *importer) resetSorters() {
+	m.input.close()
+	m.missing.close()
+	m.input, m.missing = sorter{compare: byKey}, sorter{compare: byOrder}
+}
+
+// flushInput compares and writes the records that were read since its last call.
+func (m *importer) flushInput(ctx context.Context) error {
+	if m.input.count == 0 {
+		return nil
+	}
+	defer m.resetSorters()
+	m.result.Records += m.input.count
+	if err := m.compareWithLedger(ctx); err != nil {
+		return err
+	}
+	m.input.close()
+	m.planned += m.missing.count
+	return m.writeMissing(ctx)
 }
 
 // writeMissing is the last stage.

@@ -26,6 +26,7 @@ func (m *importer) readInput(ctx context.Context) error {
 			}
 			return ctx.Err()
 		}
+		o.flush = func() error { return m.flushInput(ctx) }
 		err := m.readSource(ctx, name, o, func(rec Record) error {
 			if err := ctx.Err(); err != nil {
 				return err
@@ -39,7 +40,6 @@ func (m *importer) readInput(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", sourceName(name), err)
 		}
 	}
-	m.result.Records = m.input.count
 	return nil
 }
 
@@ -63,9 +63,9 @@ func (m *importer) readSource(ctx context.Context, name string, o ReadOptions, e
 		in := cancelableReader(ctx, f)
 		defer in.Close()
 		return ReadRecords(in, name, o, each)
-	case o.Key != nil || o.Format != "":
+	case o.Key != nil || o.Format != "" || o.Log:
 		return errors.New("files in a directory are imported whole, with --prefix and their paths as keys; to read " +
-			"their rows with --key or --format, name the files")
+			"their rows with --key, --format or --lines, name the files")
 	}
 	if o.Subject == nil {
 		return readDirectory(name, o, each)

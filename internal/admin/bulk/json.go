@@ -41,7 +41,7 @@ func (r *reader) readJSON() error {
 			if err != nil {
 				return fmt.Errorf("line %d: %w", line, err)
 			}
-			if err := r.emitObject(object, line); err != nil {
+			if err := r.emitObject(object, object, line); err != nil {
 				return err
 			}
 		case c == ']' && before == ',':
@@ -103,11 +103,14 @@ func (s *objectScanner) scanObject(inArray bool) ([]byte, error) {
 }
 
 // appendField appends a string field to an unclosed object.
-func appendField(b []byte, name, text string) []byte {
+func appendField(b []byte, name, text string) []byte { return appendString(appendName(b, name), text) }
+
+// appendName starts a field of an open JSON object.
+func appendName(b []byte, name string) []byte {
 	if b[len(b)-1] != '{' {
 		b = append(b, ',')
 	}
-	return appendString(append(appendString(b, name), ':'), text)
+	return append(appendString(b, name), ':')
 }
 
 // appendString appends a JSON string. Its escaping must never change, or a repeated import would

@@ -69,6 +69,7 @@ type ReadOptions struct {
 	Subject  *Template    // for puts that do not name their own subject; may be nil
 	Note     func(string) // reports assumptions and skipped input; may be nil
 
+	Log            bool  // each line is a record, and Key is optional
 	MixedEncodings bool  // lines that are UTF-8 are not decoded with Encoding
 	KeepLines      Lines // imported as they are, whatever they look like
 
@@ -81,6 +82,8 @@ type ReadOptions struct {
 
 	// progress receives how much of a file of known size has been read. An error stops the reading.
 	progress func(done, total int64) error
+	// flush writes the records so far. If it is set, a log is followed as it arrives from a pipe.
+	flush func() error
 
 	// The remaining fields apply to tables.
 	Separator  byte     // 0 detects it from the header
@@ -91,6 +94,7 @@ type ReadOptions struct {
 	NoQuotes   bool     // treat quotes as literal text
 	Multiline  bool     // accept quoted cells whose lines look like rows
 	SkipLines  Lines
+	Types      TypeOptions // requires Key
 
 	Totals          Choice // totals, footers and rules
 	RepeatedHeaders Choice
@@ -108,6 +112,9 @@ type reader struct {
 	detected  byte // the separator of a CSV or TSV file
 	noted     map[string]bool
 	each      func(Record) error
+
+	types    []columnType // by column; nil for entries
+	isSurvey bool         // this pass only determines the types
 }
 
 // ReadRecords calls each for every record of a file, in order. A record's value is valid only
@@ -123,6 +130,9 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 	err := r.readFile(in, name)
 	if err == nil && r.rows == 0 {
 		r.notef("the file has no records")
+	}
+	if err != nil && !r.Log && r.rows == 0 && r.extension == ".log" && !strings.Contains(err.Error(), logHint) {
+		return fmt.Errorf("%w; %s", err, logHint)
 	}
 	return err
 }
@@ -140,6 +150,8 @@ func (r *reader) readText(in io.Reader) error {
 		r.Format = named
 	}
 	switch text := bytes.TrimSpace(head); {
+	case r.Log:
+		err = r.readLog(r.in)
 	case r.Format == XLSX:
 		return errors.New("the file is not a workbook; omit --format xlsx")
 	case strings.HasPrefix(r.extension, ".xls") && bytes.HasPrefix(text, []byte("<")):
@@ -151,14 +163,17 @@ func (r *reader) readText(in io.Reader) error {
 		err = r.readDelimited(head)
 	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil || r.SkipLines != nil:
 		return errors.New("the file is read as JSON, but --header-line, --last-line, --skip-lines and --columns apply only to tables")
+	case r.Types.IsSet():
+		return errors.New("the file is read as JSON, which has its own types; --types and --infer-types apply only to tables")
 	default:
 		err = r.readJSON()
 	}
 	return err
 }
 
-// emitObject converts a JSON object to a record and passes it to r.each.
-func (r *reader) emitObject(object []byte, line int) error {
+// emitObject converts a JSON object to a record and passes it to r.each. The templates are applied
+// to fields, which is the object before any conversion.
+func (r *reader) emitObject(object, fields []byte, line int) error {
 	r.rows++
 	rec, wanted := Record{Value: object, ContentType: "application/json"}, true
 	err := r.checkText(object)
@@ -177,10 +192,10 @@ func (r *reader) emitObject(object []byte, line int) error {
 			r.notef("line %d: skipped the ledger's own segment entries", line)
 		}
 	default:
-		rec.Key, err = r.expand(r.Key, "key", object, line)
+		rec.Key, err = r.expand(r.Key, "key", fields, line)
 	}
 	if err == nil && wanted && r.Subject != nil && rec.Subject == "" && !rec.Delete {
-		rec.Subject, err = r.expand(r.Subject, "subject", object, line)
+		rec.Subject, err = r.expand(r.Subject, "subject", fields, line)
 	}
 	if rec.Line = line; err == nil && wanted {
 		err = r.each(rec)

@@ -85,6 +85,7 @@ func TestTotalsNeedEvidence(t *testing.T) {
 			"a,10/b,5/!Total,=SUM(B2:B3)", "a,10/b,5/Subtotal,20/Total,24/!Page 1 of 1,",
 		},
 		true: {
+			"Acme,50,2/Birch,75,3/Body Balance,31,/Cedar,88,1/!Total,244,6",
 			"a,1204.50/b,733.19/!TOTAL EUR,1937.69", "a,3,120/b,4,73/!Total amount due,7,193",
 			"Poor,10/Good,30/Average,20/Great,5/!Total,65", "a,2,5.00,10.00/b,1,7.00,7.00/!Total,3,5.67,17.00",
 			"West,2,5.00,10.00/West,1,7.00,7.00/!West total,3,5.67,17.00/c,1,1,1", "a,1,1/b,2,1/!Total,3,7",

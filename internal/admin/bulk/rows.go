@@ -5,16 +5,19 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
 )
 
 // row is a table row and its position.
 type row struct {
 	cells  []string
-	line   int  // the line on which it starts
-	breaks int  // line breaks within its cells, if they count as lines
-	sparse bool // empty cells at the end may be missing, as in a workbook
-	apart  bool // it follows an empty line or a byte-order mark
-	marked bool // it follows a byte-order mark
+	values []xlsx.Value // of a workbook's numeric cells
+	line   int          // the line on which it starts
+	breaks int          // line breaks within its cells, if they count as lines
+	sparse bool         // empty cells at the end may be missing, as in a workbook
+	apart  bool         // it follows an empty line or a byte-order mark
+	marked bool         // it follows a byte-order mark
 }
 
 func (r row) lines() lineRange { return lineRange{r.line, r.line + r.breaks} }
@@ -27,12 +30,40 @@ func (r row) cell(i int) string {
 	return ""
 }
 
+// value returns the value that a workbook stores in column i, if the cell is numeric.
+func (r row) value(i int) xlsx.Value {
+	if i < len(r.values) {
+		return r.values[i]
+	}
+	return xlsx.Value{}
+}
+
+// isBlankFrom reports whether column i and all later columns are blank.
+func (r row) isBlankFrom(i int) bool {
+	return !slices.ContainsFunc(r.cells[min(i, len(r.cells)):], isFilled)
+}
+
+// reorder returns the row with the cells at the given positions.
+func (r row) reorder(order []int) row {
+	moved := r
+	moved.cells, moved.values = nil, nil
+	for _, from := range order {
+		if moved.cells = append(moved.cells, r.cell(from)); r.values != nil {
+			moved.values = append(moved.values, r.value(from))
+		}
+	}
+	return moved
+}
+
 // isLone reports whether only the first cell is filled.
-func (r row) isLone() bool { return len(r.cells) > 0 && !slices.ContainsFunc(r.cells[1:], isFilled) }
+func (r row) isLone() bool { return len(r.cells) > 0 && r.isBlankFrom(1) }
 
 // hasNames reports whether r contains all of names, ignoring case.
 func (r row) hasNames(names []string) bool {
 	for _, name := range names {
+		if name == indexField && len(r.cells) > 1 && r.cells[0] == "" && !slices.ContainsFunc(r.cells[1:], isBlank) {
+			continue
+		}
 		if !slices.ContainsFunc(r.cells, func(cell string) bool { return sameName(cell, name) }) {
 			return false
 		}

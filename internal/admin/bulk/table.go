@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,12 +14,17 @@ type table struct {
 	*reader
 	window  *rowWindow
 	header  header
-	names   []string // the fields of a record; empty for a column that must be empty
+	names   []string // empty for an unnamed column
+	fields  []string // for each column, its distinct name in a record
 	margin  int      // unnamed columns to the left of the table
 	profile profile
 	before  row // the last row that became a record
 	opener  row // the first record since the last skipped total or header
-	object  []byte
+
+	width     int // the number of cells in a row
+	widthLine int // the row that set width, if it differs from the header
+
+	object, displayed []byte // buffers of emitRow
 
 	order    []int // for each column, its position below a reordered header; nil if unchanged
 	top      row   // the first row, if it is labeled as a total
@@ -39,6 +45,10 @@ func (r *reader) readTable(rows rowSource) (err error) {
 	}
 	if t.names, err = r.columnNames(t.header.row); err != nil {
 		return fmt.Errorf("line %d: %w", t.header.line, err)
+	}
+	t.fields, t.width = r.nameFields(t.names), len(t.names)
+	if err := t.initTypes(); err != nil {
+		return err
 	}
 	t.margin = max(slices.IndexFunc(t.names, isFilled), 0)
 	t.profile.columns = make([]columnProfile, len(t.names))
@@ -70,12 +80,8 @@ func (t *table) readRow(next row) error {
 		return t.skipRepeatedHeader(next, order)
 	}
 	width := len(next.cells)
-	if t.order != nil && width <= len(t.order) {
-		cells := make([]string, len(t.order))
-		for i, from := range t.order {
-			cells[i] = next.cell(from)
-		}
-		next.cells = cells
+	if t.order != nil && next.isBlankFrom(len(t.order)) {
+		next = next.reorder(t.order)
 	}
 	t.profile.measure(next)
 	found, kind := noEvidence, ""
@@ -95,7 +101,11 @@ func (t *table) readRow(next row) error {
 			t.likeHeaders.add(next.line)
 		}
 	}
-	if width > len(t.names) || width < len(t.names) && !t.Pad && !next.sparse {
+	isPadded := t.Pad || next.sparse
+	if t.profile.rows == 0 && !isPadded {
+		t.adoptWidth(next, width)
+	}
+	if width > t.width || width < t.width && !isPadded || !next.isBlankFrom(len(t.names)) {
 		return t.widthError(next, width)
 	}
 	t.profile.add(found != noEvidence)
@@ -113,19 +123,13 @@ func (t *table) beginGroup() {
 	}
 }
 
-// emitRow emits a row as a JSON object.
-func (t *table) emitRow(r row) error {
-	t.object = append(t.object[:0], '{')
-	for i, name := range t.names {
-		if cell := r.cell(i); name != "" {
-			t.object = appendField(t.object, name, cell)
-		} else if isFilled(cell) {
-			return fmt.Errorf("line %d: column %d holds %s but has no name; name it, or use --header-line with --columns",
-				r.line, i+1, quoteExcerpt(cell))
-		}
+// adoptWidth lets the first row decide whether the rows end with more or fewer separators than the
+// header. All rows must agree, because a single longer row may have a separator within a cell.
+func (t *table) adoptWidth(r row, width int) {
+	if width != t.width && r.isBlankFrom(len(t.names)) && (row{cells: t.names}).isBlankFrom(width) {
+		t.width, t.widthLine = width, r.line
+		t.notef("line %d: the rows have %d cells and the header has %d; the empty ones at the end are ignored", r.line, width, len(t.names))
 	}
-	t.object = append(t.object, '}')
-	return t.emitObject(t.object, r.line)
 }
 
 func (t *table) finish() error {
@@ -143,11 +147,15 @@ func (t *table) finish() error {
 		t.notef("line %d is taken as the header, although it resembles a label and its value: %s; --header-line %[1]d confirms it",
 			t.header.line, t.quoteRow(t.header.row))
 	}
-	return t.checkTopTotal()
+	return cmp.Or(t.checkTopTotal(), t.finishTypes())
 }
 
 func (t *table) widthError(r row, width int) error {
 	advice := "put cells that hold the separator in quotes, or give --header-line if the header is another line"
+	if t.widthLine > 0 && width == len(t.names) {
+		return fmt.Errorf("line %d: the table has %d columns, like line %d, but this row has %d; correct the row, or use --skip-lines %[1]d",
+			t.widthLine, width, r.line, t.width)
+	}
 	if width < len(t.names) {
 		advice = "--pad fills short rows with empty cells, and --last-line skips a footer"
 	} else if r.sparse {

@@ -10,16 +10,17 @@ import (
 
 // WorkbookOptions configures how a workbook is read. See [xlsx.Options].
 type WorkbookOptions struct {
-	Sheet      string
-	Numbers    xlsx.Numbers
-	DateFormat string
+	Sheet       string
+	Numbers     xlsx.Numbers
+	DateFormat  string
+	ZeroResults bool
 }
 
 // readWorkbook reads one sheet of a workbook as a table.
 func (r *reader) readWorkbook(file *io.SectionReader) error {
 	book, err := xlsx.Open(file, file.Size(), xlsx.Options{
 		Sheet: r.Workbook.Sheet, Numbers: r.Workbook.Numbers, DateFormat: r.Workbook.DateFormat,
-		Skips: r.skipsLine, Notef: r.notef, Progress: r.progress,
+		ZeroResults: r.Workbook.ZeroResults, Skips: r.skipsLine, Notef: r.notef, Progress: r.progress,
 	})
 	if err != nil {
 		return err
@@ -27,6 +28,8 @@ func (r *reader) readWorkbook(file *io.SectionReader) error {
 	defer book.Close()
 	limit := r.expansionLimit(file.Size())
 	switch {
+	case r.Log:
+		return errors.New("the file is a workbook, not a log; omit --lines")
 	case r.Format != "" && r.Format != XLSX:
 		return fmt.Errorf("the file is a workbook, not %s; omit the format flag", r.Format)
 	case book.ExpandedSize() > limit:
@@ -67,7 +70,7 @@ type sheetRows struct {
 func (s *sheetRows) next() (row, error) {
 	line, cells, err := s.sheet.Next()
 	s.hasRows, s.hasEnd = s.hasRows || err == nil, errors.Is(err, io.EOF)
-	return row{cells: cells, line: line, sparse: true}, err
+	return row{cells: cells, values: s.sheet.Values(), line: line, sparse: true}, err
 }
 
 func (s *sheetRows) isEmpty() bool { return s.hasEnd && !s.hasRows }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
 )
 
 // TestSavedWorkbooksEqualTheirCSV checks workbooks that LibreOffice and openpyxl saved against the
@@ -21,7 +23,7 @@ func TestSavedWorkbooksEqualTheirCSV(t *testing.T) {
 			return nil, err
 		}
 		defer f.Close()
-		o := ReadOptions{Key: key, Workbook: WorkbookOptions{DateFormat: "m/d/yyyy"}}
+		o := ReadOptions{Key: key, Workbook: WorkbookOptions{Numbers: xlsx.Displayed, DateFormat: "m/d/yyyy"}}
 		err = ReadRecords(f, name, o, func(r Record) error {
 			values = append(values, r.Key+"="+string(r.Value))
 			return nil

@@ -91,17 +91,18 @@ func TestWorkbookCells(t *testing.T) {
 		{book: cell(`<c><v>NaN</v></c>`), message: "invalid value"},
 		{book: cell(`<c s="9"><v>1</v></c>`), message: "style"},
 		{book: number("00000", "501"), want: "00501"},
-		{book: number("0.00", "1.005"), want: "1.01", message: "1.005 to 1.01 in cell B2; --numbers stored"},
+		{book: number("0.00", "1.005"), want: "1.005", message: `1.005 for "1.01" in the column "v"; --numbers displayed`},
 		{book: number("0.00", "1.005"), o: stored, want: "1.005"},
-		{book: number("0.0E+00", "99.99"), want: "1.0E+02"},
-		{book: number("", "12345678901234567890"), message: `holds 12345678901234567890 but displays "1.23456789012346E+019"`},
-		{book: number("0", "12345678901234567890"), message: "--numbers stored"},
+		{book: number("0.0E+00", "99.99"), o: displayed, want: "1.0E+02"},
+		{book: number("", "12345678901234567890"), want: "12345678901234567890", message: `holds 12345678901234567890 but displays "1.23456789012346E+019"`},
+		{book: number("0", "12345678901234567890"), want: "12345678901234567890", message: "--numbers displayed"},
 		{book: number("", "12345678901234567890"), o: stored, want: "12345678901234567890"},
 		{book: number("", "12345678901234567890"), o: displayed, want: "1.23456789012346E+019"},
-		{book: number("0;[Red]0", "-5"), message: `holds -5 but displays "5"`},
-		{book: number(";;;", "5"), message: `holds 5 but displays ""`},
+		{book: number("0;[Red]0", "-5"), want: "-5", message: `holds -5 but displays "5"`},
+		{book: number(";;;", "5"), want: "5", message: `holds 5 but displays ""`},
 		{book: cell(`<c s="2"><v>46113</v></c>`), want: "2026-04-01", message: "--date-format"},
-		{book: cell(`<c s="2"><v>46113.5</v></c>`), o: WorkbookOptions{DateFormat: "dd.mm.yyyy"}, want: "01.04.2026", message: "times"},
+		{book: cell(`<c s="2"><v>46113</v></c>`), o: WorkbookOptions{DateFormat: "dd.mm.yyyy"}, want: "01.04.2026"},
+		{book: cell(`<c s="2"><v>46113.5</v></c>`), want: "2026-04-01T12:00:00", message: "in full"},
 		{book: number("yyyy-mm-dd", "46113"), o: stored, want: "2026-04-01"},
 		{book: number("yyyy-mm-dd", "1"), want: "1900-01-01"},
 		{book: number("yyyy-mm-dd", "60"), message: "not a valid date"},
@@ -112,6 +113,15 @@ func TestWorkbookCells(t *testing.T) {
 		readCase{text: c.book.zip(t), o: ReadOptions{Workbook: c.o}, want: `1={"id":"1","v":"` + c.want + `"}`, wantMessage: c.message}.
 			check(t, c.want == "")
 	}
+}
+
+func TestZeroResults(t *testing.T) {
+	const zero, seven = `<c><f>X1</f><v>0</v></c>`, `<c><f>X2</f><v>7</v></c>`
+	book := testBook{properties: `<calcPr fullCalcOnLoad="1"/>`, rows: "<row>" + seven + zero + "</row>"}
+	readCase{text: book.zip(t), wantMessage: "--zero-results"}.check(t, true)
+	readCase{text: book.zip(t), o: ReadOptions{Workbook: WorkbookOptions{ZeroResults: true}}, want: `7={"id":"7","v":"0"}`}.check(t, false)
+	book.rows += "<row>" + seven + seven + "</row>"
+	readCase{text: book.zip(t), want: `7={"id":"7","v":"0"} 7={"id":"7","v":"7"}`, wantMessage: "cell B2"}.check(t, false)
 }
 
 func TestWorkbookLayout(t *testing.T) {

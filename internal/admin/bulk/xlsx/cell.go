@@ -1,14 +1,11 @@
 package xlsx
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
 )
-
-const chooseNumbers = "--numbers stored imports the number, and --numbers displayed the text"
 
 // cell is the content of a c element.
 type cell struct {
@@ -37,12 +34,13 @@ func (s *Sheet) readCell(a attributes) cell {
 	return c
 }
 
-// textOf returns the text of the current cell. An error completes the sentence "the cell …".
+// textOf returns the text of the current cell, and sets s.value. An error completes the sentence
+// "the cell …".
 func (s *Sheet) textOf(c cell) (string, error) {
-	// Libraries that do not calculate store no result, or store 0 and request a calculation.
-	if c.isFormula && (!c.hasValue || s.w.staleValues && c.value == "0" && (c.kind == "" || c.kind == "n")) {
-		return "", errors.New("has a formula whose result was not saved; recalculate the workbook in Excel or LibreOffice " +
-			"and save it, or skip the row with --skip-lines")
+	if s.value = (Value{}); c.isFormula {
+		if err := s.trackFormula(c); err != nil {
+			return "", err
+		}
 	}
 	if c.value == "" {
 		return "", nil
@@ -91,39 +89,47 @@ func (s *Sheet) renderNumber(v float64, c cell) (string, error) {
 	}
 	section, shown := f.selectSection(v)
 	if s.w.o.Numbers == Stored && !section.isDate {
-		return storedText(v, c.value), nil
+		s.value = Value{Kind: Number, Text: storedText(v, c.value)}
+		return s.value.Text, nil
 	}
 	text, isExact, err := s.renderSection(f, section, v, shown)
 	if err == nil && f.isRegional && s.w.o.DateFormat == "" {
 		s.w.o.Notef("dates that each computer displays in its own regional format, as in cell %s, are imported like %s; "+
 			"--date-format chooses another, such as m/d/yyyy", s.cellName(), text)
 	}
+	if section.isDate {
+		s.value = section.dateValue(v, s.w.calendar)
+	} else {
+		s.value = numberValue(v, c.value)
+	}
 	switch {
 	case err != nil || s.w.o.Numbers == Displayed:
-	case isMisleading(f, section, v, text):
-		err = fmt.Errorf("holds %s but displays %q; %s", storedText(v, c.value), text, chooseNumbers)
-	case isExact:
-	case section.isDate:
-		s.w.o.Notef("times that a date format hides, as in cell %s, are not imported", s.cellName())
+	case isMisleading(f, section, v, text): // it is not even usable in a key
+		s.w.o.Notef("cell %s holds %s but displays %q; such cells are imported as stored, unless you use --numbers displayed",
+			s.cellName(), s.value.Text, text)
+		text = s.value.Text
 	default:
-		s.w.o.Notef("numbers are rounded as displayed, such as %s to %s in cell %s; --numbers stored keeps all digits",
-			storedText(v, c.value), strings.TrimSpace(text), s.cellName())
+		s.value.IsHidden = !isExact
 	}
 	return text, err
 }
 
 // renderSection renders the number v, given the number shown that selectSection returned for it,
-// and reports whether the text has all of its digits.
+// and reports whether the text shows all of it.
 func (s *Sheet) renderSection(f *format, section *section, v, shown float64) (text string, isExact bool, err error) {
 	switch {
-	case section.isDate && !section.needsLibrary:
-		return section.renderDate(shown, s.w.calendar)
 	case section.needsLibrary:
 		text, err = s.library.render(f, section, v, s.w.calendar)
-		return text, true, err
+		isExact = isExactFraction(v, text)
+	case section.isDate:
+		text, err = section.renderDate(shown, s.w.calendar)
+	default:
+		text, isExact = section.renderNumber(shown)
 	}
-	text, isExact = section.renderNumber(shown)
-	return text, isExact, nil
+	if section.isDate {
+		isExact = section.showsAllOf(shown, s.w.calendar)
+	}
+	return text, isExact, err
 }
 
 // isMisleading reports whether text, the display of v, hides the number or its sign, or abbreviates

@@ -37,6 +37,11 @@ func (c calendar) timeOf(serial float64) (time.Time, bool) {
 	return t, !isLeapDay && math.Abs(serial) < 1e7 && t.Year() >= 1 && t.Year() <= 9999
 }
 
+// durationOf returns the magnitude of a number of days as a time after the Unix epoch.
+func durationOf(serial float64) time.Time {
+	return time.UnixMilli(int64(math.Round(math.Abs(serial) * float64(oneDay.Milliseconds())))).UTC()
+}
+
 // parseISO returns the serial number of an ISO 8601 date or time, ignoring its zone.
 func (c calendar) parseISO(text string) (float64, bool) {
 	text = strings.TrimPrefix(strings.TrimSuffix(text, "Z"), "T")
@@ -101,13 +106,12 @@ func (s *section) resolution() time.Duration {
 	return time.Second / time.Duration(math.Pow10(min(countDigits(s.tokens), 3)))
 }
 
-// renderDate renders a date, time or duration in English, and reports whether it shows the time of
-// day, if there is one.
-func (s *section) renderDate(serial float64, c calendar) (text string, isExact bool, err error) {
+// renderDate renders a date, time or duration in English.
+func (s *section) renderDate(serial float64, c calendar) (string, error) {
 	var out strings.Builder
 	t, err := s.displayedTime(serial, c)
-	if s.has(elapsed) { // a duration is a time after the Unix epoch
-		t = time.UnixMilli(int64(math.Round(math.Abs(serial) * float64(oneDay.Milliseconds())))).UTC().Round(s.resolution())
+	if s.has(elapsed) {
+		t = durationOf(serial).Round(s.resolution())
 		if serial < 0 {
 			out.WriteByte('-')
 		}
@@ -121,7 +125,7 @@ func (s *section) renderDate(serial float64, c calendar) (text string, isExact b
 		}
 		out.WriteString(field.text)
 	}
-	return out.String(), !s.showsDay() || s.has(hour) || serial == math.Floor(serial), err
+	return out.String(), err
 }
 
 var secondsPer = map[byte]int64{'h': 3600, 'm': 60, 's': 1}

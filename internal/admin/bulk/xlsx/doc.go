@@ -9,6 +9,7 @@
 // Invariants:
 //   - A cell's text is what LibreOffice, in the en-US locale, saves as CSV with "cell content as
 //     shown". The tests compare with its output.
-//   - A cell whose text would misrepresent its value is an error that names the cell and the remedy.
+//   - A number or date also has a [Value], which tells whether the text hides a part of it. The value
+//     replaces a text that would misrepresent it.
 //   - Memory use does not depend on the number of rows or strings.
 package xlsx

@@ -116,7 +116,7 @@ func (s *section) renderNumber(v float64) (text string, isExact bool) {
 			}
 			out.WriteString(t.text)
 		}
-		return out.String(), true
+		return out.String(), s.has(general) || v == 0 || v == 1 // words can stand for a boolean
 	}
 	mantissaTokens, powerTokens := cutTokens(s.tokens, exponent)
 	wholeTokens, fractionTokens := cutTokens(mantissaTokens, point)

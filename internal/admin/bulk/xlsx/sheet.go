@@ -1,6 +1,7 @@
 package xlsx
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -23,10 +24,14 @@ type Sheet struct {
 	row     int  // number of the current row
 	column  int  // number of the current cell's column
 	width   int  // of the previous row
+
+	value    Value                 // of the current cell
+	values   []Value               // of the current row
+	formulas map[int]formulaColumn // by column number
 }
 
 func (w *Workbook) newSheet(info sheetInfo) *Sheet {
-	return &Sheet{w: w, p: w.openPart(info.part)}
+	return &Sheet{w: w, p: w.openPart(info.part), formulas: make(map[int]formulaColumn)}
 }
 
 // Next returns the number and cells of the next row that is not blank, without empty cells at its
@@ -58,8 +63,12 @@ func (s *Sheet) Next() (int, []string, error) {
 	if err := s.p.finish(); err != nil {
 		return 0, nil, err
 	}
-	return 0, nil, io.EOF
+	return 0, nil, cmp.Or(s.checkFormulas(), io.EOF)
 }
+
+// Values returns the values of the cells that Next returned, up to the last numeric cell. The caller
+// may retain them.
+func (s *Sheet) Values() []Value { return s.values }
 
 // enterData advances to the sheet's rows, and reports whether it found them.
 func (s *Sheet) enterData() bool {
@@ -114,6 +123,7 @@ func (s *Sheet) cellName() string {
 // readCells returns the cells of the current row, or nil if all are blank.
 func (s *Sheet) readCells() ([]string, error) {
 	cells, size, isBlank := make([]string, 0, s.width), 0, true
+	s.values = nil
 	for name, a := range s.p.children() {
 		if name != "c" {
 			continue
@@ -125,6 +135,9 @@ func (s *Sheet) readCells() ([]string, error) {
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cell %s %w", s.cellName(), err)
+		}
+		if s.value.Text != "" && s.p.err == nil {
+			s.values = append(append(s.values, make([]Value, s.column-1-len(s.values))...), s.value)
 		}
 		if text != "" && s.p.err == nil {
 			cells = append(append(cells, make([]string, s.column-1-len(cells))...), text)

@@ -16,7 +16,7 @@ import (
 const maxIndexBytes = 32 << 20
 
 // Numbers selects the text of numbers other than dates and times. The zero value is like Displayed,
-// but rejects a number whose display is misleading.
+// but replaces a misleading display and marks a partial one: see [Value].
 type Numbers string
 
 const (
@@ -26,9 +26,10 @@ const (
 
 // Options configures how a workbook is read. Its functions are required.
 type Options struct {
-	Sheet      string // name, or number from 1; empty selects the only sheet with data
-	Numbers    Numbers
-	DateFormat string // format code for dates that follow the reader's locale; ISO 8601 if empty
+	Sheet       string // name, or number from 1; empty selects the only sheet with data
+	Numbers     Numbers
+	DateFormat  string // format code for dates that follow the reader's locale; ISO 8601 if empty
+	ZeroResults bool   // accept a column of formulas whose saved results are all 0
 
 	Skips    func(row int) bool               // selects rows whose cells are not read, and so cannot fail
 	Notef    func(format string, args ...any) // reports what the text of the cells does not show

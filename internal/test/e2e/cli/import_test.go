@@ -41,7 +41,8 @@ func TestImportKilled(t *testing.T) {
 	second, _, release := d.StartPausedImport(1)
 	d.Do("POST", "/v1/stream", bytes.Join(bytes.SplitAfter(late, []byte("\n"))[:4], nil), "Content-Type", "application/x-ndjson").WantStatus(200)
 	release()
-	if err := second.Wait(); err != nil || fmt.Sprint(second.Stdout) != "4200 records: 100 added, 0 updated, 4100 unchanged\n" {
+	const notice = `scribe: orders.csv: the numbers in "amount" are stored as text; --infer-types or --types NAME:number stores them as numbers`
+	if err := second.Wait(); err != nil || fmt.Sprint(second.Stdout) != notice+"\n4200 records: 100 added, 0 updated, 4100 unchanged\n" {
 		t.Fatalf("%v: %s", err, second.Stdout)
 	}
 	d.Do("POST", "/v1/stream", late, "Content-Type", "application/x-ndjson").WantStatus(200)

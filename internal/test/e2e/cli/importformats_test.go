@@ -36,3 +36,25 @@ func TestFileNameSelectsFormat(t *testing.T) {
 	d.WantOutput(`mkdir files; cp in.csv.gz rows.xlsx files; scribe import files --prefix files/
 		scribe export files/ --dir copy; diff -r files copy`)
 }
+
+func TestImportTypesFillIndex(t *testing.T) {
+	d := e2e.NewWorkspace(t)
+	d.WantOutput(`printf 'id;net, EUR;n\n07;1,5;70,25\n' > a.csv; scribe import a.csv --key 'pay/{id}'`, "--infer-types")
+	for _, command := range []string{"add n --prefix pay/ --field n:number", "status", "query n --from 10"} {
+		d.WantOutput("scribe index "+command, "index n matches no document")
+	}
+	d.WantOutput("scribe import a.csv --key 'pay/{id}' --types 'net, EUR:number,n:number'; scribe get pay/07",
+		"0 added, 1 updated", `{"id":"07","net, EUR":1.5,"n":70.25}`)
+	d.WantOutput("scribe index query n --from 10", "pay/07")
+}
+
+func TestImportLog(t *testing.T) {
+	d := e2e.NewWorkspace(t)
+	// The producer sends its second line only after the ledger has the first.
+	d.WantOutput(`{ echo a; for i in {1..300}; do scribe get l/1 >&2 && echo b && break; sleep 0.1; done; } |
+		scribe import - --lines --key 'l/{#}'`, "2 records: 2 added")
+	d.WantOutput(`! echo rotated | scribe import - --lines --key 'l/{#}'`, `would replace another value of the key "l/1"`)
+	d.WantOutput(`seq 3 | scribe import - --lines; seq 5 > a.log; scribe import a.log --lines`, "2 added, 0 updated, 3 unchanged")
+	d.WantOutput(`! printf '{"id":1}\ntext\n' | scribe import - --lines --key '{id}'`, "1 of 1 writes are confirmed", "line 2")
+	d.WantPuts(8)
+}
