@@ -110,6 +110,7 @@ var layers = []map[string]string{
 			objstore ownership quota raft segfile sstable tlog vfs wire`,
 	},
 	{
+		"internal/admin/history":   "access client erasure system",
 		"internal/cluster/regions": "membership nodeapi raft transport wire",
 	},
 	{
@@ -129,12 +130,13 @@ var layers = []map[string]string{
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/backup": `archive client erasure identity keybackup ledger manifest merkle node objstore
 			ownership segfile sign subject system tier tlog vfs`,
-		"internal/admin/bulk":     "access client erasure humanize spool system tlog xlsx",
+		"internal/admin/bulk":     "access client erasure history humanize spool system tlog xlsx",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
+		"internal/admin/lake":      "client history objstore spool tlog vfs",
 		"internal/admin/migrate":   "access client humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index integer manifest merkle recovery system tlog",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
@@ -153,7 +155,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed backup bootstrap bulk certs client
-			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect integer keybackup migrate objopen
+			config diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
@@ -279,6 +281,15 @@ func TestOnlyXLSXImportsExcelize(t *testing.T) {
 	for _, f := range sourceFiles(t) {
 		if f.pkg != "internal/admin/bulk/xlsx" {
 			f.forbidImports(t, "only package xlsx may import it", "github.com/xuri/excelize/v2")
+		}
+	}
+}
+
+// TestOnlyLakeImportsParquet is like TestOnlyXLSXImportsExcelize.
+func TestOnlyLakeImportsParquet(t *testing.T) {
+	for _, f := range sourceFiles(t) {
+		if f.pkg != "internal/admin/lake" {
+			f.forbidImports(t, "only package lake may import it", "github.com/parquet-go/parquet-go")
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -36,6 +37,22 @@ func (c *Client) Checkpoint(ctx context.Context) (SignedCheckpoint, error) {
 		return SignedCheckpoint{}, &ProtocolError{Path: "/checkpoint", Problem: "not a signed checkpoint"}
 	}
 	return s, nil
+}
+
+// CurrentCheckpoint is like [Client.Checkpoint], but asks for a checkpoint of everything that is
+// committed, and waits for the cosignatures that a policy requires. Even without Options.Verifiers,
+// the checkpoint must be consistent with the pin.
+func (c *Client) CurrentCheckpoint(ctx context.Context) (SignedCheckpoint, error) {
+	note, err := c.fetchCurrentNote(ctx)
+	if err == nil {
+		_, err = c.acceptCosigned(ctx, note)
+	}
+	if err != nil {
+		return SignedCheckpoint{}, err
+	}
+	s := SignedCheckpoint{Note: cmp.Or(c.PinNote(), note)}
+	s.Checkpoint, _, err = tlog.ParseCheckpoint(s.Note)
+	return s, err
 }
 
 // currentCheckpoint asks for a checkpoint of everything that is committed, accepts it, and returns

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -151,4 +152,28 @@ func (c *Client) changeJSON(ctx context.Context, method, target string, of, out 
 		r.body, r.header = body, map[string]string{"Content-Type": "application/json"}
 	}
 	return c.doJSON(ctx, r, out)
+}
+
+// KeyPrefixes returns the prefixes to which the client's access key is limited, or none if it can read
+// the whole ledger. With Options.Verifiers, a limit is proven by the entry that defines the access key.
+func (c *Client) KeyPrefixes(ctx context.Context) ([]string, error) {
+	const path = "/v1/whoami"
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: path, limit: maxSmallResponse})
+	if err != nil {
+		return nil, err
+	}
+	var caller struct {
+		Prefixes []string `json:"prefixes"`
+	}
+	if err := json.Unmarshal(a.body, &caller); err != nil {
+		return nil, &ProtocolError{Path: path, Problem: err.Error()}
+	}
+	if len(caller.Prefixes) == 0 || !c.verifiesReads() {
+		return caller.Prefixes, nil
+	}
+	own, err := c.limit.ownKey(ctx, false)
+	if err != nil {
+		return nil, proofRequestError("proving the access key's prefixes", err)
+	}
+	return slices.Clone(own.Prefixes), nil
 }

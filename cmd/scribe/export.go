@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -19,21 +21,27 @@ type exportFlags struct {
 	asOf, asOfTime string
 	rows, entries  bool
 	conditions     filterFlags
+	trust          trustFlags
+
+	history, subjectValues bool
+	parquet                string
+	fileBytes              int64
 }
 
 // exportCmd implements scribe export.
 type exportCmd struct {
-	env *environment
-	out *printer
+	env  *environment
+	out  *printer
+	exit *exitPolicy
 
 	flags exportFlags
 }
 
 func newExportCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	ec := &exportCmd{env: env, out: out}
+	ec := &exportCmd{env: env, out: out, exit: run.exit}
 	cmd := &cobra.Command{
 		Use:   "export [PREFIX]",
-		Short: "Export live keys as NDJSON, JSON, CSV, TSV, Excel or a directory",
+		Short: "Export live keys or history as JSON, CSV, Excel, Parquet or files",
 		Long: `Export writes the newest live versions of the keys that start with PREFIX, from
 a consistent snapshot and in the order in which they were written. NDJSON and
 JSON contain keys and values. If all values are JSON objects, a table has one
@@ -48,10 +56,19 @@ they are not, and export is the inverse of import.
 Encrypted values are written as plaintext, with their subjects unless the file has
 only values. Erased values are skipped. An erasure does not reach the file.
 Values whose subject key is missing are skipped too. The command then fails unless
-their loss is recorded, and if FILE exists, it writes FILE.incomplete instead.`,
+their loss is recorded, and if FILE exists, it writes FILE.incomplete instead.
+
+With --history, it writes every put, delete and erasure, with its seq, time,
+writer and batch. --parquet writes that history to a directory or bucket, and
+continues where the last run ended. Both leave out the values that have a
+subject, unless --subject-values is given.
+
+With --key, every entry is proven before it is written, and so is that none is
+omitted.`,
 		Example: `  scribe export > all.ndjson
   scribe export orders/ --csv --exact
-  scribe export orders/ --output orders.csv --separator ';' --bom`,
+  scribe export orders/ --output orders.csv --separator ';' --bom
+  scribe export orders/ --parquet orders --key ledger.pub`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	f := cmd.Flags()
@@ -70,6 +87,10 @@ their loss is recorded, and if FILE exists, it writes FILE.incomplete instead.`,
 	f.BoolVar(&ec.flags.File.Exact, "exact", false, "do not escape cells that a spreadsheet would run as formulas")
 	f.BoolVar(&ec.flags.File.CRLF, "crlf", false, "use Windows line endings")
 	f.BoolVar(&ec.flags.File.BOM, "bom", false, "start with a byte-order mark, so that Excel detects UTF-8")
+	f.BoolVar(&ec.flags.history, "history", false, "write every put, delete and erasure instead of the live keys")
+	f.BoolVar(&ec.flags.subjectValues, "subject-values", false, "include values with a subject in the history; an erasure cannot reach the copy")
+	ec.flags.addParquetFlags(cmd)
+	ec.flags.trust.addFlags(cmd)
 	return run.withClientOrArchive(cmd, ec.run)
 }
 
@@ -89,7 +110,36 @@ func (ec *exportCmd) run(ctx context.Context, c *client.Client, args []string) (
 	if err := ec.flags.resolveFormat(ec.out.json); err != nil {
 		return err
 	}
+	if err := ec.flags.resolveHistory(); err != nil {
+		return err
+	}
+	if err := ec.flags.trust.apply(ec.env, ec.exit, c); err != nil {
+		return err
+	}
+	if ec.flags.parquet != "" {
+		return ec.writeParquet(ctx, c)
+	}
 	return ec.writeExport(ctx, c)
+}
+
+// resolveHistory sets o.History if a flag asks for it, and rejects flags that would have no effect.
+func (o *exportFlags) resolveHistory() error {
+	switch isHistory := o.history || o.parquet != ""; {
+	case o.parquet == "" && o.fileBytes != 0:
+		return &usageError{"--file-size requires --parquet"}
+	case !isHistory && o.subjectValues:
+		return &usageError{"--subject-values requires --history or --parquet; an export of live keys always has those values"}
+	case !isHistory:
+		return nil
+	case o.parquet != "" && (o.output != "-" || o.File.Format != "" || o.File.Exact || o.File.CRLF || o.File.BOM):
+		return &usageError{"--parquet cannot be combined with --output or file format flags"}
+	case o.dir != "" || o.rows || o.entries || o.ByKey || o.File.KeyColumn != "":
+		return &usageError{"a history cannot be combined with --dir, --rows, --entries, --by-key or --key-column"}
+	case !reflect.ValueOf(*o.Range.Filter).IsZero() || o.asOf != "" || o.asOfTime != "":
+		return &usageError{"a history is selected by prefix only; filter its rows afterwards, or use scribe entries"}
+	}
+	o.History = &history.Options{Prefix: o.Range.Prefix, SubjectValues: o.subjectValues}
+	return nil
 }
 
 // resolveFormat sets the output format and shape, and rejects flags that would have no effect.

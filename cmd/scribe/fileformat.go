@@ -18,7 +18,7 @@ import (
 // These extensions promise a format or a container that export does not write. Other unknown
 // extensions, such as .txt or .bak, promise nothing.
 const (
-	formatExtensions = `.xls .xlsb .xlsm .xlt .xltx .ods .fods .numbers .parquet .avro .orc .arrow .feather
+	formatExtensions = `.xls .xlsb .xlsm .xlt .xltx .ods .fods .numbers .avro .orc .arrow .feather
 		.sqlite .sqlite3 .sql .xml .html .htm .toml .pdf .doc .docx`
 	containerExtensions = `.zip .7z .rar .tar .tgz .tzst .tbz2 .txz .gz .gzip .zst .zstd .bz2 .xz .lz .lz4 .lzma
 		.br .sz .snappy .gpg .age`
@@ -57,6 +57,8 @@ func (o *exportFlags) applyFileName() error {
 	isTextByFlag := o.File.Format != "" && o.File.Format != bulk.XLSX
 	o.File.Format = cmp.Or(o.File.Format, named)
 	switch format := o.File.Format; {
+	case extension == ".parquet" && !isTextByFlag:
+		return &usageError{"cannot write .parquet files with --output; use --parquet DIR"}
 	case slices.Contains(strings.Fields(containerExtensions), extension),
 		slices.Contains(strings.Fields(formatExtensions), extension) && !isTextByFlag:
 		return &usageError{fmt.Sprintf("cannot write %s files; name the output .xlsx, or .csv, .tsv, .ndjson or .json, "+

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -22,6 +24,8 @@ type ExportOptions struct {
 	File        WriteOptions
 	Compression Compression
 	ByKey       bool // sort by key instead of by write order
+	// History, if set, replaces Range. The file then has the rows of the history.
+	History *history.Options
 }
 
 // A MissingKeysError indicates that an export has written everything except the values whose subject
@@ -39,10 +43,13 @@ func (e *MissingKeysError) Error() string {
 // missing otherwise, it returns a *MissingKeysError at the end.
 func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each func(*item) error) error {
 	step, own, erased, lost, missing := o.beginStage("reading", -1), 0, 0, 0, 0
+	isVerified := len(c.Verifiers()) > 0
 	for e, err := range c.Range(ctx, o.Range) {
 		switch {
 		case err != nil:
 			return err
+		case isVerified && e.Proven.Guarantee != client.Current:
+			return fmt.Errorf("%w: this access key cannot prove that the export is complete; rotate it with scribe key rotate", client.ErrUnprovable)
 		case strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(o.Range.Prefix, access.DefaultPrefix):
 			own++
 			continue
@@ -78,6 +85,26 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 	return nil
 }
 
+// listHistory calls each for every row of the history, as a JSON value.
+func (o *ExportOptions) listHistory(ctx context.Context, c *client.Client, each func(*item) error) error {
+	r, err := history.NewReader(ctx, c, *o.History)
+	if err != nil {
+		return err
+	}
+	step := o.beginStage("reading", -1)
+	return r.ForEach(ctx, func(row history.Row) error {
+		object, err := json.Marshal(&row)
+		if err != nil {
+			return err
+		}
+		if len(object) > maxValueBytes {
+			return fmt.Errorf("entry %d is too large for a row of text; use --parquet", row.Seq)
+		}
+		step(len(object))
+		return each(&item{Record: Record{Key: row.Key, Value: object}, order: uint64(row.Seq)})
+	})
+}
+
 // Export writes the live versions in a range at a single point in time and returns their number. It
 // reads all of them before writing any.
 func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOptions) (n int64, err error) {
@@ -100,9 +127,13 @@ func (o *ExportOptions) writeRecords(ctx context.Context, c *client.Client, out 
 	}
 	defer all.close()
 	o.File.Note = o.Note
+	list := o.listLive
+	if o.History != nil {
+		list, o.File.Shape = o.listHistory, shapeHistory
+	}
 	w := NewWriter(out, o.File)
 	defer w.Discard()
-	listErr := o.listLive(ctx, c, func(it *item) error {
+	listErr := list(ctx, c, func(it *item) error {
 		if err := w.Survey(it.Record); err != nil {
 			return err
 		}

@@ -25,6 +25,7 @@ const (
 	ShapeDefault Shape = iota // rows for a table if all values are JSON objects, otherwise entries
 	ShapeEntries              // key, value, content type and subject
 	ShapeRows                 // only the values, which must be JSON objects
+	shapeHistory              // like ShapeRows, for rows that are not meant to be imported
 )
 
 // WriteOptions configures how a file is written.
@@ -197,7 +198,7 @@ func (w *Writer) Close() error {
 	if w.entryFields["subject"] && w.o.Shape != ShapeEntries {
 		w.o.Note(subjectsOmitted + "; --entries keeps them")
 	}
-	if w.columns.lossy {
+	if w.columns.lossy && w.o.Shape != shapeHistory {
 		w.o.Note("some fields are missing or not strings, and an import would convert them to strings; " +
 			"--entries preserves values exactly")
 	}

@@ -1,0 +1,9 @@
+// Package history reads a ledger's puts, deletes and erasures as the rows of a table, in seq order
+// and up to a checkpoint.
+//
+// If the client has verifier keys, each row is proven before it is yielded, and so is that no row is
+// omitted. The exceptions are the extent of a batch, which no hash covers, and the completeness of
+// the erasures for an access key with prefixes.
+//
+// An iteration reads ahead in at most one goroutine, and waits for it before it ends.
+package history

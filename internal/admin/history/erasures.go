@@ -1,0 +1,127 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+)
+
+const (
+	// watchLinger is how long a watch, which has no end, is given for an erasure after the last entry.
+	// The cursor does not pass an erasure that takes longer.
+	watchLinger = 2 * time.Second
+	// maxInterruptions is the number of consecutive failures that end a watch.
+	maxInterruptions = 10
+)
+
+// A status is the state of a subject's erasure from Seq on. Without a SubjectID, it only shows how far
+// the feed has read.
+type status struct {
+	client.Erasure
+	isComplete bool
+}
+
+// An erasureFeed reads statuses in seq order. It lists their entries, or uses a watch for an access
+// key with prefixes, which may not list them.
+type erasureFeed struct {
+	isWatch  bool
+	statuses chan *status
+	err      error // valid once statuses is closed
+	cancel   context.CancelCauseFunc
+	head     *status // received, but not yet returned
+	covered  uint64  // all statuses below this seq have been received
+}
+
+func startErasureFeed(ctx context.Context, c *client.Client, from uint64, prefix string, isWatch bool) *erasureFeed {
+	f := &erasureFeed{isWatch: isWatch, statuses: make(chan *status, 256), covered: from}
+	ctx, f.cancel = context.WithCancelCause(ctx)
+	go func() {
+		defer close(f.statuses)
+		if isWatch {
+			f.err = f.watch(ctx, c, from, prefix)
+		} else {
+			f.err = f.list(ctx, c, from)
+		}
+	}()
+	return f
+}
+
+func (f *erasureFeed) list(ctx context.Context, c *client.Client, from uint64) error {
+	for e, err := range c.Entries(ctx, client.EntriesOptions{From: from, Prefix: system.StatusPrefix, IndexRows: true}) {
+		if err != nil {
+			return err
+		}
+		id, isStatus := erasure.ParseStatusKey([]byte(e.Key))
+		if !isStatus || e.Principal != system.ErasurePrincipal {
+			continue
+		}
+		s, err := erasure.ParseStatus(e.Value)
+		if err != nil {
+			return fmt.Errorf("entry %d: %w", e.Seq, err)
+		}
+		f.statuses <- &status{client.Erasure{SubjectID: id.String(), ErasedThrough: s.Erased, Seq: e.Seq, Time: e.Time}, !s.IsPending()}
+	}
+	return nil
+}
+
+func (f *erasureFeed) watch(ctx context.Context, c *client.Client, from uint64, prefix string) error {
+	failures := 0
+	o := client.WatchOptions{From: &from, Prefix: prefix, KeysOnly: true}
+	o.Erased = func(e client.Erasure) error {
+		f.statuses <- &status{Erasure: e}
+		return nil
+	}
+	o.Interrupted = func(err error) {
+		if failures++; failures == maxInterruptions {
+			f.cancel(err)
+		}
+	}
+	for e, err := range c.Watch(ctx, o) {
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		failures = 0
+		f.statuses <- &status{Erasure: client.Erasure{Seq: e.Seq}}
+	}
+	return context.Cause(ctx)
+}
+
+// nextBefore returns the next status below seq, or nil. isEnd indicates that a watch may have no entry
+// at seq.
+func (f *erasureFeed) nextBefore(seq uint64, isEnd bool) (s *status, _ error) {
+	if f.head == nil && f.covered < seq {
+		var timeout <-chan time.Time
+		if f.isWatch && isEnd {
+			timeout = time.After(watchLinger)
+		}
+		select {
+		case <-timeout:
+			return nil, nil
+		case f.head = <-f.statuses:
+		}
+		if f.head == nil {
+			f.covered = math.MaxUint64
+			return nil, f.err
+		}
+		f.covered = f.head.Seq + 1
+	}
+	if f.head != nil && f.head.Seq < seq {
+		s, f.head = f.head, nil
+	}
+	return s, nil
+}
+
+// close stops the feed, which may be nil, and waits for its goroutine.
+func (f *erasureFeed) close() {
+	if f != nil {
+		f.cancel(nil)
+		for range f.statuses {
+		}
+	}
+}

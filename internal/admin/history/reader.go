@@ -1,0 +1,138 @@
+package history
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+)
+
+// Options selects the rows and their contents.
+type Options struct {
+	Prefix        string
+	SubjectValues bool // include the plaintext of values that have a subject
+}
+
+// A Cursor is the point from which a Reader continues. The zero value is the start of the ledger.
+type Cursor struct {
+	Next uint64 `json:"next_seq"`
+	// HasSubjects indicates that an earlier row has a subject. Until then, no erasures are read.
+	HasSubjects bool `json:"has_subjects,omitempty"`
+	// Pending has the last generation of each erasure that has its row but is not complete, by subject
+	// id. Until it is complete, a legal hold repeats its status.
+	Pending map[string]uint32 `json:"pending_erasures,omitempty"`
+}
+
+// A Reader reads the rows from Cursor up to Checkpoint. It is not safe for concurrent use.
+type Reader struct {
+	Options
+	Checkpoint client.SignedCheckpoint
+	Scope      []string // the prefixes of the access key
+	Cursor     Cursor   // while a row is being handled, it precedes that row
+
+	c        *client.Client
+	erasures *erasureFeed // nil until it is needed
+}
+
+// NewReader returns a Reader for everything that is committed.
+func NewReader(ctx context.Context, c *client.Client, o Options) (_ *Reader, err error) {
+	r := &Reader{Options: o, c: c}
+	if r.Checkpoint, err = c.CurrentCheckpoint(ctx); err != nil {
+		return nil, fmt.Errorf("reading the ledger's checkpoint: %w", err)
+	}
+	r.Scope, err = c.KeyPrefixes(ctx)
+	return r, err
+}
+
+// ForEach calls handle for each row, and stops at the first error. It may be called only once.
+func (r *Reader) ForEach(ctx context.Context, handle func(Row) error) error {
+	end := r.Checkpoint.Size
+	if r.Cursor.Next >= end {
+		return nil
+	}
+	defer func() { r.erasures.close() }()
+	for e, err := range r.c.Entries(ctx, client.EntriesOptions{From: r.Cursor.Next, Prefix: r.Prefix, Stored: !r.SubjectValues}) {
+		if err != nil {
+			return err
+		}
+		if e.Seq >= end {
+			break
+		}
+		if err := r.handleEntry(ctx, e, handle); err != nil {
+			return err
+		}
+	}
+	err := r.handleErasures(ctx, end, handle)
+	if err == nil && (r.erasures == nil || r.erasures.covered >= end) {
+		r.Cursor.Next = end
+	}
+	return err
+}
+
+// isInternal reports whether e is one of the ledger's own entries. The records of access keys are
+// exported only if the prefix selects them explicitly.
+func (r *Reader) isInternal(e *client.Entry) bool {
+	return e.Op == client.OpSegment || system.IsPrincipal(e.Principal) || e.Principal == system.FilterPrincipal ||
+		strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(r.Prefix, access.DefaultPrefix)
+}
+
+// handleEntry handles the erasures before e, and then e.
+func (r *Reader) handleEntry(ctx context.Context, e *client.Entry, handle func(Row) error) error {
+	if r.isInternal(e) {
+		return nil
+	}
+	if e.Batch.FirstSeq+e.Batch.Count > r.Checkpoint.Size {
+		return fmt.Errorf("the checkpoint of %d entries ends inside the batch of entry %d; try again", r.Checkpoint.Size, e.Seq)
+	}
+	row, err := entryRow(e, !r.SubjectValues)
+	if err == nil {
+		err = r.handleErasures(ctx, e.Seq, handle)
+	}
+	if err != nil {
+		return err
+	}
+	return r.handleRow(row, handle)
+}
+
+func (r *Reader) handleRow(row Row, handle func(Row) error) error {
+	r.Cursor.Next = uint64(row.Seq)
+	if err := handle(row); err != nil {
+		return err
+	}
+	r.Cursor.Next++
+	r.Cursor.HasSubjects = r.Cursor.HasSubjects || row.SubjectID != ""
+	return nil
+}
+
+// handleErasures handles the erasures before seq, which is that of a selected entry or the end.
+func (r *Reader) handleErasures(ctx context.Context, seq uint64, handle func(Row) error) error {
+	if !r.Cursor.HasSubjects {
+		return nil
+	}
+	if r.erasures == nil {
+		r.erasures = startErasureFeed(ctx, r.c, r.Cursor.Next, r.Prefix, len(r.Scope) > 0)
+	}
+	if r.Cursor.Pending == nil {
+		r.Cursor.Pending = make(map[string]uint32)
+	}
+	for {
+		switch s, err := r.erasures.nextBefore(seq, seq == r.Checkpoint.Size); {
+		case err != nil:
+			return fmt.Errorf("reading erasures: %w", err)
+		case s == nil:
+			return nil
+		case s.isComplete:
+			delete(r.Cursor.Pending, s.SubjectID)
+		case s.ErasedThrough > r.Cursor.Pending[s.SubjectID]:
+			if err := r.handleRow(erasureRow(s.Erasure), handle); err != nil {
+				return err
+			}
+			if !r.erasures.isWatch { // which reports neither repetitions nor completions
+				r.Cursor.Pending[s.SubjectID] = s.ErasedThrough
+			}
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// A Row is a put, a delete or an erasure. A key or value that is not UTF-8 is in the field for its
+// bytes, and not in the one for its text.
+type Row struct {
+	Seq         int64     `json:"seq" parquet:"seq,delta"`
+	Time        time.Time `json:"time" parquet:"time,timestamp(microsecond)"`
+	Op          string    `json:"op" parquet:"op,dict"`
+	Writer      string    `json:"writer,omitempty" parquet:"writer,optional,dict"`
+	Batch       int64     `json:"batch" parquet:"batch,delta"` // the batch's first seq, or else Seq
+	Key         string    `json:"key,omitempty" parquet:"key,optional"`
+	KeyBytes    []byte    `json:"key_b64,omitempty" parquet:"key_bytes,optional"`
+	Value       *string   `json:"value,omitempty" parquet:"value,optional"`
+	ValueBytes  []byte    `json:"value_b64,omitempty" parquet:"value_bytes,optional"`
+	ContentType string    `json:"content_type,omitempty" parquet:"content_type,optional,dict"`
+	SubjectID   string    `json:"subject_id,omitempty" parquet:"subject_id,optional"`
+	Omitted     string    `json:"omitted,omitempty" parquet:"omitted,optional,dict"` // why a put has no value
+}
+
+// Size returns the approximate size of the row's data in bytes.
+func (r *Row) Size() int64 {
+	n := 32 + len(r.Writer) + len(r.Key) + len(r.KeyBytes) + len(r.ValueBytes) + len(r.ContentType) + len(r.SubjectID)
+	if r.Value != nil {
+		n += len(*r.Value)
+	}
+	return int64(n)
+}
+
+// entryRow converts a put or delete. isStored indicates that the entry was listed as it is stored.
+func entryRow(e *client.Entry, isStored bool) (Row, error) {
+	r := Row{Seq: int64(e.Seq), Time: e.Time, Op: string(e.Op), Writer: e.Principal, Batch: int64(e.Seq), Key: e.Key,
+		ContentType: e.ContentType, SubjectID: e.SubjectID}
+	if e.Batch.Count > 0 {
+		r.Batch = int64(e.Batch.FirstSeq)
+	}
+	if !utf8.ValidString(e.Key) {
+		r.Key, r.KeyBytes = "", []byte(e.Key)
+	}
+	switch envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType); {
+	case e.Op == client.OpDelete:
+	case isStored && isEncrypted:
+		r.ContentType, r.SubjectID, r.Omitted = envelope.ContentType, envelope.Key.Subject.String(), "subject"
+	case e.Erased:
+		r.Omitted = "erased"
+	case e.Lost:
+		r.Omitted = "lost"
+	case e.KeyMissing:
+		return r, fmt.Errorf("the subject key of entry %d is missing; run scribe subject restore, or omit --subject-values", e.Seq)
+	case !e.HasValue && e.Size > 0:
+		return r, errors.New("the ledger returned keys without values; an export requires a role that can read values")
+	case utf8.Valid(e.Value):
+		r.Value = new(string(e.Value))
+	default:
+		r.ValueBytes = e.Value
+	}
+	r.ContentType = strings.ToValidUTF8(r.ContentType, "\uFFFD")
+	return r, nil
+}
+
+func erasureRow(e client.Erasure) Row {
+	return Row{Seq: int64(e.Seq), Time: e.Time, Op: "erasure", Batch: int64(e.Seq), SubjectID: e.SubjectID}
+}

@@ -1,0 +1,112 @@
+package lake
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// Options configures Export.
+type Options struct {
+	history.Options
+	FileBytes int64                                 // uncompressed size after which the next batch starts a new file; 0 means 128 MiB
+	Progress  func(stage string, done, total int64) // in entries; may be nil
+}
+
+// A Result describes what one run has added.
+type Result struct {
+	Records  int64  `json:"records"`
+	Files    int    `json:"files"`
+	TreeSize uint64 `json:"tree_size"` // of the checkpoint up to which the ledger was read
+	Verified bool   `json:"verified"`
+}
+
+// An exporter is one run of Export.
+type exporter struct {
+	o      Options
+	store  objstore.Store
+	reader *history.Reader
+	state  state       // of the file being written
+	file   *fileWriter // nil until that file has a row
+	batch  int64       // of the last row
+	result Result
+}
+
+// Export adds the rows that store does not have yet. After an error, the files that were completed
+// remain, and another run continues after them.
+func Export(ctx context.Context, c *client.Client, store objstore.Store, o Options) (Result, error) {
+	// The checkpoint is read second, so that it is not older than a file of a concurrent run.
+	last, err := readLastState(ctx, store)
+	if err != nil {
+		return Result{}, err
+	}
+	reader, err := history.NewReader(ctx, c, o.Options)
+	if err != nil {
+		return Result{}, err
+	}
+	x := &exporter{o: o, store: store, reader: reader, state: newState(reader, len(c.Verifiers()) > 0)}
+	if last != nil {
+		if err := x.state.checkFollows(ctx, c, last); err != nil {
+			return Result{}, fmt.Errorf("cannot continue the export in %s: %w", store.Name(), err)
+		}
+		x.state.Part, reader.Cursor = last.Part+1, last.Cursor
+	}
+	x.result = Result{TreeSize: reader.Checkpoint.Size, Verified: x.state.Verified}
+	defer x.discardFile()
+	err = reader.ForEach(ctx, func(row history.Row) error { return x.addRow(ctx, row) })
+	if err == nil && x.file != nil {
+		err = x.publishFile(ctx)
+	}
+	return x.result, err
+}
+
+func (x *exporter) addRow(ctx context.Context, row history.Row) error {
+	if x.file != nil && x.file.size >= cmp.Or(x.o.FileBytes, 128<<20) && row.Batch != x.batch {
+		if err := x.publishFile(ctx); err != nil {
+			return err
+		}
+	}
+	if x.file == nil {
+		x.file = newFileWriter()
+	}
+	if x.o.Progress != nil && x.file.count%1024 == 0 {
+		x.o.Progress("writing", row.Seq, int64(x.result.TreeSize))
+	}
+	x.batch = row.Batch
+	return x.file.add(row)
+}
+
+func (x *exporter) publishFile(ctx context.Context) error {
+	defer x.discardFile()
+	x.state.Cursor = x.reader.Cursor
+	body, err := x.file.finish(&x.state)
+	if err != nil {
+		return err
+	}
+	name := fileName(x.state.Part)
+	err = retry.Do(ctx, func(ctx context.Context) error {
+		_, _, err := objstore.PutSame(ctx, x.store, name, body, objstore.PutOptions{})
+		return err
+	})
+	if errors.Is(err, objstore.ErrChanged) {
+		return fmt.Errorf("another export has written %s in %s; nothing is duplicated, and the next run continues after it", name, x.store.Name())
+	} else if err != nil {
+		return err
+	}
+	x.state.Part++
+	x.result.Files++
+	x.result.Records += x.file.count
+	return nil
+}
+
+func (x *exporter) discardFile() {
+	if x.file != nil {
+		x.file.out.Close()
+		x.file = nil
+	}
+}

@@ -1,0 +1,71 @@
+package lake
+
+import (
+	"encoding/json"
+
+	"github.com/parquet-go/parquet-go"
+
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/spool"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+const (
+	rowGroupBytes = 16 << 20 // before compression
+	bufferedRows  = 256
+)
+
+// A fileWriter encodes one Parquet file into temporary storage.
+type fileWriter struct {
+	out     spool.Buffer
+	encoder *parquet.GenericWriter[history.Row]
+	rows    []history.Row // not yet passed to encoder
+	count   int64
+	size    int64 // of all rows
+	flushed int64 // size at the end of the last row group
+}
+
+func newFileWriter() *fileWriter {
+	f := new(fileWriter)
+	// Statistics of values would copy whole values into the page headers and the footer.
+	f.encoder = parquet.NewGenericWriter[history.Row](&f.out, parquet.Compression(&parquet.Snappy),
+		parquet.DataPageStatistics(false), parquet.SkipPageBounds("value"), parquet.SkipPageBounds("value_bytes"))
+	return f
+}
+
+func (f *fileWriter) add(row history.Row) error {
+	f.rows, f.count, f.size = append(f.rows, row), f.count+1, f.size+row.Size()
+	isGroupFull := f.size-f.flushed >= rowGroupBytes
+	if len(f.rows) < bufferedRows && !isGroupFull {
+		return nil
+	}
+	if err := f.encodeRows(); err != nil || !isGroupFull {
+		return err
+	}
+	f.flushed = f.size
+	return f.encoder.Flush()
+}
+
+func (f *fileWriter) encodeRows() error {
+	_, err := f.encoder.Write(f.rows)
+	clear(f.rows)
+	f.rows = f.rows[:0]
+	return err
+}
+
+// finish writes the footer, and returns the file. It is valid until f.out is closed.
+func (f *fileWriter) finish(s *state) (objstore.Body, error) {
+	text, err := json.Marshal(s)
+	if err == nil {
+		err = f.encodeRows()
+	}
+	if err != nil {
+		return objstore.Body{}, err
+	}
+	f.encoder.SetKeyValueMetadata(stateKey, string(text))
+	f.encoder.SetKeyValueMetadata(checkpointKey, s.checkpoint)
+	if err := f.encoder.Close(); err != nil {
+		return objstore.Body{}, err
+	}
+	return objstore.NewBody(&f.out, f.out.Size())
+}
