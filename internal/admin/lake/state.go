@@ -58,7 +58,7 @@ func (s *state) checkFollows(ctx context.Context, c *client.Client, last *state)
 		return err
 	}
 	c.SetPin(earlier)
-	if _, err = c.Accept(ctx, s.checkpoint); client.Refused(err) {
+	if _, err = c.Accept(ctx, s.checkpoint); client.Refused(err) || errors.Is(err, client.ErrInconclusive) {
 		return fmt.Errorf("it is from another ledger, or has entries that this ledger lacks, as after a restore; use a new destination: %w", err)
 	}
 	return err
