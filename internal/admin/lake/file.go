@@ -1,9 +1,11 @@
 package lake
 
 import (
+	"encoding/binary"
 	"encoding/json"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/encoding/thrift"
 
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/spool"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
@@ -67,5 +69,29 @@ func (f *fileWriter) finish(s *state) (objstore.Body, error) {
 	if err := f.encoder.Close(); err != nil {
 		return objstore.Body{}, err
 	}
+	if err := f.dropColumnIndexes(); err != nil {
+		return objstore.Body{}, err
+	}
 	return objstore.NewBody(&f.out, f.out.Size())
+}
+
+// dropColumnIndexes appends a footer that refers to no column indexes, and supersedes the first one.
+// With SkipPageBounds, the library writes an index which claims that all values are empty, so a reader
+// that uses it would skip matching pages.
+func (f *fileWriter) dropColumnIndexes() error {
+	file, err := parquet.OpenFile(&f.out, f.out.Size(), parquet.SkipPageIndex(true))
+	if err != nil {
+		return err
+	}
+	metadata := file.Metadata()
+	for _, group := range metadata.RowGroups {
+		for i := range group.Columns {
+			group.Columns[i].ColumnIndexOffset, group.Columns[i].ColumnIndexLength = 0, 0
+		}
+	}
+	footer, err := thrift.Marshal(new(thrift.CompactProtocol), metadata)
+	if err == nil {
+		_, err = f.out.Write(append(binary.LittleEndian.AppendUint32(footer, uint32(len(footer))), "PAR1"...))
+	}
+	return err
 }

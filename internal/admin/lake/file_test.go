@@ -1,0 +1,40 @@
+package lake
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/parquet-go/parquet-go"
+
+	"github.com/scribe-ledger/scribe/internal/admin/history"
+)
+
+func TestLargeValuesHaveNoBounds(t *testing.T) {
+	w := newFileWriter()
+	defer w.out.Close()
+	value := strings.Repeat("x", rowGroupBytes/2)
+	for seq := range int64(3) {
+		if err := w.add(history.Row{Seq: seq, Value: &value}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	body, err := w.finish(new(state))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := parquet.OpenFile(body.Bytes, body.Size)
+	if err != nil {
+		t.Fatal(err)
+	}
+	groups := f.Metadata().RowGroups
+	if f.NumRows() != 3 || len(groups) != 2 || body.Size > int64(len(value)) {
+		t.Errorf("%d rows in %d groups and %d bytes, want 3 in 2, and no uncompressed value", f.NumRows(), len(groups), body.Size)
+	}
+	for _, group := range groups {
+		for _, column := range group.Columns {
+			if column.ColumnIndexOffset != 0 {
+				t.Errorf("%s has a column index", column.MetaData.PathInSchema)
+			}
+		}
+	}
+}
