@@ -125,7 +125,7 @@ test-sdk: build ## lint and test the SDKs, and run the scenario suite with every
 	$(GO) test -tags sdk -count 1 -parallel 4 $(E2E)/sdk
 
 SQL_TOOLS := $(BIN)/sql-tools
-SQL_SCRIPTS := examples/postgres
+SQL_SCRIPTS := examples/postgres internal/admin/migrate/qldb_ion_to_json.py
 
 $(SQL_TOOLS)/stamp: $(E2E)/sql/requirements.txt sdk/python/requirements-dev.txt
 	python3 -m venv $(@D)

@@ -28,10 +28,11 @@ type migrateCmd struct {
 	*importCmd
 	cmd *cobra.Command
 
-	from         string
-	etcd         migrate.EtcdOptions
-	certs        certs.Files
-	passwordFile string
+	from           string
+	etcd           migrate.EtcdOptions
+	certs          certs.Files
+	passwordFile   string
+	printIonScript bool
 }
 
 // addMigration adds --from and its flags to the import command, and returns the command's body.
@@ -41,9 +42,10 @@ func (ic *importCmd) addMigration(cmd *cobra.Command) func(context.Context, *cli
 
 With --from etcd URL or --from qldb-export DIRECTORY, import copies every
 revision that the source still has, in order, with each transaction in one
-batch. Revisions and times are recorded under migrations/. The same command
-resumes or continues the import, and ends by comparing the ledger with the
-source. Nothing else may have written under --prefix.`
+batch if it fits. Revisions, times, gaps and splits are recorded under
+migrations/. The same command resumes or continues the import, and ends by
+comparing the ledger with the source. Nothing else may have written under
+--prefix.`
 	f := cmd.Flags()
 	f.StringVar(&mc.from, "from", "", "import the history of a `SOURCE`: etcd, or qldb-export for a JSON journal export")
 	f.StringVar(&mc.etcd.Prefix, "source-prefix", "", "import only the keys of etcd that have this `PREFIX`")
@@ -52,10 +54,22 @@ source. Nothing else may have written under --prefix.`
 	f.StringVar(&mc.certs.CA, "source-ca-file", "", "PEM `FILE` with the CA that issued etcd's certificate")
 	f.StringVar(&mc.certs.Cert, "source-cert-file", "", "PEM `FILE` with a client certificate for etcd")
 	f.StringVar(&mc.certs.Key, "source-key-file", "", "PEM `FILE` with that certificate's private key")
+	f.BoolVar(&mc.printIonScript, "print-ion-script", false, "print a Python script that converts a QLDB export from Ion to JSON")
+	checkArgs := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if mc.printIonScript {
+			return cobra.ExactArgs(0)(cmd, args)
+		}
+		return checkArgs(cmd, args)
+	}
 	return mc.run
 }
 
 func (mc *migrateCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	if mc.printIonScript {
+		_, err := fmt.Fprint(mc.out.stdout, migrate.IonScript)
+		return err
+	}
 	if err := mc.checkFlags(); err != nil {
 		return err
 	}
@@ -158,7 +172,11 @@ func (mc *migrateCmd) printResult(r migrate.Result) error {
 		p.Printf("%d written\n", r.Written)
 	}
 	if r.Verified {
-		p.Printf("equal to %s: every revision, and %s (SHA-256 %s)\n", humanize.Line(r.Source),
+		scope := "every revision"
+		if r.Gaps > 0 {
+			scope += " outside " + humanize.Count(int(r.Gaps), "gap", "gaps")
+		}
+		p.Printf("equal to %s: %s, and %s (SHA-256 %s)\n", humanize.Line(r.Source), scope,
 			humanize.Count(int(r.LiveKeys), "live key", "live keys"), r.SHA256)
 	}
 	p.Printf("the source's revisions are recorded under %s\n", humanize.Key(r.RecordPrefix))

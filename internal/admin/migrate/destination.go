@@ -160,15 +160,28 @@ func (d destination) foreignWriteError(e *client.Entry) error {
 		"its keys; use a --prefix under which nothing has been written", e.Key, e.Seq)
 }
 
+// liveKeys yields the imported keys that are live as of seq, in order and without d.prefix.
+func (d destination) liveKeys(ctx context.Context, seq uint64) iter.Seq2[*change, error] {
+	return sequence(func(emit func(*change) error) error {
+		for e, err := range d.c.Range(ctx, client.RangeOptions{Prefix: d.keys, AsOfSeq: &seq}) {
+			if err == nil && !d.isReserved(e.Key) {
+				err = emit(&change{key: e.Key[len(d.prefix):], value: e.Value})
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // state returns the digest of the imported keys that are live as of seq.
 func (d destination) state(ctx context.Context, seq uint64) (s stateDigest, _ error) {
-	for e, err := range d.c.Range(ctx, client.RangeOptions{Prefix: d.keys, AsOfSeq: &seq}) {
+	for c, err := range d.liveKeys(ctx, seq) {
 		if err != nil {
 			return s, err
 		}
-		if !d.isReserved(e.Key) {
-			s.add(hashChange(e.Key[len(d.prefix):], e.Value, false))
-		}
+		s.add(hashChange(c.key, c.value, false))
 	}
 	return s, nil
 }

@@ -14,10 +14,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// A page of keys is sized to have about pageBytes, and has at most maxPageKeys.
+// A page of keys is sized to have about pageBytes, and has at most maxPageKeys. Pages are large
+// because etcd counts all remaining keys for each.
 const (
 	pageBytes   = 4 << 20
-	maxPageKeys = 4096
+	maxPageKeys = 32768
 )
 
 // EtcdOptions configures NewEtcd.
@@ -47,6 +48,11 @@ type etcdKeyValue struct {
 	ModRevision    int64  `json:"mod_revision,string"`
 	Version        int64  `json:"version,string"`
 	Lease          int64  `json:"lease,string"`
+}
+
+func (kv *etcdKeyValue) toPut() change {
+	return change{key: string(kv.Key), value: kv.Value,
+		details: details{Version: new(kv.Version), CreateRevision: kv.CreateRevision, Lease: kv.Lease}}
 }
 
 type etcdRangeRequest struct {
@@ -96,7 +102,7 @@ func (e *etcd) inspect(ctx context.Context) (x extent, _ error) {
 	if err != nil {
 		return x, e.describe(err)
 	}
-	x.name, x.last = fmt.Sprintf("etcd cluster %x", e.cluster), response.Header.Revision
+	x = extent{name: fmt.Sprintf("etcd cluster %x", e.cluster), last: response.Header.Revision, isRemote: true}
 	// Bisect for the oldest readable revision. Revision 1 is the empty store.
 	oldest := int64(1)
 	for readable := x.last; oldest < readable; {
@@ -169,9 +175,22 @@ func (e *etcd) scan(ctx context.Context, revision int64, visit func(*etcdKeyValu
 	}
 }
 
-func (e *etcd) state(ctx context.Context, revision int64) (s stateDigest, err error) {
+func (e *etcd) liveKeys(ctx context.Context, revision int64) iter.Seq2[*change, error] {
+	return sequence(func(emit func(*change) error) error {
+		return e.scan(ctx, revision, func(kv *etcdKeyValue) error {
+			c := kv.toPut()
+			c.ModRevision = kv.ModRevision
+			return emit(&c)
+		})
+	})
+}
+
+func (e *etcd) state(ctx context.Context, revision int64) (s sourceState, err error) {
 	err = e.scan(ctx, revision, func(kv *etcdKeyValue) error {
 		s.add(hashChange(string(kv.Key), kv.Value, false))
+		if kv.Lease != 0 {
+			s.leased, s.firstLeased = s.leased+1, cmp.Or(s.firstLeased, string(kv.Key))
+		}
 		return nil
 	})
 	return s, err

@@ -1,9 +1,7 @@
 package migrate
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -16,12 +14,8 @@ import (
 	"time"
 )
 
-const (
-	gatewayTimeout  = 2 * time.Minute // for each response, and each message of a watch
-	maxMessageBytes = 64 << 20
-)
-
-var errMessageTooLarge = fmt.Errorf("a response exceeds %d MiB", maxMessageBytes>>20)
+// gatewayTimeout limits the wait for a response, and for more of its body.
+const gatewayTimeout = 2 * time.Minute
 
 // A gateway is a client of etcd's JSON gateway. It is not safe for concurrent use.
 type gateway struct {
@@ -36,14 +30,6 @@ func newGateway(url string, o EtcdOptions) *gateway {
 		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: o.TLS, IdleConnTimeout: 30 * time.Second},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
-}
-
-// A stream is a response: a sequence of JSON messages, one per line.
-type stream struct {
-	ctx   context.Context
-	lines *bufio.Scanner
-	timer *time.Timer // runs while waiting for etcd
-	close func()
 }
 
 // call sends a request and decodes its response. It authenticates first if it has no valid token.
@@ -108,7 +94,7 @@ func (g *gateway) open(ctx context.Context, path string, request any) (*stream, 
 		cancel(nil)
 		return nil, errors.Unwrap(err) // the caller names the URL
 	}
-	s := &stream{ctx: ctx, lines: bufio.NewScanner(response.Body), timer: timer, close: func() {
+	s := &stream{ctx: ctx, body: response.Body, timer: timer, close: func() {
 		_ = response.Body.Close()
 		cancel(nil)
 	}}
@@ -116,24 +102,8 @@ func (g *gateway) open(ctx context.Context, path string, request any) (*stream, 
 		defer s.close()
 		return nil, statusError(response)
 	}
-	s.lines.Buffer(nil, maxMessageBytes)
+	s.decoder = json.NewDecoder(s)
 	return s, nil
-}
-
-// receive decodes the next message.
-func (s *stream) receive(message any) error {
-	s.timer.Reset(gatewayTimeout)
-	defer s.timer.Stop()
-	ok := s.lines.Scan()
-	switch err := s.lines.Err(); {
-	case errors.Is(err, bufio.ErrTooLong):
-		return errMessageTooLarge
-	case err != nil || !ok:
-		return cmp.Or(context.Cause(s.ctx), err, io.ErrUnexpectedEOF)
-	case json.Unmarshal(s.lines.Bytes(), message) != nil:
-		return errNotGateway
-	}
-	return nil
 }
 
 var errNotGateway = errors.New("the response is not from etcd's JSON gateway")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/spool"
 )
 
 // maxAttempts limits how often a migration starts over after a conflict or a compaction.
@@ -30,7 +31,9 @@ type Counts struct {
 }
 
 func (n *Counts) add(t *transaction) {
-	n.Revisions++
+	if !t.Continued {
+		n.Revisions++
+	}
 	for _, c := range t.changes {
 		if c.isDelete {
 			n.Deletes++
@@ -51,14 +54,23 @@ type Result struct {
 	RecordPrefix string `json:"record_prefix"`
 	Verified     bool   `json:"verified"`  // the history and the live keys equal the source's
 	LiveKeys     int64  `json:"live_keys"` // set if Verified
+
+	Gaps       int64 `json:"gaps,omitempty"`        // including those of earlier runs
+	Splits     int64 `json:"splits,omitempty"`      // likewise
+	LeasedKeys int64 `json:"leased_keys,omitempty"` // live keys that expire only in the source
 }
 
 // A migration is one call of Run.
 type migration struct {
 	Options
 	source Source
-	extent extent
 	dest   destination
+
+	// The state of the current attempt.
+	extent extent
+	plan   *plan
+	cache  spool.Buffer // of plan.history
+	live   sourceState  // at extent.last
 
 	written    int64
 	hasWritten bool // or may have
@@ -77,11 +89,6 @@ func Run(ctx context.Context, c *client.Client, source Source, o Options) (Resul
 	}
 	switch {
 	case err == nil:
-		for _, text := range m.extent.notes {
-			if m.Note != nil {
-				m.Note(text)
-			}
-		}
 		return result, nil
 	case m.hasWritten:
 		return Result{}, fmt.Errorf("stopped after writing %d revisions, which a repeated command will skip: %w", m.written, err)
@@ -91,6 +98,8 @@ func Run(ctx context.Context, c *client.Client, source Source, o Options) (Resul
 
 // attempt runs the three stages.
 func (m *migration) attempt(ctx context.Context) (Result, error) {
+	m.plan = nil
+	defer m.cache.Close()
 	size, err := m.inspect(ctx)
 	if err != nil {
 		return Result{}, err
@@ -99,12 +108,17 @@ func (m *migration) attempt(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	// A remote source is not read after this, so a compaction cannot interrupt the other stages.
+	if m.live, err = m.source.state(ctx, m.extent.last); err != nil {
+		return Result{}, err
+	}
 	if m.DryRun && c.pending > 0 {
 		m.written = c.pending
+		c.reportNotes()
 		return c.result(), nil
 	}
 	if !m.DryRun && (c.pending > 0 || c.previous != nil && c.nextRevision() <= m.extent.last) {
-		if size, err = m.write(ctx, c.nextRevision(), size); err != nil {
+		if size, err = m.write(ctx, c.matched, size); err != nil {
 			return Result{}, err
 		}
 		if c, err = m.compare(ctx, "comparing", size); err != nil {
@@ -114,10 +128,13 @@ func (m *migration) attempt(ctx context.Context) (Result, error) {
 			return Result{}, differenceError(c.nextRevision())
 		}
 	}
+	if err := c.compareState(ctx, m.extent.last, m.live.stateDigest); err != nil {
+		return Result{}, err
+	}
+	c.reportNotes()
 	result := c.result()
-	result.LiveKeys, err = c.compareState(ctx, m.extent.last)
-	result.Verified = err == nil
-	return result, err
+	result.LiveKeys, result.Verified = m.live.keys, true
+	return result, nil
 }
 
 // inspect sets the extent and returns the ledger's size. The extent is read last,
@@ -137,5 +154,6 @@ func (m *migration) reportProgress(stage string, revision int64) {
 
 func (c *comparison) result() Result {
 	return Result{Source: c.extent.name, Counts: c.counts, Written: c.written, LastRevision: c.extent.last,
-		CompactedAt: c.extent.compacted, SHA256: hex.EncodeToString(c.hash[:]), RecordPrefix: c.dest.records}
+		CompactedAt: c.extent.compacted, SHA256: hex.EncodeToString(c.hash[:]), RecordPrefix: c.dest.records,
+		Gaps: c.gaps, Splits: c.splits, LeasedKeys: c.live.leased}
 }

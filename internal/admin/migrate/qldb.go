@@ -80,7 +80,7 @@ func (q *qldbExport) inspect(ctx context.Context) (x extent, err error) {
 			"and so are the documents that have not changed since", first))
 	}
 	if len(skipped) > 0 {
-		x.notes = append(x.notes, fmt.Sprintf("files that are neither manifests nor JSON were skipped (%d), such as %s", len(skipped), skipped[0]))
+		x.notes = append(x.notes, fmt.Sprintf("files that are not part of the export were skipped (%d), such as %s", len(skipped), skipped[0]))
 	}
 	if j.unknownDeletes > 0 {
 		x.notes = append(x.notes, fmt.Sprintf("deletes of documents that have no earlier revision in the export are left out (%d)", j.unknownDeletes))
@@ -106,7 +106,7 @@ func (q *qldbExport) transactions(ctx context.Context, x extent, from int64) ite
 	})
 }
 
-func (q *qldbExport) state(ctx context.Context, _ int64) (s stateDigest, _ error) {
+func (q *qldbExport) state(ctx context.Context, _ int64) (s sourceState, _ error) {
 	j := newJournal()
 	err := j.replay(ctx, q.files, func(*transaction) error { return nil })
 	for _, d := range j.live {
@@ -139,7 +139,7 @@ func (j *journal) replay(ctx context.Context, files []dataFile, visit func(*tran
 			if err := j.link(b); err != nil {
 				return err
 			}
-			t, err := j.apply(b)
+			t, err := j.apply(b, visit)
 			if err != nil {
 				return fmt.Errorf("%s: %w", b.place, err)
 			}
@@ -175,8 +175,9 @@ func (j *journal) link(b *block) error {
 	return fmt.Errorf("%s does not continue %s: %s", b.place, previous.place, problem)
 }
 
-// apply returns the transaction of a block, and updates the live documents.
-func (j *journal) apply(b *block) (*transaction, error) {
+// apply returns the transaction of a block, and updates the live documents. If the transaction is
+// split, apply emits all parts but the last.
+func (j *journal) apply(b *block, emit func(*transaction) error) (*transaction, error) {
 	for _, s := range b.Info.Statements {
 		if m := dropStatement.FindStringSubmatch(s.Statement); m != nil {
 			j.dropped[m[1]] = true
@@ -202,7 +203,7 @@ func (j *journal) apply(b *block) (*transaction, error) {
 			delete(j.live, c.key)
 		}
 		t.Time = cmp.Or(t.Time, r.Metadata.TxTime, b.Timestamp)
-		if err := t.add(c); err != nil {
+		if err := t.add(c, emit); err != nil {
 			return nil, err
 		}
 	}

@@ -26,12 +26,10 @@ const maxLineBytes = 64 << 20
 
 var (
 	// dataExtensions selects the data files in a directory. Ion files are selected only so that
-	// they can be reported as unsupported.
+	// the error can name the conversion script.
 	dataExtensions = []string{".json", ".jsonl", ".ndjson", ".ion"}
 	// dataName matches the name of a data file: STRAND.FIRST-LAST.json.
 	dataName = regexp.MustCompile(`^([^.]+)\.\d+-(\d+)\.`)
-	// listedName matches a data file in a final manifest, whether that is JSON or Ion text.
-	listedName = regexp.MustCompile(`([^"/]+\.\d+-\d+\.\w+)"`)
 	// ionText matches the start of Ion text, whose field names have no quotes.
 	ionText = regexp.MustCompile(`^(\$ion|\{\s*[A-Za-z])`)
 )
@@ -43,8 +41,8 @@ type dataFile struct {
 }
 
 // findDataFiles returns the data files among the named files and in the named directories, in the
-// order of their first blocks. It also returns the paths of the files with other extensions. It
-// fails if a manifest shows that an export is incomplete.
+// order of their first blocks. It also returns the paths of the files that it skips. It fails
+// if a manifest shows that an export is incomplete.
 func findDataFiles(names []string) (files []dataFile, skipped []string, err error) {
 	var paths, manifests []string
 	for _, name := range names {
@@ -76,63 +74,39 @@ func findDataFiles(names []string) (files []dataFile, skipped []string, err erro
 			return nil, nil, err
 		}
 	}
-	files, err = orderDataFiles(paths, manifests)
-	return files, skipped, err
-}
-
-func orderDataFiles(paths, manifests []string) (files []dataFile, _ error) {
+	listed, err := readManifests(manifests, paths)
+	if err != nil {
+		return nil, nil, err
+	}
 	for _, path := range paths {
-		for b, err := range readBlocks(path) {
-			if err != nil {
-				return nil, err
-			}
-			files = append(files, dataFile{path, *b.Address.SequenceNo})
-			break
+		first, err := readFirstBlock(path)
+		switch {
+		case !slices.Contains(names, path) && listed.isExcluded(plainName(path), first):
+			skipped = append(skipped, path)
+		case err != nil:
+			return nil, nil, err
+		case first != nil:
+			files = append(files, dataFile{path, *first.Address.SequenceNo})
 		}
 	}
-	if err := checkManifests(manifests, paths); err != nil {
-		return nil, err
-	}
 	if len(files) == 0 {
-		return nil, errors.New("found no journal blocks; name the directory of a QLDB export, with files such as STRAND.0-99.json")
+		return nil, nil, errors.New("found no journal blocks; name the directory of a QLDB export, with files such as STRAND.0-99.json")
 	}
 	slices.SortStableFunc(files, func(a, b dataFile) int { return cmp.Compare(a.first, b.first) })
-	return files, nil
+	return files, skipped, nil
+}
+
+// readFirstBlock returns the first block of a data file, or nil if the file is empty.
+func readFirstBlock(path string) (*block, error) {
+	for b, err := range readBlocks(path) {
+		return b, err
+	}
+	return nil, nil
 }
 
 // plainName returns a file's name without the extension of its compression.
 func plainName(path string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(filepath.Base(path), ".gz"), ".zst")
-}
-
-// checkManifests returns an error unless each export has a final manifest, whose files all exist.
-func checkManifests(manifests, paths []string) error {
-	has := map[string]bool{}
-	for _, path := range paths {
-		has[plainName(path)] = true
-	}
-	for _, path := range manifests {
-		if export, ok := strings.CutSuffix(plainName(path), "started.manifest"); ok {
-			if !slices.ContainsFunc(manifests, func(other string) bool {
-				return strings.HasPrefix(plainName(other), export) && strings.HasSuffix(plainName(other), ".completed.manifest")
-			}) {
-				return fmt.Errorf("%s has no completed.manifest, so the export or its download did not finish; "+
-					"complete it, or name only the data files", path)
-			}
-			continue
-		}
-		if err := readLines(path, func(line []byte, _ int) error {
-			for _, m := range listedName.FindAllSubmatch(line, -1) {
-				if !has[string(m[1])] {
-					return fmt.Errorf("%s lists %s, which is missing; download the whole export and name its directory", path, m[1])
-				}
-			}
-			return nil
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // readLines calls visit for each line of a file that is not blank. The file may be compressed.
@@ -195,12 +169,11 @@ func readBlocks(path string) iter.Seq2[*block, error] {
 }
 
 func (b *block) parse(line []byte) error {
-	const remedy = "only exports with the output format JSON can be read, so convert each block to a line of JSON"
 	switch {
 	case bytes.HasPrefix(line, []byte("\xe0\x01\x00\xea")):
-		return errors.New("this is binary Ion; " + remedy)
+		return errors.New("this is binary Ion; " + ionRemedy)
 	case ionText.Match(line), strings.Contains(b.place, ".ion, line ") && !json.Valid(line):
-		return errors.New("this is Ion text; " + remedy)
+		return errors.New("this is Ion text; " + ionRemedy)
 	}
 	if err := json.Unmarshal(line, b); err != nil {
 		return fmt.Errorf("expected a journal block on one line of JSON: %w", err)

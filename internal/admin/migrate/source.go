@@ -5,12 +5,11 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"iter"
 	"math/bits"
 )
 
-// The limits of a transaction. A batch has at most 10,000 operations, which include a record and
+// The limits of a transaction, beyond which it is split. A batch has at most 10,000 operations, which include a record and
 // three checks. It has at most 64 MiB, in which keys and values may be encoded as base64.
 const (
 	maxChanges          = 10_000 - 4
@@ -30,8 +29,15 @@ type Source interface {
 	// transactions yields the transactions from revision from through x.last that change a key.
 	// If from is at most x.compacted, it starts with the surviving changes of older transactions.
 	transactions(ctx context.Context, x extent, from int64) iter.Seq2[*transaction, error]
-	// state returns the digest of the live keys at x.compacted or x.last.
-	state(ctx context.Context, revision int64) (stateDigest, error)
+	// state describes the live keys at x.compacted or x.last.
+	state(ctx context.Context, revision int64) (sourceState, error)
+}
+
+// A sourceState describes the live keys of a source.
+type sourceState struct {
+	stateDigest
+	leased      int64 // keys that expire with a lease
+	firstLeased string
 }
 
 // An extent identifies a source and the revisions that it has.
@@ -39,10 +45,12 @@ type extent struct {
 	name      string // equal in all runs of a migration
 	compacted int64  // if not 0, only the state at this revision remains of the history up to it
 	last      int64
+	isRemote  bool     // reading the history loads a server
 	notes     []string // what cannot be imported
 }
 
-// A transaction is an atomic change of the source. It deletes only keys that were live before it.
+// A transaction is an atomic change of the source, or a part of one. It deletes only keys that were
+// live before it.
 type transaction struct {
 	revision int64
 	origin
@@ -50,12 +58,16 @@ type transaction struct {
 	size    int
 }
 
-// origin is the metadata of a transaction that only some sources have.
+// origin is the metadata of a transaction that only some sources or transactions have.
 type origin struct {
 	Time      string `json:"time,omitempty"`
 	ID        string `json:"transaction_id,omitempty"`
 	BlockTime string `json:"block_time,omitempty"`
 	BlockHash string `json:"block_hash,omitempty"`
+
+	GapFrom   int64 `json:"gap_from,omitempty"`  // the first revision that this one replaces
+	Part      int   `json:"part,omitempty"`      // counts from 1 if the transaction is split
+	Continued bool  `json:"continued,omitempty"` // another part follows
 }
 
 // A change is a put or delete of a source key.
@@ -71,19 +83,26 @@ type change struct {
 type details struct {
 	Version        *int64 `json:"version,omitempty"`
 	CreateRevision int64  `json:"create_revision,omitempty"`
+	ModRevision    int64  `json:"mod_revision,omitempty"` // only in a gap
 	Lease          int64  `json:"lease,omitempty,string"`
 	TableID        string `json:"table_id,omitempty"`
 	Hash           string `json:"hash,omitempty"`
 	Redacted       bool   `json:"redacted,omitempty"`
 }
 
-// add appends a change. It fails if the transaction no longer fits into a batch.
-func (t *transaction) add(c change) error {
-	t.changes, t.size = append(t.changes, c), t.size+2*len(c.key)+len(c.value)+changeOverhead
-	if len(t.changes) > maxChanges || t.size > maxTransactionBytes {
-		return fmt.Errorf("revision %d cannot be written atomically: it has more than %d changes or %d MiB",
-			t.revision, maxChanges, maxTransactionBytes>>20)
+// add appends a change. If the change does not fit into the batch, add first emits the earlier
+// changes as a part, and t becomes the next part.
+func (t *transaction) add(c change, emit func(*transaction) error) error {
+	size := 2*len(c.key) + len(c.value) + changeOverhead
+	if len(t.changes) == maxChanges || len(t.changes) > 0 && t.size+size > maxTransactionBytes {
+		full := *t
+		full.Part, full.Continued = max(t.Part, 1), true
+		if err := emit(&full); err != nil {
+			return err
+		}
+		t.Part, t.changes, t.size = full.Part+1, nil, 0
 	}
+	t.changes, t.size = append(t.changes, c), t.size+size
 	return nil
 }
 
@@ -139,6 +158,19 @@ func sequence[T any](produce func(emit func(*T) error) error) iter.Seq2[*T, erro
 		})
 		if err != nil && !isStopped {
 			yield(nil, err)
+		}
+	}
+}
+
+// concat yields the values of each sequence in turn, up to the first error.
+func concat[T any](sequences ...iter.Seq2[*T, error]) iter.Seq2[*T, error] {
+	return func(yield func(*T, error) bool) {
+		for _, s := range sequences {
+			for v, err := range s {
+				if !yield(v, err) || err != nil {
+					return
+				}
+			}
 		}
 	}
 }

@@ -28,37 +28,47 @@ type writer struct {
 	*migration
 	size   uint64 // the ledger's size when the destination was last known
 	maxOps int    // of a batch that transactions share
+	stored int    // the transactions and parts of the plan that the ledger has
 
 	ops         []client.BatchOp
 	bytes       int
 	keys        map[string]bool // the source keys in ops
 	first, last int64           // the revisions in ops
-	count       int64           // of the transactions in ops that have changes
+	count       int64           // of the plan's revisions that end in ops
+	queued      int             // the transactions and parts of the plan in ops
 }
 
-// write appends the transactions from a revision on, provided that the destination is unchanged
-// since the ledger had size entries. It returns the ledger's size after the last batch.
-func (m *migration) write(ctx context.Context, from int64, size uint64) (uint64, error) {
+// write appends the plan's transactions after the stored ones, provided that the destination is
+// unchanged since the ledger had size entries. It returns the ledger's size after the last batch.
+func (m *migration) write(ctx context.Context, stored int, size uint64) (uint64, error) {
 	for maxOps := sharedBatchOps; ; {
-		w := &writer{migration: m, size: size, maxOps: maxOps, keys: map[string]bool{}, last: -1}
-		err := w.writeFrom(ctx, from)
+		w := &writer{migration: m, size: size, maxOps: maxOps, stored: stored, keys: map[string]bool{}, last: -1}
+		err := w.writeRest(ctx)
 		if !client.IsCode(err, client.CodeBatchTooLarge) || w.first == w.last {
 			return w.size, err
 		}
 		// The ledger has lower limits, or its indexes need too many rows. Put fewer transactions in
 		// each batch.
-		from, size, maxOps = w.first, w.size, len(w.ops)/2
+		stored, size, maxOps = w.stored, w.size, len(w.ops)/2
 	}
 }
 
-// writeFrom appends the transactions from a revision on. If a batch fails, it remains in w.
-func (w *writer) writeFrom(ctx context.Context, from int64) error {
-	for t, err := range w.source.transactions(ctx, w.extent, from) {
-		if err == nil {
-			err = w.add(ctx, t)
-		}
+// writeRest appends the transactions that the ledger lacks. If a batch fails, it remains in w.
+func (w *writer) writeRest(ctx context.Context) error {
+	skip := w.stored
+	for t, err := range w.plan.history {
 		if err != nil {
 			return err
+		}
+		if skip > 0 {
+			skip--
+			continue
+		}
+		if err := w.add(ctx, t); err != nil {
+			return err
+		}
+		if w.queued++; !t.Continued {
+			w.count++
 		}
 	}
 	// Without this record, a compaction of revisions that changed nothing would look like a loss.
@@ -98,7 +108,7 @@ func (w *writer) add(ctx context.Context, t *transaction) error {
 	}
 	value, err := json.Marshal(r)
 	w.ops = append(w.ops, client.BatchOp{Op: client.OpPut, Key: w.dest.recordKey(t.revision), Value: value, ContentType: jsonType})
-	w.bytes, w.last, w.count = w.bytes+t.size, t.revision, w.count+int64(min(len(t.changes), 1))
+	w.bytes, w.last = w.bytes+t.size, t.revision
 	return err
 }
 
@@ -118,6 +128,7 @@ func (w *writer) flush(ctx context.Context) error {
 	}
 	w.hasWritten, w.written = true, w.written+w.count
 	w.size, w.ops, w.bytes, w.count = receipt.LastSeq+1, nil, 0, 0
+	w.stored, w.queued = w.stored+w.queued, 0
 	clear(w.keys)
 	w.reportProgress("writing", w.last)
 	return nil

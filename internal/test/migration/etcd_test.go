@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/embedded/embeddedtest"
 	"github.com/scribe-ledger/scribe/internal/admin/migrate"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -63,9 +64,26 @@ func (f *fixture) wantRefused(s migrate.Source, text string) {
 	}
 }
 
+// wantInterrupted stops a migration after its first batch, which must complete n revisions.
+func (f *fixture) wantInterrupted(n int) {
+	f.t.Helper()
+	ctx, cancel := context.WithCancel(f.t.Context())
+	defer cancel()
+	opts := f.opts
+	opts.Progress = func(stage string, _, _ int64) {
+		if stage == "writing" {
+			cancel()
+		}
+	}
+	if _, err := migrate.Run(ctx, f.c, f.source(), opts); !hasText(err, fmt.Sprintf("stopped after writing %d revisions", n)) {
+		f.t.Fatal(err)
+	}
+}
+
+// countEntries counts puts and deletes, except those that the ledger writes to prove long reads.
 func (f *fixture) countEntries() (n int) {
 	for e, err := range f.c.Entries(f.t.Context(), client.EntriesOptions{}) {
-		if testkit.NoError(f.t, err); e.Op == client.OpPut || e.Op == client.OpDelete {
+		if testkit.NoError(f.t, err); e.Op == client.OpPut || e.Op == client.OpDelete && e.Principal != system.FilterPrincipal {
 			n++
 		}
 	}
@@ -136,7 +154,7 @@ func TestEtcdSourcePrefixSurvivesCompaction(t *testing.T) {
 	f.wantEqualFrom(1)
 }
 
-// TestEtcdCompacted compacts between the check and the first write, and interrupts the import
+// TestEtcdCompacted compacts between the inspection and the watch, and interrupts the import
 // within the state at the compaction.
 func TestEtcdCompacted(t *testing.T) {
 	f := newFixture(t)
@@ -144,16 +162,8 @@ func TestEtcdCompacted(t *testing.T) {
 		f.etcd.commit(fmt.Sprintf("k%02d=%s", 20-i, strings.Repeat("v", i/19<<20)))
 	}
 	f.etcd.commit("k01", "a=3")
-	f.etcd.onWatch = func(n int) { f.etcd.compacted = min(int64(n-1), 1) * 26 }
-	ctx, cancel := context.WithCancel(t.Context())
-	f.opts.Progress = func(stage string, _, _ int64) {
-		if stage == "writing" {
-			cancel()
-		}
-	}
-	if _, err := migrate.Run(ctx, f.c, f.source(), f.opts); !hasText(err, "stopped after writing 22 revisions") {
-		t.Fatal(err)
-	}
+	f.etcd.onWatch = func() { f.etcd.compacted = 26 }
+	f.wantInterrupted(22)
 	if r := f.wantWritten(f.source(), 2); r.CompactedAt != 26 || !strings.Contains(f.notes, "compacted at revision 26") {
 		t.Fatalf("got %+v and %q", r, f.notes)
 	}
@@ -190,13 +200,12 @@ func TestEtcdRefusals(t *testing.T) {
 		"differ at revision 3":                          func(f *fixture) { f.etcd.events[3].Value = []byte("x") },
 		"differ at revision 6; if":                      func(f *fixture) { f.etcd.events[3].Value, f.etcd.compacted = nil, 6 },
 		"has revision 6, but the source ends at 5":      func(f *fixture) { f.etcd.events, f.etcd.revision = f.etcd.events[:8], 5 },
-		"has since been compacted at 7":                 func(f *fixture) { f.etcd.commit("e=1"); f.etcd.compacted = 7 },
+		"differ at revision 3; if":                      func(f *fixture) { f.etcd.commit("e=1"); f.etcd.events[3].Value, f.etcd.compacted = nil, 7 },
 		"sent revision 4 after 2":                       func(f *fixture) { f.etcd.lostRevision = 3 },
 		`"p/a" was written`:                             func(f *fixture) { put(f, "p/a") },
 		`"migrations/p/@x" was written`:                 func(f *fixture) { put(f, "migrations/p/@x") },
 		"revision 8 has a key of 4097 bytes":            func(f *fixture) { f.etcd.commit("e=1"); f.etcd.commit(strings.Repeat("k", 4095) + "=1") },
 		"which is reserved":                             func(f *fixture) { f.opts.Prefix = "scribe/"; f.etcd.commit("audit/1=x") },
-		"revision 7 cannot be written atomically":       func(f *fixture) { f.etcd.commit(strings.Fields(strings.Repeat("a ", 9997))...) },
 	} {
 		t.Run(text, func(t *testing.T) {
 			f := newFixture(t)
@@ -207,11 +216,40 @@ func TestEtcdRefusals(t *testing.T) {
 	}
 }
 
-func TestComparisonRereadsTheSource(t *testing.T) {
+func TestLiveKeysAreReadSeparately(t *testing.T) {
 	f := newFixture(t)
-	f.etcd.onWatch = func(n int) { f.etcd.events[0].Value = fmt.Append(nil, n == 3) }
-	if _, err := migrate.Run(t.Context(), f.c, f.source(), f.opts); !hasText(err, "differ at revision 2") {
+	f.opts.Progress = func(string, int64, int64) {
+		f.etcd.mu.Lock() // waits for the end of the watch
+		defer f.etcd.mu.Unlock()
+		f.etcd.events[3].Value = []byte("x")
+	}
+	if _, err := migrate.Run(t.Context(), f.c, f.source(), f.opts); !hasText(err, "differ at revision 6") {
 		t.Fatal(err)
+	}
+}
+
+func TestEtcdIsWatchedOnce(t *testing.T) {
+	f := newFixture(t)
+	if f.wantWritten(f.source(), 4); f.etcd.watches != 1 || f.etcd.fragmentedWatches != 0 {
+		t.Fatalf("got %d watches, %d with fragments", f.etcd.watches, f.etcd.fragmentedWatches)
+	}
+}
+
+func TestEtcdMessageNeedsFragments(t *testing.T) {
+	f := newFixture(t)
+	f.etcd.maxEvents = 2
+	f.wantWritten(f.source(), 4)
+	f.wantEqualFrom(1)
+}
+
+func TestEtcdLeasedKeys(t *testing.T) {
+	f := newFixture(t)
+	f.etcd.events[2].Lease, f.etcd.events[3].Lease = 7, 7 // only the second is live
+	for _, f.opts.DryRun = range []bool{true, false} {
+		f.notes = ""
+		if r := f.wantWritten(f.source(), 4); r.LeasedKeys != 1 || !strings.Contains(f.notes, `never expire in the ledger (1), such as "p/a"`) {
+			t.Fatalf("got %+v and %q", r, f.notes)
+		}
 	}
 }
 

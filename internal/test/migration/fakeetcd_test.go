@@ -17,6 +17,7 @@ type object = map[string]any
 type keyValue struct {
 	Key, Value                           []byte
 	CreateRevision, ModRevision, Version int64
+	Lease                                int64
 }
 
 type rangeRequest struct {
@@ -32,7 +33,7 @@ type event struct {
 	isDelete bool
 }
 
-// A fakeEtcd responds like the JSON gateway of etcd 3.6. Its watches split revisions into fragments.
+// A fakeEtcd responds like the JSON gateway of etcd 3.6.
 type fakeEtcd struct {
 	*httptest.Server
 	mu                  sync.Mutex
@@ -41,12 +42,14 @@ type fakeEtcd struct {
 	revision, compacted int64
 	password, token     string
 	watches             int
-	onWatch             func(n int) // called before the nth watch
-	lostRevision        int64       // omitted from watches
+	onWatch             func() // called before each watch
+	lostRevision        int64  // omitted from watches
+	maxEvents           int    // if not 0, a longer watch message fails or is fragmented
+	fragmentedWatches   int
 }
 
 func newFakeEtcd(t *testing.T) *fakeEtcd {
-	e := &fakeEtcd{cluster: 1<<63 + 7, revision: 1, onWatch: func(int) {}}
+	e := &fakeEtcd{cluster: 1<<63 + 7, revision: 1, onWatch: func() {}}
 	e.Server = httptest.NewServer(e)
 	t.Cleanup(e.Close)
 	return e
@@ -95,6 +98,9 @@ func encodeKV(kv keyValue) object {
 	if kv.Version > 0 {
 		o["create_revision"], o["version"] = fmt.Sprint(kv.CreateRevision), fmt.Sprint(kv.Version)
 	}
+	if kv.Lease != 0 {
+		o["lease"] = fmt.Sprint(kv.Lease)
+	}
 	if len(kv.Value) > 0 {
 		o["value"] = kv.Value
 	}
@@ -108,7 +114,8 @@ func (e *fakeEtcd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		rangeRequest
 		Password string
 		Create   struct {
-			Start int64 `json:"start_revision,string"`
+			Start    int64 `json:"start_revision,string"`
+			Fragment bool
 		} `json:"create_request"`
 	}
 	_ = json.NewDecoder(r.Body).Decode(&request)
@@ -128,7 +135,7 @@ func (e *fakeEtcd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case token != e.token:
 		fail(401, "invalid auth token")
 	case r.URL.Path == "/v3/watch":
-		e.watch(request.Create.Start, func(o object) { o["header"] = e.header(); send(object{"result": o}) })
+		e.watch(request.Create.Start, request.Create.Fragment, send)
 	case request.Revision > 0 && request.Revision < e.compacted:
 		fail(400, "mvcc: required revision has been compacted")
 	default:
@@ -152,9 +159,13 @@ func (e *fakeEtcd) readRange(r rangeRequest) object {
 	return response
 }
 
-func (e *fakeEtcd) watch(start int64, send func(object)) {
+func (e *fakeEtcd) watch(start int64, fragment bool, sendMessage func(object)) {
+	send := func(o object) { o["header"] = e.header(); sendMessage(object{"result": o}) }
+	if fragment {
+		e.fragmentedWatches++
+	}
 	e.watches++
-	e.onWatch(e.watches)
+	e.onWatch()
 	if send(object{"created": true}); start < e.compacted {
 		send(object{"canceled": true, "compact_revision": fmt.Sprint(e.compacted)})
 		return
@@ -167,8 +178,12 @@ func (e *fakeEtcd) watch(start int64, send func(object)) {
 			}
 		}
 	}
-	for ; len(events) > 2; events = events[2:] {
-		send(object{"events": events[:2], "fragment": true})
+	for ; e.maxEvents > 0 && len(events) > e.maxEvents; events = events[e.maxEvents:] {
+		if !fragment {
+			sendMessage(object{"error": object{"code": 8, "message": "grpc: trying to send message larger than max"}})
+			return
+		}
+		send(object{"events": events[:e.maxEvents], "fragment": true})
 	}
 	send(object{"events": events})
 	if e.token != "" {

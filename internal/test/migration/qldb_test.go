@@ -95,13 +95,13 @@ func TestQLDBRefusals(t *testing.T) {
 	f, next := newFixture(t), journalBlock(13, "INSERT", `C "data":{},`)
 	for want, file := range map[string][2]string{
 		"blocks 13 to 14 are missing":        {"x.json", journalBlock(15, "")},
-		"block 12 is repeated":               {"x.json", journalBlock(12, "")},
+		"block 12 is repeated":               {"x.json", next + journalBlock(12, "")},
 		"different ledgers":                  {"x.json", strings.Replace(next, `"S"`, `"Z"`, 1)},
 		"previousBlockHash of block 13":      {"x.json", strings.Replace(next, "h12", "h0", 1)},
 		"does not name the table":            {"x.json", strings.Replace(next, `"C":`, `"D":`, 1)},
 		"two revisions of the document":      {"x.json", journalBlock(13, "", `C "data":{},`, "C")},
 		"x.json, line 2: expected a":         {"x.json", next + next[:50]},
-		"with blockAddress and blockHash":    {"x.json", `{"id":1}`},
+		"with blockAddress and blockHash":    {second, `{"id":1}`},
 		"this is Ion text":                   {"S.13-13.ion", `{blockAddress:{strandId:"S",sequenceNo:13}}`},
 		"this is binary Ion":                 {"S.13-13.ion", "\xe0\x01\x00\xea\xee"},
 		"does not end with block 12":         {second, journalBlock(10, "")},
@@ -130,6 +130,17 @@ func TestQLDBMinimalExports(t *testing.T) {
 			f.wantWritten(writeExport(t, map[string]string{name: text}), 2)
 		})
 	}
+}
+
+func TestQLDBManifestChoosesFiles(t *testing.T) {
+	f, files := newFixture(t), exportFiles()
+	files["E.S.proofs.json"], files["copy.json"] = `{"Ledger":"cars"}`, files["2024/01/02/03/S.10-12.json"]
+	if f.wantWritten(writeExport(t, files), 3); !strings.Contains(f.notes, "skipped (2), such as") {
+		t.Fatalf("got %q", f.notes)
+	}
+	delete(files, "E.started.manifest")
+	delete(files, "E.S.completed.manifest")
+	f.wantRefused(writeExport(t, files), "proofs.json, line 1: expected a journal block")
 }
 
 func TestQLDBNoticeOfSkippedFiles(t *testing.T) {

@@ -185,3 +185,25 @@ func TestEtcdImportKilled(t *testing.T) {
 		t.Fatalf("the ledger has %d revisions, want %d", revision-2, n)
 	}
 }
+
+// TestEtcdSplitGapAndLease imports a delete that exceeds a batch, and continues after a compaction.
+func TestEtcdSplitGapAndLease(t *testing.T) {
+	d, e := e2e.NewWorkspace(t), startEtcd(t)
+	for i := range 100 {
+		var ops []etcdObject
+		for k := range 101 {
+			ops = append(ops, etcdObject{"request_put": etcdObject{"key": fmt.Appendf(nil, "%d/%d/%d", k/100, i, k)}})
+		}
+		e.post("kv/txn", etcdObject{"success": ops})
+	}
+	e.post("kv/deleterange", etcdRange("0/"))
+	command := "scribe import --from etcd " + e.url + " --prefix etcd/ 2>&1"
+	d.WantOutput(command, "10000 deletes): 101 written", "several batches (1), most recently revision 102", "100 live keys")
+
+	e.post("lease/grant", etcdObject{"ID": 7, "TTL": 3600})
+	e.post("kv/put", etcdObject{"key": []byte("lock"), "lease": 7})
+	e.post("kv/deleterange", etcdRange("1/"))
+	e.post("kv/compaction", etcdObject{"revision": 104, "physical": true})
+	d.WantOutput(command, "(1 put, 100 deletes): 1 written", "revisions 103 to 104", `such as "etcd/lock"`, "outside 1 gap, and 1 live key")
+	d.WantOutput(command+" --json", `"written":0`, `"gaps":1,"splits":1,"leased_keys":1`)
+}
