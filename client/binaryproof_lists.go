@@ -20,19 +20,32 @@ func (sp *stateProver) listRange(ctx context.Context, o *RangeOptions, yield fun
 	}
 	pageSize := min(cmp.Or(o.PageSize, defaultPageSize), stateproof.MaxLimit)
 	rest := stateproof.Range{Span: stateproof.Span{Start: []byte(whole.start), End: []byte(whole.end)}, Reverse: o.Reverse}
+	var ahead *prefetch[*provenState]
+	defer func() { ahead.stop() }()
 	for hasRest := true; hasRest; {
 		rest.Limit = min(pageSize, cmp.Or(o.Limit, pageSize))
 		r := stateproof.Request{Values: !o.KeysOnly, Ranges: []stateproof.Range{rest}}
 		if o.AsOfSeq != nil {
 			r.AsOf = *o.AsOfSeq + 1
 		}
-		s, err := sp.prove(ctx, &r, o.Consistency)
+		var s *provenState
+		var err error
+		if ahead != nil {
+			s, err = ahead.wait()
+		} else {
+			s, err = sp.prove(ctx, &r, o.Consistency)
+		}
 		if err != nil {
 			return err
 		}
 		var live []tlog.Record
 		if live, rest, hasRest, err = s.pageOf(rest); err != nil {
 			return invalidProof("leaf", "%w", err)
+		}
+		if o.ReadAhead && o.Limit == 0 && hasRest {
+			rest.Limit = pageSize
+			next := &stateproof.Request{Values: !o.KeysOnly, Ranges: []stateproof.Range{rest}, AsOf: s.Size}
+			ahead = startPrefetch(ctx, func(ctx context.Context) (*provenState, error) { return sp.prove(ctx, next, Consistency{}) })
 		}
 		if live = slices.DeleteFunc(live, func(r tlog.Record) bool { return r.Op != tlog.OpPut }); o.Reverse {
 			slices.Reverse(live)

@@ -24,6 +24,9 @@ type RangeOptions struct {
 	AsOfTime time.Time // zero means now; cannot be combined with AsOfSeq
 	// IndexRows includes the entries that store indexes. It cannot be combined with Options.Verifiers.
 	IndexRows bool
+	// ReadAhead fetches and verifies the next proof while the caller handles the current entries. It
+	// speeds up a long list with Options.Verifiers and without a Limit.
+	ReadAhead bool
 }
 
 // HistoryOptions configures [Client.History].
@@ -56,7 +59,8 @@ type EntriesOptions struct {
 	IndexRows bool
 	// Stored returns each encrypted entry as its record has it: the value is the ciphertext, and the
 	// content type is the envelope. The node then needs no keys.
-	Stored bool
+	Stored    bool
+	ReadAhead bool // as in RangeOptions
 }
 
 const defaultPageSize = 1000

@@ -44,6 +44,14 @@ type feedChecker struct {
 	records       []tlog.Record   // proven; they include the selected entries from next up to covered
 	covered       uint64
 	hasNoExtracts bool // the server has declined an extract that bundles can replace
+	readsAhead    bool
+	ahead         *prefetch[recordRun] // if not nil, the records from covered on
+}
+
+// A recordRun is the result of provenRun.
+type recordRun struct {
+	records []tlog.Record
+	next    uint64
 }
 
 // check verifies that e is the next selected entry. After an error that is not a verification
@@ -134,8 +142,11 @@ func (f *feedChecker) load(ctx context.Context, seq uint64) error {
 	}
 	var records []tlog.Record
 	covered, err := f.next, errNoStateProof
-	// Extracts have no system records.
-	if seq-f.next > maxSkippedRecords && len(f.prefix) > 0 && !f.rows && !f.hasNoExtracts {
+	if f.ahead != nil {
+		var run recordRun
+		run, err = f.ahead.wait()
+		records, covered, f.ahead = run.records, run.next, nil
+	} else if seq-f.next > maxSkippedRecords && len(f.prefix) > 0 && !f.rows && !f.hasNoExtracts { // Extracts have no system records.
 		records, covered, err = f.c.states.proveChanges(ctx, string(f.prefix), f.next, to)
 		f.hasNoExtracts = errors.Is(err, errNoStateProof)
 	}
@@ -147,6 +158,13 @@ func (f *feedChecker) load(ctx context.Context, seq uint64) error {
 	}
 	if f.records, f.covered = records, covered; covered > f.under.Size {
 		f.under = f.c.Pin()
+	}
+	if f.readsAhead && seq < covered && covered < to {
+		c, prefix, under := f.c, string(f.prefix), f.under
+		f.ahead = startPrefetch(ctx, func(ctx context.Context) (recordRun, error) {
+			records, next, err := c.provenRun(ctx, prefix, under, covered, to)
+			return recordRun{records, next}, err
+		})
 	}
 	return nil
 }
@@ -174,7 +192,8 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 		return err
 	}
 	feed := feedChecker{c: c, accessKey: c.accessKey(), prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
-		stored: o.Stored, next: o.From, under: begun}
+		stored: o.Stored, next: o.From, under: begun, readsAhead: o.ReadAhead}
+	defer func() { feed.ahead.stop() }()
 	if o.Limit > 0 && o.Prefix == "" {
 		feed.end = o.From + o.Limit
 	}

@@ -44,6 +44,7 @@ func (e *MissingKeysError) Error() string {
 func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each func(*item) error) error {
 	step, own, erased, lost, missing := o.beginStage("reading", -1), 0, 0, 0, 0
 	isVerified := len(c.Verifiers()) > 0
+	o.Range.ReadAhead = true
 	for e, err := range c.Range(ctx, o.Range) {
 		switch {
 		case err != nil:

@@ -5,5 +5,5 @@
 // omitted. The exceptions are the extent of a batch, which no hash covers, and the completeness of
 // the erasures for an access key with prefixes.
 //
-// An iteration reads ahead in at most one goroutine, and waits for it before it ends.
+// An iteration reads erasures in a goroutine, and waits for it before it ends.
 package history

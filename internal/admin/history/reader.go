@@ -54,7 +54,8 @@ func (r *Reader) ForEach(ctx context.Context, handle func(Row) error) error {
 		return nil
 	}
 	defer func() { r.erasures.close() }()
-	for e, err := range r.c.Entries(ctx, client.EntriesOptions{From: r.Cursor.Next, Prefix: r.Prefix, Stored: !r.SubjectValues}) {
+	o := client.EntriesOptions{From: r.Cursor.Next, Prefix: r.Prefix, Stored: !r.SubjectValues, ReadAhead: true}
+	for e, err := range r.c.Entries(ctx, o) {
 		if err != nil {
 			return err
 		}

@@ -198,7 +198,8 @@ func TestExportDetectsOmissions(t *testing.T) {
 	s := newExportSite(t)
 	keys := e2e.Protect(t, s.Process)
 	keys.Add("acme", "--tenant", "acme")
-	keys.MustRun("put", "acme/a", "1")
+	s.WriteOrders(2500) // so that the proof of acme/b is read ahead
+	s.WantOutput("scribe import orders.csv --key 'acme/a{id}' --key-from " + keys.File("acme"))
 	keys.MustRun("put", "acme/b", "2")
 	for _, kept := range []string{"acme/a", "acme/b"} {
 		endpoint := s.startProxy("/v1/entries", func(r *http.Request) {
@@ -209,6 +210,9 @@ func TestExportDetectsOmissions(t *testing.T) {
 		for _, name := range []string{"alice", "acme"} {
 			s.wantFailure("scribe export acme/ --parquet orders --key ledger.pub --endpoint "+endpoint+" --key-from "+keys.File(name), "omits entry")
 		}
+	}
+	for _, flag := range []string{"--history", ""} {
+		s.WantOutput("scribe export --key ledger.pub --key-from "+keys.File("acme")+" "+flag+" | sort -u | wc -l", "2501")
 	}
 	if s.countFiles() > 0 {
 		t.Error("an incomplete file was written")
