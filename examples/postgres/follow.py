@@ -52,6 +52,8 @@ class Copy:
     def __init__(self, db: psycopg.Connection[Any], prefix: str) -> None:
         self.db = db
         db.execute(SCHEMA)
+        # A commit that a crash of PostgreSQL loses takes its position along, and is repeated.
+        db.execute("SET synchronous_commit = off")
         db.execute("INSERT INTO ledger_position VALUES (true, %s) ON CONFLICT DO NOTHING", [prefix])
         # FOR UPDATE waits for the last commit of a follower that was just killed.
         [row] = db.execute("SELECT prefix, position FROM ledger_position FOR UPDATE")
