@@ -81,7 +81,7 @@ func findDataFiles(names []string) (files []dataFile, skipped []string, err erro
 	for _, path := range paths {
 		first, err := readFirstBlock(path)
 		switch {
-		case !slices.Contains(names, path) && listed.isExcluded(plainName(path), first):
+		case !slices.Contains(names, path) && listed.isExcluded(path):
 			skipped = append(skipped, path)
 		case err != nil:
 			return nil, nil, err

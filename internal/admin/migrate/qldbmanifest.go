@@ -16,18 +16,28 @@ type listing map[string]blockRange
 
 type blockRange struct{ first, last int64 }
 
-// isExcluded reports whether the manifests rule out a file, whose first block is nil if it is
-// unreadable. An unlisted file is kept if it may extend the journal: it starts with a block that no
-// listed file has, or is unreadable but named like a data file.
-func (l listing) isExcluded(name string, first *block) bool {
+// isExcluded reports whether the manifests rule out a file. An unlisted file is kept if it may extend
+// the journal: it has a block that no listed file has, or is unreadable but starts or is named like a
+// data file.
+func (l listing) isExcluded(path string) bool {
+	name, hasBlocks := plainName(path), false
 	if _, ok := l[name]; ok || len(l) == 0 {
 		return false
 	}
-	if first == nil {
-		return !dataName.MatchString(name)
+	for b, err := range readBlocks(path) {
+		if err != nil {
+			return !hasBlocks && !dataName.MatchString(name)
+		}
+		if hasBlocks = true; !l.hasBlock(*b.Address.SequenceNo) {
+			return false
+		}
 	}
+	return true
+}
+
+func (l listing) hasBlock(n int64) bool {
 	for _, r := range l {
-		if n := *first.Address.SequenceNo; r.first <= n && n <= r.last {
+		if r.first <= n && n <= r.last {
 			return true
 		}
 	}

@@ -150,3 +150,9 @@ func TestQLDBNoticeOfSkippedFiles(t *testing.T) {
 		t.Fatalf("got %q", f.notes)
 	}
 }
+
+func TestQLDBUnlistedFileOverlapsAndExtends(t *testing.T) {
+	f, files := newFixture(t), exportFiles()
+	files["later.json"] = journalBlock(12, "DROP TABLE Cars") + journalBlock(13, "INSERT", `C "data":{},`)
+	f.wantRefused(writeExport(t, files), "block 12 is repeated") // skipping the file would lose block 13
+}
