@@ -91,10 +91,10 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "treat quotes in a table as ordinary characters")
 	addAmbiguityFlags(cmd, &ic.opts.File)
 	addContainerFlags(cmd, &ic.opts.File)
-	f.BoolVar(&ic.opts.File.Workbook.ZeroResults, "zero-results", false, "accept a workbook's column of formulas whose saved results are all 0")
+	f.BoolVar(&ic.opts.File.Workbook.ZeroResults, "zero-results", false, "accept formula results of 0 that may be a workbook's placeholders")
 	addTypeFlags(cmd, &ic.opts.File.Types)
 	f.BoolVar(&ic.opts.File.Log, "lines", false, "import a log, with one record per line")
-	for _, name := range strings.Fields("format csv tsv separator columns header-line last-line skip-lines types infer-types") {
+	for _, name := range strings.Fields("format csv tsv separator columns header-line last-line types infer-types") {
 		cmd.MarkFlagsMutuallyExclusive("lines", name)
 	}
 	return run.withClient(cmd, ic.addMigration(cmd))
@@ -167,7 +167,7 @@ func addAmbiguityFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
 	addChoice(&o.RepeatedHeaders, "repeated-headers", "skip", "rows that repeat the header", "fail")
 	addChoice(&o.FormulaEscapes, "formula-escapes", "remove", "the ' that export puts before formulas", "keep")
 	addChoice(&o.Secrets, "secrets", "skip", "a directory's credentials, such as .env", "fail")
-	f.Var(&o.SkipLines, "skip-lines", "ignore these `LINES` of a table, such as 2,7-9")
+	f.Var(&o.SkipLines, "skip-lines", "ignore these `LINES` of a table or log, such as 2,7-9")
 	f.Var(&o.KeepLines, "keep-lines", "import these `LINES` as data, even if they look like headers or totals")
 	f.BoolVar(&o.Multiline, "multiline", false, "accept quoted cells whose lines look like rows")
 	f.BoolVar(&o.MixedEncodings, "mixed-encodings", false, "apply --encoding only to lines that are not UTF-8")

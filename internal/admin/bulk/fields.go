@@ -95,9 +95,10 @@ func (t *table) appendCell(b []byte, r row, i int) ([]byte, error) {
 		return t.appendTyped(b, r, i)
 	}
 	if stored.IsHidden {
+		full := strings.TrimSpace(stored.Text + " " + stored.Unit)
 		t.notef("line %d: values that a format shows only in part are imported in full, such as %s for %q in the column %q; "+
-			"--numbers displayed imports the displayed text", r.line, stored.Text, text, t.fields[i])
-		text = stored.Text
+			"--numbers displayed imports the displayed text", r.line, full, text, t.fields[i])
+		text = full
 	}
 	return appendString(b, text), nil
 }

@@ -123,7 +123,7 @@ func Import(ctx context.Context, c *client.Client, names []string, o ImportOptio
 		m.notef("records of erased subjects are skipped (%d); --include-erased writes them again", m.result.Erased)
 	}
 	if err != nil {
-		return m.result, fmt.Errorf("%d of %d writes are confirmed; repeat the command to retry the rest: %w",
+		return m.result, fmt.Errorf("%d of %d writes are confirmed; resolve the error and repeat the command to retry the rest: %w",
 			m.result.Added+m.result.Updated+m.result.Deleted, m.planned, err)
 	}
 	return m.result, nil
@@ -143,12 +143,22 @@ func (m *importer) flushInput(ctx context.Context) error {
 	}
 	defer m.resetSorters()
 	m.result.Records += m.input.count
+	hadRepeats := m.hasRepeatedLines()
 	if err := m.compareWithLedger(ctx); err != nil {
 		return err
+	}
+	if !hadRepeats && m.hasRepeatedLines() {
+		m.notef("the input starts with the same lines as an earlier log, so they count as repeats and are not stored again; " +
+			"if they are new events, use another --prefix, or put a time or an id in each line")
 	}
 	m.input.close()
 	m.planned += m.missing.count
 	return m.writeMissing(ctx)
+}
+
+// hasRepeatedLines reports whether lines of a log were skipped because of their content alone.
+func (m *importer) hasRepeatedLines() bool {
+	return m.File.Log && m.File.Key == nil && m.result.Unchanged+m.result.Duplicates > 0
 }
 
 // writeMissing is the last stage.

@@ -26,7 +26,11 @@ func (m *importer) readInput(ctx context.Context) error {
 			}
 			return ctx.Err()
 		}
-		o.flush = func() error { return m.flushInput(ctx) }
+		if m.Duplicates != Last {
+			o.flush = func() error { return m.flushInput(ctx) }
+		} else if o.Log { // a repeated import would otherwise write the superseded values again
+			o.Note("with --duplicates last, nothing is written until the input ends; to follow a pipe, omit it and add {#} to --key")
+		}
 		err := m.readSource(ctx, name, o, func(rec Record) error {
 			if err := ctx.Err(); err != nil {
 				return err

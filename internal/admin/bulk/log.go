@@ -65,7 +65,9 @@ func (r *reader) readLog(in io.Reader) error {
 		if first == nil {
 			first = chain.Sum(nil)
 		}
-		r.rows = line
+		if r.rows = line; r.SkipLines.has(line) {
+			continue // it is hashed, so that the other lines keep their keys
+		}
 		rec := Record{Key: fmt.Sprintf("%.6x/%012d-%.8x", first, line, chain.Sum(nil)), Value: text, ContentType: lineType(text), Line: line}
 		if err := r.emitLine(rec); err != nil {
 			return fmt.Errorf("line %d: %w", line, err)
@@ -104,7 +106,7 @@ func (r *reader) emitLine(rec Record) (err error) {
 		rec.Subject, err = r.expand(r.Subject, "subject", fields, rec.Line)
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; --skip-lines %d skips the line", err, rec.Line)
 	}
 	return r.each(rec)
 }

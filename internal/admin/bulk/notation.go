@@ -17,11 +17,11 @@ type notation struct {
 	parse func(text string) string
 }
 
-var parsePointNumber = numberParser(`\.`, ",")
+var parsePointNumber, parseCommaNumber = numberParser(`\.`, ","), numberParser(",", `\.`)
 
 var notations = []notation{
 	{Number, ".", parsePointNumber},
-	{Number, ",", numberParser(",", `\.`)},
+	{Number, ",", parseCommaNumber},
 	{Date, "dmy", dateParser("2/1/2006", "2-1-2006", "2.1.2006")},
 	{Date, "mdy", dateParser("1/2/2006", "1-2-2006", "1.2.2006")},
 	{Boolean, "", func(text string) string { return booleans[strings.ToLower(text)] }},
@@ -36,6 +36,12 @@ func isMissing(text string) bool {
 		return true
 	}
 	return false
+}
+
+// needsDecimalComma reports whether trimmed text is a number only if the decimal mark is a comma.
+func needsDecimalComma(text string) bool {
+	return (strings.Contains(text, ",") || strings.Count(text, ".") > 1) &&
+		parseCommaNumber(text) != "" && parsePointNumber(text) == "" && !identifierPattern.MatchString(text)
 }
 
 func isCurrency(c rune) bool { return unicode.Is(unicode.Sc, c) }

@@ -72,6 +72,7 @@ type ReadOptions struct {
 	Log            bool  // each line is a record, and Key is optional
 	MixedEncodings bool  // lines that are UTF-8 are not decoded with Encoding
 	KeepLines      Lines // imported as they are, whatever they look like
+	SkipLines      Lines // of a table or log
 
 	// These fields apply to directories.
 	AllFiles bool   // include the files of version control systems and file managers
@@ -86,14 +87,13 @@ type ReadOptions struct {
 	flush func() error
 
 	// The remaining fields apply to tables.
-	Separator  byte     // 0 detects it from the header
-	HeaderLine int      // 0 selects the first row with the columns of Key
-	LastLine   int      // rows that start after it are skipped; 0 means no limit
-	Columns    []string // replaces the header's names; without HeaderLine, there is no header
-	Pad        bool     // fill short rows with empty cells
-	NoQuotes   bool     // treat quotes as literal text
-	Multiline  bool     // accept quoted cells whose lines look like rows
-	SkipLines  Lines
+	Separator  byte        // 0 detects it from the header
+	HeaderLine int         // 0 selects the first row with the columns of Key
+	LastLine   int         // rows that start after it are skipped; 0 means no limit
+	Columns    []string    // replaces the header's names; without HeaderLine, there is no header
+	Pad        bool        // fill short rows with empty cells
+	NoQuotes   bool        // treat quotes as literal text
+	Multiline  bool        // accept quoted cells whose lines look like rows
 	Types      TypeOptions // requires Key
 
 	Totals          Choice // totals, footers and rules

@@ -30,7 +30,8 @@ type table struct {
 	top      row   // the first row, if it is labeled as a total
 	topLabel int   // the column of that label
 
-	hasSubtotals bool // a row of totals was skipped
+	hasSubtotals    bool // a row of totals was skipped
+	hasDecimalComma bool // some cell is a number only with that mark
 
 	skippedHeaders             tally
 	likeHeaders, likeSummaries tally // imported rows
@@ -160,6 +161,8 @@ func (t *table) widthError(r row, width int) error {
 		advice = "--pad fills short rows with empty cells, and --last-line skips a footer"
 	} else if r.sparse {
 		advice = "name every column in the header, or give --header-line if the header is another line"
+	} else if t.profile.rows == 0 && width == len(t.names)+1 && t.Columns == nil {
+		advice += fmt.Sprintf("; if rows start with a label, as from R's write.table, name all columns with --header-line %d --columns", t.header.line)
 	}
 	return fmt.Errorf("line %d: the table has %d columns, but this row has %d: %s; %s; --skip-lines %s skips the row",
 		r.line, len(t.names), width, t.quoteRow(r), advice, r.lines())

@@ -34,15 +34,15 @@ type TypeOptions struct {
 func (o TypeOptions) IsSet() bool { return o.Infer || len(o.Named) > 0 }
 
 // identifierPattern matches digits that are probably no quantity, such as 007, a telephone number, a
-// card number or 12E3.
-var identifierPattern = regexp.MustCompile(`^(0\d|\pL+-\d|(\+[\d ]{8,}|\d{16,}|\d+[eE]\d+)$)|\d-\d`)
+// card number, an IPv4 address or 12E3.
+var identifierPattern = regexp.MustCompile(`^(0\d|\pL+-\d|(\+[\d ]{8,}|\d{16,}|\d+[eE]\d+|\d+( \d+){2,}|\d+(\.[0-2]\d\d){3})$)|\d-\d`)
 
 // columnType narrows down the notation of a column as it observes the cells.
 type columnType struct {
 	named      Type       // empty if the type is inferred
 	candidates []notation // those that fit all cells so far; none for text
 	hasValues  bool
-	currency   string // the first currency symbol
+	currency   string // the first currency symbol, or unit of a number format
 
 	// The first cell for which the candidates have different values.
 	ambiguous     string
@@ -75,7 +75,7 @@ func (c *columnType) observe(text string, stored xlsx.Value, line int) {
 		return
 	}
 	c.hasValues = true
-	if symbol := strings.TrimFunc(text, func(c rune) bool { return !isCurrency(c) }); symbol != "" {
+	if symbol := cmp.Or(stored.Unit, strings.TrimFunc(text, func(c rune) bool { return !isCurrency(c) })); symbol != "" {
 		if c.currency = cmp.Or(c.currency, symbol); symbol != c.currency {
 			c.candidates = nil
 		}
@@ -144,7 +144,7 @@ func (t *table) isTyped(i int) bool {
 }
 
 var typeExamples = map[Type]string{
-	Number:  "one decimal mark and at most one currency symbol per column, as in 1,234.50",
+	Number:  "one decimal mark and at most one currency or unit per column, as in 1,234.50",
 	Date:    "a four-digit year and one order per column, as in 2026-04-30 or 30/04/2026",
 	Boolean: "true, false, yes, no, 1 or 0",
 }
@@ -152,8 +152,13 @@ var typeExamples = map[Type]string{
 // observeTypes narrows the types by a row. It fails if a cell lacks the type named for its column.
 func (t *table) observeTypes(r row) error {
 	for i := range t.types {
-		c := &t.types[i]
-		c.observe(strings.TrimSpace(r.cell(i)), r.value(i), r.line)
+		c, text := &t.types[i], strings.TrimSpace(r.cell(i))
+		t.hasDecimalComma = t.hasDecimalComma || needsDecimalComma(text)
+		if t.Format == XLSX && c.named == "" && r.value(i).Text == "" && !isMissing(text) { // the workbook declares it no number
+			c.candidates = slices.DeleteFunc(c.candidates, func(n notation) bool { return n.of == Number })
+			c.hasValues = true
+		}
+		c.observe(text, r.value(i), r.line)
 		if len(c.candidates) == 0 && t.isTyped(i) {
 			return fmt.Errorf("line %d: %s in the column %q is not a %s: expected %s; correct the cell or --types, or use --skip-lines %s",
 				r.line, quoteExcerpt(r.cell(i)), t.fields[i], c.named, typeExamples[c.named], r.lines())
@@ -166,11 +171,14 @@ func (t *table) observeTypes(r row) error {
 // or the numbers that remain text.
 func (t *table) finishTypes() error {
 	var inferred []string
-	var untyped tally
+	var untyped, units tally
 	for i, c := range t.types {
+		if t.isTyped(i) && c.currency != "" {
+			units.add(fmt.Sprintf("%s in %q", c.currency, t.fields[i]))
+		}
 		// Convention selects the first candidate for 01.02.2026, and for 1.234 in a comma-separated file.
 		points := strings.Count(c.ambiguous, ".")
-		isConventional := points > 1 || points == 1 && c.result() == Number && t.detected == ','
+		isConventional := points > 1 || points == 1 && c.result() == Number && t.detected == ',' && !t.hasDecimalComma
 		switch {
 		case t.isTyped(i) && len(c.candidates) > 1 && c.ambiguous != "" && !isConventional:
 			a, b := c.candidates[0], c.candidates[1]
@@ -186,6 +194,9 @@ func (t *table) finishTypes() error {
 	}
 	if inferred != nil {
 		t.notef("inferred the types %s; --types overrides them", strings.Join(inferred, ","))
+	}
+	if units.count > 0 {
+		t.notef("numbers are stored without their currency or unit: %s; --types NAME:text keeps it", units)
 	}
 	if untyped.count > 0 {
 		plain := ""

@@ -29,6 +29,10 @@ func TestColumnTypes(t *testing.T) {
 		{strings.Repeat("7|", 200) + "007", infer, strings.Repeat(`"7"|`, 200) + `"007"`, "v:text"},
 		{"4111111111111111", infer, `"4111111111111111"`, ""},
 		{"+4930123456", infer, `"+4930123456"`, ""},
+		{"10.100.200.123", infer, `"10.100.200.123"`, ""},
+		{"1.234.567.890", infer, "1234567890", ""},
+		{"612 345 678", infer, `"612 345 678"`, ""},
+		{"$5", infer, "5", `without their currency or unit: $ in "v"`},
 		{"12E3", infer, `"12E3"`, ""},
 		{"$5|€5", infer, `"$5"|"€5"`, ""},
 		{"NA|", infer, `"NA"|""`, ""},
@@ -65,6 +69,11 @@ func TestFormatsLoseNothing(t *testing.T) {
 		{"#,##0.00", "98000", "98,000.00", "98000"},
 		{"0.00", "0.30000000000000004", "0.30", "0.3"},
 		{"0.00", "1", "1.00", "1"},
+		{"#,##0,", "98000", "98000", "98000"},
+		{`$0,"K"`, "98000", "$98K", "98000"},
+		{`$0,"K"`, "98400", "98400 $", "98400"},
+		{"[$€-2] #,##0.00", "100.125", "100.125 €", "100.125"},
+		{`0 "kg"`, "1.5", "1.5 kg", "1.5"},
 		{"0%", "0.125", "0.125", "0.125"},
 		{"00000", "501", "00501", `"00501"`},
 		{"# ?/?", "1.25", "1 1/4", "1.25"},
@@ -86,4 +95,20 @@ func TestFormatsLoseNothing(t *testing.T) {
 	// A repeated import must find the keys that it wrote from the displayed text.
 	month := testBook{format: "mmm-yy"}.withCell(`<c s="1"><v>46113</v></c>`).zip(t)
 	readCase{text: month, key: "{v}", want: `Apr-26={"id":"1","v":"2026-04-01"}`, wantMessage: "keys use cells as they are displayed"}.check(t, false)
+}
+
+func TestInferenceUsesContext(t *testing.T) {
+	infer := ReadOptions{Types: TypeOptions{Infer: true}}
+	readCase{text: "id,q,eur\n1,1.200,\"12,50\"", o: infer, wantMessage: "--decimal-mark ',' as 1200"}.check(t, true)
+	zip := testBook{rows: textRow("1", "10115")}.zip(t)
+	readCase{text: zip, o: infer, want: `1={"id":"1","v":"10115"}`, wantMessage: "v:text"}.check(t, false)
+	readCase{text: zip, o: ReadOptions{Types: TypeOptions{Named: map[string]Type{"v": Number}}}, want: `1={"id":"1","v":10115}`}.check(t, false)
+	mixed := testBook{format: `[>5]0 "JPY";$0`}.withCell(`<c s="1"><v>9</v></c></row><row><c><v>2</v></c><c s="1"><v>3</v></c>`)
+	readCase{text: mixed.zip(t), o: infer, want: `1={"id":"1","v":"9 JPY"} 2={"id":"2","v":"$3"}`}.check(t, false)
+}
+
+func TestRowLabelsWithoutHeaderCell(t *testing.T) {
+	const text = "id,v\na,1,x\n"
+	readCase{text: text, wantMessage: "--header-line 1 --columns"}.check(t, true)
+	readCase{text: text, o: ReadOptions{HeaderLine: 1, Columns: []string{"row", "id", "v"}}, want: `1={"row":"a","id":"1","v":"x"}`}.check(t, false)
 }

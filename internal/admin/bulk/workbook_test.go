@@ -105,6 +105,7 @@ func TestWorkbookCells(t *testing.T) {
 		{book: cell(`<c s="2"><v>46113.5</v></c>`), want: "2026-04-01T12:00:00", message: "in full"},
 		{book: number("yyyy-mm-dd", "46113"), o: stored, want: "2026-04-01"},
 		{book: number("yyyy-mm-dd", "1"), want: "1900-01-01"},
+		{book: number("yyyy-mm-dd", "-244"), want: "1899-04-30", message: "before 1900"},
 		{book: number("yyyy-mm-dd", "60"), message: "not a valid date"},
 		{book: number("yyyy-mm-dd", "1e300"), message: "not a valid date"},
 		{book: testBook{format: "d mmm yy h:mm"}.withCell(`<c s="1" t="d"><v>2026-04-01T09:30:00Z</v></c>`), want: "1 Apr 26 9:30"},
@@ -122,6 +123,10 @@ func TestZeroResults(t *testing.T) {
 	readCase{text: book.zip(t), o: ReadOptions{Workbook: WorkbookOptions{ZeroResults: true}}, want: `7={"id":"7","v":"0"}`}.check(t, false)
 	book.rows += "<row>" + seven + seven + "</row>"
 	readCase{text: book.zip(t), want: `7={"id":"7","v":"0"} 7={"id":"7","v":"7"}`, wantMessage: "cell B2"}.check(t, false)
+	for formula, isPlaceholder := range map[string]bool{"($A2-7)*2": false, "($A2-6)*2": true, "SUM(A2)": true} {
+		book.rows = "<row>" + seven + "<c><f>" + formula + "</f><v>0</v></c></row><row>" + seven + "<c><f>($A3-5)*2</f><v>4</v></c></row>"
+		readCase{text: book.zip(t), want: `7={"id":"7","v":"0"} 7={"id":"7","v":"4"}`, wantMessage: "cell B2"}.check(t, isPlaceholder)
+	}
 }
 
 func TestWorkbookLayout(t *testing.T) {

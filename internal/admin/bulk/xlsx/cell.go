@@ -13,14 +13,17 @@ type cell struct {
 	value       string
 	hasValue    bool
 	isFormula   bool
+	formula     string
+	sharedID    string // of a formula that several cells share
 }
 
 func (s *Sheet) readCell(a attributes) cell {
 	c := cell{kind: a.get("t"), style: a.get("s")}
-	for name := range s.p.children() {
+	for name, child := range s.p.children() {
 		switch {
 		case name == "f":
-			c.isFormula = true
+			c.isFormula, c.sharedID = true, child.get("si")
+			c.formula = s.p.readText()
 		case name == "is":
 			c.kind, c.value, c.hasValue = "inlineStr", s.p.readString(), true
 		case name == "v" && !c.hasValue:
@@ -101,6 +104,10 @@ func (s *Sheet) renderNumber(v float64, c cell) (string, error) {
 		s.value = section.dateValue(v, s.w.calendar)
 	} else {
 		s.value = numberValue(v, c.value)
+		s.value.Unit = f.unitOf(section)
+	}
+	if s.value.Kind == Date && v < 0 && c.kind != "d" && s.w.calendar.hasLeapDay() {
+		s.w.o.Notef("programs differ by a day on dates before 1900; check that cell %s means %s, or save such dates as text", s.cellName(), s.value.Text)
 	}
 	switch {
 	case err != nil || s.w.o.Numbers == Displayed:
@@ -125,6 +132,7 @@ func (s *Sheet) renderSection(f *format, section *section, v, shown float64) (te
 		text, err = section.renderDate(shown, s.w.calendar)
 	default:
 		text, isExact = section.renderNumber(shown)
+		isExact = isExact && (section.shift >= 0 || v == 0 || scalePattern.MatchString(text))
 	}
 	if section.isDate {
 		isExact = section.showsAllOf(shown, s.w.calendar)

@@ -22,10 +22,11 @@ type section struct {
 	tokens       []token
 	operator     string // of a condition such as [<100], or empty
 	operand      float64
-	shift        int  // the number is multiplied by this power of ten
-	isGrouped    bool // thousands are separated
-	isDate       bool // or a time
-	needsLibrary bool // a fraction, or a date in another language or calendar
+	shift        int    // the number is multiplied by this power of ten
+	unit         string // or currency
+	isGrouped    bool   // thousands are separated
+	isDate       bool   // or a time
+	needsLibrary bool   // a fraction, or a date in another language or calendar
 }
 
 type token struct {
@@ -85,6 +86,7 @@ func parseFormat(code string) *format {
 		default:
 			s.resolveNumber()
 			s.resolveDate(isForeign)
+			s.resolveUnit()
 			f.sections, s = append(f.sections, s), &section{}
 		}
 	}

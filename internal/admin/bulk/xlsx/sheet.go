@@ -25,13 +25,13 @@ type Sheet struct {
 	column  int  // number of the current cell's column
 	width   int  // of the previous row
 
-	value    Value                 // of the current cell
-	values   []Value               // of the current row
-	formulas map[int]formulaColumn // by column number
+	value    Value   // of the current cell
+	values   []Value // of the current row
+	formulas map[formulaShape]formulaResults
 }
 
 func (w *Workbook) newSheet(info sheetInfo) *Sheet {
-	return &Sheet{w: w, p: w.openPart(info.part), formulas: make(map[int]formulaColumn)}
+	return &Sheet{w: w, p: w.openPart(info.part), formulas: make(map[formulaShape]formulaResults)}
 }
 
 // Next returns the number and cells of the next row that is not blank, without empty cells at its

@@ -23,7 +23,8 @@ const (
 type Value struct {
 	Kind     Kind
 	Text     string
-	IsHidden bool // the cell displays only a part of it, and the options do not ask for the display
+	Unit     string // the currency or unit in the format of a Number
+	IsHidden bool   // the cell displays only a part of it, and the options do not ask for the display
 }
 
 const (
@@ -33,7 +34,39 @@ const (
 	maxDurationDays = 3650
 )
 
-var denominatorPattern = regexp.MustCompile(`/ *(\d+)`)
+var (
+	denominatorPattern = regexp.MustCompile(`/ *(\d+)`)
+	unitPattern        = regexp.MustCompile(`[\pL\p{Sc}°](.*[\pL\p{Sc}\pN])?`)
+	currencyPattern    = regexp.MustCompile(`\p{Sc}|\b[A-Z]{3}\b`)
+	// scalePattern matches a displayed number that names its scale, such as 98K.
+	scalePattern = regexp.MustCompile(`\d ?[kKMB]\b`)
+)
+
+// resolveUnit finds the currency or unit that accompanies a section's digits.
+func (s *section) resolveUnit() {
+	var literals strings.Builder
+	for _, t := range s.tokens {
+		if t.kind == literal {
+			literals.WriteString(t.text)
+		} else {
+			literals.WriteByte(' ')
+		}
+	}
+	switch text := strings.Join(strings.Fields(literals.String()), " "); {
+	case s.shift != 0: // other words may apply only to the scaled number
+		s.unit = currencyPattern.FindString(text)
+	case s.has(digit) || s.has(general):
+		s.unit = unitPattern.FindString(text)
+	}
+}
+
+// unitOf returns the unit of a signed number that is displayed by s.
+func (f *format) unitOf(s *section) string {
+	if first := f.sections[0]; first.operator == "" {
+		return first.unit // in another section, a word such as DR may stand for the sign
+	}
+	return s.unit
+}
 
 // numberValue returns v, which the workbook spells as raw, with a spreadsheet's precision of 15
 // digits. That removes the binary error of a result such as 0.1+0.2.

@@ -55,6 +55,12 @@ func TestImportLog(t *testing.T) {
 		scribe import - --lines --key 'l/{#}'`, "2 records: 2 added")
 	d.WantOutput(`! echo rotated | scribe import - --lines --key 'l/{#}'`, `would replace another value of the key "l/1"`)
 	d.WantOutput(`seq 3 | scribe import - --lines; seq 5 > a.log; scribe import a.log --lines`, "2 added, 0 updated, 3 unchanged")
-	d.WantOutput(`! printf '{"id":1}\ntext\n' | scribe import - --lines --key '{id}'`, "1 of 1 writes are confirmed", "line 2")
-	d.WantPuts(8)
+	d.WantOutput(`! printf '{"id":1}\ntext\n' | scribe import - --lines --key '{id}'`, "1 of 1 writes are confirmed", "line 2", "--skip-lines 2")
+	d.WantOutput(`printf '{"id":1}\ntext\n{"id":2}\n' | scribe import - --lines --key '{id}' --skip-lines 2`, "1 added, 0 updated, 1 unchanged")
+	d.WantOutput(`scribe import a.log --lines --skip-lines 1`, "0 added, 0 updated, 4 unchanged")
+	d.WantOutput(`echo 1 | scribe import - --lines 2>&1 >/dev/null`, "not stored again", "another --prefix")
+	for _, want := range []string{"1 added, 0 updated", "0 added, 0 updated"} { // the input takes several reads
+		d.WantOutput(`seq -f '{"id":3,"v":%g}' 9000 | scribe import - --lines --key '{id}' --duplicates last`, want, "until the input ends")
+	}
+	d.WantPuts(10)
 }
