@@ -78,6 +78,8 @@ func checkExprApplied(h http.Header) error {
 		return errors.New("the filter expression was not applied; the node runs an older version")
 	case slices.Contains(ignored, "erasures"):
 		return errors.New("the watch would not report erasures; the node runs an older version")
+	case slices.Contains(ignored, "until"):
+		return errors.New("the watch would not end; the node runs an older version")
 	case slices.Contains(ignored, "subject_id"):
 		return errors.New("the subject was not applied as a filter; the node runs an older version")
 	}

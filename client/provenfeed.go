@@ -83,12 +83,8 @@ func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error
 	if seq < f.next || seq+1 == 0 {
 		return nil, invalidProof("ledger", "got entry %d, want %d or later", seq, f.next)
 	}
-	if seq >= f.under.Size {
-		under, err := f.c.awaitCheckpoint(ctx, seq+1)
-		if err != nil {
-			return nil, err
-		}
-		f.under = under
+	if err := f.cover(ctx, seq+1); err != nil {
+		return nil, err
 	}
 	err := f.skipTo(ctx, seq)
 	if err == nil {
@@ -98,6 +94,29 @@ func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error
 		return nil, err
 	}
 	return &f.records[0], nil
+}
+
+// cover makes f.under cover the first size entries.
+func (f *feedChecker) cover(ctx context.Context, size uint64) error {
+	if size <= f.under.Size {
+		return nil
+	}
+	under, err := f.c.awaitCheckpoint(ctx, size)
+	if err == nil {
+		f.under = under
+	}
+	return err
+}
+
+// finish verifies that no further entry below end is selected. f may be nil.
+func (f *feedChecker) finish(ctx context.Context, end uint64) error {
+	if f == nil {
+		return nil
+	}
+	if err := f.cover(ctx, end); err != nil {
+		return err
+	}
+	return f.skipTo(ctx, end)
 }
 
 // skipTo verifies that no entry from f.next up to seq is selected. The checkpoint f.under must

@@ -45,6 +45,8 @@ type WatchOptions struct {
 	// watch. An access key with prefixes is told only of erasures that affect its keys under Prefix.
 	// With Options.Verifiers, each erasure is proven, but not that none is omitted.
 	Erased func(Erasure) error
+	// Until, if not 0, ends the watch once it has reported everything below that seq, and possibly more.
+	Until uint64
 }
 
 // Watch yields each entry once, in seq order: first existing entries, then new ones as they are
@@ -143,6 +145,9 @@ func (w *watch) newCall() *call {
 	}
 	if w.o.Prefix != "" {
 		q.add("prefix", w.o.Prefix)
+	}
+	if w.o.Until > 0 {
+		q.addUint("until", w.o.Until)
 	}
 	q.addFlag("keys_only", w.o.KeysOnly)
 	q.addFlag("index_rows", w.o.IndexRows)
@@ -303,6 +308,9 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 		var end wireFailure
 		if json.Unmarshal(line, &end) != nil || end.Resume == nil {
 			return false, &ProtocolError{Path: watchPath, Problem: err.Error()}
+		}
+		if w.o.Until > 0 && *end.Resume >= w.o.Until {
+			return false, w.feed.finish(ctx, w.o.Until)
 		}
 		if w.o.After == "" || end.Position != "" {
 			w.o.From = new(max(*w.o.From, *end.Resume))

@@ -435,6 +435,7 @@ paths:
         - $ref: '#/components/parameters/index_rows'
         - $ref: '#/components/parameters/stored'
         - $ref: '#/components/parameters/whole_batches'
+        - {name: until, in: query, schema: {type: integer, format: int64, minimum: 0}, description: End the watch once it has sent all events below this seq.}
         - {name: erasures, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: "Also send an `erasure` event when a subject is erased. The default is 1 for Server-Sent Events without index_rows."}
         - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -29,6 +30,7 @@ type watchStream struct {
 	positions bool        // entry events are followed by their positions
 
 	next           uint64 // all matching entries below this seq have been sent or are in out
+	until          uint64 // if not 0, the watch ends once next has reached it
 	heartbeat      *time.Ticker
 	failedBarriers int // consecutive heartbeats at which the read barrier failed
 }
@@ -109,6 +111,9 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 	if len(q.getAll("erasures")) == 0 { // a reader of Server-Sent Events ignores unknown types
 		w.erasures = w.sse && !w.filter.showsIndexEntries
 	}
+	if w.until, _, err = q.getUint("until"); err != nil {
+		return nil, err
+	}
 	from, given, err := q.getUint("from")
 	if err != nil {
 		return nil, err
@@ -167,12 +172,17 @@ func (w *watchStream) sendEnd(err error) {
 		w.addResumeID(at)
 	}
 	w.addFraming("event: end\ndata: ")
-	w.out.buf = w.h.appendEnd(w.c, w.out.buf, err, at)
+	if err != nil {
+		w.out.buf = w.h.appendEnd(w.c, w.out.buf, err, at)
+	} else {
+		w.out.buf = fmt.Appendf(w.out.buf, `{"status":200,"resume":%d}`+"\n", at.Size)
+	}
 	w.addFraming("\n")
 	_ = w.out.flushBuffer() // the client may already be gone
 }
 
-// followEntries sends entries as they are committed, and returns the reason why it stopped.
+// followEntries sends entries as they are committed, and returns the reason why it stopped, or
+// nil at w.until.
 func (w *watchStream) followEntries() error {
 	var alsoWatched []string
 	if w.erasures {
@@ -191,7 +201,7 @@ func (w *watchStream) followEntries() error {
 		w.c.subjects.expire() // hold no key while waiting
 		w.next = max(w.next, through)
 		err := w.flushChunk()
-		if err != nil {
+		if err != nil || w.until > 0 && w.next >= w.until {
 			return err
 		}
 		w.c.turn.end() // a watch that keeps up never waits for a turn
