@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 
@@ -24,7 +25,7 @@ type exportFlags struct {
 	trust          trustFlags
 
 	history, subjectValues bool
-	parquet                string
+	parquet, newOrigin     string
 	fileBytes              int64
 }
 
@@ -119,14 +120,18 @@ func (ec *exportCmd) run(ctx context.Context, c *client.Client, args []string) (
 	if ec.flags.parquet != "" {
 		return ec.writeParquet(ctx, c)
 	}
-	return ec.writeExport(ctx, c)
+	err = ec.writeExport(ctx, c)
+	if ec.exit.offline && len(c.Verifiers()) > 0 && client.IsCode(err, client.CodeNotReady) {
+		return errors.New("an archive cannot prove the live keys of its last segment; use --history or --parquet, or export from a node")
+	}
+	return err
 }
 
 // resolveHistory sets o.History if a flag asks for it, and rejects flags that would have no effect.
 func (o *exportFlags) resolveHistory() error {
 	switch isHistory := o.history || o.parquet != ""; {
-	case o.parquet == "" && o.fileBytes != 0:
-		return &usageError{"--file-size requires --parquet"}
+	case o.parquet == "" && (o.fileBytes != 0 || o.newOrigin != ""):
+		return &usageError{"--file-size and --new-origin require --parquet"}
 	case !isHistory && o.subjectValues:
 		return &usageError{"--subject-values requires --history or --parquet; an export of live keys always has those values"}
 	case !isHistory:

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,6 +19,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
+// parquetHeapBytes is the soft limit on the memory of a Parquet export, unless GOMEMLIMIT is set.
+const parquetHeapBytes = 192 << 20
+
 func (o *exportFlags) addParquetFlags(cmd *cobra.Command) {
 	cmd.Flags().Func("parquet", "add the new history as Parquet files to `DEST`: a directory or s3://bucket/prefix", func(text string) error {
 		if o.parquet = strings.TrimPrefix(text, "dir:"); o.parquet == "" || o.parquet == "-" ||
@@ -25,6 +30,7 @@ func (o *exportFlags) addParquetFlags(cmd *cobra.Command) {
 		}
 		return nil
 	})
+	cmd.Flags().StringVar(&o.newOrigin, "new-origin", "", "with --parquet, continue with the ledger of this `ORIGIN` after a restore or a failover")
 	cmd.Flags().Func("file-size", "with --parquet, start a new file after this `SIZE` of uncompressed data (default 128MiB)",
 		func(text string) (err error) {
 			if o.fileBytes, err = config.ParseSize(text); err != nil || o.fileBytes <= 0 {
@@ -47,7 +53,12 @@ func (ec *exportCmd) writeParquet(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	end := ec.out.observeBulk(&ec.flags.Observer)
-	r, err := lake.Export(ctx, c, store, lake.Options{Options: *ec.flags.History, FileBytes: ec.flags.fileBytes, Progress: ec.flags.Progress})
+	if debug.SetMemoryLimit(-1) == math.MaxInt64 { // the copies of large values are garbage
+		debug.SetMemoryLimit(parquetHeapBytes)
+	}
+	ec.flags.History.Note = ec.flags.Note
+	r, err := lake.Export(ctx, c, store, lake.Options{Options: *ec.flags.History, NewOrigin: ec.flags.newOrigin,
+		FileBytes: ec.flags.fileBytes, Progress: ec.flags.Progress})
 	end()
 	if err = errors.Join(err, objopen.Close(store)); err != nil {
 		return err

@@ -34,7 +34,8 @@ type MissingKeysError struct{ Values int }
 
 func (e *MissingKeysError) Error() string {
 	return fmt.Sprintf("values were skipped because their subject keys are missing (%d); run scribe subject restore "+
-		"with a newer backup; only if no copy exists, run scribe subject record-loss", e.Values)
+		"with a newer backup; only if no copy exists, run scribe subject record-loss. "+
+		"Do neither if the source is an archive or a backup from before their erasure", e.Values)
 }
 
 // listLive calls each for every live version, in key order. It skips the ledger's access key
@@ -88,6 +89,7 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 
 // listHistory calls each for every row of the history, as a JSON value.
 func (o *ExportOptions) listHistory(ctx context.Context, c *client.Client, each func(*item) error) error {
+	o.History.Note = o.Note
 	r, err := history.NewReader(ctx, c, *o.History)
 	if err != nil {
 		return err

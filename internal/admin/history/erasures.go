@@ -5,20 +5,14 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
-const (
-	// watchLinger is how long a watch, which has no end, is given for an erasure after the last entry.
-	// The cursor does not pass an erasure that takes longer.
-	watchLinger = 2 * time.Second
-	// maxInterruptions is the number of consecutive failures that end a watch.
-	maxInterruptions = 10
-)
+// maxInterruptions is the number of consecutive failures that end a watch.
+const maxInterruptions = 10
 
 // A status is the state of a subject's erasure from Seq on. Without a SubjectID, it only shows how far
 // the feed has read.
@@ -38,13 +32,13 @@ type erasureFeed struct {
 	covered  uint64  // all statuses below this seq have been received
 }
 
-func startErasureFeed(ctx context.Context, c *client.Client, from uint64, prefix string, isWatch bool) *erasureFeed {
+func startErasureFeed(ctx context.Context, c *client.Client, from, end uint64, prefix string, isWatch bool) *erasureFeed {
 	f := &erasureFeed{isWatch: isWatch, statuses: make(chan *status, 256), covered: from}
 	ctx, f.cancel = context.WithCancelCause(ctx)
 	go func() {
 		defer close(f.statuses)
 		if isWatch {
-			f.err = f.watch(ctx, c, from, prefix)
+			f.err = f.watch(ctx, c, from, end, prefix)
 		} else {
 			f.err = f.list(ctx, c, from)
 		}
@@ -70,9 +64,9 @@ func (f *erasureFeed) list(ctx context.Context, c *client.Client, from uint64) e
 	return nil
 }
 
-func (f *erasureFeed) watch(ctx context.Context, c *client.Client, from uint64, prefix string) error {
+func (f *erasureFeed) watch(ctx context.Context, c *client.Client, from, end uint64, prefix string) error {
 	failures := 0
-	o := client.WatchOptions{From: &from, Prefix: prefix, KeysOnly: true}
+	o := client.WatchOptions{From: &from, Until: end, Prefix: prefix, KeysOnly: true}
 	o.Erased = func(e client.Erasure) error {
 		f.statuses <- &status{Erasure: e}
 		return nil
@@ -92,20 +86,10 @@ func (f *erasureFeed) watch(ctx context.Context, c *client.Client, from uint64, 
 	return context.Cause(ctx)
 }
 
-// nextBefore returns the next status below seq, or nil. isEnd indicates that a watch may have no entry
-// at seq.
-func (f *erasureFeed) nextBefore(seq uint64, isEnd bool) (s *status, _ error) {
+// nextBefore returns the next status below seq, or nil.
+func (f *erasureFeed) nextBefore(seq uint64) (s *status, _ error) {
 	if f.head == nil && f.covered < seq {
-		var timeout <-chan time.Time
-		if f.isWatch && isEnd {
-			timeout = time.After(watchLinger)
-		}
-		select {
-		case <-timeout:
-			return nil, nil
-		case f.head = <-f.statuses:
-		}
-		if f.head == nil {
+		if f.head = <-f.statuses; f.head == nil {
 			f.covered = math.MaxUint64
 			return nil, f.err
 		}

@@ -13,7 +13,8 @@ import (
 // Options selects the rows and their contents.
 type Options struct {
 	Prefix        string
-	SubjectValues bool // include the plaintext of values that have a subject
+	SubjectValues bool         // include the plaintext of values that have a subject
+	Note          func(string) // receives notices; may be nil
 }
 
 // A Cursor is the point from which a Reader continues. The zero value is the start of the ledger.
@@ -35,6 +36,7 @@ type Reader struct {
 
 	c        *client.Client
 	erasures *erasureFeed // nil until it is needed
+	omitted  int          // values that were left out because they have a subject
 }
 
 // NewReader returns a Reader for everything that is committed.
@@ -67,8 +69,11 @@ func (r *Reader) ForEach(ctx context.Context, handle func(Row) error) error {
 		}
 	}
 	err := r.handleErasures(ctx, end, handle)
-	if err == nil && (r.erasures == nil || r.erasures.covered >= end) {
+	if err == nil {
 		r.Cursor.Next = end
+	}
+	if r.omitted > 0 && r.Note != nil {
+		r.Note(fmt.Sprintf("values with a subject were left out (%d), so totals will lack them; --subject-values includes them", r.omitted))
 	}
 	return err
 }
@@ -103,7 +108,9 @@ func (r *Reader) handleRow(row Row, handle func(Row) error) error {
 	if err := handle(row); err != nil {
 		return err
 	}
-	r.Cursor.Next++
+	if r.Cursor.Next++; row.Omitted == "subject" {
+		r.omitted++
+	}
 	r.Cursor.HasSubjects = r.Cursor.HasSubjects || row.SubjectID != ""
 	return nil
 }
@@ -114,13 +121,13 @@ func (r *Reader) handleErasures(ctx context.Context, seq uint64, handle func(Row
 		return nil
 	}
 	if r.erasures == nil {
-		r.erasures = startErasureFeed(ctx, r.c, r.Cursor.Next, r.Prefix, len(r.Scope) > 0)
+		r.erasures = startErasureFeed(ctx, r.c, r.Cursor.Next, r.Checkpoint.Size, r.Prefix, len(r.Scope) > 0)
 	}
 	if r.Cursor.Pending == nil {
 		r.Cursor.Pending = make(map[string]uint32)
 	}
 	for {
-		switch s, err := r.erasures.nextBefore(seq, seq == r.Checkpoint.Size); {
+		switch s, err := r.erasures.nextBefore(seq); {
 		case err != nil:
 			return fmt.Errorf("reading erasures: %w", err)
 		case s == nil:

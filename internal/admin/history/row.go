@@ -56,7 +56,8 @@ func entryRow(e *client.Entry, isStored bool) (Row, error) {
 	case e.Lost:
 		r.Omitted = "lost"
 	case e.KeyMissing:
-		return r, fmt.Errorf("the subject key of entry %d is missing; run scribe subject restore, or omit --subject-values", e.Seq)
+		return r, fmt.Errorf("the subject key of entry %d is missing; omit --subject-values, or run scribe subject restore "+
+			"unless the source is an archive or a backup from before the subject's erasure", e.Seq)
 	case !e.HasValue && e.Size > 0:
 		return r, errors.New("the ledger returned keys without values; an export requires a role that can read values")
 	case utf8.Valid(e.Value):

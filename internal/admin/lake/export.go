@@ -14,6 +14,8 @@ import (
 // Options configures Export.
 type Options struct {
 	history.Options
+	// NewOrigin is the origin of a restored or failed-over ledger that may continue the export.
+	NewOrigin string
 	FileBytes int64                                 // uncompressed size after which the next batch starts a new file; 0 means 128 MiB
 	Progress  func(stage string, done, total int64) // in entries; may be nil
 }
@@ -51,7 +53,7 @@ func Export(ctx context.Context, c *client.Client, store objstore.Store, o Optio
 	}
 	x := &exporter{o: o, store: store, reader: reader, state: newState(reader, len(c.Verifiers()) > 0)}
 	if last != nil {
-		if err := x.state.checkFollows(ctx, c, last); err != nil {
+		if err := x.state.checkFollows(ctx, c, last, o.NewOrigin); err != nil {
 			return Result{}, fmt.Errorf("cannot continue the export in %s: %w", store.Name(), err)
 		}
 		x.state.Part, reader.Cursor = last.Part+1, last.Cursor

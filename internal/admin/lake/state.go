@@ -48,7 +48,7 @@ func newState(r *history.Reader, isVerified bool) state {
 }
 
 // checkFollows returns an error unless s has the options and the history of last.
-func (s *state) checkFollows(ctx context.Context, c *client.Client, last *state) error {
+func (s *state) checkFollows(ctx context.Context, c *client.Client, last *state, newOrigin string) error {
 	if option := s.findDifference(last); option != "" {
 		return fmt.Errorf("it was written %s; use the same options, or a new destination", option)
 	}
@@ -58,8 +58,15 @@ func (s *state) checkFollows(ctx context.Context, c *client.Client, last *state)
 		return err
 	}
 	c.SetPin(earlier)
-	if _, err = c.Accept(ctx, s.checkpoint); client.Refused(err) || errors.Is(err, client.ErrInconclusive) {
-		return fmt.Errorf("it is from another ledger, or has entries that this ledger lacks, as after a restore; use a new destination: %w", err)
+	_, err = c.Accept(ctx, s.checkpoint)
+	if client.Refused(err) || errors.Is(err, client.ErrInconclusive) {
+		return fmt.Errorf("it is from another ledger, or has entries that this ledger lacks, as after a restore; "+
+			"use a new destination, unless the source only lags: %w", err)
+	}
+	// A staging copy extends the same history, and its rows would shut production out.
+	if origin, _, _ := strings.Cut(s.checkpoint, "\n"); err == nil && origin != earlier.Origin && origin != newOrigin {
+		return fmt.Errorf("it is from %s, and this ledger is a restored copy or a successor; if it has replaced that one, "+
+			"add --new-origin %s", earlier.Origin, origin)
 	}
 	return err
 }

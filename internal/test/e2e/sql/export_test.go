@@ -180,7 +180,7 @@ func TestExportOfSubjectsAndTenants(t *testing.T) {
 	keys.Add("acme", "--tenant", "acme", "--manage-subjects")
 	admin, tenant := "scribe --key-from "+keys.File("alice"), "scribe --key-from "+keys.File("acme")
 	exports := tenant + " export --parquet tenant --key ledger.pub; " + admin + " export acme/ --parquet admin --key ledger.pub"
-	s.WantOutput(tenant + " put acme/a secret --subject ann; " + admin + " put other x; " + exports)
+	s.WantOutput(tenant+" put acme/a secret --subject ann; "+admin+" put other x; "+exports, "left out (1)")
 	s.WantOutput(tenant + " erase ann --yes; " + tenant + " put acme/b private --subject bob; " + tenant + " subject hold ann; " + exports)
 	for _, dir := range []string{"tenant", "admin"} {
 		s.wantRows("SELECT op, writer, key, value, value_bytes, omitted, count(*) OVER (PARTITION BY subject_id) FROM '"+dir+"/*.parquet' ORDER BY seq",
@@ -192,6 +192,7 @@ func TestExportOfSubjectsAndTenants(t *testing.T) {
 	s.wantFailure(admin+" export --parquet tenant --key ledger.pub", `prefixes are ["acme/"]`)
 
 	s.WantOutput(tenant+" erase bob --yes; "+exports, "1 record in 1 file added to tenant", "1 record in 1 file added to admin")
+	s.WantOutput(admin+" put other y; "+exports, "0 records in 0 files added to tenant")
 }
 
 func TestExportDetectsOmissions(t *testing.T) {
@@ -237,6 +238,18 @@ func TestExportRejectsOtherHistoriesAndOptions(t *testing.T) {
 		}
 	}
 	s.WantOutput("rm out/part-0000000000.parquet; ! "+export, "where part-0000000000.parquet is expected")
+}
+
+func TestExportRejectsStagingCopy(t *testing.T) {
+	s := newExportSite(t)
+	s.WantOutput("scribe put a 1; scribe export --parquet out; scribe backup backup; scribe restore backup restored")
+	staging := e2e.Start(t, e2e.Options{Dir: filepath.Join(s.WorkDir, "restored")})
+	staging.Put("b", "2")
+	origin, _, _ := strings.Cut(staging.VerifierKey(), "+")
+	export := "scribe export --parquet out --endpoint " + staging.URL("")
+	s.wantFailure(export, "--new-origin "+origin)
+	s.WantOutput(export+" --new-origin "+origin, "1 record")
+	s.WantOutput(export, "0 records")
 }
 
 func TestExportOfColdSegmentsToBucket(t *testing.T) {
