@@ -115,6 +115,8 @@ func (c *contract) walkProofs() {
 	c.send(200, "GET /v1/proof/latest/v?since=1&tail=1&value=1")
 	state := stateproof.Request{Values: true, Keys: [][]byte{[]byte("b")}}
 	c.send(200, "POST /v1/proof/state?"+walkFresh+" "+string(state.Append(nil)), "Content-Type", stateproof.MediaType)
+	state.AsOf = 1
+	c.send(200, "POST /v1/proof/state?following=2 "+string(state.Append(nil)), "Content-Type", stateproof.MediaType)
 	c.send(200, "GET /checkpoint?current=1")
 	c.send(200, "GET /v1/proof/history/%FF?as_of=1&limit=1&as_of_seq=1&"+walkFresh)
 	c.send(200, "GET /v1/proof/history/v?as_of_time="+walkLater)
@@ -167,7 +169,7 @@ func (c *contract) walkLists() {
 	c.send(200, "GET /v1/watch?from=0&"+walkFilters)
 	c.send(200, "GET /v1/watch?from=0", "Accept", walkLines, "Last-Event-ID", "1").WantHeader("X-Scribe-From", "2")
 	c.send(200, "GET /v1/watch?cursor=start")
-	c.send(200, "GET /v1/watch?from=0&whole_batches=1")
+	c.send(200, "GET /v1/watch?from=0&whole_batches=1&until=1")
 	c.send(200, "GET /v1/entries?from=1000000")
 	for _, path := range []string{"/v1/watch", "/v1/entries", "/v1/history/b"} {
 		c.send(409, "GET "+path+"?cursor=0-0123456789abcdef")
