@@ -20,25 +20,6 @@ const (
 	chartFile = "peers.svg"
 )
 
-// A comparison is Scribe's rate and a peer's, for a row that has a goal.
-type comparison struct {
-	peer        string // display name
-	ratio, goal float64
-}
-
-func compare(samples []sample, r row) []comparison {
-	var out []comparison
-	sums := summarize(samples, r)
-	scribe, measured := fastest(sums, "scribe")
-	for _, name := range []string{"etcd", "Redis"} {
-		system := strings.ToLower(name)
-		if peer, ok := fastest(sums, system); measured && ok && r.goal(system) > 0 {
-			out = append(out, comparison{name, scribe.rate / peer.rate, r.goal(system)})
-		}
-	}
-	return out
-}
-
 // writeDocs updates the marked part of benchmarks.md in dir, and its chart. It rejects a run in
 // which a request failed.
 func writeDocs(dir, setting string, samples []sample) error {
@@ -60,8 +41,8 @@ func writeDocs(dir, setting string, samples []sample) error {
 		return fmt.Errorf("%s has no part between %q and %q", file, beginMark, endMark)
 	}
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "%s%s![Scribe's rate as a multiple of each peer's, and the goals](%s)\n\n", before, beginMark, chartFile)
-	out.WriteString("| requests a second<br>server CPU for each<br>p99 at half load | Scribe | etcd | Redis | bare | ratios and goals |\n" +
+	fmt.Fprintf(&out, "%s%s![Scribe's rate as a multiple of each peer's](%s)\n\n", before, beginMark, chartFile)
+	out.WriteString("| requests a second<br>server CPU for each<br>p99 at half load | Scribe | etcd | Redis | bare | ratios |\n" +
 		"|---|---|---|---|---|---|\n")
 	table := updateTable(old, samples)
 	out.WriteString(table)
@@ -71,7 +52,7 @@ func writeDocs(dir, setting string, samples []sample) error {
 }
 
 // updateTable returns the table's lines for the measured rows, and those in old for the other rows
-// that have goals. Several partial runs therefore add up to a whole table.
+// of goalRows. Several partial runs therefore add up to a whole table.
 func updateTable(old string, samples []sample) string {
 	rows, _ := parseRows("goals", "1") // a constant
 	measured := rowsOf(samples)
@@ -84,7 +65,7 @@ func updateTable(old string, samples []sample) string {
 	for _, r := range rows {
 		if slices.Contains(measured, r) {
 			fmt.Fprintf(&table, "| %s | %s | %s | %s | %s | %s |\n", r.title(), cell(samples, r, "scribe"), cell(samples, r, "etcd"),
-				cell(samples, r, "redis"), cell(samples, r, "bare"), verdicts(samples, r))
+				cell(samples, r, "redis"), cell(samples, r, "bare"), ratioCell(samples, r))
 			continue
 		}
 		for line := range strings.Lines(old) {
@@ -115,17 +96,15 @@ func cell(samples []sample, r row, system string) string {
 	return text
 }
 
-func verdicts(samples []sample, r row) string {
-	word := map[bool]string{true: "met", false: "missed"}
+// ratioCell formats Scribe's rate as a multiple of each measured peer's.
+func ratioCell(samples []sample, r row) string {
 	var lines []string
-	for _, c := range compare(samples, r) {
-		lines = append(lines, fmt.Sprintf("**%.2f** × %s, goal %g: %s", c.ratio, c.peer, c.goal, word[c.ratio >= c.goal]))
-	}
-	if half, ok := fastest(summarize(samples, r.atHalf()), "scribe"); ok && r.p99Goal() > 0 {
-		lines = append(lines, fmt.Sprintf("p99 under %d ms: %s", r.p99Goal().Milliseconds(), word[half.p99 < r.p99Goal()]))
-	}
-	if s, ok := fastest(summarize(samples, r), "scribe"); ok && r.isRange() {
-		lines = append(lines, fmt.Sprintf("p99 under %d × p50: %s", rangeTailGoal, word[s.p99 < rangeTailGoal*s.p50]))
+	sums := summarize(samples, r)
+	scribe, measured := fastest(sums, "scribe")
+	for _, name := range []string{"etcd", "Redis"} {
+		if peer, ok := fastest(sums, strings.ToLower(name)); measured && ok {
+			lines = append(lines, fmt.Sprintf("**%.2f** × %s", scribe.rate/peer.rate, name))
+		}
 	}
 	return strings.Join(lines, "<br>")
 }

@@ -6,14 +6,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 const (
 	rowNames = "tls-put, tls-get, put, get, stale, stream, one-put, one-get, range, range-100, watch, transfer, " +
 		"verified-get, verified-put, raft, go-get, go-many, go-range, go-transact, go-put, go-one-put, go-verified-get, " +
 		"go-verified-many, go-verified-range, go-verified-transact, go-verified-put, go-verified-one-put"
-	// goalRows lists the rows that have goals, in the order of the table. The stream runs last on
+	// goalRows lists the rows of the published table, in order. The stream runs last on
 	// its node, because it leaves millions of entries.
 	goalRows = "tls-put@1,tls-get@1,tls-put@3,tls-get@3," +
 		"put@1,get@1,one-put@1,one-get@1,verified-get@1,verified-put@1,stream@1,put@3,get@3,stale@3,transfer@3," +
@@ -130,23 +129,4 @@ func (r row) load(o Options) load {
 		l.conns = goCallers
 	}
 	return l
-}
-
-// goal returns the target ratio of Scribe's rate to a peer's, or 0.
-func (r row) goal(peer string) float64 {
-	return map[string]float64{
-		"tls-put@1 etcd": 2.5, "tls-get@1 etcd": 2.5, "tls-put@3 etcd": 3, "tls-get@3 etcd": 3,
-		"range@1 etcd": 3, "range-100@1 etcd": 3, "range@3 etcd": 3, "range-100@3 etcd": 3, "watch@1 etcd": 1,
-		"put@1 etcd": 1.6, "put@1 redis": 0.85, "get@1 etcd": 1.5,
-		"one-put@1 redis": 1, "one-get@1 redis": 0.7, "stream@1 redis": 0.6,
-		"put@3 etcd": 2.3, "get@3 etcd": 1.4, "stale@3 etcd": 1.5, "transfer@3 etcd": 2, "raft etcd": 2,
-	}[r.id()+" "+peer]
-}
-
-// rangeTailGoal is the target ratio of a range page's p99 latency to its median.
-const rangeTailGoal = 5
-
-// p99Goal returns the target p99 latency at half of Scribe's peak rate, or 0.
-func (r row) p99Goal() time.Duration {
-	return map[string]time.Duration{"put@1": 10, "get@1": 1, "put@3": 50, "get@3": 10}[r.id()] * time.Millisecond
 }

@@ -77,7 +77,7 @@ func TestDocsKeepWhatIsNotMarked(t *testing.T) {
 	}
 	err := writeDocs(dir, "", samples)
 	page, _ := os.ReadFile(file)
-	want := regexp.MustCompile(`(?s)^above\n.*2\.00\*\* × etcd, goal 1\.6: met.*0\.50\*\* × Redis, goal 0\.85: missed.*\nbelow$`)
+	want := regexp.MustCompile(`(?s)^above\n.*2\.00\*\* × etcd<br>\*\*0\.50\*\* × Redis \|.*\nbelow$`)
 	if err != nil || !want.Match(page) || bytes.Contains(page, []byte("outdated")) {
 		t.Fatalf("%s, %v", page, err)
 	}
@@ -87,7 +87,7 @@ func TestDocsKeepWhatIsNotMarked(t *testing.T) {
 	err = writeDocs(dir, "", samples)
 	page, _ = os.ReadFile(file)
 	svg, _ := os.ReadFile(filepath.Join(dir, chartFile))
-	want = regexp.MustCompile(`(?s)PUT, TLS and authentication, 1 node.*goal 2\.5.*PUT, 1 node.*goal 1\.6`)
+	want = regexp.MustCompile(`(?s)PUT, TLS and authentication, 1 node.*2\.00.*PUT, 1 node.*2\.00`)
 	if err != nil || !want.Match(page) || !want.Match(svg) {
 		t.Fatalf("a partial run did not keep the other rows: %s, %s, %v", page, svg, err)
 	}
