@@ -1,0 +1,40 @@
+package docs
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/storage/s3test"
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+)
+
+// TestProductionPage runs the page's commands in one shell, as a reader does. Only the ports differ.
+func TestProductionPage(t *testing.T) {
+	t.Parallel()
+	ports := e2e.FreePorts(t, 2)
+	script := strings.NewReplacer("http://127.0.0.1:7070", s3test.Start(t).Endpoint,
+		":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1"),
+	).Replace(strings.Join(e2e.Commands(t, "docs/getting-started/production.md", "production"), "\n"))
+	const stopNodes = "trap 'status=$?; set +e; kill -9 $(jobs -p); wait; ((status)) && tail -n 20 *.log; exit $status' EXIT\n"
+
+	ctx, cancel := context.WithTimeout(t.Context(), 4*e2e.WaitTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", stopNodes+script)
+	cmd.Dir = t.TempDir()
+	cmd.Env = append(e2e.CleanEnv(), "PATH="+e2e.BinDir()+":"+os.Getenv("PATH"), "HOME="+cmd.Dir, "XDG_CONFIG_HOME="+cmd.Dir)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for _, want := range []string{"balance 100", "Ann Lee", "Nodes that answered: 3 of 3"} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
+		}
+	}
+}
