@@ -30,7 +30,7 @@ type Complete struct {
 }
 
 // CheckComplete verifies a response from /v1/proof/range offline, in the default or the compact
-// form, using only the ledger's verifier keys. docs/guides/proofs.md describes what it proves.
+// form, using only the ledger's verifier keys. docs/reference/proofs.md describes what it proves.
 // [Refused] reports true for its verification errors.
 func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	p, err := verify.CheckComplete(answer, verify.CompleteClaim{Start: claim.Start, End: claim.End,

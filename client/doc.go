@@ -106,7 +106,7 @@
 // as of a seq or a time. Entries and Watch prove each entry by its position in the ledger. They
 // also prove that no entry is omitted, even with a Prefix. The client applies a [Filter] itself, to
 // the proven list. A read whose proof the caller may not fetch fails with [ErrUnprovable].
-// docs/guides/proofs.md specifies the proofs, and the checks of receipts.
+// docs/reference/proofs.md specifies the proofs, and the checks of receipts.
 //
 // The following is not proven:
 //

@@ -39,7 +39,7 @@ type Latest struct {
 func (l *Latest) Live() bool { return l.Newest != nil && l.Newest.Op == tlog.OpPut }
 
 // CheckLatest verifies a response from /v1/proof/latest offline, using only the ledger's verifier
-// keys. docs/guides/proofs.md describes what it proves. [Refused] reports true for its verification
+// keys. docs/reference/proofs.md describes what it proves. [Refused] reports true for its verification
 // errors. It rejects a response to a request with the since parameter, which it cannot verify.
 func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
 	l, err := verify.CheckLatest(answer, verify.LatestClaim(claim), false)

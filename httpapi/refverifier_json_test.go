@@ -1,6 +1,6 @@
 package httpapi
 
-// This file implements the "JSON" section of docs/guides/proofs.md for the reference verifier.
+// This file implements the "JSON" section of docs/reference/format/verifier.md for the reference verifier.
 
 import (
 	"bytes"

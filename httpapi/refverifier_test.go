@@ -1,7 +1,7 @@
 package httpapi
 
 // The reference verifier checks newest-version, absence and range proofs. It was written from
-// docs/guides/proofs.md alone and imports only the standard library. Its rules are numbered as on
+// docs/reference/format/verifier.md alone and imports only the standard library. Its rules are numbered as on
 // that page. If it disagrees with the implementation, the page determines which one is wrong.
 
 import (

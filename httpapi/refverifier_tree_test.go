@@ -1,6 +1,6 @@
 package httpapi
 
-// This file implements the "Records", "Trees" and "Checkpoints" sections of docs/guides/proofs.md
+// This file implements the "Records", "Trees" and "Checkpoints" sections of docs/reference/format/verifier.md
 // for the reference verifier.
 
 import (

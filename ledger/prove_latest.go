@@ -16,7 +16,7 @@ import (
 
 // A LatestProof proves which version of a key is the newest among the first AsOf entries, or that
 // the key has no version among them. With a Tail, it proves the same for all entries of the
-// checkpoint. See docs/guides/proofs.md for why it is sound.
+// checkpoint. See docs/reference/format/verifier.md for why it is sound.
 type LatestProof struct {
 	AsOf       uint64
 	Newest     *Entry // without a large value; may be a tombstone; nil if there is none

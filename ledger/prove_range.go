@@ -28,7 +28,7 @@ type RangeProofOptions struct {
 	Yield func() error
 }
 
-// A RangeProof proves the newest version of every key in [Start, End). See docs/guides/proofs.md
+// A RangeProof proves the newest version of every key in [Start, End). See docs/reference/format/verifier.md
 // for why it is sound.
 type RangeProof struct {
 	AsOf       uint64

@@ -1,6 +1,6 @@
 // Package verify checks the proofs and documents that a ledger returns as JSON or text. It performs no
 // I/O and reads no clock, so a result depends only on the arguments. Package stateproof checks the
-// binary format. The formats are specified in docs/reference/format and docs/guides/proofs.md.
+// binary format. The formats are specified in docs/reference/format.
 //
 // The files, in reading order:
 //

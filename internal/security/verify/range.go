@@ -49,7 +49,7 @@ type wireSegment struct {
 }
 
 // CheckComplete verifies a response from /v1/proof/range offline, in the default or the compact
-// form, using only the ledger's verifier keys. docs/guides/proofs.md describes what it proves.
+// form, using only the ledger's verifier keys. docs/reference/proofs.md describes what it proves.
 func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	var w wireComplete
 	if err := decodeStrict(answer, &w); err != nil {
