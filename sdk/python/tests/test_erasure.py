@@ -366,7 +366,7 @@ def test_add_to_a_subject(client: Client, prefix: str) -> None:
     put, add = scribe.Put(prefix, "1", subject=prefix), scribe.Add(prefix, 1)
     with pytest.raises(scribe.AddRejectedError, match="add_to_subject"):
         client.batch([put, add])
-    for earlier in (put, scribe.Delete(prefix)):
-        client.batch([earlier])
+    for earlier in ([put], [scribe.Delete(prefix)] * 2):
+        client.batch(earlier)
         with pytest.raises(scribe.AddRejectedError, match="add_to_subject"):
             client.batch([add])

@@ -83,7 +83,7 @@ async def _has_subject(prover: Prover, writes: list[Operation], state: Record | 
     for op in reversed(writes):
         if op.subject or op.no_subject:
             return bool(op.subject)
-    if state and state.op != PUT and state.seq:  # A deleted key keeps its subject.
+    while state and state.op != PUT and state.seq:  # A deleted key keeps its subject.
         state = (await prover.prove_version(state.key, state.seq - 1)).record
     return bool(state and state.envelope)
 
