@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -41,7 +41,7 @@ func runBaseline(p plan) error {
 		return int(n*uint64(i+1)/uint64(len(parts)) - n*uint64(i)/uint64(len(parts)))
 	}
 	buffers := sync.Pool{New: func() any { return new([piece]byte) }}
-	return phase.Together(runtime.GOMAXPROCS(0), len(parts), func(i int) error {
+	return measure.Together(runtime.GOMAXPROCS(0), len(parts), func(i int) error {
 		f, err := os.Open(parts[i].file)
 		if err != nil {
 			return err

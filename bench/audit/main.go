@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -46,7 +46,7 @@ func main() {
 	flag.Parse()
 	var err error
 	if *child != "" {
-		err = phase.Answer(*child, os.Stdout, runOnce)
+		err = measure.Answer(*child, os.Stdout, runOnce)
 	} else {
 		err = run(*dir, *entries, *rounds, *profile, *faults, *hasher)
 	}
@@ -97,7 +97,7 @@ func compareRuns(p plan, rounds int, profile string) error {
 		for _, bare := range []bool{i%2 == 0, i%2 != 0} {
 			p.Bare, p.Profile = bare, profile
 			var got figures
-			if err := phase.Child(context.Background(), os.Args[0], p, &got); err != nil {
+			if err := measure.Child(context.Background(), os.Args[0], p, &got); err != nil {
 				return err
 			}
 			sides[bare] = append(sides[bare], got)

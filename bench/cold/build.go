@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -25,7 +25,7 @@ func runBuild(p plan) (figures, error) {
 		return nil, err
 	}
 	const loaders, batch = 4, 1000
-	err = phase.Together(loaders, (p.Entries+batch-1)/batch, func(i int) error {
+	err = measure.Together(loaders, (p.Entries+batch-1)/batch, func(i int) error {
 		return m.load(i*batch, min(batch, p.Entries-i*batch))
 	})
 	if err == nil {

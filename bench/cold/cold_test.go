@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 var (
@@ -36,7 +36,7 @@ var (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if *childPlan != "" {
-		if err := phase.Answer(*childPlan, os.Stdout, runPhase); err != nil {
+		if err := measure.Answer(*childPlan, os.Stdout, runPhase); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}

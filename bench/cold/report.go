@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // A row of the report has a measurement, its baseline and the goal.
@@ -66,9 +66,9 @@ func (l *lab) report(w io.Writer) {
 		if !ok {
 			continue
 		}
-		cells := []string{r.ours, phase.Number(ours), "–", "–", "–", "–"}
+		cells := []string{r.ours, measure.Number(ours), "–", "–", "–", "–"}
 		if against, ok := l.median(r.against); ok {
-			cells[2], cells[3], cells[4] = r.against, phase.Number(against), fmt.Sprintf("%.2f", ours/against)
+			cells[2], cells[3], cells[4] = r.against, measure.Number(against), fmt.Sprintf("%.2f", ours/against)
 		}
 		if r.goal != "" {
 			cells[5] = r.goal

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -96,7 +96,7 @@ func runDownload(p plan) (out figures, err error) {
 		}
 	}
 	began := time.Now()
-	err = phase.Together(p.Gets, len(list), func(i int) error {
+	err = measure.Together(p.Gets, len(list), func(i int) error {
 		x := list[i]
 		r, err := store.Get(ctx, x.object, x.off, x.n)
 		if err != nil {

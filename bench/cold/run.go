@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
@@ -145,7 +145,7 @@ func (l *lab) phase(ctx context.Context, name string) error {
 	}
 	began := time.Now()
 	var got figures
-	if err := phase.Child(ctx, l.opts.Program, p, &got); err != nil {
+	if err := measure.Child(ctx, l.opts.Program, p, &got); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	fmt.Fprintf(l.opts.Log, "%-10s %6.1fs", name, time.Since(began).Seconds())

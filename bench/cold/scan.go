@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -97,7 +97,7 @@ func runScanPlain(p plan) (out figures, err error) {
 		buffers <- make([]byte, p.PieceBytes)
 	}
 	began := time.Now()
-	err = phase.Together(p.Gets, len(list), func(i int) error {
+	err = measure.Together(p.Gets, len(list), func(i int) error {
 		buf := <-buffers
 		defer func() { buffers <- buf }()
 		return objstore.ReadAt(ctx, store, list[i].object, buf[:list[i].n], list[i].off)

@@ -15,7 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/feature/s3/transfermanager/types"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -109,7 +109,7 @@ func (p plan) measureUploads(steps ...step) (out figures, err error) {
 			return nil, err
 		}
 		began := time.Now()
-		err = phase.Together(p.Files, u.tasks, func(i int) error { return x.do(ctx, store, &u, i) })
+		err = measure.Together(p.Files, u.tasks, func(i int) error { return x.do(ctx, store, &u, i) })
 		out.rate(x.name, u.bytes, time.Since(began))
 		grown, gerr := growth()
 		out.add(x.name+": memory grew by, MiB", float64(grown.all)/(1<<20))

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -52,7 +52,7 @@ func runWrites(p plan) (out figures, err error) {
 			long = p.Calm
 		}
 		for left := long; left > 0; left -= writesWindow {
-			window, before := min(writesWindow, left), phase.Stolen()
+			window, before := min(writesWindow, left), measure.Stolen()
 			times, err := m.writeFor(p, window, &number)
 			if err != nil {
 				return err
@@ -60,7 +60,7 @@ func runWrites(p plan) (out figures, err error) {
 			switch {
 			case !record:
 				continue
-			case !phase.Calm(phase.Stolen()-before, window):
+			case !measure.Calm(measure.Stolen()-before, window):
 				robbed++
 			default:
 				took[condition] = append(took[condition], times...)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/localnode"
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/client"
 )
 
@@ -71,7 +71,7 @@ func randomAccount() int { return 1 + rand.IntN(*accounts) }
 func (b *bank) newRow(name string, payee func() int, prove bool) row {
 	return row{name, func(ctx context.Context) (float64, error) {
 		began, before := time.Now(), b.transfers.Load()
-		err := phase.Together(*callers, *callers, func(int) (err error) {
+		err := measure.Together(*callers, *callers, func(int) (err error) {
 			for err == nil && time.Since(began) < window() {
 				err = b.transfer(ctx, randomAccount(), payee(), prove)
 			}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/localnode"
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // Account 0 is the hot one. It and the accounts 1 to -accounts start with openingBalance.
@@ -95,7 +95,7 @@ func compare(ctx context.Context, rows []row) error {
 	}
 	median := func(i int) float64 { return slices.Sorted(slices.Values(rates[i]))[*rounds/2] }
 	for i, r := range rows {
-		fmt.Printf("%-32s %7s/s  ratio %5.2f  rounds %.0f\n", r.name, phase.Number(median(i)), median(i)/median(0), rates[i])
+		fmt.Printf("%-32s %7s/s  ratio %5.2f  rounds %.0f\n", r.name, measure.Number(median(i)), median(i)/median(0), rates[i])
 	}
 	return nil
 }

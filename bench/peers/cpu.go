@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // clockTick is the unit of /proc/<pid>/stat on Linux: USER_HZ is 100 on every architecture that Go
@@ -18,7 +18,7 @@ const clockTick = 10 * time.Millisecond
 // processTime returns the user and system CPU time of a process, including its threads and
 // children.
 func processTime(pid int) (time.Duration, error) {
-	total, err := phase.CPUTime(pid)
+	total, err := measure.CPUTime(pid)
 	if err != nil {
 		return 0, err
 	}
@@ -28,7 +28,7 @@ func processTime(pid int) (time.Duration, error) {
 	}
 	running, err := children(pid)
 	for _, child := range running {
-		t, _ := phase.CPUTime(child) // A child that has just exited is included in the next reading.
+		t, _ := measure.CPUTime(child) // A child that has just exited is included in the next reading.
 		total += t
 	}
 	return total + ended, err

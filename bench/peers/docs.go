@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 const (
@@ -82,16 +82,16 @@ func cell(samples []sample, r row, system string) string {
 	if !ok {
 		return "–"
 	}
-	text := phase.Number(s.rate) + "<br>" + phase.Number(s.serverCPU)
+	text := measure.Number(s.rate) + "<br>" + measure.Number(s.serverCPU)
 	if s.afterCPU >= s.serverCPU/20 {
-		text += " + " + phase.Number(s.afterCPU)
+		text += " + " + measure.Number(s.afterCPU)
 	}
 	text += " µs"
 	if r.isRange() {
-		text += "<br>p50 " + phase.Number(1000*s.p50.Seconds()) + ", p99 " + phase.Number(1000*s.p99.Seconds()) + " ms"
+		text += "<br>p50 " + measure.Number(1000*s.p50.Seconds()) + ", p99 " + measure.Number(1000*s.p99.Seconds()) + " ms"
 	}
 	if half, ok := fastest(summarize(samples, r.atHalf()), system); ok {
-		text += "<br>" + phase.Number(1000*half.p99.Seconds()) + " ms"
+		text += "<br>" + measure.Number(1000*half.p99.Seconds()) + " ms"
 	}
 	return text
 }
@@ -115,5 +115,5 @@ func (o Options) setting() string {
 	_, model, _ := strings.Cut(string(info), "model name\t: ")
 	model, _, _ = strings.Cut(model, "\n")
 	return fmt.Sprintf("%s, %d cores. %d callers, %s keys of %d bytes, values of %d bytes, raft batches of %d; medians of %d windows of %v",
-		cmp.Or(model, runtime.GOARCH), runtime.NumCPU(), o.Conns, phase.Number(float64(o.Keys)), keyBytes, o.Value, o.Batch, o.Rounds, o.Measured)
+		cmp.Or(model, runtime.GOARCH), runtime.NumCPU(), o.Conns, measure.Number(float64(o.Keys)), keyBytes, o.Value, o.Batch, o.Rounds, o.Measured)
 }

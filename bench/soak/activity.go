@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // An activity holds the totals whose growth can explain a slow period.
@@ -31,7 +31,7 @@ func (s *server) readActivity(ctx context.Context) (activity, error) {
 		return a, err
 	}
 	for _, pid := range []int{s.cmd.Process.Pid, os.Getpid()} {
-		own, err := phase.CPUTime(pid)
+		own, err := measure.CPUTime(pid)
 		if err != nil {
 			return a, err
 		}

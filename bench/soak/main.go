@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 const (
@@ -167,9 +167,9 @@ type tally struct {
 
 func (t *tally) measure(s *server, do func(*caller) error) error {
 	began := time.Now()
-	before, errBefore := phase.CPUTime(s.cmd.Process.Pid)
+	before, errBefore := measure.CPUTime(s.cmd.Process.Pid)
 	err := s.runCallers(do)
-	after, errAfter := phase.CPUTime(s.cmd.Process.Pid)
+	after, errAfter := measure.CPUTime(s.cmd.Process.Pid)
 	t.elapsed, t.cpu = t.elapsed+time.Since(began), t.cpu+after-before
 	return cmp.Or(err, errBefore, errAfter)
 }

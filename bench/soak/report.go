@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // The columns of the report.
@@ -55,9 +55,9 @@ func printLine(out io.Writer, label string, f figures) {
 		case math.IsNaN(v), math.IsInf(v, 0):
 			cells[i] = "–"
 		case v >= 100:
-			cells[i] = phase.Number(math.Round(v))
+			cells[i] = measure.Number(math.Round(v))
 		default:
-			cells[i] = phase.Number(v)
+			cells[i] = measure.Number(v)
 		}
 	}
 	printCells(out, label, cells)
@@ -92,7 +92,7 @@ func printOutliers(out io.Writer, periods []figures) {
 		return
 	}
 	median, worst := medians(periods), 0.0
-	fmt.Fprintf(out, "\np99 of each period, relative to the median of %s ms", phase.Number(median[p99]))
+	fmt.Fprintf(out, "\np99 of each period, relative to the median of %s ms", measure.Number(median[p99]))
 	var outliers []int
 	for i, f := range periods {
 		if i%10 == 0 {

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // A server is a process under load.
@@ -79,7 +79,7 @@ func (s *server) stop() {
 
 // runCallers runs all callers concurrently. The first error ends the run.
 func (s *server) runCallers(do func(*caller) error) error {
-	return phase.Together(callers, callers, func(i int) error {
+	return measure.Together(callers, callers, func(i int) error {
 		err := do(s.callers[i])
 		if err != nil {
 			s.fail(err)

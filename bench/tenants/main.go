@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/localnode"
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/client"
 )
 
@@ -138,7 +138,7 @@ func compare(ctx context.Context, name string, do call, sides ...[]*client.Clien
 	for range 1 + *rounds {
 		for side, clients := range sides {
 			began := time.Now()
-			if err := phase.Together(callers, *active, func(i int) error { return do(ctx, clients[i], i) }); err != nil {
+			if err := measure.Together(callers, *active, func(i int) error { return do(ctx, clients[i], i) }); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 			rates[side] = append(rates[side], float64(*active)/time.Since(began).Seconds())

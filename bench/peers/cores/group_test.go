@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 var sides = map[string]func(batch, size int) (*Group, error){"scribe": Scribe, "etcd": Etcd}
@@ -35,11 +35,11 @@ func BenchmarkCommit(b *testing.B) {
 			b.Run(fmt.Sprintf("%s/batch=%d", name, batch), func(b *testing.B) {
 				g, err := found(batch, 256)
 				b.ReportAllocs()
-				before, errBefore := phase.CPUTime(os.Getpid())
+				before, errBefore := measure.CPUTime(os.Getpid())
 				for err == nil && b.Loop() {
 					err = g.commit()
 				}
-				after, errAfter := phase.CPUTime(os.Getpid())
+				after, errAfter := measure.CPUTime(os.Getpid())
 				if err := cmp.Or(err, errBefore, errAfter); err != nil {
 					b.Fatal(err)
 				}

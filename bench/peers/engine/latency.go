@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // latencies is a histogram of durations, with buckets at most 1/64 of their value wide.
@@ -91,15 +91,15 @@ func (t *timings) watch() {
 	const window = time.Second
 	tick := time.NewTicker(window)
 	defer tick.Stop()
-	for before := phase.Stolen(); ; {
+	for before := measure.Stolen(); ; {
 		select {
 		case <-tick.C:
 		case <-t.stop:
 			return
 		}
-		now, last := phase.Stolen(), t.window.Swap(newLatencies())
+		now, last := measure.Stolen(), t.window.Swap(newLatencies())
 		t.windows++
-		if phase.Calm(now-before, window) {
+		if measure.Calm(now-before, window) {
 			t.calm.merge(last)
 		} else {
 			t.disturbed++

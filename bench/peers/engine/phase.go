@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 )
 
@@ -71,7 +71,7 @@ func runBulk(p plan) (out figures, err error) {
 	const loaders = 4
 	memory := watchMemory()
 	cost, err := p.write(func(s store) error {
-		return phase.Together(loaders, (p.Entries+p.Batch-1)/p.Batch, func(i int) error {
+		return measure.Together(loaders, (p.Entries+p.Batch-1)/p.Batch, func(i int) error {
 			first := i * p.Batch
 			return s.Load(first, min(p.Batch, p.Entries-first))
 		})
@@ -102,7 +102,7 @@ func runDurable(p plan) (out figures, err error) {
 		if p.Soak > 0 {
 			total, until = 1<<62, time.Now().Add(p.Soak)
 		}
-		err := phase.Together(p.Writers, total, func(i int) error {
+		err := measure.Together(p.Writers, total, func(i int) error {
 			kv := dataset.AppendValue(dataset.AppendKey(make([]byte, 0, dataset.EntryBytes), uint64(i)), uint64(i))
 			at := time.Now()
 			if p.Soak > 0 && at.After(until) {
@@ -197,7 +197,7 @@ func runCrash(p plan) (figures, error) {
 		return nil, err
 	}
 	const batch = 100
-	err = phase.Together(4, int(p.LogBytes/dataset.EntryBytes/batch), func(i int) error { return s.Load(i*batch, batch) })
+	err = measure.Together(4, int(p.LogBytes/dataset.EntryBytes/batch), func(i int) error { return s.Load(i*batch, batch) })
 	return nil, errors.Join(err, s.Sync()) // The process exits without closing the store.
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // goals holds the target for each figure. A target is a ratio of Scribe to Pebble. If absolute is
@@ -98,7 +98,7 @@ func report(w io.Writer, r results) {
 	fmt.Fprintln(w, head)
 	fmt.Fprintln(w, rule)
 	for _, x := range rows(r) {
-		cells := []string{x.name, phase.Number(x.pebble), phase.Number(x.scribe), "–", "–", "–"}
+		cells := []string{x.name, measure.Number(x.pebble), measure.Number(x.scribe), "–", "–", "–"}
 		if x.hasPebble {
 			cells[3] = fmt.Sprintf("%.2f", x.ratio)
 		}
@@ -109,7 +109,7 @@ func report(w io.Writer, r results) {
 			cells[5] = g
 		}
 		if len(r["device"]) > 0 {
-			cells = append(cells, phase.Number(x.device))
+			cells = append(cells, measure.Number(x.device))
 		}
 		fmt.Fprintln(w, "| "+strings.Join(cells, " | ")+" |")
 	}

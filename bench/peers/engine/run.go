@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/phase"
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 )
 
@@ -109,7 +109,7 @@ func runRound(ctx context.Context, o Options, round int, dir string, out results
 			}
 			began := time.Now()
 			var got figures
-			if err := phase.Child(ctx, o.Program, p, &got); err != nil {
+			if err := measure.Child(ctx, o.Program, p, &got); err != nil {
 				return fmt.Errorf("%s of %s: %w", x.name, side, err)
 			}
 			fmt.Fprintf(o.Log, "round %d  %-8s %-7s %6.1fs", round+1, x.name, side, time.Since(began).Seconds())
