@@ -9,7 +9,7 @@ FUZZTIME ?= 60s
 SEEDS ?= 2000
 OPS ?= 10000
 QUIET ?= 1h
-# Extra flags for `make bench-peers`.
+# Extra flags for `make bench-peers` and `make load`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
 TAGS := alerts,containers,etcd,netns,proxies,regions,runbook,sdk,sql,upgrade
@@ -359,8 +359,8 @@ bench: ## run all Go benchmarks; see docs/reference/benchmarks.md
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 .PHONY: load
-load: build ## compare the node with a bare HTTP handler under load (needs wrk)
-	$(GO) run ./bench/load --node $(BIN)/scribe-node
+load: build ## compare the node with a bare HTTP handler under load
+	$(GO) run -C bench/peers . -rows get,put,second-get,sealed-get -members 1 -drivers scribe,bare -rounds 3 -scribe-node $(abspath $(BIN))/scribe-node $(PEERS)
 
 .PHONY: bench-peers
 bench-peers: ## compare Scribe with etcd, Redis and a bare handler for 10 minutes, and update docs/reference/benchmarks.md (needs redis-server)

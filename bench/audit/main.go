@@ -9,9 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/pprof"
-	"slices"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
@@ -92,32 +89,20 @@ func compareRuns(p plan, rounds int, profile string) error {
 	if rounds <= 0 {
 		return nil
 	}
-	sides := map[bool][]figures{}
-	for i := range rounds {
-		for _, bare := range []bool{i%2 == 0, i%2 != 0} {
-			p.Bare, p.Profile = bare, profile
-			var got figures
-			if err := measure.Child(context.Background(), os.Args[0], p, &got); err != nil {
-				return err
-			}
-			sides[bare] = append(sides[bare], got)
-			fmt.Printf("%-6s %6.2f s, processors %6.2f s, %4.0f MiB\n", map[bool]string{true: "bare", false: "audit"}[bare], got.Wall.Seconds(),
-				got.CPU.Seconds(), got.HeapMiB)
+	wall, cpu := map[bool][]time.Duration{}, map[bool][]time.Duration{}
+	for _, bare := range measure.Alternate(rounds, true, false) {
+		p.Bare, p.Profile = bare, profile
+		var got figures
+		if err := measure.Child(context.Background(), os.Args[0], p, &got); err != nil {
+			return err
 		}
+		wall[bare], cpu[bare] = append(wall[bare], got.Wall), append(cpu[bare], got.CPU)
+		fmt.Printf("%-6s %6.2f s, processors %6.2f s, %4.0f MiB\n", map[bool]string{true: "bare", false: "audit"}[bare], got.Wall.Seconds(),
+			got.CPU.Seconds(), got.HeapMiB)
 	}
-	wall := median(sides[true], func(f figures) time.Duration { return f.Wall }) / median(sides[false], func(f figures) time.Duration { return f.Wall })
-	cpu := median(sides[true], func(f figures) time.Duration { return f.CPU }) / median(sides[false], func(f figures) time.Duration { return f.CPU })
-	fmt.Printf("%d entries, %d tree nodes: the audit has %.2f of the speed of reading and hashing alone; by processor time %.2f\n", p.Entries, p.Nodes, wall, cpu)
+	fmt.Printf("%d entries, %d tree nodes: the audit has %s of the speed of reading and hashing alone; by processor time %s\n", p.Entries, p.Nodes,
+		measure.Ratio(measure.Median(wall[true]), measure.Median(wall[false])), measure.Ratio(measure.Median(cpu[true]), measure.Median(cpu[false])))
 	return nil
-}
-
-func median(all []figures, of func(figures) time.Duration) float64 {
-	var v []float64
-	for _, f := range all {
-		v = append(v, of(f).Seconds())
-	}
-	slices.Sort(v)
-	return v[len(v)/2]
 }
 
 // runOnce runs one side in the current process, which is a child.
@@ -128,37 +113,12 @@ func runOnce(p plan) (f figures, err error) {
 	} else {
 		err = runAudit(p)
 	}
-	var used syscall.Rusage
-	err = errors.Join(err, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
-	return figures{time.Since(began), time.Duration(used.Utime.Nano() + used.Stime.Nano()), peak()}, err
+	cpu, errCPU := measure.CPUTime(os.Getpid())
+	return figures{time.Since(began), cpu, peak()}, errors.Join(err, errCPU)
 }
 
-// watchMemory samples the process's memory until peak is called.
 func watchMemory() (peak func() float64) {
-	result := make(chan float64)
-	go func() {
-		for most := 0.0; ; {
-			select {
-			case <-time.After(50 * time.Millisecond):
-				most = max(most, anonymousMiB())
-			case result <- most:
-				return
-			}
-		}
-	}()
-	return func() float64 { return max(<-result, anonymousMiB()) }
-}
-
-// anonymousMiB returns the process's current memory, excluding mapped files.
-func anonymousMiB() float64 {
-	b, _ := os.ReadFile("/proc/self/status")
-	for line := range strings.Lines(string(b)) {
-		var kib float64
-		if n, _ := fmt.Sscanf(line, "RssAnon: %f", &kib); n == 1 {
-			return kib / 1024
-		}
-	}
-	return 0
+	return measure.WatchMemory(measure.Anonymous, 50*time.Millisecond)
 }
 
 func runAudit(p plan) error {

@@ -58,7 +58,7 @@ func BenchmarkCold(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer func() {
-		fmt.Printf("\n%d entries, %d rounds\n\n", *entries, *rounds)
+		fmt.Printf("\n%d entries, %d rounds\n", *entries, *rounds)
 		l.report(os.Stdout)
 		if err := l.close(); err != nil {
 			b.Error(err)

@@ -20,6 +20,8 @@ func (f *figures) rate(name string, bytes int64, took time.Duration) {
 	f.add(name+", MB/s", float64(bytes)/1e6/took.Seconds())
 }
 
+func ms(d time.Duration) float64 { return d.Seconds() * 1e3 }
+
 // phases maps names to phases. build must run before the phases that read its data.
 var phases = map[string]func(plan) (figures, error){
 	"build": runBuild,

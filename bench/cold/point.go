@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -57,12 +58,12 @@ func runPoint(p plan) (out figures, err error) {
 			return nil, err
 		}
 	}
-	store, own := quantile(plain, 0.5), quantile(ours, 0.5)
+	store, own := measure.Percentile(plain, 50), measure.Percentile(ours, 50)
 	out.add("point read: the store's own GET, median, ms", ms(store))
 	out.add("point read, median, ms", ms(own))
 	out.add("point read: difference of medians, ms", ms(own-store))
-	out.add("point read: the store's own GET, p99, ms", ms(quantile(plain, 0.99)))
-	out.add("point read, p99, ms", ms(quantile(ours, 0.99)))
+	out.add("point read: the store's own GET, p99, ms", ms(measure.Percentile(plain, 99)))
+	out.add("point read, p99, ms", ms(measure.Percentile(ours, 99)))
 	return out, nil
 }
 

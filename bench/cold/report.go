@@ -1,10 +1,8 @@
 package cold
 
 import (
-	"fmt"
+	"cmp"
 	"io"
-	"slices"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
@@ -49,30 +47,18 @@ var rows = []row{
 }
 
 func (l *lab) median(name string) (float64, bool) {
-	v := slices.Clone(l.results[name])
-	if len(v) == 0 {
-		return 0, false
-	}
-	slices.Sort(v)
-	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2, true
+	return measure.Median(l.results[name]), len(l.results[name]) > 0
 }
 
 // report writes the table of results.
 func (l *lab) report(w io.Writer) {
-	fmt.Fprintln(w, "| | Scribe | beside | | ratio | goal |")
-	fmt.Fprintln(w, "|---|---|---|---|---|---|")
+	table := measure.NewTable(w, "", "Scribe", "beside", "", "ratio", "goal")
 	for _, r := range rows {
-		ours, ok := l.median(r.ours)
-		if !ok {
-			continue
+		ours, isMeasured := l.median(r.ours)
+		if against, ok := l.median(r.against); isMeasured && ok {
+			table.Row(r.ours, ours, r.against, against, measure.Ratio(ours, against), cmp.Or(r.goal, "–"))
+		} else if isMeasured {
+			table.Row(r.ours, ours, "–", "–", "–", cmp.Or(r.goal, "–"))
 		}
-		cells := []string{r.ours, measure.Number(ours), "–", "–", "–", "–"}
-		if against, ok := l.median(r.against); ok {
-			cells[2], cells[3], cells[4] = r.against, measure.Number(against), fmt.Sprintf("%.2f", ours/against)
-		}
-		if r.goal != "" {
-			cells[5] = r.goal
-		}
-		fmt.Fprintln(w, "| "+strings.Join(cells, " | ")+" |")
 	}
 }

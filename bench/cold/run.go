@@ -1,13 +1,13 @@
 package cold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
@@ -40,33 +40,11 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	for _, v := range []struct {
-		is *int
-		as int
-	}{{&o.Entries, 2_000_000}, {&o.Rounds, 3}, {&o.Reads, 2000}, {&o.Gets, 8}, {&o.Files, 2}, {&o.Writers, 64},
-		{&o.WriteRate, 2000}} {
-		if *v.is == 0 {
-			*v.is = v.as
-		}
-	}
-	if o.PieceBytes == 0 {
-		o.PieceBytes = 4 << 20
-	}
-	if o.UploadBytes == 0 {
-		o.UploadBytes = 2 << 30
-	}
-	if o.Turn == 0 {
-		o.Turn = 6 * time.Second
-	}
-	if o.Calm == 0 {
-		o.Calm = o.Turn
-	}
-	if o.Kind == "" {
-		o.Kind = s3test.VersityGW
-	}
-	if o.Log == nil {
-		o.Log = io.Discard
-	}
+	o.Entries, o.Rounds, o.Reads = cmp.Or(o.Entries, 2_000_000), cmp.Or(o.Rounds, 3), cmp.Or(o.Reads, 2000)
+	o.Gets, o.PieceBytes = cmp.Or(o.Gets, 8), cmp.Or(o.PieceBytes, 4<<20)
+	o.Files, o.UploadBytes = cmp.Or(o.Files, 2), cmp.Or(o.UploadBytes, 2<<30)
+	o.Writers, o.WriteRate, o.Turn = cmp.Or(o.Writers, 64), cmp.Or(o.WriteRate, 2000), cmp.Or(o.Turn, 6*time.Second)
+	o.Calm, o.Kind, o.Log = cmp.Or(o.Calm, o.Turn), cmp.Or(o.Kind, s3test.VersityGW), cmp.Or(o.Log, io.Discard)
 	return o
 }
 
@@ -87,7 +65,6 @@ type lab struct {
 	bucket  bucket
 	built   bool
 	results map[string][]float64
-	names   []string // result names in measurement order
 }
 
 func newLab(o Options) (*lab, error) {
@@ -122,15 +99,9 @@ func (l *lab) part(ctx context.Context, p part) error {
 	if p.once {
 		rounds = 1
 	}
-	for round := range rounds {
-		phases := slices.Clone(p.phases)
-		if round%2 == 1 {
-			slices.Reverse(phases)
-		}
-		for _, name := range phases {
-			if err := l.phase(ctx, name); err != nil {
-				return err
-			}
+	for _, name := range measure.Alternate(rounds, p.phases...) {
+		if err := l.phase(ctx, name); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -151,9 +122,6 @@ func (l *lab) phase(ctx context.Context, name string) error {
 	fmt.Fprintf(l.opts.Log, "%-10s %6.1fs", name, time.Since(began).Seconds())
 	for _, f := range got {
 		fmt.Fprintf(l.opts.Log, "  %s=%.4g", f.Name, f.Value)
-		if l.results[f.Name] == nil {
-			l.names = append(l.names, f.Name)
-		}
 		l.results[f.Name] = append(l.results[f.Name], f.Value)
 	}
 	fmt.Fprintln(l.opts.Log)

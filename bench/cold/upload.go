@@ -104,16 +104,15 @@ func (p plan) measureUploads(steps ...step) (out figures, err error) {
 		return nil, err
 	}
 	for _, x := range steps {
-		growth, err := watch()
+		before, err := measure.MemoryMiB(os.Getpid(), measure.Resident)
 		if err != nil {
 			return nil, err
 		}
-		began := time.Now()
+		peak, began := measure.WatchMemory(measure.Resident, 5*time.Millisecond), time.Now()
 		err = measure.Together(p.Files, u.tasks, func(i int) error { return x.do(ctx, store, &u, i) })
 		out.rate(x.name, u.bytes, time.Since(began))
-		grown, gerr := growth()
-		out.add(x.name+": memory grew by, MiB", float64(grown.all)/(1<<20))
-		if err := errors.Join(err, gerr); err != nil {
+		out.add(x.name+": memory grew by, MiB", max(0, peak()-before))
+		if err != nil {
 			return nil, err
 		}
 	}

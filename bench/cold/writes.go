@@ -3,7 +3,6 @@ package cold
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -85,12 +84,12 @@ func runWrites(p plan) (out figures, err error) {
 	}
 	out.add("writes: windows", float64(windows))
 	out.add("writes: windows left out", float64(robbed))
-	before := quantile(took[working], 0.99)
+	before := measure.Percentile(took[working], 99)
 	for c, name := range conditionNames {
-		out.add("writes, "+name+": p50, ms", ms(quantile(took[c], 0.5)))
-		out.add("writes, "+name+": p99, ms", ms(quantile(took[c], 0.99)))
+		out.add("writes, "+name+": p50, ms", ms(measure.Percentile(took[c], 50)))
+		out.add("writes, "+name+": p99, ms", ms(measure.Percentile(took[c], 99)))
 		if int32(c) != working {
-			out.add("writes, "+name+": p99 to that before", quantile(took[c], 0.99).Seconds()/before.Seconds())
+			out.add("writes, "+name+": p99 to that before", measure.Percentile(took[c], 99).Seconds()/before.Seconds())
 		}
 	}
 	way.condition.Store(working)
@@ -113,25 +112,11 @@ func runWrites(p plan) (out figures, err error) {
 
 // writeFor writes at a constant rate for the given time and returns each write's latency.
 func (m *benchNode) writeFor(p plan, d time.Duration, number *atomic.Int64) ([]time.Duration, error) {
-	began, every := time.Now(), time.Second/time.Duration(p.WriteRate)
-	n := int64(d / every)
-	times := make([]time.Duration, n)
-	errs := make([]error, p.Writers)
-	first := number.Add(n) - n
-	var next atomic.Int64
-	var group sync.WaitGroup
-	for w := range p.Writers {
-		group.Go(func() {
-			for i := next.Add(1) - 1; i < n && errs[w] == nil; i = next.Add(1) - 1 {
-				due := began.Add(time.Duration(i) * every)
-				time.Sleep(time.Until(due))
-				kv := dataset.AppendValue(dataset.AppendKey(make([]byte, 0, dataset.EntryBytes), uint64(first+i)), uint64(first+i))
-				_, errs[w] = m.Write(context.Background(),
-					&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: kv[:dataset.KeyBytes], Value: kv[dataset.KeyBytes:]}}})
-				times[i] = time.Since(due)
-			}
-		})
-	}
-	group.Wait()
-	return times, errors.Join(errs...)
+	return measure.Paced(p.Writers, p.WriteRate, d, func(int) error {
+		i := uint64(number.Add(1) - 1)
+		kv := dataset.AppendValue(dataset.AppendKey(make([]byte, 0, dataset.EntryBytes), i), i)
+		_, err := m.Write(context.Background(),
+			&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: kv[:dataset.KeyBytes], Value: kv[dataset.KeyBytes:]}}})
+		return err
+	})
 }

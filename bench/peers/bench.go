@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"slices"
 	"time"
+
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // Options configures the benchmark. A zero field selects the default in its comment.
@@ -30,6 +32,7 @@ type Options struct {
 	// EtcdMember, ScribeNode and Bare are the binaries to run. By default they are built.
 	EtcdMember, ScribeNode, Bare string
 	Before                       string    // a second scribe-node, measured as the system "before"
+	Follow                       bool      // a tileReader follows Scribe in the row put
 	Profile                      string    // directory for a CPU profile of each node in each run
 	Dir                          string    // for temporary data; default os.TempDir
 	Log                          io.Writer // receives one line per run
@@ -64,7 +67,7 @@ func (o Options) check() error {
 		if err != nil {
 			return err
 		}
-		if _, ok := d.(wrk); ok {
+		if _, ok := d.(wrk); ok || slices.ContainsFunc(o.Rows, row.isProof) {
 			if _, err := exec.LookPath("wrk"); err != nil {
 				return fmt.Errorf("%s needs wrk: install the Debian package wrk", name)
 			}
@@ -90,9 +93,7 @@ func Run(ctx context.Context, opts Options) ([]sample, error) {
 		if i > 0 && r.setup() != b.Rows[i-1].setup() {
 			b.stop()
 		}
-		if err = b.prepare(ctx, r); err == nil {
-			err = b.runRounds(ctx, r, b.Rounds)
-		}
+		err = b.runRounds(ctx, r, b.Rounds)
 		if err == nil && (r.name == "put" || r.name == "get") {
 			err = b.runRounds(ctx, r.atHalf(), b.Half)
 		}
@@ -114,7 +115,7 @@ type bench struct {
 
 func (b *bench) stop() {
 	for _, c := range b.clusters {
-		c.stop()
+		c.procs.Stop()
 	}
 	clear(b.clusters)
 }
@@ -123,21 +124,27 @@ func (b *bench) driversOf(r row) []string {
 	return slices.DeleteFunc(slices.Clone(b.Drivers), func(name string) bool { return !takesPart(name, r) })
 }
 
-// prepare starts and fills the clusters that a row needs, unless they are already running.
-func (b *bench) prepare(ctx context.Context, r row) error {
-	for _, name := range b.driversOf(r) {
+// prepare starts and fills the clusters of drivers, unless they are already running. It seals the
+// nodes if the row reads from segments.
+func (b *bench) prepare(ctx context.Context, r row, drivers ...string) error {
+	for _, name := range drivers {
 		system := systemOf(name)
-		if r.name == "raft" || b.clusters[system] != nil {
-			continue
+		c := b.clusters[system]
+		if c == nil && r.name != "raft" {
+			c = &cluster{name: system}
+			b.clusters[system] = c
+			if err := b.start(ctx, c, r.setup()); err != nil {
+				return err
+			}
+			fmt.Fprintf(b.Log, "%s: processes %v, clients at %v\n", system, c.pids(), c.addrs)
+			if err := b.fill(ctx, c, r); err != nil {
+				return fmt.Errorf("%s: fill: %w", system, err)
+			}
 		}
-		c := &cluster{name: system}
-		b.clusters[system] = c
-		if err := b.start(ctx, c, r.setup()); err != nil {
-			return err
-		}
-		fmt.Fprintf(b.Log, "%s: processes %v, clients at %v\n", system, c.pids(), c.addrs)
-		if err := b.fill(ctx, c, r); err != nil {
-			return fmt.Errorf("%s: fill: %w", system, err)
+		if r.isSealed() && isNode(system) {
+			if err := cmp.Or(c.procs[0].Seal(), c.awaitIdle(ctx)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -154,22 +161,26 @@ func (b *bench) runRounds(ctx context.Context, r row, n int) error {
 	if r.name == "watch" {
 		n = min(n, watchRounds)
 	}
-	order := b.driversOf(r)
-	for round := range n {
-		for _, name := range order {
-			s, err := b.measure(ctx, round, r, name, rates[name])
-			if err != nil {
-				return fmt.Errorf("%s of %s: %w", r.id(), name, err)
-			}
-			b.samples = append(b.samples, s)
-			fmt.Fprintf(b.Log, "%d %-12s %-14s %8.0f/s  p50 %8v  p99 %8v  CPU/op server %5.1f µs client %5.1f µs  "+
-				"others %3.0f %% of a core  errors %d\n", round+1, r.id(), name, s.rate(), s.p50, s.p99, s.perOp(s.serverCPU),
-				s.perOp(s.clientCPU), 100*(s.otherLoad()+s.idleCPU.Seconds()/s.elapsed.Seconds()), s.errors)
-			if s.errors > 0 {
-				fmt.Fprintf(b.Log, "  the first: %s\n", s.firstError)
-			}
+	for round, name := range measure.Alternate(n, b.driversOf(r)...) {
+		running := b.driversOf(r)
+		if r.isProof() { // Each window has new nodes, with empty caches and the machine to themselves.
+			b.stop()
+			running = []string{name}
 		}
-		slices.Reverse(order)
+		if err := b.prepare(ctx, r, running...); err != nil {
+			return err
+		}
+		s, err := b.measure(ctx, round, r, name, rates[name])
+		if err != nil {
+			return fmt.Errorf("%s of %s: %w", r.id(), name, err)
+		}
+		b.samples = append(b.samples, s)
+		fmt.Fprintf(b.Log, "%d %-12s %-14s %8.0f/s  p50 %8v  p99 %8v  CPU/op server %5.1f µs client %5.1f µs  "+
+			"others %3.0f %% of a core  errors %d\n", round+1, r.id(), name, s.rate(), s.p50, s.p99, s.perOp(s.serverCPU),
+			s.perOp(s.clientCPU), 100*(s.otherLoad()+s.idleCPU.Seconds()/s.elapsed.Seconds()), s.errors)
+		if s.errors > 0 {
+			fmt.Fprintf(b.Log, "  the first: %s\n", s.firstError)
+		}
 	}
 	return nil
 }

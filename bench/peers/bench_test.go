@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // BenchmarkPeers measures one round of 5 s runs per iteration: go test -bench . -benchtime 5x
@@ -38,7 +40,7 @@ func TestKeysDiffer(t *testing.T) {
 
 // wrk splits a file into requests, so all must have the same length.
 func TestWrkRequests(t *testing.T) {
-	for _, k := range []kind{put, get} {
+	for _, k := range []kind{put, get, proof} {
 		for _, gateway := range []bool{false, true} {
 			l := load{kind: k, keys: 100_000}
 			d := wrk{gateway: gateway, dir: t.TempDir()}
@@ -64,7 +66,7 @@ func TestProcessTimes(t *testing.T) {
 	if err != nil || own <= 0 || ownTime() <= 0 {
 		t.Fatalf("own time %v and %v, %v", own, ownTime(), err)
 	}
-	if machine, err := machineTime(); err != nil || machine < own {
+	if machine, _, err := measure.MachineTime(); err != nil || machine < own {
 		t.Fatalf("the machine's time %v is below our own %v, %v", machine, own, err)
 	}
 }

@@ -3,111 +3,51 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
-	"net"
-	"net/http"
 	"os"
-	"os/exec"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
+
+	"github.com/scribe-ledger/scribe/bench/internal/localnode"
 )
 
 const (
 	startTime = 30 * time.Second
 	restTime  = 30 * time.Second
-	stopTime  = 20 * time.Second
 )
 
 // A cluster is the set of processes of one system.
 type cluster struct {
 	name  string
 	addrs []string // client addresses, host:port
-	procs []*proc
+	procs localnode.Group
 	credentials
 }
 
-// A proc is one member's process. exited is closed once it has been waited for.
-type proc struct {
-	cmd     *exec.Cmd
-	dir     string
-	log     string
-	profile string // path of the node's CPU profile
-	exited  chan struct{}
-}
-
-// start runs one member with its data in dir and its output in a file next to dir.
-func (c *cluster) start(dir, program string, args, env []string) error {
-	p := &proc{cmd: exec.Command(program, args...), dir: dir, log: dir + ".log", profile: dir + ".pprof", exited: make(chan struct{})}
-	p.cmd.Env = slices.Concat(os.Environ(), env, []string{"CPU_PROFILE=" + p.profile})
-	if err := os.Mkdir(dir, 0o700); err != nil {
+// start runs one member, with its output and CPU profile in files next to its data directory.
+func (c *cluster) start(ctx context.Context, p *localnode.Process, program string, args []string) error {
+	if err := os.Mkdir(p.Dir, 0o700); err != nil {
 		return err
 	}
-	out, err := os.Create(p.log)
+	out, err := os.Create(p.Dir + ".log")
 	if err != nil {
 		return err
 	}
 	defer out.Close()
-	p.cmd.Stdout, p.cmd.Stderr = out, out
-	if err := p.cmd.Start(); err != nil {
-		return err
-	}
-	c.procs = append(c.procs, p)
-	go func() {
-		p.cmd.Wait()
-		close(p.exited)
-	}()
-	return nil
+	p.Output, p.Env = out, append(p.Env, "CPU_PROFILE="+p.Dir+".pprof")
+	return c.procs.Start(ctx, p, program, args...)
 }
 
-// awaitReady waits until all members respond to path with 200 or, if path is empty, accept a
-// connection.
-func (c *cluster) awaitReady(path string) error {
-	client := http.Client{Timeout: time.Second, Transport: &http.Transport{TLSClientConfig: c.tls}}
-	defer client.CloseIdleConnections()
-	deadline := time.Now().Add(startTime)
-	for i, addr := range c.addrs {
-		for !c.isResponding(&client, addr, path) {
-			err := c.checkAlive()
-			if err == nil && time.Now().After(deadline) {
-				err = fmt.Errorf("%s: member %d is not ready after %v; its output: %s", c.name, i+1, startTime, c.procs[i].tail())
-			}
-			if err != nil {
-				return err
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
-	}
-	return nil
-}
-
-func (c *cluster) isResponding(client *http.Client, addr, path string) bool {
-	if path == "" {
-		conn, err := net.DialTimeout("tcp4", addr, client.Timeout)
-		return err == nil && conn.Close() == nil
-	}
-	resp, err := client.Get(c.url(addr) + path)
-	if err != nil {
-		return false
-	}
-	defer resp.Body.Close()
-	io.Copy(io.Discard, resp.Body)
-	return resp.StatusCode == http.StatusOK
-}
-
-// checkAlive returns an error if a member's process has exited.
-func (c *cluster) checkAlive() error {
+// checkAlive returns an error with the end of the output of each member that has exited.
+func (c *cluster) checkAlive() (err error) {
 	for i, p := range c.procs {
-		select {
-		case <-p.exited:
-			return fmt.Errorf("%s: member %d has exited; its output: %s", c.name, i+1, p.tail())
-		default:
+		if p.Err() != nil {
+			out, _ := os.ReadFile(p.Dir + ".log") // The exit is reported even without it.
+			err = errors.Join(err, fmt.Errorf("%s: member %d: %w; its output: %s", c.name, i+1, p.Err(), out[max(0, len(out)-1000):]))
 		}
 	}
-	return nil
+	return err
 }
 
 // awaitIdle waits up to restTime for the members to finish their background work. A member is idle
@@ -133,7 +73,7 @@ func (c *cluster) awaitIdle(ctx context.Context) error {
 func (c *cluster) cpu() (time.Duration, error) {
 	var total time.Duration
 	for _, p := range c.procs {
-		t, err := processTime(p.cmd.Process.Pid)
+		t, err := processTime(p.Pid)
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", c.name, err)
 		}
@@ -145,55 +85,13 @@ func (c *cluster) cpu() (time.Duration, error) {
 func (c *cluster) pids() []int {
 	var out []int
 	for _, p := range c.procs {
-		out = append(out, p.cmd.Process.Pid)
+		out = append(out, p.Pid)
 	}
 	return out
 }
 
 func (c *cluster) signal(s os.Signal) {
 	for _, p := range c.procs {
-		p.cmd.Process.Signal(s)
+		p.Signal(s)
 	}
-}
-
-// stop terminates all members and kills those that do not exit in time.
-func (c *cluster) stop() {
-	c.signal(syscall.SIGTERM)
-	late := time.After(stopTime)
-	for _, p := range c.procs {
-		select {
-		case <-p.exited:
-		case <-late:
-			p.cmd.Process.Kill()
-			<-p.exited
-			late = time.After(0)
-		}
-	}
-}
-
-// tail returns the end of the process's output.
-func (p *proc) tail() string {
-	b, err := os.ReadFile(p.log)
-	if err != nil {
-		return err.Error()
-	}
-	return strings.TrimSpace(string(b[max(0, len(b)-1000):]))
-}
-
-// freePorts returns unused loopback addresses. They are below Linux's ephemeral port range, because
-// the clients open hundreds of connections before the last member listens.
-func freePorts(n int) ([]string, error) {
-	const lowest, highest = 20_000, 32_000
-	var out []string
-	for range 10 * n {
-		l, err := net.Listen("tcp4", fmt.Sprintf("127.0.0.1:%d", lowest+rand.IntN(highest-lowest)))
-		if err != nil {
-			continue
-		}
-		defer l.Close()
-		if out = append(out, l.Addr().String()); len(out) == n {
-			return out, nil
-		}
-	}
-	return nil, fmt.Errorf("cannot find %d free ports between %d and %d", n, lowest, highest)
 }

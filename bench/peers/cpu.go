@@ -11,10 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
-// clockTick is the unit of /proc/<pid>/stat on Linux: USER_HZ is 100 on every architecture that Go
-// runs on.
-const clockTick = 10 * time.Millisecond
-
 // processTime returns the user and system CPU time of a process, including its threads and
 // children.
 func processTime(pid int) (time.Duration, error) {
@@ -71,32 +67,7 @@ func endedChildrenTime(pid int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	return time.Duration(ticks[0]+ticks[1]) * clockTick, nil
-}
-
-// machineTime returns the CPU time used by all processes and the kernel, plus steal time: the first
-// line of /proc/stat without idle and iowait.
-func machineTime() (time.Duration, error) {
-	b, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return 0, err
-	}
-	line, _, _ := strings.Cut(string(b), "\n")
-	fields := strings.Fields(line) // cpu user nice system idle iowait irq softirq steal …
-	if len(fields) < 9 {
-		return 0, fmt.Errorf("/proc/stat begins with %q", line)
-	}
-	var total time.Duration
-	for i, field := range fields[1:9] {
-		ticks, err := strconv.ParseInt(field, 10, 64)
-		if err != nil {
-			return 0, err
-		}
-		if i != 3 && i != 4 {
-			total += time.Duration(ticks) * clockTick
-		}
-	}
-	return total, nil
+	return time.Duration(ticks[0]+ticks[1]) * measure.ClockTick, nil
 }
 
 // ownTime returns the CPU time of this process and of the children that it has waited for,

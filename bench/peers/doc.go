@@ -26,6 +26,9 @@
 // its own Go client with TLS and authentication, and reads run beside 1,000 writes per second. The
 // peers of go-verified-* make the same call without a proof (goclients.go).
 //
+// In the rows verify and sealed-verify, wrk sends GET /verify to a new node in each window. The rows
+// sealed-* seal the memtable first. The row second-get repeats get, for use after put.
+//
 // A measurement window starts once the previous system is idle. The report shows the CPU time that
 // a system used until it became idle ("after"), the most that the idle systems used in a window
 // ("peers"), and what the rest of the machine used ("others").

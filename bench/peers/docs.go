@@ -41,13 +41,12 @@ func writeDocs(dir, setting string, samples []sample) error {
 		return fmt.Errorf("%s has no part between %q and %q", file, beginMark, endMark)
 	}
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "%s%s![Scribe's rate as a multiple of each peer's](%s)\n\n", before, beginMark, chartFile)
-	out.WriteString("| requests a second<br>server CPU for each<br>p99 at half load | Scribe | etcd | Redis | bare | ratios |\n" +
-		"|---|---|---|---|---|---|\n")
+	fmt.Fprintf(&out, "%s%s![Scribe's rate as a multiple of each peer's](%s)\n", before, beginMark, chartFile)
+	measure.NewTable(&out, "requests a second<br>server CPU for each<br>p99 at half load", "Scribe", "etcd", "Redis", "bare", "ratios")
 	table := updateTable(old, samples)
 	out.WriteString(table)
 	fmt.Fprintf(&out, "\n%s.\nResting systems took at most %.0f%% of a core in a window, and the rest of the machine %.0f%% at the median.\n%s%s",
-		setting, 100*idle, 100*median(samples, sample.otherLoad), endMark, after)
+		setting, 100*idle, 100*measure.MedianOf(samples, sample.otherLoad), endMark, after)
 	return errors.Join(os.WriteFile(filepath.Join(dir, chartFile), chart(table), 0o644), os.WriteFile(file, out.Bytes(), 0o644))
 }
 

@@ -44,13 +44,14 @@ func driverNamed(name string, members int, o Options, dir string) (driver, error
 	return nil, fmt.Errorf("no driver %q: there are %s", name, driverNames)
 }
 
-// driverFor is like driverNamed, but replaces the event loop with a watcher in the row watch, and
-// with the system's own client in the row transfer, because transactions are a feature of that
-// client.
+// driverFor is like driverNamed, but replaces the event loop in the rows that need wrk, a watcher,
+// or a feature of the system's own client, such as transactions.
 func driverFor(r row, name string, o Options, dir string) (driver, error) {
 	d, err := driverNamed(name, r.members, o, dir)
 	loop, isLoop := d.(lean)
 	switch {
+	case r.isProof():
+		return wrk{dir: dir}, err
 	case r.name == "watch" && systemOf(name) == "etcd":
 		return catchUp(watchEtcd), err
 	case r.name == "watch":
@@ -80,7 +81,7 @@ func takesPart(name string, r row) bool {
 	switch {
 	case strings.Contains(name, "-"): // a client other than the event loop
 		return (r.name == "put" || r.name == "get") && !r.half
-	case r.op() == "many", r.op() == "transact":
+	case r.op() == "many", r.op() == "transact", r.isProof():
 		return isNode(system)
 	case r.name == "transfer", r.setup().secure, r.setup().versions > 0:
 		return isNode(system) || system == "etcd"

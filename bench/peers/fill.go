@@ -1,17 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"path/filepath"
-	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // fill writes every version of the row's keys, in pipelines or transactions.
@@ -22,7 +22,7 @@ func (b *bench) fill(ctx context.Context, c *cluster, r row) error {
 	}
 	of := r.load(b.Options)
 	l := load{kind: put, addrs: c.addrs, credentials: c.credentials, conns: 8, keys: of.keys, versions: of.versions,
-		value: b.Value, fill: true, pipelined: true}
+		value: b.Value, fill: true, pipelined: true, compressible: r.isProof()}
 	if c.name == "etcd" {
 		d = etcdFill{}
 	}
@@ -34,7 +34,10 @@ func (b *bench) fill(ctx context.Context, c *cluster, r row) error {
 		return fmt.Errorf("%d writes failed; first error: %s", got.errors, got.firstError)
 	}
 	fmt.Fprintf(b.Log, "%s: %d entries written in %v\n", c.name, got.ops, got.elapsed.Round(time.Millisecond))
-	if b.Before != "" && isNode(c.name) && c.tls == nil {
+	if b.Follow || r.isProof() {
+		time.Sleep(time.Second) // until a checkpoint covers the keys
+	}
+	if b.Before != "" && isNode(c.name) && c.tls == nil && !r.isProof() {
 		return b.reportSpace(ctx, c)
 	}
 	return c.awaitIdle(ctx)
@@ -42,18 +45,11 @@ func (b *bench) fill(ctx context.Context, c *cluster, r row) error {
 
 // reportSpace seals the memtable, and logs the size of the first member's files other than its log.
 func (b *bench) reportSpace(ctx context.Context, c *cluster) error {
-	resp, err := http.Post(c.url(c.addrs[0])+"/v1/admin/seal", "", nil)
-	if err != nil {
-		return err
-	}
-	if resp.Body.Close(); resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("seal: %s", resp.Status)
-	}
-	if err := c.awaitIdle(ctx); err != nil {
+	if err := cmp.Or(c.procs[0].Seal(), c.awaitIdle(ctx)); err != nil {
 		return err
 	}
 	var size int64
-	err = filepath.WalkDir(c.procs[0].dir, func(_ string, e fs.DirEntry, err error) error {
+	err := filepath.WalkDir(c.procs[0].Dir, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -84,20 +80,17 @@ func (etcdFill) run(l load) (outcome, error) {
 	}
 	size := max(1, min(pipeline, 1<<20/l.valueSize())) // a transaction is limited to 1.5 MiB
 	versions := max(l.versions, 1)
-	began, errs := time.Now(), make([]error, l.conns)
-	var callers sync.WaitGroup
-	for i := range errs {
-		callers.Go(func() {
-			w := newWork(l, i)
-			for version := range versions {
-				for first := i * size; first < l.keys && errs[i] == nil; first += l.conns * size {
-					errs[i] = putVersion(ctx, c, w, first, min(first+size, l.keys), version)
-				}
+	began := time.Now()
+	err = measure.Together(l.conns, l.conns, func(i int) (err error) {
+		w := newWork(l, i)
+		for version := range versions {
+			for first := i * size; first < l.keys && err == nil; first += l.conns * size {
+				err = putVersion(ctx, c, w, first, min(first+size, l.keys), version)
 			}
-		})
-	}
-	callers.Wait()
-	return outcome{ops: l.keys * versions, elapsed: time.Since(began)}, errors.Join(errs...)
+		}
+		return err
+	})
+	return outcome{ops: l.keys * versions, elapsed: time.Since(began)}, err
 }
 
 // putVersion puts the keys numbered [first, end) if they have the given number of versions. The

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/bench/peers/cores"
 )
 
@@ -61,6 +62,9 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, rate
 	l := r.load(b.Options)
 	l.addrs, l.credentials, l.rate, l.seed = c.addrs, c.credentials, rate, uint64(round+1)
 	l.edge = func() { edges = append(edges, b.usage(c)) }
+	if b.Follow && c.name == "scribe" && r.name == "put" {
+		d = &tileReader{driver: d, node: c.procs[0], log: b.Log}
+	}
 	s.outcome, err = d.run(l)
 	if err == nil && profiled {
 		err = c.collectProfiles(filepath.Join(b.Profile, fmt.Sprintf("%s-round%d", r.id(), round+1)))
@@ -89,7 +93,7 @@ type usage struct {
 
 func (b *bench) usage(loaded *cluster) usage {
 	u := usage{client: ownTime()}
-	u.machine, u.err = machineTime()
+	u.machine, _, u.err = measure.MachineTime()
 	for _, c := range b.clusters {
 		t, err := c.cpu()
 		u.err = cmp.Or(u.err, err)
@@ -130,14 +134,15 @@ func (c *cluster) collectProfiles(prefix string) error {
 	c.signal(syscall.SIGUSR2)
 	deadline := time.Now().Add(5 * time.Second)
 	for i, p := range c.procs {
-		data, err := os.ReadFile(p.profile)
-		for ; err != nil; data, err = os.ReadFile(p.profile) {
+		file := p.Dir + ".pprof"
+		data, err := os.ReadFile(file)
+		for ; err != nil; data, err = os.ReadFile(file) {
 			if time.Now().After(deadline) {
 				return fmt.Errorf("-profile needs a scribe-node that was built with -tags profile: %w", err)
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
-		if err := errors.Join(os.Remove(p.profile), os.MkdirAll(filepath.Dir(prefix), 0o755),
+		if err := errors.Join(os.Remove(file), os.MkdirAll(filepath.Dir(prefix), 0o755),
 			os.WriteFile(fmt.Sprintf("%s-node%d.pprof", prefix, i+1), data, 0o644)); err != nil {
 			return err
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"text/tabwriter"
 	"time"
+
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // A summary holds the medians of one driver's runs of one row.
@@ -37,12 +39,12 @@ func summarize(samples []sample, r row) []summary {
 	var out []summary
 	for _, name := range names {
 		of := by[name]
-		sum := summary{driver: name, rate: median(of, sample.rate),
-			p50:       time.Duration(median(of, func(s sample) float64 { return float64(s.p50) })),
-			p99:       time.Duration(median(of, func(s sample) float64 { return float64(s.p99) })),
-			serverCPU: median(of, func(s sample) float64 { return s.perOp(s.serverCPU) }),
-			clientCPU: median(of, func(s sample) float64 { return s.perOp(s.clientCPU) }),
-			otherLoad: median(of, sample.otherLoad)}
+		sum := summary{driver: name, rate: measure.MedianOf(of, sample.rate),
+			p50:       measure.MedianOf(of, func(s sample) time.Duration { return s.p50 }),
+			p99:       measure.MedianOf(of, func(s sample) time.Duration { return s.p99 }),
+			serverCPU: measure.MedianOf(of, func(s sample) float64 { return s.perOp(s.serverCPU) }),
+			clientCPU: measure.MedianOf(of, func(s sample) float64 { return s.perOp(s.clientCPU) }),
+			otherLoad: measure.MedianOf(of, sample.otherLoad)}
 		for i, s := range of {
 			sum.errors += s.errors
 			sum.afterCPU += s.perOp(s.afterCPU) / float64(len(of))
@@ -55,16 +57,6 @@ func summarize(samples []sample, r row) []summary {
 		out = append(out, sum)
 	}
 	return out
-}
-
-// median returns the median, or the mean of the two middle values.
-func median(samples []sample, of func(sample) float64) float64 {
-	var v []float64
-	for _, s := range samples {
-		v = append(v, of(s))
-	}
-	slices.Sort(v)
-	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
 // fastest returns a system's best result over all of its drivers.

@@ -10,6 +10,7 @@ import (
 
 const (
 	rowNames = "tls-put, tls-get, put, get, stale, stream, one-put, one-get, range, range-100, watch, transfer, " +
+		"second-get, sealed-get, verify, sealed-verify, " +
 		"verified-get, verified-put, raft, go-get, go-many, go-range, go-transact, go-put, go-one-put, go-verified-get, " +
 		"go-verified-many, go-verified-range, go-verified-transact, go-verified-put, go-verified-one-put"
 	// goalRows lists the rows of the published table, in order. The stream runs last on
@@ -30,19 +31,26 @@ type row struct {
 type setup struct {
 	members int
 	secure  bool // TLS and authentication
+	proofs  bool // compressible values, for GET /verify
 	// versions, if not 0, is the exact number of versions of each of rangeKeys keys. Such a cluster
 	// is only read.
 	versions int
 }
 
 func (r row) setup() setup {
-	return setup{members: r.members, secure: strings.HasPrefix(r.name, "tls-") || r.isGo(),
+	return setup{members: r.members, secure: strings.HasPrefix(r.name, "tls-") || r.isGo(), proofs: r.isProof(),
 		versions: map[string]int{"range": 1, "range-100": 100, "watch": 100}[r.name]}
 }
 
 func (r row) isRange() bool { return strings.HasPrefix(r.name, "range") }
 
 func (r row) isVerified() bool { return strings.Contains(r.name, "verified-") }
+
+// isProof reports whether wrk requests inclusion proofs, without checking them.
+func (r row) isProof() bool { return r.op() == "verify" }
+
+// isSealed reports whether the row reads from segments only.
+func (r row) isSealed() bool { return strings.HasPrefix(r.name, "sealed-") }
 
 // isGo reports whether each system's own Go client drives the row, with TLS and authentication.
 func (r row) isGo() bool { return strings.HasPrefix(r.name, "go-") }
@@ -121,6 +129,8 @@ func (r row) load(o Options) load {
 		l.kind, l.keys, l.sorted = page, rangeKeys, sortedKeys(rangeKeys)
 	}
 	switch {
+	case r.isProof():
+		l.kind = proof
 	case strings.Contains(r.name, "one-"):
 		l.conns = 1
 	case r.name == "transfer":

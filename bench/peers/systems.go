@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/bench/internal/localnode"
 )
 
 // start runs the members of a system, each with its own data directory. The caller must stop the
@@ -19,7 +21,7 @@ func (b *bench) start(ctx context.Context, c *cluster, s setup) error {
 	if err != nil {
 		return err
 	}
-	ports, err := freePorts(2 * n)
+	ports, err := localnode.FreeAddresses(2 * n)
 	if err != nil {
 		return err
 	}
@@ -36,49 +38,40 @@ func (b *bench) start(ctx context.Context, c *cluster, s setup) error {
 	var args []string
 	var ready string
 	for i, addr := range c.addrs {
-		dir := filepath.Join(parent, strconv.Itoa(i+1))
-		args, ready = b.arguments(c, i, addr, ports[n:], dir)
-		var env []string
+		p := &localnode.Process{Address: addr, Dir: filepath.Join(parent, strconv.Itoa(i+1)), TLS: c.tls}
 		if s.secure {
-			env = secureEnv(c.name, parent, i)
+			p.Env = secureEnv(c.name, parent, i)
 		}
-		if err := c.start(dir, program, args, env); err != nil {
+		args, ready = b.arguments(c, i, p, ports[n:])
+		if err := c.start(ctx, p, program, args); err != nil {
 			return err
 		}
 	}
-	if err := c.awaitReady(ready); err != nil || !s.secure {
+	for i := 0; i < n && err == nil; i++ {
+		err = errors.Join(c.procs[i].AwaitReady(ready), c.checkAlive())
+	}
+	if err != nil || !s.secure {
 		return err
 	}
 	return c.addWriter(ctx)
 }
 
 // arguments returns the command line of member i, and its readiness path.
-func (b *bench) arguments(c *cluster, i int, addr string, peers []string, dir string) (args []string, ready string) {
-	founders := func(format string) string {
-		var all []string
-		for j, peer := range peers {
-			all = append(all, fmt.Sprintf(format, j+1, peer))
-		}
-		return strings.Join(all, ",")
-	}
+func (b *bench) arguments(c *cluster, i int, p *localnode.Process, peers []string) (args []string, ready string) {
 	switch c.name {
 	case "etcd":
 		if c.tls == nil { // with TLS, the port serves only gRPC
 			ready = "/health"
 		}
-		return []string{"-name", fmt.Sprintf("m%d", i+1), "-client", c.url(addr), "-peer", c.url(peers[i]),
-			"-initial-cluster", founders("m%d=" + c.url("%s")), "-data-dir", dir}, ready
+		return []string{"-name", fmt.Sprintf("m%d", i+1), "-client", p.URL(), "-peer", c.url(peers[i]),
+			"-initial-cluster", localnode.ListMembers("m%d="+c.url("%s"), peers), "-data-dir", p.Dir}, ready
 	case "redis":
-		host, port, _ := strings.Cut(addr, ":")
-		return []string{"--bind", host, "--port", port, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--save", ""}, ""
+		host, port, _ := strings.Cut(p.Address, ":")
+		return []string{"--bind", host, "--port", port, "--dir", p.Dir, "--appendonly", "yes", "--appendfsync", "always", "--save", ""}, ""
 	case "bare":
-		return []string{"-listen", addr, "-value", strconv.Itoa(b.Value)}, ""
+		return []string{"-listen", p.Address, "-value", strconv.Itoa(b.Value)}, ""
 	}
-	args = []string{"--node-id", strconv.Itoa(i + 1), "--listen", addr, "--raft-listen", peers[i], "--log-level", "error", "--data-dir", dir}
-	if len(peers) > 1 {
-		args = append(args, "--initial-cluster", founders("%d=%s"))
-	}
-	return args, "/readyz"
+	return p.NodeFlags(i, peers), "/readyz"
 }
 
 // program returns the binary of a system.

@@ -1,8 +1,9 @@
 package main
 
 import (
-	"slices"
 	"time"
+
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // A tally collects a driver's results. It is owned by one goroutine.
@@ -31,15 +32,7 @@ func (t *tally) merge(other *tally) {
 }
 
 func (t *tally) outcome(elapsed time.Duration) outcome {
-	slices.Sort(t.latencies)
+	percentile := func(p int) time.Duration { return time.Duration(measure.Percentile(t.latencies, p)) * time.Microsecond }
 	return outcome{ops: len(t.latencies), errors: t.errors, firstError: t.firstError, elapsed: elapsed,
-		p50: t.percentile(0.50), p99: t.percentile(0.99)}
-}
-
-// percentile requires sorted latencies.
-func (t *tally) percentile(p float64) time.Duration {
-	if len(t.latencies) == 0 {
-		return 0
-	}
-	return time.Duration(t.latencies[int(p*float64(len(t.latencies)-1))]) * time.Microsecond
+		p50: percentile(50), p99: percentile(99)}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
 	"time"
@@ -27,7 +28,8 @@ type kind int
 const (
 	put kind = iota
 	get
-	page // a range of pageKeys keys with their values
+	page  // a range of pageKeys keys with their values
+	proof // GET /verify
 )
 
 func (k kind) String() string {
@@ -49,6 +51,8 @@ type load struct {
 	sorted   [][]byte // all keys in ascending order, for pages and watches
 	value    int      // value size in bytes; 0 means valueBytes
 	stale    bool     // reads are served from the member's local state
+	// compressible fills values with one letter instead of random bytes.
+	compressible bool
 	// pipelined makes each caller a connection that sends a pipeline of writes, and sends the next
 	// once all have completed.
 	pipelined bool
@@ -105,10 +109,10 @@ func newWork(l load, caller int) *work {
 		w.keys -= pageKeys // the ranks at which a page can start
 	}
 	for i := 0; i+8 <= len(w.pool); i += 8 {
-		v := w.rng.Uint64()
-		for j := range 8 {
-			w.pool[i+j] = byte(v >> (8 * j))
-		}
+		binary.LittleEndian.PutUint64(w.pool[i:], w.rng.Uint64())
+	}
+	if l.compressible {
+		w.pool = bytes.Repeat([]byte("v"), poolBytes)
 	}
 	if l.fill {
 		w.limit = l.keys * max(l.versions, 1)
@@ -154,8 +158,6 @@ func appendKey(out []byte, i int) []byte {
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	z ^= z >> 31
 	var raw [8]byte
-	for j := range raw {
-		raw[j] = byte(z >> (56 - 8*j))
-	}
+	binary.BigEndian.PutUint64(raw[:], z)
 	return hex.AppendEncode(out, raw[:])
 }

@@ -67,7 +67,7 @@ func (d wrk) run(l load) (outcome, error) {
 			if i < l.conns%len(l.addrs) {
 				conns++
 			}
-			out, err := exec.Command("wrk", "-t", "1", "-c", strconv.Itoa(conns), "-d", fmt.Sprintf("%ds", int(l.measured.Seconds())),
+			out, err := exec.Command("wrk", "-t", "1", "-c", strconv.Itoa(conns), "-d", fmt.Sprintf("%ds", max(1, int(l.measured.Seconds()))),
 				"-s", script, "http://"+addr, "--", file, strconv.Itoa(size), strconv.FormatUint(l.seed+uint64(i), 10)).CombinedOutput()
 			if results[i], errs[i] = parseWrk(string(out)); err != nil {
 				errs[i] = fmt.Errorf("wrk: %w: %s", err, out)
@@ -105,21 +105,28 @@ func parseWrk(out string) (outcome, error) {
 
 // writeRequests returns the length of one request.
 func (d wrk) writeRequests(file string, l load) (size int, err error) {
+	n := wrkRequests
+	if l.kind == proof { // one request for every key
+		n, l.fill = l.keys, true
+	}
 	w := newWork(l, 0)
 	var all []byte
-	for range wrkRequests {
+	for range n {
 		from := len(all)
 		number, _ := w.next()
 		all = d.appendRequest(all, l, number, w)
 		size = len(all) - from
 	}
-	if len(all) != size*wrkRequests {
-		return 0, fmt.Errorf("requests differ in length: %d requests total %d bytes, but the last has %d", wrkRequests, len(all), size)
+	if len(all) != size*n {
+		return 0, fmt.Errorf("requests differ in length: %d requests total %d bytes, but the last has %d", n, len(all), size)
 	}
 	return size, os.WriteFile(file, all, 0o600)
 }
 
 func (d wrk) appendRequest(out []byte, l load, number int, w *work) []byte {
+	if l.kind == proof {
+		return fmt.Appendf(out, "GET /verify/%s HTTP/1.1\r\nHost: localhost\r\n\r\n", appendKey(nil, number))
+	}
 	if !d.gateway {
 		return dialHTTP1(l, "localhost").request(out, 0, number, w)
 	}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
@@ -22,15 +20,15 @@ type activity struct {
 }
 
 func (s *server) readActivity(ctx context.Context) (activity, error) {
-	text, err := s.fetch(ctx, "/metrics/prometheus")
+	metrics, err := s.readMetrics(ctx)
 	if err != nil {
 		return activity{}, err
 	}
-	a := activity{at: time.Now(), metrics: parseMetrics(string(text))}
-	if a.otherCPU, err = busyTime(); err != nil {
+	a := activity{at: time.Now(), metrics: metrics}
+	if a.otherCPU, _, err = measure.MachineTime(); err != nil {
 		return a, err
 	}
-	for _, pid := range []int{s.cmd.Process.Pid, os.Getpid()} {
+	for _, pid := range []int{s.Pid, os.Getpid()} {
 		own, err := measure.CPUTime(pid)
 		if err != nil {
 			return a, err
@@ -38,28 +36,6 @@ func (s *server) readActivity(ctx context.Context) (activity, error) {
 		a.otherCPU -= own
 	}
 	return a, nil
-}
-
-func parseMetrics(text string) map[string]float64 {
-	metrics := make(map[string]float64)
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if v, err := strconv.ParseFloat(value, 64); err == nil {
-			metrics[name] = v
-		}
-	}
-	return metrics
-}
-
-// busyTime returns the time that the machine's CPUs have not been idle since boot.
-func busyTime() (time.Duration, error) {
-	stat, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return 0, err
-	}
-	var user, nice, system, idle, iowait, irq, softirq, steal time.Duration
-	_, err = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal)
-	return (user + nice + system + irq + softirq + steal) * (time.Second / 100), err // USER_HZ
 }
 
 // recordSince sets the figures that describe the activity between before and a.

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/scribe-ledger/scribe/bench/internal/localnode"
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
@@ -63,24 +64,21 @@ func run(ctx context.Context, o options, out io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	var servers localnode.Group
+	defer servers.Stop()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	s := &soak{options: o}
-	if s.node, err = start(ctx, fail, o.node, "/readyz", "--data-dir", dir, "--raft-listen", "127.0.0.1:0", "--log-level", "warn"); err != nil {
+	s := &soak{options: o, node: newServer(fail), bare: newServer(fail)}
+	if err := s.start(ctx, &servers, dir); err != nil {
 		return err
 	}
-	defer s.node.stop()
-	if s.bare, err = start(ctx, fail, o.bare, "/v1/kv/ready"); err != nil {
-		return err
-	}
-	defer s.bare.stop()
 	for i := range callers {
-		s.node.callers[i], s.bare.callers[i] = newCaller(i, o.keys/callers, s.node.addr), newCaller(i, o.keys/callers, s.bare.addr)
+		s.node.callers[i], s.bare.callers[i] = newCaller(i, o.keys/callers, s.node.Address), newCaller(i, o.keys/callers, s.bare.Address)
 		s.bare.callers[i].bare = true
 	}
 	w := newWatcher()
 	s.node.callers[0].watcher = w
-	go func() { fail(w.follow(ctx, s.node.addr, s.node.callers[0].prefix)) }()
+	go func() { fail(w.follow(ctx, s.node.Address, s.node.callers[0].prefix)) }()
 	if err := s.node.runCallers(func(c *caller) error { return c.fill(ctx) }); err != nil {
 		return err
 	}
@@ -127,9 +125,7 @@ func (s *soak) runSteady(ctx context.Context, f *figures) error {
 		}
 		return nil
 	})
-	if all := slices.Sorted(slices.Values(slices.Concat(latencies[:]...))); len(all) > 0 {
-		f[p99] = 1000 * all[len(all)*99/100].Seconds()
-	}
+	f[p99] = 1000 * measure.Percentile(slices.Concat(latencies[:]...), 99).Seconds()
 	f[rate], f[cpu] = t.rate(), t.microsEach()
 	after, errAfter := s.node.readActivity(ctx)
 	after.recordSince(before, f)
@@ -167,9 +163,9 @@ type tally struct {
 
 func (t *tally) measure(s *server, do func(*caller) error) error {
 	began := time.Now()
-	before, errBefore := measure.CPUTime(s.cmd.Process.Pid)
+	before, errBefore := measure.CPUTime(s.Pid)
 	err := s.runCallers(do)
-	after, errAfter := measure.CPUTime(s.cmd.Process.Pid)
+	after, errAfter := measure.CPUTime(s.Pid)
 	t.elapsed, t.cpu = t.elapsed+time.Since(began), t.cpu+after-before
 	return cmp.Or(err, errBefore, errAfter)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
@@ -117,12 +116,7 @@ func printOutliers(out io.Writer, periods []figures) {
 
 func medians(periods []figures) (out figures) {
 	for i := range out {
-		var v []float64
-		for _, f := range periods {
-			v = append(v, f[i])
-		}
-		slices.Sort(v)
-		out[i] = (v[(len(v)-1)/2] + v[len(v)/2]) / 2
+		out[i] = measure.MedianOf(periods, func(f figures) float64 { return f[i] })
 	}
 	return out
 }

@@ -2,60 +2,55 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"regexp"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/bench/internal/localnode"
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // A server is a process under load.
 type server struct {
-	addr    string
-	cmd     *exec.Cmd
-	exited  chan struct{}
+	localnode.Process
 	fail    func(error)  // ends the run
 	liveMiB atomic.Int64 // live heap after the last garbage collection
 	callers [callers]*caller
 }
 
-// start runs a program on a free loopback port and waits until it responds at the path ready. If it
-// exits, fail is called.
-func start(ctx context.Context, fail func(error), program, ready string, args ...string) (*server, error) {
-	l, err := net.Listen("tcp4", "127.0.0.1:0")
+// newServer returns a server that will trace its garbage collections.
+func newServer(fail func(error)) *server {
+	r, w := io.Pipe()
+	s := &server{Process: localnode.Process{Env: []string{"GODEBUG=gctrace=1"}, Output: w}, fail: fail}
+	go s.readLog(r)
+	return s
+}
+
+// start runs the node and the bare handler. The run fails if either exits.
+func (s *soak) start(ctx context.Context, g *localnode.Group, dir string) error {
+	s.node.Dir = dir
+	if err := g.StartNodes(ctx, s.options.node, &s.node.Process); err != nil {
+		return err
+	}
+	addrs, err := localnode.FreeAddresses(1)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	l.Close()
-	s := &server{addr: l.Addr().String(), exited: make(chan struct{}), fail: fail}
-	s.cmd = exec.Command(program, append(args, "--listen", s.addr)...)
-	s.cmd.Env = append(os.Environ(), "GODEBUG=gctrace=1")
-	stderr, err := s.cmd.StderrPipe()
-	if err != nil {
-		return nil, err
+	s.bare.Address = addrs[0]
+	if err := g.Start(ctx, &s.bare.Process, s.options.bare, "-listen", s.bare.Address); err != nil {
+		return err
 	}
-	if err := s.cmd.Start(); err != nil {
-		return nil, err
+	for _, at := range []*server{s.node, s.bare} {
+		go func() { at.fail(at.Wait()) }()
 	}
-	go func() {
-		defer close(s.exited)
-		s.readLog(stderr)
-		s.cmd.Wait()
-		fail(fmt.Errorf("%s has ended: %v", program, s.cmd.ProcessState))
-	}()
-	if _, err := s.fetch(ctx, ready); err != nil {
-		s.stop()
-		return nil, err
-	}
-	return s, nil
+	return s.bare.AwaitReady("")
 }
 
 // readLog extracts the live heap from the GC trace and forwards all other lines.
@@ -71,12 +66,6 @@ func (s *server) readLog(r io.Reader) {
 	}
 }
 
-// stop kills the process. Its data is no longer needed.
-func (s *server) stop() {
-	s.cmd.Process.Kill()
-	<-s.exited
-}
-
 // runCallers runs all callers concurrently. The first error ends the run.
 func (s *server) runCallers(do func(*caller) error) error {
 	return measure.Together(callers, callers, func(i int) error {
@@ -88,30 +77,20 @@ func (s *server) runCallers(do func(*caller) error) error {
 	})
 }
 
-func (s *server) fetch(ctx context.Context, path string) ([]byte, error) {
-	c := conn{addr: s.addr}
+func (s *server) readMetrics(ctx context.Context) (map[string]float64, error) {
+	c := conn{addr: s.Address}
 	defer c.close()
-	return c.do(ctx, request{method: "GET", target: path, status: http.StatusOK})
+	text, err := c.do(ctx, request{method: "GET", target: "/metrics/prometheus", status: http.StatusOK})
+	return measure.ParseFields(string(text)), err
 }
 
 // readGauges reads the metrics that must not grow.
 func (s *server) readGauges(ctx context.Context, f *figures) error {
-	metrics, err := s.fetch(ctx, "/metrics/prometheus")
-	if err != nil {
-		return err
+	metrics, err := s.readMetrics(ctx)
+	f[goroutines], f[files], f[heap] = metrics["go_goroutines"], metrics["process_open_fds"], float64(s.liveMiB.Load())
+	if err != nil || f[goroutines] == 0 || f[files] == 0 {
+		return cmp.Or(err, errors.New("the node does not report go_goroutines and process_open_fds"))
 	}
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
-	if err != nil {
-		return err
-	}
-	text := string(metrics) + string(status)
-	for column, name := range map[int]string{goroutines: "go_goroutines ", files: "process_open_fds ", anonymous: "RssAnon:"} {
-		_, rest, _ := strings.Cut(text, "\n"+name)
-		if _, err := fmt.Sscan(rest, &f[column]); err != nil {
-			return fmt.Errorf("read %q of the node: %w", name, err)
-		}
-	}
-	f[anonymous] /= 1024
-	f[heap] = float64(s.liveMiB.Load())
-	return nil
+	f[anonymous], err = measure.MemoryMiB(s.Pid, measure.Anonymous)
+	return err
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // Every kind of request detects a server that always returns one wrong entry.
@@ -59,7 +61,7 @@ func TestLastTenAgainstFirstTen(t *testing.T) {
 
 func TestOutliersAreExplained(t *testing.T) {
 	read := func(text string, seconds int64) activity {
-		return activity{at: time.Unix(seconds, 0), metrics: parseMetrics(strings.ReplaceAll(text, "SYNC", "scribe_wal_sync_seconds"))}
+		return activity{at: time.Unix(seconds, 0), metrics: measure.ParseFields(strings.ReplaceAll(text, "SYNC", "scribe_wal_sync_seconds"))}
 	}
 	periods := []figures{{p99: 2}, {p99: 20}, {p99: 4}}
 	read(`# HELP SYNC Time of a sync.

@@ -1,2 +1,3 @@
-// Package localnode runs a single scribe-node for a benchmark.
+// Package localnode runs the servers of a benchmark on loopback: nodes, and the systems that they
+// are compared with.
 package localnode

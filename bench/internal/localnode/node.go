@@ -2,154 +2,100 @@ package localnode
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"os"
-	"os/exec"
-	"slices"
+	"strconv"
 	"strings"
-	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A Node is a running scribe-node without a cold tier.
-type Node struct {
-	Address string
-	cmd     *exec.Cmd
-	scratch string // the data directory, if it is temporary
+// NodeFlags returns the flags that make p member i of the cluster with the given Raft addresses.
+func (p *Process) NodeFlags(i int, peers []string) []string {
+	flags := []string{"--node-id", strconv.Itoa(i + 1), "--listen", p.Address, "--raft-listen", peers[i], "--data-dir", p.Dir, "--log-level", "warn"}
+	if len(peers) > 1 {
+		flags = append(flags, "--initial-cluster", ListMembers("%d=%s", peers))
+	}
+	return flags
 }
 
-// Start runs program and waits until it is ready. An empty dir selects a temporary directory. env
-// adds variables to the environment.
-func Start(program, address, dir string, env ...string) (*Node, error) {
-	n, err := launch(program, address, dir, env, "--raft-listen", anyPort)
-	if err != nil {
-		return nil, err
-	}
-	if err := n.awaitReady(); err != nil {
-		n.Stop()
-		return nil, err
-	}
-	return n, nil
-}
-
-// StartCluster runs a cluster in temporary directories, and waits until its nodes are ready. The
-// caller must stop the returned nodes, even after an error.
-func StartCluster(program string, size int) (nodes []*Node, err error) {
-	peers, members := make([]string, size), make([]string, size)
-	for i := range size {
-		if peers[i], err = FreeAddress(); err != nil {
-			return nil, err
-		}
-		members[i] = fmt.Sprint(i+1, "=", peers[i])
-	}
+// ListMembers formats the number and address of each peer, and joins them with commas.
+func ListMembers(format string, peers []string) string {
+	var members []string
 	for i, peer := range peers {
-		n, err := launch(program, anyPort, "", nil, "--node-id", fmt.Sprint(i+1), "--raft-listen", peer, "--initial-cluster", strings.Join(members, ","))
-		if err != nil {
-			return nodes, err
-		}
-		nodes = append(nodes, n)
+		members = append(members, fmt.Sprintf(format, i+1, peer))
 	}
-	for i := 0; i < size && err == nil; i++ {
-		err = nodes[i].awaitReady()
-	}
-	return nodes, err
+	return strings.Join(members, ",")
 }
 
-const anyPort = "127.0.0.1:0"
-
-// FreeAddress returns an unused loopback address.
-func FreeAddress() (string, error) { return checkFree(anyPort) }
-
-// checkFree resolves address. It fails if the port is in use, to avoid filling another ledger.
-func checkFree(address string) (string, error) {
-	free, err := net.Listen("tcp", address)
+// StartNodes runs nodes as a cluster on free ports, and waits until it is ready.
+func (g *Group) StartNodes(ctx context.Context, program string, nodes ...*Process) error {
+	addrs, err := FreeAddresses(2 * len(nodes))
 	if err != nil {
-		return "", err
+		return err
 	}
-	return free.Addr().String(), free.Close()
-}
-
-func launch(program, address, dir string, env []string, flags ...string) (_ *Node, err error) {
-	n := &Node{}
-	if n.Address, err = checkFree(address); err != nil {
-		return nil, err
+	peers := addrs[len(nodes):]
+	if len(nodes) == 1 {
+		peers[0] = "127.0.0.1:0" // the same in every run, for a data directory that is reused
 	}
-	if dir == "" {
-		if dir, err = os.MkdirTemp("", "scribe-bench-"); err != nil {
-			return nil, err
+	for i, p := range nodes {
+		p.Address = addrs[i]
+		if err := g.Start(ctx, p, program, p.NodeFlags(i, peers)...); err != nil {
+			return err
 		}
-		n.scratch = dir
 	}
-	n.cmd = exec.Command(program, append(flags, "--listen", n.Address, "--data-dir", dir, "--log-level", "warn")...)
-	n.cmd.Env, n.cmd.Stderr = slices.Concat(os.Environ(), env, []string{"SCRIBE_TIER_BACKEND=none"}), os.Stderr
-	if err := n.cmd.Start(); err != nil {
-		n.Stop()
-		return nil, err
-	}
-	return n, nil
-}
-
-func (n *Node) awaitReady() (err error) {
-	for range 600 {
-		if _, err = n.Fetch(http.MethodGet, "/readyz", nil); err == nil {
-			break
-		}
-		time.Sleep(50 * time.Millisecond)
+	for i := 0; i < len(nodes) && err == nil; i++ {
+		err = nodes[i].AwaitReady("/readyz")
 	}
 	return err
 }
 
-// Stop ends the process and removes a temporary directory.
-func (n *Node) Stop() {
-	if n.cmd.Process != nil {
-		n.cmd.Process.Signal(os.Interrupt)
-		n.cmd.Wait()
+// URL returns the server's endpoint.
+func (p *Process) URL() string {
+	if p.TLS != nil {
+		return "https://" + p.Address
 	}
-	if n.scratch != "" {
-		os.RemoveAll(n.scratch)
-	}
+	return "http://" + p.Address
 }
 
-// URL returns the node's endpoint.
-func (n *Node) URL() string { return "http://" + n.Address }
+// Get returns the body of a successful response.
+func (p *Process) Get(target string) ([]byte, error) { return readBody(p.client.Get(p.URL() + target)) }
+
+// PutBatch writes the keys and values that entry returns for first to end-1, in one binary batch.
+func (p *Process) PutBatch(first, end int, entry func(i int) (key, value []byte)) error {
+	var batch []byte
+	for i := first; i < end; i++ {
+		key, value := entry(i)
+		batch = append(binary.AppendUvarint(append(batch, byte(tlog.OpPut)), uint64(len(key))), key...)
+		batch = append(binary.AppendUvarint(batch, uint64(len(value))), value...)
+	}
+	_, err := readBody(p.client.Post(p.URL()+"/v1/batch", "application/x-scribe-batch", bytes.NewReader(batch)))
+	return err
+}
+
+// Seal flushes a node's memtable to a segment.
+func (p *Process) Seal() error { return p.post("/v1/admin/seal") }
 
 // Settle seals and compacts, so that no background work runs during a measurement.
-func (n *Node) Settle() error {
-	_, err := n.Fetch(http.MethodPost, "/v1/admin/seal", nil)
-	if err == nil {
-		_, err = n.Fetch(http.MethodPost, "/v1/admin/compact", nil)
-	}
+func (p *Process) Settle() error { return cmp.Or(p.Seal(), p.post("/v1/admin/compact")) }
+
+func (p *Process) post(target string) error {
+	_, err := readBody(p.client.Post(p.URL()+target, "", nil))
 	return err
 }
 
-// AppendPut appends a put to a batch in binary form.
-func AppendPut(batch, key, value []byte) []byte {
-	batch = append(binary.AppendUvarint(append(batch, byte(tlog.OpPut)), uint64(len(key))), key...)
-	return append(binary.AppendUvarint(batch, uint64(len(value))), value...)
-}
-
-// Fetch returns the body of a successful response. batch is nil or a batch in binary form.
-func (n *Node) Fetch(method, target string, batch []byte) ([]byte, error) {
-	r, err := http.NewRequest(method, n.URL()+target, bytes.NewReader(batch))
-	if err != nil {
-		return nil, err
-	}
-	if batch != nil {
-		r.Header.Set("Content-Type", "application/x-scribe-batch")
-	}
-	resp, err := http.DefaultClient.Do(r)
+func readBody(resp *http.Response, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode/100 != 2 {
-		err = fmt.Errorf("%s: %s: %s", target, resp.Status, b)
+		err = fmt.Errorf("%s: %s: %s", resp.Request.URL, resp.Status, b)
 	}
 	return b, err
 }

@@ -1,3 +1,4 @@
-// Package measure runs each phase of a benchmark in its own process, so that no memory, cache or
-// goroutine carries over to the next, and formats the results.
+// Package measure contains the code that the benchmarks share: alternating rounds and load
+// generators (rounds.go), statistics and tables (report.go), CPU and memory usage on Linux
+// (usage.go), and phases that run in a process of their own (phase.go).
 package measure

@@ -53,7 +53,7 @@ func BenchmarkEngine(b *testing.B) {
 	}
 	r, err := Run(b.Context(), o)
 	if len(r) > 0 {
-		fmt.Printf("\n%d entries, %d rounds\n\n", *entries, *rounds)
+		fmt.Printf("\n%d entries, %d rounds\n", *entries, *rounds)
 		report(os.Stdout, r)
 	}
 	if err != nil {

@@ -69,7 +69,7 @@ func runPhase(p plan) (figures, error) {
 // runBulk loads all entries in large batches.
 func runBulk(p plan) (out figures, err error) {
 	const loaders = 4
-	memory := watchMemory()
+	memory := measure.WatchMemory(measure.Anonymous, 50*time.Millisecond)
 	cost, err := p.write(func(s store) error {
 		return measure.Together(loaders, (p.Entries+p.Batch-1)/p.Batch, func(i int) error {
 			first := i * p.Batch
@@ -86,8 +86,8 @@ func runBulk(p plan) (out figures, err error) {
 	tables, logs, err := diskBytes(p.Dir)
 	out.add("on disk without log files, bytes/entry", float64(tables)/float64(p.Entries))
 	out.add("log files and spares, MiB", float64(logs)/(1<<20))
-	out.add("peak memory of the load, MiB", float64(cost.settled.peakResident)/(1<<20))
-	out.add("peak memory of the load without mapped files, MiB", float64(memory())/(1<<20))
+	out.add("peak memory of the load, MiB", cost.settled.peakMiB)
+	out.add("peak memory of the load without mapped files, MiB", memory())
 	return out, err
 }
 
@@ -128,7 +128,7 @@ func runDurable(p plan) (out figures, err error) {
 	out.rate(fmt.Sprintf("durable writes, %d writers, entries/s", p.Writers), n, cost.began, cost.accepted)
 	samples.report(&out)
 	out.add("written per byte stored, durable writes", float64(cost.settled.written-cost.began.written)/(float64(n)*dataset.EntryBytes))
-	out.add("peak memory of durable writes, MiB", float64(cost.settled.peakResident)/(1<<20))
+	out.add("peak memory of durable writes, MiB", cost.settled.peakMiB)
 	return out, os.RemoveAll(p.Dir)
 }
 

@@ -3,7 +3,9 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 )
 
@@ -40,7 +42,7 @@ func runHot(p plan) (out figures, err error) {
 
 // runTenth reads with a cache that holds a tenth of the data.
 func runTenth(p plan) (out figures, err error) {
-	memory := watchMemory()
+	memory := measure.WatchMemory(measure.Anonymous, 50*time.Millisecond)
 	s, err := open(p.Side, p.settings(int64(p.Entries)*dataset.EntryBytes/10))
 	if err != nil {
 		return nil, err
@@ -54,8 +56,8 @@ func runTenth(p plan) (out figures, err error) {
 	}
 	err = points(&out, "point reads, cache a tenth, reads/s", reads, p.Entries, func(i uint64) error { return present(s, i) })
 	now, uerr := used()
-	out.add("peak memory of reads, cache a tenth, MiB", float64(now.peakResident)/(1<<20))
-	out.add("the same without mapped files, MiB", float64(memory())/(1<<20))
+	out.add("peak memory of reads, cache a tenth, MiB", now.peakMiB)
+	out.add("the same without mapped files, MiB", memory())
 	return out, errors.Join(err, uerr, s.Close())
 }
 

@@ -1,10 +1,9 @@
 package engine
 
 import (
-	"fmt"
+	"cmp"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
@@ -36,8 +35,6 @@ type row struct {
 	name                   string
 	pebble, scribe, device float64
 	pebbleCPU, scribeCPU   float64
-	ratio, ratioOfCPU      float64
-	hasPebble, hasCPURatio bool
 }
 
 // rows returns the medians in measurement order.
@@ -55,21 +52,16 @@ func rows(r results) []row {
 	}
 	for _, name := range names {
 		x := row{name: name}
-		x.scribe, x.scribeCPU = median(r["scribe"], name)
-		x.pebble, x.pebbleCPU = median(r["pebble"], name)
-		x.device, _ = median(r["device"], name)
-		if x.hasPebble = x.pebble != 0; x.hasPebble {
-			x.ratio = x.scribe / x.pebble
-		}
-		if x.hasCPURatio = x.pebbleCPU != 0; x.hasCPURatio {
-			x.ratioOfCPU = x.scribeCPU / x.pebbleCPU
-		}
+		x.scribe, x.scribeCPU = figureOf(r["scribe"], name)
+		x.pebble, x.pebbleCPU = figureOf(r["pebble"], name)
+		x.device, _ = figureOf(r["device"], name)
 		out = append(out, x)
 	}
 	return out
 }
 
-func median(rounds []figures, name string) (value, cpu float64) {
+// figureOf returns the medians of a figure over the rounds.
+func figureOf(rounds []figures, name string) (value, cpu float64) {
 	var values, cpus []float64
 	for _, round := range rounds {
 		for _, f := range round {
@@ -78,39 +70,19 @@ func median(rounds []figures, name string) (value, cpu float64) {
 			}
 		}
 	}
-	return middle(values), middle(cpus)
-}
-
-func middle(v []float64) float64 {
-	if len(v) == 0 {
-		return 0
-	}
-	slices.Sort(v)
-	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
+	return measure.Median(values), measure.Median(cpus)
 }
 
 // report writes the table, with a column for the device if it was measured.
 func report(w io.Writer, r results) {
-	head, rule := "| | Pebble | Scribe | ratio | ratio by CPU time | goal |", "|---|---|---|---|---|---|"
+	columns := []string{"", "Pebble", "Scribe", "ratio", "ratio by CPU time", "goal"}
 	if len(r["device"]) > 0 {
-		head, rule = head+" the device alone |", rule+"---|"
+		columns = append(columns, "the device alone")
 	}
-	fmt.Fprintln(w, head)
-	fmt.Fprintln(w, rule)
+	table := measure.NewTable(w, columns...)
 	for _, x := range rows(r) {
-		cells := []string{x.name, measure.Number(x.pebble), measure.Number(x.scribe), "–", "–", "–"}
-		if x.hasPebble {
-			cells[3] = fmt.Sprintf("%.2f", x.ratio)
-		}
-		if x.hasCPURatio {
-			cells[4] = fmt.Sprintf("%.2f", x.ratioOfCPU)
-		}
-		if g, ok := goals[x.name]; ok {
-			cells[5] = g
-		}
-		if len(r["device"]) > 0 {
-			cells = append(cells, measure.Number(x.device))
-		}
-		fmt.Fprintln(w, "| "+strings.Join(cells, " | ")+" |")
+		cells := []any{x.name, x.pebble, x.scribe, measure.Ratio(x.scribe, x.pebble), measure.Ratio(x.scribeCPU, x.pebbleCPU),
+			cmp.Or(goals[x.name], "–"), x.device}
+		table.Row(cells[:len(columns)]...)
 	}
 }

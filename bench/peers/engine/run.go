@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,32 +33,11 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Entries == 0 {
-		o.Entries = 1_000_000
-	}
-	if o.Rounds == 0 {
-		o.Rounds = 3
-	}
-	if o.CacheBytes == 0 {
-		o.CacheBytes = 2 * int64(o.Entries) * dataset.EntryBytes
-	}
-	if o.Writers == 0 {
-		o.Writers = 256
-	}
-	if o.Batch == 0 {
-		o.Batch = 1000
-	}
-	if o.Durable == 0 {
-		o.Durable = max(o.Entries/5, 500_000)
-	}
-	if o.LogBytes == 0 {
-		o.LogBytes = 256 << 20
-	}
+	o.Entries, o.Rounds, o.Writers, o.Batch = cmp.Or(o.Entries, 1_000_000), cmp.Or(o.Rounds, 3), cmp.Or(o.Writers, 256), cmp.Or(o.Batch, 1000)
+	o.CacheBytes, o.LogBytes = cmp.Or(o.CacheBytes, 2*int64(o.Entries)*dataset.EntryBytes), cmp.Or(o.LogBytes, 256<<20)
+	o.Durable, o.Log = cmp.Or(o.Durable, max(o.Entries/5, 500_000)), cmp.Or(o.Log, io.Discard)
 	if len(o.Sides) == 0 {
 		o.Sides = []string{"pebble", "scribe"}
-	}
-	if o.Log == nil {
-		o.Log = io.Discard
 	}
 	return o
 }

@@ -1,92 +1,36 @@
 package engine
 
 import (
-	"bufio"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
 )
 
 // usage is the process's resource usage since it started.
 type usage struct {
-	at           time.Time
-	cpu          time.Duration
-	written      int64 // bytes passed to write calls
-	fromDevice   int64
-	peakResident int64 // peak resident memory, including mapped files
+	at         time.Time
+	cpu        time.Duration
+	written    int64 // bytes passed to write calls
+	fromDevice int64
+	peakMiB    float64 // peak resident memory, including mapped files
 }
 
 func used() (usage, error) {
-	u := usage{at: time.Now()}
-	var r syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
-		return u, err
-	}
-	u.cpu = time.Duration(r.Utime.Nano() + r.Stime.Nano())
-	io, err := fields("/proc/self/io")
-	if err != nil {
-		return u, err
-	}
-	u.written, u.fromDevice = io["wchar"], io["read_bytes"]
-	status, err := fields("/proc/self/status")
-	u.peakResident = status["VmHWM"] << 10
-	return u, err
-}
-
-// fields parses a file of lines like "name: 123 kB".
-func fields(name string) (map[string]int64, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	out := make(map[string]int64)
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		name, rest, _ := strings.Cut(lines.Text(), ":")
-		if words := strings.Fields(rest); len(words) > 0 {
-			if v, err := strconv.ParseInt(words[0], 10, 64); err == nil {
-				out[name] = v
-			}
-		}
-	}
-	return out, nil
-}
-
-// anonymous returns the process's memory, excluding mapped files.
-func anonymous() int64 {
-	status, err := fields("/proc/self/status")
-	if err != nil {
-		return 0
-	}
-	return status["RssAnon"] << 10
-}
-
-// watchMemory samples anonymous memory until the returned function is called, which returns the
-// peak.
-func watchMemory() func() int64 {
-	stop, peak := make(chan struct{}), make(chan int64)
-	go func() {
-		tick := time.NewTicker(50 * time.Millisecond)
-		defer tick.Stop()
-		most := anonymous()
-		for {
-			select {
-			case <-tick.C:
-				most = max(most, anonymous())
-			case <-stop:
-				peak <- max(most, anonymous())
-				return
-			}
-		}
-	}()
-	return func() int64 { close(stop); return <-peak }
+	at := time.Now()
+	cpu, errCPU := measure.CPUTime(os.Getpid())
+	text, errIO := os.ReadFile("/proc/self/io")
+	peak, errPeak := measure.MemoryMiB(os.Getpid(), measure.PeakResident)
+	counts := measure.ParseFields(string(text))
+	return usage{at, cpu, int64(counts["wchar"]), int64(counts["read_bytes"]), peak}, errors.Join(errCPU, errIO, errPeak)
 }
 
 // diskBytes returns the size of the files under dir, with log files counted separately.

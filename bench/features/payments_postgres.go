@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/localnode"
 	"github.com/scribe-ledger/scribe/internal/test/postgres"
@@ -25,20 +26,20 @@ END $$;
 VACUUM ANALYZE;
 CHECKPOINT;`
 
-const script = `\set payer random(1, :accounts)
+const pgbenchScript = `\set payer random(1, :accounts)
 \set payee %s
 \set cents random(1, 100)
 SELECT transfer(:payer, :payee, :cents);
 `
 
-// A database is the PostgreSQL side of the comparison.
-type database struct{ postgres.Server }
+// A postgresBank is the PostgreSQL side of the comparison.
+type postgresBank struct{ postgres.Server }
 
 // open starts the server and funds the accounts. The caller must call Stop, even after an error.
-func (p *database) open(ctx context.Context) error {
-	address, err := localnode.FreeAddress()
+func (p *postgresBank) open(ctx context.Context) error {
+	addrs, err := localnode.FreeAddresses(1)
 	if err == nil {
-		err = p.Start(ctx, address, fmt.Sprintf("-N %d -c shared_buffers=1GB -c max_wal_size=8GB", *callers+10))
+		err = p.Start(ctx, addrs[0], fmt.Sprintf("-N %d -c shared_buffers=1GB -c max_wal_size=8GB", *payers+10))
 	}
 	if err == nil {
 		_, err = p.Query(ctx, fmt.Sprintf(schema, *accounts, openingBalance))
@@ -46,15 +47,16 @@ func (p *database) open(ctx context.Context) error {
 	return err
 }
 
-// rows includes a small pool, because waiting for a row lock costs more than waiting for a connection.
-func (p *database) rows() []row {
-	return []row{p.newRow("hot", "0", *callers), p.newRow("hot, 2 connections", "0", 2), p.newRow("spread", "random(1, :accounts)", *callers)}
+// rows includes a small pool, because waiting for a row lock costs more than waiting for a
+// connection.
+func (p *postgresBank) rows() []paymentRow {
+	return []paymentRow{p.newRow("hot", "0", *payers), p.newRow("hot, 2 connections", "0", 2), p.newRow("spread", "random(1, :accounts)", *payers)}
 }
 
-func (p *database) newRow(name, payee string, connections int) row {
-	return row{"PostgreSQL, " + name, func(ctx context.Context) (float64, error) {
-		out, err := postgres.Run(ctx, fmt.Sprintf(script, payee), "pgbench", "-n", "-M", "prepared", "-f", "-",
-			"-D", fmt.Sprint("accounts=", *accounts), "-c", fmt.Sprint(connections), "-T", fmt.Sprint(*seconds), p.URL)
+func (p *postgresBank) newRow(name, payee string, connections int) paymentRow {
+	return paymentRow{"PostgreSQL, " + name, func(ctx context.Context, window time.Duration) (float64, error) {
+		out, err := postgres.Run(ctx, fmt.Sprintf(pgbenchScript, payee), "pgbench", "-n", "-M", "prepared", "-f", "-",
+			"-D", fmt.Sprint("accounts=", *accounts), "-c", fmt.Sprint(connections), "-T", fmt.Sprint(window.Seconds()), p.URL)
 		if err != nil {
 			return 0, err
 		}

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// A database is an SQLite file with the same documents as a ledger.
-type database struct {
+// An sqliteFile has the same documents as a ledger.
+type sqliteFile struct {
 	file      string
 	customers int
 }
 
-func (d *database) run(input io.Reader, commands ...string) ([]byte, error) {
+func (d *sqliteFile) run(input io.Reader, commands ...string) ([]byte, error) {
 	cmd := exec.Command("sqlite3", append([]string{"-bail", d.file}, commands...)...)
 	cmd.Stdin, cmd.Stderr = input, os.Stderr
 	out, err := cmd.Output()
@@ -27,13 +27,13 @@ func (d *database) run(input io.Reader, commands ...string) ([]byte, error) {
 	return out, nil
 }
 
-func (d *database) fill() error {
+func (d *sqliteFile) fill() error {
 	r, w := io.Pipe()
 	defer r.Close()
 	go func() {
 		rows := bufio.NewWriter(w)
 		for i := range d.customers * perCustomer {
-			key, value := transfer(i, d.customers)
+			key, value := document(i, d.customers)
 			fmt.Fprintf(rows, "%s\x1f%s\x1e", key, value) // the separators of SQLite's ascii mode
 		}
 		w.CloseWithError(rows.Flush())
@@ -44,9 +44,8 @@ func (d *database) fill() error {
 	return err
 }
 
-// measure runs a round of queries, and returns their mean time in ms. The round is long enough to
-// make the start of the process negligible.
-func (d *database) measure() (float64, error) {
+// timeQueries is a queryRound that is long enough to make the start of the process negligible.
+func (d *sqliteFile) timeQueries() (time.Duration, error) {
 	const queries = 10 * queriesPerRound
 	var script bytes.Buffer
 	for range queries {
@@ -58,5 +57,5 @@ func (d *database) measure() (float64, error) {
 	if n := bytes.Count(out, []byte("EUR")); err == nil && n != queries*perCustomer {
 		err = fmt.Errorf("SQLite returned %d results, want %d", n, queries*perCustomer)
 	}
-	return took.Seconds() * 1e3 / queries, err
+	return took / queries, err
 }

@@ -1,0 +1,36 @@
+// Command features measures one feature of a node against a baseline in the same run:
+//
+//	go run ./bench/features COMMAND [flags]
+//
+// The sides of a comparison alternate, and a figure is the median of the rounds. Each command has
+// the files that start with its name. docs/reference/benchmarks.md has the results, and the methods
+// of the commands payments and tenants.
+//
+// # Indexes
+//
+// The documents are transfers. Each customer has 100, spread evenly over the ledger, so no two
+// results of a query share a block. Scribe and SQLite index the customer and the date, and return
+// the keys and values of a random customer. Scribe responds over one HTTP connection, and its
+// proven queries include the Go client's check. SQLite runs in the calling sqlite3 process. A round
+// yields the mean time of its queries. For writes, a node with two indexes alternates with a node
+// that has none.
+//
+// # Proofs
+//
+// The node holds the keys of package dataset. Proofs are requested over one connection, and
+// verified against the ledger's verifier key. The Go client then compares reads that are proven
+// newest with reads that are only proven included. -soak also counts the segment files that proofs
+// of recent writes cause. Both add keys to the ledger.
+//
+// # Subjects
+//
+// Requests with a subject alternate with plain requests to the same node, which has cached the keys
+// of 1,000 subjects and has erased another. Values have 100 bytes. A ratio is the median of the
+// rounds' ratios. An erasure is timed through the Go client.
+//
+// # Wrongkeys
+//
+// Valid clients of a protected node reuse their connections and send at a fixed rate, with latency
+// measured from each request's scheduled time. Windows with and without a flood of invalid access
+// keys alternate.
+package main

@@ -1,0 +1,153 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/big"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/bench/internal/measure"
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// Account 0 is the hot one. It and the accounts 1 to -accounts start with openingBalance.
+const openingBalance = 1_000_000_000
+
+var (
+	paymentFlags = flag.NewFlagSet("payments", flag.ExitOnError)
+	accounts     = paymentFlags.Int("accounts", 10_000, "paying accounts")
+	payers       = paymentFlags.Int("callers", 64, "concurrent callers")
+	asTenant     = paymentFlags.Bool("tenant", false, "pay with the access key of a tenant")
+	rowPattern   = paymentFlags.String("rows", "", "measure only the rows that match this `regexp`")
+)
+
+// A paymentRow is one workload on one system.
+type paymentRow struct {
+	name string
+	run  func(ctx context.Context, window time.Duration) (perSecond float64, _ error)
+}
+
+func runPayments(ctx context.Context, l *lab) error {
+	if min(*accounts, *payers) < 1 || l.window%time.Second != 0 {
+		return errors.New("-accounts and -callers must be positive, and pgbench needs a -window of whole seconds")
+	}
+	selected, err := regexp.Compile(*rowPattern)
+	if err != nil {
+		return err
+	}
+	var pg postgresBank
+	defer pg.Stop()
+	var one, three bank
+	if err := cmp.Or(pg.open(ctx), one.open(ctx, l, 1), three.open(ctx, l, 3)); err != nil {
+		return err
+	}
+	rows := slices.DeleteFunc(slices.Concat(pg.rows(), one.rows("1-node ledger"), three.rows("3-node ledger")),
+		func(r paymentRow) bool { return !selected.MatchString(r.name) })
+	rates, err := measure.Rounds(l.rounds, rows, func(r paymentRow) (float64, error) { return r.run(ctx, l.window) })
+	if err != nil {
+		return err
+	}
+	table := measure.NewTable(os.Stdout, "", "transfers/s", "ratio to the first row", "rounds")
+	for i, r := range rows {
+		rate := measure.Median(rates[i])
+		table.Row(r.name, rate, measure.Ratio(rate, measure.Median(rates[0])), fmt.Sprintf("%.0f", rates[i]))
+	}
+	return errors.Join(one.checkBalances(ctx), three.checkBalances(ctx))
+}
+
+// A bank is a ledger with funded accounts.
+type bank struct {
+	*ledger
+	transfers atomic.Int64
+	paidToHot atomic.Int64
+}
+
+func accountKey(i int) string { return "accounts/" + strconv.Itoa(i) }
+
+func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
+	if b.ledger, err = l.startLedger(ctx, ledgerOptions{members: members}); err != nil {
+		return err
+	}
+	if *asTenant {
+		for _, k := range []client.AccessKey{{Name: "admin", Role: "admin"}, {Name: "bank", Tenant: "bank", Prefixes: []string{"accounts/", "transfers/"}}} {
+			secret, err := b.addKey(ctx, k)
+			if err != nil {
+				return err
+			}
+			b.useKey(secret)
+		}
+	}
+	ops := make([]client.BatchOp, 1+*accounts)
+	for i := range ops {
+		ops[i] = client.BatchOp{Op: client.OpAdd, Key: accountKey(i), Amount: big.NewInt(openingBalance)}
+	}
+	for batch := range slices.Chunk(ops, 5000) {
+		if _, err := b.plain.Batch(ctx, batch, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bank) rows(name string) []paymentRow {
+	hot := func() int { return 0 }
+	return []paymentRow{b.newRow(name+", hot", hot, false), b.newRow(name+", spread", randomAccount, false), b.newRow(name+", hot, proven", hot, true)}
+}
+
+func randomAccount() int { return 1 + rand.IntN(*accounts) }
+
+func (b *bank) newRow(name string, payee func() int, prove bool) paymentRow {
+	return paymentRow{name, func(ctx context.Context, window time.Duration) (float64, error) {
+		return measure.Rate(*payers, window, func(int) error { return b.transfer(ctx, randomAccount(), payee(), prove) })
+	}}
+}
+
+func (b *bank) transfer(ctx context.Context, from, to int, prove bool) error {
+	cents := 1 + rand.Int64N(100)
+	if to == 0 {
+		b.paidToHot.Add(cents)
+	}
+	send, id := b.plain.Batch, fmt.Sprintf("transfers/%012d", b.transfers.Add(1))
+	if prove {
+		send = b.verifying.BatchProven
+	}
+	r, err := send(ctx, []client.BatchOp{
+		{Op: client.OpAdd, Key: accountKey(from), Amount: big.NewInt(-cents), Min: new(big.Int)},
+		{Op: client.OpAdd, Key: accountKey(to), Amount: big.NewInt(cents)},
+		{Op: client.OpPut, Key: id, Value: fmt.Appendf(nil, `{"from":%d,"to":%d,"cents":%d}`, from, to, cents)},
+	}, id)
+	if err == nil && prove && r.Proven.Guarantee != client.Current {
+		return fmt.Errorf("a receipt has the guarantee %q", r.Proven.Guarantee)
+	}
+	return err
+}
+
+// checkBalances checks the total, and that the hot account has received each payment once.
+func (b *bank) checkBalances(ctx context.Context) error {
+	var total, hot int64
+	for e, err := range b.plain.Range(ctx, client.RangeOptions{Prefix: "accounts/"}) {
+		if err != nil {
+			return err
+		}
+		balance, err := strconv.ParseInt(string(e.Value), 10, 64)
+		if err != nil {
+			return err
+		}
+		if total += balance - openingBalance; e.Key == accountKey(0) {
+			hot = balance - openingBalance
+		}
+	}
+	if total != 0 || hot != b.paidToHot.Load() {
+		return fmt.Errorf("the total has changed by %d, and the hot account has received %d of %d", total, hot, b.paidToHot.Load())
+	}
+	return nil
+}
