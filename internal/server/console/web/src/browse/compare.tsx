@@ -3,8 +3,7 @@ import { Card, EmptyState, Loading, UserText, formatBytes } from "../ui/index.js
 import { type Ledger, useRead } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
 import type { Difference, Line } from "./difference.js";
-import type { KeyQuery } from "./key.js";
-import { linkTo } from "./query.js";
+import { type KeyQuery, linkTo } from "./query.js";
 import type { Row } from "./rows.js";
 import { MAX_AUTOMATIC_BYTES, loadValue, loadVersion } from "./value.js";
 import { Pager } from "./viewer.js";

@@ -8,15 +8,12 @@ import { Comparison } from "./compare.js";
 import { DeleteDialog, PutDialog } from "./edit.js";
 import { EvidenceDialog } from "./evidence.js";
 import { toBase64 } from "./formats.js";
-import type { Key } from "./keys.js";
 import { type Page, listVersions } from "./listing.js";
 import { Breadcrumbs, PastNotice, useDialog } from "./place.js";
-import { type Query, isPast, linkTo, linkToProof, momentOf } from "./query.js";
+import { type KeyQuery, type Query, isPast, linkTo, linkToProof, momentOf } from "./query.js";
 import type { Row } from "./rows.js";
 import { Timeline } from "./timeline.js";
 import { Value, loadVersion } from "./value.js";
-
-export type KeyQuery = Query & { key: Key };
 
 /** Shows one version of a key beside the key's history. */
 export function KeyView({ query }: { query: KeyQuery }) {

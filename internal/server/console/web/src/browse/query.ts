@@ -39,6 +39,8 @@ export interface Query {
   compare?: bigint;
 }
 
+export type KeyQuery = Query & { key: Key };
+
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?)? ?(Z|UTC|[+-]\d\d:\d\d)?$/i;
 
 /** Parses the parameters of a link. It ignores those that the view does not support. */

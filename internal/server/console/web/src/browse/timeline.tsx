@@ -2,10 +2,9 @@ import { Badge, Bytes, Card, Loading, Time } from "../ui/index.js";
 import { useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { SubjectBadge, Writer } from "./cells.js";
-import type { KeyQuery } from "./key.js";
 import { parentOf } from "./keys.js";
 import { listVersions } from "./listing.js";
-import { isPast, linkTo, momentOf } from "./query.js";
+import { type KeyQuery, isPast, linkTo, momentOf } from "./query.js";
 
 const PAGE_SIZE = 20;
 
