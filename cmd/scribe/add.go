@@ -91,11 +91,11 @@ func describeBalances(b client.Balances) string {
 type integerValue struct{ n *big.Int }
 
 func (v *integerValue) Set(text string) error {
-	if _, err := integer.Parse([]byte(text)); err != nil {
-		return err
+	n, err := integer.Parse([]byte(text))
+	if err == nil {
+		v.n = n.Big()
 	}
-	v.n, _ = new(big.Int).SetString(text, 10)
-	return nil
+	return err
 }
 
 func (v *integerValue) String() string {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -201,10 +200,5 @@ func optionalSeq(flag, text string) (*uint64, error) {
 
 // writeOutput writes a file in place rather than by renaming, because it may be a device or a pipe.
 func writeOutput(name string, data []byte) error {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o666)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	return errors.Join(err, f.Close())
+	return os.WriteFile(name, data, 0o666)
 }
