@@ -21,7 +21,7 @@ const maxKeyBytes = 256
 func ReadKey(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil && access.Redact(name) != name {
-		return "", errors.New("expected the path of a key file, but got an access key")
+		return "", errors.New("expected the path of a key file, but got an access key; save it in a file with mode 0600")
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("%s does not exist", name)
@@ -34,6 +34,11 @@ func ReadKey(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	empty := fmt.Errorf("%s is empty, but must contain only an access key; save the key in it, or remove it and "+
+		"create a key with scribe key add --to (scribe key new for a ledger's first key)", name)
+	if info.Mode().IsRegular() && info.Size() == 0 { // it holds no secret, so its mode is irrelevant
+		return "", empty
+	}
 	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o027 != 0 {
 		return "", fmt.Errorf("%s holds an access key that other users can read or change (mode %04o): run chmod 600 "+
 			"on it, and rotate the key if it may have been read", name, mode)
@@ -43,6 +48,9 @@ func ReadKey(name string) (string, error) {
 		return "", err
 	}
 	key, ok := cleanKey(string(b))
+	if key == "" {
+		return "", empty
+	}
 	if !ok {
 		return "", fmt.Errorf("%s must contain only an access key, a single word that starts with %s", name, keyPrefix)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"syscall"
 
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -28,6 +29,9 @@ func listenAll(c config.Config) (*addresses, error) {
 	}
 	if err != nil {
 		a.http.Close()
+		if slices.Contains(c.Cluster.Initial, config.Peer{ID: c.Node.ID, RaftAddr: c.Network.RaftAddr}) {
+			err = fmt.Errorf("%w; cluster.initial lists this address for node %d: if this is another node, set --node-id", err, c.Node.ID)
+		}
 		return nil, fmt.Errorf("cannot listen on %s (network.raft_addr): %w", c.Network.RaftAddr, err)
 	}
 	a.advertiseHTTP = advertisedAddr(c.Network.AdvertiseHTTP, c.Network.ListenAddr, a.http.Addr())

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,5 +40,24 @@ func TestCheckConfigRejectsUnusableSettings(t *testing.T) {
 	}
 	if made, err := os.ReadDir(dir); err != nil || len(made) != 1 {
 		t.Errorf("the checks have made files: %v, %v", made, err)
+	}
+}
+
+func TestStartupErrorsHaveRemedies(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	t.Chdir(t.TempDir())
+	for args, want := range map[string]string{
+		"--initial-cluster 1=" + taken.Addr().String():    "set --node-id",
+		"--raft-listen 127.0.0.1:0 --restore-from ./none": "correct its path in --restore-from",
+		"scribe_" + strings.Repeat("a", 52):               "scribe_…: unexpected argument",
+	} {
+		var out bytes.Buffer
+		if code := run(strings.Fields("--listen 127.0.0.1:0 "+args), nil, &out, &out); code == 0 || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: exit status %d, %s", args, code, &out)
+		}
 	}
 }

@@ -146,7 +146,8 @@ func (j *joiner) joinCluster(ctx context.Context) (*node.JoinInfo, error) {
 		}
 		if time.Since(logged) >= joinLogInterval {
 			logged = time.Now()
-			j.logger.Warn("cannot join yet; retrying", "at", j.contactList(), "error", err)
+			j.logger.Warn("cannot join yet; retrying", "at", j.contactList(), "error", err,
+				"advice", "check that cluster.join names the HTTP port of a running member, not its Raft port")
 		}
 		if err := j.sleep(ctx, wait); err != nil {
 			return nil, err

@@ -25,6 +25,7 @@ import (
 	"syscall"
 
 	"github.com/scribe-ledger/scribe/internal/base/diag"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
@@ -42,7 +43,7 @@ func main() {
 func run(args, environ []string, stdout, stderr io.Writer) int {
 	c, err := config.Load(args, environ, os.ReadFile)
 	if err != nil {
-		fmt.Fprintln(stderr, "scribe-node:", err)
+		fmt.Fprintln(stderr, "scribe-node:", access.Redact(err.Error()))
 		return exitConfiguration
 	}
 	switch c.Mode {
@@ -61,7 +62,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 		return runHealth(c, environ, stdout, stderr)
 	case config.CheckConfig:
 		if err := checkConfig(c); err != nil {
-			fmt.Fprintln(stderr, "scribe-node:", err)
+			fmt.Fprintln(stderr, "scribe-node:", access.Redact(err.Error()))
 			return exitConfiguration
 		}
 		if warning := c.MemoryWarning(); warning != "" {
@@ -79,7 +80,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	queued := newLogQueue(c.Log, stderr)
 	defer queued.Flush()
 	if err := run(c, queued); err != nil {
-		fmt.Fprintln(queued, "scribe-node:", err)
+		fmt.Fprintln(queued, "scribe-node:", access.Redact(err.Error()))
 		var wrong *config.Error
 		if errors.As(err, &wrong) {
 			return exitConfiguration

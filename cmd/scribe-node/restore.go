@@ -32,6 +32,8 @@ func (p *process) AccessArchive(step func(context.Context) error) error {
 		return err
 	case errors.Is(err, archive.ErrNothingPublished):
 		return fmt.Errorf("cannot restore from %s: nothing is published there; specify the bucket and prefix of a ledger", from)
+	case errors.Is(err, objstore.ErrNoBucket) && p.config.Tier.Backend == "dir":
+		return fmt.Errorf("cannot restore from %s: the folder does not exist; mount it, or correct its path in --restore-from or tier.dir", from)
 	}
 	return fmt.Errorf("cannot restore from %s: %s", from, objstore.Describe(err))
 }

@@ -59,6 +59,9 @@ func (a *app) run(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
+	if !a.exit.started {
+		err = explainUsage(cmd, args, err)
+	}
 	return a.exit.reportError(ctx, a.env.stderr, cmd, err)
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // hasKeyArg reports whether the first argument of cmd is a key or a key prefix.
@@ -57,13 +59,36 @@ func protectDashArgs(root *cobra.Command, args []string) []string {
 	return slices.Concat(words[:1], flags, []string{"--"}, words[1:])
 }
 
-// flagError adds a hint on how to pass an argument that looks like a flag.
+// flagError adds a hint on how to pass an access key, or an argument that looks like a flag.
 func flagError(cmd *cobra.Command, err error) error {
-	if hasKeyArg(cmd) {
+	switch {
+	case err.Error() == "unknown flag: --key":
+		return &usageError{err.Error() + accessKeyHint}
+	case hasKeyArg(cmd):
 		return &usageError{err.Error() + " (put -- before a key or value that looks like a flag)"}
 	}
 	return err
 }
+
+// explainUsage adds the cause and a remedy to err, which rejected the command line args. Cobra's
+// errors have no types, so they are recognized by their text.
+func explainUsage(cmd *cobra.Command, args []string, err error) error {
+	for i, arg := range args {
+		if (strings.HasPrefix(arg, "--key=") || i > 0 && args[i-1] == "--key") && hasAccessKey(arg) {
+			return &usageError{"--key does not accept an access key" + accessKeyHint}
+		}
+	}
+	expected := "0"
+	if m := regexp.MustCompile(`^(?:accepts|requires) (.+) arg\(s\)`).FindStringSubmatch(err.Error()); m != nil {
+		expected = m[1]
+	} else if cmd.HasSubCommands() || !strings.HasPrefix(err.Error(), "unknown command") {
+		return err
+	}
+	return fmt.Errorf("wrong number of arguments: expected %s, but got %d; usage: %s", expected, cmd.Flags().NArg(), cmd.UseLine())
+}
+
+// hasAccessKey reports whether text contains an access key, or a part of one.
+func hasAccessKey(text string) bool { return access.Redact(text) != text }
 
 // Limits for one shell completion, which the user is waiting for.
 const (

@@ -179,7 +179,7 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 	from, err := backup.Restore(ctx, store, opts)
 	done()
 	if errors.Is(err, archive.ErrNothingPublished) {
-		return fmt.Errorf("%s contains no completed backup", store.Name())
+		return fmt.Errorf("%s contains no completed backup; specify the DEST of scribe backup, or run that command again to complete it", store.Name())
 	} else if err != nil {
 		return err
 	}

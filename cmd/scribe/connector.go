@@ -142,7 +142,7 @@ func (cn *connector) explicitKey() (key, file string, err error) {
 			cn.env.stdin = consumedStdin{}
 		}
 		if key = plaintext.Decode(b); err == nil && strings.TrimSpace(key) == "" {
-			err = errors.New("no access key on standard input")
+			err = errors.New("no access key on standard input; pipe the key in, or use --key-from FILE")
 		}
 		return key, "", err
 	}

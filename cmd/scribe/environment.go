@@ -89,7 +89,11 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}
-	return objopen.Store(c.Tier, objopen.Options{Existing: true})
+	store, err := objopen.Store(c.Tier, objopen.Options{Existing: true})
+	if errors.Is(err, objstore.ErrNoBucket) { // only a folder is checked when it is opened
+		err = fmt.Errorf("folder %s does not exist or is not mounted: %w", c.Tier.Dir, objstore.ErrNoBucket)
+	}
+	return store, err
 }
 
 // openKeyStore opens the key store for reading the archive at url, or returns nil if the node

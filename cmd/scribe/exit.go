@@ -15,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // Exit codes that replace exitFailure with --detailed-exit-codes. Without that flag, the status is
@@ -46,8 +47,8 @@ type exitPolicy struct {
 // reportError prints the error that cmd returned and returns the exit status.
 func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *cobra.Command, err error) int {
 	var usage *usageError
-	text := oneLine(err.Error())
-	if ctx.Err() != nil { // only a signal cancels ctx
+	text := access.Redact(oneLine(err.Error())) // errors quote arguments, which may be misplaced secrets
+	if ctx.Err() != nil {                       // only a signal cancels ctx
 		text, ep.started = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
 	}
 	if !ep.started || errors.As(err, &usage) {

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -11,7 +15,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-const storeHint = "; check that the object store is reachable and SCRIBE_TIER_S3_ENDPOINT is correct"
+const (
+	storeHint     = "; check that the object store is reachable and SCRIBE_TIER_S3_ENDPOINT is correct"
+	accessKeyHint = "; provide an access key with --key-from FILE, " + keyEnv + " or scribe login"
+	portHint      = "; check that the endpoint is the node's HTTP port (8001 by default), not its Raft port (9001)"
+)
 
 // hintFor returns a remedy to append to the message for err, or "" if none is known.
 func (ep *exitPolicy) hintFor(err error) string {
@@ -21,21 +29,21 @@ func (ep *exitPolicy) hintFor(err error) string {
 	tls := tlsHint(err)
 	switch {
 	case errors.As(err, &unknown) && unknown.IdempotencyKey == "":
-		return tls
+		return tls + raftPortHint(err)
 	case errors.As(err, &unknown):
-		return tls + "; retry with --idempotency-key " + unknown.IdempotencyKey
+		return tls + raftPortHint(err) + "; retry with --idempotency-key " + unknown.IdempotencyKey
 	// the TLS flags apply to nodes, not to the object store
 	case errors.As(err, new(*objstore.Error)) && (tls != "" || errors.As(err, &dial)),
 		ep.offline && client.IsCode(err, client.CodeColdUnavailable):
 		return storeHint
 	case tls != "":
-		return tls
+		return tls + raftPortHint(err)
 	case ep.usesKnownLedgers && (errors.As(err, new(*client.ForkError)) || errors.As(err, new(*client.RollbackError))):
 		return "; scribe trust shows the remembered checkpoint, and scribe trust forget accepts the change"
 	case errors.Is(err, archive.ErrNothingPublished):
 		return "; specify another bucket, or run scribe tier to publish the sealed segments"
 	case errors.Is(err, objstore.ErrNoBucket):
-		return "; specify another bucket"
+		return "; specify another bucket or folder"
 	case errors.As(err, new(*vfs.CorruptError)), ep.offline && client.IsCode(err, client.CodeCorrupt):
 		return "; run scribe fsck to see what is corrupt and how to repair it"
 	case errors.As(err, new(*net.DNSError)):
@@ -66,6 +74,21 @@ func (ep *exitPolicy) hintFor(err error) string {
 		return "; set tier.backend and restart the node"
 	case client.IsCode(err, client.CodeCorrupt):
 		return "; the node read corrupt data, see its log"
+	}
+	return raftPortHint(err)
+}
+
+// raftPortHint returns portHint if a node's Raft port could have caused err. That port closes the
+// connection of an HTTP client. With TLS, it sends an alert first, and may have another CA.
+func raftPortHint(err error) string {
+	var request *url.Error
+	var op *net.OpError
+	if !errors.As(err, &request) || request.Timeout() || errors.As(err, new(*objstore.Error)) {
+		return ""
+	}
+	if errors.Is(err, io.EOF) || errors.As(err, &op) && op.Op != "dial" || errors.As(err, new(x509.UnknownAuthorityError)) ||
+		strings.Contains(request.Err.Error(), "malformed HTTP") { // net/http has no type for this error
+		return portHint
 	}
 	return ""
 }

@@ -3,7 +3,11 @@ package main
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
+	"io"
 	"net"
+	"net/url"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -28,6 +32,10 @@ func TestHintMatchesCause(t *testing.T) {
 		{&client.Error{Code: client.CodeColdUnavailable}, true, "SCRIBE_TIER_S3_ENDPOINT"},
 		{&client.Error{Status: 413}, false, "proxy"},
 		{alert(116), false, "--cert-file"},
+		{&url.Error{Err: io.EOF}, false, "Raft port"},
+		{&url.Error{Err: alert(116)}, false, "Raft port"},
+		{&url.Error{Err: errors.New(`malformed HTTP response "\x15"`)}, false, "Raft port"},
+		{&client.OutcomeUnknownError{Err: &url.Error{Err: &net.OpError{Op: "read", Err: syscall.ECONNRESET}}}, false, "Raft port"},
 		{alert(70), false, "its log"},
 		{&client.OutcomeUnknownError{IdempotencyKey: "k", Err: alert(116)}, false, "--idempotency-key k"},
 	} {
@@ -49,4 +57,35 @@ func TestKeyAndValueCannotShareStdin(t *testing.T) {
 		}
 	}
 	c.mustRun("put", "a", "b", "--key-from", "-")
+}
+
+func TestMistakesHaveRemedies(t *testing.T) {
+	_, c := newTestCLI(t)
+	secret := client.DrawSecret()
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.WriteFile("empty", nil, 0o600), os.WriteFile("access", []byte(secret), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, tc := range []struct {
+		args string
+		code int
+		want string
+	}{
+		{"key revoke", exitUsage, "expected 1, but got 0; usage: scribe key revoke NAME"},
+		{"import", exitUsage, "expected at least 1, but got 0; usage: scribe import FILE"},
+		{"status x", exitUsage, "expected 0, but got 1; usage: scribe status"},
+		{"restore none new", exitFailure, "does not exist"},
+		{"verify a --key empty", exitFailure, "scribe checkpoint --key"},
+		{"verify a --key access", exitFailure, accessKeyHint},
+		{"status --key access", exitUsage, accessKeyHint},
+		{"verify a --key " + secret, exitUsage, accessKeyHint},
+		{"checkpoint --key " + secret, exitUsage, accessKeyHint},
+		{"import empty --key=" + secret, exitUsage, accessKeyHint},
+		{"put a @" + secret, exitFailure, "scribe_…"},
+	} {
+		code, out, stderr := c.run(strings.Fields(tc.args)...)
+		if code != tc.code || !strings.Contains(stderr, tc.want) || strings.Contains(out+stderr, secret) {
+			t.Errorf("%s: exit %d, %q; want %d, %q", tc.args, code, stderr, tc.code, tc.want)
+		}
+	}
 }

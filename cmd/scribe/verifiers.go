@@ -57,14 +57,20 @@ func (env *environment) loadVerifiers(flag, name string) ([]string, error) {
 	}
 	text, err := env.awaitText(name, maxKeyFileBytes)
 	if errors.Is(err, os.ErrNotExist) {
+		if hasAccessKey(name) {
+			return nil, &usageError{flag + " requires a verifier key, but got an access key" + accessKeyHint}
+		}
 		return nil, &usageError{fmt.Sprintf("%s requires a verifier key, as printed by scribe checkpoint --key, or a file that contains one: %v", flag, err)}
 	}
 	if err != nil {
 		return nil, err
 	}
 	keys, err := client.ParseVerifiers(text)
+	if err != nil && hasAccessKey(text) {
+		return nil, fmt.Errorf("%s requires a verifier key, but %s holds an access key%s", flag, name, accessKeyHint)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return nil, fmt.Errorf("%s: %w; save the output of scribe checkpoint --key in the file", name, err)
 	}
 	return keys, nil
 }

@@ -163,7 +163,7 @@ func (d *diagnosis) checkNoResponse() {
 	if len(d.nodes) > 0 || d.explained[d.local.NodeID] || d.hasFinding(Warning, runbook.CannotAsk) {
 		return
 	}
-	others := Step{"If members run at other addresses, specify them", "scribe doctor --endpoint URL,URL"}
+	others := Step{"If members run at other addresses, specify them with their HTTP ports, not their Raft ports", "scribe doctor --endpoint URL,URL"}
 	for _, n := range d.asked {
 		switch evidence := n.URL + ": " + n.Failure; {
 		case d.local.Empty && d.local.Stopped:

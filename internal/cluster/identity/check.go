@@ -27,7 +27,7 @@ func (r *Record) Check(dir string, node uint64, configured []bootstrap.InitialMe
 		return &RefusedError{Dir: dir, Reason: fmt.Sprintf(format, args...)}
 	}
 	if r.NodeID != node {
-		return refuse("the directory belongs to node %d, but this is node %d; use another directory, or node id %d", r.NodeID, node, r.NodeID)
+		return refuse("the directory belongs to node %d, but this is node %d; start with --node-id %[1]d, or use another directory", r.NodeID, node)
 	}
 	switch own := r.Listed(); {
 	case len(configured) == 0 || slices.Equal(bootstrap.NewPlan(configured, [32]byte{}).Members, own):

@@ -23,7 +23,7 @@ func TestCheck(t *testing.T) {
 		wantErr string // empty if accepted
 	}{
 		"no list":                      {has: founded, node: 1},
-		"another node's":               {founded, 2, nil, "the directory belongs to node 1, but this is node 2"},
+		"another node's":               {founded, 2, nil, "the directory belongs to node 1, but this is node 2; start with --node-id 1,"},
 		"initial members in any order": {has: founded, node: 1, listed: list{b, a}},
 		"one initial member only":      {founded, 1, list{a}, "the original list"},
 		"one was absent":               {founded, 1, list{a, b, c}, "--initial-absent 3"},

@@ -106,7 +106,7 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 	switch existing := d.log.Owner(); {
 	case existing.Node != owner.Node:
 		return nil, &RefusedError{Dir: d.opts.Dir,
-			Reason: fmt.Sprintf("the directory belongs to node %d, but this is node %d; use another directory or node ID %d", existing.Node, owner.Node, existing.Node)}
+			Reason: fmt.Sprintf("the directory belongs to node %d, but this is node %d; start with --node-id %[1]d, or use another directory", existing.Node, owner.Node)}
 	case existing.Cluster != owner.Cluster && !d.opts.bootstrapsAlone():
 		return nil, &RefusedError{Dir: d.opts.Dir,
 			Reason: fmt.Sprintf("an interrupted start initialized the directory for cluster %s, but this node belongs to cluster "+

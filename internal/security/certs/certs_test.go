@@ -82,7 +82,7 @@ func TestInvalidFiles(t *testing.T) {
 		"absent":          {Files{Cert: filepath.Join(i.dir, "absent"), Key: good.Key}, Cert, "does not exist"},
 		"a directory":     {Files{Cert: i.dir, Key: good.Key}, Cert, "is a directory"},
 		"no certificate":  {Files{Cert: good.Key, Key: good.Key}, Cert, "holds no certificate"},
-		"without the key": {Files{Cert: good.Cert, Key: good.Cert}, Key, "holds no private key"},
+		"without the key": {Files{Cert: good.Cert, Key: good.Cert}, Key, "holds no private key in PEM form; use the key"},
 		"another's key":   {Files{Cert: good.Cert, Key: i.files("ca").Key}, Key, "is not the key of the certificate in " + good.Cert},
 		"open to all":     {Files{Cert: good.Cert, Key: file("open.pem", string(key), 0o604)}, Key, "others can read"},
 		"group may write": {Files{Cert: good.Cert, Key: file("group.pem", string(key), 0o660)}, Key, "others can read or change"},

@@ -241,7 +241,7 @@ func TestSecretFiles(t *testing.T) {
 	for name, tc := range map[string]struct{ file, wantErr string }{
 		"none":     {"", "cluster.secret_file"},
 		"absent":   {filepath.Join(i.dir, "absent"), "does not exist"},
-		"empty":    {i.secretFile("empty", "", " "), "holds no secret"},
+		"empty":    {i.secretFile("empty", "", " "), "holds no secret; copy"},
 		"short":    {i.secretFile("short", secretA[1:]), "holds a secret of 31 characters"},
 		"too many": {i.secretFile("many", secretA, secretB, secretA, secretB, secretA), "more than 4"},
 		"open":     {open, "is a secret that others can read or change (mode 0644)"},

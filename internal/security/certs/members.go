@@ -95,7 +95,8 @@ func NewMembers(opt MembersOptions) (*Members, error) {
 		case opt.ID == 0:
 			opt.ID = is.ID
 		case is.ID != opt.ID:
-			return fmt.Sprintf("is the certificate of node %d, and this is node %d", is.ID, opt.ID)
+			return fmt.Sprintf("is the certificate of node %d, and this is node %d; start with --node-id %[1]d, or use this node's certificate",
+				is.ID, opt.ID)
 		}
 		if m.Server == nil {
 			return ""

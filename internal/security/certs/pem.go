@@ -102,7 +102,7 @@ func parseCertificates(part Part, name, data string) (out []*x509.Certificate, e
 		out = append(out, x)
 	}
 	if out == nil {
-		return nil, wrong("holds no certificate in PEM form")
+		return nil, wrong("holds no certificate in PEM form; restore the file, or create a certificate with scribe certs")
 	}
 	return out, nil
 }
@@ -131,7 +131,7 @@ func privateKey(data string) (key crypto.Signer, problem string) {
 		}
 		return nil, "holds a private key that cannot be read"
 	}
-	return nil, "holds no private key in PEM form"
+	return nil, "holds no private key in PEM form; use the key that was created with the certificate, or create both with scribe certs"
 }
 
 // CheckSystemBundle returns an *Error if crypto/x509 would skip a part of the named file when it

@@ -60,7 +60,7 @@ func splitSecrets(text string) (all []secret, problem string) {
 		}
 	}
 	if all == nil {
-		return nil, "holds no secret"
+		return nil, "holds no secret; copy the other members' secret, or create the first one with openssl rand -hex 32"
 	}
 	return all, ""
 }

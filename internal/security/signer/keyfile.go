@@ -80,7 +80,7 @@ func readKeys(fsys vfs.FS, name string, forbidden fs.FileMode) ([]*sign.Key, err
 		keys = append(keys, key)
 	}
 	if len(keys) == 0 {
-		return nil, fileError("is empty; expected a private key")
+		return nil, fileError("is empty; expected a private key: restore the file, or remove it and create a new key with scribe signing keygen")
 	}
 	return keys, nil
 }

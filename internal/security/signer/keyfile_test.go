@@ -66,6 +66,7 @@ func TestReadKeyFile(t *testing.T) {
 		"others can read or change (mode 0644)": {a.Secret(), 0o644},
 		"others can read or change (mode 0620)": {a.Secret(), 0o620},
 		"holds a public key":                    {a.Verifier(), 0o600},
+		"scribe signing keygen":                 {"", 0o600},
 		"is empty":                              {" \n", 0o600},
 		"is too large":                          {strings.Repeat(a.Secret()+"\n", 1000), 0o600},
 		"holds more than 64 keys":               {strings.Repeat(a.Secret()+"\n", 65), 0o600},

@@ -40,6 +40,9 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 		}
 		f := l.byFlag(name)
 		switch {
+		case name == "key":
+			return nil, &Error{Source: "command line", Key: "--key",
+				Problem: "unknown flag; pass an access key in a file, with --admin-key-file or --join-key-file"}
 		case f == nil && name != configFlag:
 			return nil, &Error{Source: "command line", Key: "--" + name,
 				Problem: "unknown flag; the closest match is --" + closestMatch(name, l.flagNames())}

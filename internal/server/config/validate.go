@@ -71,7 +71,8 @@ func (l *loader) checkCluster() error {
 	}
 	if own < 0 {
 		id := idValue{&l.c.Node.ID}.formatText()
-		return l.conflictError("must name this node too: "+id+"=host:port, because node.id is "+id, "cluster.initial", "node.id")
+		return l.conflictError("must name this node too: "+id+"=host:port, because node.id is "+id+
+			"; add it, or select a listed node with --node-id", "cluster.initial", "node.id")
 	}
 	n := &l.c.Network
 	if _, ok := l.source["network.raft_addr"]; !ok {
