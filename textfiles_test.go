@@ -20,10 +20,10 @@ func TestUserFilesAreDecoded(t *testing.T) {
 		"internal/admin/doctor/local.go", "internal/base/diag/scrub.go", "internal/security/certs/files.go",
 		"internal/security/trust/file.go", "internal/storage/objopen/credentials.go", "internal/server/wiring/keystore.go",
 		// These read values, which are stored byte for byte, and imports, which have encodings.
-		"cmd/scribe/environment.go", "internal/admin/bulk", "internal/admin/migrate",
+		"cmd/scribe/app_environment.go", "internal/admin/bulk", "internal/admin/migrate",
 		// These read files that the programs or the kernel wrote.
 		"cmd/scribe-cluster/process.go", "cmd/scribe-demo", "cmd/scribe-node/recoverykey.go",
-		"internal/server/wiring/boot_other.go", "cmd/scribe/tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
+		"internal/server/wiring/boot_other.go", "cmd/scribe/audit_tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
 		"internal/admin/doctor/pack.go", "internal/admin/fsck", "internal/admin/inspect",
 		"internal/security/signer/sources.go",
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/diag"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 )
 
 // Exit codes.
@@ -252,3 +254,97 @@ type usageError struct{ text string }
 func (e *usageError) Error() string { return e.text }
 
 func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
+
+// runner connects a cobra command to its body. It opens the client or archive that the body needs,
+// and records that the command line has been accepted.
+type runner struct {
+	env  *environment
+	conn *connector
+	exit *exitPolicy
+}
+
+// withClient makes cmd call body with a client for the ledger.
+func (rn *runner) withClient(cmd *cobra.Command, body func(ctx context.Context, c *client.Client, args []string) error,
+) *cobra.Command {
+	return rn.withClientOptions(cmd, client.Options{}, body)
+}
+
+func (rn *runner) withClientOptions(cmd *cobra.Command, o client.Options,
+	body func(ctx context.Context, c *client.Client, args []string) error) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		c, err := rn.conn.newClient(o)
+		if err != nil {
+			rn.exit.started = true
+			return err
+		}
+		defer c.CloseIdleConnections()
+		rn.exit.started = true
+		return body(cmd.Context(), c, args)
+	}
+	return cmd
+}
+
+// withClientOrArchive is like withClient, but adds --bucket for reading from an archive instead of
+// a node.
+func (rn *runner) withClientOrArchive(cmd *cobra.Command, body func(ctx context.Context, c *client.Client, args []string) error,
+) *cobra.Command {
+	cmd = rn.withClient(cmd, body)
+	fromNode := cmd.RunE
+	bucket := cmd.Flags().String("bucket", "", bucketHelp)
+	cmd.Long += bucketNote
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *bucket == "" {
+			return fromNode(cmd, args)
+		}
+		if cmd.Flags().Changed("endpoint") {
+			return &usageError{"--endpoint cannot be combined with --bucket, which reads without a server"}
+		}
+		rn.exit.started, rn.exit.offline = true, true
+		store, err := rn.env.openBucket(*bucket)
+		if err != nil {
+			return err
+		}
+		keys, err := rn.env.openKeyStore(cmd.Context(), *bucket, store)
+		if err == nil {
+			err = rn.env.withArchive(cmd.Context(), store, keys, func(c *client.Client) error { return body(cmd.Context(), c, args) })
+		}
+		return errors.Join(err, objopen.Close(store))
+	}
+	return cmd
+}
+
+// withoutClient makes cmd call body, for a command that contacts no node.
+func (rn *runner) withoutClient(cmd *cobra.Command, body func(args []string) error) *cobra.Command {
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		rn.exit.started = true
+		return body(args)
+	}
+	return cmd
+}
+
+// versionCmd implements scribe version.
+type versionCmd struct {
+	out *printer
+}
+
+func newVersionCommand(run *runner, out *printer) *cobra.Command {
+	vc := &versionCmd{out: out}
+	cmd := &cobra.Command{
+		Use:   "version",
+		Short: "Print the version of this binary",
+		Long:  `Version prints the build information of this binary. It does not contact a node.`,
+		Example: `  scribe version
+  scribe version --json`,
+		Args: cobra.NoArgs,
+	}
+	return run.withoutClient(cmd, vc.run)
+}
+
+func (vc *versionCmd) run([]string) error {
+	info := diag.ReadBuildInfo()
+	return vc.out.printResult(struct {
+		Version  string `json:"version"`
+		Revision string `json:"revision,omitempty"`
+		Go       string `json:"go"`
+	}(info), "scribe version %s", info)
+}

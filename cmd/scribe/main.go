@@ -1,14 +1,3 @@
-// Scribe is the command-line client for a Scribe Ledger; scribe --help lists its commands. Most
-// commands send requests to a node. Read commands can also use the ledger's archive in an object
-// store without a server, and inspect, fsck and recover work directly on a node's files.
-//
-// The exit status is 0 on success, 1 on failure (including not found and failed verification), 2
-// for a usage error, and 5 if fsck found corruption or verification against a given key failed. An
-// error is printed as one line on standard error, which states what failed, where, and what to do.
-//
-// Each command is a struct that holds its flags and has a run method. app builds the command tree
-// and gives each command the parts that it uses: environment, connector, contextStore, prompter,
-// printer and exitPolicy.
 package main
 
 import (

@@ -1,72 +1,230 @@
 package main
 
 import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 )
 
-// trustFlags holds the flags that make a command verify its responses.
-type trustFlags struct {
-	keys          []string
-	policy, state string
+// trustCmd implements scribe trust and its subcommands.
+type trustCmd struct {
+	out   *printer
+	known knownLedgers
+
+	state string
+	all   bool
 }
 
-func (t *trustFlags) addFlags(cmd *cobra.Command) {
-	f := cmd.Flags()
-	f.StringArrayVar(&t.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
-	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
-	f.StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
+func newTrustCommand(run *runner, out *printer, known knownLedgers) *cobra.Command {
+	tc := &trustCmd{out: out, known: known}
+	const about = `Scribe verify remembers the keys and the latest checkpoint of each ledger, as SSH
+remembers host keys. This shows them, with the addresses at which each ledger was
+seen. LEDGER is an origin, an address or a file name from that list.`
+	cmd := run.withoutClient(&cobra.Command{
+		Use:     "trust",
+		Short:   "Show or forget the ledgers that verify remembers",
+		Long:    about,
+		Example: "  scribe trust\n  scribe trust forget example.com/ledger",
+		Args:    cobra.NoArgs,
+	}, tc.show)
+	show := run.withoutClient(&cobra.Command{
+		Use:     "show [LEDGER]",
+		Aliases: []string{"list"},
+		Short:   "Show the remembered keys and checkpoints",
+		Long:    about,
+		Example: "  scribe trust show --json\n  scribe trust show --state ledger.trust",
+		Args:    cobra.MaximumNArgs(1),
+	}, tc.show)
+	show.Flags().StringVar(&tc.state, "state", "", "show the state in `FILE` instead")
+	forget := &cobra.Command{
+		Use:   "forget LEDGER | --all",
+		Short: "Forget the keys and the checkpoint of a ledger",
+		Long: `Forget removes what scribe verify remembers about LEDGER, which is an origin, an
+address or a file name from scribe trust. The next verify trusts whatever the
+server presents. If a verification has failed, first keep a copy of the file: its
+signed checkpoint is the evidence.`,
+		Example: "  scribe trust forget http://127.0.0.1:8001\n  scribe trust forget example.com/ledger",
+		Args:    cobra.MaximumNArgs(1),
+	}
+	forget.Flags().BoolVar(&tc.all, "all", false, "forget all ledgers")
+	cmd.AddCommand(show, newAcceptLossCommand(run, out), run.withoutClient(forget, func(args []string) error { return tc.forget(forget, args) }))
+	return cmd
 }
 
-// apply configures the client to verify responses as the flags require. The client keeps the state
-// file up to date. It is a usage error if a state file is given but neither that file nor a flag
-// supplies a key, because the responses would not be verified. Without a state file, a known ledger
-// must extend its remembered checkpoint.
-func (t *trustFlags) apply(env *environment, exit *exitPolicy, c *client.Client) error {
-	if err := t.configure(env, exit, c); err != nil {
-		return err
-	}
-	if t.state != "" && len(c.Verifiers()) == 0 {
-		return &usageError{"--state requires --key until the file holds the ledger's key"}
-	}
-	if t.state != "" || len(c.Verifiers()) == 0 || exit.offline {
-		return nil
-	}
-	return loadRemembered(env.known, exit, c)
+// ledgerJSON describes one state file.
+type ledgerJSON struct {
+	File       string           `json:"file"`
+	Origin     string           `json:"origin,omitempty"`
+	TreeSize   uint64           `json:"tree_size"`
+	Root       string           `json:"root,omitempty"`
+	Checkpoint string           `json:"checkpoint,omitempty"`
+	Keys       []trustedKeyJSON `json:"keys"`
+	Addresses  []string         `json:"addresses"`
+	Problem    string           `json:"problem,omitempty"` // why the file cannot be read
 }
 
-// loadRemembered finds the known ledger that has the client's keys, if any, and binds the client to
-// the state that scribe verify has remembered for it.
-func loadRemembered(known knownLedgers, exit *exitPolicy, c *client.Client) error {
-	keys := c.Verifiers()
-	files, err := known.listFiles(filePrefix(sign.Public{Verifier: keys[0]}.Origin(), ""))
+type trustedKeyJSON struct {
+	Key   string `json:"key"`
+	Until string `json:"until,omitempty"`
+}
+
+func describeState(file string) ledgerJSON {
+	l := ledgerJSON{File: file, Keys: []trustedKeyJSON{}, Addresses: []string{}}
+	s, err := trust.Load(file)
+	switch {
+	case err != nil:
+		l.Problem = err.Error()
+	case s.Pin.Origin == "":
+		l.Problem = file + " does not exist"
+	default:
+		l.Origin, l.TreeSize, l.Root, l.Checkpoint = s.Pin.Origin, s.Pin.Size, s.Pin.Root.String(), s.Pin.Note
+	}
+	for _, k := range s.Keys.Current {
+		key := trustedKeyJSON{Key: k.Verifier}
+		if k.Until != 0 {
+			key.Until = time.UnixMicro(k.Until).UTC().Format(humanize.TimeLayout)
+		}
+		l.Keys = append(l.Keys, key)
+	}
+	return l
+}
+
+// selectLedgers returns the known ledgers that args[0] names, or all of them if args is empty.
+func (tc *trustCmd) selectLedgers(args []string) (ledgers []ledgerJSON, err error) {
+	files, err := tc.known.listFiles("")
 	if err != nil {
-		return nil // as if nothing were remembered; scribe verify warns about the directory
+		return nil, err
 	}
-	file, err := known.findFile(files, keys, nil)
-	if file == "" {
-		return err
+	addresses, err := tc.known.readAddresses()
+	if err != nil {
+		return nil, err
 	}
-	exit.usesKnownLedgers = true
-	return c.LoadState(known.path(file))
+	for _, file := range files {
+		l := describeState(tc.known.path(file))
+		names := []string{l.Origin, l.File, file}
+		for _, a := range addresses {
+			if a.File == file {
+				_, hostPort, _ := strings.Cut(a.Address, "://")
+				l.Addresses, names = append(l.Addresses, a.Address), append(names, a.Address, hostPort)
+			}
+		}
+		if len(args) == 0 || args[0] != "" && slices.Contains(names, strings.TrimRight(args[0], "/")) {
+			ledgers = append(ledgers, l)
+		}
+	}
+	if len(args) > 0 && len(ledgers) == 0 {
+		return nil, fmt.Errorf("no ledger is known as %s; scribe trust lists them", humanize.Key(args[0]))
+	}
+	return ledgers, nil
 }
 
-// configure is like apply, but accepts a state file without keys.
-func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Client) error {
-	keys, policy, err := loadTrust(env, exit, t.keys, t.policy)
-	if err != nil {
-		return err
+func (tc *trustCmd) show(args []string) (err error) {
+	var ledgers []ledgerJSON
+	if tc.state == "" {
+		ledgers, err = tc.selectLedgers(args)
+	} else if ledgers = append(ledgers, describeState(tc.state)); len(args) > 0 {
+		err = &usageError{"--state cannot be combined with LEDGER"}
+	} else if ledgers[0].Problem != "" {
+		err = errors.New(ledgers[0].Problem)
 	}
-	if err := c.SetVerifiers(keys...); err != nil {
-		return err
+	if err == nil && len(ledgers) == 0 && !tc.out.json {
+		_, err = fmt.Fprintln(tc.out.stdout, "no ledger is known yet; scribe verify remembers those that it checks")
 	}
-	if policy != nil {
-		c.SetPolicy(policy)
+	for i := 0; i < len(ledgers) && err == nil; i++ {
+		err = tc.printLedger(&ledgers[i])
 	}
-	if t.state == "" {
-		return nil
+	return err
+}
+
+func (tc *trustCmd) printLedger(l *ledgerJSON) error {
+	if tc.out.json {
+		return json.NewEncoder(tc.out.stdout).Encode(l)
 	}
-	return c.SetStateFile(t.state)
+	var b strings.Builder
+	if l.Problem != "" {
+		fmt.Fprintf(&b, "unreadable\n  problem     %s\n", oneLine(l.Problem))
+	} else {
+		fmt.Fprintf(&b, "%s\n  checkpoint  %d entries, root %s\n", humanize.Key(l.Origin), l.TreeSize, l.Root)
+	}
+	for _, k := range l.Keys {
+		if k.Until != "" {
+			k.Key += " until " + k.Until
+		}
+		fmt.Fprintf(&b, "  key         %s\n", humanize.Key(k.Key))
+	}
+	for _, a := range l.Addresses {
+		fmt.Fprintf(&b, "  address     %s\n", humanize.Key(a))
+	}
+	_, err := fmt.Fprintf(tc.out.stdout, "%s  file        %s\n", &b, l.File)
+	return err
+}
+
+func (tc *trustCmd) forget(cmd *cobra.Command, args []string) error {
+	if tc.all == (len(args) > 0) {
+		return &usageError{"specify either a ledger or --all"}
+	}
+	ledgers, err := tc.selectLedgers(args)
+	for i := 0; i < len(ledgers) && err == nil; i++ {
+		l := &ledgers[i]
+		if err = tc.known.forget(cmd.Context(), filepath.Base(l.File)); err == nil {
+			err = tc.out.printResult(l, "forgot %s", humanize.Key(cmp.Or(l.Origin, l.File)))
+		}
+	}
+	return err
+}
+
+// lossJSON is the result of scribe trust accept-loss.
+type lossJSON struct {
+	Lost       bool    `json:"lost"`
+	FirstSeq   *uint64 `json:"first_seq,omitempty"`
+	LastSeq    *uint64 `json:"last_seq,omitempty"`
+	Checkpoint string  `json:"former_checkpoint,omitempty"`
+}
+
+func newAcceptLossCommand(run *runner, out *printer) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "accept-loss",
+		Short: "Continue after a restore or failover has lost verified entries",
+		Long: `Accept-loss replaces the remembered checkpoint with the ledger's current one, if
+the ledger declares that a restore or a failover has lost entries that it covers.
+It prints their seqs. It keeps the keys, and accepts no fork. After a restore,
+pass the ledger's new key with --key.
+
+With --state, it updates FILE, which can belong to any client or to an audit. The
+next audit then starts at the first entry. --json also prints the former
+checkpoint, which is the evidence of the loss.`,
+		Example: "  scribe checkpoint --key > new.key\n  scribe trust accept-loss --key new.key --state ledger.trust",
+		Args:    cobra.NoArgs,
+	}
+	t := newLedgerTrust(cmd, run)
+	return run.withClient(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
+		if err := t.establish(ctx, c); err != nil {
+			return err
+		}
+		former := c.PinNote()
+		loss, err := c.AcceptLoss(ctx)
+		if err != nil {
+			return err
+		}
+		if _, err := t.remember(ctx, c); err != nil {
+			return err
+		}
+		if loss == nil {
+			return out.printResult(lossJSON{}, "no verified entry was lost")
+		}
+		return out.printResult(lossJSON{true, &loss.FirstSeq, &loss.LastSeq, former},
+			"accepted the loss of entries %d to %d", loss.FirstSeq, loss.LastSeq)
+	})
 }

@@ -3,8 +3,11 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"regexp"
 	"sync"
 	"time"
 
@@ -12,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 // maxCountTime limits each scan that shows what an erasure affects, or leaves.
@@ -158,4 +162,142 @@ func countValues(ctx context.Context, c *client.Client, subjectID string) (strin
 		return fmt.Sprintf("%s (under the key %s)", text, humanize.Key(example)), nil
 	}
 	return text, nil
+}
+
+// plainArgument matches the names that need no quotes in any shell.
+var plainArgument = regexp.MustCompile(`^\w[\w.@/:-]*$`)
+
+// A namesakeReport describes the values under tenants' prefixes that an erasure leaves, because they
+// belong to other subjects of the same name.
+type namesakeReport struct {
+	Subjects   []namesake `json:"subjects"`
+	Incomplete string     `json:"incomplete,omitempty"` // the reason
+}
+
+type namesake struct {
+	client.Namesake
+	Command string `json:"command"` // that erases it
+}
+
+// findNamesakes returns nil if there are none. An error only makes the report incomplete.
+func findNamesakes(ctx context.Context, c *client.Client, subject client.Subject) *namesakeReport {
+	found, err := c.FindNamesakes(ctx, subject)
+	// A server without tenants rejects the request.
+	if err != nil && !client.IsCode(err, client.CodeBadRequest) && !client.IsCode(err, client.CodeSubjectNotFound) {
+		found.Incomplete = oneLine(err.Error())
+	}
+	if len(found.Subjects) == 0 && found.Incomplete == "" {
+		return nil
+	}
+	r := &namesakeReport{Subjects: []namesake{}, Incomplete: found.Incomplete}
+	for _, n := range found.Subjects {
+		command := "scribe erase --id " + n.ID
+		if plainArgument.MatchString(subject.Name) {
+			command = "scribe erase " + subject.Name
+		}
+		if n.Tenant != "" {
+			command += " --tenant " + n.Tenant
+		}
+		r.Subjects = append(r.Subjects, namesake{n, command})
+	}
+	return r
+}
+
+func (r *namesakeReport) print(p *humanize.Printer) {
+	for _, n := range r.Subjects {
+		owner := "without a tenant"
+		if n.Tenant != "" {
+			owner = "in the tenant " + humanize.Line(n.Tenant)
+		}
+		p.Printf("not erased: a subject of the same name %s has %s, such as entry %d, key %s\n",
+			owner, humanize.Count(n.Count, "value", "values"), n.Seq, humanize.Key(n.Key))
+		p.Printf("  if it is the same person, an admin can erase it with: %s\n", humanize.Line(n.Command))
+	}
+	if r.Incomplete != "" {
+		p.Printf("not checked: the search for other subjects of the same name is incomplete: %s\n", humanize.Line(r.Incomplete))
+	}
+}
+
+// explainUnknownSubject prints r, which may be nil, and returns the error for a subject that was not found.
+func (pr *printer) explainUnknownSubject(notFound error, r *namesakeReport) error {
+	if r == nil {
+		return notFound
+	}
+	p := humanize.Printer{W: pr.stdout}
+	if pr.json {
+		p.Err = json.NewEncoder(pr.stdout).Encode(map[string]any{"namesakes": r})
+	} else {
+		r.print(&p)
+	}
+	if p.Err != nil {
+		return p.Err
+	} else if len(r.Subjects) == 0 {
+		return notFound
+	}
+	return fmt.Errorf("nothing was erased, and another subject of the same name has values: %w", notFound)
+}
+
+// replayList implements scribe erase --replay.
+func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
+	list, err := readInterruptibly(ec.env.interrupted, func() (list []client.SubjectStatus, err error) {
+		err = ec.env.withTextStream(ec.replay, func(in io.Reader) (err error) {
+			list, err = readSubjectList(in)
+			return err
+		})
+		return list, err
+	})
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %s: %w", ec.replay, err)
+	}
+	subjects := humanize.Count(len(list), "subject", "subjects")
+	if err := ec.prompt.confirmChange(ec.yes, "permanently repeats the erasures and legal holds of "+subjects); err != nil {
+		return err
+	}
+	held := 0
+	for i, s := range list {
+		switch _, err := c.ReplaySubject(ctx, s); {
+		case client.IsCode(err, client.CodeLegalHold):
+			fmt.Fprintf(ec.env.stderr, "scribe: subject %s was not erased, because it is under a legal hold\n", s.ID)
+			held++
+		case err != nil:
+			return fmt.Errorf("stopped after %d of %s: %w; it is safe to run the command again", i, subjects, err)
+		}
+	}
+	if held > 0 {
+		return fmt.Errorf("%d of %s were not erased; end their holds with scribe subject release --id, and run the command again", held, subjects)
+	}
+	return ec.out.printResult(map[string]int{"subjects": len(list)}, "%s replayed", subjects)
+}
+
+// readSubjectList reads the output of scribe subject list --json, or pages of the HTTP API's list.
+func readSubjectList(in io.Reader) (list []client.SubjectStatus, _ error) {
+	type item struct {
+		ID     *erasure.SubjectID `json:"subject_id"`
+		Erased *uint32            `json:"erased_through"`
+		Hold   bool               `json:"hold"`
+	}
+	for d := json.NewDecoder(in); ; {
+		var page struct {
+			item
+			Subjects []item `json:"subjects"`
+		}
+		err := d.Decode(&page)
+		if errors.Is(err, io.EOF) {
+			return list, nil
+		}
+		if page.Subjects == nil {
+			page.Subjects = []item{page.item}
+		}
+		for _, s := range page.Subjects {
+			if err == nil && (s.ID == nil || s.Erased == nil) {
+				err = errors.New("subject_id or erased_through is missing")
+			}
+			if err == nil {
+				list = append(list, client.SubjectStatus{ID: s.ID.String(), ErasedThrough: *s.Erased, Hold: s.Hold})
+			}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("item %d: %w; expected the output of scribe subject list --json", len(list)+1, err)
+		}
+	}
 }
