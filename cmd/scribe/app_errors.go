@@ -124,7 +124,7 @@ func detailedExitCode(err error) int {
 const (
 	storeHint     = "; check that the object store is reachable and SCRIBE_TIER_S3_ENDPOINT is correct"
 	accessKeyHint = "; provide an access key with --key-from FILE, " + keyEnv + " or scribe login"
-	portHint      = "; check that the endpoint is the node's HTTP port (8001 by default), not its Raft port (9001)"
+	portHint      = "; if this persists, check that the endpoint is the node's HTTP port (8001 by default), not its Raft port (9001)"
 )
 
 // hintFor returns a remedy to append to the message for err, or "" if none is known.
