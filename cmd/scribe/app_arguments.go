@@ -78,13 +78,13 @@ func explainUsage(cmd *cobra.Command, args []string, err error) error {
 			return &usageError{"--key does not accept an access key" + accessKeyHint}
 		}
 	}
-	expected := "0"
-	if m := regexp.MustCompile(`^(?:accepts|requires) (.+) arg\(s\)`).FindStringSubmatch(err.Error()); m != nil {
-		expected = m[1]
-	} else if cmd.HasSubCommands() || !strings.HasPrefix(err.Error(), "unknown command") {
+	if !cmd.HasSubCommands() && strings.HasPrefix(err.Error(), "unknown command") { // from cobra.NoArgs
+		err = fmt.Errorf("accepts 0 arg(s), received %d", cmd.Flags().NArg())
+	}
+	if !strings.Contains(err.Error(), " arg(s), ") {
 		return err
 	}
-	return fmt.Errorf("wrong number of arguments: expected %s, but got %d; usage: %s", expected, cmd.Flags().NArg(), cmd.UseLine())
+	return fmt.Errorf("wrong number of arguments: %s %w; usage: %s", cmd.Name(), err, cmd.UseLine())
 }
 
 // hasAccessKey reports whether text contains an access key, or a part of one.

@@ -71,9 +71,9 @@ func TestMistakesHaveRemedies(t *testing.T) {
 		code int
 		want string
 	}{
-		{"key revoke", exitUsage, "expected 1, but got 0; usage: scribe key revoke NAME"},
-		{"import", exitUsage, "expected at least 1, but got 0; usage: scribe import FILE"},
-		{"status x", exitUsage, "expected 0, but got 1; usage: scribe status"},
+		{"key revoke", exitUsage, "accepts 1 arg(s), received 0; usage: scribe key revoke NAME"},
+		{"import", exitUsage, "at least 1 arg(s), only received 0; usage: scribe import FILE"},
+		{"status x", exitUsage, "accepts 0 arg(s), received 1; usage: scribe status"},
 		{"restore none new", exitFailure, "does not exist"},
 		{"verify a --key empty", exitFailure, "scribe checkpoint --key"},
 		{"verify a --key access", exitFailure, accessKeyHint},
