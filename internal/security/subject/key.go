@@ -3,7 +3,9 @@ package subject
 import (
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/hkdf"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"sync/atomic"
 
@@ -78,8 +80,8 @@ var zeroNonce [12]byte
 
 // derive returns the cipher and the salt of one value.
 func (k *Key) derive(e *erasure.Envelope) (cipher.AEAD, erasure.Salt) {
-	key, salt := k.secret.expand(append(append(make([]byte, 0, 32), "scribe-value-v1\n"...), e.Nonce[:]...))
-	return must(cipher.NewGCM(key.block())), erasure.Salt(salt)
+	b := must(hkdf.Expand(sha256.New, k.secret[:], "scribe-value-v1\n"+string(e.Nonce[:]), 64))
+	return must(cipher.NewGCM((*secret)(b[:32]).block())), erasure.Salt(b[32:])
 }
 
 // newBuffers returns, in one allocation, an empty buffer for a value and its tag, and the associated

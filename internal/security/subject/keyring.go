@@ -2,7 +2,9 @@ package subject
 
 import (
 	"crypto/cipher"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -37,7 +39,9 @@ func (r *keyring) object() string { return fmt.Sprintf("%s%08x", keyringPrefix, 
 
 // identify returns the ID of the named subject, and the salt that proves it. See Qualify.
 func (r *keyring) identify(name string) (id erasure.SubjectID, salt erasure.Salt) {
-	salt = erasure.Salt(r.naming.mac(append(make([]byte, 0, erasure.MaxNameBytes), name...)))
+	mac := hmac.New(sha256.New, r.naming[:])
+	mac.Write([]byte(name))
+	salt = erasure.Salt(mac.Sum(nil))
 	return erasure.NewSubjectID(&salt, plainName(name)), salt
 }
 
