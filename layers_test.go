@@ -28,6 +28,7 @@ var layers = []map[string]string{
 		"internal/base/jsonfilter":  "",
 		"internal/base/logflow":     "",
 		"internal/base/metricset":   "",
+		"internal/base/percent":     "",
 		"internal/base/plaintext":   "",
 		"internal/base/quota":       "",
 		"internal/base/reload":      "",
@@ -78,7 +79,7 @@ var layers = []map[string]string{
 		"internal/security/verify": "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs erasure evidence integer jsonfilter listwire merkle plaintext position reload sign stateproof system tlog trust verify",
+		"client":                       "access backoff certs erasure evidence integer jsonfilter listwire merkle percent plaintext position reload sign stateproof system tlog trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
@@ -111,18 +112,18 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/admin/history":   "access client erasure system",
-		"internal/cluster/regions": "membership nodeapi raft transport wire",
+		"internal/cluster/regions": "humanize membership nodeapi raft transport wire",
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup clock command condition
 			erasure failover identity index keybackup ledger membership merkle metricset nodeapi objstore ownership raft regions sign
 			signer stateproof subject tier tlog vfs wal wire`,
-		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
+		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 	},
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter listwire logflow
-			index integer ledger manifest merkle metricset nodeapi objstore position quota request runbook sign stateproof subject system tlog trust vfs`,
+			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system tlog trust vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
@@ -138,7 +139,7 @@ var layers = []map[string]string{
 			manifest objstore raft sstable tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
 		"internal/admin/migrate":   "access client humanize spool system tlog",
-		"internal/admin/reconcile": "access client command erasure index integer manifest merkle recovery system tlog",
+		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
 	},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
@@ -43,7 +44,7 @@ type EvidenceDisplay struct {
 func (o *EvidenceOptions) newCall(target string, isExtract bool) *call {
 	if isExtract && o.Display != nil {
 		for _, path := range o.Display.Totals {
-			target += "&total=" + percentEncode(path, "", false)
+			target += "&total=" + percent.Encode(path)
 		}
 	}
 	return &call{method: http.MethodGet, target: target, limit: maxEvidenceBytes, optional: []string{"extract", "total", "supplement"}}

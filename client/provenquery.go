@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
@@ -164,7 +165,7 @@ func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
 	}
 	q.addAsOf(ctx, atLeast)
 	p.consistency.addTo(&q)
-	return "/v1/proof/index/" + percentEncode(w.Index, "", false) + q.String()
+	return "/v1/proof/index/" + percent.Encode(w.Index) + q.String()
 }
 
 // turnPage selects the rows that follow s, and reports whether there are any.

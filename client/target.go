@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -16,31 +17,11 @@ import (
 // a clean path. In a key such as a//b or ../c, every slash and dot is encoded, because some proxies
 // would normalize the path to a different key.
 func keyPath(prefix, key string) string {
-	plain := "/"
+	plain := "./"
 	if path.Clean("/"+key) != "/"+key {
 		plain = ""
 	}
-	return prefix + percentEncode(key, plain, plain == "")
-}
-
-// percentEncode encodes all bytes except the unreserved ones of RFC 3986 §2.3 and those in plain.
-// If dots is set, it also encodes dots.
-func percentEncode(s, plain string, dots bool) string {
-	const hex = "0123456789ABCDEF"
-	var b strings.Builder
-	for i := range len(s) {
-		c := s[i]
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '-', c == '_', c == '~',
-			c == '.' && !dots, strings.IndexByte(plain, c) >= 0:
-			b.WriteByte(c)
-		default:
-			b.WriteByte('%')
-			b.WriteByte(hex[c>>4])
-			b.WriteByte(hex[c&15])
-		}
-	}
-	return b.String()
+	return prefix + string(percent.Append(make([]byte, 0, 128), key, plain))
 }
 
 // A query builds a query string. It cannot use url.Values, because the API does not decode a plus
@@ -53,7 +34,7 @@ func (q *query) add(name, text string) {
 	} else {
 		q.b.WriteByte('&')
 	}
-	q.b.WriteString(name + "=" + percentEncode(text, "", false))
+	q.b.WriteString(name + "=" + percent.Encode(text))
 }
 
 func (q *query) addUint(name string, n uint64) { q.add(name, strconv.FormatUint(n, 10)) }

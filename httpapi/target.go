@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
@@ -85,24 +86,14 @@ func decodeKey(dst []byte, raw string, maxKey int) ([]byte, error) {
 // escaped. This keeps a client or proxy that resolves the URL (RFC 3986 §5.2.4) from arriving at a
 // different key.
 func appendEscapedKey(dst, key []byte) []byte {
-	plain := hasOrdinarySegments(key)
-	dots := string(key) == "." || string(key) == ".."
-	for _, b := range key {
-		switch {
-		case 'a' <= b && b <= 'z' || 'A' <= b && b <= 'Z' || '0' <= b && b <= '9' || b == '-' || b == '_' || b == '~':
-			dst = append(dst, b)
-		case b == '.' && !dots:
-			dst = append(dst, b)
-		case b == '/' && plain:
-			dst = append(dst, b)
-		default:
-			dst = append(dst, '%', upperHex(b>>4), upperHex(b&15))
-		}
+	switch {
+	case hasOrdinarySegments(key):
+		return percent.Append(dst, key, "./")
+	case string(key) == "." || string(key) == "..":
+		return percent.Append(dst, key, "")
 	}
-	return dst
+	return percent.Append(dst, key, ".")
 }
-
-func upperHex(n byte) byte { return "0123456789ABCDEF"[n] }
 
 // hasOrdinarySegments reports whether no slash-separated segment of key is empty, "." or "..".
 func hasOrdinarySegments(key []byte) bool {

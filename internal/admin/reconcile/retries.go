@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -121,8 +121,8 @@ func (f *retryFinder) lookUpRetained(ctx context.Context, window []*write) error
 		if !w.isPending() || w.request == nil || f.claimed[w.request.Key] || f.findUse(w.request) != nil {
 			return nil
 		}
-		_, uses[i], err = f.fetchKeys(ctx, fmt.Sprint("from=", uint64(math.MaxInt64), "&key=", escapeKey(w.request.Key),
-			"&key=", escapeKey(sentKey(w.request.Key))))
+		_, uses[i], err = f.fetchKeys(ctx, fmt.Sprint("from=", uint64(math.MaxInt64), "&key=", percent.Encode(w.request.Key),
+			"&key=", percent.Encode(sentKey(w.request.Key))))
 		return err
 	})
 	for i, w := range window {
@@ -135,9 +135,6 @@ func (f *retryFinder) lookUpRetained(ctx context.Context, window []*write) error
 	}
 	return err
 }
-
-// escapeKey escapes a query value for a server that does not decode "+" as a space.
-func escapeKey(key string) string { return strings.ReplaceAll(url.QueryEscape(key), "+", "%20") }
 
 // findUse returns the ledger's write with the idempotency key of request, or nil. As in the ledger,
 // a key without a principal matches the same request by any principal.

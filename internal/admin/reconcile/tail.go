@@ -95,7 +95,7 @@ func (t *Tail) findCommon(ctx context.Context) error {
 func (t *Tail) findKeyspaces(ctx context.Context) error {
 	t.keyspaces = []keyspace{t.names}
 	for start := Prefix; ; {
-		e, err := firstEntry(t.client.Range(ctx, client.RangeOptions{Start: start, End: afterPrefix(Prefix), Limit: 1, KeysOnly: true}))
+		e, err := firstEntry(t.client.Range(ctx, client.RangeOptions{Start: start, End: string(access.After(Prefix)), Limit: 1, KeysOnly: true}))
 		if e == nil {
 			return err
 		}
@@ -103,14 +103,11 @@ func (t *Tail) findKeyspaces(ctx context.Context) error {
 		if start = e.Key + "\x00"; !ok {
 			continue
 		}
-		if start = afterPrefix(string(keyspaceOf(cluster))); keyspaceOf(cluster) != t.names {
+		if start = string(access.After(string(keyspaceOf(cluster)))); keyspaceOf(cluster) != t.names {
 			t.keyspaces = append(t.keyspaces, keyspaceOf(cluster))
 		}
 	}
 }
-
-// afterPrefix returns the first key after all keys with a prefix that ends in a slash.
-func afterPrefix(prefix string) string { return strings.TrimSuffix(prefix, "/") + "0" }
 
 // initialState returns the state of a tail entry before any lookup. The ledger's own entries have
 // their own states. Client entries start as Missing.

@@ -76,10 +76,13 @@ func Count(n int, one, many string) string {
 }
 
 // Nodes lists node ids, as in "node 1, node 3".
-func Nodes(ids []uint64) string {
-	names := make([]string, len(ids))
-	for i, id := range ids {
-		names[i] = fmt.Sprint("node ", id)
+func Nodes(ids []uint64) string { return NodesOf(ids, func(id uint64) uint64 { return id }) }
+
+// NodesOf is like Nodes, for the ids of members.
+func NodesOf[M any](members []M, id func(M) uint64) string {
+	names := make([]string, len(members))
+	for i, m := range members {
+		names[i] = fmt.Sprint("node ", id(m))
 	}
 	return strings.Join(names, ", ")
 }

@@ -80,11 +80,7 @@ func dissenters(set electorSet, agrees func(identity.Elector) bool) electorSet {
 }
 
 func describeElectors(set electorSet) string {
-	ids := make([]uint64, len(set))
-	for i, e := range set {
-		ids[i] = e.NodeID
-	}
-	return humanize.Nodes(ids)
+	return humanize.NodesOf(set, func(e identity.Elector) uint64 { return e.NodeID })
 }
 
 // AddressesFirst returns target, unless it changes both addresses and the electorate. In that case

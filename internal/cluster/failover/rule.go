@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -50,11 +51,7 @@ func (r memberList) has(id uint64) bool {
 }
 
 func (r memberList) String() string {
-	names := make([]string, len(r))
-	for i, m := range r {
-		names[i] = fmt.Sprint("node ", m.NodeID)
-	}
-	return strings.Join(names, ", ")
+	return humanize.NodesOf(r, func(m identity.RegionMember) uint64 { return m.NodeID })
 }
 
 // homeRegion returns the region with a majority of the voters, if there is one.

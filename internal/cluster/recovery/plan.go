@@ -4,8 +4,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
@@ -163,12 +163,5 @@ func recoveredCluster(before string, members []bootstrap.InitialMember) raft.Clu
 }
 
 func idList(members []raft.Member) string {
-	var ids []string
-	for _, m := range members {
-		ids = append(ids, fmt.Sprint(m.ID))
-	}
-	if len(ids) == 1 {
-		return "node " + ids[0]
-	}
-	return "nodes " + strings.Join(ids, ", ")
+	return humanize.NodesOf(members, func(m raft.Member) uint64 { return m.ID })
 }

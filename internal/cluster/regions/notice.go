@@ -3,10 +3,10 @@ package regions
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -59,16 +59,15 @@ func (m *Monitor) buildNotices(st *raft.Status) (out []nodeapi.RegionNotice) {
 		}
 		add("preference", "regions.preferred names %s, which has no voter: the leader cannot be there", name)
 	}
-	var differing []string
+	var differing []uint64
 	for _, r := range m.survey.rows {
 		if r.differs && m.hasCurrentSurvey(st) {
-			differing = append(differing, "node "+strconv.FormatUint(r.id, 10))
+			differing = append(differing, r.id)
 		}
 	}
 	if len(differing) > 0 {
 		add("preference", "regions.preferred differs between the leader and %s: each voter is ranked by its own "+
-			"list; use the same list on all members",
-			strings.Join(differing, ", "))
+			"list; use the same list on all members", humanize.Nodes(differing))
 	}
 	return out
 }

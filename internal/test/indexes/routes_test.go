@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -60,7 +61,7 @@ func TestIndexRoutes(t *testing.T) {
 	c.want(400, "GET /v1/index/i?cursor="+cursor, "different query")
 }
 
-var escapedRoot = escape(system.Root)
+var escapedRoot = percent.Encode(system.Root)
 
 func TestRootIsOrdinaryUntilClaimed(t *testing.T) {
 	c := startNode(t)
@@ -99,12 +100,12 @@ func TestIndexEntriesAreHidden(t *testing.T) {
 		t.Fatalf("got %d index keys, want a definition, a fence, a declaration, two markers and a row", len(hidden))
 	}
 	for _, e := range hidden {
-		c.want(404, "GET /v1/kv/"+escape(e.Key), "reserved for indexes")
-		c.want(404, "GET /v1/history/"+escape(e.Key))
+		c.want(404, "GET /v1/kv/"+percent.Encode(e.Key), "reserved for indexes")
+		c.want(404, "GET /v1/history/"+percent.Encode(e.Key))
 		c.want(200, `POST /v1/get {"keys_b64":["`+base64.StdEncoding.EncodeToString([]byte(e.Key))+`"]}`, `"entries":[null]`)
-		c.want(403, "PUT /v1/kv/"+escape(e.Key)+" x", "reserved for indexes")
-		c.want(403, "DELETE /v1/kv/"+escape(e.Key))
-		c.want(200, "GET /verify/"+escape(e.Key))
+		c.want(403, "PUT /v1/kv/"+percent.Encode(e.Key)+" x", "reserved for indexes")
+		c.want(403, "DELETE /v1/kv/"+percent.Encode(e.Key))
+		c.want(200, "GET /verify/"+percent.Encode(e.Key))
 	}
 	verifying := c.with(client.Options{Verifiers: strings.Fields(c.want(200, "GET /checkpoint/key"))})
 	for _, c := range []*caller{c, verifying} {
@@ -177,7 +178,7 @@ func TestRowsLeakNothingToPrefixes(t *testing.T) {
 	if body := tenant.want(200, "GET /v1/index/all?cursor="+cursor, "a/2"); strings.Contains(body, "c/") {
 		t.Errorf("another caller's cursor reveals %s", body)
 	}
-	row := escape(admin.list("/v1/range?index_rows=1&start=" + escapedRoot + "%02%00%00%00%03")[0].Key)
+	row := percent.Encode(admin.list("/v1/range?index_rows=1&start=" + escapedRoot + "%02%00%00%00%03")[0].Key)
 	for _, target := range []string{"/v1/range?index_rows=1", "/v1/entries?index_rows=1", "/v1/watch?index_rows=1", "/v1/kv/" + row,
 		"/v1/history/" + row, "/verify/" + row, "/v1/proof/latest/" + row, "/v1/proof/range?prefix=%FF", "/tile/entries/000", "/v1/segments"} {
 		tenant.want(403, "GET "+target)

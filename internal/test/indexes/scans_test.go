@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/percent"
 )
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -110,9 +111,9 @@ func TestFiltersEqualScans(t *testing.T) {
 			const cases = 250
 			for range cases {
 				target := pick(r, "/v1/range?", "/v1/range?reverse=1", fmt.Sprint("/v1/range?as_of_seq=", r.IntN(size)), fmt.Sprint("/v1/entries?from=", size/2+r.IntN(size/2)))
-				target += "&prefix=" + pick(r, "d/", "d/1", "d/1", "d") + "&filter=" + escape(pick(r, test(), test()+" and "+test(), test()+" and "+test(), test()+" or "+test()))
+				target += "&prefix=" + pick(r, "d/", "d/1", "d/1", "d") + "&filter=" + percent.Encode(pick(r, test(), test()+" and "+test(), test()+" and "+test(), test()+" or "+test()))
 				if field := pick(r, "o.s", "n", "t"); r.IntN(4) == 0 {
-					target += "&where=" + escape(field+":"+strings.Trim(pick(r, values[field]...), `"`))
+					target += "&where=" + percent.Encode(field+":"+strings.Trim(pick(r, values[field]...), `"`))
 				}
 				scanned := target + "&index_rows=1&limit=1000" // never uses an index
 				scan := c.list(scanned)
@@ -144,6 +145,6 @@ func TestIndexedFiltersAnswerLikeScans(t *testing.T) {
 	c.wantKeys("/v1/range?where=v:a", "")
 	c.want(400, "GET /v1/entries?where=v:b+c", "v:b%20c")
 	c.want(201, `PUT /v1/kv/m {"v":["d","`+strings.Repeat("x", 600)+`"]}`) // has only a marker
-	c.wantKeys(`/v1/range?filter=`+escape(`"d" in v`), "m")
-	c.want(200, "GET /v1/range?filter="+escape(`"d" in v`), `"index":"i"`)
+	c.wantKeys(`/v1/range?filter=`+percent.Encode(`"d" in v`), "m")
+	c.want(200, "GET /v1/range?filter="+percent.Encode(`"d" in v`), `"index":"i"`)
 }
