@@ -106,7 +106,8 @@ var layers = []map[string]string{
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
 			plaintext raft sign tlog vfs wire`,
-		"internal/server/feed": "access index ledger",
+		"internal/server/capability": "access ledger subject",
+		"internal/server/feed":       "access index ledger",
 		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable tlog vfs wire`,
 	},
@@ -122,7 +123,7 @@ var layers = []map[string]string{
 			ownership raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter listwire logflow
+		"httpapi": `access admission capability clock command condition diag erasure evidence failover feed httpserver jsonfilter listwire logflow
 			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system tlog trust vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
@@ -146,7 +147,7 @@ var layers = []map[string]string{
 	{
 		"internal/admin/doctor": `bootstrap certs client condition config diag fsck humanize
 			identity manifest raft runbook vfs`,
-		"internal/server/wiring": `backup config diag failover httpapi identity ledger membership node
+		"internal/server/wiring": `backup capability config diag failover feed httpapi identity ledger membership node
 			objstore regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
 	},
 	{
@@ -161,8 +162,8 @@ var layers = []map[string]string{
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
-		"cmd/scribe-node": `access archive bootstrap certs client clock
-			condition config console diag discovery doctor erasure failover httpapi httpserver humanize identity index ledger
+		"cmd/scribe-node": `access archive bootstrap capability certs client clock
+			condition config console diag discovery doctor erasure failover feed httpapi httpserver humanize identity index ledger
 			lifecycle logflow merkle node nodeapi objopen objstore quota raft readonly recovery
 			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
 	},

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"net/http"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 )
 
 // defaultOverlap is how long previous secrets stay valid after a rotation, by default.
@@ -118,7 +118,7 @@ func (h keysHandler) addKey(c *call) error {
 
 // supportsTenants reports whether the cluster has tenants, append-only access keys and extracts.
 func (h keysHandler) supportsTenants(c *call) bool {
-	node, ok := h.backend.(interface{ HasMemberWithoutTenants(context.Context) bool })
+	node, ok := h.backend.(capability.TenantSurveyor)
 	if !ok || featureLevel(h.backend) < access.LevelTenants {
 		return false
 	}

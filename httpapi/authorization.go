@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
@@ -17,16 +18,6 @@ import (
 func Protected(b Backend) bool {
 	keys, err := b.Access()
 	return err != nil || keys.Protected()
-}
-
-// LastAccess returns the last access keys that b knew, however old they are, or nil if it knows
-// none. A Backend whose Access can fail provides them through a method named LastAccess.
-func LastAccess(b KeyManager) *access.Table {
-	if node, ok := b.(interface{ LastAccess() *access.Table }); ok {
-		return node.LastAccess()
-	}
-	keys, _ := b.Access() // nil on error
-	return keys
 }
 
 // A lastKeysPolicy states when a route accepts the last known access keys, on a node that cannot
@@ -102,7 +93,7 @@ func (az *authorization) authorizeRequest() error {
 // accepts the last known keys.
 func (az *authorization) authorizeWithLastKeys(unknown error) (err error) {
 	policy := az.req.route.lastKeys
-	if node, ok := az.backend.(interface{ CheckAdmins() error }); ok && (policy == lastKeysWithoutLeader || policy == lastKeysIfFenced) {
+	if node, ok := az.backend.(capability.AdminChecker); ok && (policy == lastKeysWithoutLeader || policy == lastKeysIfFenced) {
 		if err := node.CheckAdmins(); err != nil {
 			return err
 		}

@@ -206,13 +206,6 @@ type IndexManager interface {
 	DropIndex(ctx context.Context, principal, name string) error
 }
 
-// IndexRebuilder is implemented by a Backend that can rebuild indexes.
-type IndexRebuilder interface {
-	// RebuildIndex begins to build a supplement with d.Clear for the index with d's ID. It returns the
-	// same errors as IndexManager.
-	RebuildIndex(ctx context.Context, principal string, d index.Definition) error
-}
-
 // StatusReporter reports the node's state. Its methods never block.
 type StatusReporter interface {
 	// Status returns a snapshot of the node's view of itself and the cluster.

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"time"
 
@@ -22,28 +21,6 @@ const (
 	// verifies and uploads a segment during such a pause.
 	backupWriteTimeout = 15 * time.Minute
 )
-
-// Snapshots is implemented by a Backend that can be backed up.
-type Snapshots interface {
-	// OpenSnapshot returns a snapshot of everything that this node has applied. It can return
-	// *nodeapi.Unavailable.
-	OpenSnapshot(ctx context.Context) (Snapshot, error)
-}
-
-// A Snapshot is a state of the ledger that is retained until Close. *backup.Snapshot implements it.
-type Snapshot interface {
-	// Send writes the data that is missing from a backup, given the backup's number of entries and
-	// the names of its segment objects.
-	Send(ctx context.Context, w io.Writer, entries uint64, have []string) error
-	Close()
-}
-
-// A WholeSnapshot is a Snapshot that supports all options of a request.
-type WholeSnapshot interface {
-	// SendFor is like Send. It calls flush while it has nothing to send, so that the client keeps
-	// waiting.
-	SendFor(ctx context.Context, w io.Writer, flush func() error, r nodeapi.BackupRequest) error
-}
 
 // sendBackup serves POST /v1/admin/backup.
 func (h adminHandler) sendBackup(c *call) error {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -167,7 +168,7 @@ func (c *call) resetHeaders() {
 	if region := c.req.opt.Region; region != "" {
 		c.resp.head.add("X-Scribe-Region", region)
 	}
-	if node, ok := c.backend.(interface{ Generation() uint64 }); ok {
+	if node, ok := c.backend.(capability.GenerationReporter); ok {
 		if generation := node.Generation(); generation > 0 {
 			c.resp.head.addUint("X-Scribe-Generation", generation)
 		}

@@ -24,7 +24,7 @@ func (h kvHandler) admitChecks(c *call, b *request.Batch) error {
 			return classifyError(err, false).atOp(b.IndexOfOp(i))
 		}
 	}
-	if _, ok := h.backend.(Archive); ok {
+	if isArchive(h.backend) {
 		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly,
 			detail: "an archive may lack recent writes, so it cannot evaluate checks; send the batch to a member of the cluster"}
 	}

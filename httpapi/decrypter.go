@@ -12,7 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -21,16 +20,6 @@ const (
 	minReadAhead = 16
 	maxReadAhead = 512
 )
-
-// subjectKeys returns the subject keys of a backend, or nodeapi.ErrNoErasure.
-func subjectKeys(backend any) (*subject.Keys, error) {
-	if owner, ok := backend.(interface{ Subjects() *subject.Keys }); ok {
-		if keys := owner.Subjects(); keys != nil {
-			return keys, nil
-		}
-	}
-	return nil, nodeapi.ErrNoErasure
-}
 
 // A protectedValue is what a response can show of a value that has a subject.
 type protectedValue struct {

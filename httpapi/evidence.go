@@ -158,7 +158,7 @@ func (r *evidenceRequest) tryProof() (*ledger.Evidence, error) {
 // and latest is the time of the newest one. Except in an archive, the end moves only if the
 // ledger's first size entries are all older than latest.
 func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64) error {
-	if _, isArchive := r.backend.(Archive); isArchive {
+	if isArchive(r.backend) {
 		if r.claim.To != evidence.OpenEnd || latest <= r.claim.From {
 			return periodUnprovable("the archive ends too early, as it proves a segment only once a later one is published", latest)
 		}

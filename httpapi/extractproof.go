@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -14,13 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
 )
-
-// Extractor is implemented by a Backend that serves proofs from extracts.
-type Extractor interface {
-	Ledger() *ledger.Ledger
-	// RecordExtract is a ledger.ExtractRecorder.
-	RecordExtract(ctx context.Context, x *stateproof.Extract, pads int) (uint64, error)
-}
 
 // maxScopeBytes is the total size of prefixes that always fits in an extract record.
 const maxScopeBytes = 2800

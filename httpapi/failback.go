@@ -2,25 +2,17 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"io"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
-
-// Rejoiner performs a member's part of a failback. Package recovery implements it, and a Backend
-// provides it through a method named Rejoiner.
-type Rejoiner interface {
-	State() ([]byte, error)
-	Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error)
-	Begin(ctx context.Context, order []byte) error
-}
 
 // withRejoiner adapts a handler that needs the backend's Rejoiner.
 func withRejoiner(handle func(adminHandler, *call, Rejoiner) error) func(adminHandler, *call) error {
 	return func(h adminHandler, c *call) error {
-		if b, ok := h.backend.(interface{ Rejoiner() Rejoiner }); ok {
+		if b, ok := h.backend.(capability.RejoinerHolder[Rejoiner]); ok {
 			return handle(h, c, b.Rejoiner())
 		}
 		return cmp.Or[error](c.read.awaitConsistency(&query{}),

@@ -9,11 +9,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 )
 
-// Failovers is implemented by a Backend that can take part in a failover.
-type Failovers interface {
-	BeginFailover(failover.Request) *failover.Attempt
-}
-
 // startFailover serves POST /cluster/failover.
 func (h clusterHandler) startFailover(c *call) error {
 	body, err := c.body.readAll(maxChangeBody, func() error { return badRequest("the request body is too large for a failover request") })

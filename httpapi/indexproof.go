@@ -83,15 +83,14 @@ func (r *indexProofRequest) prove(size uint64) error {
 		cover = func(seq uint64) (sign.Signed, error) { return r.c.read.checkpointFor(max(seq, r.minCovered)) }
 	}
 	p, err := r.backend.ProveIndex(r.opts, cover)
-	_, isArchive := r.backend.(Archive)
 	switch {
-	case isArchive && errors.Is(err, ledger.ErrUnrecorded):
+	case isArchive(r.backend) && errors.Is(err, ledger.ErrUnrecorded):
 		return unprovableInArchive("the index is not ready among its provable entries; query a node")
 	case err != nil:
 		return proofError(err)
 	case p.AsOf >= size:
 		return r.send(p)
-	case isArchive:
+	case isArchive(r.backend):
 		return unprovableInArchive("query as of seq " + strconv.FormatUint(p.AsOf-1, 10) + " or earlier")
 	}
 	return proofError(merkle.ErrRange)

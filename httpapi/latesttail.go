@@ -14,13 +14,6 @@ import (
 // current value in one request. Strict verifiers reject unknown fields, so each is sent only on
 // request.
 
-// TreeRecorder is implemented by a Backend whose Provable method can record an in-memory tree
-// instead of writing a segment.
-type TreeRecorder interface {
-	// CanRecordTree reports whether Provable can currently extend proofs without a new segment.
-	CanRecordTree() bool
-}
-
 func (h proofHandler) canRecordTree() bool {
 	r, ok := h.backend.(TreeRecorder)
 	return ok && r.CanRecordTree()

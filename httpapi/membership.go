@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -77,18 +78,13 @@ func (h clusterHandler) changeByID(c *call, what string, do func(context.Context
 		return missingNodeID()
 	case m.acceptsSplitBrain:
 		do = h.backend.ForceLeave
-		if b, ok := h.backend.(splitLeaver); ok {
+		if b, ok := h.backend.(capability.SplitLeaver); ok {
 			do = b.SplitLeave
 		}
 	case m.force:
 		do = h.backend.ForceLeave
 	}
 	return h.applyChange(c, what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
-}
-
-// A splitLeaver is a Backend whose ForceLeave does not remove a member that may have failed over.
-type splitLeaver interface {
-	SplitLeave(ctx context.Context, id uint64) error
 }
 
 // The names of the changes that need special handling.

@@ -7,11 +7,9 @@ import (
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
 )
-
-// ledgerOwner is implemented by a backend that is a member of the cluster.
-type ledgerOwner interface{ Ledger() *ledger.Ledger }
 
 // getOutcome serves GET /v1/idempotency/*key. It is always linearizable, because a stale 404 would
 // suggest that an applied write is missing.
@@ -24,7 +22,7 @@ func (h kvHandler) getOutcome(c *call) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	owner, ok := h.backend.(ledgerOwner)
+	owner, ok := h.backend.(capability.LedgerOwner)
 	if !ok {
 		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly,
 			detail: "an archive may lack recent writes, so it cannot report the outcome of an idempotency key; ask a member of the cluster"}

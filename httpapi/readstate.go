@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -50,7 +51,7 @@ func (rs *readState) awaitConsistency(q *query) error {
 		rs.isCurrent = err == nil
 		return err
 	}
-	if node, ok := rs.backend.(interface{ CheckStaleReads() error }); ok {
+	if node, ok := rs.backend.(capability.StaleReadChecker); ok {
 		if err := node.CheckStaleReads(); err != nil {
 			return err
 		}
@@ -83,13 +84,9 @@ func (rs *readState) checkAvailable() error {
 	return err
 }
 
-// Archive is implemented by a Backend that has only the ledger's published data.
-type Archive interface{ Archived() }
-
 // canLag reports whether the read can miss writes that were acknowledged before it began.
 func (rs *readState) canLag() bool {
-	_, archive := rs.backend.(Archive)
-	return rs.localOnly || archive || rs.age.AtMost > 0
+	return rs.localOnly || isArchive(rs.backend) || rs.age.AtMost > 0
 }
 
 // checkDecided returns an error if a local read of [start, end) could miss writes that this node

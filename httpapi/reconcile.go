@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -34,7 +35,7 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 		Writes []byte `json:"writes,omitempty"`
 		Claims bool   `json:"claims"`
 	}{From: max(from, size), Size: size}
-	if n, ok := h.backend.(ledgerOwner); ok {
+	if n, ok := h.backend.(capability.LedgerOwner); ok {
 		writes, complete := n.Ledger().Idempotency().Since(from)
 		if writes, err = appendNamedWrites(writes, n.Ledger(), q.getAll("key")); err != nil {
 			return err

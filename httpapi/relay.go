@@ -24,13 +24,6 @@ import (
 // relayTimeout limits the wait for a member, in addition to the duration of a CPU profile.
 const relayTimeout = 5 * time.Second
 
-// MemberQuerier is implemented by a Backend that can reach the other members.
-type MemberQuerier interface {
-	// QueryMember returns the result of [API.ServeRelayed] on another member. It can return
-	// *nodeapi.Unavailable.
-	QueryMember(ctx context.Context, id uint64, target string) ([]byte, error)
-}
-
 // relayedTypes lists the paths that can be relayed, with the media type of their responses. The
 // responding member cannot choose the type. None of these paths may need more than access.Operate.
 var relayedTypes = map[string]string{

@@ -115,8 +115,7 @@ func (rs *readState) noticeBeyondEnd(from uint64) bool {
 
 // issuesPositions reports whether responses may contain positions.
 func (rs *readState) issuesPositions() bool {
-	_, archive := rs.backend.(Archive)
-	return archive || featureLevel(rs.backend) >= levelPositions
+	return isArchive(rs.backend) || featureLevel(rs.backend) >= levelPositions
 }
 
 // pointAt returns the point after the first size entries. The point has no tag if positions are not

@@ -12,13 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// Replica is an optional interface of a Backend that reports how stale its state is, if known.
-type Replica interface {
-	Staleness() clock.Staleness
-	// SignedTime returns the latest signed time that a checkpoint of the given size covers.
-	SignedTime(size uint64) clock.SignedTime
-}
-
 const (
 	// how long a replica that is too stale for a read waits for the leader
 	leaderWaitTimeout = 700 * time.Millisecond
@@ -41,7 +34,7 @@ func (rs *readState) enforceStaleness(bound time.Duration) error {
 	if rs.age.Within(bound) {
 		return nil
 	}
-	if _, archive := rs.backend.(Archive); !archive && rs.age.AtMost < partitionedAge {
+	if !isArchive(rs.backend) && rs.age.AtMost < partitionedAge {
 		wait, cancel := rs.req.shortWaitContext()
 		defer cancel()
 		if rs.backend.Barrier(wait) == nil {

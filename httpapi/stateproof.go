@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
 	"strconv"
@@ -10,17 +9,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
-
-// StateProver is implemented by a Backend that serves state proofs.
-type StateProver interface {
-	// ProveState and ProveIndexState are like the methods of ledger.Ledger.
-	ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error)
-	ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error)
-}
 
 // stateProver returns the backend's prover, after it has recorded the key filters that are ready.
 func (c *call) stateProver(needsFilters bool) (StateProver, error) {
@@ -28,7 +21,7 @@ func (c *call) stateProver(needsFilters bool) (StateProver, error) {
 	if !ok {
 		return nil, proofUnavailable("this server does not support it")
 	}
-	if node, ok := c.backend.(interface{ RecordFilters(context.Context) }); ok && needsFilters && !c.read.localOnly {
+	if node, ok := c.backend.(capability.FilterRecorder); ok && needsFilters && !c.read.localOnly {
 		node.RecordFilters(c.req.Context())
 	}
 	return prover, nil
@@ -103,7 +96,7 @@ func (h proofHandler) proveState(c *call) error {
 		return err
 	}
 	defer c.usage.expansion.release()
-	if node, ok := h.backend.(interface{ CountWaitingWrites(uint64) }); ok && opts.Following > 0 {
+	if node, ok := h.backend.(capability.WriteCounter); ok && opts.Following > 0 {
 		node.CountWaitingWrites(opts.Following)
 	}
 	p, err := h.buildStateProof(c, prover, opts)

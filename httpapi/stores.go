@@ -1,19 +1,10 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
-
-// StoreTaker is implemented by a Backend whose cluster can own stores.
-type StoreTaker interface {
-	// TakeStores makes the cluster the owner of its archive and key store. With discardFormer, what
-	// only former owners need is no longer kept. It can return *nodeapi.ChangeError or
-	// *nodeapi.Unavailable.
-	TakeStores(ctx context.Context, discardFormer bool) ([]nodeapi.StoreOwner, error)
-}
 
 // takeStores serves POST /v1/admin/stores/take.
 func (h adminHandler) takeStores(c *call) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -205,7 +206,7 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits) error {
 	s.subject.ApplyTo(op)
 	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key), s.c.auth.restrictOp(op, 0))
-	if _, isMember := s.h.backend.(ledgerOwner); err == nil && op.Subject != "" && isMember {
+	if _, isMember := s.h.backend.(capability.LedgerOwner); err == nil && op.Subject != "" && isMember {
 		_, err = subjectKeys(s.h.backend)
 	}
 	return err

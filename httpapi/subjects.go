@@ -20,7 +20,7 @@ type statusJSON struct {
 
 // writableKeys returns the subject keys for an administrative request.
 func (h subjectHandler) writableKeys(c *call) (*subject.Keys, error) {
-	if _, isArchive := h.backend.(Archive); isArchive {
+	if isArchive(h.backend) {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and cannot manage subjects or their keys; ask a member of the cluster"}
 	}

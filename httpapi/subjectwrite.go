@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -128,9 +129,7 @@ func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds .
 		return nil
 	}
 	keys, err := subjectKeys(backend)
-	node, ok := backend.(interface {
-		QualifySubjects(context.Context, []*ledger.Command) ([]string, error)
-	})
+	node, ok := backend.(capability.SubjectQualifier)
 	if err != nil || !ok {
 		return nil // the write reports why
 	}

@@ -45,15 +45,6 @@ func (h clusterHandler) confirmUpgrade(c *call) error {
 	})
 }
 
-// featureLevel returns the cluster's feature level. A node has a method for it, because its whole
-// status is too expensive to assemble for each request.
-func featureLevel(b StatusReporter) uint16 {
-	if node, ok := b.(interface{ FeatureLevel() uint16 }); ok {
-		return node.FeatureLevel()
-	}
-	return b.Status().Level
-}
-
 // requireLevel rejects a request for a feature unless the cluster has reached the feature's level.
 func (c *call) requireLevel(b StatusReporter, level uint16, feature string) error {
 	if featureLevel(b) >= level {

@@ -96,7 +96,7 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 		return nil, err
 	}
 	whole, err := q.getBool("whole_batches")
-	if _, isArchive := h.backend.(Archive); err == nil && whole && !isArchive {
+	if err == nil && whole && !isArchive(h.backend) {
 		err = c.requireLevel(h.backend, ledger.LevelExtended, "whole_batches")
 	}
 	if err != nil {

@@ -61,9 +61,8 @@ func (h keysHandler) describeCaller(c *call) error {
 		caller.NeighborProofs, caller.Expires = who.NeighborProofs, keys.Key(who.Name).Expires
 		caller.Tenant, caller.AppendOnly, caller.ManageSubjects = who.Tenant, who.AppendOnly, who.ManageSubjects
 	}
-	_, isArchive := h.backend.(Archive)
 	for _, p := range permissionNames {
-		if isArchive && p.permission == access.Write {
+		if isArchive(h.backend) && p.permission == access.Write {
 			continue
 		}
 		if !keys.Protected() || who != nil && who.May(p.permission) {

@@ -8,7 +8,10 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 )
 
 // nodeBackend is the HTTP backend of an open node. It adds the services of the process.
@@ -20,7 +23,27 @@ type nodeBackend struct {
 	rejoin    *recovery.RejoinService
 }
 
-var _ httpapi.IndexRebuilder = nodeBackend{}
+// Package httpapi finds these interfaces by type assertion. See package capability.
+var (
+	_ interface {
+		capability.Member
+		capability.RejoinerHolder[httpapi.Rejoiner]
+	} = nodeBackend{}
+	_ interface {
+		capability.KeyTableHolder
+		capability.SubjectKeyHolder
+		httpapi.IndexRebuilder
+	} = (*placeholder)(nil)
+	_ interface {
+		capability.KeyTableHolder
+		capability.SubjectKeyHolder
+		feed.BatchSource
+		httpapi.Archive
+		httpapi.IndexRebuilder
+		httpapi.Replica
+		httpapi.StateProver
+	} = (*readonly.Archive)(nil)
+)
 
 // A backendSlot holds the current HTTP backend for the lifetime of the process: a node, or a
 // placeholder while the node joins, opens or is rebuilt. A request loads the backend once and uses

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
@@ -32,11 +31,6 @@ type placeholder struct {
 	protected bool          // the ledger requires access keys, or may do so
 	keys      *access.Table // the last known access keys; nil if there are none
 }
-
-var (
-	_ httpapi.Backend        = (*placeholder)(nil)
-	_ httpapi.IndexRebuilder = (*placeholder)(nil)
-)
 
 // startingPlaceholder returns the backend of a node that is still starting, for the given reason.
 func startingPlaceholder(why string) *placeholder {

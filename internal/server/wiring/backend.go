@@ -7,6 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -17,7 +19,24 @@ type Backend struct {
 	*node.Node
 }
 
-var _ httpapi.Extractor = Backend{}
+// Package httpapi finds these interfaces by type assertion. See package capability.
+var (
+	_ interface {
+		capability.Member
+		feed.BatchSource
+		feed.Notifier
+		httpapi.Extractor
+		httpapi.Failovers
+		httpapi.IndexRebuilder
+		httpapi.MemberQuerier
+		httpapi.Replica
+		httpapi.Snapshots
+		httpapi.StateProver
+		httpapi.StoreTaker
+		httpapi.TreeRecorder
+	} = Backend{}
+	_ httpapi.WholeSnapshot = (*backup.Snapshot)(nil)
+)
 
 // NewBackend returns the backend of n.
 func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n} }

@@ -29,12 +29,6 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// Archive implements the HTTP backend.
-var (
-	_ httpapi.Backend        = (*readonly.Archive)(nil)
-	_ httpapi.IndexRebuilder = (*readonly.Archive)(nil)
-)
-
 func open(t testing.TB, store objstore.Store) *readonly.Archive {
 	t.Helper()
 	a, err := readonly.Open(context.Background(), store, readonly.Options{Interval: -1})

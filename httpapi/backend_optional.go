@@ -1,0 +1,141 @@
+package httpapi
+
+import (
+	"context"
+	"io"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// This file has the optional interfaces of a Backend; package capability has the internal ones.
+// Assert a backend only to these, because only these are checked where backends are declared.
+
+// Archive is implemented by a Backend that has only the ledger's published data.
+type Archive interface{ Archived() }
+
+// Replica is an optional interface of a Backend that reports how stale its state is, if known.
+type Replica interface {
+	Staleness() clock.Staleness
+	// SignedTime returns the latest signed time that a checkpoint of the given size covers.
+	SignedTime(size uint64) clock.SignedTime
+}
+
+// StateProver is implemented by a Backend that serves state proofs.
+type StateProver interface {
+	// ProveState and ProveIndexState are like the methods of ledger.Ledger.
+	ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error)
+	ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error)
+}
+
+// Extractor is implemented by a Backend that serves proofs from extracts.
+type Extractor interface {
+	Ledger() *ledger.Ledger
+	// RecordExtract is a ledger.ExtractRecorder.
+	RecordExtract(ctx context.Context, x *stateproof.Extract, pads int) (uint64, error)
+}
+
+// TreeRecorder is implemented by a Backend whose Provable method can record an in-memory tree
+// instead of writing a segment.
+type TreeRecorder interface {
+	// CanRecordTree reports whether Provable can currently extend proofs without a new segment.
+	CanRecordTree() bool
+}
+
+// IndexRebuilder is implemented by a Backend that can rebuild indexes.
+type IndexRebuilder interface {
+	// RebuildIndex begins to build a supplement with d.Clear for the index with d's ID. It returns the
+	// same errors as IndexManager.
+	RebuildIndex(ctx context.Context, principal string, d index.Definition) error
+}
+
+// Snapshots is implemented by a Backend that can be backed up.
+type Snapshots interface {
+	// OpenSnapshot returns a snapshot of everything that this node has applied. It can return
+	// *nodeapi.Unavailable.
+	OpenSnapshot(ctx context.Context) (Snapshot, error)
+}
+
+// A Snapshot is a state of the ledger that is retained until Close. *backup.Snapshot implements it.
+type Snapshot interface {
+	// Send writes the data that is missing from a backup, given the backup's number of entries and
+	// the names of its segment objects.
+	Send(ctx context.Context, w io.Writer, entries uint64, have []string) error
+	Close()
+}
+
+// A WholeSnapshot is a Snapshot that supports all options of a request.
+type WholeSnapshot interface {
+	// SendFor is like Send. It calls flush while it has nothing to send, so that the client keeps
+	// waiting.
+	SendFor(ctx context.Context, w io.Writer, flush func() error, r nodeapi.BackupRequest) error
+}
+
+// StoreTaker is implemented by a Backend whose cluster can own stores.
+type StoreTaker interface {
+	// TakeStores makes the cluster the owner of its archive and key store. With discardFormer, what
+	// only former owners need is no longer kept. It can return *nodeapi.ChangeError or
+	// *nodeapi.Unavailable.
+	TakeStores(ctx context.Context, discardFormer bool) ([]nodeapi.StoreOwner, error)
+}
+
+// MemberQuerier is implemented by a Backend that can reach the other members.
+type MemberQuerier interface {
+	// QueryMember returns the result of [API.ServeRelayed] on another member. It can return
+	// *nodeapi.Unavailable.
+	QueryMember(ctx context.Context, id uint64, target string) ([]byte, error)
+}
+
+// Failovers is implemented by a Backend that can take part in a failover.
+type Failovers interface {
+	BeginFailover(failover.Request) *failover.Attempt
+}
+
+// Rejoiner performs a member's part of a failback. Package recovery implements it, and a Backend
+// provides it through a method named Rejoiner.
+type Rejoiner interface {
+	State() ([]byte, error)
+	Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error)
+	Begin(ctx context.Context, order []byte) error
+}
+
+// LastAccess returns the last access keys that b knew, however old they are, or nil if it knows
+// none. A Backend whose Access can fail provides them through a method named LastAccess.
+func LastAccess(b KeyManager) *access.Table {
+	if node, ok := b.(capability.KeyTableHolder); ok {
+		return node.LastAccess()
+	}
+	keys, _ := b.Access() // nil on error
+	return keys
+}
+
+// featureLevel returns the cluster's feature level. A node has a method for it, because its whole
+// status is too expensive to assemble for each request.
+func featureLevel(b StatusReporter) uint16 {
+	if node, ok := b.(capability.LevelReporter); ok {
+		return node.FeatureLevel()
+	}
+	return b.Status().Level
+}
+
+// subjectKeys returns the subject keys of a backend, or nodeapi.ErrNoErasure.
+func subjectKeys(backend any) (*subject.Keys, error) {
+	if owner, ok := backend.(capability.SubjectKeyHolder); ok {
+		if keys := owner.Subjects(); keys != nil {
+			return keys, nil
+		}
+	}
+	return nil, nodeapi.ErrNoErasure
+}
+
+func isArchive(backend any) bool {
+	_, ok := backend.(Archive)
+	return ok
+}

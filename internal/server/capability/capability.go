@@ -1,0 +1,49 @@
+package capability
+
+import (
+	"context"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// Member is what an open node provides. The methods are documented on node.Node.
+type Member interface {
+	AdminChecker
+	FilterRecorder
+	GenerationReporter
+	KeyTableHolder
+	LedgerOwner
+	LevelReporter
+	SplitLeaver
+	StaleReadChecker
+	SubjectKeyHolder
+	SubjectQualifier
+	TenantSurveyor
+	WriteCounter
+}
+
+// The capabilities are separate, because archives and nodes that are not open have only some.
+type (
+	AdminChecker       interface{ CheckAdmins() error }
+	FilterRecorder     interface{ RecordFilters(context.Context) }
+	GenerationReporter interface{ Generation() uint64 }
+	KeyTableHolder     interface{ LastAccess() *access.Table }
+	LedgerOwner        interface{ Ledger() *ledger.Ledger }
+	LevelReporter      interface{ FeatureLevel() uint16 }
+	StaleReadChecker   interface{ CheckStaleReads() error }
+	SubjectKeyHolder   interface{ Subjects() *subject.Keys }
+	TenantSurveyor     interface{ HasMemberWithoutTenants(context.Context) bool }
+	WriteCounter       interface{ CountWaitingWrites(entries uint64) }
+
+	SplitLeaver interface {
+		SplitLeave(ctx context.Context, id uint64) error
+	}
+	SubjectQualifier interface {
+		QualifySubjects(context.Context, []*ledger.Command) ([]string, error)
+	}
+)
+
+// A RejoinerHolder provides an httpapi.Rejoiner, which this package cannot name.
+type RejoinerHolder[Rejoiner any] interface{ Rejoiner() Rejoiner }
