@@ -76,7 +76,8 @@ var layers = []map[string]string{
 		"internal/storage/index":       "access jsonfilter system tlog",
 	},
 	{
-		"internal/security/verify": "access erasure evidence index merkle sign stateproof system tlog",
+		"internal/admin/bulk/datafile": "erasure humanize spool system tlog xlsx",
+		"internal/security/verify":     "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
 		"client":                       "access backoff certs erasure evidence integer jsonfilter listwire merkle percent plaintext position reload sign stateproof system tlog trust verify",
@@ -132,7 +133,7 @@ var layers = []map[string]string{
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/backup": `archive client erasure identity keybackup ledger manifest merkle node objstore
 			ownership segfile sign subject system tier tlog vfs`,
-		"internal/admin/bulk":     "access client erasure history humanize spool system tlog xlsx",
+		"internal/admin/bulk":     "access client datafile erasure history humanize spool system tlog xlsx",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject tlog vfs wal`,
@@ -157,7 +158,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed backup bootstrap bulk certs client
-			config diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake migrate objopen
+			config datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",

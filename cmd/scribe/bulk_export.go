@@ -15,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/admin/lake"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
@@ -171,14 +172,14 @@ func (o *exportFlags) resolveFormat(json bool) error {
 		return &usageError{"--entries cannot be combined with --rows or --key-column"}
 	case !file.Format.IsTable() && (file.Separator != 0 || file.KeyColumn != ""):
 		return &usageError{"--separator and --key-column require --csv or --tsv"}
-	case file.Format == bulk.XLSX && (file.Separator != 0 || file.CRLF || file.BOM):
+	case file.Format == datafile.XLSX && (file.Separator != 0 || file.CRLF || file.BOM):
 		return &usageError{"--separator, --crlf and --bom do not apply to a workbook"}
 	case file.Format.IsTable() && json && o.output == "-":
 		return &usageError{"--json cannot be combined with a table on standard output"}
 	case o.rows:
-		file.Shape = bulk.ShapeRows
+		file.Shape = datafile.ShapeRows
 	case o.entries:
-		file.Shape = bulk.ShapeEntries
+		file.Shape = datafile.ShapeEntries
 	}
 	return nil
 }
@@ -194,7 +195,7 @@ func (ec *exportCmd) writeExport(ctx context.Context, c *client.Client) (err err
 		n, err = bulk.ExportFile(ctx, c, ec.flags.output, ec.flags.ExportOptions)
 	default:
 		if ec.env.isTerminal(ec.out.stdout) {
-			if ec.flags.File.Format == bulk.XLSX {
+			if ec.flags.File.Format == datafile.XLSX {
 				return &usageError{"a workbook cannot be shown in a terminal; use --output FILE.xlsx"}
 			}
 			ec.flags.Progress = nil // a progress bar would be mixed with the records

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
@@ -25,7 +25,7 @@ const (
 )
 
 // addContainerFlags adds the import flags for workbooks and compressed files.
-func addContainerFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
+func addContainerFlags(cmd *cobra.Command, o *datafile.ReadOptions) {
 	f := cmd.Flags()
 	f.StringVar(&o.Workbook.Sheet, "sheet", "", "`NAME` or number of a workbook's sheet (default the only one with data)")
 	f.Func("numbers", "`FORM` of a workbook's numbers: displayed, or stored for all digits (default displayed, unless that hides a part)",
@@ -52,9 +52,9 @@ func addContainerFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
 // a flag names takes precedence, unless the name promises a workbook or a container.
 func (o *exportFlags) applyFileName() error {
 	var plain string
-	plain, o.Compression = bulk.CutCompression(o.output)
-	named, extension := bulk.FormatOf(o.output), strings.ToLower(filepath.Ext(plain))
-	isTextByFlag := o.File.Format != "" && o.File.Format != bulk.XLSX
+	plain, o.Compression = datafile.CutCompression(o.output)
+	named, extension := datafile.FormatOf(o.output), strings.ToLower(filepath.Ext(plain))
+	isTextByFlag := o.File.Format != "" && o.File.Format != datafile.XLSX
 	o.File.Format = cmp.Or(o.File.Format, named)
 	switch format := o.File.Format; {
 	case extension == ".parquet" && !isTextByFlag:
@@ -63,9 +63,9 @@ func (o *exportFlags) applyFileName() error {
 		slices.Contains(strings.Fields(formatExtensions), extension) && !isTextByFlag:
 		return &usageError{fmt.Sprintf("cannot write %s files; name the output .xlsx, or .csv, .tsv, .ndjson or .json, "+
 			"optionally followed by .gz or .zst", extension)}
-	case format == bulk.XLSX && o.Compression != "":
+	case format == datafile.XLSX && o.Compression != "":
 		return &usageError{"a workbook is already compressed; name the output .xlsx"}
-	case named != "" && (named == bulk.XLSX) != (format == bulk.XLSX):
+	case named != "" && (named == datafile.XLSX) != (format == datafile.XLSX):
 		return &usageError{fmt.Sprintf("the format is %s, but the output's name ends in %s; change one of them", format, extension)}
 	}
 	return nil

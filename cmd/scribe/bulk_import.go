@@ -17,6 +17,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -60,15 +61,15 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 	f := cmd.Flags()
 	f.Func("key", "`TEMPLATE` for keys: {id} is a column or field, {#} the row number, {#file} the file name",
 		func(text string) (err error) {
-			ic.opts.File.Key, err = bulk.ParseTemplate(text)
+			ic.opts.File.Key, err = datafile.ParseTemplate(text)
 			return err
 		})
 	f.Func("subject", "`TEMPLATE` for each value's subject, such as 'customer-{id}', or one name for all", func(text string) (err error) {
-		ic.opts.File.Subject, err = bulk.ParseSubjectTemplate(text)
+		ic.opts.File.Subject, err = datafile.ParseSubjectTemplate(text)
 		return err
 	})
 	f.Func("subject-column", "`NAME` of the column or field that holds each value's subject", func(name string) (err error) {
-		ic.opts.File.Subject, err = bulk.FieldTemplate(name)
+		ic.opts.File.Subject, err = datafile.FieldTemplate(name)
 		return err
 	})
 	cmd.MarkFlagsMutuallyExclusive("subject", "subject-column")
@@ -80,7 +81,7 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 	f.BoolVar(&ic.opts.DryRun, "dry-run", false, "validate and count records without writing")
 	f.Func("encoding", "`NAME` of the text encoding, such as windows-1252 (default from the byte-order mark, or UTF-8)", func(name string) error {
 		ic.opts.File.Encoding = name
-		_, err := bulk.EncodingNamed(name)
+		_, err := datafile.EncodingNamed(name)
 		return err
 	})
 	addFormatFlags(cmd, &ic.opts.File.Format, &ic.opts.File.Separator)
@@ -155,11 +156,11 @@ func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
 
 // addAmbiguityFlags adds the flags that resolve ambiguous input, which the import would otherwise
 // reject.
-func addAmbiguityFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
+func addAmbiguityFlags(cmd *cobra.Command, o *datafile.ReadOptions) {
 	f := cmd.Flags()
-	addChoice := func(choice *bulk.Choice, name, drop, what, otherwise string) {
+	addChoice := func(choice *datafile.Choice, name, drop, what, otherwise string) {
 		f.Func(name, fmt.Sprintf("`ACTION` for %s: %s or keep (default %s)", what, drop, otherwise), func(text string) error {
-			if *choice = map[string]bulk.Choice{drop: bulk.Drop, "keep": bulk.Keep}[text]; *choice == bulk.Undecided {
+			if *choice = map[string]datafile.Choice{drop: datafile.Drop, "keep": datafile.Keep}[text]; *choice == datafile.Undecided {
 				return fmt.Errorf("the action must be %s or keep", drop)
 			}
 			return nil
@@ -177,9 +178,9 @@ func addAmbiguityFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
 }
 
 // addFormatFlags adds the flags that import and export share.
-func addFormatFlags(cmd *cobra.Command, format *bulk.Format, separator *byte) {
+func addFormatFlags(cmd *cobra.Command, format *datafile.Format, separator *byte) {
 	set := func(name string) error {
-		named := bulk.FormatNamed(name)
+		named := datafile.FormatNamed(name)
 		if named == "" || *format != "" && *format != named {
 			return errors.New("the format must be exactly one of csv, tsv, ndjson and json, or xlsx")
 		}
@@ -243,9 +244,9 @@ func (pr *printer) observeBulk(o *bulk.Observer) (end func()) {
 var columnTypePattern = regexp.MustCompile(`(?s)^\s*(.+?)\s*[:=]\s*(\w+)\s*(?:,|$)`)
 
 // addTypeFlags adds the flags that give types to the columns of a table.
-func addTypeFlags(cmd *cobra.Command, o *bulk.TypeOptions) {
+func addTypeFlags(cmd *cobra.Command, o *datafile.TypeOptions) {
 	f := cmd.Flags()
-	o.Named = make(map[string]bulk.Type)
+	o.Named = make(map[string]datafile.Type)
 	f.Func("types", "column `TYPES`, such as price:number,day:date,paid:boolean,zip:text (default text)", func(list string) error {
 		return parseColumnTypes(list, o.Named)
 	})
@@ -267,14 +268,14 @@ func addTypeFlags(cmd *cobra.Command, o *bulk.TypeOptions) {
 }
 
 // parseColumnTypes adds the items of a list such as "price:number,day:date" to types.
-func parseColumnTypes(list string, types map[string]bulk.Type) error {
+func parseColumnTypes(list string, types map[string]datafile.Type) error {
 	for list != "" {
 		match := columnTypePattern.FindStringSubmatch(list)
 		if match == nil {
 			return errors.New("expected NAME:TYPE, such as price:number; --infer-types detects the types")
 		}
-		switch named := bulk.Type(strings.ToLower(match[2])); named {
-		case bulk.Number, bulk.Date, bulk.Boolean, bulk.Text:
+		switch named := datafile.Type(strings.ToLower(match[2])); named {
+		case datafile.Number, datafile.Date, datafile.Boolean, datafile.Text:
 			types[match[1]], list = named, list[len(match[0]):]
 		default:
 			return fmt.Errorf("the type must be number, date, boolean or text, not %q", match[2])

@@ -12,57 +12,8 @@ import (
 	"syscall"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 )
-
-// readDirectory produces a record for each regular file under dir, keyed by its relative path. It
-// does not follow links under dir.
-func readDirectory(dir string, o ReadOptions, each func(Record) error) error {
-	dir, err := filepath.EvalSymlinks(dir)
-	if err != nil {
-		return err
-	}
-	filter := fileFilter{all: o.AllFiles, secrets: o.Secrets}
-	defer filter.report(o.Note)
-	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		name, err := filepath.Rel(dir, path)
-		if err != nil {
-			return err
-		}
-		if filter.skipsMetadata(name) {
-			if d.IsDir() {
-				return filepath.SkipDir
-			}
-			return nil
-		}
-		if d.IsDir() {
-			return nil
-		}
-		if !d.Type().IsRegular() {
-			o.Note(fmt.Sprintf("skipped %q: not a regular file", name))
-			return nil
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		// if the value is truncated here, the callback each rejects it
-		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1))
-		if err == nil {
-			var admitted bool
-			if admitted, err = filter.admit(filepath.ToSlash(name), value); admitted {
-				err = each(Record{Key: filepath.ToSlash(name), Value: value})
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("%q: %w", name, err)
-		}
-		return nil
-	})
-}
 
 // ExportDirectory writes each value to a file under dir, which must be new or empty, and returns
 // their number. A file's path is its key without the directory part of the range's prefix. Keys
@@ -89,7 +40,7 @@ func ExportDirectory(ctx context.Context, c *client.Client, dir string, o Export
 		return err
 	})
 	if hasSubjects {
-		o.notef("%s; an export to a file keeps them", subjectsOmitted)
+		o.notef("%s; an export to a file keeps them", datafile.SubjectsOmitted)
 	}
 	if err == nil && unfit > 0 {
 		err = fmt.Errorf("%d of %d keys were skipped; export to a file to include all keys", unfit, written+int64(unfit))

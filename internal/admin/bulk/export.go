@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
@@ -21,8 +22,8 @@ import (
 type ExportOptions struct {
 	Observer
 	Range       client.RangeOptions
-	File        WriteOptions
-	Compression Compression
+	File        datafile.WriteOptions
+	Compression datafile.Compression
 	ByKey       bool // sort by key instead of by write order
 	// History, if set, replaces Range. The file then has the rows of the history.
 	History *history.Options
@@ -68,7 +69,7 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 			return errors.New("the ledger returned keys without values; an export requires a role that can read values")
 		}
 		step(len(e.Value))
-		if err := each(&item{Record: Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType, Subject: e.Subject}, order: e.Seq}); err != nil {
+		if err := each(&item{Record: datafile.Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType, Subject: e.Subject}, order: e.Seq}); err != nil {
 			return err
 		}
 	}
@@ -104,7 +105,7 @@ func (o *ExportOptions) listHistory(ctx context.Context, c *client.Client, each 
 			return fmt.Errorf("entry %d is too large for a row of text; use --parquet", row.Seq)
 		}
 		step(len(object))
-		return each(&item{Record: Record{Key: row.Key, Value: object}, order: uint64(row.Seq)})
+		return each(&item{Record: datafile.Record{Key: row.Key, Value: object}, order: uint64(row.Seq)})
 	})
 }
 
@@ -112,7 +113,7 @@ func (o *ExportOptions) listHistory(ctx context.Context, c *client.Client, each 
 // reads all of them before writing any.
 func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOptions) (n int64, err error) {
 	var incomplete error
-	err = o.Compression.compress(out, func(out io.Writer) (err error) {
+	err = o.Compression.Compress(out, func(out io.Writer) (err error) {
 		if n, err = o.writeRecords(ctx, c, out); isIncomplete(err) {
 			incomplete, err = err, nil
 		}
@@ -132,9 +133,9 @@ func (o *ExportOptions) writeRecords(ctx context.Context, c *client.Client, out 
 	o.File.Note = o.Note
 	list := o.listLive
 	if o.History != nil {
-		list, o.File.Shape = o.listHistory, shapeHistory
+		list, o.File.Shape = o.listHistory, datafile.ShapeHistory
 	}
-	w := NewWriter(out, o.File)
+	w := datafile.NewWriter(out, o.File)
 	defer w.Discard()
 	listErr := list(ctx, c, func(it *item) error {
 		if err := w.Survey(it.Record); err != nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 )
 
 // maxRejected is the number of rejected records after which an import aborts. Each of them is
@@ -50,7 +51,7 @@ func (o Observer) beginStage(name string, total int64) (step func(size int)) {
 // ImportOptions configures Import.
 type ImportOptions struct {
 	Observer
-	File         ReadOptions
+	File         datafile.ReadOptions
 	Stdin        io.Reader // read for the name "-"
 	Prefix       string    // prepended to every key
 	Duplicates   Duplicates

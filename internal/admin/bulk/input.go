@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -20,18 +21,18 @@ func (m *importer) readInput(ctx context.Context) error {
 	for i, name := range m.names {
 		o, isMeasured := m.File, false
 		o.Note = func(text string) { m.notef("%s: %s", sourceName(name), text) }
-		o.progress = func(done, total int64) error {
+		o.Progress = func(done, total int64) error {
 			if isMeasured = true; m.FileProgress != nil && total > 0 {
 				m.FileProgress(sourceName(name), done, total)
 			}
 			return ctx.Err()
 		}
 		if m.Duplicates != Last {
-			o.flush = func() error { return m.flushInput(ctx) }
+			o.Flush = func() error { return m.flushInput(ctx) }
 		} else if o.Log { // a repeated import would otherwise write the superseded values again
 			o.Note("with --duplicates last, nothing is written until the input ends; to follow a pipe, omit it and add {#} to --key")
 		}
-		err := m.readSource(ctx, name, o, func(rec Record) error {
+		err := m.readSource(ctx, name, o, func(rec datafile.Record) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
@@ -47,11 +48,11 @@ func (m *importer) readInput(ctx context.Context) error {
 	return nil
 }
 
-func (m *importer) readSource(ctx context.Context, name string, o ReadOptions, each func(Record) error) error {
+func (m *importer) readSource(ctx context.Context, name string, o datafile.ReadOptions, each func(datafile.Record) error) error {
 	if name == "-" {
 		in := cancelableReader(ctx, m.Stdin)
 		defer in.Close()
-		return ReadRecords(in, "stdin", o, each)
+		return datafile.ReadRecords(in, "stdin", o, each)
 	}
 	f, err := os.Open(name)
 	if err != nil {
@@ -62,25 +63,16 @@ func (m *importer) readSource(ctx context.Context, name string, o ReadOptions, e
 	case err != nil:
 		return err
 	case info.Mode().IsRegular() && info.Size() > 0: // some file systems report 0 for generated files
-		return ReadRecords(io.NewSectionReader(f, 0, info.Size()), name, o, each)
+		return datafile.ReadRecords(io.NewSectionReader(f, 0, info.Size()), name, o, each)
 	case !info.IsDir():
 		in := cancelableReader(ctx, f)
 		defer in.Close()
-		return ReadRecords(in, name, o, each)
+		return datafile.ReadRecords(in, name, o, each)
 	case o.Key != nil || o.Format != "" || o.Log:
 		return errors.New("files in a directory are imported whole, with --prefix and their paths as keys; to read " +
 			"their rows with --key, --format or --lines, name the files")
 	}
-	if o.Subject == nil {
-		return readDirectory(name, o, each)
-	}
-	if o.Subject.names != nil {
-		return errors.New("files in a directory have no columns, so --subject must be one name")
-	}
-	return readDirectory(name, o, func(rec Record) error {
-		rec.Subject = o.Subject.texts[0]
-		return each(rec)
-	})
+	return datafile.ReadDirectory(name, o, client.MaxWriterValueBytes, each)
 }
 
 // cancelableReader returns a reader that fails when ctx is done, even while it is blocked on a
@@ -97,7 +89,7 @@ func cancelableReader(ctx context.Context, in io.Reader) io.ReadCloser {
 }
 
 // addRecord adds a record to the input, or fails if no ledger could accept it.
-func (m *importer) addRecord(rec Record, source int) error {
+func (m *importer) addRecord(rec datafile.Record, source int) error {
 	switch rec.Key = m.Prefix + rec.Key; {
 	case rec.Key == m.Prefix:
 		return errors.New("the key is empty")

@@ -11,6 +11,7 @@ import (
 	"math"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -19,7 +20,7 @@ const maxValueBytes = 64 << 20
 
 // item is a record in a sorter.
 type item struct {
-	Record
+	datafile.Record
 	order    uint64 // position in the input, or seq in an export
 	source   uint64 // index of its file or directory
 	replaces uint64 // 1 + the seq of its key's live version; 0 for none; or replacesErased

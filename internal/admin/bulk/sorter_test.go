@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 )
 
 func TestSorter(t *testing.T) {
@@ -19,7 +21,7 @@ func TestSorter(t *testing.T) {
 		for i := range rapid.IntRange(0, 60).Draw(t, "items") {
 			n, text := rapid.Uint64().Draw(t, "number"), rapid.String().Draw(t, "text")
 			it := &item{order: uint64(i), source: n / 2, replaces: n,
-				Record: Record{Key: string(rune(n % 7)), Value: []byte(text), ContentType: text + "t", Delete: n%2 == 0, Line: i + 1}}
+				Record: datafile.Record{Key: string(rune(n % 7)), Value: []byte(text), ContentType: text + "t", Delete: n%2 == 0, Line: i + 1}}
 			if err := s.add(it); err != nil || s.bytes >= s.limit {
 				t.Fatalf("%d bytes in memory: %v", s.bytes, err)
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -42,7 +43,7 @@ func TestImportAndExport(t *testing.T) {
 		}
 		notes = ""
 	}
-	export := func(o bulk.WriteOptions, note string) string {
+	export := func(o datafile.WriteOptions, note string) string {
 		t.Helper()
 		var out strings.Builder
 		_, err := bulk.Export(ctx, c, &out, bulk.ExportOptions{Observer: observer, Range: client.RangeOptions{Prefix: "p/"}, File: o})
@@ -51,14 +52,14 @@ func TestImportAndExport(t *testing.T) {
 		return out.String()
 	}
 
-	key, err := bulk.ParseTemplate("p/{id}")
+	key, err := datafile.ParseTemplate("p/{id}")
 	testkit.NoError(t, err)
-	column, err := bulk.FieldTemplate("Who")
+	column, err := datafile.FieldTemplate("Who")
 	testkit.NoError(t, err)
-	constant, err := bulk.ParseSubjectTemplate("carol")
+	constant, err := datafile.ParseSubjectTemplate("carol")
 	testkit.NoError(t, err)
 	const table = "id,who\n1,alice\n2,bob\n"
-	rows, plain := bulk.ImportOptions{File: bulk.ReadOptions{Key: key, Subject: column}}, bulk.ImportOptions{File: bulk.ReadOptions{Key: key}}
+	rows, plain := bulk.ImportOptions{File: datafile.ReadOptions{Key: key, Subject: column}}, bulk.ImportOptions{File: datafile.ReadOptions{Key: key}}
 	wantError(table+"3,\n", rows, "line 4: the subject needs the field")
 	wantError(table+"3,carol \n", rows, "line 4: a subject must not start or end with a space")
 	wantError(`{"key":"k","value":"v","subject":null}`, bulk.ImportOptions{}, "the subject is not a name")
@@ -67,21 +68,21 @@ func TestImportAndExport(t *testing.T) {
 	wantResult(table, rows, bulk.Result{Unchanged: 2}, "")
 	wantError(table, plain, "would replace the encrypted value")
 
-	for prefix, format := range map[string]bulk.Format{"csv/": bulk.CSV, "json/": bulk.NDJSON} {
-		note := map[bulk.Format]string{bulk.CSV: "empty subject"}[format]
-		wantResult(export(bulk.WriteOptions{Format: format, Shape: bulk.ShapeEntries}, ""), bulk.ImportOptions{Prefix: prefix}, bulk.Result{Added: 3}, note)
+	for prefix, format := range map[string]datafile.Format{"csv/": datafile.CSV, "json/": datafile.NDJSON} {
+		note := map[datafile.Format]string{datafile.CSV: "empty subject"}[format]
+		wantResult(export(datafile.WriteOptions{Format: format, Shape: datafile.ShapeEntries}, ""), bulk.ImportOptions{Prefix: prefix}, bulk.Result{Added: 3}, note)
 		got, err := describeList(c.Range(ctx, client.RangeOptions{Prefix: prefix + "p/", Start: prefix + "p/2"}), 0)
 		if want := prefix + `p/2={"id":"2","who":"bob"}(bob,true,false) ` + prefix + `p/3={"id":"3","who":"carol"}(,false,false)`; got != want {
 			t.Errorf("got %s, %v", got, err)
 		}
 	}
-	export(bulk.WriteOptions{Format: bulk.CSV}, "omits the subjects")
-	wantResult("key,value,who\nq/1,v,dan\n", bulk.ImportOptions{File: bulk.ReadOptions{Subject: column}}, bulk.Result{Added: 1}, "")
-	wantResult("key,value\nq/1,v\n", bulk.ImportOptions{File: bulk.ReadOptions{Subject: constant}}, bulk.Result{Updated: 1}, "")
+	export(datafile.WriteOptions{Format: datafile.CSV}, "omits the subjects")
+	wantResult("key,value,who\nq/1,v,dan\n", bulk.ImportOptions{File: datafile.ReadOptions{Subject: column}}, bulk.Result{Added: 1}, "")
+	wantResult("key,value\nq/1,v\n", bulk.ImportOptions{File: datafile.ReadOptions{Subject: constant}}, bulk.Result{Updated: 1}, "")
 
 	_, err = c.Erase(ctx, client.Subject{Name: "alice"})
 	testkit.NoError(t, err)
-	if out := export(bulk.WriteOptions{}, "erased were skipped (1)"); strings.Count(out, "\n") != 2 {
+	if out := export(datafile.WriteOptions{}, "erased were skipped (1)"); strings.Count(out, "\n") != 2 {
 		t.Errorf("exported %s", out)
 	}
 	var listed []byte

@@ -1,0 +1,128 @@
+package datafile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// delimitedRows is the rowSource of a CSV or TSV file. It handles the ambiguities that only text
+// has: stray quotes, the boundaries between concatenated files, and escaped formulas.
+type delimitedRows struct {
+	*reader
+	scanner *rowScanner
+	start   int // line of the header, or of the first row if there is none
+	width   int
+}
+
+// readDelimited reads a CSV or TSV file whose first bytes are head.
+func (r *reader) readDelimited(head []byte) error {
+	l, err := r.findLayout(head)
+	if err != nil {
+		return err
+	}
+	r.detected = l.separator
+	s := r.newScanner(r.in, l.separator)
+	s.titlesEnd = l.first.line
+	hasHeader := r.Columns == nil || r.HeaderLine > 0
+	if s.spaced = hasHeader && r.Separator == 0 && r.hasSpacedHeader(head, l); s.spaced {
+		r.notef("a space after %q is treated as part of the separator, as in the header; use --separator to keep it", l.separator)
+	}
+	if r.wantedColumns() == nil && r.HeaderLine == 0 { // there are no titles
+		if err := s.skipTo(l.first.line); err != nil {
+			return err
+		}
+	}
+	return r.readTable(&delimitedRows{reader: r, scanner: s, start: l.first.line, width: max(len(l.first.cells), len(r.Columns))})
+}
+
+func (d *delimitedRows) next() (row, error) {
+	for {
+		next, err := d.scanner.next()
+		if err != nil {
+			return next, err
+		}
+		if next.line >= d.start && d.KeepLines.has(next.line) {
+			d.unescapeFormulas(next)
+			return next, nil
+		}
+		hint := d.separatorHint(next)
+		switch {
+		case hint == d.detected, hint != 0 && next.line < d.start:
+			continue
+		case next.line < d.start:
+			return next, nil
+		case hint != 0:
+			return next, fmt.Errorf("line %d changes the separator to %q; import the files by name, or use --last-line %d, "+
+				"then --header-line %d with --separator", next.line, hint, next.line-1, next.line+1)
+		}
+		if err := d.checkSeam(next.cells[0]); err != nil {
+			return next, fmt.Errorf("line %d: %w", next.line, err)
+		}
+		if err := d.checkQuotes(next); err != nil {
+			return next, err
+		}
+		d.unescapeFormulas(next)
+		return next, nil
+	}
+}
+
+// separatorHint returns the separator that r declares if it is Excel's "sep=" line, and otherwise 0.
+func (d *delimitedRows) separatorHint(r row) byte {
+	first := r.cells[0]
+	switch {
+	case len(first) < len("sep=") || !strings.EqualFold(first[:4], "sep=") || !r.isLone():
+	case len(first) == len("sep=") && len(r.cells) == 2:
+		return d.detected
+	case len(first) == len("sep=;") && len(r.cells) == 1:
+		return first[4]
+	}
+	return 0
+}
+
+// unescapeFormulas removes the apostrophe that an export puts before a formula, if the options say
+// so.
+func (d *delimitedRows) unescapeFormulas(r row) {
+	for i, cell := range r.cells {
+		switch {
+		case !strings.HasPrefix(cell, "'") || d.FormulaEscapes == Keep || !needsEscape(cell):
+		case d.FormulaEscapes == Drop:
+			r.cells[i] = cell[1:]
+		default:
+			d.notef("line %d: kept the apostrophe of cells such as %s; if an export added it to escape a formula, "+
+				"use --formula-escapes remove", r.line, quoteExcerpt(cell))
+		}
+	}
+}
+
+// checkQuotes fails if the lines of a quoted cell are also well-formed rows, so that its quotes may be
+// stray. If only some lines resemble rows, checkQuotes reports them.
+func (d *delimitedRows) checkQuotes(r row) error {
+	column := slices.IndexFunc(r.cells, func(cell string) bool { return strings.ContainsAny(cell, "\r\n") })
+	if column < 0 || d.Multiline {
+		return nil
+	}
+	separator, cells := string(rune(d.detected)), slices.Clone(r.cells)
+	cells[column] = `"` + cells[column] + `"`
+	lines := strings.FieldsFunc(strings.Join(cells, separator), func(c rune) bool { return c == '\r' || c == '\n' })
+	isRow := func(line string) bool {
+		n := strings.Count(line, separator) + 1
+		isProse := !d.scanner.spaced && strings.Contains(",;", separator) && strings.Contains(line, separator+" ")
+		return !isProse && (n == d.width || n == len(cells) && n > d.width || d.Pad && 1 < n && n < d.width)
+	}
+	// Below a numeric id, a line that starts with a word is prose.
+	hasID := kindOf(cells[0]) == figureCell
+	isText := func(line string) bool {
+		id, _, _ := strings.Cut(line, separator)
+		return !isRow(line) || isBlank(id) && column > 0 || hasID && kindOf(id) != figureCell
+	}
+	// A quote within the cell was doubled in the file, so its writer leaves no stray quotes.
+	if d.width > 1 && !strings.Contains(r.cells[column], `"`) && !slices.ContainsFunc(lines, isText) {
+		return fmt.Errorf("line %d: the quote that opens cell %d encloses lines that look like rows, up to line %d: %s; "+
+			"--no-quotes reads them as rows, --multiline as one cell", r.line, column+1, r.lines().last, quoteExcerpt(r.cells[column]))
+	}
+	if slices.ContainsFunc(lines[1:], isRow) {
+		d.notef("lines %s are one quoted cell; if they are rows, use --no-quotes", r.lines())
+	}
+	return nil
+}

@@ -1,0 +1,112 @@
+package datafile
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+const logHint = "--lines imports a log with one record per line"
+
+// clockPattern matches the time in a log line.
+var clockPattern = regexp.MustCompile(`\d\d:\d\d:\d\d`)
+
+// isPlainLog reports whether a pipe needs neither decompression nor decoding. It waits only for the
+// first read.
+func (r *reader) isPlainLog(in *bufio.Reader) bool {
+	_, _ = in.Peek(1) // the next read repeats the error
+	head, _ := in.Peek(in.Buffered())
+	return r.Encoding == "" && detectCompression(head) == "" && checkIsText(head) == nil && !isUTF16Mark(string(head))
+}
+
+// flushingReader calls flush before each read, because the read may block indefinitely.
+type flushingReader struct {
+	in    io.Reader
+	flush func() error
+}
+
+func (f flushingReader) Read(b []byte) (int, error) {
+	if err := f.flush(); err != nil {
+		return 0, err
+	}
+	return f.in.Read(b)
+}
+
+// followLog is like readLog, but has the records written as their lines arrive.
+func (r *reader) followLog(in io.Reader) error {
+	err := r.readLog(flushingReader{in, r.Flush})
+	return errors.Join(err, r.Flush())
+}
+
+// readLog converts each line that is not blank to a record.
+//
+// The default key has a hash of the first line, the line number, and a hash of all lines so far. A
+// log therefore keeps its keys when it grows or is renamed, and two logs share keys only as far as
+// they are identical. This rule must never change, or a repeated import would duplicate its records.
+func (r *reader) readLog(in io.Reader) error {
+	lines, chain, line := bufio.NewScanner(in), sha256.New(), 1
+	lines.Buffer(make([]byte, 64<<10), client.MaxWriterValueBytes)
+	var first []byte
+	for ; lines.Scan() && lines.Err() == nil; line++ { // after an error, Scan returns an incomplete line
+		text := bytes.TrimPrefix(lines.Bytes(), []byte(byteOrderMark))
+		if len(bytes.TrimSpace(text)) == 0 {
+			continue
+		}
+		chain.Write(text)
+		chain.Write([]byte{'\n'})
+		if first == nil {
+			first = chain.Sum(nil)
+		}
+		if r.rows = line; r.SkipLines.has(line) {
+			continue // it is hashed, so that the other lines keep their keys
+		}
+		rec := Record{Key: fmt.Sprintf("%.6x/%012d-%.8x", first, line, chain.Sum(nil)), Value: text, ContentType: lineType(text), Line: line}
+		if err := r.emitLine(rec); err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("line %d exceeds the import limit of %d MiB", line, client.MaxWriterValueBytes>>20)
+	}
+	return lines.Err()
+}
+
+// lineType returns the content type of a line that is not blank.
+func lineType(text []byte) string {
+	switch {
+	case !utf8.Valid(text):
+		return "application/octet-stream"
+	case bytes.TrimSpace(text)[0] == '{' && json.Valid(text):
+		return "application/json"
+	}
+	return "text/plain"
+}
+
+// emitLine applies the templates to the record of a line and passes it to r.each.
+func (r *reader) emitLine(rec Record) (err error) {
+	if r.Encoding != "" {
+		err = r.checkText(rec.Value)
+	}
+	fields := rec.Value
+	if rec.ContentType != "application/json" {
+		fields = appendString(nil, string(rec.Value)) // it has no fields, but an error can quote it
+	}
+	if err == nil && r.Key != nil {
+		rec.Key, err = r.expand(r.Key, "key", fields, rec.Line)
+	}
+	if err == nil && r.Subject != nil {
+		rec.Subject, err = r.expand(r.Subject, "subject", fields, rec.Line)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; --skip-lines %d skips the line", err, rec.Line)
+	}
+	return r.each(rec)
+}

@@ -1,0 +1,229 @@
+package datafile
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
+)
+
+// Type is the type of a table's column.
+type Type string
+
+const (
+	Text    Type = "text"
+	Number  Type = "number"
+	Date    Type = "date" // possibly with a time of day
+	Boolean Type = "boolean"
+)
+
+// TypeOptions selects the types of a table's columns. By default, all are text.
+type TypeOptions struct {
+	Named       map[string]Type // by column name
+	Infer       bool            // give each other column the type that all of its cells have
+	DecimalMark string          // "." or ","; if empty, each column's cells decide
+	DateOrder   string          // "dmy" or "mdy"; if empty, each column's cells decide
+	Zone        *time.Location  // of times that have none; may be nil
+}
+
+// IsSet reports whether any type is named or inferred.
+func (o TypeOptions) IsSet() bool { return o.Infer || len(o.Named) > 0 }
+
+// identifierPattern matches digits that are probably no quantity, such as 007, a telephone number, a
+// card number, an IPv4 address or 12E3.
+var identifierPattern = regexp.MustCompile(`^(0\d|\pL+-\d|(\+[\d ]{8,}|\d{16,}|\d+[eE]\d+|\d+( \d+){2,}|\d+(\.[0-2]\d\d){3})$)|\d-\d`)
+
+// columnType narrows down the notation of a column as it observes the cells.
+type columnType struct {
+	named      Type       // empty if the type is inferred
+	candidates []notation // those that fit all cells so far; none for text
+	hasValues  bool
+	currency   string // the first currency symbol, or unit of a number format
+
+	// The first cell for which the candidates have different values.
+	ambiguous     string
+	ambiguousLine int
+}
+
+// parseCell returns the canonical form of a cell, or "". A workbook's numbers and dates are not
+// parsed from their display.
+func (n notation) parseCell(text string, stored xlsx.Value) string {
+	switch {
+	case stored.Kind == xlsx.Number && n.of == Number:
+		return parsePointNumber(stored.Text)
+	case stored.Text != "":
+		return n.parse(stored.Text)
+	}
+	return n.parse(text)
+}
+
+// isEvident reports whether text, which has this notation, is a reason to infer its type.
+func (n notation) isEvident(text string, stored xlsx.Value) bool {
+	if n.of == Number {
+		return !identifierPattern.MatchString(text)
+	}
+	return stored.Kind == xlsx.Date || stored.Text == "" && strings.Trim(text, "0123456789") != ""
+}
+
+// observe drops the candidates that do not fit a cell.
+func (c *columnType) observe(text string, stored xlsx.Value, line int) {
+	if len(c.candidates) == 0 || isMissing(text) && stored.Text == "" {
+		return
+	}
+	c.hasValues = true
+	if symbol := cmp.Or(stored.Unit, strings.TrimFunc(text, func(c rune) bool { return !isCurrency(c) })); symbol != "" {
+		if c.currency = cmp.Or(c.currency, symbol); symbol != c.currency {
+			c.candidates = nil
+		}
+	}
+	first := ""
+	c.candidates = slices.DeleteFunc(c.candidates, func(n notation) bool {
+		value := n.parseCell(text, stored)
+		if value == "" || c.named == "" && !n.isEvident(text, stored) {
+			return true
+		}
+		if first = cmp.Or(first, value); value != first && c.ambiguous == "" {
+			c.ambiguous, c.ambiguousLine = strings.Clone(text), line
+		}
+		return false
+	})
+}
+
+// result returns the type that all observed cells have.
+func (c *columnType) result() Type {
+	if len(c.candidates) == 0 || !c.hasValues {
+		return cmp.Or(c.named, Text)
+	}
+	return c.candidates[0].of
+}
+
+// findColumn returns the index of the column with a name, preferably in the same case, or -1.
+func (t *table) findColumn(name string) int {
+	if i := slices.Index(t.fields, name); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(t.fields, func(field string) bool { return sameName(field, name) })
+}
+
+// initTypes sets the candidates of each column, unless a survey has already narrowed them.
+func (t *table) initTypes() error {
+	if t.types != nil || t.Key == nil {
+		return nil
+	}
+	t.types = make([]columnType, len(t.fields))
+	for name, named := range t.Types.Named {
+		i := t.findColumn(name)
+		if i < 0 {
+			return fmt.Errorf("--types names the column %q, but the columns are %s", name, quoteExcerpt(strings.Join(t.fields, ",")))
+		}
+		if t.types[i].named != "" {
+			return fmt.Errorf("--types names the column %q twice", t.fields[i])
+		}
+		t.types[i].named = named
+	}
+	variants := map[Type]string{Number: t.Types.DecimalMark, Date: t.Types.DateOrder}
+	for i := range t.types {
+		c := &t.types[i]
+		for _, n := range notations {
+			isInferable := c.named == "" && (n.of != Number || !t.isInKey(i)) // digits in a key are an id
+			if (n.of == c.named || isInferable) && cmp.Or(variants[n.of], n.variant) == n.variant {
+				c.candidates = append(c.candidates, n)
+			}
+		}
+	}
+	return nil
+}
+
+// isTyped reports whether column i is converted.
+func (t *table) isTyped(i int) bool {
+	return t.types != nil && (t.Types.Infer || t.types[i].named != "") && t.types[i].result() != Text
+}
+
+var typeExamples = map[Type]string{
+	Number:  "one decimal mark and at most one currency or unit per column, as in 1,234.50",
+	Date:    "a four-digit year and one order per column, as in 2026-04-30 or 30/04/2026",
+	Boolean: "true, false, yes, no, 1 or 0",
+}
+
+// observeTypes narrows the types by a row. It fails if a cell lacks the type named for its column.
+func (t *table) observeTypes(r row) error {
+	for i := range t.types {
+		c, text := &t.types[i], strings.TrimSpace(r.cell(i))
+		t.hasDecimalComma = t.hasDecimalComma || needsDecimalComma(text)
+		if t.Format == XLSX && c.named == "" && r.value(i).Text == "" && !isMissing(text) { // the workbook declares it no number
+			c.candidates = slices.DeleteFunc(c.candidates, func(n notation) bool { return n.of == Number })
+			c.hasValues = true
+		}
+		c.observe(text, r.value(i), r.line)
+		if len(c.candidates) == 0 && t.isTyped(i) {
+			return fmt.Errorf("line %d: %s in the column %q is not a %s: expected %s; correct the cell or --types, or use --skip-lines %s",
+				r.line, quoteExcerpt(r.cell(i)), t.fields[i], c.named, typeExamples[c.named], r.lines())
+		}
+	}
+	return nil
+}
+
+// finishTypes fails if a converted column has two readings. Otherwise it reports the inferred types,
+// or the numbers that remain text.
+func (t *table) finishTypes() error {
+	var inferred []string
+	var untyped, units tally
+	for i, c := range t.types {
+		if t.isTyped(i) && c.currency != "" {
+			units.add(fmt.Sprintf("%s in %q", c.currency, t.fields[i]))
+		}
+		// Convention selects the first candidate for 01.02.2026, and for 1.234 in a comma-separated file.
+		points := strings.Count(c.ambiguous, ".")
+		isConventional := points > 1 || points == 1 && c.result() == Number && t.detected == ',' && !t.hasDecimalComma
+		switch {
+		case t.isTyped(i) && len(c.candidates) > 1 && c.ambiguous != "" && !isConventional:
+			a, b := c.candidates[0], c.candidates[1]
+			flag := map[Type]string{Number: "--decimal-mark", Date: "--date-order"}[a.of]
+			return fmt.Errorf("line %d: %s in the column %q is ambiguous; %s '%s' reads it as %s, and %[4]s '%[7]s' as %s",
+				c.ambiguousLine, quoteExcerpt(c.ambiguous), t.fields[i], flag, a.variant, a.parse(c.ambiguous), b.variant, b.parse(c.ambiguous))
+		case c.named != "" || !c.hasValues:
+		case t.Types.Infer:
+			inferred = append(inferred, t.fields[i]+":"+string(c.result()))
+		case c.result() == Number:
+			untyped.add(quoteExcerpt(t.fields[i]))
+		}
+	}
+	if inferred != nil {
+		t.notef("inferred the types %s; --types overrides them", strings.Join(inferred, ","))
+	}
+	if units.count > 0 {
+		t.notef("numbers are stored without their currency or unit: %s; --types NAME:text keeps it", units)
+	}
+	if untyped.count > 0 {
+		plain := ""
+		if t.Format == XLSX && t.Workbook.Numbers == "" {
+			plain = ", and --numbers stored as unformatted text"
+		}
+		t.notef("the numbers in %s are stored as text; --infer-types or --types NAME:number stores them as numbers%s", untyped, plain)
+	}
+	return nil
+}
+
+// appendTyped appends the JSON value of a cell in a converted column.
+func (t *table) appendTyped(b []byte, r row, i int) (_ []byte, err error) {
+	text, n := strings.TrimSpace(r.cell(i)), t.types[i].candidates[0]
+	value := n.parseCell(text, r.value(i))
+	switch {
+	case value == "" && isMissing(text):
+		return append(b, "null"...), nil
+	case value == "":
+		return nil, fmt.Errorf("%s is not a %s; the file changed during the import", quoteExcerpt(text), n.of)
+	case n.of != Date:
+		return append(b, value...), nil
+	case len(value) == len(time.DateOnly) || strings.ContainsAny(value[len(time.DateOnly):], "Z+-"):
+	case t.Types.Zone == nil:
+		t.notef("times such as %s have no zone, which a time index requires; --time-zone adds one", value)
+	default:
+		value, err = addZone(value, t.Types.Zone)
+	}
+	return appendString(b, value), err
+}
