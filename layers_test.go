@@ -32,6 +32,7 @@ var layers = []map[string]string{
 		"internal/base/plaintext":   "",
 		"internal/base/quota":       "",
 		"internal/base/reload":      "",
+		"internal/base/route":       "",
 		"internal/base/socket":      "",
 		"internal/base/watchdog":    "",
 		"internal/base/wire":        "",
@@ -80,7 +81,7 @@ var layers = []map[string]string{
 		"internal/security/verify":     "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs erasure evidence integer jsonfilter listwire merkle percent plaintext position reload sign stateproof system tlog trust verify",
+		"client":                       "access backoff certs erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system tlog trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",

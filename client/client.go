@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/route"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -181,7 +182,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 		}
 		c.endpoints = append(c.endpoints, base)
 	}
-	c.routing.table = newRouteTable(len(c.endpoints), slices.Clone(opts.Regions))
+	c.routing.table = route.NewTable(len(c.endpoints), slices.Clone(opts.Regions))
 	c.routing.ahead.Store(len(c.endpoints) > 1 && (opts.Measure || len(opts.Regions) > 0))
 	if err := errors.Join(c.useKey(), c.initTrust()); err != nil {
 		return nil, err

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/route"
 )
 
 // ErrOutdated indicates that the client has seen the cluster created by a failover, and an
@@ -24,32 +26,32 @@ type routing struct {
 	ahead atomic.Bool // the next call surveys the endpoints even if on is false
 
 	mu    sync.Mutex
-	table *routeTable
+	table *route.Table
 }
 
 // withTable calls f with exclusive access to the table.
-func (r *routing) withTable(f func(t *routeTable, now time.Time)) {
+func (r *routing) withTable(f func(t *route.Table, now time.Time)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f(r.table, time.Now())
 }
 
 // routingClass classifies a call for routing.
-func (r *call) routingClass() requestClass {
+func (r *call) routingClass() route.Class {
 	path, rawQuery, _ := strings.Cut(r.target, "?")
 	below := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
 	switch {
 	case below("/v1/admin/"), !slices.ContainsFunc([]string{"/v1/", "/verify/", "/checkpoint", "/tile/"}, below):
-		return requestClass{Kind: kindAny}
+		return route.Class{Kind: route.Any}
 	case r.method != http.MethodGet && path != getPath:
-		return requestClass{Kind: kindWrite}
+		return route.Class{Kind: route.Write}
 	}
 	q, _ := url.ParseQuery(rawQuery) // This package built the query.
 	if q.Get("consistency") != "stale" {
-		return requestClass{Kind: kindRead}
+		return route.Class{Kind: route.Read}
 	}
 	bound, _ := time.ParseDuration(q.Get("max_staleness")) // 0 if absent
-	return requestClass{Kind: kindStaleRead, MaxStaleness: bound}
+	return route.Class{Kind: route.StaleRead, MaxStaleness: bound}
 }
 
 // A round is the order in which a call tries each endpoint once.
@@ -69,7 +71,7 @@ func (d *dispatcher) newRound(r *call, first uint32) round {
 	out := round{first: first, n: uint32(len(d.endpoints))}
 	if d.routing.on.Load() {
 		want := r.routingClass()
-		d.routing.withTable(func(t *routeTable, now time.Time) { out.order = t.orderFor(want, int(first), now) })
+		d.routing.withTable(func(t *route.Table, now time.Time) { out.order = t.OrderFor(want, int(first), now) })
 	}
 	return out
 }
@@ -100,8 +102,8 @@ func (d *dispatcher) nextRound(ctx context.Context, r *call, was round) round {
 // checkGeneration rejects an endpoint that may belong to a cluster replaced by a failover.
 func (d *dispatcher) checkGeneration(at uint32) (err error) {
 	if d.routing.on.Load() {
-		d.routing.withTable(func(t *routeTable, _ time.Time) {
-			if t.isOutdated(int(at)) {
+		d.routing.withTable(func(t *route.Table, _ time.Time) {
+			if t.IsOutdated(int(at)) {
 				err = fmt.Errorf("client: %s: %w", d.endpoints[at], ErrOutdated)
 			}
 		})
@@ -119,14 +121,14 @@ func (d *dispatcher) observeResponse(endpoint string, resp *http.Response) error
 	if region == "" && generation == 0 && (!d.routing.on.Load() || resp.StatusCode/100 != 2) {
 		return nil // The ledger has no regions, or a proxy responded.
 	}
-	d.routing.withTable(func(t *routeTable, _ time.Time) {
+	d.routing.withTable(func(t *route.Table, _ time.Time) {
 		for at, e := range d.endpoints {
 			if e != endpoint {
 				continue
 			}
-			t.recordHeaders(at, region, generation)
+			t.RecordHeaders(at, region, generation)
 			if lag, err := time.ParseDuration(resp.Header.Get("X-Scribe-Staleness") + "s"); err == nil {
-				t.recordStaleness(at, lag)
+				t.RecordStaleness(at, lag)
 			}
 		}
 	})
@@ -156,14 +158,14 @@ func (d *dispatcher) recordAttempt(at uint32, r *call, err error) {
 	}
 	want := r.routingClass()
 	serverErr, answered := errors.AsType[*Error](err)
-	d.routing.withTable(func(t *routeTable, now time.Time) {
+	d.routing.withTable(func(t *route.Table, now time.Time) {
 		switch {
 		case err == nil, answered && serverErr.Status < http.StatusInternalServerError:
-			t.recordServed(int(at), want)
+			t.RecordServed(int(at), want)
 		case answered:
-			t.recordRejection(int(at), want, now)
+			t.RecordRejection(int(at), want, now)
 		default:
-			t.recordFailure(int(at))
+			t.RecordFailure(int(at))
 		}
 	})
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/route"
 )
 
 const (
@@ -35,11 +37,11 @@ func (d *dispatcher) surveyIfDue(ctx context.Context, r *call) (join func()) {
 		return func() {}
 	}
 	want := r.routingClass()
-	var beside *latencySurvey
+	var beside *route.Survey
 	var due, first bool
-	d.routing.withTable(func(t *routeTable, now time.Time) {
-		if due, first = t.isSurveyDue(want, now); due && !first && !ahead {
-			beside = t.startSurvey(want, noEndpoint, now)
+	d.routing.withTable(func(t *route.Table, now time.Time) {
+		if due, first = t.IsSurveyDue(want, now); due && !first && !ahead {
+			beside = t.StartSurvey(want, route.NoEndpoint, now)
 		}
 	})
 	if beside == nil {
@@ -56,11 +58,11 @@ func (d *dispatcher) surveyIfDue(ctx context.Context, r *call) (join func()) {
 
 // measureNow surveys the endpoints and waits for the result. Calls of the same class share a
 // survey.
-func (d *dispatcher) measureNow(ctx context.Context, want requestClass) {
+func (d *dispatcher) measureNow(ctx context.Context, want route.Class) {
 	// The call itself reports a cancelled context.
 	_ = d.probes.do(ctx, fmt.Sprint("survey ", want), func() error {
-		var s *latencySurvey
-		d.routing.withTable(func(t *routeTable, now time.Time) { s = t.startSurvey(want, noEndpoint, now) })
+		var s *route.Survey
+		d.routing.withTable(func(t *route.Table, now time.Time) { s = t.StartSurvey(want, route.NoEndpoint, now) })
 		d.runSurvey(ctx, s)
 		return nil
 	})
@@ -85,13 +87,13 @@ func (d *dispatcher) guardAttempt(ctx context.Context, endpoint string, spare []
 
 // shouldLeave surveys the endpoints on behalf of all calls that wait for endpoint, and reports
 // whether they should abandon it.
-func (d *dispatcher) shouldLeave(ctx context.Context, endpoint string, want requestClass) bool {
+func (d *dispatcher) shouldLeave(ctx context.Context, endpoint string, want route.Class) bool {
 	return errLeave == d.probes.do(ctx, fmt.Sprint("suspect ", endpoint, want), func() (err error) {
-		var s *latencySurvey
-		d.routing.withTable(func(t *routeTable, now time.Time) { s = t.startSurvey(want, slices.Index(d.endpoints, endpoint), now) })
+		var s *route.Survey
+		d.routing.withTable(func(t *route.Table, now time.Time) { s = t.StartSurvey(want, slices.Index(d.endpoints, endpoint), now) })
 		d.runSurvey(ctx, s)
-		d.routing.withTable(func(*routeTable, time.Time) {
-			if err = ctx.Err(); err == nil && s.shouldAbandon() {
+		d.routing.withTable(func(*route.Table, time.Time) {
+			if err = ctx.Err(); err == nil && s.ShouldAbandon() {
 				err = errLeave
 			}
 		})
@@ -106,7 +108,7 @@ var errLeave = errors.New("leave the endpoint")
 // runSurvey probes all endpoints concurrently until the survey ends. If ctx has a deadline, the
 // survey takes at most a quarter of the remaining time, which leaves the rest for the call that is
 // waiting for it.
-func (d *dispatcher) runSurvey(ctx context.Context, s *latencySurvey) {
+func (d *dispatcher) runSurvey(ctx context.Context, s *route.Survey) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithTimeout(ctx, probeTime(ctx, 0))
@@ -118,48 +120,48 @@ func (d *dispatcher) runSurvey(ctx context.Context, s *latencySurvey) {
 				return
 			}
 			v, err := d.fetchVitals(ctx, endpoint)
-			d.routing.withTable(func(_ *routeTable, now time.Time) {
+			d.routing.withTable(func(_ *route.Table, now time.Time) {
 				if err == nil {
-					s.recordResponse(at, v, now)
+					s.RecordResponse(at, v, now)
 				} else if ctx.Err() == nil {
-					s.recordFailure(at, now)
+					s.RecordFailure(at, now)
 				}
 			})
 			news <- struct{}{}
 		})
 	}
-	for left := surveyTimeout; left > 0 && ctx.Err() == nil; {
+	for left := route.SurveyTimeout; left > 0 && ctx.Err() == nil; {
 		select {
 		case <-news:
 		case <-time.After(left):
 		case <-ctx.Done():
 		}
-		d.routing.withTable(func(_ *routeTable, now time.Time) { left = s.remainingWait(now) })
+		d.routing.withTable(func(_ *route.Table, now time.Time) { left = s.RemainingWait(now) })
 	}
-	d.routing.withTable(func(_ *routeTable, now time.Time) { s.finish(now) })
+	d.routing.withTable(func(_ *route.Table, now time.Time) { s.Finish(now) })
 }
 
 // fetchVitals requests /health from an endpoint. The round trip excludes the time to connect.
-func (d *dispatcher) fetchVitals(ctx context.Context, endpoint string) (endpointVitals, error) {
+func (d *dispatcher) fetchVitals(ctx context.Context, endpoint string) (route.Vitals, error) {
 	began := time.Now()
 	var connecting atomic.Int64
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connecting.Store(int64(time.Since(began))) }})
 	r := &call{method: http.MethodGet, target: "/health", limit: maxSmallResponse, status: http.StatusServiceUnavailable, probe: true}
 	resp, err := d.sendRequest(ctx, endpoint, r)
 	if err != nil {
-		return endpointVitals{}, err
+		return route.Vitals{}, err
 	}
 	defer resp.Body.Close()
 	a, err := d.readResponse(endpoint, r, resp)
 	if err != nil {
-		return endpointVitals{}, err
+		return route.Vitals{}, err
 	}
 	var h struct {
 		Health
 		Seconds float64 `json:"staleness_seconds"`
 	}
 	err = json.Unmarshal(a.body, &h)
-	return endpointVitals{RoundTrip: time.Since(began) - time.Duration(connecting.Load()), Region: h.Region,
+	return route.Vitals{RoundTrip: time.Since(began) - time.Duration(connecting.Load()), Region: h.Region,
 		Ready: a.status == http.StatusOK && h.Leader != 0, Leads: h.Role == "leader", LeaderRegion: h.LeaderRegion,
 		Staleness: time.Duration(h.Seconds * float64(time.Second))}, err
 }

@@ -1,4 +1,4 @@
-package client
+package route
 
 import "time"
 
@@ -10,8 +10,8 @@ const (
 	rejectionPenalty = 2 * time.Second
 )
 
-// endpointVitals is an endpoint's response to a probe.
-type endpointVitals struct {
+// Vitals is an endpoint's response to a probe.
+type Vitals struct {
 	RoundTrip    time.Duration
 	Region       string
 	Ready        bool // has a leader and has caught up
@@ -21,7 +21,7 @@ type endpointVitals struct {
 }
 
 type endpoint struct {
-	endpointVitals
+	Vitals
 	measured   bool          // has responded to a probe
 	shortest   time.Duration // shortest round trip
 	down       bool          // has failed since its last response to a probe
@@ -33,19 +33,18 @@ type endpoint struct {
 // slowThreshold returns the round trip at which the endpoint is considered slow.
 func (e *endpoint) slowThreshold() time.Duration {
 	if !e.measured {
-		return surveyTimeout
+		return SurveyTimeout
 	}
-	return min(surveyTimeout, 2*e.shortest+slowMargin)
+	return min(SurveyTimeout, 2*e.shortest+slowMargin)
 }
 
-// A routeTable ranks the endpoints of a ledger with regions. It performs no I/O: the caller sends
-// the probes, reads the clock and serializes access.
+// A Table holds what is known about each endpoint.
 //
 // Endpoints are identified by their index in the configured list. Responses never add endpoints.
 // Every ordering includes all endpoints, so one that seems down is tried last but is still tried.
 // The generation only increases, and an endpoint that has not reported the newest generation must
 // receive only probes.
-type routeTable struct {
+type Table struct {
 	endpoints    []endpoint
 	preferred    []string // regions to read from, in order of preference
 	regional     bool
@@ -55,19 +54,19 @@ type routeTable struct {
 	surveyed     time.Time     // when the last survey started
 }
 
-// newRouteTable returns a table for n endpoints. Reads go to the preferred regions in order, and
+// NewTable returns a table for n endpoints. Reads go to the preferred regions in order, and
 // then to the others.
-func newRouteTable(n int, preferred []string) *routeTable {
-	t := &routeTable{endpoints: make([]endpoint, n), preferred: preferred}
+func NewTable(n int, preferred []string) *Table {
+	t := &Table{endpoints: make([]endpoint, n), preferred: preferred}
 	for kind := range t.current {
 		t.current[kind] = -1
 	}
 	return t
 }
 
-// recordHeaders records the region and generation in a response. Each failover increments the
+// RecordHeaders records the region and generation in a response. Each failover increments the
 // generation.
-func (t *routeTable) recordHeaders(at int, region string, generation uint64) {
+func (t *Table) RecordHeaders(at int, region string, generation uint64) {
 	t.regional = t.regional || region != "" || generation > 0
 	t.endpoints[at].generation = generation
 	if generation > t.generation {
@@ -75,22 +74,22 @@ func (t *routeTable) recordHeaders(at int, region string, generation uint64) {
 	}
 }
 
-// isOutdated reports whether an endpoint may belong to a cluster that a failover has replaced.
-func (t *routeTable) isOutdated(at int) bool { return t.endpoints[at].generation < t.generation }
+// IsOutdated reports whether an endpoint may belong to a cluster that a failover has replaced.
+func (t *Table) IsOutdated(at int) bool { return t.endpoints[at].generation < t.generation }
 
-// recordStaleness records the staleness that a response reported.
-func (t *routeTable) recordStaleness(at int, by time.Duration) { t.endpoints[at].Staleness = by }
+// RecordStaleness records the staleness that a response reported.
+func (t *Table) RecordStaleness(at int, by time.Duration) { t.endpoints[at].Staleness = by }
 
-// recordServed records a final response.
-func (t *routeTable) recordServed(at int, w requestClass) { t.current[w.Kind] = at }
+// RecordServed records a final response.
+func (t *Table) RecordServed(at int, w Class) { t.current[w.Kind] = at }
 
-// recordRejection records that an endpoint is running but cannot serve this kind of request now.
-func (t *routeTable) recordRejection(at int, w requestClass, now time.Time) {
+// RecordRejection records that an endpoint is running but cannot serve this kind of request now.
+func (t *Table) RecordRejection(at int, w Class, now time.Time) {
 	t.endpoints[at].rejectedAt[w.Kind] = now
 }
 
-// recordFailure records that an endpoint did not respond to a request.
-func (t *routeTable) recordFailure(at int) { t.endpoints[at].down = true }
+// RecordFailure records that an endpoint did not respond to a request.
+func (t *Table) RecordFailure(at int) { t.endpoints[at].down = true }
 
 // happenedWithin reports whether then is set and is less than d from now.
 func happenedWithin(d time.Duration, then, now time.Time) bool {

@@ -1,4 +1,4 @@
-package client
+package route
 
 import (
 	"math"
@@ -9,20 +9,20 @@ const (
 	// surveyInterval is the time between surveys while a client makes calls. A survey probes all
 	// endpoints to measure their latency and health.
 	surveyInterval = time.Second
-	// surveyTimeout limits the duration of a survey.
-	surveyTimeout = time.Second
+	// SurveyTimeout limits the duration of a survey.
+	SurveyTimeout = time.Second
 	// awaitAgain is the time after which surveys again wait for an endpoint that was slow or down.
 	// Until then, the endpoint is still probed, and recovers if it responds early enough.
 	awaitAgain = 10 * time.Second
-	// noEndpoint is an invalid endpoint index.
-	noEndpoint = -1
+	// NoEndpoint is an invalid endpoint index.
+	NoEndpoint = -1
 )
 
-// isSurveyDue reports whether a request should start a survey, and whether the request should wait
+// IsSurveyDue reports whether a request should start a survey, and whether the request should wait
 // for the result. It should wait if an unmeasured endpoint may suit it better than all measured
 // endpoints.
-func (t *routeTable) isSurveyDue(w requestClass, now time.Time) (due, first bool) {
-	unknown, ideal := false, w.Kind == kindAny
+func (t *Table) IsSurveyDue(w Class, now time.Time) (due, first bool) {
+	unknown, ideal := false, w.Kind == Any
 	for at := range t.endpoints {
 		e := &t.endpoints[at]
 		unknown = unknown || !e.measured && e.missed.IsZero()
@@ -32,10 +32,10 @@ func (t *routeTable) isSurveyDue(w requestClass, now time.Time) (due, first bool
 	return first || !happenedWithin(surveyInterval, t.surveyed, now), first
 }
 
-// A latencySurvey probes all endpoints concurrently on behalf of one request.
-type latencySurvey struct {
-	t       *routeTable
-	class   requestClass
+// A Survey probes all endpoints concurrently on behalf of one request.
+type Survey struct {
+	t       *Table
+	class   Class
 	suspect int
 	began   time.Time
 	probes  []probe
@@ -48,41 +48,41 @@ type probe struct {
 
 func (p probe) isPending() bool { return !p.answered && !p.failed }
 
-// startSurvey starts a survey. suspect is the endpoint that the request is already waiting for, or
-// noEndpoint.
-func (t *routeTable) startSurvey(w requestClass, suspect int, now time.Time) *latencySurvey {
+// StartSurvey starts a survey. suspect is the endpoint that the request is already waiting for, or
+// NoEndpoint.
+func (t *Table) StartSurvey(w Class, suspect int, now time.Time) *Survey {
 	t.surveyed = now
-	if suspect != noEndpoint {
+	if suspect != NoEndpoint {
 		// This survey ends with its request, possibly too early, so the next request starts
 		// another.
 		t.surveyed = time.Time{}
 	}
-	return &latencySurvey{t: t, class: w, suspect: suspect, began: now, probes: make([]probe, len(t.endpoints))}
+	return &Survey{t: t, class: w, suspect: suspect, began: now, probes: make([]probe, len(t.endpoints))}
 }
 
-// recordResponse records an endpoint's response. The caller has already called recordHeaders.
-func (s *latencySurvey) recordResponse(at int, v endpointVitals, now time.Time) {
+// RecordResponse records an endpoint's response. The caller has already called RecordHeaders.
+func (s *Survey) RecordResponse(at int, v Vitals, now time.Time) {
 	s.probes[at] = probe{answered: true, after: now.Sub(s.began)}
 	e := &s.t.endpoints[at]
 	if !e.measured || v.RoundTrip < e.shortest {
 		e.shortest = v.RoundTrip
 	}
-	e.endpointVitals, e.measured, e.down = v, true, false
-	if v.Ready && v.LeaderRegion != "" && !s.t.isOutdated(at) {
+	e.Vitals, e.measured, e.down = v, true, false
+	if v.Ready && v.LeaderRegion != "" && !s.t.IsOutdated(at) {
 		s.t.leaderRegion = v.LeaderRegion
 	}
 }
 
-// recordFailure records that a probe ended without a response.
-func (s *latencySurvey) recordFailure(at int, now time.Time) {
+// RecordFailure records that a probe ended without a response.
+func (s *Survey) RecordFailure(at int, now time.Time) {
 	s.probes[at].failed = true
 	s.t.endpoints[at].down, s.t.endpoints[at].missed = true, now
 }
 
-// remainingWait returns how much longer to wait for outstanding responses. The survey ends when it
+// RemainingWait returns how much longer to wait for outstanding responses. The survey ends when it
 // is not positive.
-func (s *latencySurvey) remainingWait(now time.Time) time.Duration {
-	best, grace := math.MaxInt, surveyTimeout
+func (s *Survey) RemainingWait(now time.Time) time.Duration {
+	best, grace := math.MaxInt, SurveyTimeout
 	for at, p := range s.probes {
 		if p.answered && !s.t.regional {
 			return 0
@@ -92,7 +92,7 @@ func (s *latencySurvey) remainingWait(now time.Time) time.Duration {
 		}
 		// Wait half as long again as this response took. That leaves time for neighbouring
 		// endpoints, and for a nearer one that must connect first.
-		if rank, until := s.t.regionRank(at, s.class), min(surveyTimeout, p.after+p.after/2); rank < best || rank == best && until < grace {
+		if rank, until := s.t.regionRank(at, s.class), min(SurveyTimeout, p.after+p.after/2); rank < best || rank == best && until < grace {
 			best, grace = rank, until
 		}
 	}
@@ -103,7 +103,7 @@ func (s *latencySurvey) remainingWait(now time.Time) time.Duration {
 		switch {
 		case !p.isPending():
 		case at == s.suspect:
-			wait = surveyTimeout
+			wait = SurveyTimeout
 		case better && (!e.down || !happenedWithin(awaitAgain, e.missed, now)):
 			wait = max(wait, grace, e.slowThreshold())
 		default:
@@ -113,13 +113,13 @@ func (s *latencySurvey) remainingWait(now time.Time) time.Duration {
 	return wait - now.Sub(s.began)
 }
 
-// finish ends the survey. For each endpoint that has not responded, it records a round trip of at
+// Finish ends the survey. For each endpoint that has not responded, it records a round trip of at
 // least the survey's duration.
-func (s *latencySurvey) finish(now time.Time) {
+func (s *Survey) Finish(now time.Time) {
 	took := now.Sub(s.began)
 	// cut means that a deadline ended the survey early. The next request may have as short a
 	// deadline.
-	cut := s.suspect == noEndpoint && s.remainingWait(now) > 0
+	cut := s.suspect == NoEndpoint && s.RemainingWait(now) > 0
 	for at, p := range s.probes {
 		if e := &s.t.endpoints[at]; p.isPending() {
 			e.RoundTrip = max(e.RoundTrip, took)
@@ -130,12 +130,12 @@ func (s *latencySurvey) finish(now time.Time) {
 	}
 }
 
-// shouldAbandon reports whether the request should abandon the suspect endpoint. That is the case
+// ShouldAbandon reports whether the request should abandon the suspect endpoint. That is the case
 // if the suspect is silent or unable to serve the request, and another endpoint can serve it. A
 // failed probe is not sufficient: a node that has closed its port still finishes its requests.
-func (s *latencySurvey) shouldAbandon() bool {
+func (s *Survey) ShouldAbandon() bool {
 	serves := func(at int) bool {
-		return s.probes[at].answered && !s.t.isOutdated(at) && s.t.endpoints[at].canServe(s.class)
+		return s.probes[at].answered && !s.t.IsOutdated(at) && s.t.endpoints[at].canServe(s.class)
 	}
 	if s.probes[s.suspect].failed || serves(s.suspect) {
 		return false
