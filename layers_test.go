@@ -52,6 +52,7 @@ var layers = []map[string]string{
 		"internal/security/access":   "wire",
 		"internal/security/certs":    "plaintext reload",
 		"internal/server/httpserver": "metricset socket",
+		"internal/server/jsonenc":    "merkle",
 		"ledger/manifest":            "hashindex merkle wire",
 		"segfile":                    "vfs",
 		"tlog":                       "merkle",
@@ -125,7 +126,7 @@ var layers = []map[string]string{
 			ownership raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access admission capability clock command condition diag erasure evidence failover feed httpserver jsonfilter listwire logflow
+		"httpapi": `access admission capability clock command condition diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system tlog trust vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,

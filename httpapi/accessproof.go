@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -44,9 +45,9 @@ func (h kvHandler) proveAccess(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := appendBase64(append(c.resp.out[:0], `{"value_b64":`...), own.Value)
-	out = appendString(append(out, `,"proof":`...), ownProof)
-	out = appendString(append(out, `,"first_proof":`...), firstProof)
+	out := jsonenc.AppendBase64(append(c.resp.out[:0], `{"value_b64":`...), own.Value)
+	out = jsonenc.AppendString(append(out, `,"proof":`...), ownProof)
+	out = jsonenc.AppendString(append(out, `,"first_proof":`...), firstProof)
 	c.resp.out = append(out, "}\n"...)
 	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -55,7 +56,7 @@ func (c *call) appendBalances(dst []byte, cmd *ledger.Command, rc *ledger.Receip
 			return dst, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 				Detail: "the batch was applied, but its balances cannot be read: " + classifyError(err, false).detail}
 		}
-		dst = append(appendString(dst, e.Value), ',')
+		dst = append(jsonenc.AppendString(dst, e.Value), ',')
 	}
 	return append(dst[:len(dst)-1], ']'), nil
 }

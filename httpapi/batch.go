@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -113,7 +114,7 @@ func (c *call) appendBatchReceipt(dst []byte, cmd *ledger.Command, rc *ledger.Re
 	dst = strconv.AppendUint(append(dst, `{"first_seq":`...), rc.FirstSeq, 10)
 	dst = strconv.AppendUint(append(dst, `,"last_seq":`...), rc.FirstSeq+rc.Count-1, 10)
 	dst = strconv.AppendUint(append(dst, `,"count":`...), rc.Count, 10)
-	dst = appendTime(append(dst, `,"time":"`...), rc.Time)
+	dst = jsonenc.AppendTime(append(dst, `,"time":"`...), rc.Time)
 	dst, err := c.appendBalances(appendPrincipal(append(dst, '"'), cmd.Principal), cmd, rc)
 	return append(dst, "}\n"...), err
 }

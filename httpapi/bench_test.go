@@ -14,6 +14,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -189,3 +190,12 @@ func (l *singleConnListener) Accept() (net.Conn, error) {
 }
 func (l *singleConnListener) Close() error   { return nil }
 func (l *singleConnListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+func BenchmarkEncodeEntry(b *testing.B) {
+	e := &ledger.Entry{Value: []byte(strings.Repeat("value", 50))}
+	e.Record = tlog.Record{Op: tlog.OpPut, Seq: 1234567, Time: 1.7e15, Key: []byte("orders/0123456789abcdef"), ValueSize: 250}
+	var buf []byte
+	for b.Loop() {
+		buf = appendEntryTail(jsonenc.AppendBytesField(appendEntryHead(buf[:0], e), "value", e.Value), e, e.ContentType)
+	}
+}

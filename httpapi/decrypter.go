@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -53,7 +54,7 @@ func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
 			dst = append(dst, `,"lost":true`...)
 		}
 	case withValue && v.isDecrypted():
-		return appendBase64(append(appendString(append(dst, `,"subject":`...), v.Subject), `,"salt":`...), v.Salt[:])
+		return jsonenc.AppendBase64(append(jsonenc.AppendString(append(dst, `,"subject":`...), v.Subject), `,"salt":`...), v.Salt[:])
 	}
 	return dst
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -46,7 +47,7 @@ func (r *evidenceWriter) appendProtected(dst []byte, rest []ledger.Entry, values
 	if v.isErased {
 		r.erased.add(v.Key)
 	} else if values {
-		dst = appendBytesField(append(dst, ','), "value", v.Value)
+		dst = jsonenc.AppendBytesField(append(dst, ','), "value", v.Value)
 	}
 	return append(dst, '}'), nil
 }
@@ -117,5 +118,5 @@ func (r *evidenceWriter) appendStatus(dst []byte, status *ledger.Entry, signed s
 	}
 	dst = appendIncluded(dst, p.Record, status.Seq, p.Inclusion)
 	dst = dst[:len(dst)-len("}")]
-	return append(appendString(append(dst, `,"status":`...), string(status.Value)), '}'), nil
+	return append(jsonenc.AppendString(append(dst, `,"status":`...), string(status.Value)), '}'), nil
 }

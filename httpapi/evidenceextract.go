@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -42,26 +43,8 @@ func (r *evidenceWriter) record(_ context.Context, x *stateproof.Extract, pads i
 // appendExtract appends the fields that only a document of version 2 has.
 func (r *evidenceWriter) appendExtract(dst []byte, e *ledger.Evidence) []byte {
 	if r.totals != nil {
-		dst = appendStringList(append(dst, ",\n"+`"totals":`...), r.totals)
+		dst = jsonenc.AppendArray(append(dst, ",\n"+`"totals":`...), r.totals, jsonenc.AppendString)
 	}
 	dst = appendIncluded(append(dst, ",\n"+`"extract":`...), e.Extract.Record, e.Extract.Seq, e.Extract.Inclusion)
-	dst = append(dst, ",\n"+`"leaves":[`...)
-	for i, record := range e.Leaves {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = appendBase64(dst, record)
-	}
-	return append(dst, ']')
-}
-
-func appendStringList(dst []byte, list []string) []byte {
-	dst = append(dst, '[')
-	for i, s := range list {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = appendString(dst, s)
-	}
-	return append(dst, ']')
+	return jsonenc.AppendArray(append(dst, ",\n"+`"leaves":`...), e.Leaves, jsonenc.AppendBase64)
 }

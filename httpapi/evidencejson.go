@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -44,8 +45,8 @@ func (r *evidenceWriter) coveringErasures(send func() error) error {
 // beginDocument returns the text that precedes the claim.
 func (r *evidenceWriter) beginDocument(format string, id merkle.Hash) []byte {
 	dst := slices.Grow(r.c.resp.out[:0], r.meter.length+r.meter.length/4)
-	dst = appendString(append(dst, `{"format":`...), format)
-	return append(appendHash(append(dst, `,"id":`...), id), ",\n"+`"claim":`...)
+	dst = jsonenc.AppendString(append(dst, `{"format":`...), format)
+	return append(jsonenc.AppendHash(append(dst, `,"id":`...), id), ",\n"+`"claim":`...)
 }
 
 // sendDocument completes the document in dst with e, and sends it. Each record and each segment is
@@ -72,8 +73,8 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 			return err
 		}
 	}
-	dst = appendString(append(dst, "],\n"+`"verifier_key":`...), key)
-	dst = appendString(append(dst, `,"checkpoint":`...), e.Checkpoint.Note)
+	dst = jsonenc.AppendString(append(dst, "],\n"+`"verifier_key":`...), key)
+	dst = jsonenc.AppendString(append(dst, `,"checkpoint":`...), e.Checkpoint.Note)
 	if e.Extract == nil {
 		dst = strconv.AppendUint(append(dst, `,"as_of":`...), e.AsOf, 10)
 	}
@@ -137,7 +138,7 @@ func (r *evidenceWriter) appendVersion(dst []byte, e *ledger.Entry, values bool)
 				return nil, err
 			}
 		}
-		dst = appendBytesField(append(dst, ','), "value", e.Value)
+		dst = jsonenc.AppendBytesField(append(dst, ','), "value", e.Value)
 	}
 	return append(dst, '}'), nil
 }
@@ -147,13 +148,13 @@ func appendRecordFields(dst []byte, e *ledger.Entry, contentType string) []byte 
 	dst = strconv.AppendUint(append(appendEntryHead(dst, e), `,"size":`...), e.ValueSize, 10)
 	dst = appendUnlessEmpty(dst, "content_type", contentType)
 	dst = appendUnlessEmpty(dst, "principal", e.Principal)
-	return appendHash(append(dst, `,"value_sha256":`...), e.ValueHash)
+	return jsonenc.AppendHash(append(dst, `,"value_sha256":`...), e.ValueHash)
 }
 
-// appendUnlessEmpty appends a comma and a field as appendBytesField does, unless s is empty.
+// appendUnlessEmpty appends a comma and a field as jsonenc.AppendBytesField does, unless s is empty.
 func appendUnlessEmpty(dst []byte, name, s string) []byte {
 	if s == "" {
 		return dst
 	}
-	return appendBytesField(append(dst, ','), name, []byte(s))
+	return jsonenc.AppendBytesField(append(dst, ','), name, []byte(s))
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -60,7 +61,7 @@ func (h *headers) addETag(seq uint64) {
 }
 
 func (h *headers) addTime(key string, micros int64) {
-	h.buf = appendTime(h.buf, micros)
+	h.buf = jsonenc.AppendTime(h.buf, micros)
 	h.endValue(key)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -230,16 +231,16 @@ func (r *indexProofRequest) send(p *ledger.IndexProof) error {
 		c.PageStart, c.PageEnd = p.Span.Start, p.Span.End
 	}
 	dst := r.beginDocument(c.Format(), c.ID(&p.Checkpoint.Checkpoint))
-	dst = append(appendString(append(dst, `{"index":`...), c.Index), `,"eq":`...)
-	dst = appendUnlessEmpty(appendUnlessEmpty(appendStringList(dst, c.Eq), "from", c.From), "to", c.To)
+	dst = append(jsonenc.AppendString(append(dst, `{"index":`...), c.Index), `,"eq":`...)
+	dst = appendUnlessEmpty(appendUnlessEmpty(jsonenc.AppendArray(dst, c.Eq, jsonenc.AppendString), "from", c.From), "to", c.To)
 	dst = strconv.AppendBool(append(dst, `,"history":`...), c.History)
 	dst = strconv.AppendBool(append(dst, `,"values":`...), c.Values)
 	dst = append(strconv.AppendUint(append(dst, `,"size":`...), c.Size, 10), '}')
 	if c.PageEnd != nil {
-		dst = appendBase64(append(dst, ",\n"+`"page":{"start":`...), c.PageStart)
-		dst = append(appendBase64(append(dst, `,"end":`...), c.PageEnd), '}')
+		dst = jsonenc.AppendBase64(append(dst, ",\n"+`"page":{"start":`...), c.PageStart)
+		dst = append(jsonenc.AppendBase64(append(dst, `,"end":`...), c.PageEnd), '}')
 	}
-	dst = appendString(append(dst, ",\n"+`"definition":`...), string(r.opts.Definition.Encode(true)))
+	dst = jsonenc.AppendString(append(dst, ",\n"+`"definition":`...), string(r.opts.Definition.Encode(true)))
 	if p.HasSupplement {
 		dst = append(dst, `,"supplement":true`...)
 	}

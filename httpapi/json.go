@@ -3,6 +3,7 @@ package httpapi
 import (
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -15,11 +16,11 @@ func appendReceipt(dst []byte, rc *ledger.Receipt, principal string, key []byte,
 	dst = append(dst, `{"seq":`...)
 	dst = strconv.AppendUint(dst, rc.FirstSeq, 10)
 	dst = append(dst, `,"time":"`...)
-	dst = appendTime(dst, rc.Time)
+	dst = jsonenc.AppendTime(dst, rc.Time)
 	dst = append(dst, `","leaf_hash":`...)
-	dst = appendHash(dst, rc.LeafHash)
+	dst = jsonenc.AppendHash(dst, rc.LeafHash)
 	dst = append(dst, ',')
-	dst = appendBytesField(dst, "key", key)
+	dst = jsonenc.AppendBytesField(dst, "key", key)
 	dst = append(dst, `,"size":`...)
 	dst = strconv.AppendInt(dst, int64(size), 10)
 	if dst = appendPrincipal(dst, principal); isEncrypted {
@@ -35,7 +36,7 @@ func appendPrincipal(dst []byte, principal string) []byte {
 		return dst
 	}
 	dst = append(dst, `,"principal":`...)
-	return appendString(dst, principal)
+	return jsonenc.AppendString(dst, principal)
 }
 
 // appendEntryHead appends the fields that precede an entry's value:
@@ -44,11 +45,11 @@ func appendEntryHead(dst []byte, e *ledger.Entry) []byte {
 	dst = append(dst, `{"seq":`...)
 	dst = strconv.AppendUint(dst, e.Seq, 10)
 	dst = append(dst, `,"time":"`...)
-	dst = appendTime(dst, e.Time)
+	dst = jsonenc.AppendTime(dst, e.Time)
 	dst = append(dst, `","op":"`...)
 	dst = append(dst, e.Op.String()...)
 	dst = append(dst, `",`...)
-	return appendBytesField(dst, "key", e.Key)
+	return jsonenc.AppendBytesField(dst, "key", e.Key)
 }
 
 // appendEntryTail appends the fields that follow an entry's value, and closes the object. The
@@ -58,7 +59,7 @@ func appendEntryTail(dst []byte, e *ledger.Entry, contentType string) []byte {
 	dst = strconv.AppendUint(dst, e.ValueSize, 10)
 	if contentType != "" {
 		dst = append(dst, `,"content_type":`...)
-		dst = appendString(dst, contentType)
+		dst = jsonenc.AppendString(dst, contentType)
 	}
 	dst = appendPrincipal(dst, e.Principal)
 	if e.Batch.Count > 0 {
@@ -66,6 +67,6 @@ func appendEntryTail(dst []byte, e *ledger.Entry, contentType string) []byte {
 		dst = append(strconv.AppendUint(append(dst, `,"count":`...), e.Batch.Count, 10), '}')
 	}
 	dst = append(dst, `,"leaf_hash":`...)
-	dst = appendHash(dst, e.Leaf)
+	dst = jsonenc.AppendHash(dst, e.Leaf)
 	return append(dst, '}')
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 )
 
 func TestPutReturnsReceipt(t *testing.T) {
@@ -80,7 +82,7 @@ func TestTimeFormatMatchesStdlib(t *testing.T) {
 		// up to the end of the year 9999
 		micros := rapid.Int64Range(0, 253_402_300_799_999_999).Draw(t, "micros")
 		at := time.UnixMicro(micros).UTC()
-		if got, want := string(appendTime(nil, micros)), at.Format("2006-01-02T15:04:05.000000Z"); got != want {
+		if got, want := string(jsonenc.AppendTime(nil, micros)), at.Format("2006-01-02T15:04:05.000000Z"); got != want {
 			t.Fatalf("%s, want %s", got, want)
 		}
 		if got, want := string(appendDate(nil, at)), at.Format(http.TimeFormat); got != want {

@@ -2,12 +2,12 @@ package httpapi
 
 import (
 	"bytes"
-	"encoding/base64"
 	"errors"
 	"net/http"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -146,7 +146,7 @@ func (h proofHandler) buildLatestProof(c *call, q *query, key []byte, size uint6
 // appendLatestProof appends the required fields of p, and leaves the object open.
 func appendLatestProof(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 	dst = append(dst, '{')
-	dst = appendBytesField(dst, "key", key)
+	dst = jsonenc.AppendBytesField(dst, "key", key)
 	dst = append(dst, `,"as_of":`...)
 	dst = strconv.AppendUint(dst, p.AsOf, 10)
 	dst = append(dst, `,"found":`...)
@@ -156,7 +156,7 @@ func appendLatestProof(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 		dst = strconv.AppendUint(dst, p.Newest.Seq, 10)
 	}
 	dst = append(dst, `,"checkpoint":`...)
-	dst = appendString(dst, p.Checkpoint.Note)
+	dst = jsonenc.AppendString(dst, p.Checkpoint.Note)
 	dst = append(dst, `,"segments":[`...)
 	for i := range p.Segments {
 		s := &p.Segments[i]
@@ -170,9 +170,9 @@ func appendLatestProof(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 			dst = append(dst, `{"ordinal":`...)
 			dst = strconv.AppendUint(dst, leaf.Ordinal, 10)
 			dst = append(dst, `,"record":`...)
-			dst = appendBase64(dst, leaf.Record)
+			dst = jsonenc.AppendBase64(dst, leaf.Record)
 			dst = append(dst, `,"proof":`...)
-			dst = appendHashes(dst, leaf.Inclusion)
+			dst = jsonenc.AppendHashes(dst, leaf.Inclusion)
 			dst = append(dst, '}')
 		}
 		dst = append(dst, "]}"...)
@@ -187,18 +187,12 @@ func appendSegmentEntry(dst []byte, i int, s *ledger.SegmentInclusion) []byte {
 		dst = append(dst, ',')
 	}
 	dst = appendIncluded(append(dst, `{"entry":`...), s.Record, s.Seq, s.Inclusion)
-	return appendBase64(append(dst, `,"value":`...), s.Descriptor)
+	return jsonenc.AppendBase64(append(dst, `,"value":`...), s.Descriptor)
 }
 
 // appendIncluded appends a record with its inclusion proof in the ledger tree.
 func appendIncluded(dst, record []byte, seq uint64, proof []merkle.Hash) []byte {
-	dst = appendBase64(append(dst, `{"record":`...), record)
+	dst = jsonenc.AppendBase64(append(dst, `{"record":`...), record)
 	dst = strconv.AppendUint(append(dst, `,"index":`...), seq, 10)
-	return append(appendHashes(append(dst, `,"proof":`...), proof), '}')
-}
-
-func appendBase64(dst, b []byte) []byte {
-	dst = append(dst, '"')
-	dst = base64.StdEncoding.AppendEncode(dst, b)
-	return append(dst, '"')
+	return append(jsonenc.AppendHashes(append(dst, `,"proof":`...), proof), '}')
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -91,15 +92,9 @@ func (az *authorization) isForeignRecord(record []byte) bool {
 // appendExtras appends the optional fields of p, each preceded by a comma.
 func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *ledger.LatestProof) (_ []byte, err error) {
 	if t := p.Tail; t != nil {
-		dst = append(dst, `,"tail":{"records":[`...)
-		for i, record := range t.Records {
-			if i > 0 {
-				dst = append(dst, ',')
-			}
-			dst = appendBase64(dst, record)
-		}
-		dst = appendHashes(append(dst, `],"first_proof":`...), t.FirstProof)
-		dst = appendHashes(append(dst, `,"last_proof":`...), t.LastProof)
+		dst = jsonenc.AppendArray(append(dst, `,"tail":{"records":`...), t.Records, jsonenc.AppendBase64)
+		dst = jsonenc.AppendHashes(append(dst, `,"first_proof":`...), t.FirstProof)
+		dst = jsonenc.AppendHashes(append(dst, `,"last_proof":`...), t.LastProof)
 		dst = append(dst, '}')
 	}
 	if size := p.Checkpoint.Size; x.since > 0 && x.since != size {
@@ -107,7 +102,7 @@ func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *ledge
 		if _, _, proof, err = h.backend.Consistency(min(x.since, size), max(x.since, size)); err != nil {
 			return dst, err
 		}
-		dst = appendHashes(append(dst, `,"consistency":`...), proof)
+		dst = jsonenc.AppendHashes(append(dst, `,"consistency":`...), proof)
 	}
 	if e := p.Newest; x.value && e != nil {
 		return appendProvenValue(dst, c, e)
@@ -131,7 +126,7 @@ func appendProvenValue(dst []byte, c *call, e *ledger.Entry) ([]byte, error) {
 		dst, value, withValue = v.appendFields(dst, withValue), v.Value, v.isDecrypted()
 	}
 	if withValue {
-		dst = appendBase64(append(dst, `,"data":`...), value)
+		dst = jsonenc.AppendBase64(append(dst, `,"data":`...), value)
 	}
 	return dst, nil
 }

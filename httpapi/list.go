@@ -7,6 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 )
 
 // page holds the options for one list response.
@@ -173,10 +174,10 @@ func (w *listWriter) addPage(p *page) error {
 	}
 	w.buf = append(w.buf, ']')
 	if next != "" {
-		w.buf = appendString(append(w.buf, `,"next":`...), next)
+		w.buf = jsonenc.AppendString(append(w.buf, `,"next":`...), next)
 	}
 	if p.index != "" {
-		w.buf = appendString(append(w.buf, `,"index":`...), p.index)
+		w.buf = jsonenc.AppendString(append(w.buf, `,"index":`...), p.index)
 	}
 	if p.coverage != nil {
 		w.buf = p.coverage.appendFields(w.buf)

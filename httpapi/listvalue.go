@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 )
 
 // valueChunkSize is how much of a value is encoded at a time. It is a multiple of 3, so that base64
@@ -163,9 +164,9 @@ func (w *listWriter) addValue() error {
 func (w *listWriter) encodeValue(v []byte, text bool) error {
 	for chunk := range slices.Chunk(v, valueChunkSize) {
 		if text {
-			w.buf = appendEscaped(w.buf, chunk)
+			w.buf = jsonenc.AppendEscaped(w.buf, chunk)
 		} else {
-			w.buf = appendStdBase64(w.buf, chunk)
+			w.buf = jsonenc.AppendStdBase64(w.buf, chunk)
 		}
 		if err := w.flushIfFull(); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -74,7 +75,7 @@ func (u *usage) throttle(ctx context.Context, n int) {
 // appendFailure appends p as one line of a streaming response.
 func appendFailure(dst []byte, p *problem) []byte {
 	dst = fmt.Appendf(dst, `{"status":%d,"code":"%s","detail":`, p.status, p.code)
-	return append(appendString(dst, p.detail), "}\n"...)
+	return append(jsonenc.AppendString(dst, p.detail), "}\n"...)
 }
 
 // appendEnd appends the last line of a watch or stream, which gives the reason for ending and the
@@ -90,7 +91,7 @@ func (h streamHandler) appendEnd(c *call, dst []byte, err error, resume resumePo
 	dst = appendFailure(dst, p)
 	dst = dst[:len(dst)-len("}\n")]
 	if resume.tagged {
-		dst = appendString(append(dst, `,"position":`...), resume.String())
+		dst = jsonenc.AppendString(append(dst, `,"position":`...), resume.String())
 	}
 	return fmt.Appendf(dst, `,"resume":%d}`+"\n", resume.Size)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -50,7 +51,7 @@ func (h kvHandler) getOutcome(c *call) error {
 		Time     string   `json:"time"`
 		LeafHash string   `json:"leaf_hash"`
 		Balances []string `json:"balances,omitempty"`
-	}{rc.FirstSeq, rc.FirstSeq + rc.Count - 1, rc.Count, string(appendTime(nil, rc.Time)), rc.LeafHash.String(), balances})
+	}{rc.FirstSeq, rc.FirstSeq + rc.Count - 1, rc.Count, string(jsonenc.AppendTime(nil, rc.Time)), rc.LeafHash.String(), balances})
 }
 
 // inspectWrite returns the balances among the entries of a write. It also checks that the caller's

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -408,20 +409,20 @@ func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 	dst = append(dst, `","status":`...)
 	dst = strconv.AppendInt(dst, int64(p.status), 10)
 	dst = append(dst, `,"detail":`...)
-	dst = appendString(dst, p.detail)
+	dst = jsonenc.AppendString(dst, p.detail)
 	dst = append(dst, `,"code":"`...)
 	dst = append(dst, p.code...)
 	dst = append(dst, `","request_id":`...)
-	dst = appendString(dst, requestID)
+	dst = jsonenc.AppendString(dst, requestID)
 	if p.hasOp {
 		dst = append(dst, `,"op_index":`...)
 		dst = strconv.AppendInt(dst, int64(p.opIndex), 10)
 	}
 	if p.key != nil {
-		dst = appendBytesField(append(dst, ','), "key", p.key)
+		dst = jsonenc.AppendBytesField(append(dst, ','), "key", p.key)
 	}
 	if p.balance != "" {
-		dst = appendString(append(dst, `,"balance":`...), p.balance)
+		dst = jsonenc.AppendString(append(dst, `,"balance":`...), p.balance)
 	}
 	return append(dst, "}\n"...)
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -136,15 +137,15 @@ func emptyRange() *problem {
 
 func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {
 	dst = append(dst, '{')
-	dst = appendBytesField(dst, "start", p.Start)
+	dst = jsonenc.AppendBytesField(dst, "start", p.Start)
 	if p.End != nil {
 		dst = append(dst, ',')
-		dst = appendBytesField(dst, "end", p.End)
+		dst = jsonenc.AppendBytesField(dst, "end", p.End)
 	}
 	dst = append(dst, `,"as_of":`...)
 	dst = strconv.AppendUint(dst, p.AsOf, 10)
 	dst = append(dst, `,"checkpoint":`...)
-	dst = appendString(dst, p.Checkpoint.Note)
+	dst = jsonenc.AppendString(dst, p.Checkpoint.Note)
 	dst = append(dst, `,"segments":[`...)
 	for i := range p.Segments {
 		s := &p.Segments[i]
@@ -154,7 +155,7 @@ func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {
 	dst = append(dst, ']')
 	if next != "" {
 		dst = append(dst, `,"next":`...)
-		dst = appendString(dst, next)
+		dst = jsonenc.AppendString(dst, next)
 	}
 	return append(dst, "}\n"...)
 }
@@ -165,20 +166,14 @@ func appendRun(dst []byte, s *ledger.RunOfSegment) []byte {
 		dst = append(dst, `,"first":`...)
 		dst = strconv.AppendUint(dst, s.First, 10)
 	}
-	dst = append(dst, `,"records":[`...)
-	for i, record := range s.Records {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = appendBase64(dst, record)
-	}
+	dst = jsonenc.AppendArray(append(dst, `,"records":`...), s.Records, jsonenc.AppendBase64)
 	if s.Ordinals == nil {
-		dst = append(dst, `],"first_proof":`...)
-		dst = appendHashes(dst, s.FirstProof)
+		dst = append(dst, `,"first_proof":`...)
+		dst = jsonenc.AppendHashes(dst, s.FirstProof)
 		dst = append(dst, `,"last_proof":`...)
-		return appendHashes(dst, s.LastProof)
+		return jsonenc.AppendHashes(dst, s.LastProof)
 	}
-	dst = append(dst, `],"ordinals":[`...)
+	dst = append(dst, `,"ordinals":[`...)
 	for i, ordinal := range s.Ordinals {
 		if i > 0 {
 			dst = append(dst, ',')
@@ -186,5 +181,5 @@ func appendRun(dst []byte, s *ledger.RunOfSegment) []byte {
 		dst = strconv.AppendUint(dst, ordinal, 10)
 	}
 	dst = append(dst, `],"hashes":`...)
-	return appendHashes(dst, s.Hashes)
+	return jsonenc.AppendHashes(dst, s.Hashes)
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -58,7 +59,7 @@ func (c *call) appendConsistency(dst []byte, since, size uint64) []byte {
 	if err != nil {
 		return dst
 	}
-	return append(appendHashes(append(dst[:len(dst)-len("}\n")], `,"consistency":`...), proof), "}\n"...)
+	return append(jsonenc.AppendHashes(append(dst[:len(dst)-len("}\n")], `,"consistency":`...), proof), "}\n"...)
 }
 
 // keyChangeReader is the part of ProofReader that reads the signing key changes.
@@ -112,14 +113,14 @@ func (c *call) appendOptionalField(dst []byte, name, text string, err error) []b
 	dst = append(dst[:len(dst)-len("}\n")], `,"`...)
 	dst = append(dst, name...)
 	if err == nil {
-		return append(appendString(append(dst, `":`...), text), "}\n"...)
+		return append(jsonenc.AppendString(append(dst, `":`...), text), "}\n"...)
 	}
 	p := c.explain(problemOf(err, false, false))
 	dst = append(dst, `":null,"`...)
 	dst = append(dst, name...)
-	dst = appendString(append(dst, `_missing":`...), "the write succeeded, but "+p.detail)
+	dst = jsonenc.AppendString(append(dst, `_missing":`...), "the write succeeded, but "+p.detail)
 	dst = append(append(dst, `,"`...), name...)
-	dst = appendString(append(dst, `_missing_code":`...), p.code)
+	dst = jsonenc.AppendString(append(dst, `_missing_code":`...), p.code)
 	return append(dst, "}\n"...)
 }
 

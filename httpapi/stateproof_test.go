@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -146,7 +147,7 @@ func TestReceiptHasConsistency(t *testing.T) {
 		doRequest(api, write[0]+"?since=3", write[1], asJSON).wantProblem(t, 400, codeBadRequest)
 		got := doRequest(api, write[0]+"?wait=checkpoint&since=3", write[1], asJSON).body
 		_, _, proof, err := m.Consistency(3, m.NextSeq())
-		if want := `"consistency":` + string(appendHashes(nil, proof)); err != nil || !strings.Contains(got, want) {
+		if want := `"consistency":` + string(jsonenc.AppendHashes(nil, proof)); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s, %v", write[0], got, want, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -90,7 +91,7 @@ func (p *statusPage) fill(statuses *feed.Walk, limit int) error {
 			p.Next = p.Subjects[limit-1].SubjectID.String()
 			break
 		}
-		p.Subjects = append(p.Subjects, listedStatus{statusJSON{id, status}, e.Seq, string(appendTime(nil, e.Time))})
+		p.Subjects = append(p.Subjects, listedStatus{statusJSON{id, status}, e.Seq, string(jsonenc.AppendTime(nil, e.Time))})
 	}
 	return statuses.Err()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -138,7 +139,7 @@ func (h subjectHandler) fillForTenant(c *call, p *statusPage, start []byte, limi
 		}
 		status, err := erasure.ParseStatus(e.Value)
 		p.Subjects = slices.Insert(p.Subjects[:min(len(p.Subjects), limit)], at,
-			listedStatus{statusJSON{id, status}, e.Seq, string(appendTime(nil, e.Time))})
+			listedStatus{statusJSON{id, status}, e.Seq, string(jsonenc.AppendTime(nil, e.Time))})
 		return false, err
 	})
 	if len(p.Subjects) > limit {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -52,7 +53,7 @@ func tierStatusOf(s nodeapi.TierStatus) tierStatusJSON {
 		WaitingBytes: s.WaitingBytes, WaitingAgeSeconds: s.WaitingAge.Seconds(), LocalSegments: s.LocalSegments,
 		LocalBytes: s.LocalBytes, ColdSegments: s.ColdSegments, ColdBytes: s.ColdBytes, Published: s.Published}
 	if !s.PublishedAt.IsZero() {
-		out.PublishedAt = string(appendTime(nil, s.PublishedAt.UnixMicro()))
+		out.PublishedAt = string(jsonenc.AppendTime(nil, s.PublishedAt.UnixMicro()))
 	}
 	return out
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -65,39 +66,39 @@ func checkProof(p *ledger.Proof, key []byte) (tlog.Record, error) {
 
 func appendProof(dst []byte, p *ledger.Proof, record *tlog.Record) []byte {
 	dst = append(dst, '{')
-	dst = appendBytesField(dst, "key", record.Key)
+	dst = jsonenc.AppendBytesField(dst, "key", record.Key)
 	dst = append(dst, `,"seq":`...)
 	dst = strconv.AppendUint(dst, record.Seq, 10)
 	dst = append(dst, `,"verified":true,"record":"`...)
 	dst = base64.StdEncoding.AppendEncode(dst, p.Record)
 	dst = append(dst, `","leaf_hash":`...)
-	dst = appendHash(dst, p.Leaf)
+	dst = jsonenc.AppendHash(dst, p.Leaf)
 	dst = append(dst, `,"value_sha256":`...)
-	dst = appendHash(dst, record.ValueHash)
+	dst = jsonenc.AppendHash(dst, record.ValueHash)
 	dst = append(dst, `,"ledger":{"index":`...)
 	dst = strconv.AppendUint(dst, record.Seq, 10)
 	dst = append(dst, `,"tree_size":`...)
 	dst = strconv.AppendUint(dst, p.TreeSize, 10)
 	dst = append(dst, `,"root":`...)
-	dst = appendHash(dst, p.Root)
+	dst = jsonenc.AppendHash(dst, p.Root)
 	dst = append(dst, `,"proof":`...)
-	dst = appendHashes(dst, p.Inclusion)
+	dst = jsonenc.AppendHashes(dst, p.Inclusion)
 	dst = append(dst, `,"checkpoint":`...)
-	dst = appendString(dst, p.Checkpoint)
+	dst = jsonenc.AppendString(dst, p.Checkpoint)
 	dst = append(dst, `},"segment":`...)
 	if s := p.Segment; s == nil {
 		dst = append(dst, "null"...)
 	} else {
 		dst = append(dst, `{"id":`...)
-		dst = appendString(dst, s.ID)
+		dst = jsonenc.AppendString(dst, s.ID)
 		dst = append(dst, `,"ordinal":`...)
 		dst = strconv.AppendUint(dst, s.Ordinal, 10)
 		dst = append(dst, `,"entries":`...)
 		dst = strconv.AppendUint(dst, s.Entries, 10)
 		dst = append(dst, `,"root":`...)
-		dst = appendHash(dst, s.Root)
+		dst = jsonenc.AppendHash(dst, s.Root)
 		dst = append(dst, `,"proof":`...)
-		dst = appendHashes(dst, s.Inclusion)
+		dst = jsonenc.AppendHashes(dst, s.Inclusion)
 		dst = append(dst, '}')
 	}
 	return append(dst, "}\n"...)
@@ -145,11 +146,11 @@ func (h proofHandler) proveConsistency(c *call) error {
 	dst = append(dst, `,"to":`...)
 	dst = strconv.AppendUint(dst, to, 10)
 	dst = append(dst, `,"from_root":`...)
-	dst = appendHash(dst, fromRoot)
+	dst = jsonenc.AppendHash(dst, fromRoot)
 	dst = append(dst, `,"to_root":`...)
-	dst = appendHash(dst, toRoot)
+	dst = jsonenc.AppendHash(dst, toRoot)
 	dst = append(dst, `,"proof":`...)
-	dst = appendHashes(dst, proof)
+	dst = jsonenc.AppendHashes(dst, proof)
 	c.resp.out = append(dst, "}\n"...)
 	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil

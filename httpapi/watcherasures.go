@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -93,7 +94,7 @@ func (w *watchStream) findErasures(from, end uint64) (events []*erasureEvent, th
 		}
 		if after := position.After(e.Seq, e.Leaf); status.Erased > previous.Erased {
 			events = append(events, &erasureEvent{SubjectID: id, ErasedThrough: status.Erased, Seq: e.Seq,
-				Time: string(appendTime(nil, e.Time)), Position: after.String(), Status: string(e.Value), after: after, previous: previous})
+				Time: string(jsonenc.AppendTime(nil, e.Time)), Position: after.String(), Status: string(e.Value), after: after, previous: previous})
 		}
 	}
 	return events, end, walk.Err()

@@ -1,4 +1,4 @@
-package httpapi
+package jsonenc
 
 import (
 	"encoding/base64"
@@ -9,20 +9,17 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// This file encodes the strings, hashes and times of JSON responses. A list spends much of its
-// time here, so the loops handle a word at a time.
-
-// appendString appends s, which must be UTF-8, as a JSON string.
-func appendString[T string | []byte](dst []byte, s T) []byte {
+// AppendString appends s, which must be UTF-8, as a JSON string.
+func AppendString[T string | []byte](dst []byte, s T) []byte {
 	dst = append(dst, '"')
-	dst = appendEscaped(dst, s)
+	dst = AppendEscaped(dst, s)
 	return append(dst, '"')
 }
 
-// appendEscaped appends s, escaped for use inside a JSON string. It escapes only what JSON requires
+// AppendEscaped appends s, escaped for use inside a JSON string. It escapes only what JSON requires
 // (RFC 8259 §7) and works byte by byte, so a long string can be split anywhere and appended in
 // chunks.
-func appendEscaped[T string | []byte](dst []byte, s T) []byte {
+func AppendEscaped[T string | []byte](dst []byte, s T) []byte {
 	from := 0
 	for i := 0; i < len(s); i++ {
 		for i+8 < len(s) && !needsEscape(wordAt(s, i)) {
@@ -67,20 +64,21 @@ func needsEscape(w uint64) bool {
 	return below&^w&(0x80*eachByte) != 0
 }
 
-// appendBytesField appends "name":"…" when b is UTF-8, and "name_b64":"…" when it is not.
-func appendBytesField(dst []byte, name string, b []byte) []byte {
+// AppendBytesField appends "name":"…" when b is UTF-8, and "name_b64":"…" when it is not.
+func AppendBytesField(dst []byte, name string, b []byte) []byte {
 	dst = append(dst, '"')
 	dst = append(dst, name...)
 	if utf8.Valid(b) {
 		dst = append(dst, `":`...)
-		return appendString(dst, b)
+		return AppendString(dst, b)
 	}
 	dst = append(dst, `_b64":"`...)
 	dst = base64.StdEncoding.AppendEncode(dst, b)
 	return append(dst, '"')
 }
 
-func appendHash(dst []byte, h merkle.Hash) []byte {
+// AppendHash appends h as a JSON string in hexadecimal.
+func AppendHash(dst []byte, h merkle.Hash) []byte {
 	dst = append(dst, '"')
 	for i := 0; i < len(h); i += 4 {
 		dst = binary.BigEndian.AppendUint64(dst, hexDigits(binary.BigEndian.Uint32(h[i:])))
@@ -98,19 +96,25 @@ func hexDigits(v uint32) uint64 {
 	return w + '0'*eachByte + letters*('a'-'0'-10)
 }
 
-func appendHashes(dst []byte, hashes []merkle.Hash) []byte {
+// AppendHashes appends an array of hashes.
+func AppendHashes(dst []byte, hashes []merkle.Hash) []byte {
+	return AppendArray(dst, hashes, AppendHash)
+}
+
+// AppendArray appends an array whose items are encoded by appendItem.
+func AppendArray[T any](dst []byte, items []T, appendItem func([]byte, T) []byte) []byte {
 	dst = append(dst, '[')
-	for i, h := range hashes {
+	for i, item := range items {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendHash(dst, h)
+		dst = appendItem(dst, item)
 	}
 	return append(dst, ']')
 }
 
-// appendTime appends an entry's time: RFC 3339 in UTC with six digits, without quotes.
-func appendTime(dst []byte, micros int64) []byte {
+// AppendTime appends an entry's time: RFC 3339 in UTC with six digits, without quotes.
+func AppendTime(dst []byte, micros int64) []byte {
 	t := time.UnixMicro(micros).UTC()
 	year, month, day := t.Date()
 	if micros < 0 || year > 9999 {

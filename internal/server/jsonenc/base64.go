@@ -1,4 +1,4 @@
-package httpapi
+package jsonenc
 
 import (
 	"encoding/base64"
@@ -15,9 +15,9 @@ var base64Pairs = func() (pairs [1 << 12]uint16) {
 	return pairs
 }()
 
-// appendStdBase64 is equivalent to base64.StdEncoding.AppendEncode, but encodes six bytes at a time.
+// AppendStdBase64 is equivalent to base64.StdEncoding.AppendEncode, but encodes six bytes at a time.
 // Encoding is the largest cost of a page of binary values.
-func appendStdBase64(dst, src []byte) []byte {
+func AppendStdBase64(dst, src []byte) []byte {
 	dst = slices.Grow(dst, base64.StdEncoding.EncodedLen(len(src)))
 	out := dst[len(dst):cap(dst)]
 	for ; len(src) >= 8 && len(out) >= 8; src, out = src[6:], out[8:] {
@@ -26,4 +26,11 @@ func appendStdBase64(dst, src []byte) []byte {
 			uint64(base64Pairs[v>>28&0xfff])<<32|uint64(base64Pairs[v>>16&0xfff])<<48)
 	}
 	return base64.StdEncoding.AppendEncode(dst[:cap(dst)-len(out)], src)
+}
+
+// AppendBase64 appends b as a JSON string in base64.
+func AppendBase64(dst, b []byte) []byte {
+	dst = append(dst, '"')
+	dst = base64.StdEncoding.AppendEncode(dst, b)
+	return append(dst, '"')
 }
