@@ -4,8 +4,8 @@
 //
 // # Structure
 //
-// [API] routes each request to a method of one of the handler types in handlers.go. The method
-// receives a call (call.go), which holds the state of the request: its authorization, resource
+// [API] routes each request to a method of one of the handler types in api_handlers.go. The method
+// receives a call (request_call.go), which holds the state of the request: its authorization, resource
 // usage, body reader, read consistency and response writer.
 //
 // # Invariants
@@ -20,12 +20,12 @@
 //   - Data that fails a checksum or hash check results in 500 corrupt, never 404. A proof that is
 //     returned with "verified":true has been checked here with package merkle.
 //   - A value that has a subject is sent as plaintext or not at all, unless the request has stored=1.
-//     Only the call's decrypter (decrypter.go) decrypts, and a plaintext is never shared or cached.
+//     Only the call's decrypter (subject_decrypter.go) decrypts, and a plaintext is never shared or cached.
 //     No URL, log line or problem contains a subject's name.
 //   - Memory in flight is bounded. Request bodies, pages and large values reserve space in one
 //     budget (package quota) before they are loaded. A request waits at most Options.BudgetWait for
 //     space; after that it is rejected with 503 and has no effect.
-//   - Scans take turns (turn.go), so that writes and point reads do not queue behind them.
+//   - Scans take turns (limit_turn.go), so that writes and point reads do not queue behind them.
 //   - Timeouts measure progress. Each 64 KiB of a request body must arrive within
 //     Options.BodyTimeout, and each 256 KiB of a response must be read within Options.WriteTimeout.
 //     The total duration of a stream is not limited.

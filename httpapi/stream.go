@@ -22,8 +22,8 @@ import (
 // A write stream uses three goroutines, so that reading, committing and responding overlap, and so
 // that a client can send everything before it reads:
 //
-//	reader (streamread.go) → chunks → committer (streamcommit.go)
-//	  → results (streamresults.go) → handler, which sends the response
+//	reader (stream_read.go) → chunks → committer (stream_commit.go)
+//	  → results (stream_results.go) → handler, which sends the response
 //
 // Only one group of operations is in flight at a time, so operations take effect in order. A
 // rejected operation does not affect the others. An operation that the node cannot confirm ends the

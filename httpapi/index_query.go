@@ -1,0 +1,198 @@
+package httpapi
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// maxQueryWork limits the lookups for one page of an index query. It is lower than maxScanned,
+// because each lookup is a random read.
+const maxQueryWork = 1 << 14
+
+// queryIndex serves /v1/index/<name>. Its cursor is that of a range over the rows. The cursor need
+// not pin the rows, because a ready index only gains rows for newer documents.
+func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
+	name, err := parseIndexName(c)
+	if err != nil {
+		return err
+	}
+	p, err := parsePage(c, q, "keys_only")
+	if err != nil {
+		return err
+	}
+	f, err := parseFeedFilter(c, q)
+	if err != nil {
+		return err
+	}
+	iq := ledger.IndexQuery{KeysOnly: !p.values && len(f.Fields) == 0, Yield: c.turn.yield}
+	if iq.History, err = q.getBool("history"); err != nil {
+		return err
+	}
+	if iq.Reverse, err = q.getBool("reverse"); err != nil {
+		return err
+	}
+	start, err := q.parseScanStart()
+	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(q); err != nil {
+		return err
+	}
+	x, err := findReadyIndex(c, h.backend.Indexes(), name)
+	if err != nil {
+		return err
+	}
+	if err := checkIgnoredValues(c, x.Definition); err != nil {
+		return err
+	}
+	if iq.Span, err = q.parseSpan(x.Definition); err != nil {
+		return err
+	}
+	values, _ := q.parseIndexValues() // validated by parseSpan
+	reach := x.Reach(values)
+	iq.Supplement, iq.Reach = x.Supplement, reach.Results
+	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: iq.Reverse, bounds: queryHash(&iq)},
+		[]byte(x.Prefix), access.After(x.Prefix))
+	if err != nil {
+		return err
+	}
+	if p.isSparse = true; isEmpty {
+		p.coverage = &coverage{isExact: true}
+		return h.sendEmptyList(c, p, send)
+	}
+	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.backend.NextSeq()
+	iq.Prefixes = c.auth.scope()
+	if !x.Supplement.Exists {
+		p.coverage = new(coverage)
+	} else if start.from == nil {
+		if p.coverage, err = countUncovered(c, h.backend, iq, reach.Uncovered); err != nil {
+			return err
+		}
+	}
+	return h.sendDocuments(c, iq, &f, p, position, send)
+}
+
+// sendDocuments sends the results of iq that follow position.
+func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, f *listFilter, p page, position cursor, send listSink) error {
+	if position.last != nil && iq.Reverse {
+		iq.Rest = &index.Span{Start: iq.Span.Start, End: position.last}
+	} else if position.last != nil {
+		iq.Rest = &index.Span{Start: position.last, End: iq.Span.End}
+	}
+	if !p.ndjson {
+		iq.MaxWork = maxQueryWork
+	}
+	walk, at := feed.Query(h.backend, iq)
+	it := &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, query: at}
+	p.next = func([]byte, uint64) string {
+		rest := at.From // the page does not include the current entry
+		if it.truncated {
+			rest = at.After
+		}
+		if iq.Reverse {
+			return position.continueAt(c, rest.End)
+		}
+		return position.continueAt(c, rest.Start)
+	}
+	return send(it, p)
+}
+
+// checkIgnoredValues rejects a parameter that was meant as eq: either the path of a field, or eq in
+// the form in which some libraries send a list, such as eq[]. Ignoring the parameter would return
+// the documents for all values of the field.
+func checkIgnoredValues(c *call, d *index.Definition) error {
+	all, _ := parseQuery(c.req.rawQuery()) // validated by the caller
+	for _, p := range all.params {
+		name, _, _ := strings.Cut(p.name, "[")
+		isField := slices.ContainsFunc(d.Fields, func(f index.Field) bool { return f.Path == p.name })
+		if (isField || strings.EqualFold(name, "eq")) && !slices.Contains(c.req.route.params, p.name) {
+			return badRequest(fmt.Sprintf("a query does not support the parameter %.80q; send one eq for each field, in order: %s",
+				access.Redact(p.name), d.DescribeFields()))
+		}
+	}
+	return nil
+}
+
+// parseSpan returns the rows of d that eq, from and to select.
+func (q *query) parseSpan(d *index.Definition) (s index.Span, err error) {
+	values, err := q.parseIndexValues()
+	if err != nil {
+		return s, err
+	}
+	if s, err = d.Span(values); err != nil {
+		return s, badRequest(err.Error())
+	}
+	return s, nil
+}
+
+// parseIndexValues returns the texts of eq, from and to.
+func (q *query) parseIndexValues() (values index.Query, err error) {
+	for _, p := range q.getAll("eq") {
+		values.Eq = append(values.Eq, p.value)
+	}
+	if values.From, _, err = q.get("from"); err == nil {
+		values.To, _, err = q.get("to")
+	}
+	return values, err
+}
+
+// queryHash identifies a query by its range of rows, which implies the index, and by the kind and
+// the order of its results. That order depends on the clear fields.
+func queryHash(iq *ledger.IndexQuery) uint64 {
+	hash := boundsHash(iq.Span.Start, iq.Span.End) + uint64(iq.Supplement.Clear)
+	if iq.History {
+		return ^hash
+	}
+	return hash
+}
+
+// coverage counts the documents that may match an index query, but that the index cannot evaluate.
+// Unless isExact is set, there may be more.
+type coverage struct {
+	uncovered int
+	isExact   bool
+}
+
+// header returns the value of X-Scribe-Uncovered.
+func (v *coverage) header() string {
+	if v.isExact {
+		return strconv.Itoa(v.uncovered)
+	}
+	return strconv.Itoa(v.uncovered) + "+"
+}
+
+// appendFields appends a comma and the members of a JSON page.
+func (v *coverage) appendFields(dst []byte) []byte {
+	dst = strconv.AppendBool(append(dst, `,"complete":`...), v.isExact && v.uncovered == 0)
+	dst = strconv.AppendInt(append(dst, `,"uncovered":`...), int64(v.uncovered), 10)
+	return strconv.AppendBool(append(dst, `,"uncovered_exact":`...), v.isExact)
+}
+
+// countUncovered counts the documents that iq can see and that have a row in one of the spans.
+func countUncovered(c *call, r EntryReader, iq ledger.IndexQuery, spans []index.Span) (*coverage, error) {
+	if err := c.admitScan(); err != nil {
+		return nil, err
+	}
+	v := &coverage{isExact: true}
+	iq.KeysOnly, iq.Reverse, iq.MaxWork = true, false, ledger.MaxUncoveredWork/len(spans)
+	for _, span := range spans {
+		iq.Span, iq.Reach = span, span
+		walk, at := feed.Query(r, iq)
+		for v.uncovered < ledger.MaxUncovered && walk.Next() {
+			v.uncovered++
+		}
+		err := walk.Err()
+		if walk.Close(); err != nil {
+			return nil, err
+		}
+		v.isExact = v.isExact && v.uncovered < ledger.MaxUncovered && !at.IsTruncated
+	}
+	return v, nil
+}

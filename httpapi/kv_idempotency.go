@@ -1,0 +1,174 @@
+package httpapi
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
+	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// idempotencyKey returns the request's Idempotency-Key, or "" if it has none.
+func idempotencyKey(h http.Header) (string, error) {
+	v := h["Idempotency-Key"]
+	switch {
+	case len(v) == 0:
+		return "", nil
+	case len(v) > 1:
+		return "", badRequest("the request has more than one Idempotency-Key header")
+	case len(v[0]) == 0 || len(v[0]) > ledger.MaxIdempotencyBytes:
+		return "", badRequest("the Idempotency-Key must be 1 to " + strconv.Itoa(ledger.MaxIdempotencyBytes) + " bytes")
+	}
+	return v[0], nil
+}
+
+// retentionHeader shortens the retention of a request's idempotency keys to a number of seconds.
+const retentionHeader = "X-Scribe-Idempotency-Retention"
+
+// keyRetention returns how long the ledger must retain the idempotency keys of a request.
+func (o *Options) keyRetention(h http.Header) (time.Duration, error) {
+	v := h[retentionHeader]
+	if len(v) == 0 {
+		return o.IdempotencyRetention, nil
+	}
+	seconds, err := strconv.ParseUint(v[0], 10, 32)
+	if err != nil || seconds == 0 || len(v) > 1 {
+		return 0, badRequest(retentionHeader + " must be a single positive number of seconds")
+	}
+	return min(o.IdempotencyRetention, time.Duration(seconds)*time.Second), nil
+}
+
+// setRequestHash sets cmd.RequestHash if cmd has an idempotency key. The hash covers the method,
+// key, body, content type and preconditions, all as sent. Each part is prefixed with its length, so
+// that different requests cannot produce the same input.
+func (ri *requestInfo) setRequestHash(cmd *ledger.Command, key, body []byte) {
+	if cmd.IdempotencyKey == "" {
+		return
+	}
+	var space [hashBufferBytes]byte
+	head := appendLength(appendPart(appendPart(space[:0], ri.Method), key), len(body))
+	tail := head[len(head):]
+	for _, name := range [...]string{"Content-Type", "If-Match", "If-None-Match"} {
+		lines := ri.Header[name]
+		tail = appendLength(tail, len(lines))
+		for _, line := range lines {
+			tail = appendPart(tail, line)
+		}
+	}
+	for _, line := range ri.Header[ifUnchanged] {
+		tail = appendPart(tail, line)
+	}
+	cmd.RequestHash = hashAll(head, body, tail)
+}
+
+// hashOp returns the request hash of a stream operation. It depends on the operation's content and
+// not on its encoding.
+func hashOp(op *ledger.WriteOp) merkle.Hash {
+	var space [hashBufferBytes]byte
+	head := appendLength(appendPart(appendPart(space[:0], []byte{byte(op.Op)}), op.Key), len(op.Value))
+	tail := appendPart(head[len(head):], op.ContentType)
+	for _, c := range op.Conditions {
+		tail = append(appendLength(tail, 1+8*len(c.Seqs)), byte(c.Kind))
+		for _, seq := range c.Seqs {
+			tail = binary.BigEndian.AppendUint64(tail, seq)
+		}
+	}
+	return hashAll(head, op.Value, tail)
+}
+
+// hashBufferBytes fits the parts of a typical request other than its body.
+const hashBufferBytes = 256
+
+func hashAll(head, body, tail []byte) (sum merkle.Hash) {
+	h := sha256.New()
+	h.Write(head)
+	h.Write(body)
+	h.Write(tail)
+	h.Sum(sum[:0])
+	return sum
+}
+
+func appendPart[T string | []byte](b []byte, part T) []byte {
+	return append(appendLength(b, len(part)), part...)
+}
+
+func appendLength(b []byte, n int) []byte { return binary.BigEndian.AppendUint64(b, uint64(n)) }
+
+// getOutcome serves GET /v1/idempotency/*key. It is always linearizable, because a stale 404 would
+// suggest that an applied write is missing.
+func (h kvHandler) getOutcome(c *call) error {
+	key, err := decodeKey(nil, c.req.rawKey, ledger.MaxIdempotencyBytes)
+	if err != nil || slices.Contains(key, 0) {
+		return badRequest("the idempotency key must be percent-encoded, with 1 to " + strconv.Itoa(ledger.MaxIdempotencyBytes) +
+			" bytes and no zero byte")
+	}
+	if err := c.read.awaitConsistency(&query{}); err != nil {
+		return err
+	}
+	owner, ok := h.backend.(capability.LedgerOwner)
+	if !ok {
+		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly,
+			detail: "an archive may lack recent writes, so it cannot report the outcome of an idempotency key; ask a member of the cluster"}
+	}
+	cmd := ledger.Command{IdempotencyKey: string(key)}
+	c.auth.setPrincipal(&cmd)
+	found, err := owner.Ledger().FindOutcome(cmd.IdempotencyKey)
+	if err != nil {
+		return err
+	}
+	if found == nil {
+		return &problem{status: http.StatusNotFound, code: codeOutcomeNotFound,
+			detail: "no write of yours with this idempotency key is remembered: it was rejected, has not been applied yet, or its key has expired"}
+	}
+	rc := &found.Receipt
+	balances, err := h.inspectWrite(c, rc)
+	if err != nil && c.auth.hasPrefixes() { // Otherwise the outcome is known, even without its balances.
+		return err
+	}
+	c.resp.addReceiptHeaders(rc)
+	return c.resp.encodeJSON(http.StatusOK, struct {
+		FirstSeq uint64   `json:"first_seq"`
+		LastSeq  uint64   `json:"last_seq"`
+		Count    uint64   `json:"count"`
+		Time     string   `json:"time"`
+		LeafHash string   `json:"leaf_hash"`
+		Balances []string `json:"balances,omitempty"`
+	}{rc.FirstSeq, rc.FirstSeq + rc.Count - 1, rc.Count, string(jsonenc.AppendTime(nil, rc.Time)), rc.LeafHash.String(), balances})
+}
+
+// inspectWrite returns the balances among the entries of a write. It also checks that the caller's
+// prefixes cover their keys, because an earlier access key with the same name may have had others.
+func (h kvHandler) inspectWrite(c *call, rc *ledger.Receipt) (balances []string, _ error) {
+	it, err := h.backend.Entries(ledger.EntriesOptions{From: rc.FirstSeq, KeysOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	defer it.Close()
+	for range rc.Count {
+		if !it.Next() {
+			return nil, cmp.Or(it.Err(), ledger.ErrVersionNotFound)
+		}
+		e := it.Entry()
+		if err := c.auth.checkKey(e.Key); err != nil {
+			return nil, err
+		}
+		if e.ContentType != integer.ContentType || e.ValueSize > integer.MaxValueBytes || !c.auth.canReadValues() {
+			continue
+		}
+		if e, err = h.backend.Peek(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
+			return nil, err
+		}
+		if n, err := integer.ParseValue(e.Value); err == nil {
+			balances = append(balances, n.String())
+		}
+	}
+	return balances, nil
+}

@@ -1,0 +1,251 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// publicHealthJSON is the part of a node's health that is shown without authentication.
+type publicHealthJSON struct {
+	Status string `json:"status"` // "ok", "degraded" (serving despite a fault), "not_ready" or "failed"
+	NodeID uint64 `json:"node_id"`
+	Role   string `json:"role"`
+	Leader uint64 `json:"leader"`
+	Region string `json:"region,omitempty"`
+
+	LeaderRegion string `json:"leader_region,omitempty"`
+	// Staleness is an upper bound on the age of the node's state, if known.
+	Staleness *float64 `json:"staleness_seconds,omitempty"`
+	// NeededForQuorum is set while stopping this node would stop the ledger because another voter is
+	// down or draining.
+	NeededForQuorum bool `json:"needed_for_quorum,omitempty"`
+	// RaftAddr is set only during discovery, when no ledger exists that could authenticate a peer.
+	RaftAddr string `json:"raft_addr,omitempty"`
+}
+
+// healthJSON is the response to /health and /readyz.
+type healthJSON struct {
+	publicHealthJSON
+	Term     uint64         `json:"term"`
+	TreeSize uint64         `json:"tree_size"`
+	Detail   string         `json:"detail,omitempty"`
+	Code     condition.Code `json:"code,omitempty"`    // the code of Detail
+	Runbook  string         `json:"runbook,omitempty"` // link for Detail; each problem below has its own
+
+	// WritesRejected is set if the node serves reads but rejects writes.
+	WritesRejected bool `json:"writes_rejected,omitempty"`
+
+	Tier    *tierHealthJSON   `json:"tier,omitempty"`
+	Signing *signingJSON      `json:"signing,omitempty"`
+	Clock   *clockJSON        `json:"clock,omitempty"`
+	Damaged []corruptCopyJSON `json:"damaged,omitempty"`
+
+	Open        string           `json:"open,omitempty"`
+	OpenRunbook string           `json:"open_runbook,omitempty"`
+	Certificate *certificateJSON `json:"certificate,omitempty"`         // presented to clients
+	Cluster     *certificateJSON `json:"cluster_certificate,omitempty"` // presented to other members
+}
+
+func (h *healthJSON) set(status string, code condition.Code, detail string) {
+	h.Status, h.Code, h.Detail = status, cmp.Or(code, condition.Other), detail
+}
+
+// clockJSON is present while the clocks and the ledger's time disagree.
+type clockJSON struct {
+	Problem     string  `json:"problem"`
+	Offset      float64 `json:"offset_seconds"`
+	LedgerAhead float64 `json:"ledger_ahead_seconds"`
+	Runbook     string  `json:"runbook,omitempty"`
+}
+
+// certificateJSON describes one of this node's TLS certificates.
+type certificateJSON struct {
+	Expires string         `json:"expires"`
+	Problem string         `json:"problem,omitempty"`
+	Code    condition.Code `json:"code,omitempty"`
+	Runbook string         `json:"runbook,omitempty"`
+}
+
+// corruptCopyJSON describes a corrupt copy of a segment that is being repaired.
+type corruptCopyJSON struct {
+	Segment string         `json:"segment"`
+	What    string         `json:"what"` // "file", "object", or "upload"
+	Problem string         `json:"problem"`
+	Code    condition.Code `json:"code,omitempty"`
+	Runbook string         `json:"runbook,omitempty"`
+}
+
+// isNeededForQuorum reports whether the healthy voters, including this node, are a bare majority.
+// It returns false if all voters are healthy, even if the cluster is too small to lose one.
+func isNeededForQuorum(s nodeapi.Status) bool {
+	voters, healthy, isAmong := 0, 0, false
+	for _, m := range s.Members {
+		if m.Voter {
+			voters++
+		}
+		if m.Voter && m.Healthy && !m.Draining {
+			healthy++
+			isAmong = isAmong || m.NodeID == s.NodeID
+		}
+	}
+	return s.Leader != 0 && isAmong && healthy < voters && healthy == voters/2+1
+}
+
+// certificateOf returns nil if TLS is not in use.
+func certificateOf(c Certificate) *certificateJSON {
+	if c.Expires.IsZero() {
+		return nil
+	}
+	return &certificateJSON{c.Expires.UTC().Format(time.RFC3339), c.Problem, c.Code,
+		runbook.Certificate.LinkFor(c.Problem)}
+}
+
+// getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that
+// serves despite a fault is reported as degraded with status 200.
+func (h healthHandler) getHealth(c *call) error {
+	n := readConditions(h.backend, h.opt)
+	s, access, now := &n.node, n.access, n.clock
+	status, body := n.health()
+	body.Region = h.opt.Region
+	if s.ClusterID != "" {
+		c.resp.head.add(clusterTagHeader, clusterTag(s.ClusterID))
+	}
+	for _, m := range s.Members {
+		if m.NodeID == s.Leader {
+			body.LeaderRegion = m.Region
+		}
+	}
+	if age := c.read.currentStaleness(); age.Known {
+		body.Staleness = new(age.Seconds())
+	}
+	if status != http.StatusOK {
+		c.resp.head.add("Retry-After", "1")
+	}
+	if !c.req.route.relayed && !c.auth.isOperator() {
+		return c.resp.encodeJSON(status, body.publicHealthJSON)
+	}
+	body.Runbook = runbook.For(body.Code).LinkFor(body.Detail)
+	for _, d := range s.Damaged {
+		body.Damaged = append(body.Damaged,
+			corruptCopyJSON{d.Segment, d.What, d.Problem, d.Code, runbook.ForCopy(d.What, d.Code).Link()})
+	}
+	body.Tier, body.Signing = tierHealthOf(n.tier), signingOf(n.signing)
+	if problem := now.Warning(); problem != "" {
+		body.Clock = &clockJSON{problem, now.Offset().Seconds(), now.LedgerAhead().Seconds(), runbook.WrongClock.Link()}
+	}
+	body.Open, body.OpenRunbook = access.Open, runbook.OpenPort.LinkFor(access.Open)
+	body.Certificate, body.Cluster = certificateOf(access.Client), certificateOf(access.Cluster)
+	return c.resp.encodeJSON(status, body)
+}
+
+// getReadiness serves /readyz, which is intended for load balancers.
+func (h healthHandler) getReadiness(c *call) error {
+	status, body := readConditions(h.backend, h.opt).health()
+	all := c.auth.isOperator()
+	switch {
+	case h.draining.Load():
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
+			detail: "this node is shutting down; use another node"}
+	case status != http.StatusOK && !all:
+		return &problem{status: status, code: codeNotReady,
+			detail: "this node cannot serve requests; an operator can see the reason in /health"}
+	case status != http.StatusOK:
+		return &problem{status: status, code: codeNotReady, detail: body.Detail}
+	case !all:
+		return c.resp.encodeJSON(status, body.publicHealthJSON)
+	}
+	return c.resp.encodeJSON(status, body)
+}
+
+// getLiveness serves /livez, which is intended for process supervisors. It shows only that the
+// process responds. A failed node stays up, because a restart would not fix it and it can still
+// report the fault.
+func (h healthHandler) getLiveness(c *call) error {
+	return c.resp.encodeJSON(http.StatusOK, struct {
+		Status string `json:"status"`
+	}{"ok"})
+}
+
+// nodeConditions is everything that a node reports about itself. /health, /readyz and
+// /cluster/status all derive the node's status from it.
+type nodeConditions struct {
+	node    nodeapi.Status
+	tier    nodeapi.TierStatus
+	signing nodeapi.SigningStatus
+	clock   clock.Report
+	access  Access
+}
+
+func readConditions(b StatusReporter, opt *Options) *nodeConditions {
+	return &nodeConditions{b.Status(), b.TierStatus(), b.SigningStatus(), b.Clock(), opt.Access()}
+}
+
+// health returns the HTTP status and the response body, without its sections. A node that serves
+// gets status 200 even if it is degraded, so that load balancers keep it.
+func (n *nodeConditions) health() (status int, body healthJSON) {
+	s := &n.node
+	body = healthJSON{publicHealthJSON: publicHealthJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role,
+		Leader: s.Leader, NeededForQuorum: isNeededForQuorum(*s)}, Term: s.Term, TreeSize: s.TreeSize}
+	if s.ClusterID == "" && len(s.Members) == 1 {
+		body.RaftAddr = s.Members[0].RaftAddr
+	}
+	switch {
+	case s.Fault != "":
+		body.set("failed", s.FaultCode, s.Fault)
+		return http.StatusServiceUnavailable, body
+	case !s.Ready:
+		switch {
+		case s.Warning != "":
+			body.set("not_ready", s.WarningCode, s.Warning)
+		case s.Leader == 0:
+			body.set("not_ready", condition.NoLeader, "this node knows of no leader")
+		default:
+			body.set("not_ready", condition.CatchingUp, "this node has not caught up with its leader yet")
+		}
+		return http.StatusServiceUnavailable, body
+	case s.WritesFault != "":
+		body.set("degraded", s.WritesFaultCode, "writes are refused: "+s.WritesFault)
+		body.WritesRejected = true
+	default:
+		if p := n.firstFault(); p.Message != "" {
+			body.set("degraded", p.Code, p.Message)
+		}
+	}
+	return http.StatusOK, body
+}
+
+// firstFault returns the first condition that makes data unreadable or keeps a configured feature
+// from working, or the zero Report. Causes come before their effects.
+func (n *nodeConditions) firstFault() condition.Report {
+	problems := []condition.Report{
+		{Code: n.node.WarningCode, Message: n.node.Warning},
+		{Code: condition.AuditGap, Message: n.access.Audit},
+		{Code: condition.NotSigned, Message: n.signing.Warning},
+		{Code: condition.ClockSkew, Message: n.clock.Warning()},
+		{Code: condition.FewKeyHolders, Message: n.signing.Holders.Problem},
+		{Code: cmp.Or(n.tier.Code, condition.StoreUnavailable), Message: n.tier.Problem},
+	}
+	for _, d := range n.node.Damaged {
+		problems = append(problems, condition.Report{Code: cmp.Or(d.Code, condition.Corrupt),
+			Message: d.What + " of segment " + d.Segment + ": " + d.Problem})
+	}
+	if !n.signing.AwaitsUpgrade {
+		problems = append(problems, condition.Report{Code: condition.NotSigned, Message: n.signing.Problem})
+	}
+	for _, c := range []Certificate{n.access.Client, n.access.Cluster} {
+		problems = append(problems, condition.Report{Code: c.Code, Message: c.Problem})
+	}
+	problems = append(problems, condition.Report{Code: condition.KeyStoreAtRisk, Message: n.node.KeyStoreRisk})
+	for _, p := range problems {
+		if p.Message != "" && !p.Code.IsInformational() {
+			return p
+		}
+	}
+	return condition.Report{}
+}

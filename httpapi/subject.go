@@ -1,0 +1,213 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// statusJSON is the status of a subject.
+type statusJSON struct {
+	SubjectID erasure.SubjectID `json:"subject_id"`
+	erasure.Status
+}
+
+// writableKeys returns the subject keys for an administrative request.
+func (h subjectHandler) writableKeys(c *call) (*subject.Keys, error) {
+	if isArchive(h.backend) {
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
+			Detail: "this server reads from an archive and cannot manage subjects or their keys; ask a member of the cluster"}
+	}
+	if err := c.read.checkAvailable(); err != nil {
+		return nil, err
+	}
+	return subjectKeys(h.backend)
+}
+
+// A subjectAction does the work of a route under /v1/admin/subjects/, and returns the response.
+type subjectAction func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error)
+
+// serveAction identifies the subject in the request's body and calls act.
+func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) error {
+	r, err := readSubjectRequest(c, isReplay)
+	if err != nil {
+		return err
+	}
+	keys, err := h.writableKeys(c)
+	if err != nil {
+		return err
+	}
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	if err := h.identify(wait, c, keys, r); err != nil {
+		return err
+	}
+	c.auth.subject = r.id.String()
+	if err := c.auth.reauthorize(); err != nil {
+		return err
+	}
+	out, err := act(wait, c, keys, r)
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, out)
+}
+
+// A trailRequest is the value of the entry that recordRequest appends.
+type trailRequest struct {
+	Asked     string `json:"asked"`
+	RequestID string `json:"request_id"`
+	Tenant    string `json:"tenant,omitempty"` // verified to own the subject
+	ByTenant  bool   `json:"by_tenant,omitempty"`
+}
+
+// recordRequest appends an audit trail entry, before an action that may still be rejected.
+func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, tenant, action string) error {
+	if c.auth.principal == nil {
+		return nil
+	}
+	value, err := json.Marshal(trailRequest{action, access.Redact(string(c.req.id)), tenant, c.auth.tenant() != ""})
+	if err != nil {
+		return err
+	}
+	return h.backend.Record(ctx, c.auth.principal.Name, name, value)
+}
+
+// describeSubject serves POST /v1/admin/subjects/describe.
+func (h subjectHandler) describeSubject(c *call) error {
+	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		d, err := keys.Describe(ctx, r.id)
+		var namesakes *namesakeReport
+		if r.wantsNamesakes && (err == nil || errors.Is(err, subject.ErrUnknown)) {
+			namesakes, err = h.findNamesakes(ctx, c, keys, r)
+		}
+		return struct {
+			statusJSON
+			LiveKeys  int             `json:"live_keys"`
+			Namesakes *namesakeReport `json:"namesakes,omitempty"`
+		}{statusJSON{r.id, d.Status}, d.LiveKeys, namesakes}, err
+	})
+}
+
+// eraseSubject serves POST /v1/admin/subjects/erase. The erasure is complete even if no member can
+// sign its receipt.
+func (h subjectHandler) eraseSubject(c *call) error {
+	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "erase"); err != nil {
+			return nil, err
+		}
+		status, err := keys.Erase(ctx, r.id)
+		if err != nil {
+			return nil, h.explainIncomplete(r.id, err)
+		}
+		receipt, err := h.buildReceipt(c, r.id)
+		if err != nil {
+			receipt = nil
+			c.logger().Warn("failed to build the receipt of an erasure", "subject_id", r.id.String(), "err", err)
+		} else if r.name != "" {
+			receipt.Subject, receipt.Salt = r.name, r.salt[:]
+		}
+		return struct {
+			statusJSON
+			Receipt *erasureReceipt `json:"receipt,omitempty"`
+		}{statusJSON{r.id, status}, receipt}, nil
+	})
+}
+
+// explainIncomplete converts the error of an erasure to a problem. If the ledger has already
+// recorded the erasure as pending, the problem says that the leader will complete it.
+func (h subjectHandler) explainIncomplete(id erasure.SubjectID, err error) error {
+	p := classifyError(err, true)
+	if status, err := h.backend.SubjectStatus(id); err == nil && status.IsPending() {
+		p.detail += "; an erasure of the subject is recorded, and the leader will complete it"
+	}
+	return p
+}
+
+// holdSubject serves POST /v1/admin/subjects/hold.
+func (h subjectHandler) holdSubject(c *call) error { return h.setHold(c, "hold", true) }
+
+// releaseSubject serves POST /v1/admin/subjects/release.
+func (h subjectHandler) releaseSubject(c *call) error { return h.setHold(c, "release", false) }
+
+func (h subjectHandler) setHold(c *call, action string, hold bool) error {
+	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, action); err != nil {
+			return nil, err
+		}
+		if !hold && c.auth.tenant() != "" {
+			if err := h.checkNoAdminHold(c, r.id); err != nil {
+				return nil, err
+			}
+		}
+		status, err := keys.SetHold(ctx, r.id, hold)
+		return statusJSON{r.id, status}, err
+	})
+}
+
+// replaySubject serves POST /v1/admin/subjects/replay.
+func (h subjectHandler) replaySubject(c *call) error {
+	return h.serveAction(c, true, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "replay"); err != nil {
+			return nil, err
+		}
+		status, err := keys.Replay(ctx, r.id, r.status)
+		return statusJSON{r.id, status}, explainUnused(err)
+	})
+}
+
+// subjectProblem converts an error about a subject or the key store to a problem, or returns nil.
+// None of these errors contains a subject's name.
+func subjectProblem(err error) *problem {
+	answer := func(status int, code string) *problem {
+		return &problem{status: status, code: code, detail: err.Error(), cause: err}
+	}
+	if e, ok := errors.AsType[*ledger.SubjectError](err); ok && e.NamesErased {
+		return &problem{status: http.StatusConflict, code: codeSubjectErased,
+			detail: "the subject was erased, and the request has " + unlessErasedHeader}
+	} else if ok {
+		return &problem{status: http.StatusConflict, code: codeSubjectRequired, detail: "the key has a subject, but " + e.Reason +
+			"; name a subject, or opt out (--no-subject, " + noSubjectHeader + ": 1) to store a value that cannot be erased"}
+	}
+	if e, ok := errors.AsType[*ledger.ErasedError](err); ok {
+		// Not 412, which a verifying client accepts only if the key has another version.
+		seq := strconv.FormatUint(e.Seq, 10)
+		return &problem{status: http.StatusConflict, code: codeValueErased, hasSeq: true, seq: e.Seq,
+			detail: "the value of entry " + seq + " was erased, and the condition does not show that " +
+				"you have read the key since; unless the write uses the erased data, match " + seq + request.ErasedTagSuffix +
+				" instead of the seq (in Go, client.IfErased), or use a transaction"}
+	}
+	if store, ok := errors.AsType[*subject.StoreError](err); ok {
+		return &problem{status: http.StatusServiceUnavailable, code: codeKeyStore, cause: err,
+			detail: "cannot use the key store: " + store.Err.Error()}
+	}
+	if missing, ok := errors.AsType[*subject.MissingKeyError](err); ok && missing.IsLost {
+		return answer(http.StatusInternalServerError, codeSubjectKeyLost) // clients take 410 for an erasure
+	} else if ok && missing.Corruption == nil {
+		return answer(http.StatusInternalServerError, codeSubjectKeyMissing)
+	}
+	switch {
+	case errors.Is(err, nodeapi.ErrNoErasure), errors.Is(err, ledger.ErrRootInUse), errors.Is(err, subject.ErrSameMaster):
+		return answer(http.StatusConflict, codeNoErasure)
+	case errors.Is(err, subject.ErrInvalidBackup):
+		return answer(http.StatusBadRequest, codeBadRequest)
+	case errors.Is(err, subject.ErrCorrupt):
+		return answer(http.StatusInternalServerError, codeCorrupt)
+	case errors.Is(err, subject.ErrUnknown):
+		return answer(http.StatusNotFound, codeSubjectNotFound)
+	case errors.Is(err, subject.ErrHold):
+		return answer(http.StatusConflict, codeLegalHold)
+	case errors.Is(err, erasure.ErrTooManyPending):
+		return answer(http.StatusServiceUnavailable, codeKeyStore)
+	}
+	return nil
+}
