@@ -16,6 +16,6 @@ func claimMutations() []Mutation {
 			Edit{File: "internal/admin/backup/keys.go", In: "func (k *keyBackup) finish(",
 				Old: "k.copy.Commit(ctx)", New: "ctx.Err()"}),
 		mutation(129, "evidence-lacks-key-chain", "the first key rejects an evidence file that was made after a rotation",
-			Edit{File: "client/keychain.go", In: "func (c *Client) embedKeyChain(", Old: `line == ""`, New: "true"}),
+			Edit{File: "client/trust_keychanges.go", In: "func (c *Client) embedKeyChain(", Old: `line == ""`, New: "true"}),
 	}
 }
