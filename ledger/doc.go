@@ -11,7 +11,7 @@
 //	adjacent segments → (decide, build, record, install) → one compacted segment
 //
 // Newest-version and range proofs use the segments' trees, followed by trees that a tree command
-// builds within the active memtable (see trees.go).
+// builds within the active memtable (see tree_memtable.go).
 //
 // # Invariants
 //
@@ -33,7 +33,7 @@
 //   - Check looks up the keys in a write's preconditions before the write is proposed, and the
 //     command carries the results. Apply examines only newer entries. In the rare case that this
 //     needs an evicted segment, Apply waits for the object store.
-//   - An idempotency key is stored with its write's entries until it expires (see idempotency.go).
+//   - An idempotency key is stored with its write's entries until it expires (see write_idempotency.go).
 //     A segment omits only keys that have expired by the time of its last entry.
 //   - A snapshot replaces the whole state. A Staging derives and verifies it, Install commits it
 //     with one durable marker file, and Open completes the installation after a crash.

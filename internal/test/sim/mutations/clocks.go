@@ -34,7 +34,7 @@ func clockMutations() []Mutation {
 				Old: "p.missed <= maxMissed", New: "true"}},
 			Tests: []string{"./internal/cluster/clock"}, SkipSim: "its machines are never suspended"},
 		{Bug: 94, Name: "seal-by-entry-time", What: "nothing is sealed by age while the ledger time is ahead",
-			Edits: []Edit{{File: "ledger/maintenance.go", In: "func (l *Ledger) DueSeals(",
+			Edits: []Edit{{File: "ledger/ledger_maintenance.go", In: "func (l *Ledger) DueSeals(",
 				Old: "l.opts.Overdue(now, seq, micros, l.opts.SealAge) >= 0",
 				New: "seq >= active.First() && now.Sub(time.UnixMicro(micros)) >= l.opts.SealAge"}},
 			Tests: []string{"./internal/cluster/node"}},

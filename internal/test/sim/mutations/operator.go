@@ -34,7 +34,7 @@ func operatorMutations() []Mutation {
 			Edit{File: "internal/admin/reconcile/writes.go", In: "func (r *writeReader) next(",
 				Old: "!w.continuesWith(row)", New: "len(w.rows) > 0"}),
 		mutation(118, "reconcile-forgets-key", "a client's retry after a reconciliation applies the write again",
-			Edit{File: "ledger/apply.go", In: "func (a *applier) appendWrite(",
+			Edit{File: "ledger/apply_commands.go", In: "func (a *applier) appendWrite(",
 				Old: "range w.Claims {", New: "range w.Claims[:0] {"}),
 		mutation(118, "only-last-failover", "the tail of the first of two failovers is overlooked",
 			Edit{File: "internal/admin/failback/survey.go", In: "func (s *Survey) Failovers(",

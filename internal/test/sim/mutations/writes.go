@@ -67,14 +67,14 @@ func writeMutations() []Mutation {
 			Tests: []string{"./internal/cluster/node"}},
 		{Bug: 25, Name: "local-clock", What: "entries are timestamped when they are applied",
 			Edits: []Edit{
-				{File: "ledger/apply.go", In: "func (a *applier) applyCommand(",
+				{File: "ledger/apply_commands.go", In: "func (a *applier) applyCommand(",
 					Old: "now := max(c.Time, a.lastTime)", New: "now := max(time.Now().UnixMicro(), c.Time, a.lastTime)"},
-				{File: "ledger/apply.go",
+				{File: "ledger/apply_commands.go",
 					Old: "\t\"fmt\"\n", New: "\t\"fmt\"\n\t\"time\"\n"}},
 			Tests: []string{"./ledger"}},
 		{Bug: 25, Name: "map-order", What: "the entries of a batch get their seqs in map iteration order",
 			Edits: []Edit{
-				{File: "ledger/apply.go", In: "func (a *applier) appendWrite(",
+				{File: "ledger/apply_commands.go", In: "func (a *applier) appendWrite(",
 					Old: "\tvar e Entry\n",
 					New: `	byKey := make(map[string]WriteOp, len(w.Ops))
 	for i := range w.Ops {
@@ -83,7 +83,7 @@ func writeMutations() []Mutation {
 	w.Ops = slices.Collect(maps.Values(byKey))
 	var e Entry
 `},
-				{File: "ledger/apply.go",
+				{File: "ledger/apply_commands.go",
 					Old: "\t\"fmt\"\n", New: `	"fmt"
 	"maps"
 	"slices"
@@ -91,7 +91,7 @@ func writeMutations() []Mutation {
 			Tests: []string{"./ledger"}},
 		{Bug: 25, Name: "conditions-ignore-batch",
 			What: "conditions are evaluated on the published state, ignoring earlier commands of the same batch",
-			Edits: []Edit{{File: "ledger/preconditions.go", In: "func (a *applier) checkPreconditions(",
+			Edits: []Edit{{File: "ledger/write_preconditions.go", In: "func (a *applier) checkPreconditions(",
 				Old: "found.Size, ^uint64(0)", New: "found.Size, a.l.published.Load()-1"}},
 			Tests: []string{"./ledger"}},
 	}

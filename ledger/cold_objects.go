@@ -7,7 +7,7 @@ import (
 
 // The replicated state tracks which segments have a verified object in the object store. A node
 // that has uploaded an object and read it back proposes a tiered command to record it. Each replica
-// then decides independently whether to remove its local file (see mover.go).
+// then decides independently whether to remove its local file (see cold_mover.go).
 
 // applyTiered sets the object of the recorded segment with exactly this range, and reports whether
 // it did. It ignores a duplicate command, even from a second uploader. It also ignores a stale

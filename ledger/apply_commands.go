@@ -1,0 +1,275 @@
+package ledger
+
+import (
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// applyCommand applies a command on top of the pending entries. A write's entries remain pending.
+func (a *applier) applyCommand(committed *Committed, res *Result) error {
+	c := &a.command
+	if err := c.Decode(committed.Data); err != nil {
+		return err
+	}
+	now := max(c.Time, a.lastTime)
+	switch c.Kind {
+	case command.KindWrite, command.KindReconciled, command.KindExtended:
+		return a.applyWrite(c, now, len(committed.Data), res)
+	case command.KindReserved:
+		a.applyReserved(c, now, len(committed.Data), res)
+		return nil
+	}
+	// All other commands operate on published entries.
+	if err := a.publish(); err != nil {
+		return err
+	}
+	switch c.Kind {
+	case command.KindSeal:
+		a.applySeal(c.First, committed.Index, committed.Term)
+		res.Receipt.FirstSeq = a.next
+	case command.KindRecord:
+		return a.applyRecord(c.Record, now)
+	case command.KindTree:
+		if err := a.applyTree(c.Size, now); err != nil {
+			return err
+		}
+		a.completeCaptures(committed.Index, committed.Term)
+	case command.KindMerge:
+		if a.applyCompaction(c.Merge) {
+			res.Receipt.Count = 1
+		}
+	case command.KindTiered:
+		if a.applyTiered(&c.Tiered) {
+			res.Receipt.Count = 1
+		}
+	case command.KindCheck:
+		return a.applyCheck(c.Check)
+	case command.KindSigned:
+		return a.applySigned(&c.Signed, res)
+	case command.KindSigners:
+		a.applySigners(&c.Signers, now, res)
+		return a.publish()
+	case command.KindAddIndex, command.KindDropIndex, command.KindSupplement:
+		res.Receipt = Receipt{FirstSeq: a.next, Time: now}
+		res.Err = a.applyIndexChange(c, now)
+		return a.publish()
+	case command.KindBackfill, command.KindRebuild:
+		res.Err = a.applyBackfill(c, now)
+		return a.publish()
+	case command.KindErasure, command.KindLoss:
+		return a.applyErasure(&c.Erasure, now, res)
+	default:
+		return fmt.Errorf("command kind %d can be decoded but not applied", c.Kind)
+	}
+	return nil
+}
+
+func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, res *Result) error {
+	w, found := &c.Write, c.Lookups
+	if w.DependsOnSubjects() {
+		if isAdmitted, err := a.admitGuarded(w); !isAdmitted {
+			res.Err = ErrStaleLookups
+			return err
+		}
+	}
+	if res.Err = a.admitToIndexes(c); res.Err != nil {
+		return nil
+	}
+	if res.Err = a.authorizeWrite(w); res.Err != nil {
+		return nil
+	}
+	var use *keyUse
+	err := a.retryColdReads(func() (err error) {
+		use, err = a.findKeyUse(w, found.KeysUnusedBelow, now)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if use != nil {
+		return a.applyReplay(use, res)
+	}
+	if res.Err, err = a.checkPreconditionsWithRetry(w, found); res.Err != nil || err != nil {
+		return err
+	}
+	a.appendRowsOfWrite(c, now)
+	a.appendWrite(w, now, commandBytes, res)
+	return nil
+}
+
+// appendWrite appends the entries of a write that has passed its checks.
+func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Result) {
+	res.Receipt = Receipt{FirstSeq: a.next, Count: uint64(len(w.Ops)), Time: now}
+	a.receipts = append(a.receipts, missingLeaf{a.next, &res.Receipt.LeafHash})
+	if w.IdempotencyKey != "" {
+		a.rememberKey(w, &manifest.KeyedWrite{Key: w.IdempotencyKey, Request: w.RequestHash, FirstSeq: a.next,
+			Count: uint64(len(w.Ops)), Time: now})
+	}
+	for _, c := range w.Claims {
+		c.FirstSeq, c.Time = a.next+c.FirstSeq, now // the decoded claim becomes the window's record
+		a.rememberKey(w, c)
+	}
+	var e Entry
+	for i := range w.Ops {
+		op := &w.Ops[i]
+		e.Record = tlog.Record{Op: op.Op, Seq: a.next, Time: now, Key: op.Key, ContentType: op.ContentType,
+			Principal: w.Principal, ValueSize: uint64(len(op.Value))}
+		e.Value = op.Value
+		// If the value is at least half of the command, the memtable references it instead of
+		// copying it. The command's bytes are never modified.
+		a.append(&e, 2*len(op.Value) >= commandBytes)
+	}
+	if w.IsBatch {
+		a.active.MarkBatch(len(w.Ops))
+	}
+}
+
+// applyReplay applies a write whose idempotency key has already been used.
+func (a *applier) applyReplay(use *keyUse, res *Result) error {
+	if !use.isRetry {
+		res.Err = ErrIdempotencyMismatch
+		return nil
+	}
+	if use.receipt.FirstSeq >= a.l.published.Load() { // the original is pending and has no leaf hash yet
+		if err := a.publish(); err != nil {
+			return err
+		}
+	}
+	res.Receipt = use.receipt
+	res.Receipt.Replayed = true
+	if use.leaf != nil {
+		res.Receipt.LeafHash = *use.leaf
+		return nil
+	}
+	return a.retryColdReads(func() error {
+		v, err := a.l.acquire()
+		if err != nil {
+			return err
+		}
+		defer v.release()
+		a.l.mayWait.Store(true)
+		res.Receipt.LeafHash, err = v.leafAt(use.receipt.FirstSeq)
+		return err
+	})
+}
+
+// applySeal freezes the active memtable if the command refers to that memtable and the memtable is
+// not empty. applySeal captures the state for the manifest now, so that the state is as of this log
+// entry and not as of the end of the flush.
+func (a *applier) applySeal(first, index, term uint64) {
+	if a.next == a.active.First() || (first != command.SealAny && first != a.active.First()) {
+		return
+	}
+	s := a.sealPoint(index, term)
+	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
+	a.sealedThrough, a.indexes.fences = a.next, fencePlan{start: a.next}
+	a.erasures = recentErasures{since: s.erasure.Revision}
+	a.l.updateView(func(v *view) {
+		v.active, v.retained = a.active, &retainedSet{expected: len(s.retained.keys)}
+		v.sealed = append([]*sealed{s}, v.sealed...)
+		for _, t := range v.tables {
+			t.ReleaseExpiredKeys(a.lastTime)
+		}
+	})
+	a.l.flusher.wake()
+}
+
+// sealPoint returns the active memtable with the state after the log entry at index.
+func (a *applier) sealPoint(index, term uint64) *sealed {
+	return &sealed{
+		mem:       a.active,
+		last:      a.next - 1,
+		index:     index,
+		term:      term,
+		frontier:  a.l.tree.Load().Frontier(),
+		time:      a.lastTime,
+		partition: a.l.partition.Load(),
+		window:    a.window.Snapshot(),
+		retained:  a.l.peekView().retained,
+		members:   a.members,
+		access:    a.l.access.Load(),
+		signing:   a.l.signing.Load(),
+		indexes:   a.indexes.table,
+		erasure:   a.l.Erasure(),
+	}
+}
+
+// applyRecord appends a segment's record to the ledger. Each segment is recorded once: flushed
+// segments in seq order, and a compacted segment after its compaction was decided. A duplicate
+// proposal has no effect.
+func (a *applier) applyRecord(d tlog.Descriptor, now int64) error {
+	before := a.l.partition.Load()
+	next := before.withRecorded(manifest.Recorded{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq, Root: d.Root})
+	if next == nil || d.LastSeq >= a.sealedThrough {
+		return nil
+	}
+	s, err := a.compareRecord(d, d.LastSeq < before.size())
+	if err != nil {
+		return err
+	}
+	if err := a.appendDescriptor(d, now); err != nil {
+		return err
+	}
+	a.l.peekView().records.put(manifest.Range{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq}, a.next-1)
+	a.l.partition.Store(next)
+	if s == nil {
+		a.l.notifyPartition()
+		return nil
+	}
+	// Allow installation only now, so that a caller that waits for the installation also sees the
+	// record.
+	return a.l.flusher.setRecorded(s, d)
+}
+
+// compareRecord compares a recorded segment with this replica's copy. The copy may be built or,
+// during log replay, already installed. A segment that is not built yet is compared later.
+// compareRecord returns the segment's memtable, or nil if the segment is installed or is the output
+// of a compaction.
+func (a *applier) compareRecord(d tlog.Descriptor, isCompaction bool) (*sealed, error) {
+	v, err := a.l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	s, installed := v.state.Segment(d.FirstSeq)
+	switch {
+	case installed && s.FirstSeq <= d.FirstSeq && s.LastSeq >= d.LastSeq && s.Entries > d.Entries:
+		return nil, nil // log replay: the segment was compared before it was compacted
+	case isCompaction && (!installed || s.LastSeq < d.LastSeq):
+		return nil, a.l.compactor.compareCompaction(d)
+	case installed:
+		return nil, sameDescriptor(d, tlog.Descriptor{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq, Entries: s.Entries, Root: s.Root})
+	}
+	for _, s := range v.sealed {
+		if s.mem.First() == d.FirstSeq {
+			return s, a.l.flusher.compareBuilt(s, d)
+		}
+	}
+	return nil, &DivergedError{What: "segment " + d.ID(), Detail: "the log records the segment, but this replica never sealed it"}
+}
+
+// applyCompaction schedules the compaction of adjacent segments and reports whether it did. It
+// ignores a duplicate or stale command. A command is stale if its range is not a run of recorded
+// segments, or overlaps a pending compaction.
+func (a *applier) applyCompaction(r manifest.Range) bool {
+	p := a.l.partition.Load()
+	if !p.canCompact(r) {
+		return false
+	}
+	a.l.partition.Store(p.withCompaction(r))
+	a.l.notifyPartition()
+	return true
+}
+
+func sameDescriptor(recorded, own tlog.Descriptor) error {
+	if recorded == own {
+		return nil
+	}
+	return &DivergedError{What: "segment " + recorded.ID(),
+		Detail: fmt.Sprintf("recorded root is %v over %d entries, but local segment %s has root %v", recorded.Root, recorded.Entries,
+			own.ID(), own.Root)}
+}
