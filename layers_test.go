@@ -78,8 +78,7 @@ var layers = []map[string]string{
 		"internal/storage/index":       "access jsonfilter system tlog",
 	},
 	{
-		"internal/admin/bulk/datafile": "erasure humanize spool system tlog xlsx",
-		"internal/security/verify":     "access erasure evidence index merkle sign stateproof system tlog",
+		"internal/security/verify": "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
 		"client":                       "access backoff certs erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system tlog trust verify",
@@ -94,9 +93,10 @@ var layers = []map[string]string{
 		"witness":                      "merkle metricset sign",
 	},
 	{
-		"internal/server/request":    "access command erasure integer jsonfilter listwire tlog",
-		"internal/storage/keybackup": "archive erasure manifest objstore subject vfs",
-		"internal/storage/objopen":   "config folder objstore reload s3store vfs",
+		"internal/admin/bulk/datafile": "client erasure humanize spool system xlsx",
+		"internal/server/request":      "access command erasure integer jsonfilter listwire tlog",
+		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
+		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
 		"ledger": `access command condition erasure extractfile hashindex index integer keyfilter manifest memtable merkle
 			metricset quota segfile sign sstable stateproof system tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
@@ -135,7 +135,7 @@ var layers = []map[string]string{
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/backup": `archive client erasure identity keybackup ledger manifest merkle node objstore
 			ownership segfile sign subject system tier tlog vfs`,
-		"internal/admin/bulk":     "access client datafile erasure history humanize spool system tlog xlsx",
+		"internal/admin/bulk":     "access client datafile erasure history tlog",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject tlog vfs wal`,

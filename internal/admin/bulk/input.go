@@ -72,7 +72,7 @@ func (m *importer) readSource(ctx context.Context, name string, o datafile.ReadO
 		return errors.New("files in a directory are imported whole, with --prefix and their paths as keys; to read " +
 			"their rows with --key, --format or --lines, name the files")
 	}
-	return datafile.ReadDirectory(name, o, client.MaxWriterValueBytes, each)
+	return datafile.ReadDirectory(name, o, each)
 }
 
 // cancelableReader returns a reader that fails when ctx is done, even while it is blocked on a

@@ -247,7 +247,7 @@ func TestDirectoryFilter(t *testing.T) {
 		var keys []string
 		var messages string
 		c.o.Note = func(text string) { messages += text }
-		err := ReadDirectory(dir, c.o, MaxRecordBytes, func(r Record) error {
+		err := ReadDirectory(dir, c.o, func(r Record) error {
 			keys = append(keys, r.Key)
 			return nil
 		})

@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/client"
 )
 
 var (
@@ -28,9 +30,9 @@ var (
 )
 
 // ReadDirectory produces a record for each regular file under dir, keyed by its relative path. It
-// does not follow links under dir. A value longer than maxBytes may be truncated, so the function
-// each must reject it.
-func ReadDirectory(dir string, o ReadOptions, maxBytes int64, each func(Record) error) error {
+// does not follow links under dir. A value over the import limit may be truncated, so the
+// function each must reject it.
+func ReadDirectory(dir string, o ReadOptions, each func(Record) error) error {
 	var subject string
 	if o.Subject != nil {
 		if o.Subject.names != nil {
@@ -70,7 +72,7 @@ func ReadDirectory(dir string, o ReadOptions, maxBytes int64, each func(Record) 
 			return err
 		}
 		defer f.Close()
-		value, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
+		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1))
 		if err == nil {
 			var admitted bool
 			if admitted, err = filter.admit(filepath.ToSlash(name), value); admitted {
