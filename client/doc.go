@@ -55,8 +55,9 @@
 // the probe takes another second and a different endpoint responds, the call moves to that
 // endpoint. A near deadline shortens both waits. A call to a responsive endpoint is never abandoned
 // for being slow, but if it reaches its deadline, the next call starts at the next endpoint. An
-// open watch or download tolerates 30 seconds of silence. In its last round, a call that no other
-// endpoint has served returns to an abandoned endpoint if that endpoint responds again.
+// idle watch probes in the same way. A watch or download tolerates at most 30 seconds of silence.
+// In its last round, a call that no other endpoint has served returns to an abandoned endpoint if
+// that endpoint responds again.
 //
 // # Regions
 //
@@ -148,10 +149,9 @@
 // time is among the ledger's first n entries. With Verifiers and [Consistency].MaxStaleness, a
 // replica alone can prove a result as of a signed time within the bound. This applies to Get of the
 // newest version, Range, VerifyLatest, VerifyRange and the first version of History. The bound is
-// as accurate as the clocks of the leader and the client, and the caller must be allowed to read
-// all keys. Once the client has seen a signed time, it rejects responses without one. Until then,
-// it cannot distinguish a ledger without signed times from a server that hides them; set
-// Options.RequireSignedTime to close that gap.
+// as accurate as the clocks of the leader and the client. Once the client has seen a signed time,
+// it rejects responses without one. Until then, it cannot distinguish a ledger without signed times
+// from a server that hides them; set Options.RequireSignedTime to close that gap.
 //
 // A checkpoint has no timestamp, but every entry has one, assigned by the leader and never
 // decreasing. A checkpoint is signed after its newest entry was written. With Options.MaxAge, the
@@ -190,4 +190,30 @@
 // A Client is safe for concurrent use. It starts no goroutine that outlives a call, apart from
 // those that net/http keeps for its connections. Keys are strings of arbitrary bytes. The caller
 // must not modify a value until the call that received it has returned.
+//
+// # Files
+//
+// A file's prefix names its subsystem:
+//
+//	client       options and construction
+//	errors       server errors and verdicts
+//	credentials  the client's access key and certificates, and their renewal
+//	transport    sending, retrying and choosing an endpoint
+//	share        combining concurrent calls into one request
+//	kv           single keys, batches and adds
+//	list         ranges, histories and entries
+//	index        indexes and queries
+//	watch        watches
+//	tx           transactions
+//	writer       bulk writes
+//	subject      erasure and its receipts
+//	evidence     evidence files
+//	admin        operator calls
+//	trust        verifier keys, the pin, freshness, witnesses and the state file
+//	proof        fetching each kind of proof, and checking it against that trust
+//	read         verified reads, built from those proofs
+//	receipt      verified writes and rejections
+//	offline      checks that need no server
+//
+// Package internal/security/verify checks the proofs themselves.
 package client

@@ -5,8 +5,28 @@
 // # Structure
 //
 // [API] routes each request to a method of one of the handler types in api_handlers.go. The method
-// receives a call (request_call.go), which holds the state of the request: its authorization, resource
-// usage, body reader, read consistency and response writer.
+// receives a call (request_call.go), which holds the state of the request: its authorization,
+// resource usage, body reader, read consistency and response writer.
+//
+// A file's prefix names its subsystem:
+//
+//	api          the route table, options and the port
+//	backend      the interfaces of the node
+//	request      the state of a request; parsing of targets, queries and bodies
+//	response     headers, JSON and problems
+//	access       authentication, permissions, access keys and browser origins
+//	limit        memory, rate and concurrency limits
+//	read         the state that a read sees: consistency, staleness and positions
+//	kv           single keys, batches, adds and preconditions
+//	list         ranges, histories and entries, with cursors and filters
+//	stream       write streams
+//	watch        watches
+//	index        indexes, their queries and their proofs
+//	subject      encryption, erasure and the key store
+//	proof        checkpoints, tiles and the other proofs
+//	evidence     evidence files
+//	admin        operator actions
+//	status       health, cluster status and metrics
 //
 // # Invariants
 //
@@ -20,7 +40,7 @@
 //   - Data that fails a checksum or hash check results in 500 corrupt, never 404. A proof that is
 //     returned with "verified":true has been checked here with package merkle.
 //   - A value that has a subject is sent as plaintext or not at all, unless the request has stored=1.
-//     Only the call's decrypter (subject_decrypter.go) decrypts, and a plaintext is never shared or cached.
+//     Only the call's decrypter decrypts, and a plaintext is never shared or cached.
 //     No URL, log line or problem contains a subject's name.
 //   - Memory in flight is bounded. Request bodies, pages and large values reserve space in one
 //     budget (package quota) before they are loaded. A request waits at most Options.BudgetWait for

@@ -198,7 +198,7 @@ func appendIncluded(dst, record []byte, seq uint64, proof []merkle.Hash) []byte 
 	return append(jsonenc.AppendHashes(append(dst, `,"proof":`...), proof), '}')
 }
 
-// This file implements the optional fields of a newest-version proof. They let a client verify a
+// The rest implements the optional fields of a newest-version proof. They let a client verify a
 // current value in one request. Strict verifiers reject unknown fields, so each is sent only on
 // request.
 

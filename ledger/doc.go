@@ -13,6 +13,26 @@
 // Newest-version and range proofs use the segments' trees, followed by trees that a tree command
 // builds within the active memtable (see tree_memtable.go).
 //
+// # Files
+//
+// A file's prefix names its subsystem:
+//
+//	ledger       opening, options, errors, and the state and workers that all subsystems share
+//	apply        applying committed commands
+//	write        what decides a write: lookups, conditions, adds, idempotency and backpressure
+//	read         point reads, scans, histories and entries
+//	segment      flushing, opening, listing and removing segment files
+//	compaction   planning, building and installing compactions
+//	cold         segments in the object store: reading, eviction and fetching
+//	snapshot     sending, staging and installing the state, for catch-up and backups
+//	verify       checking and repairing copies of segments
+//	tree         the ledger's Merkle tree, and the trees within a memtable
+//	prove        proofs
+//	filters      key filters, which shorten proofs of absence
+//	extracts     trees of one scope, for access keys that are limited to prefixes
+//	index        secondary indexes
+//	erasure      subjects and their status
+//
 // # Invariants
 //
 //   - Apply is deterministic: it uses no clock, map order or randomness. Equal logs produce equal
