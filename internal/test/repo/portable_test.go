@@ -1,4 +1,4 @@
-package scribe_test
+package repo
 
 import (
 	"bytes"
@@ -17,6 +17,7 @@ import (
 // TestPortable type-checks the command-line client and package embedded for Windows and macOS. That
 // is much quicker than `make portable`, which compiles all their dependencies too.
 func TestPortable(t *testing.T) {
+	t.Chdir(root)
 	for _, system := range []string{"windows", "darwin"} {
 		t.Run(system, func(t *testing.T) {
 			list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap", "./cmd/scribe", "./embedded")

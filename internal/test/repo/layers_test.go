@@ -1,4 +1,4 @@
-package scribe_test
+package repo
 
 import (
 	"go/parser"
@@ -14,7 +14,10 @@ import (
 	"testing"
 )
 
-const module = "github.com/scribe-ledger/scribe/"
+const (
+	module = "github.com/scribe-ledger/scribe/"
+	root   = "../../.."
+)
 
 // layers lists the production packages from the lowest layer to the highest. Each entry maps a
 // package to the names of the packages that it may import, all of which must be in lower layers.
@@ -348,9 +351,11 @@ func (f sourceFile) forbidImports(t *testing.T, reason string, forbidden ...stri
 	}
 }
 
-// sourceFiles parses the imports of all production packages and their tests.
+// sourceFiles parses the imports of all production packages and their tests. It changes to the
+// module's directory.
 func sourceFiles(t *testing.T) []sourceFile {
 	t.Helper()
+	t.Chdir(root)
 	skipped := slices.Concat(harnesses, testKits, []string{"internal/tools"})
 	var files []sourceFile
 	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
@@ -361,7 +366,7 @@ func sourceFiles(t *testing.T) []sourceFile {
 		if d.IsDir() && (d.Name()[0] == '.' || d.Name() == "testdata" || d.Name() == "node_modules" || isUnder(name, skipped)) {
 			return filepath.SkipDir
 		}
-		if path.Ext(name) != ".go" || path.Dir(name) == "." {
+		if path.Ext(name) != ".go" {
 			return nil
 		}
 		parsed, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)

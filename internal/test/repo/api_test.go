@@ -1,4 +1,4 @@
-package scribe_test
+package repo
 
 import (
 	"go/importer"

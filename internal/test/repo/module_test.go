@@ -1,4 +1,4 @@
-package scribe_test
+package repo
 
 import (
 	"io"
@@ -16,6 +16,7 @@ import (
 // reject the whole module if one file name is forbidden on some system, or if two names differ only
 // in case.
 func TestModuleCanBePacked(t *testing.T) {
+	t.Chdir(root)
 	list, err := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()
 	if err != nil {
 		t.Fatalf("git ls-files: %v", err)
