@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"maps"
 	"slices"
 	"sync"
 )
@@ -74,13 +73,6 @@ func (u *fileRefs) markObsolete(id string) {
 	}
 	u.mu.Unlock()
 	u.wake()
-}
-
-// pinCounts returns the pin count of each pinned segment.
-func (u *fileRefs) pinCounts() map[string]int {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return maps.Clone(u.pins)
 }
 
 // hasObsolete reports whether collect has any work.

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"maps"
 	"slices"
 	"testing"
 )
@@ -30,4 +31,11 @@ func TestFileRemovedAfterLastUser(t *testing.T) {
 	if u.hasObsolete() {
 		t.Error("obsolete files remain")
 	}
+}
+
+// pinCounts returns the pin count of each pinned segment.
+func (u *fileRefs) pinCounts() map[string]int {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return maps.Clone(u.pins)
 }

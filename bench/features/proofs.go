@@ -6,13 +6,12 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net/url"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -78,8 +77,6 @@ func entryOf(i uint64) (key, value []byte) {
 	return dataset.AppendKey(nil, i), dataset.AppendValue(nil, i)
 }
 
-func escapeKey(key string) string { return strings.ReplaceAll(url.QueryEscape(key), "+", "%20") }
-
 func keyOf(i uint64) string { return string(dataset.AppendKey(nil, i)) }
 
 // A proofKind is one row of the table.
@@ -129,7 +126,7 @@ func (k proofKind) sample(g *ledger, table measure.Table) error {
 	for range *samples {
 		key := keyOf(k.first + rand.Uint64N(*entries))
 		began := time.Now()
-		response, err := g.Get(k.target + escapeKey(key))
+		response, err := g.Get(k.target + percent.Encode(key))
 		if err != nil {
 			return err
 		}
@@ -146,7 +143,7 @@ func (k proofKind) sample(g *ledger, table measure.Table) error {
 // newReader returns a reader that fetches and checks a proof without the Go client.
 func (k proofKind) newReader(g *ledger) reader {
 	return func(_ context.Context, key string) error {
-		response, err := g.Get(k.target + escapeKey(key))
+		response, err := g.Get(k.target + percent.Encode(key))
 		if err != nil {
 			return err
 		}

@@ -158,11 +158,6 @@ func (l *loader) invalidValue(f *field, found string, o origin) *Error {
 	return o.newError(fmt.Sprintf("invalid value %q; it must be %s", found, f.to.describeValid()))
 }
 
-// DataPath returns the path of elem within the data directory.
-func (c *Config) DataPath(elem ...string) string {
-	return filepath.Join(append([]string{c.Node.DataDir}, elem...)...)
-}
-
 // ColdDir returns the directory of a node's private store, which is the dir backend's default.
 func ColdDir(dataDir string) string { return filepath.Join(dataDir, "cold") }
 
