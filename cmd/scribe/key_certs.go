@@ -55,7 +55,7 @@ appears in a URL, and add 127.0.0.1 or localhost for commands that run on the
 node itself.
 
 For TLS between members, identify the node with --ledger and --node-id, and
-include the host of its Raft address.`,
+include the host of its Raft address. --overwrite keeps that identity.`,
 			`  scribe certs node node1 10.0.0.1 ledger1.example.com localhost 127.0.0.1
   scribe certs node node1 10.0.0.1 --ledger payments --node-id 1`, cobra.MinimumNArgs(2)),
 		newCertsIssueCommand(out, exit, certs.Client, "client NAME", "Issue a certificate for a client application", 365,

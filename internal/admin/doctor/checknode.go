@@ -181,8 +181,8 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 			"on every voter, and have each node reload it", "systemctl kill -s HUP scribe"},
 			{"Or replace it with a generated key, which every voter in signing.holders receives", "scribe signing rotate" + at}}
 	case runbook.Certificate:
-		return "a certificate is about to expire or has expired",
-			[]Step{{"Replace it, which needs no restart; with the ledger's own CA", "scribe certs node NAME HOST --ledger LEDGER --node-id ID"},
+		return "a certificate is about to expire or has expired, or its replacement is invalid",
+			[]Step{{"Replace it, which needs no restart; with the ledger's own CA", "scribe certs node NAME HOST --ledger LEDGER --node-id ID --overwrite"},
 				{"If a CA is named, rotate it as docs/operations/security.md describes, starting with", "scribe certs ca --dir NEW"}}
 	case runbook.OpenPort:
 		return "ports are open to anyone who can reach them", []Step{{"Follow docs/operations/security.md, which starts with", "scribe certs ca"}}

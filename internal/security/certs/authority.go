@@ -85,7 +85,8 @@ var (
 
 // Issue writes a certificate and its key to NAME.pem and NAME-key.pem in the CA's directory. hosts
 // lists a node's names, wildcards and IP addresses, and may include a Member URI that identifies
-// it. The certificate expires no later than the CA.
+// it. Without one, a node's certificate keeps the URI of the certificate that it overwrites. The
+// certificate expires no later than the CA.
 func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.Duration, now time.Time, overwrite bool,
 ) (expires time.Time, err error) {
 	if !fileName.MatchString(name) || name == caName || strings.HasSuffix(name, "-key") {
@@ -118,6 +119,12 @@ func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.
 			x.DNSNames = append(x.DNSNames, strings.ToLower(host))
 		default:
 			return expires, fmt.Errorf("invalid host %q; give names or IP addresses, without a port", host)
+		}
+	}
+	if file := filepath.Join(a.dir, name+".pem"); role == Node && x.URIs == nil {
+		data, _ := readFile(Cert, file) // a missing or invalid certificate has nothing to keep
+		if previous, err := parseCertificates(Cert, file, data); err == nil {
+			x.URIs = previous[0].URIs
 		}
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -144,6 +144,9 @@ func TestReplacedFiles(t *testing.T) {
 	}
 	looks(5)
 	expect("without its key", expires, "does not exist", 1)
+	if got := s.Problem(); !strings.Contains(got, "does not exist") {
+		t.Errorf("the problem is %q, want the reason why a restart would fail", got)
+	}
 
 	i.issue(Node, "node", now.Add(2*day), 200*day)
 	looks(5)
@@ -154,6 +157,25 @@ func TestReplacedFiles(t *testing.T) {
 	looks(5)
 	expires = now.Add(202 * day)
 	expect("valid now", expires, "loaded certificate", 1)
+	if got := s.Problem(); got != "" {
+		t.Errorf("the problem %q outlasts the invalid files", got)
+	}
+}
+
+func TestRenewalKeepsMember(t *testing.T) {
+	i := newIssuer(t)
+	for _, want := range []Member{{Ledger: "payments", ID: 3}, {Ledger: "staging", ID: 1}} {
+		if _, err := i.ca.Issue(Node, "node", []string{want.String()}, day, now, true); err != nil {
+			t.Fatal(err)
+		}
+		s, err := NewServer(ServerOptions{Files: i.issue(Node, "node", now, day), Now: at(now)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := memberInCert(s.used.Load().certificate.Leaf); got != want {
+			t.Errorf("the renewed certificate names %v (%v), want %v", got, err, want)
+		}
+	}
 }
 
 // One warning is logged 30 days before expiry, 7 days before, and at expiry, and none for a new

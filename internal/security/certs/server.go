@@ -34,8 +34,9 @@ type ServerOptions struct {
 // A Server holds a server certificate and reloads it when the files change. It is safe for
 // concurrent use.
 type Server struct {
-	opt  ServerOptions
-	used atomic.Pointer[activeConfig]
+	opt      ServerOptions
+	used     atomic.Pointer[activeConfig]
+	rejected atomic.Pointer[error] // the outcome of the last change of the files
 
 	mu      sync.Mutex
 	watcher reload.Watcher[contents] // guarded by mu
@@ -60,7 +61,7 @@ func NewServer(opt ServerOptions) (*Server, error) {
 		opt.Now = time.Now
 	}
 	s := &Server{opt: opt}
-	s.watcher = reload.Watcher[contents]{Read: opt.Files.readAll, Install: s.installContents, Report: s.logChange}
+	s.watcher = reload.Watcher[contents]{Read: opt.Files.readAll, Install: s.installContents, Report: s.recordChange}
 	c, err := opt.Files.readAll()
 	if err != nil {
 		return nil, err
@@ -93,10 +94,14 @@ func (s *Server) String() string {
 	return fmt.Sprintf("for %s, from %s, valid from %s to %s", strings.Join(names, ", "), x.Issuer, formatTime(x.NotBefore), formatTime(x.NotAfter))
 }
 
-// Problem returns a warning if Expires is near or past, or "". It names the CA if one is the cause.
+// Problem returns a warning if Expires is near or past, or if the files have become invalid.
+// Otherwise it returns "". It names the CA if one is the cause.
 func (s *Server) Problem() string {
 	now := s.opt.Now()
 	problem, _ := s.used.Load().nextExpiry(now).warning(now)
+	if err := s.rejected.Load(); problem == "" && err != nil && *err != nil {
+		return fmt.Sprintf("the certificate's files have become invalid, so the node cannot restart: %v", *err)
+	}
 	return problem
 }
 
@@ -151,7 +156,8 @@ func (s *Server) Reload() {
 	s.watcher.Reload()
 }
 
-func (s *Server) logChange(err error) {
+func (s *Server) recordChange(err error) {
+	s.rejected.Store(&err)
 	if err != nil {
 		s.opt.Logger.Error("cannot use the new certificate; keeping the current one", "error", err, "expires", formatTime(s.Expires()))
 		return
