@@ -28,15 +28,10 @@ type QueryOptions struct {
 	Reverse  bool      // descending order
 	KeysOnly bool      // omit values
 	// OnCoverage, if set, is called before the first result. It learns whether the answer may omit
-	// documents. If a later page weakens that guarantee, it is called again.
+	// documents. If a later page weakens that guarantee, it is called again. Without it, such an
+	// answer is reported to Options.Hint.
 	OnCoverage func(IndexCoverage)
 	Consistency
-}
-
-func (o *QueryOptions) reportCoverage(v IndexCoverage) {
-	if o.OnCoverage != nil {
-		o.OnCoverage(v)
-	}
 }
 
 // Query iterates over the documents that the named index selects, in the order of their field
@@ -46,6 +41,13 @@ func (o *QueryOptions) reportCoverage(v IndexCoverage) {
 // With Options.Verifiers, the client proves each entry, and proves that the index has no other
 // result. It also proves the coverage that QueryOptions.OnCoverage receives.
 func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
+	if o.OnCoverage == nil {
+		o.OnCoverage = func(v IndexCoverage) {
+			if !v.IsComplete() {
+				c.opts.reportHint("the answer may omit documents that the index " + name + " cannot evaluate")
+			}
+		}
+	}
 	switch {
 	case name == "":
 		return failedList(errNoIndexName)
@@ -97,7 +99,7 @@ func (w *queryWalk) startPage(h http.Header) error {
 	header := h.Get("X-Scribe-Uncovered")
 	if v := parseCoverage(header); w.reported == nil || header != "" && v != *w.reported {
 		w.reported = &v
-		w.o.reportCoverage(v)
+		w.o.OnCoverage(v)
 	}
 	return nil
 }

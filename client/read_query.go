@@ -218,7 +218,7 @@ func (c *Client) answerQuery(ctx context.Context, name string, o *QueryOptions, 
 			return err
 		}
 		if p.want.Size == 0 {
-			o.reportCoverage(IndexCoverage{Exact: true})
+			o.OnCoverage(IndexCoverage{Exact: true})
 			return nil
 		}
 	}
@@ -244,7 +244,7 @@ func (p *queryProver) listFromSegments(ctx context.Context, o *QueryOptions, yie
 			}
 		}
 		if isFirst {
-			o.reportCoverage(IndexCoverage(s.CoverageAsOf(x.unsealed, p.want.Size)))
+			o.OnCoverage(IndexCoverage(s.CoverageAsOf(x.unsealed, p.want.Size)))
 		}
 		for _, r := range s.ResultsAsOf(x.unsealed, p.want.Size, o.Reverse, seen) {
 			e, err := p.entryOf(ctx, &r, s.Contents)

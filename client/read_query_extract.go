@@ -18,7 +18,7 @@ func (p *queryProver) listFromExtracts(ctx context.Context, o *QueryOptions, yie
 		return err
 	}
 	p.want.Size, p.consistency = first.AsOf, Consistency{}
-	o.reportCoverage(IndexCoverage{Uncovered: first.Extract.Uncovered, Exact: first.Extract.Exact})
+	o.OnCoverage(IndexCoverage{Uncovered: first.Extract.Uncovered, Exact: first.Extract.Exact})
 	ctx, proven := withMinEntries(ctx, first.AsOf), Proven{Guarantee: Current, AsOf: first.AsOf, Checkpoint: p.c.Pin()}
 	seen := make(map[uint64]bool) // a version with several rows can be on several pages
 	for s := first; ; {

@@ -76,6 +76,14 @@ func TestClearFieldsOutliveErasure(t *testing.T) {
 	c.put("t/3", `{"customer":43,"n":7777}`, "ben")
 	customer, bounded := client.QueryOptions{Eq: []string{"42"}}, client.QueryOptions{Eq: []string{"42"}, To: "5"}
 	a.wantAnswer(customer, "t/1", 2, true)
+	var hint string
+	hinted := c.connect(client.Options{Verifiers: c.verifiers(), Hint: func(text string) { hint = text }}, nil)
+	for _, err := range hinted.Query(t.Context(), "i", customer) {
+		testkit.NoError(t, err)
+	}
+	if !strings.Contains(hint, "may omit") {
+		t.Errorf("without OnCoverage, the hint is %q, want one about omitted documents", hint)
+	}
 
 	c.want(400, `POST /v1/admin/indexes {"name":"i","rebuild":true,"clear":["n"]}`).has("leading fields")
 	c.awaitIndex(a.plain.RebuildIndex(t.Context(), "i", "customer"))

@@ -13,7 +13,9 @@ from scribe_ledger.testing import run_node
 
 
 @pytest.mark.parametrize("verifies", [False, True])
-def test_answers_account_for_every_document(tmp_path: Path, verifies: bool) -> None:
+def test_answers_account_for_every_document(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture, verifies: bool
+) -> None:
     master_key = tmp_path / "master.key"
     master_key.touch(0o600)
     master_key.write_bytes(b64encode(os.urandom(32)))
@@ -38,6 +40,9 @@ def test_answers_account_for_every_document(tmp_path: Path, verifies: bool) -> N
         assert client.add_index("i", fields=["customer", "n:number"]).supplement == "ready"
         assert answer() == ("b c a", IndexCoverage(1, True))
         assert answer(to=9) == ("a", IndexCoverage(2, True))
+        assert "may omit" not in caplog.text
+        list(client.query("i", eq=42))
+        assert "may omit" in caplog.text
 
         assert client.rebuild_index("i", clear=["customer"]).clear == ("customer",)
         assert answer() == ("b c d a", IndexCoverage(0, True))

@@ -16,7 +16,15 @@ import { parseAccessKey } from "./http/credentials.js";
 import { type Context, Transport } from "./http/transport.js";
 import { type Source, ValueUpload } from "./http/upload.js";
 import { isDotSegment } from "./http/url.js";
-import { type Index, addIndex, dropIndex, listIndexes, rebuildIndex, toSearch } from "./indexes.js";
+import {
+  type Index,
+  addIndex,
+  dropIndex,
+  hintIfIncomplete,
+  listIndexes,
+  rebuildIndex,
+  toSearch,
+} from "./indexes.js";
 import {
   type BatchOp,
   type Operation,
@@ -183,7 +191,8 @@ export class Client extends Closable {
   async *query(index: string, options: QueryOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.query);
     const { reverse = false } = options;
-    const search = { ...toSearch(index, options), onCoverage: options.onCoverage };
+    const onCoverage = options.onCoverage ?? hintIfIncomplete(this.#transport, index);
+    const search = { ...toSearch(index, options), onCoverage };
     yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
       this.#reader.query(search, toSelector(options), reverse, listing, this.#readContext(options)),
     );

@@ -186,3 +186,11 @@ function parseIndex(json: Fields): Index {
   const skipped = { notJson, missingField, wrongType, tooLong, encrypted };
   return { ...index, documents: count("documents"), rows: count("rows"), skipped };
 }
+
+/** Returns the default for `onCoverage`. */
+export function hintIfIncomplete(transport: Transport, index: string): Search["onCoverage"] {
+  const hint = `the answer may omit documents that the index ${index} cannot evaluate`;
+  return ({ complete }) => {
+    if (!complete) transport.onHint?.(hint);
+  };
+}

@@ -5,7 +5,9 @@ import { Ledger, collect } from "./harness.js";
 test.each(["unverified", "verified"])("%s answers account for every document", async (mode) => {
   const ledger = await new Ledger().withErasure().start();
   onTestFinished(() => ledger.remove());
-  const client = new Client(ledger.url, mode === "verified" ? { verify: ledger.key } : {});
+  const hints: string[] = [];
+  const trust = mode === "verified" ? { verify: ledger.key } : {};
+  const client = new Client(ledger.url, { ...trust, onHint: (text) => hints.push(text) });
   const answer = async (terms = {}) => {
     const reported: IndexCoverage[] = [];
     const onCoverage = (coverage: IndexCoverage) => reported.push(coverage);
@@ -24,6 +26,8 @@ test.each(["unverified", "verified"])("%s answers account for every document", a
   expect(added.supplement).toBe("ready");
   expect(await answer()).toEqual(["b c a", lacking(1)]);
   expect(await answer({ to: 9 })).toEqual(["a", lacking(2)]);
+  await collect(client.query("i", { eq: 42 }));
+  expect(hints).toEqual([expect.stringContaining("may omit")]);
 
   expect((await client.rebuildIndex("i", { clear: ["customer"] })).clear).toEqual(["customer"]);
   expect(await answer()).toEqual(["b c d a", lacking(0)]);

@@ -33,6 +33,7 @@ from ._indexes import (
     list_indexes,
     rebuild_index,
     to_search,
+    warn_if_incomplete,
 )
 from ._io import IO, AsyncIO
 from ._key_chain import add_key_chain
@@ -558,12 +559,15 @@ class AsyncClient:
         arguments are those of `range`.
 
         Before the first result, `on_coverage` learns whether the answer may omit documents.
+        By default, such an answer logs a warning.
         """
         check_as_of(as_of)
         search = to_search(index, eq, from_, to, history)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
         if on_coverage:  # The calls that it makes must not become stale.
             on_coverage = reading(None)(on_coverage)
+        else:
+            on_coverage = warn_if_incomplete(self._transport, index)
         entries = self._reads.query(search, as_of, listing, reverse, on_coverage)
         return take(self._stale.iterate(entries, stale, max_staleness), limit)
 

@@ -22,6 +22,12 @@ Equal = IndexValue | Sequence[IndexValue]
 OnCoverage = Callable[[IndexCoverage], object] | None
 
 
+def warn_if_incomplete(transport: Transport, index: str) -> OnCoverage:
+    """Return the default for `on_coverage`."""
+    hint = f"the answer may omit documents that the index {index} cannot evaluate"
+    return lambda coverage: transport.report_hint("" if coverage.complete else hint)
+
+
 async def list_indexes(transport: Transport) -> list[Index]:
     response = await transport.send(Request("GET", "/v1/index"))
     with parsing("list of indexes"):
