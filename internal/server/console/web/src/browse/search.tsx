@@ -116,6 +116,6 @@ export function HintNotice({ query }: { query: Query }) {
     setHint("");
     hintListeners.add(setHint);
     return () => void hintListeners.delete(setHint);
-  }, [hintListeners, query.filter]);
+  }, [hintListeners, query.filter, JSON.stringify(query.search)]);
   return hint ? <Notice tone="info">Hint: {hint}</Notice> : null;
 }
