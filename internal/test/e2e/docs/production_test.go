@@ -2,6 +2,7 @@ package docs
 
 import (
 	"context"
+	"flag"
 	"os"
 	"os/exec"
 	"strings"
@@ -12,13 +13,21 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
+var python = flag.String("python", "", "a Python with the client, for the production page's program")
+
 // TestProductionPage runs the page's commands in one shell, as a reader does. Only the ports differ.
 func TestProductionPage(t *testing.T) {
 	t.Parallel()
+	const page = "docs/getting-started/production.md"
 	ports := e2e.FreePorts(t, 2)
 	script := strings.NewReplacer("http://127.0.0.1:7070", s3test.Start(t).Endpoint,
 		":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1"),
-	).Replace(strings.Join(e2e.Commands(t, "docs/getting-started/production.md", "production"), "\n"))
+	).Replace(strings.Join(e2e.Commands(t, page, "production"), "\n"))
+	wanted := []string{"balance 100", "Ann Lee", "Nodes that answered: 3 of 3"}
+	if *python != "" {
+		program := strings.Join(e2e.Commands(t, page, "payment"), "\n")
+		script, wanted = script+"\n'"+*python+"' - <<'EOF'\n"+program+"\nEOF", append(wanted, "(30, 70)")
+	}
 	const stopNodes = "trap 'status=$?; set +e; kill -9 $(jobs -p); wait; ((status)) && tail -n 20 *.log; exit $status' EXIT\n"
 
 	ctx, cancel := context.WithTimeout(t.Context(), 4*e2e.WaitTimeout)
@@ -32,7 +41,7 @@ func TestProductionPage(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, want := range []string{"balance 100", "Ann Lee", "Nodes that answered: 3 of 3"} {
+	for _, want := range wanted {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the output lacks %q:\n%s", want, out)
 		}
