@@ -351,7 +351,7 @@ func TestClusterRebuilds(t *testing.T) {
 			d.do(t, c.member(victim).fsys)
 			c.restart(victim)
 			n := c.node(victim)
-			if st := n.Status(); !n.rebuilding.Load() || !strings.Contains(st.Fault, "rebuilding from peers") || st.Ready {
+			if st := n.Status(); !strings.Contains(st.Fault, "rebuilding from peers") || st.Ready {
 				t.Fatalf("the node is not rebuilding: %+v", st)
 			}
 			if _, err, done := n.Begin(put("k", "v"), c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {

@@ -3,6 +3,7 @@ package node
 import (
 	"path"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -87,10 +88,11 @@ func TestStartsWithUnreadableIndex(t *testing.T) {
 				t.Fatal(err)
 			}
 			n = c.node(n.opts.NodeID)
-			if n.rebuilding.Load() == objects {
+			isRebuilding := func() bool { return strings.Contains(n.Status().Fault, "rebuilding from peers") }
+			if isRebuilding() == objects {
 				t.Fatalf("the node must rebuild only without an object; has an object: %v", objects)
 			}
-			c.until("the rebuild is complete", func() bool { return !n.rebuilding.Load() })
+			c.until("the rebuild is complete", func() bool { return !isRebuilding() })
 			if len(*left) > 0 {
 				t.Fatal("the bad file was not replaced")
 			}
