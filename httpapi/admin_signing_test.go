@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/binary"
 	"math/rand/v2"
 	"strings"
@@ -23,7 +22,7 @@ func (m *model) ReplaceKey(context.Context, string, nodeapi.KeyReplacement) (nod
 }
 
 func TestDecodeReplacement(t *testing.T) {
-	key, err := sign.NewKey("example.com/ledger", rand.Reader)
+	key, err := sign.NewKey("example.com/ledger", rand.NewChaCha8([32]byte{1}))
 	if err != nil {
 		t.Fatal(err)
 	}
