@@ -261,7 +261,7 @@ def test_rows_fail_no_transaction_and_confuse_no_writer(node: Node) -> None:
     [
         ("history", "t/a", {}),
         ("range", "t/", {}),
-        ("query", "by-tag", {}),
+        ("query", "by-tag", {"on_coverage": lambda _: None}),
         ("entries", "t/", {}),
         ("watch", "t/", {"from_seq": 0}),
     ],

@@ -256,7 +256,7 @@ test.each([false, true])(
     for (const entries of [
       client.history("t/a", options),
       client.range(options),
-      client.query("by-tag", options),
+      client.query("by-tag", { ...options, onCoverage: () => undefined }),
       client.entries(options),
       client.watch({ ...options, from: 0 }),
     ]) {
