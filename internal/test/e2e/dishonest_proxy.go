@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
@@ -30,8 +31,9 @@ type DishonestProxy struct {
 	Transport http.RoundTripper
 	keys      []string // the keys that it may substitute
 
-	Rate   float64 // the share of requests that it tampers with
-	Frozen bool    // it replays an earlier response whenever it has one for the same path
+	mu     sync.Mutex // serializes the concurrent requests of one call
+	Rate   float64    // the share of requests that it tampers with
+	Frozen bool       // it replays an earlier response whenever it has one for the same path
 	seen   []exchange
 	Log    []string // what it did during the current call
 }
@@ -61,6 +63,8 @@ func (p *DishonestProxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	if p.Rate == 0 && !p.Frozen && r.URL.Path == "/v1/watch" {
 		return p.Transport.RoundTrip(r)
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	r = r.Clone(r.Context())
 	p.Log = append(p.Log, fmt.Sprintf("%s %.200s", r.Method, r.URL.RequestURI()))
 	x, err := p.respond(r)
