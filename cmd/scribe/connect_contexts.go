@@ -148,11 +148,7 @@ func (cc *contextCmd) useContext(args []string) error {
 	if err := cc.contexts.writeLogin(l, cc.contexts.loginFile); err != nil {
 		return err
 	}
-	for _, name := range []string{contextEnv, endpointEnv} {
-		if cc.env.getenv(name) != "" {
-			fmt.Fprintf(cc.env.stderr, "scribe: %s is set and overrides the context in use\n", name)
-		}
-	}
+	cc.contexts.warnIfOverridden(l, "the context in use")
 	return cc.out.printResult(contextJSON{l.Name, l.Endpoints, true}, "%s is in use: %s", l.Name, strings.Join(l.Endpoints, ", "))
 }
 

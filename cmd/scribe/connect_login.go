@@ -216,10 +216,30 @@ func (lf *loginFlow) logIn(ctx context.Context, l savedLogin, r *target) error {
 	if err := lf.contexts.saveLogin(l); err != nil {
 		return err
 	}
+	if l.file == lf.contexts.loginFile {
+		lf.contexts.warnIfOverridden(l, "the login")
+	}
 	return lf.out.printResult(struct {
 		Endpoints []string `json:"endpoints"`
 		File      string   `json:"file"`
 	}{l.Endpoints, l.file}, "%s: kept in %s", strings.Join(l.Endpoints, ", "), l.file)
+}
+
+// warnIfOverridden names each environment variable that directs later commands away from l.
+func (cs *contextStore) warnIfOverridden(l savedLogin, description string) {
+	warn := func(variable string) {
+		fmt.Fprintf(cs.env.stderr, "scribe: %s is set and overrides %s; unset it\n", variable, description)
+	}
+	if name := cs.env.getenv(contextEnv); name != "" && name != l.Name {
+		warn(contextEnv)
+	}
+	if text := cs.env.getenv(endpointEnv); text != "" {
+		r := target{endpoints: strings.Split(text, ",")}
+		r.addSchemes(l)
+		if !l.coversEndpoints(r.endpoints) {
+			warn(endpointEnv)
+		}
+	}
 }
 
 // saveLogin writes a login to its file, and also to the login file if it is the context in use.

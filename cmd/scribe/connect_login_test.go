@@ -66,6 +66,27 @@ func TestLogin(t *testing.T) {
 	}
 }
 
+// A login to staging must not silently leave the later commands aimed at production.
+func TestLoginReportsOverridingVariables(t *testing.T) {
+	g, c := newProtectedServer(t)
+	production := c.env[endpointEnv]
+	c.env[keyEnv] = strings.TrimSpace(c.mustRun("key", "add", "alice", "--role", "admin"))
+	staging := httptest.NewServer(&protectedServer{t: t, table: g.table})
+	defer staging.Close()
+	c.warns = true
+	for _, tc := range []struct{ args, want string }{
+		{"login", ""},
+		{"login " + production + "/", ""},
+		{"context add staging " + staging.URL, ""},
+		{"login " + staging.URL, "scribe: SCRIBE_ENDPOINT is set and overrides the login; unset it\n"},
+		{"context use staging", "scribe: SCRIBE_ENDPOINT is set and overrides the context in use; unset it\n"},
+	} {
+		if code, _, stderr := c.run(strings.Fields(tc.args)...); code != exitOK || stderr != tc.want {
+			t.Errorf("%s: exit %d, %q; want success and %q", tc.args, code, stderr, tc.want)
+		}
+	}
+}
+
 // TestLoginPrompts checks that login prompts for a missing access key on a terminal.
 func TestLoginPrompts(t *testing.T) {
 	_, c := newProtectedServer(t)
