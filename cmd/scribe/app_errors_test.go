@@ -75,6 +75,7 @@ func TestMistakesHaveRemedies(t *testing.T) {
 		{"import", exitUsage, "at least 1 arg(s), only received 0; usage: scribe import FILE"},
 		{"status x", exitUsage, "accepts 0 arg(s), received 1; usage: scribe status"},
 		{"restore none new", exitFailure, "does not exist"},
+		{"subject restore none", exitFailure, "specify the DEST of scribe backup"},
 		{"verify a --key empty", exitFailure, "scribe checkpoint --key"},
 		{"verify a --key access", exitFailure, accessKeyHint},
 		{"status --key access", exitUsage, accessKeyHint},

@@ -95,6 +95,9 @@ BACKUP is the directory or bucket of scribe backup, whose subject keys are used.
 			})
 			return r, err
 		})
+		if errors.Is(err, os.ErrNotExist) {
+			err = fmt.Errorf("%w; specify the DEST of scribe backup, or the FILE of scribe subject backup", err)
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}

@@ -140,18 +140,26 @@ func (d *diagnosis) checkAccess() {
 		switch {
 		case n.Barred:
 			d.addFinding(Warning, runbook.CannotAsk, "some checks were not possible with this access key and these certificates", n.URL+": "+n.Failure,
-				Step{"Run again with the missing credentials", "scribe doctor --endpoint " + shellQuote(n.URL) + missingFlag(n)})
+				accessSteps(n)...)
 		case n.Failure != "" && d.leader != 0 && (n.Health == nil && d.best == nil || n.Health != nil && n.Health.Leader != 0):
 			d.reportUnreachable(n.URL + ": " + n.Failure)
 		}
 	}
 }
 
-func missingFlag(n Node) string {
-	if n.Health == nil {
-		return " --ca-file CA_FILE"
+// accessSteps returns the remedies for a node that rejected the access key or the TLS handshake.
+func accessSteps(n Node) []Step {
+	retry := func(flag string) Step {
+		return Step{"Run again with the missing credentials", "scribe doctor --endpoint " + shellQuote(n.URL) + flag}
 	}
-	return " --key-from KEY_FILE"
+	if n.Health == nil {
+		return []Step{retry(" --ca-file CA_FILE"), otherAddressesStep()}
+	}
+	return []Step{retry(" --key-from KEY_FILE")}
+}
+
+func otherAddressesStep() Step {
+	return Step{"If members run at other addresses, specify them with their HTTP ports, not their Raft ports", "scribe doctor --endpoint URL,URL"}
 }
 
 func (d *diagnosis) reportUnreachable(evidence string) {
@@ -163,7 +171,7 @@ func (d *diagnosis) checkNoResponse() {
 	if len(d.nodes) > 0 || d.explained[d.local.NodeID] || d.hasFinding(Warning, runbook.CannotAsk) {
 		return
 	}
-	others := Step{"If members run at other addresses, specify them with their HTTP ports, not their Raft ports", "scribe doctor --endpoint URL,URL"}
+	others := otherAddressesStep()
 	for _, n := range d.asked {
 		switch evidence := n.URL + ": " + n.Failure; {
 		case d.local.Empty && d.local.Stopped:

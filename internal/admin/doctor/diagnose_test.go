@@ -197,6 +197,14 @@ func TestNoRestartForTheKeyStore(t *testing.T) {
 	}
 }
 
+// A Raft port fails the TLS handshake as an HTTP port does that requires a client certificate.
+func TestRejectedHandshakeSuggestsTheHTTPPort(t *testing.T) {
+	report := Diagnose(Facts{Nodes: []Node{{URL: "https://h:9001", Failure: "tls: certificate required", Barred: true}}})
+	if !strings.Contains(report.String(), "not their Raft ports") {
+		t.Errorf("the report does not mention the Raft port:\n%s", report)
+	}
+}
+
 func TestTwoClustersAfterAFailover(t *testing.T) {
 	for survivor, want := range map[uint64]bool{3: true, 9: false} { // node 9 was removed, so its failover is void
 		f := healthy()
