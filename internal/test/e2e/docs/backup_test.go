@@ -117,12 +117,12 @@ func TestBackupPage(t *testing.T) {
 	rehearsal := d.launch("rehearsal", lines[2], 1)
 	d.awaitReady("10.1.0.1")
 	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "scribe erase person-1 --yes")...)
-	if out, err := d.command("rehearsal", nightly[0]).CombinedOutput(); err == nil || !strings.Contains(string(out), "--take-over") {
+	if out, err := d.command("rehearsal", nightly...).CombinedOutput(); err == nil || !strings.Contains(string(out), "--take-over") {
 		t.Fatalf("production's job against the rehearsal: %v\n%s", err, out)
 	}
 	rehearsal.Kill()
 
-	d.shell("", "scribe erase person-2 --yes", nightly[2])
+	d.shell("", "scribe erase person-2 --yes", strings.TrimSuffix(nightly[1], "&&"))
 	lines = e2e.Commands(t, backupPage, "backup-recover")
 	for i, addr := range members {
 		production[i].Kill()
@@ -132,6 +132,10 @@ func TestBackupPage(t *testing.T) {
 	for i, addr := range members {
 		d.launch(fmt.Sprint("new", i+1), lines[min(i+1, 2)], i+1)
 		d.awaitReady(addr)
+	}
+	// A job that runs before the replay must not replace the list of erasures. Cron does not set -e.
+	if out, err := d.command("", append([]string{"set +e"}, nightly...)...).CombinedOutput(); err == nil {
+		t.Errorf("the job succeeded before the takeover:\n%s", out)
 	}
 	if out := d.shell("", e2e.Commands(t, backupPage, "backup-resume")...); !strings.Contains(out, "1 removed as erased") || strings.Contains(out, "upgrade") {
 		t.Errorf("%s", out)
