@@ -116,7 +116,7 @@ func (k *Keeper) create(ctx context.Context, none Record, role Role) (Record, er
 // contest handles a record of this ledger that another cluster, or a copy of this one, has written.
 func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, error) {
 	isCopy := r.Cluster == k.host.ClusterID
-	if isCopy && role == Following && !k.watch.IsReader {
+	if isCopy && role == Following && !k.watch.mayBeReader() {
 		// A member that has just started or joined may not have received its cluster's session yet.
 		if k.contestedAt.IsZero() {
 			k.contestedAt = k.host.Now()
@@ -135,7 +135,7 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	case !isCopy && r.Previous == k.host.ClusterID:
 		return r, k.rejectedError(&r, "which took it over from this cluster")
 	case isSuccessor:
-	case k.watch.IsReader && !(hasReplaced && isExpired):
+	case k.watch.mayBeReader() && !(hasReplaced && isExpired):
 		return r, k.rejectedError(&r, "which has been running beside this one")
 	case isCopy:
 		if err := k.checkPosition(&r); err != nil {

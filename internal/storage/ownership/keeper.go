@@ -239,6 +239,7 @@ func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Rec
 	}
 	limited, cancel := k.limit(ctx, requestTimeout)
 	defer cancel()
+	k.watch.load()
 	var s State
 	for range maxAttempts {
 		k.watch.readAt = k.host.Now()

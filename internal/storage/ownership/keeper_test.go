@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -36,12 +37,25 @@ type member struct {
 	machine                    Machine
 	kind                       Kind
 	disk                       *vfs.Mem
+	isOutOfFiles               *bool // while it is true, no file can be opened
 	sessions                   *Sessions
 	replaced                   string // the cluster that it has replaced in a failover
 	hasLocalStore              bool
 	instance                   uint64
 	others                     []uint64 // the instances of the other members
 	*Keeper
+}
+
+type limitedFS struct {
+	vfs.FS
+	isOutOfFiles *bool
+}
+
+func (l limitedFS) Open(name string) (vfs.File, error) {
+	if *l.isOutOfFiles {
+		return nil, syscall.EMFILE
+	}
+	return l.FS.Open(name)
 }
 
 // start starts a process with m's settings and disk.
@@ -60,7 +74,8 @@ func (w *world) start(m member) *member {
 		return root, nil
 	}
 	m.Keeper = NewKeeper(&Host{LedgerID: cmp.Or(m.ledgerID, "ledger"), ClusterID: m.cluster, NodeID: 1, Machine: m.machine,
-		Session: w.sessions, Sessions: m.sessions, FS: m.disk, Dir: "data", Now: w.clock, Logger: slog.New(slog.DiscardHandler),
+		Session: w.sessions, Sessions: m.sessions, FS: limitedFS{m.disk, cmp.Or(m.isOutOfFiles, new(bool))},
+		Dir: "data", Now: w.clock, Logger: slog.New(slog.DiscardHandler),
 		Role: func() Role { return Leading }, Instance: m.instance,
 		Members: func() []uint64 { return append([]uint64{m.instance}, m.others...) }, RootAt: rootAt,
 		Root: func() (uint64, merkle.Hash) {
@@ -181,6 +196,28 @@ func TestRehearsalNeedsACommand(t *testing.T) {
 	}
 	if w.start(*rehearsal).watch.IsReader {
 		t.Error("the owner's directory is still marked as a reader")
+	}
+}
+
+// A member only reads the store while its mark is unreadable. Afterwards the mark decides.
+func TestUnreadableMarkIsReadAgain(t *testing.T) {
+	w := newWorld(t)
+	owner, rehearsal := w.start(production), w.start(member{cluster: "b"})
+	w.run(owner, rehearsal)
+	for _, c := range []struct {
+		*member
+		want string
+	}{{rehearsal, "reads"}, {owner, "writes"}} {
+		isOutOfFiles := true
+		c.machine.Boot, c.sessions, c.isOutOfFiles = "second", nil, &isOutOfFiles
+		rebooted := w.start(*c.member)
+		if w.run(rebooted); w.verdict(rebooted) != "reads" {
+			t.Errorf("without its mark, cluster %s %s", c.cluster, w.verdict(rebooted))
+		}
+		isOutOfFiles = false
+		if w.run(rebooted); w.verdict(rebooted) != c.want {
+			t.Errorf("with its mark, cluster %s %s, want that it %s", c.cluster, w.verdict(rebooted), c.want)
+		}
 	}
 }
 

@@ -33,7 +33,8 @@ type ownerWatch struct {
 	host *Host
 	file string
 	mark
-	saved mark // the content of the file
+	saved    mark // the content of the file
+	isUnread bool // the file could not be read, and nothing has superseded its content since
 
 	readAt time.Time // when the current read of the record began
 	// last is the last observed record of another owner, which was first seen at lastAt.
@@ -42,17 +43,29 @@ type ownerWatch struct {
 }
 
 func newOwnerWatch(host *Host, opts Options) ownerWatch {
-	w := ownerWatch{host: host, file: MarkPrefix + string(opts.Kind)}
-	b, err := vfs.ReadFile(host.FS, path.Join(host.Dir, w.file), maxMarkBytes)
-	if err == nil {
-		err = json.Unmarshal(b, &w.saved)
-	}
-	if w.mark = w.saved; w.Store != opts.Store.Name() {
-		// A mark that cannot be read may be for this store.
-		w.mark = mark{Store: opts.Store.Name(), IsReader: err != nil && !errors.Is(err, fs.ErrNotExist)}
-	}
+	w := ownerWatch{host: host, file: MarkPrefix + string(opts.Kind), mark: mark{Store: opts.Store.Name()}, isUnread: true}
+	w.load()
 	return w
 }
+
+// load reads the mark if it is unread. After a failure, the next call tries again.
+func (w *ownerWatch) load() {
+	if !w.isUnread {
+		return
+	}
+	b, err := vfs.ReadFile(w.host.FS, path.Join(w.host.Dir, w.file), maxMarkBytes)
+	if w.isUnread = err != nil && !errors.Is(err, fs.ErrNotExist); err != nil {
+		return
+	}
+	if err = json.Unmarshal(b, &w.saved); w.saved.Store == w.Store {
+		w.mark = w.saved
+	} else {
+		w.IsReader = err != nil // a corrupt mark may be for this store
+	}
+}
+
+// mayBeReader reports whether the mark makes this member a reader, or is unread and so may do so.
+func (w *ownerWatch) mayBeReader() bool { return w.IsReader || w.isUnread }
 
 // observe notes another owner's record that has just been read, and reports whether it has been
 // unchanged for its lease.
@@ -75,7 +88,7 @@ func (w *ownerWatch) hold(session Session) {
 
 // save writes the mark if it has changed. After a failure, the next call tries again.
 func (w *ownerWatch) save() {
-	if w.mark == w.saved {
+	if w.isUnread = false; w.mark == w.saved {
 		return
 	}
 	b, err := json.MarshalIndent(w.mark, "", "  ")
