@@ -136,7 +136,7 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 		return r, k.rejectedError(&r, "which took it over from this cluster")
 	case isSuccessor:
 	case k.watch.mayBeReader() && !(hasReplaced && isExpired):
-		return r, k.rejectedError(&r, "which has been running beside this one")
+		return r, k.readerError(&r)
 	case isCopy:
 		if err := k.checkPosition(&r); err != nil {
 			return r, err

@@ -66,6 +66,15 @@ func (k *Keeper) rejectedError(r *Record, why string) error {
 	return &Error{Message: fmt.Sprintf("%s, %s, so this cluster only reads it; %s", k.describeOwner(r), why, TakeAdvice)}
 }
 
+// readerError explains why the mark does not let this member succeed the owner in r.
+func (k *Keeper) readerError(r *Record) error {
+	if k.watch.loadErr == nil {
+		return k.rejectedError(r, "which has been running beside this one")
+	}
+	return &Error{Message: fmt.Sprintf("this node only reads the %s %s until it can read the file %s in its data directory: %v",
+		k.opts.Kind.Noun(), k.opts.Store.Name(), k.watch.file, k.watch.loadErr)}
+}
+
 func (k *Keeper) waitingError() error {
 	return &Error{IsWaiting: true, Message: fmt.Sprintf("this node is waiting to learn whether another cluster uses the %s %s",
 		k.opts.Kind.Noun(), k.opts.Store.Name())}

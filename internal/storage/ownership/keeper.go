@@ -239,7 +239,9 @@ func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Rec
 	}
 	limited, cancel := k.limit(ctx, requestTimeout)
 	defer cancel()
-	k.watch.load()
+	if k.watch.loadErr != nil {
+		k.watch.load()
+	}
 	var s State
 	for range maxAttempts {
 		k.watch.readAt = k.host.Now()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"syscall"
@@ -213,6 +214,9 @@ func TestUnreadableMarkIsReadAgain(t *testing.T) {
 		rebooted := w.start(*c.member)
 		if w.run(rebooted); w.verdict(rebooted) != "reads" {
 			t.Errorf("without its mark, cluster %s %s", c.cluster, w.verdict(rebooted))
+		}
+		if got := fmt.Sprint(rebooted.Check(t.Context())); !strings.Contains(got, syscall.EMFILE.Error()) || strings.Contains(got, TakeAdvice) {
+			t.Errorf("the error of cluster %s names another cause: %s", c.cluster, got)
 		}
 		isOutOfFiles = false
 		if w.run(rebooted); w.verdict(rebooted) != c.want {

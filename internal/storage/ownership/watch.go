@@ -33,8 +33,8 @@ type ownerWatch struct {
 	host *Host
 	file string
 	mark
-	saved    mark // the content of the file
-	isUnread bool // the file could not be read, and nothing has superseded its content since
+	saved   mark  // the content of the file
+	loadErr error // why the file could not be read, unless something has superseded its content since
 
 	readAt time.Time // when the current read of the record began
 	// last is the last observed record of another owner, which was first seen at lastAt.
@@ -43,18 +43,18 @@ type ownerWatch struct {
 }
 
 func newOwnerWatch(host *Host, opts Options) ownerWatch {
-	w := ownerWatch{host: host, file: MarkPrefix + string(opts.Kind), mark: mark{Store: opts.Store.Name()}, isUnread: true}
+	w := ownerWatch{host: host, file: MarkPrefix + string(opts.Kind), mark: mark{Store: opts.Store.Name()}}
 	w.load()
 	return w
 }
 
-// load reads the mark if it is unread. After a failure, the next call tries again.
+// load reads the mark.
 func (w *ownerWatch) load() {
-	if !w.isUnread {
-		return
-	}
 	b, err := vfs.ReadFile(w.host.FS, path.Join(w.host.Dir, w.file), maxMarkBytes)
-	if w.isUnread = err != nil && !errors.Is(err, fs.ErrNotExist); err != nil {
+	if w.loadErr = nil; err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			w.loadErr = err
+		}
 		return
 	}
 	if err = json.Unmarshal(b, &w.saved); w.saved.Store == w.Store {
@@ -65,7 +65,7 @@ func (w *ownerWatch) load() {
 }
 
 // mayBeReader reports whether the mark makes this member a reader, or is unread and so may do so.
-func (w *ownerWatch) mayBeReader() bool { return w.IsReader || w.isUnread }
+func (w *ownerWatch) mayBeReader() bool { return w.IsReader || w.loadErr != nil }
 
 // observe notes another owner's record that has just been read, and reports whether it has been
 // unchanged for its lease.
@@ -88,7 +88,7 @@ func (w *ownerWatch) hold(session Session) {
 
 // save writes the mark if it has changed. After a failure, the next call tries again.
 func (w *ownerWatch) save() {
-	if w.isUnread = false; w.mark == w.saved {
+	if w.loadErr = nil; w.mark == w.saved {
 		return
 	}
 	b, err := json.MarshalIndent(w.mark, "", "  ")
