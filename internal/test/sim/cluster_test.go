@@ -80,14 +80,19 @@ func runSeed(t *testing.T, seed uint64, duration time.Duration) Stats {
 
 // TestSameSeedSameRun checks that the seed alone determines a run.
 func TestSameSeedSameRun(t *testing.T) {
+	// This run reads enough evicted segments for the state of the caches to matter.
+	configs := []Config{{Seed: 183, Duration: time.Minute}}
 	for seed := range uint64(8) {
+		configs = append(configs, Config{Seed: seed + 1000, Duration: 10 * time.Second})
+	}
+	for _, cfg := range configs {
 		var runs [2]string
 		for i := range runs {
-			result, err := Run(Config{Seed: seed + 1000, Duration: 10 * time.Second})
+			result, err := Run(cfg)
 			runs[i] = fmt.Sprintf("%016x %+v %v", result.Hash, result.Stats, err)
 		}
 		if runs[0] != runs[1] {
-			t.Errorf("seed %d:\n%s\n%s", seed+1000, runs[0], runs[1])
+			t.Errorf("seed %d:\n%s\n%s", cfg.Seed, runs[0], runs[1])
 		}
 	}
 }

@@ -99,8 +99,13 @@ func (r *replica) options() node.Options {
 		Network: &r.port, Manual: true, ElectionTicks: p.Election, Now: r.clock, Wall: r.wallTime,
 		WAL: wal.Options{FileBytes: p.LogBytes, SpareFiles: 1},
 		Ledger: ledger.Options{SealBytes: p.SealBytes, SealAge: 20 * time.Second, BlockBytes: 4 << 10,
-			BlockCacheBytes: 256 << 10, Compression: segfile.S2, CompactFanIn: p.FanIn},
+			Compression: segfile.S2, CompactFanIn: p.FanIn},
 		KeepLogBytes: p.KeepLog, KeepLogAge: 20 * time.Second, DiskReserveBytes: p.Reserve,
+	}
+	// A block cache evicts at random, which would make a run irreproducible. A node therefore has the
+	// default cache, which no run fills, or none.
+	if r.id%3 == 0 {
+		o.Ledger.BlockCacheBytes = -1
 	}
 	o.Location = node.LocationOptions{Host: fmt.Sprint("host-", r.index), Boot: fmt.Sprint(r.index, "/", r.boot)}
 	o.Region = p.regionOf(r.id)
