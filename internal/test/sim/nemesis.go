@@ -42,7 +42,8 @@ func (w *World) injectFault(c Class) {
 		w.slowLink(r)
 	case Pause:
 		w.countFault(Pause)
-		r.pausedUntil = w.now + w.drawExp(pickMillis(w.rand, 100, 1000, 4000))
+		// A pause is never shortened, because the node's events are already deferred until its end.
+		r.pausedUntil = max(r.pausedUntil, w.now+w.drawExp(pickMillis(w.rand, 100, 1000, 4000)))
 		w.traceFault("node %d pauses until %v", r.id, r.pausedUntil)
 	case Crash:
 		keep := pick(w.rand, vfs.KeepNone, vfs.KeepRandom, vfs.KeepRandom, vfs.KeepAll)
