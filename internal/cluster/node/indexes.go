@@ -41,7 +41,11 @@ func (n *Node) DropIndex(ctx context.Context, principal, name string) error {
 // ledger.ErrStaleLookups if another change was applied first. It writes no audit trail entry. A zero
 // deadline means no deadline.
 func (n *Node) BeginIndexChange(principal, name string, d *index.Definition, deadline time.Time) *Pending {
-	data, err := indexChange{principal: principal, add: d, name: name}.encode(n.ledger, n.status.Load().Members.Level)
+	c, level := indexChange{principal: principal, add: d, name: name}, n.status.Load().Members.Level
+	if needed, feature := c.needsLevel(); level < needed {
+		return &Pending{done: true, err: unsupportedError(feature, fmt.Sprint("this node is at feature level ", level))}
+	}
+	data, err := c.encode(n.ledger, level)
 	if data == nil {
 		return &Pending{done: true, err: err}
 	}
