@@ -60,11 +60,15 @@ func (w *world) restore() {
 	w.server.stop()
 	w.server, w.backup.needsTakeOver = w.startFromBackup(), true
 	w.oracle, w.indexes = w.backup.oracle.clone(), slices.Clone(w.backup.indexes)
+	hasKeyStore := slices.ContainsFunc(w.oracle.all(), func(v *version) bool { return v.subject != "" })
 	for _, status := range statuses {
-		_, err := w.plain.ReplaySubject(w.ctx, status)
-		w.must(err)
+		if _, err := w.plain.ReplaySubject(w.ctx, status); hasKeyStore {
+			w.must(err)
+		} else if !client.IsCode(err, client.CodeSubjectNotFound) {
+			w.t.Fatalf("a replay on a ledger that has never had a subject: %v", err)
+		}
 	}
-	w.reach("replayed an erasure", len(statuses) > 0)
+	w.reach("replayed an erasure", hasKeyStore && len(statuses) > 0)
 	w.trust.originKey, w.trust.hasRotated = w.fetchKey(), false
 	newest, err := w.plain.Checkpoint(w.ctx)
 	w.must(err)
