@@ -47,18 +47,6 @@ type member struct {
 	*Keeper
 }
 
-type limitedFS struct {
-	vfs.FS
-	isOutOfFiles *bool
-}
-
-func (l limitedFS) Open(name string) (vfs.File, error) {
-	if *l.isOutOfFiles {
-		return nil, syscall.EMFILE
-	}
-	return l.FS.Open(name)
-}
-
 // start starts a process with m's settings and disk.
 func (w *world) start(m member) *member {
 	m.sessions = cmp.Or(m.sessions, new(Sessions))
@@ -74,9 +62,14 @@ func (w *world) start(m member) *member {
 		copy(root[:], m.entries[:size])
 		return root, nil
 	}
+	fsys := vfs.NewInject(m.disk, func(op vfs.Op) vfs.Decision {
+		if op.Kind == vfs.OpOpen && m.isOutOfFiles != nil && *m.isOutOfFiles {
+			return vfs.Decision{Err: syscall.EMFILE}
+		}
+		return vfs.Decision{}
+	})
 	m.Keeper = NewKeeper(&Host{LedgerID: cmp.Or(m.ledgerID, "ledger"), ClusterID: m.cluster, NodeID: 1, Machine: m.machine,
-		Session: w.sessions, Sessions: m.sessions, FS: limitedFS{m.disk, cmp.Or(m.isOutOfFiles, new(bool))},
-		Dir: "data", Now: w.clock, Logger: slog.New(slog.DiscardHandler),
+		Session: w.sessions, Sessions: m.sessions, FS: fsys, Dir: "data", Now: w.clock, Logger: slog.New(slog.DiscardHandler),
 		Role: func() Role { return Leading }, Instance: m.instance,
 		Members: func() []uint64 { return append([]uint64{m.instance}, m.others...) }, RootAt: rootAt,
 		Root: func() (uint64, merkle.Hash) {

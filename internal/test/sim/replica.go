@@ -102,8 +102,8 @@ func (r *replica) options() node.Options {
 			Compression: segfile.S2, CompactFanIn: p.FanIn},
 		KeepLogBytes: p.KeepLog, KeepLogAge: 20 * time.Second, DiskReserveBytes: p.Reserve,
 	}
-	// A block cache evicts at random, which would make a run irreproducible. A node therefore has the
-	// default cache, which no run fills, or none.
+	// A block cache evicts at random, which would make a run irreproducible. A node therefore has
+	// the default cache, which no run fills, or none.
 	if r.id%3 == 0 {
 		o.Ledger.BlockCacheBytes = -1
 	}
