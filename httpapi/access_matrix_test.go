@@ -71,6 +71,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/proof/evidence?prefix=own/&extract=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/proof/index/none", "", "reader writer admin"},
 	{"POST /v1/proof/state", "x", "reader writer auditor admin"},
+	{"POST /v1/proof/answer", "x", "reader writer auditor admin reader-own writer-own auditor-own"},
 	{"POST /v1/proof/extract", "x", "reader-own writer-own auditor-own"},
 	{"GET /v1/proof/changes?prefix=own/&at_least=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/proof/changes?prefix=foreign/&at_least=1", "", "reader writer auditor admin"},

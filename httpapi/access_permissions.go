@@ -59,6 +59,7 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/proof/evidence":     {access.Inspect},    // values require Read; without extract, InspectNeighbors
 		"GET /v1/proof/index/:name":  {access.Read},       // rows reveal values
 		"POST /v1/proof/state":       {access.InspectAll}, // the tail has any keys; values require Read
+		"POST /v1/proof/answer":      {access.Inspect},    // values and queries require Read
 		"POST /v1/proof/extract":     {access.Inspect},
 		"GET /v1/proof/changes":      {access.Inspect},
 		"GET /checkpoint":            {access.Inspect},

@@ -174,6 +174,7 @@ func (a *API) registerRoutes() {
 	get("/v1/proof/consistency", classConsistency, proofs(proofHandler.proveConsistency))
 	get("/v1/proof/latest/*key", classLatestProof, proofs(proofHandler.proveLatest))
 	a.addRoute("/v1/proof/state", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveState)})
+	a.addRoute("/v1/proof/answer", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveAnswer)})
 	get("/v1/proof/history/*key", classRangeProof, proofs(proofHandler.proveHistory))
 	a.addRoute("/v1/proof/extract", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveScope)})
 	get("/v1/proof/changes", classRangeProof, proofs(proofHandler.proveChanges))

@@ -146,7 +146,7 @@ func valueSum(e *ledger.Entry) merkle.Hash {
 type singleWrite struct {
 	cmd  ledger.Command
 	ops  [1]ledger.WriteOp
-	wait checkpointWait
+	wait *checkpointWait // nil if no proof is requested
 }
 
 // putKey serves PUT for a key.
@@ -173,9 +173,7 @@ func (h kvHandler) putKey(c *call) error {
 	c.resp.head.addUint("Location", rc.FirstSeq)
 	isEncrypted := rc.Inherited || op.Subject != "" && c.req.acceptsInheritance()
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value), isEncrypted)
-	if s.wait.isWanted {
-		c.resp.out = h.appendEntryProof(c, c.resp.out, op.Key, rc.FirstSeq, s.wait.since)
-	}
+	c.resp.out = h.appendEntryProofs(c, c.resp.out, s, &rc)
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil
 }
@@ -193,9 +191,7 @@ func (h kvHandler) deleteKey(c *call) error {
 	}
 	c.resp.addReceiptHeaders(&rc)
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, s.ops[0].Key, 0, false)
-	if s.wait.isWanted {
-		c.resp.out = h.appendEntryProof(c, c.resp.out, s.ops[0].Key, rc.FirstSeq, s.wait.since)
-	}
+	c.resp.out = h.appendEntryProofs(c, c.resp.out, s, &rc)
 	c.resp.sendJSON(http.StatusOK, c.resp.out)
 	return nil
 }
@@ -225,7 +221,9 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.wait = wait
+	if wait.isWanted || wait.prove != "" {
+		s.wait = new(wait)
+	}
 	return s, nil
 }
 

@@ -56,14 +56,14 @@ func (h kvHandler) writeBatch(c *call) error {
 	}
 	if len(cmd.Ops) == 0 {
 		c.resp.out = strconv.AppendUint(append(c.resp.out[:0], `{"count":0,"tree_size":`...), rc.FirstSeq, 10)
-		c.resp.sendJSON(http.StatusOK, append(c.resp.out, "}\n"...))
+		c.resp.sendJSON(http.StatusOK, c.appendWriteProof(append(c.resp.out, "}\n"...), &wait, cmd, &rc))
 		return nil
 	}
 	if c.resp.out, err = c.appendBatchReceipt(c.resp.out[:0], cmd, &rc); err != nil {
 		return err
 	}
-	if wait.isWanted {
-		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc, wait.since)
+	if c.resp.out = c.appendWriteProof(c.resp.out, &wait, cmd, &rc); wait.isWanted {
+		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc, &wait)
 	}
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)
 	return nil

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -28,7 +29,8 @@ type listedWrite struct {
 // writeList serves POST /v1/stream for a list of writes.
 func (h kvHandler) writeList(c *call) error {
 	c.body.unread = true // until the body has been read
-	if err := checkWriteListRequest(c); err != nil {
+	wait, err := parseWriteListRequest(c)
+	if err != nil {
 		return err
 	}
 	body, err := c.body.readAll(listwire.MaxWritesBytes, writeListTooLarge)
@@ -52,7 +54,9 @@ func (h kvHandler) writeList(c *call) error {
 		results = h.backend.WriteAll(c.req.deadlineContext(), commands)
 	}
 	c.usage.expansion.release() // before the response, which the client may be slow to read
-	c.resp.out = c.resp.out[:0]
+	if c.resp.out = c.resp.out[:0]; wait.prove != "" {
+		c.resp.out = h.proveWriteList(c, &wait, commands, results).Append(c.resp.out)
+	}
 	for _, w := range writes {
 		result := ledger.Result{Err: w.rejected}
 		if w.rejected == nil {
@@ -66,18 +70,42 @@ func (h kvHandler) writeList(c *call) error {
 	return nil
 }
 
-// checkWriteListRequest rejects the parameters and headers that would apply to another stream.
-func checkWriteListRequest(c *call) error {
-	if c.req.rawQuery() != "" {
-		return badRequest("a list of writes has no parameters")
+// proveWriteList returns the proofs of the commands that have been applied.
+func (h kvHandler) proveWriteList(c *call, wait *checkpointWait, commands []*ledger.Command, results []ledger.Result) *listwire.Proofs {
+	p, out := writeProof{checkpointWait: wait}, new(listwire.Proofs)
+	for i, cmd := range commands {
+		if results[i].Err == nil {
+			p.add(cmd, &results[i].Receipt)
+		}
+	}
+	if out.Answer, out.State = p.build(c); out.Answer == nil || !wait.isWanted {
+		return out
+	}
+	for i, cmd := range commands {
+		if results[i].Err == nil && !cmd.IsBatch {
+			text, _ := h.receiptProof(c, wait, cmd.Ops[0].Key, results[i].Receipt.FirstSeq) // A repetition of the write gets the error.
+			out.Portable = append(out.Portable, text)
+		}
+	}
+	return out
+}
+
+// parseWriteListRequest rejects the parameters and headers that would apply to another stream.
+func parseWriteListRequest(c *call) (wait checkpointWait, _ error) {
+	q, err := c.req.parseQuery()
+	if err == nil {
+		wait, err = q.parseCheckpointWait()
+	}
+	if err != nil || c.req.rawQuery() != "" && wait.prove == "" || len(q.getAll("stop_on_error")) > 0 {
+		return wait, cmp.Or[error](err, badRequest("a list of writes has no parameters, except for prove with wait, since and view"))
 	}
 	for name := range c.req.Header {
 		if name != "Content-Type" && slices.Contains(listwire.WriteHeaders[:], name) || strings.HasPrefix(name, "If-") ||
 			name == ifPosition || name == unlessErasedHeader || name == subjectIDHeader {
-			return badRequest("a list of writes does not support the header " + name)
+			return wait, badRequest("a list of writes does not support the header " + name)
 		}
 	}
-	return nil
+	return wait, nil
 }
 
 func writeListTooLarge() error {

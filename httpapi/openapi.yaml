@@ -83,6 +83,8 @@ paths:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -113,6 +115,8 @@ paths:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -136,6 +140,8 @@ paths:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -163,6 +169,8 @@ paths:
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Subject'
@@ -191,6 +199,10 @@ paths:
       parameters:
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/stop_on_error'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
@@ -521,6 +533,28 @@ paths:
           content:
             application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/answer:
+    post:
+      operationId: proveAnswer
+      summary: Read with a proof of each entry, and a signature that the result is complete
+      description: The proof shows no other entry; see docs/reference/format/answer.md.
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/If-Position'
+      requestBody:
+        required: true
+        content:
+          application/vnd.scribe.answer: {schema: {type: string, format: binary}}
+      responses:
+        '200':
+          description: The signed answer.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/vnd.scribe.answer: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/proof/extract:
     post:
       operationId: proveExtract
@@ -631,6 +665,7 @@ paths:
       operationId: proveAccess
       summary: Prove the definition of the caller's access key
       parameters:
+        - {name: if_limited, in: query, description: Prove only an access key with prefixes., schema: {$ref: '#/components/schemas/Flag'}}
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
       responses:
@@ -641,6 +676,7 @@ paths:
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/AccessProof'}}
+        '204': {description: 'With if_limited, the caller has no prefixes.'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/proof/range:
     get:
@@ -1635,6 +1671,8 @@ paths:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -1663,6 +1701,8 @@ paths:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/If-Match'
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
@@ -1749,9 +1789,14 @@ components:
     wait:
       {name: wait, in: query, schema: {type: string, enum: [checkpoint]},
        description: Respond only once a signed checkpoint covers the write.}
+    prove:
+      {name: prove, in: query, schema: {type: string, enum: [encrypted, entries, signed, state]},
+       description: 'Add proofs to the receipt; see docs/reference/format/answer.md. Among streams, only a list of writes has proofs.'}
+    write_view:
+      {name: view, in: query, schema: {type: string}, description: "With prove=state, the client's view in unpadded base64url."}
     write_since:
       {name: since, in: query, schema: {type: integer, format: int64, minimum: 0},
-       description: "With wait, add the consistency proof between this size and the receipt's checkpoint, unless this node has fewer entries."}
+       description: "With wait or prove, add the consistency proof between this size and the receipt's checkpoint, unless this node has fewer entries."}
     limit:
       {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1},
        description: The number of entries per page. The default is 100 and the maximum 10000. NDJSON has no default.}
@@ -1899,7 +1944,7 @@ components:
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
-        evidence_too_large, period_not_provable, proof_unavailable, index_not_found, index_building, index_conflict,
+        evidence_too_large, period_not_provable, proof_unavailable, cannot_sign, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
@@ -1984,6 +2029,8 @@ components:
         proof: {type: string, nullable: true}
         proof_missing: {type: string}
         proof_missing_code: {type: string}
+        answer: {type: string, format: byte}
+        state: {type: string, format: byte}
         consistency: {type: array, items: {$ref: '#/components/schemas/Hash'}}
     Operation:
       type: object
@@ -2064,6 +2111,8 @@ components:
         checkpoint: {type: string, nullable: true}
         checkpoint_missing: {type: string}
         checkpoint_missing_code: {type: string}
+        answer: {type: string, format: byte}
+        state: {type: string, format: byte}
         consistency: {type: array, items: {$ref: '#/components/schemas/Hash'}}
     Entry:
       type: object

@@ -12,12 +12,18 @@ import (
 
 // proveAccess serves /v1/proof/access: the entry that defines the caller's access key, and the
 // record of the ledger's first access key, which identifies the reserved prefix. With these two
-// proofs, a client can distinguish a real restriction of its access key from a 403 that a proxy has
-// forged.
+// proofs, a client can distinguish a real restriction of its access key from one that a server
+// only claims.
 func (h kvHandler) proveAccess(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
+	}
+	if ifLimited, err := q.getBool("if_limited"); err != nil {
+		return err
+	} else if ifLimited && !c.auth.hasPrefixes() { // This needs no proof, because it leads to the stronger proofs.
+		c.resp.send(http.StatusNoContent, nil)
+		return nil
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
@@ -37,11 +43,12 @@ func (h kvHandler) proveAccess(c *call) error {
 	if err != nil {
 		return err
 	}
-	ownProof, err := portableProof(h.backend, own.Key, own.Seq, c.read.awaitCheckpoint)
+	cover := new(checkpointWait).cover(c)
+	ownProof, err := portableProof(h.backend, own.Key, own.Seq, cover)
 	if err != nil {
 		return err
 	}
-	firstProof, err := portableProof(h.backend, first.Key, first.Seq, c.read.awaitCheckpoint)
+	firstProof, err := portableProof(h.backend, first.Key, first.Seq, cover)
 	if err != nil {
 		return err
 	}

@@ -1,10 +1,13 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -16,6 +19,21 @@ import (
 type checkpointWait struct {
 	isWanted bool   // the query has wait=checkpoint
 	since    uint64 // the size to prove consistency with; 0 for none
+	// prove and view select the proofs of a writeProof.
+	prove  string
+	view   *stateproof.Held // may be nil
+	signed sign.Signed      // the checkpoint of the proofs so far
+}
+
+// cover keeps the proofs of one response under one checkpoint if it can, so that the client needs only
+// one consistency proof.
+func (w *checkpointWait) cover(c *call) ledger.Cover {
+	return func(seq uint64) (_ sign.Signed, err error) {
+		if w.signed.Size <= seq {
+			w.signed, err = c.read.awaitCheckpoint(seq)
+		}
+		return w.signed, err
+	}
 }
 
 func (q *query) parseCheckpointWait() (w checkpointWait, err error) {
@@ -26,27 +44,40 @@ func (q *query) parseCheckpointWait() (w checkpointWait, err error) {
 	if w.isWanted = ok; ok && what != "checkpoint" {
 		return w, badRequest("wait must be checkpoint or be omitted")
 	}
-	if w.since, ok, err = q.getUint("since"); err == nil && ok && !w.isWanted {
-		err = badRequest("since requires wait=checkpoint")
+	if w.prove, ok, err = q.get("prove"); err != nil || ok && !slices.Contains([]string{"encrypted", "entries", "signed", "state"}, w.prove) {
+		return w, cmp.Or[error](err, badRequest("prove must be encrypted, entries, signed or state"))
 	}
+	if w.since, ok, err = q.getUint("since"); err != nil || ok && !w.isWanted && w.prove == "" {
+		return w, cmp.Or[error](err, badRequest("since requires wait=checkpoint or prove"))
+	}
+	w.view, err = q.parseView()
 	return w, err
 }
 
-// appendEntryProof adds the proof of a newly written entry to the receipt at the end of dst. The
+// appendEntryProofs adds the requested proofs of a put or delete to the receipt at the end of dst. The
 // entry is durable even without a proof, so a failure is reported in the receipt and not as an
 // error.
-func (h kvHandler) appendEntryProof(c *call, dst []byte, key []byte, seq, since uint64) []byte {
-	var signed sign.Signed
-	text, err := portableProof(h.backend, key, seq, func(seq uint64) (_ sign.Signed, err error) {
-		signed, err = c.read.awaitCheckpoint(seq)
-		return signed, err
-	})
+func (h kvHandler) appendEntryProofs(c *call, dst []byte, s *singleWrite, rc *ledger.Receipt) []byte {
+	if s.wait == nil {
+		return dst
+	}
+	if dst = c.appendWriteProof(dst, s.wait, &s.cmd, rc); !s.wait.isWanted {
+		return dst
+	}
+	text, err := h.receiptProof(c, s.wait, s.ops[0].Key, rc.FirstSeq)
 	if err == nil {
-		_, note, _ := strings.Cut(text, "\n\n")
-		text += trust.ChainLine(note, h.keyChanges.load(h.backend))
-		dst = c.appendConsistency(dst, since, signed.Size)
+		dst = c.appendConsistency(dst, s.wait.since, s.wait.signed.Size)
 	}
 	return c.appendOptionalField(dst, "proof", text, err)
+}
+
+// receiptProof returns the portable proof of a newly written entry, with the chain of signing keys.
+func (h kvHandler) receiptProof(c *call, wait *checkpointWait, key []byte, seq uint64) (string, error) {
+	text, err := portableProof(h.backend, key, seq, wait.cover(c))
+	if err != nil {
+		return "", err
+	}
+	return text + trust.ChainLine(wait.signed.Note, h.keyChanges.load(h.backend)), nil
 }
 
 // appendConsistency adds the consistency proof between two sizes to the JSON object at the end of dst.
@@ -98,11 +129,11 @@ func (k *keyChangeCache) load(from keyChangeReader) []string {
 	return notes
 }
 
-// appendCheckpoint is like appendEntryProof for a batch, whose entries share one checkpoint.
-func (h kvHandler) appendCheckpoint(c *call, dst []byte, rc *ledger.Receipt, since uint64) []byte {
-	signed, err := c.read.awaitCheckpoint(rc.FirstSeq + max(rc.Count, 1) - 1)
+// appendCheckpoint is like appendEntryProofs for a batch, whose entries share one checkpoint.
+func (h kvHandler) appendCheckpoint(c *call, dst []byte, rc *ledger.Receipt, wait *checkpointWait) []byte {
+	signed, err := wait.cover(c)(rc.FirstSeq + max(rc.Count, 1) - 1)
 	if err == nil {
-		dst = c.appendConsistency(dst, since, signed.Size)
+		dst = c.appendConsistency(dst, wait.since, signed.Size)
 	}
 	return c.appendOptionalField(dst, "checkpoint", signed.Note, err)
 }

@@ -50,7 +50,7 @@ func (h proofHandler) readStateOptions(c *call) (opts ledger.StateProofOptions, 
 	if err != nil {
 		return opts, err
 	}
-	if opts.Request, err = readStateRequest(c); err != nil {
+	if opts.Request, err = readProofRequest(c, stateproof.MediaType, stateproof.ParseRequest); err != nil {
 		return opts, err
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
@@ -61,14 +61,18 @@ func (h proofHandler) readStateOptions(c *call) (opts ledger.StateProofOptions, 
 			badRequest("the minimum size of the checkpoint must not exceed the size of the ledger, which is "+strconv.FormatUint(n, 10)))
 	}
 	opts.Bytes, opts.Values, opts.Lagging = h.opt.MaxPageBytes/2, opts.Values && c.auth.canReadValues(), c.read.localOnly
-	isScan := isStateScan(&opts.Request)
-	opts.Progress = func(size ledger.EvidenceSize) error {
+	opts.Progress = c.proofProgress(isStateScan(&opts.Request))
+	return opts, nil
+}
+
+// proofProgress returns a function that charges for the memory of a proof, and lets a scan take turns.
+func (c *call) proofProgress(isScan bool) func(ledger.EvidenceSize) error {
+	return func(size ledger.EvidenceSize) error {
 		if err := c.chargeStateProof(size); err != nil || !isScan {
 			return err
 		}
 		return c.turn.yield()
 	}
-	return opts, nil
 }
 
 func isStateScan(r *stateproof.Request) bool {
@@ -99,7 +103,7 @@ func (h proofHandler) proveState(c *call) error {
 	if node, ok := h.backend.(capability.WriteCounter); ok && opts.Following > 0 {
 		node.CountWaitingWrites(opts.Following)
 	}
-	p, err := h.buildStateProof(c, prover, opts)
+	p, err := h.buildStateProof(c, prover, opts, c.read.signedCheckpointFor)
 	if err != nil {
 		return stateProofError(err)
 	}
@@ -123,17 +127,17 @@ func (h proofHandler) parseFollowing(c *call, asOf uint64) (uint64, error) {
 // the plaintext of the values, and the encoding of both.
 func stateProofMemory(size ledger.EvidenceSize) int { return 2 * (size.LeafBytes + size.ValueBytes) }
 
-func readStateRequest(c *call) (r stateproof.Request, _ error) {
-	if c.req.Header.Get("Content-Type") != stateproof.MediaType {
+func readProofRequest[Request any](c *call, mediaType string, parse func([]byte) (Request, error)) (r Request, _ error) {
+	if c.req.Header.Get("Content-Type") != mediaType {
 		return r, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
-			detail: "the Content-Type of a request for a state proof must be " + stateproof.MediaType}
+			detail: "the Content-Type of this request must be " + mediaType}
 	}
 	body, err := c.body.readAll(stateproof.MaxRequestBytes, stateRequestTooLarge)
 	if err != nil {
 		return r, err
 	}
 	c.body.unread = false
-	if r, err = stateproof.ParseRequest(body); err != nil {
+	if r, err = parse(body); err != nil {
 		return r, badRequest(err.Error())
 	}
 	return r, nil
@@ -141,18 +145,18 @@ func readStateRequest(c *call) (r stateproof.Request, _ error) {
 
 func stateRequestTooLarge() error {
 	return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge,
-		detail: "a request for a state proof can have at most " + strconv.Itoa(stateproof.MaxRequestBytes) + " bytes; ask for fewer keys"}
+		detail: "a request for a proof can have at most " + strconv.Itoa(stateproof.MaxRequestBytes) + " bytes; ask for fewer keys"}
 }
 
 // buildStateProof builds a proof. If its tail would be too long, it first has the entries sorted.
-func (h proofHandler) buildStateProof(c *call, prover StateProver, opts ledger.StateProofOptions) (*ledger.StateProof, error) {
+func (h proofHandler) buildStateProof(c *call, prover StateProver, opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {
 	opts.MaxTail = longTail
 	if !opts.Lagging && h.canRecordTree() {
 		// A client that proves many writes already holds most of the tail.
 		opts.MaxTail = min(shortTail+16*int(opts.Following), longTail)
 	}
 	size := h.backend.NextSeq()
-	p, err := prover.ProveState(opts, c.read.signedCheckpointFor)
+	p, err := prover.ProveState(opts, cover)
 	if !errors.Is(err, ledger.ErrLongTail) || opts.Lagging {
 		return p, err
 	}
@@ -164,7 +168,7 @@ func (h proofHandler) buildStateProof(c *call, prover StateProver, opts ledger.S
 		return nil, err
 	}
 	opts.MaxTail = longTail
-	return prover.ProveState(opts, c.read.signedCheckpointFor)
+	return prover.ProveState(opts, cover)
 }
 
 // signedCheckpointFor is like checkpointFor, but never selects an unsigned checkpoint, and requests no
@@ -179,19 +183,29 @@ func (rs *readState) signedCheckpointFor(seq uint64) (sign.Signed, error) {
 	return rs.awaitCheckpoint(seq)
 }
 
-// sendStateProof adds the position and the values to p, and sends it.
-func sendStateProof(c *call, p *ledger.StateProof) (err error) {
+// completeProof adds the position and the values to p.
+func (c *call) completeProof(p *ledger.StateProof) (err error) {
 	if p.LastLeaf != (merkle.Hash{}) && c.read.issuesPositions() {
-		p.Position = string(position.After(p.Size-1, p.LastLeaf).AppendTo(c.resp.out[:0]))
+		p.Position = position.After(p.Size-1, p.LastLeaf).String()
 	}
-	if p.Values, err = c.subjects.provenValues(p.Puts); err != nil {
+	p.Values, err = c.subjects.provenValues(p.Puts)
+	return err
+}
+
+// sendStateProof completes p and sends it.
+func sendStateProof(c *call, p *ledger.StateProof) error {
+	if err := c.completeProof(p); err != nil {
 		return err
 	}
-	c.resp.out = p.Append(c.resp.out[:0])
+	return c.sendProof(stateproof.MediaType, p.Append)
+}
+
+func (c *call) sendProof(mediaType string, appendTo func([]byte) []byte) error {
+	c.resp.out = appendTo(c.resp.out[:0])
 	if err := c.resp.reserveOut(); err != nil {
 		return err
 	}
-	c.resp.head.add("Content-Type", stateproof.MediaType)
+	c.resp.head.add("Content-Type", mediaType)
 	c.resp.send(http.StatusOK, c.resp.out)
 	return nil
 }

@@ -29,6 +29,7 @@ func paramsOf(method, path string) []string {
 		version    = " seq as_of_seq as_of_time"
 		conditions = " from_time to_time op where filter json subject_id"
 		filters    = " prefix keys_only" + conditions
+		proofs     = " wait since prove view"
 		page       = " limit cursor"
 	)
 	if method == http.MethodHead {
@@ -37,12 +38,12 @@ func paramsOf(method, path string) []string {
 	return strings.Fields(map[string]string{
 		"GET /v1/kv/*key":              "proof stored" + version + fresh,
 		"POST /v1/get":                 "as_of_seq as_of_time json max_value_size" + fresh,
-		"PUT /v1/kv/*key":              "wait since",
-		"PUT /v1/erasable/*key":        "wait since",
-		"DELETE /v1/kv/*key":           "wait since",
-		"POST /v1/batch":               "wait since",
+		"PUT /v1/kv/*key":              proofs,
+		"PUT /v1/erasable/*key":        proofs,
+		"DELETE /v1/kv/*key":           proofs,
+		"POST /v1/batch":               proofs,
 		"POST /v1/admin/keystore/loss": "dry_run whole_store",
-		"POST /v1/stream":              "stop_on_error",
+		"POST /v1/stream":              "stop_on_error" + proofs,
 		"GET /v1/history/*key":         "before values as_of_seq as_of_time" + conditions + page + fresh,
 		"GET /v1/range":                "start end reverse as_of_seq as_of_time index_rows" + filters + page + fresh,
 		"GET /v1/index":                fresh,
@@ -58,7 +59,8 @@ func paramsOf(method, path string) []string {
 		"GET /v1/proof/history/*key":   "as_of limit" + version + fresh,
 		"GET /v1/proof/erasure/:id":    fresh,
 		"GET /v1/admin/subjects":       page + fresh,
-		"GET /v1/proof/access":         fresh,
+		"GET /v1/proof/access":         "if_limited" + fresh,
+		"POST /v1/proof/answer":        fresh,
 		"GET /v1/proof/range":          "prefix start end as_of as_of_seq as_of_time compact" + page + fresh,
 		"GET /v1/proof/evidence":       "extract total prefix start end history values as_of_time from_time to_time",
 		"GET /v1/proof/index/:name":    "extract total eq from to history values as_of as_of_seq as_of_time limit reverse start end supplement view current" + fresh,

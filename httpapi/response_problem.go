@@ -39,6 +39,7 @@ const (
 	codeHistoryChanged    = "history_changed"
 	codeEvidenceTooLarge  = "evidence_too_large"
 	codePeriod            = "period_not_provable"
+	codeCannotSign        = "cannot_sign"
 	codeProofUnavailable  = "proof_unavailable"
 	codeIndexNotFound     = "index_not_found"
 	codeIndexBuilding     = "index_building"
@@ -95,7 +96,7 @@ type problem struct {
 	balance   string // before a rejected add, if that is an integer
 	allow     string // Allow header of a 405
 	size      int    // value size, for the Content-Range of a 416
-	closeConn bool   // the body was not fully read, so close the connection after responding
+	closeConn bool   // close the connection after responding, for example because the body was not read
 	cause     error  // logged, but not sent to the client
 	// retryAfter is how long the client should wait, if known. Statuses that always have
 	// Retry-After use one second.
@@ -321,6 +322,8 @@ func (p *problem) title() string {
 		return "The evidence is too large"
 	case codePeriod:
 		return "The period cannot be proven"
+	case codeCannotSign:
+		return "This server cannot sign answers"
 	case codeProofUnavailable:
 		return "No state proof is available"
 	case codeIndexNotFound:

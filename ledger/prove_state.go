@@ -311,9 +311,15 @@ func (p *StateProof) addRecords(x *excerpt, held *stateproof.Held) {
 	}
 }
 
-// completeState sorts the lists of p and removes their duplicates. It then proves the entries and the
-// consistency with the client's pin, and sets p.LastLeaf.
-func (pr *prover) completeState(p *StateProof, held *stateproof.Held, signed *sign.Signed) (err error) {
+// completeState is like completeProof, and also sets p.LastLeaf.
+func (pr *prover) completeState(p *StateProof, held *stateproof.Held, signed *sign.Signed) error {
+	pr.setLastLeaf(p)
+	return pr.completeProof(p, held, signed)
+}
+
+// completeProof sorts the lists of p and removes their duplicates. It then proves the entries and the
+// consistency with the client's pin.
+func (pr *prover) completeProof(p *StateProof, held *stateproof.Held, signed *sign.Signed) (err error) {
 	slices.SortFunc(p.Puts, func(x, y Entry) int { return cmp.Compare(x.Seq, y.Seq) })
 	p.Puts = slices.CompactFunc(p.Puts, func(x, y Entry) bool { return x.Seq == y.Seq })
 	slices.SortFunc(p.Batches, func(x, y stateproof.Run) int { return cmp.Compare(x.First, y.First) })
@@ -329,11 +335,14 @@ func (pr *prover) completeState(p *StateProof, held *stateproof.Held, signed *si
 			return err
 		}
 	}
+	return nil
+}
+
+func (pr *prover) setLastLeaf(p *StateProof) {
 	var leaf [1]merkle.Hash
 	if p.Size > 0 && pr.ledger.ReadLeaves(p.Size-1, leaf[:]) == nil { // one unreadable entry must not fail a read of others
 		p.LastLeaf = leaf[0]
 	}
-	return nil
 }
 
 // proveEntries sorts the entries of p, adds their multi-proof, and verifies it.

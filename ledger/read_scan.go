@@ -22,7 +22,7 @@ type ScanOptions struct {
 	// not return. An error ends the scan.
 	Yield func() error
 
-	allDeletes bool // sources must skip no tombstone
+	allDeletes bool // also return the newest version of each deleted key
 }
 
 // yieldKeys is the number of deleted keys between calls of ScanOptions.Yield.
@@ -96,7 +96,7 @@ func (it *KeyIterator) settle() bool {
 	if it.entry = nil; it.view == nil || it.err != nil {
 		return false
 	}
-	if m.isOnDeleted() {
+	if !it.opts.allDeletes && m.isOnDeleted() {
 		it.skipDeleted()
 	}
 	e := m.head()

@@ -99,3 +99,32 @@ func DecodeResults(b []byte, each func(*Result) error) error {
 		r.Size, r.Principal, r.IsEncrypted = d.Uvarint(), d.bytes(), d.Bool()
 	}, func() error { return each(&r) })
 }
+
+// Proofs precedes the results of a list with the parameter prove. An empty proof is absent.
+type Proofs struct {
+	Answer, State []byte
+	Portable      []string // none, or one for each receipt of a put or delete
+}
+
+// Append appends the encoding of p to b.
+func (p *Proofs) Append(b []byte) []byte {
+	b = appendUint(wire.AppendBytes(wire.AppendBytes(b, p.Answer), p.State), uint64(len(p.Portable)))
+	for _, text := range p.Portable {
+		b = wire.AppendBytes(b, text)
+	}
+	return b
+}
+
+// CutProofs decodes the Proofs at the start of b, and returns the rest. It reports whether they are well-formed.
+func CutProofs(b []byte) (p Proofs, rest []byte, ok bool) {
+	d := &decoder{wire.NewDecoder(b)}
+	p.Answer, p.State = d.bytes(), d.bytes()
+	n := d.Uvarint()
+	for d.FailIf(n > MaxWrites); n > 0 && !d.Failed(); n-- {
+		p.Portable = append(p.Portable, string(d.bytes()))
+	}
+	if d.Failed() {
+		return Proofs{}, nil, false
+	}
+	return p, b[d.Offset():], true
+}

@@ -29,6 +29,9 @@ func (n *Node) Covering(ctx context.Context, size uint64) (sign.Signed, error) {
 	return n.signer.Covering(ctx, size)
 }
 
+// SigningKeys is like [signer.Daemon.SigningKeys].
+func (n *Node) SigningKeys() []*sign.Key { return n.signer.SigningKeys() }
+
 // CountWaitingWrites is like [signer.Daemon.CountWaitingWrites].
 func (n *Node) CountWaitingWrites(entries uint64) { n.signer.CountWaitingWrites(entries) }
 

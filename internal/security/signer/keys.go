@@ -24,6 +24,15 @@ func (d *Daemon) localSigners(state *sign.State) (own []*sign.Key, all bool) {
 	return own, len(verifiers) > 0 && len(own) == len(verifiers)
 }
 
+// SigningKeys returns the keys with which this node can sign times and answers now. It is safe for
+// concurrent use.
+func (d *Daemon) SigningKeys() (own []*sign.Key) {
+	if state := d.host.Ledger().Signing(); !state.Inherited(d.host.ClusterID) {
+		own, _ = d.localSigners(state)
+	}
+	return own
+}
+
 // privateKey returns this node's private key for a verifier key, or nil.
 func (d *Daemon) privateKey(verifier string) *sign.Key {
 	for _, k := range *d.keys.Load() {

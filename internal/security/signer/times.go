@@ -138,12 +138,11 @@ func (d *Daemon) sendConfirmedTime(c *confirmation, st *raft.Status) {
 
 // signTime signs a timestamp under the ledger's origin. It returns "" if this member cannot sign.
 func (d *Daemon) signTime(at time.Time, c tlog.Checkpoint) string {
-	state := d.host.Ledger().Signing()
-	own, _ := d.localSigners(state)
-	if len(own) == 0 || state.Inherited(d.host.ClusterID) {
+	own := d.SigningKeys()
+	if len(own) == 0 {
 		return ""
 	}
-	c.Origin = state.Origin
+	c.Origin = own[0].Origin()
 	note, err := sign.Time{Checkpoint: c, At: at}.Sign(own...)
 	if err != nil {
 		d.host.Logger.Error("cannot sign timestamp", "error", err)

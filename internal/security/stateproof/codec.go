@@ -24,7 +24,46 @@ const (
 var ErrMalformed = errors.New("malformed")
 
 // A decoder reads the types of the format.
-type decoder struct{ wire.Decoder }
+type decoder struct {
+	wire.Decoder
+	exceeded string // the limit that has failed the decoder, if any
+}
+
+func newDecoder(b []byte) *decoder { return &decoder{Decoder: wire.NewDecoder(b)} }
+
+// atMost fails if a number of things exceeds its limit.
+func (d *decoder) atMost(n, most uint64, things string) {
+	if n > most && !d.Failed() {
+		d.exceeded = fmt.Sprintf("it has %d %s, but the limit is %d", n, things, most)
+	}
+	d.FailIf(n > most)
+}
+
+// limit reads the maximum number of results of a page.
+func (d *decoder) limit() uint64 {
+	n := d.uint()
+	d.atMost(n, MaxLimit, "results per page")
+	d.FailIf(n == 0)
+	return n
+}
+
+// flags reads a byte into flags, from its least significant bit on.
+func (d *decoder) flags(flags []*bool) {
+	b := d.U8()
+	for i, flag := range flags {
+		*flag = b>>i&1 != 0
+	}
+	d.FailIf(b>>len(flags) != 0)
+}
+
+func packFlags(flags []*bool) (b byte) {
+	for i, flag := range flags {
+		b |= flagIf(*flag, 1<<i)
+	}
+	return b
+}
+
+func (d *decoder) string() string { return string(d.bytes()) }
 
 func (d *decoder) uint() uint64 {
 	start := d.Offset()
@@ -75,6 +114,9 @@ func decodeList[T any](d *decoder, minBytes int, read func(item *T, i int)) []T 
 
 // end returns an error unless the input was well-formed and has been read completely.
 func (d *decoder) end(what string) error {
+	if d.exceeded != "" {
+		return fmt.Errorf("%w %s: %s", ErrMalformed, what, d.exceeded)
+	}
 	if !d.Done() {
 		return fmt.Errorf("%w %s at byte %d", ErrMalformed, what, d.Offset())
 	}

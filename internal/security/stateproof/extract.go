@@ -85,18 +85,17 @@ func ParseExtract(r *tlog.Record) *Extract {
 		return nil
 	}
 	b, _ := base64.RawURLEncoding.AppendDecode(nil, text) // the comparison below rejects any other spelling
-	d := &decoder{wire.NewDecoder(b)}
-	str := func() string { return string(d.bytes()) }
+	d := newDecoder(b)
 	_, kind, flags := d.U8(), d.U8(), d.U8()
 	x := &Extract{Kind: ExtractKind(kind), History: flags&flagExtractHistory != 0, Reverse: flags&flagExtractReverse != 0,
 		Exact: flags&flagExtractExact != 0}
 	d.Copy(x.Nonce[:])
-	x.Scope, x.Span = decodeAtMost(d, maxPrefixes, str), Span{d.bytes(), d.bytes()}
+	x.Scope, x.Span = decodeAtMost(d, maxPrefixes, "prefixes", d.string), Span{d.bytes(), d.bytes()}
 	x.First, x.Size, x.Since, x.Until, x.Count = d.uint(), d.uint(), int64(d.BE64()), int64(d.BE64()), d.uint()
 	if d.Copy(x.Root[:]); x.Kind == ExtractQuery {
-		x.Index = str()
+		x.Index = d.string()
 		d.Copy(x.Definition[:])
-		x.Eq, x.From, x.To, x.Supplement, x.Uncovered = decodeAtMost(d, maxIndexFields, str), str(), str(), d.uint(), d.uint()
+		x.Eq, x.From, x.To, x.Supplement, x.Uncovered = decodeAtMost(d, maxIndexFields, "values of eq", d.string), d.string(), d.string(), d.uint(), d.uint()
 	}
 	if !d.Done() || !x.isValid() || x.Size > r.Seq || !bytes.Equal(x.Key(), r.Key) {
 		return nil

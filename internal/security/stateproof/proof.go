@@ -120,7 +120,7 @@ func (p *Part) append(b []byte) []byte {
 
 // Decode decodes a proof. The result aliases b. An error wraps ErrMalformed.
 func Decode(b []byte) (*Proof, error) {
-	d := &decoder{wire.NewDecoder(b)}
+	d := newDecoder(b)
 	d.FailIf(d.U8() != version)
 	p := &Proof{Checkpoint: string(d.bytes()), Consistency: d.hashes(), Position: string(d.bytes()), Size: d.uint(), Sorted: d.uint()}
 	p.Entries = decodeList(d, minRecordBytes, func(e *Entry, _ int) {

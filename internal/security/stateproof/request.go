@@ -61,6 +61,23 @@ type Held struct {
 // A Run is the seqs in [First, End).
 type Run struct{ First, End uint64 }
 
+// AppendSeq adds a seq to the end of runs.
+func AppendSeq(runs []Run, seq uint64) []Run {
+	if last := len(runs) - 1; last >= 0 && runs[last].End == seq {
+		runs[last].End++
+		return runs
+	}
+	return append(runs, Run{seq, seq + 1})
+}
+
+// CountSeqs returns the number of seqs in runs.
+func CountSeqs(runs []Run) (n uint64) {
+	for _, r := range runs {
+		n += r.End - r.First
+	}
+	return n
+}
+
 // findRun returns the run that contains seq, or the zero Run.
 func findRun(runs []Run, seq uint64) Run {
 	if i := sort.Search(len(runs), func(i int) bool { return runs[i].End > seq }); i < len(runs) && runs[i].First <= seq {
@@ -80,9 +97,9 @@ func ParseHeld(b []byte) (h Held, _ error) {
 	if len(b) == 0 {
 		return h, nil
 	}
-	d := &decoder{wire.NewDecoder(b)}
+	d := newDecoder(b)
 	h = Held{Pin: d.uint(), Runs: d.runs()}
-	d.FailIf(len(h.Runs) > maxRuns)
+	d.atMost(uint64(len(h.Runs)), maxRuns, "runs")
 	return h, d.end("view")
 }
 
@@ -114,7 +131,7 @@ func flagIf(isSet bool, flag byte) byte {
 
 // ParseRequest decodes a request and checks its limits. The result aliases b.
 func ParseRequest(b []byte) (r Request, err error) {
-	d := &decoder{wire.NewDecoder(b)}
+	d := newDecoder(b)
 	d.FailIf(d.U8() != version)
 	flags := d.U8()
 	d.FailIf(flags&^(flagValues|flagWholeLedger) != 0)
@@ -124,28 +141,25 @@ func ParseRequest(b []byte) (r Request, err error) {
 	}
 	key := func() []byte {
 		k := d.bytes()
-		d.FailIf(len(k) == 0 || len(k) > tlog.MaxKeyBytes)
+		d.atMost(uint64(len(k)), tlog.MaxKeyBytes, "bytes in a key")
+		d.FailIf(len(k) == 0)
 		return k
 	}
-	limit := func() uint64 {
-		n := d.uint()
-		d.FailIf(n == 0 || n > MaxLimit)
-		return n
-	}
-	r.Keys = decodeAtMost(d, MaxKeys, key)
-	r.Ranges = decodeAtMost(d, MaxRanges, func() Range {
+	r.Keys = decodeAtMost(d, MaxKeys, "keys", key)
+	r.Ranges = decodeAtMost(d, MaxRanges, "ranges", func() Range {
 		flags := d.U8()
-		x := Range{Span{d.bytes(), d.bytes()}, limit(), flags == flagReverse}
-		d.FailIf(flags > flagReverse || x.isEmpty() || max(len(x.Start), len(x.End)) > tlog.MaxKeyBytes+1)
+		x := Range{Span{d.bytes(), d.bytes()}, d.limit(), flags == flagReverse}
+		d.atMost(uint64(max(len(x.Start), len(x.End))), tlog.MaxKeyBytes+1, "bytes in a bound of a range")
+		d.FailIf(flags > flagReverse || x.isEmpty())
 		return x
 	})
-	r.Histories = decodeAtMost(d, MaxRanges, func() History { return History{key(), limit()} })
+	r.Histories = decodeAtMost(d, MaxRanges, "histories", func() History { return History{key(), d.limit()} })
 	return r, d.end("request")
 }
 
-func decodeAtMost[T any](d *decoder, most uint64, read func() T) (items []T) {
+func decodeAtMost[T any](d *decoder, most uint64, things string, read func() T) (items []T) {
 	n := d.uint()
-	for d.FailIf(n > most); n > 0 && !d.Failed(); n-- {
+	for d.atMost(n, most, things); n > 0 && !d.Failed(); n-- {
 		items = append(items, read())
 	}
 	return items

@@ -17,8 +17,13 @@ type State struct {
 	tail      []*knownEntry // from the end of the segments up to Size
 	later     []*knownEntry // those that the checkpoint covers, from Size on
 	uncovered uint64        // the entries below it are in no segment of the proof
-	values    []Value
-	batches   []Run
+	Contents
+}
+
+// Contents holds what a proof offers beside its records.
+type Contents struct {
+	values  []Value
+	batches []Run
 }
 
 // MaxFollowing limits the entries after its state that a proof shows on request.
@@ -118,7 +123,7 @@ func (s *State) Latest() (latest *tlog.Record) {
 
 // ClaimedValue returns what the proof offers as the value of entry seq, or nil. The caller must check
 // it against the entry's record.
-func (s *State) ClaimedValue(seq uint64) *Value {
+func (s *Contents) ClaimedValue(seq uint64) *Value {
 	i, ok := slices.BinarySearchFunc(s.values, seq, func(v Value, seq uint64) int { return cmp.Compare(v.Seq, seq) })
 	if !ok {
 		return nil
@@ -127,4 +132,4 @@ func (s *State) ClaimedValue(seq uint64) *Value {
 }
 
 // ClaimedBatch returns the seqs of the batch of entry seq, or the zero Run. No hash covers them.
-func (s *State) ClaimedBatch(seq uint64) Run { return findRun(s.batches, seq) }
+func (s *Contents) ClaimedBatch(seq uint64) Run { return findRun(s.batches, seq) }

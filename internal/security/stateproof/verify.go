@@ -22,7 +22,7 @@ func (v View) verify(p *Proof, c tlog.Checkpoint, verifyPart func(View, *State, 
 	if err != nil {
 		return nil, v, fmt.Errorf("ledger tree: %w", err)
 	}
-	s := &State{Size: p.Size, Segments: make([]Segment, len(p.Parts)), uncovered: p.Sorted, values: p.Values, batches: p.Batches}
+	s := &State{Size: p.Size, Segments: make([]Segment, len(p.Parts)), uncovered: p.Sorted, Contents: Contents{p.Values, p.Batches}}
 	if s.tail, err = known.run(p.Sorted, p.Size); err != nil {
 		return nil, v, err
 	}

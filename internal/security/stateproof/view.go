@@ -78,7 +78,7 @@ func (v View) with(p *Proof, c tlog.Checkpoint) (View, error) {
 		return v, err
 	}
 	all = append(all, v.entries...)
-	slices.SortStableFunc(all, func(a, b *knownEntry) int { return cmp.Compare(a.Seq, b.Seq) })
+	slices.SortStableFunc(all, compareSeqs)
 	return View{entries: slices.CompactFunc(all, func(a, b *knownEntry) bool { return a.Seq == b.Seq })}, nil
 }
 
@@ -128,13 +128,16 @@ func (v View) pruned(sorted uint64, parts []Segment) View {
 			out.entries = append(out.entries, e)
 		}
 	}
-	out.entries = out.entries[max(0, len(out.entries)-maxRuns):]
-	for _, e := range out.entries {
-		if last := len(out.runs) - 1; last >= 0 && out.runs[last].End == e.Seq {
-			out.runs[last].End++
-		} else {
-			out.runs = append(out.runs, Run{e.Seq, e.Seq + 1})
-		}
-	}
-	return out
+	return viewOf(out.entries, maxRuns)
 }
+
+// viewOf returns the view of the last entries, up to a limit.
+func viewOf(entries []*knownEntry, most int) View {
+	v := View{entries: entries[max(0, len(entries)-most):]}
+	for _, e := range v.entries {
+		v.runs = AppendSeq(v.runs, e.Seq)
+	}
+	return v
+}
+
+func compareSeqs(a, b *knownEntry) int { return cmp.Compare(a.Seq, b.Seq) }

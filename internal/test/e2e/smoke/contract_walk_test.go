@@ -59,7 +59,7 @@ func TestContract(t *testing.T) {
 
 func (c *contract) walkValues(route string) {
 	key := route + "v"
-	put := c.send(201, "PUT "+key+"?wait=checkpoint&since=1 hello", "Content-Type", "text/plain", "If-None-Match", "*", "Idempotency-Key", key)
+	put := c.send(201, "PUT "+key+"?wait=checkpoint&since=1&prove=state&view= hello", "Content-Type", "text/plain", "If-None-Match", "*", "Idempotency-Key", key)
 	seq, tag := put.Header.Get("X-Scribe-Seq"), put.Header.Get("ETag")
 	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh, "proof=1", "stored=1"} {
 		c.send(200, "GET "+key+"?"+query).WantBody("hello")
@@ -71,7 +71,7 @@ func (c *contract) walkValues(route string) {
 	c.send(404, "GET "+key+"?seq=999")
 	c.send(412, "PUT "+key, "If-None-Match", "*")
 	c.send(422, "PUT "+key, "Idempotency-Key", key)
-	c.send(200, "DELETE "+key+"?wait=checkpoint&since=1", "If-Match", tag)
+	c.send(200, "DELETE "+key+"?wait=checkpoint&since=1&prove=state&view=", "If-Match", tag)
 	c.send(404, "DELETE "+key)
 	c.send(404, "GET "+key)
 }
@@ -80,7 +80,7 @@ func (c *contract) walkWrites() {
 	c.send(201, `PUT /v1/kv/a/1 {"user":{"id":42}}`)
 	c.send(201, "PUT /v1/kv/%FF \xfe", "Content-Type", "application/octet-stream")
 	c.send(400, "PUT /v1/kv/")
-	c.send(201, `POST /v1/batch?wait=checkpoint&since=1 {"ops":[{"op":"put","key":"b","value":"1","content_type":"text/plain","if_none_match":"*"},`+
+	c.send(201, `POST /v1/batch?wait=checkpoint&since=1&prove=state&view= {"ops":[{"op":"put","key":"b","value":"1","content_type":"text/plain","if_none_match":"*"},`+
 		`{"op":"put","key_b64":"/w==","value_b64":"/g=="}]}`)
 	c.send(412, `POST /v1/batch {"ops":[{"op":"delete","key":"b","if_match":0}]}`)
 	c.send(200, `POST /v1/batch {"ops":[{"op":"check","prefix":"none/","unchanged_since":0}]}`)
@@ -89,7 +89,7 @@ func (c *contract) walkWrites() {
 	c.send(201, "POST /v1/batch \x01\x01c\x01v", "Content-Type", "application/x-scribe-batch")
 	member := c.node.Member
 	c.node.Member = false // a stream accepts no Idempotency-Key header and reports leader changes in its body
-	c.send(200, `POST /v1/stream?stop_on_error=1 {"op":"put","key":"s","value":"1","idempotency_key":"s"}`+"\n"+
+	c.send(200, `POST /v1/stream?stop_on_error=1&wait=checkpoint&since=1&prove=state&view= {"op":"put","key":"s","value":"1","idempotency_key":"s"}`+"\n"+
 		`{"op":"delete","key":"none"}`+"\n", "Content-Type", walkLines)
 	c.node.Member = member
 	c.send(200, "GET /v1/idempotency/s")
@@ -216,7 +216,7 @@ func (c *contract) walkQueries() {
 
 // walkSubjects erases a subject, and returns its id.
 func (c *contract) walkSubjects() string {
-	c.send(201, "PUT /v1/erasable/p/1?wait=checkpoint&since=1 hello", "Content-Type", "text/plain", "X-Scribe-Subject", "ann")
+	c.send(201, "PUT /v1/erasable/p/1?wait=checkpoint&since=1&prove=state&view= hello", "Content-Type", "text/plain", "X-Scribe-Subject", "ann")
 	c.send(201, `POST /v1/batch {"ops":[{"op":"put","key":"p/2","value":"v","subject":"ben"}]}`)
 	id := c.send(200, "GET /v1/kv/p/1").Header.Get("X-Scribe-Subject-Id")
 	read := func() {
@@ -315,6 +315,9 @@ func (c *contract) walkAccess() {
 	c.send(200, "GET /v1/entries", writer...)
 	state := stateproof.Request{Keys: [][]byte{[]byte("b")}}
 	c.send(200, "POST /v1/proof/extract?"+walkFresh+" "+string(state.Append(nil)), append(writer, "Content-Type", stateproof.MediaType)...)
+	answer := stateproof.AnswerRequest{Question: &stateproof.Question{Kind: stateproof.AskRange, Stale: true, Limit: 1}}
+	c.send(200, "POST /v1/proof/answer?"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
+	c.send(204, "GET /v1/proof/access?if_limited=1", admin...)
 	c.send(200, "GET /v1/proof/changes?prefix=b&from=0&at_least=1&view=&"+walkFresh, writer...)
 	c.send(200, "GET /v1/proof/changes?as_of_time=2020-01-01T00:00:00Z", writer...)
 	tenant := bearer(c.send(201, `POST /v1/admin/keys {"name":"shop","tenant":"shop","append_only":true,"manage_subjects":true}`, admin...))

@@ -1,0 +1,163 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
+	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// cannotSign returns the problem that sends a client to another node. The connection is closed, so that a
+// load balancer chooses again.
+func cannotSign() *problem {
+	return &problem{status: http.StatusConflict, code: codeCannotSign, closeConn: true,
+		detail: "this server does not have the ledger's signing key, so it cannot sign an answer; ask a member that has it"}
+}
+
+// proveAnswer serves POST /v1/proof/answer.
+func (h proofHandler) proveAnswer(c *call) error {
+	c.body.unread = true // until the body has been read
+	params, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	r, err := readProofRequest(c, stateproof.AnswerMediaType, stateproof.ParseAnswerRequest)
+	if err != nil {
+		return err
+	}
+	q, began := cmp.Or(r.Question, new(stateproof.Question)), c.auth.clusterTime()
+	if err := c.auth.checkQuestion(q); err != nil {
+		return err
+	}
+	if !q.Stale || q.AtLeast > h.backend.NextSeq() {
+		params = query{} // The signature does not cover the parameters, so they alone allow no stale read.
+	}
+	if err := c.read.awaitConsistency(&params); err != nil {
+		return err
+	}
+	opts := ledger.AnswerOptions{AnswerRequest: r, Lagging: c.read.localOnly || c.read.age.Measured, Bytes: h.opt.MaxPageBytes / 2}
+	if q.Kind == stateproof.AskQuery {
+		if err := h.prepareQuery(c, &opts); err != nil {
+			return err
+		}
+	}
+	isScan := q.Kind > stateproof.AskKeys || len(q.Keys)+int(stateproof.CountSeqs(r.Included)) > maxPointKeys
+	opts.Progress = c.proofProgress(isScan)
+	defer c.usage.expansion.release()
+	a, err := c.buildAnswer(opts, began, func(seq uint64) (sign.Signed, error) {
+		signed, err := c.read.awaitCheckpoint(seq)
+		if err == nil && isScan { // a turn must not include the wait for a signature
+			err = c.admitScan()
+		}
+		return signed, err
+	})
+	if err != nil {
+		return err
+	}
+	return c.sendProof(stateproof.AnswerMediaType, a.Append)
+}
+
+// checkQuestion returns the error of a plain read for a key or an index that the caller cannot ask about.
+func (az *authorization) checkQuestion(q *stateproof.Question) error {
+	keys := q.Keys
+	if q.Kind == stateproof.AskHistory {
+		keys = []stateproof.KeyAt{{Key: string(q.Key)}}
+	}
+	for _, k := range keys {
+		if err := cmp.Or(request.CheckKeyLength(len(k.Key), ledger.MaxKeyBytes), az.checkKey([]byte(k.Key))); err != nil {
+			return err
+		}
+	}
+	if q.Kind == stateproof.AskQuery && !az.canReadValues() {
+		return forbidden("a query requires an access key that can read values")
+	}
+	return nil
+}
+
+// prepareQuery sets opts.Index and opts.Query.
+func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions) error {
+	q := opts.Question
+	x, err := findReadyIndex(c, h.backend.Indexes(), q.Index)
+	if err != nil {
+		return err
+	}
+	terms := index.Query{Eq: q.Eq, From: q.From, To: q.To}
+	rows, err := x.PortableSpan(terms)
+	switch {
+	case err != nil:
+		return badRequest(err.Error())
+	case len(q.Cursor) == 0:
+	case !rows.Contains(q.Cursor):
+		return badRequest("the cursor belongs to another query; if the index was created again, restart the query")
+	case q.Reverse:
+		rows.End = q.Cursor
+	default:
+		rows.Start = q.Cursor
+	}
+	reach := x.Reach(terms)
+	opts.Index, opts.Query = x.Definition, func(size uint64) (ledger.QueryExtractOptions, error) {
+		page := ledger.QueryExtractOptions{Limit: int(q.Limit), Bytes: opts.Bytes, Query: ledger.IndexQuery{Index: x.Definition, Span: rows,
+			Supplement: x.Supplement, Reach: reach.Results, Size: h.backend.NextSeq(), AsOf: size - 1, History: q.Superseded, Reverse: q.Reverse,
+			Prefixes: c.auth.scope(), KeysOnly: true, MaxWork: maxQueryWork, Yield: c.turn.yield}}
+		if !x.Supplement.Exists || len(q.Cursor) > 0 {
+			return page, nil
+		}
+		count, err := countUncovered(c, h.backend, page.Query, reach.Uncovered)
+		if err == nil {
+			page.Uncovered, page.IsExact = uint64(count.uncovered), count.isExact
+		}
+		return page, err
+	}
+	return nil
+}
+
+// buildAnswer answers a request within the caller's rights. Unless it is lagging, this node must have
+// every relevant write that was acknowledged before began.
+func (c *call) buildAnswer(opts ledger.AnswerOptions, began time.Time, cover ledger.Cover) (*stateproof.Answer, error) {
+	node, ok := c.backend.(capability.AnswerSigner)
+	if !ok {
+		return nil, cannotSign()
+	}
+	keys := node.SigningKeys()
+	if len(keys) == 0 && opts.Question != nil {
+		wait, cancel := c.req.waitContext()
+		defer cancel()
+		if _, err := c.backend.Covering(wait, 0); err != nil { // A new or restored ledger is about to get its key.
+			return nil, err
+		}
+		if keys = node.SigningKeys(); len(keys) == 0 {
+			return nil, cannotSign()
+		}
+	}
+	if err := c.read.awaitSignedIfEmpty(); err != nil {
+		return nil, err
+	}
+	opts.Scope, opts.Values = c.auth.scope(), c.auth.canReadValues()
+	found, err := node.Ledger().ProveAnswer(opts, cover)
+	if err == nil {
+		err = c.completeProof(&found.Proof)
+	}
+	if err != nil {
+		return nil, err
+	}
+	a, s := &stateproof.Answer{Proof: &found.Proof.Proof}, &found.Statement
+	if s.Question == nil {
+		return a, nil
+	}
+	// The keys can have changed during the wait for the checkpoint.
+	if keys = node.SigningKeys(); len(keys) == 0 || keys[0].Origin() != s.Checkpoint.Origin {
+		return nil, cannotSign()
+	}
+	if !opts.Lagging {
+		s.Time = began.UnixMicro()
+	}
+	a.Claim = s.Claim.Append(nil, s.Question.Kind)
+	a.Signatures, err = sign.Answer(s.Append(nil), keys...)
+	return a, err
+}

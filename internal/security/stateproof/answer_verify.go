@@ -1,0 +1,142 @@
+package stateproof
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Entries holds the puts and deletes that an answer proves.
+type Entries struct {
+	Contents
+	bySeq map[uint64]*tlog.Record
+}
+
+// At returns the record of entry seq, or nil.
+func (e *Entries) At(seq uint64) *tlog.Record { return e.bySeq[seq] }
+
+// VerifyEntries is like Verify for the proof in an answer. Its views hold only segment records.
+func (v View) VerifyEntries(p *Proof, c tlog.Checkpoint) (*Entries, View, error) {
+	if p.Size > c.Size || p.Sorted > 0 || len(p.Spans) > 0 {
+		return nil, v, errors.New("the proof is not that of an answer under its checkpoint")
+	}
+	shown, err := View{}.with(p, c)
+	if err != nil {
+		return nil, v, fmt.Errorf("ledger tree: %w", err)
+	}
+	out, count := &Entries{Contents{p.Values, p.Batches}, make(map[uint64]*tlog.Record, len(p.Values))}, 0
+	add := func(r *tlog.Record) {
+		if r.Op != tlog.OpSegment {
+			out.bySeq[r.Seq], count = r, count+1
+		}
+	}
+	for _, e := range shown.entries {
+		add(&e.Record)
+	}
+	for i := range p.Parts {
+		part, known := &p.Parts[i], v
+		if _, isShown := shown.find(part.RecordSeq); isShown {
+			known = shown
+		}
+		var g Segment
+		if len(part.Blocks) > 0 {
+			return nil, v, errors.New("an answer cannot have filter blocks")
+		} else if err := known.verifyPart(part, c.Size, &g); err != nil {
+			return nil, v, err
+		}
+		for j := range g.Records {
+			add(&g.Records[j])
+		}
+	}
+	if count != len(out.bySeq) {
+		return nil, v, errors.New("an entry is proven twice")
+	}
+	return out, v.withSegments(shown), nil
+}
+
+// withSegments returns v with the segment records of shown, and without those that they replace.
+func (v View) withSegments(shown View) View {
+	added := slices.DeleteFunc(slices.Clone(shown.entries), func(e *knownEntry) bool { return e.Op != tlog.OpSegment })
+	if len(added) == 0 {
+		return v
+	}
+	all := append(slices.DeleteFunc(slices.Clone(v.entries), func(old *knownEntry) bool {
+		return slices.ContainsFunc(added, func(e *knownEntry) bool {
+			return e.segment.FirstSeq <= old.segment.LastSeq && old.segment.FirstSeq <= e.segment.LastSeq
+		})
+	}), added...)
+	slices.SortFunc(all, compareSeqs)
+	return viewOf(all, maxHeldRecords)
+}
+
+// Results returns the records that s claims, and sets s.Leaves. The record of a key without a version is
+// nil. span is the keys that a list can select. Results returns an error unless the records are proven and
+// could answer the question. That they do is what the member signs.
+func (e *Entries) Results(s *Statement, span Span) ([]*tlog.Record, error) {
+	if err := s.checkShape(); err != nil {
+		return nil, err
+	}
+	q, results := s.Question, make([]*tlog.Record, len(s.Results))
+	s.Leaves = make([]merkle.Hash, 0, len(results))
+	for i, n := range s.Results {
+		if n == 0 && q.Kind == AskKeys {
+			continue
+		}
+		r := e.At(n - 1)
+		if r == nil {
+			return nil, fmt.Errorf("result %d is not proven", i)
+		}
+		results[i], s.Leaves = r, append(s.Leaves, r.LeafHash())
+		if r.Seq >= s.Size || !s.Scope.HasKey(r.Key) || q.ByTime && r.Time > q.Time || !span.contains(r.Key) || !q.admits(results[:i], r) {
+			return nil, fmt.Errorf("entry %d cannot be result %d of the request", r.Seq, i)
+		}
+	}
+	return results, nil
+}
+
+// checkShape checks the parts of s that do not depend on the results' records.
+func (s *Statement) checkShape() error {
+	q := s.Question
+	if want := min(s.Checkpoint.Size, cmp.Or(q.AsOf, s.Checkpoint.Size)); s.Size != want && !q.ByTime {
+		return fmt.Errorf("the answer is as of %d entries, want %d", s.Size, want)
+	}
+	fits := uint64(len(s.Results)) <= q.Limit
+	switch order := bytes.Compare(s.Cursor, q.Cursor); q.Kind {
+	case AskKeys:
+		fits = len(s.Results) == len(q.Keys) && !s.More &&
+			!slices.ContainsFunc(q.Keys, func(k KeyAt) bool { return k.Before > s.Size || !s.Scope.HasKey([]byte(k.Key)) })
+	case AskQuery:
+		fits = fits && s.More == (len(s.Cursor) > 0) && (!s.More || len(q.Cursor) == 0 || q.isInOrder(order))
+	default:
+		fits = fits && (!s.More || len(s.Results) > 0) && (q.Kind != AskHistory || s.Scope.HasKey(q.Key))
+	}
+	if !fits {
+		return errors.New("the answer does not fit the request")
+	}
+	return nil
+}
+
+// admits reports whether r can follow the earlier results.
+func (q *Question) admits(earlier []*tlog.Record, r *tlog.Record) bool {
+	i := len(earlier)
+	switch q.Kind {
+	case AskKeys:
+		return string(r.Key) == q.Keys[i].Key && r.Seq <= q.Keys[i].Before-1
+	case AskRange:
+		return !system.IsRecord(r) && (r.Op == tlog.OpPut || q.Superseded) && (i == 0 || q.isInOrder(bytes.Compare(r.Key, earlier[i-1].Key)))
+	case AskHistory:
+		return i == 0 || r.Seq < earlier[i-1].Seq
+	case AskChanges:
+		return !system.IsRecord(r) && r.Seq >= q.First && (i == 0 || r.Seq > earlier[i-1].Seq)
+	}
+	return r.Op == tlog.OpPut
+}
+
+// isInOrder reports whether a key that compares like this with an earlier one follows it.
+func (q *Question) isInOrder(order int) bool { return order != 0 && q.Reverse == (order < 0) }

@@ -1,0 +1,192 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// read collects the included entries and the results of the question.
+func (b *answerProver) read() error {
+	q, l, size := b.Question, b.ledger, b.Proof.Size
+	if err := b.readIncluded(); err != nil || q == nil {
+		return err
+	}
+	if q.Snapshot {
+		l.prover.setLastLeaf(&b.Proof)
+	}
+	if b.Lagging && size > 0 {
+		b.Statement.Time = b.timeOfEntry(size - 1)
+	}
+	switch {
+	case q.Kind == stateproof.AskKeys:
+		return b.readKeys()
+	case q.Kind == stateproof.AskQuery:
+		return b.readQuery()
+	case size <= q.First:
+		return nil
+	case q.Kind == stateproof.AskHistory:
+		return b.readList(l.History(q.Key, size, true))
+	case q.Kind == stateproof.AskChanges:
+		return b.readList(l.Entries(EntriesOptions{From: q.First, End: size, Only: selectionOf(b.Scope, q.ListedSpan())}))
+	}
+	return b.readRange()
+}
+
+// timeOfEntry returns the time of an entry, or an earlier time if that avoids a read of the object store.
+func (b *answerProver) timeOfEntry(seq uint64) int64 {
+	t := b.view.tableOf(seq)
+	if t != nil && seq == t.last {
+		return t.Info().LastTime
+	} else if t != nil && t.isCold() {
+		return t.Info().FirstTime
+	} else if e, err := b.view.entryAt(seq, true); err == nil && e != nil {
+		return e.Time
+	}
+	return 0
+}
+
+func (b *answerProver) readIncluded() error {
+	for _, run := range b.Included {
+		for seq := run.First; seq < min(run.End, b.Statement.Checkpoint.Size); seq++ {
+			e, err := b.view.entryAt(seq, true)
+			if err == nil && e != nil && e.Op != tlog.OpSegment && !system.IsRecord(&e.Record) && b.Scope.HasKey(e.Key) {
+				_, err = b.add(*e, erasure.IsEnvelope(e.ContentType))
+			} else if err == nil {
+				err = b.report()
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readKeys looks the keys up, and overlaps the lookups that need the object store.
+func (b *answerProver) readKeys() error {
+	for keys := range slices.Chunk(b.Question.Keys, stateproof.MaxKeys) {
+		found := make([]*Entry, len(keys))
+		lookUp := func(i int, avoidsStore bool) (err error) {
+			if size := min(b.Proof.Size, cmp.Or(keys[i].Before, b.Proof.Size)); size > 0 {
+				found[i], err = b.view.getWith([]byte(keys[i].Key), size-1, sstable.GetOptions{LeaveLarge: true, CachedOnly: avoidsStore})
+			}
+			return err
+		}
+		var cold []int
+		for i := range keys {
+			if err := lookUp(i, true); err == sstable.ErrNotCached {
+				cold = append(cold, i)
+			} else if err != nil {
+				return err
+			}
+		}
+		if err := b.ledger.segments.forEach(len(cold), len(cold) > 1, func(i int) error { return lookUp(cold[i], false) }); err != nil {
+			return err
+		}
+		for _, e := range found {
+			if e == nil {
+				b.Statement.Results = append(b.Statement.Results, 0)
+			} else if err := b.addResult(*e); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (b *answerProver) readRange() error {
+	q := b.Question
+	spans := b.Scope.Spans(q.Span)
+	if q.Reverse {
+		slices.Reverse(spans)
+	}
+	for _, span := range spans {
+		opts := ScanOptions{Reverse: q.Reverse, AsOf: b.Proof.Size - 1, Yield: b.report, allDeletes: q.Superseded}
+		opts.Start, opts.End = b.ledger.withoutIndexes(span.Start, span.End)
+		if err := b.readList(b.ledger.Scan(opts)); err != nil || b.Statement.More {
+			return err
+		}
+	}
+	return nil
+}
+
+// readList adds the entries of an iterator to the results, until the page is full.
+func (b *answerProver) readList(it Iterator, err error) error {
+	if err != nil {
+		return err
+	}
+	defer it.Close()
+	for it.LeaveLarge(); err == nil && it.Next(); {
+		e, s := *it.Entry(), &b.Statement
+		if system.IsRecord(&e.Record) && b.Question.Kind != stateproof.AskHistory {
+			err = b.report()
+			continue
+		}
+		n := uint64(len(s.Results))
+		if s.More = n == b.Question.Limit || n > 0 && b.size.LeafBytes+b.size.ValueBytes >= min(b.Bytes, maxProofValueBytes); s.More {
+			break
+		}
+		if b.Question.Values && e.ValueSize < largeProofValue { // The iterator reuses its memory.
+			e.Key, e.Value = bytes.Clone(e.Key), bytes.Clone(e.Value)
+		}
+		err = b.addResult(e)
+	}
+	return cmp.Or(err, it.Err())
+}
+
+func (b *answerProver) readQuery() error {
+	s := &b.Statement
+	if s.Definition, s.Exact = b.Index.Encode(true), true; s.Size == 0 {
+		return nil
+	}
+	opts, err := b.Query(s.Size)
+	if err != nil {
+		return err
+	}
+	found := &extractResult{values: b.Question.Values, progress: b.Progress}
+	page, err := b.ledger.readAnswer(&opts, found)
+	if !bytes.Equal(page.Start, opts.Query.Span.Start) {
+		s.Cursor = page.Start
+	} else if !bytes.Equal(page.End, opts.Query.Span.End) {
+		s.Cursor = page.End
+	}
+	if s.More, s.Uncovered, s.Exact = s.Cursor != nil, opts.Uncovered, opts.IsExact; opts.Query.Supplement.Exists {
+		s.Supplement = 1 + uint64(opts.Query.Supplement.Clear)
+	}
+	for i := 0; i < len(found.versions) && err == nil; i++ {
+		err = b.addResult(found.versions[i])
+	}
+	return err
+}
+
+// addResult is like add for the next result.
+func (b *answerProver) addResult(e Entry) error {
+	record, err := b.add(e, b.Question.Values)
+	if b.Question.Kind != stateproof.AskKeys {
+		b.Proof.addBatch(&e)
+	}
+	s := &b.Statement
+	s.Results, s.Leaves = append(s.Results, e.Seq+1), append(s.Leaves, merkle.LeafHash(record))
+	return err
+}
+
+// add adds an entry to the proof, and returns its record. With withValue, it retains the memory of e.
+func (b *answerProver) add(e Entry, withValue bool) ([]byte, error) {
+	record, err := encodeRecord(e)
+	if withValue && b.Values {
+		b.Proof.addPut(&e, &b.size)
+	}
+	b.records, b.size.LeafBytes = append(b.records, record), b.size.LeafBytes+len(record)
+	if err == nil && len(b.records)%yieldProofKeys == 0 {
+		err = b.report()
+	}
+	return record, err
+}
