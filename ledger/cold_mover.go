@@ -84,6 +84,9 @@ func (m *mover) evictSegment(ctx context.Context, id string) error {
 	if err := m.switchTable(t, meta, ""); err != nil {
 		return fmt.Errorf("evict segment %s: %w", id, err)
 	}
+	if b := meta.proofBlocks(); b != nil {
+		_ = b.store(ctx) // on failure, storeProofBlocks tries again
+	}
 	m.l.metrics.evictions.Inc()
 	m.l.opts.Logger.Info("segment evicted; reading from its object", "segment", id, "object", g.Object.Name)
 	return nil

@@ -49,7 +49,8 @@ type keyFilters struct {
 	open     map[tlog.Descriptor]*keyFilter   // guarded by mu
 	disputed map[stateproof.FilterRecord]bool // roots that the majority rejects; guarded by mu
 
-	retries map[tlog.Descriptor]filterRetry // owned by step
+	retries    map[tlog.Descriptor]filterRetry // owned by step
+	blockRetry filterRetry                     // of storeProofBlocks; owned by run
 }
 
 func newKeyFilters(l *Ledger) *keyFilters {

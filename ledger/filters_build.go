@@ -46,17 +46,18 @@ func (l *Ledger) FilterStep() (worked bool, err error) {
 	return worked, err
 }
 
-// run builds filters until the ledger closes.
+// run builds filters and stores proof blocks until the ledger closes.
 func (s *keyFilters) run() {
 	defer close(s.done)
 	for s.l.closing.Err() == nil {
 		changed := s.l.peekView().current.Done()
 		worked, isWaiting, err := s.step()
-		if worked {
+		stored, wasMissing := s.storeProofBlocks()
+		if worked || stored {
 			continue
 		}
 		var retry <-chan time.Time
-		if isWaiting || err != nil {
+		if isWaiting || wasMissing || err != nil {
 			retry = s.l.opts.After(time.Second)
 		}
 		select {
@@ -147,6 +148,10 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 		}
 	}
 	for _, t := range v.tables {
+		if b := t.proofBlocks(); b != nil {
+			b.isStored.CompareAndSwap(true, unused[b.name])
+			delete(unused, b.name)
+		}
 		segment := descriptorOf(t.Info())
 		name := s.l.dir.filterFile(segment.ID())
 		if t.needsFilter() && !s.isOpen(segment) {

@@ -128,9 +128,14 @@ func (v *view) getFromTables(key []byte, maxSeq uint64, opts sstable.GetOptions)
 // entryAt returns the entry with this seq, or nil if the view does not contain it. peek is as for
 // get.
 func (v *view) entryAt(seq uint64, peek bool) (*Entry, error) {
+	return v.entryFrom(seq, peek, func(t *table) *sstable.Table { return t.Table })
+}
+
+// entryFrom is like entryAt, but lets the caller choose the reader of a segment.
+func (v *view) entryFrom(seq uint64, peek bool, readerOf func(*table) *sstable.Table) (*Entry, error) {
 	if t := v.tableOf(seq); t != nil {
 		t.countRead()
-		e, err := t.GetBySeq(seq, peek)
+		e, err := readerOf(t).GetBySeq(seq, peek)
 		return &e, err
 	}
 	if m := v.memtableOf(seq); m != nil {

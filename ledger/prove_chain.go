@@ -123,8 +123,12 @@ func (v *view) oldestMemtable() *memtable.Table {
 	return v.active
 }
 
+func (t *table) Find(key []byte, maxSeq uint64) (Entry, uint64, bool, error) {
+	return t.leafReader().Find(key, maxSeq)
+}
+
 func (t *table) scan() entryScan {
-	return t.ByOrdinal(sstable.ScanOptions{LeaveLarge: true})
+	return t.leafReader().ByOrdinal(sstable.ScanOptions{LeaveLarge: true})
 }
 
 // A memoryTree is the sortedTree of a range of a memtable.

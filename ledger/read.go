@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -97,7 +98,7 @@ func (l *Ledger) findVersion(key []byte, sel Selector, peek bool) (*Entry, error
 		if sel.Seq >= next {
 			return nil, ErrVersionNotFound
 		}
-		e, err := v.entryAt(sel.Seq, peek)
+		e, err := v.entryFrom(sel.Seq, peek, func(t *table) *sstable.Table { return t.keyReader(key) })
 		if err != nil {
 			return nil, err
 		}

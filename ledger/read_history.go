@@ -109,7 +109,7 @@ func (it *historyIterator) openTable(t *table) *tableVersions {
 }
 
 func (it *historyIterator) newVersions(t *table) *tableVersions {
-	v := &tableVersions{VersionIter: t.Versions(it.key, it.before-1, !it.values), table: t}
+	v := &tableVersions{VersionIter: t.keyReader(it.key).Versions(it.key, it.before-1, !it.values), table: t}
 	v.LeaveLarge = true
 	return v
 }

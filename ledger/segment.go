@@ -105,6 +105,7 @@ type table struct {
 
 	record   atomic.Pointer[segmentRecord] // this segment's record, cached on first use
 	filter   atomic.Pointer[keyFilter]     // cached by view.filterOf
+	blocks   atomic.Pointer[proofBlocks]   // cached by proofBlocks
 	searched atomic.Bool                   // the segment records that it stores are in view.records
 }
 
@@ -115,7 +116,7 @@ func (t *table) get(key []byte, hash, maxSeq uint64, peek bool) (*Entry, error) 
 }
 
 func (t *table) getWith(key []byte, maxSeq uint64, opts sstable.GetOptions) (*Entry, error) {
-	found, ok, err := t.Get(key, maxSeq, opts)
+	found, ok, err := t.keyReader(key).Get(key, maxSeq, opts)
 	if err != nil || !ok {
 		return nil, err
 	}
@@ -128,7 +129,7 @@ func (t *table) getWith(key []byte, maxSeq uint64, opts sstable.GetOptions) (*En
 // newestVersion returns the newest version of key with seq <= maxSeq. It may report no version if
 // that version's seq is below from.
 func (t *table) newestVersion(key []byte, hash, from, maxSeq uint64) (typedVersion, error) {
-	found, ok, err := t.Get(key, maxSeq, sstable.GetOptions{Hash: hash, From: from, LeaveLarge: true})
+	found, ok, err := t.keyReader(key).Get(key, maxSeq, sstable.GetOptions{Hash: hash, From: from, LeaveLarge: true})
 	if err != nil || !ok {
 		return typedVersion{}, err
 	}

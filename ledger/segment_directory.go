@@ -15,7 +15,7 @@ const (
 	segmentsName   = "segments"
 	incomingName   = "incoming" // staging area for snapshots
 	quarantineName = "damaged"  // corrupt files kept for inspection
-	filtersName    = "filters"  // key filters, which are derived from the segments
+	filtersName    = "filters"  // key filters and proof blocks, which are derived from the segments
 	extractsName   = "extracts" // likewise
 	manifestName   = "MANIFEST"
 	segmentSuffix  = ".seg"

@@ -55,7 +55,7 @@ func (x *recordSeqs) indexTable(t *table) error {
 	if t.searched.Load() {
 		return nil
 	}
-	it := t.ByOrdinal(sstable.ScanOptions{KeysOnly: true})
+	it := t.recordReader().ByOrdinal(sstable.ScanOptions{KeysOnly: true})
 	for range t.SegmentEntries() {
 		if !it.Next() {
 			break
@@ -105,7 +105,7 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 	if !ok {
 		return nil, nil
 	}
-	e, err := v.entryAt(seq, false)
+	e, err := v.entryFrom(seq, false, (*table).recordReader)
 	if holder := v.tableOf(seq); holder != nil {
 		err = holder.wrapError(err)
 	}
