@@ -37,7 +37,7 @@ function describe(entry: Entry) {
   return `${entry.key} ${actor} ${action} ${amount}`;
 }
 
-/** Prints events as they commit. The watch proves each one, and that none was omitted. */
+/** Prints new events. The watch proves each one, and a member signs that none is omitted. */
 async function follow({ ledger, prefix }: Trail, position: string, limit: number) {
   for await (const entry of ledger.watch({ prefix, after: position, limit })) {
     console.log(`watch: ${describe(entry)}`);

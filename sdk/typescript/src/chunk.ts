@@ -159,8 +159,7 @@ async function verifyOutcomes(
     }
     verifyReceipt(prover, pending, [op], digest, outcome);
     prover.own.record(pending, [op.key], outcome);
-    if (isEncrypted(op, outcome.encrypted))
-      encrypted.push({ ...outcome, op, digest, encrypted: true });
+    if (isEncrypted(op, outcome.encrypted)) encrypted.push({ ...outcome, op, digest });
   }
   await proveAppended(prover, encrypted, context);
 }

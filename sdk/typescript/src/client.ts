@@ -136,6 +136,11 @@ export class Client extends Closable {
     this.#reader = new ProvenReader(this.#prover);
   }
 
+  /** After a read: whether absences and empty lists, which have no `signed`, rest on a signature. */
+  get usesSignedAnswers(): boolean {
+    return this.#prover?.access.usesAnswers ?? false;
+  }
+
   /** Returns the live version of a key, or null if it has none. It may throw an ErasedError. */
   async get(key: Data, options: GetOptions = {}): Promise<Version | null> {
     return this.#reader.get(toKey(key), toTarget(options), this.#readContext(options));
@@ -281,17 +286,10 @@ export class Client extends Closable {
   async add(key: Data, amount: Amount, options: AddOptions = {}): Promise<AddReceipt> {
     checkOptions(options, KNOWN.add);
     const { idempotencyKey, prove, signal } = options;
-    const {
-      firstSeq,
-      time = "",
-      balances = [],
-    } = await this.#writeBatch(
-      [newAdd(key, amount, options)],
-      toWriteKey(idempotencyKey),
-      { signal },
-      prove,
-    );
-    return serializable({ seq: firstSeq, time, balance: balances[0] });
+    const ops = [newAdd(key, amount, options)];
+    const receipt = await this.#writeBatch(ops, toWriteKey(idempotencyKey), { signal }, prove);
+    const { firstSeq, time = "", balances = [], signed } = receipt;
+    return serializable({ seq: firstSeq, time, balance: balances[0], ...(signed && { signed }) });
   }
 
   /** Applies all operations or none. Conditions see the state before the batch. */
@@ -484,7 +482,7 @@ export class Client extends Closable {
     const key = toWriteKey(options.idempotencyKey);
     const send =
       isDotSegment(op.key) && !upload
-        ? prepareBatch(this.#transport, [op], key, prove, { signal })
+        ? prepareBatch(this.#transport, [op], key, { signal })
         : prepareOne(this.#transport, op, key, prove, { signal }, upload);
     return toReceipt(await this.#send({ ops: [op], key, prove, upload, send }, { signal }));
   }
@@ -499,7 +497,7 @@ export class Client extends Closable {
       this.#verifies || !prove,
       "an add or a batch with prove requires the option verify",
     );
-    const send = prepareBatch(this.#transport, ops, key, prove, context);
+    const send = prepareBatch(this.#transport, ops, key, context);
     return toBatchReceipt(await this.#send({ ops, key, prove, send }, context), countWrites(ops));
   }
 

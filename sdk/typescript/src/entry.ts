@@ -31,13 +31,14 @@ export interface Listed {
   value?: Bytes;
   batch?: Batch;
   proven?: Guarantee;
+  signed?: boolean;
   subject?: SubjectClaim;
   /** Set if the server claims that it lacks the key that encrypts the value. */
   missing?: { lost: boolean };
 }
 
 /** What a version has besides its value. */
-export type Described = Pick<Listed, "proven" | "subject" | "missing"> & {
+export type Described = Pick<Listed, "proven" | "signed" | "subject" | "missing"> & {
   record: Omit<Metadata, "op" | "size" | "leaf">;
 };
 
@@ -65,10 +66,12 @@ export class Version<Value = Bytes> {
   readonly lost: boolean;
   /** Undefined if the client does not verify. */
   readonly proven?: Guarantee;
+  /** Whether `current` rests on a member's signature. The entry itself is proven either way. */
+  readonly signed: boolean;
   readonly #key: ByteString;
 
   /** @internal */
-  constructor({ record, proven, subject, missing }: Described, value: Value) {
+  constructor({ record, proven, signed = false, subject, missing }: Described, value: Value) {
     const envelope = parseEnvelope(record.contentType);
     this.#key = record.key;
     this.key = toText(record.key);
@@ -83,6 +86,7 @@ export class Version<Value = Bytes> {
     this.keyMissing = missing !== undefined;
     this.lost = missing?.lost ?? false;
     this.proven = proven;
+    this.signed = signed;
   }
 
   get keyBytes(): Bytes {

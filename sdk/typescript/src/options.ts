@@ -25,6 +25,8 @@ export interface ClientOptions extends TransportOptions {
   policy?: Data;
   /** Declares that the ledger has regions, so that `maxStalenessMs` must always be proven. */
   requireSignedTime?: boolean;
+  /** Accepts signed answers with an access key that has no prefixes, or that a gateway adds. */
+  signedAnswers?: boolean;
 }
 
 export interface ReadOptions extends CallOptions {
@@ -262,7 +264,7 @@ export const CONDITION = ["ifSeq", "ifAbsent", "ifUnchangedSince"];
 const WRITE = ["signal", "idempotencyKey", "prove"];
 const AS_OF = ["asOf", "asOfTime"];
 const STALE = ["stale", "maxStalenessMs"];
-export const VERIFYING = ["maxAgeMs", "policy", "requireSignedTime"] as const;
+export const VERIFYING = ["maxAgeMs", "policy", "requireSignedTime", "signedAnswers"] as const;
 const FORM = ["totals", "neighbors"];
 const BOUNDS = ["prefix", "start", "end"];
 const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];

@@ -1,12 +1,19 @@
 import { parseBalance } from "./balance.js";
-import { type ByteString, EMPTY, toBytes, toHex, toByteString } from "./base/bytes.js";
+import {
+  type ByteString,
+  EMPTY,
+  fromByteString,
+  toBytes,
+  toHex,
+  toByteString,
+} from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import { serializable } from "./base/serialize.js";
 import type { Hash } from "./base/sha256.js";
 import { formatNanos, parseNanos } from "./base/time.js";
 import { ProtocolError, checkArgument } from "./errors.js";
 import type { Context, Request, Transport, Upload } from "./http/transport.js";
-import { keyPath, toHeaderValue, withQuery } from "./http/url.js";
+import { type Query, keyPath, toHeaderValue, withQuery } from "./http/url.js";
 import {
   INHERIT_HEADER,
   JSON_TYPE,
@@ -14,9 +21,8 @@ import {
   conditionHeaders,
   encodeOperation,
 } from "./operation.js";
-import type { Hint } from "./proven/lineage.js";
 
-const MAX_RECEIPT_BYTES = 8 << 20;
+const MAX_RECEIPT_BYTES = 64 << 20;
 const PLAIN_RECEIPT =
   /^\{"seq":(\d{1,15}),"time":"([^"]+)","leaf_hash":"([0-9a-f]{64})","key":"[^"\\]*","size":(\d{1,15})(?:,"principal":"([\w.@-]+)")?\}$/;
 
@@ -27,6 +33,8 @@ export interface Receipt {
   time: string;
   /** With `prove`: the entry's portable proof, which `checkProof` verifies offline. */
   proof?: string;
+  /** With `prove`: set if the conditions or the preceding balances rest on a signed answer. */
+  signed?: boolean;
 }
 
 /** The result of an add. */
@@ -35,7 +43,7 @@ export interface AddReceipt extends Omit<Receipt, "proof"> {
 }
 
 /** The result of a batch, which has appended `count` entries starting at `firstSeq`. */
-export interface BatchReceipt {
+export interface BatchReceipt extends Pick<Receipt, "signed"> {
   /** For a batch of only checks, the number of entries at which they held. */
   firstSeq: bigint;
   count: number;
@@ -54,14 +62,16 @@ export interface Claim {
   /** Set if the value of a single write has a subject, which it may have inherited. */
   encrypted?: boolean;
   proof?: string;
-  /** For a batch with `prove`: a signed checkpoint that covers it. */
-  checkpoint?: string;
-  /** Links the checkpoint that came with the receipt to the client's pin. */
-  hint?: Hint;
+  /** Links the checkpoint of `proof` to the client's pin. */
+  consistency?: Hash[];
+  answer?: Uint8Array;
+  state?: Uint8Array;
+  /** Set by the client, once it has verified the claim. */
+  signed?: boolean;
 }
 
-/** Sends a write. `pinSize` lets the response to a proven write include a consistency proof. */
-export type Send = (pinSize?: bigint) => Promise<Claim>;
+/** Sends a write. `proofs` has the parameters with which a verifying client requests them. */
+export type Send = (proofs?: Query) => Promise<Claim>;
 
 export interface WriteKey {
   idempotencyKey: ByteString;
@@ -109,8 +119,9 @@ export function parsePlainReceipt(line: string): Claim | undefined {
   };
 }
 
-export function toReceipt({ seq, time, proof }: Claim): Receipt {
-  return serializable({ seq, time: formatNanos(time), ...(proof && { proof }) });
+export function toReceipt({ seq, time, proof, signed }: Claim): Receipt {
+  const proven = { ...(proof && { proof }), ...(signed && { signed }) };
+  return serializable({ seq, time: formatNanos(time), ...proven });
 }
 
 export function parseBatchReceipt(fields: Fields): Claim {
@@ -120,12 +131,16 @@ export function parseBatchReceipt(fields: Fields): Claim {
   return { seq: fields.uint("first_seq"), time: fields.time("time"), balances };
 }
 
-export function toBatchReceipt({ seq, time, balances }: Claim, count: number): BatchReceipt {
+export function toBatchReceipt(
+  { seq, time, balances, signed }: Claim,
+  count: number,
+): BatchReceipt {
   return serializable({
     firstSeq: seq,
     count,
     time: count > 0 ? formatNanos(time) : undefined,
     ...(balances && { balances }),
+    ...(signed && { signed }),
   });
 }
 
@@ -143,7 +158,7 @@ export function prepareOne(
   const route = op.subject ? "/v1/erasable/" : "/v1/kv/";
   const request: Request = {
     method: isPut ? "PUT" : "DELETE",
-    path: keyPath(route, op.key),
+    path: withQuery(keyPath(route, op.key), { wait: prove && "checkpoint" }),
     headers: {
       ...conditionHeaders(op),
       ...(op.contentType && { "content-type": op.contentType }),
@@ -155,7 +170,7 @@ export function prepareOne(
     upload,
     write,
   };
-  return prepare(transport, request, prove, context, (fields) => {
+  return prepare(transport, request, context, (fields) => {
     const claim = parseReceipt(fields);
     return prove ? claim : { ...claim, proof: undefined };
   });
@@ -166,7 +181,6 @@ export function prepareBatch(
   transport: Transport,
   ops: readonly Operation[],
   write: WriteKey,
-  prove: boolean,
   context: Context,
 ): Send {
   const count = BigInt(countWrites(ops));
@@ -177,34 +191,33 @@ export function prepareBatch(
     body: toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`),
     write: count > 0n ? write : undefined,
   };
-  return prepare(transport, request, prove && count > 0n, context, (fields) => {
+  return prepare(transport, request, context, (fields) => {
     if (fields.uint("count") !== count)
       throw new ProtocolError("the receipt does not match the batch");
     if (count === 0n) return { seq: fields.uint("tree_size"), time: 0n };
-    const checkpoint = prove ? fields.string("checkpoint", "") : undefined;
     const claim = parseBatchReceipt(fields);
     const adds = ops.filter((op) => op.addition).length;
     if (adds > 0 && claim.balances?.length !== adds)
       throw new ProtocolError("the receipt does not have one balance for each add");
-    return { ...claim, checkpoint, balances: adds > 0 ? claim.balances : undefined };
+    return { ...claim, balances: adds > 0 ? claim.balances : undefined };
   });
 }
 
 function prepare(
   transport: Transport,
   request: Request,
-  prove: boolean,
   context: Context,
   parse: (fields: Fields) => Claim,
 ): Send {
-  return (pinSize) => {
-    const since = prove && pinSize ? pinSize : undefined;
-    const path = withQuery(request.path, { wait: prove && "checkpoint", since });
+  return (proofs = {}) => {
+    const path = withQuery(request.path, proofs);
     return transport.send({ ...request, path }, context, async (exchange) => {
       const fields = Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES));
-      const claim = parse(fields);
-      const proof = since && fields.has("consistency") ? fields.hashes("consistency") : [];
-      return since && proof.length > 0 ? { ...claim, hint: { since, proof } } : claim;
+      const [answer, state] = ["answer", "state"].map((name) =>
+        fields.has(name) ? fromByteString(fields.base64(name)) : undefined,
+      );
+      const consistency = fields.has("consistency") ? fields.hashes("consistency") : [];
+      return { ...parse(fields), consistency, answer, state };
     });
   };
 }

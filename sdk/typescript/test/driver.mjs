@@ -73,6 +73,7 @@ const operations = {
       accessKey: r.access_key_file ? accessKeyFile(r.access_key_file) : r.access_key,
       fetch: await fetchOf(r),
       maxAgeMs: r.max_age_ms,
+      signedAnswers: r.signed_answers,
       attempts: r.attempts,
       timeoutMs: r.timeout_ms,
     });
@@ -113,6 +114,15 @@ const operations = {
       }),
     );
   },
+  query: (r) =>
+    collect(
+      client.query(r.index, {
+        eq: r.eq ?? [],
+        reverse: r.reverse,
+        pageSize: r.page_size,
+        ...asOf(r),
+      }),
+    ),
   entries: (r) =>
     collect(client.entries({ from: r.from, prefix: decode(r.prefix), pageSize: r.page_size })),
   watch: (r) => collect(client.watch(watching(r))),

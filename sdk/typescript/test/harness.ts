@@ -69,12 +69,12 @@ export function tampering(pattern: RegExp, edit: (body: string) => string): Fetc
   };
 }
 
-/** Returns a fetch that has no state proofs, like an older node. Clients then use the JSON proofs. */
+/** Returns a fetch that has no state proofs, like an archive reader. Clients then use the JSON proofs. */
 export function jsonOnly(next: Fetch = fetch): Fetch {
   return async (url, init) => {
     if (!url.includes("/v1/proof/state")) return next(url.replace(/&view=[\w-]*/, ""), init);
     const headers = { "content-type": "application/problem+json" };
-    return new Response('{"code":"no_route"}', { status: 404, headers });
+    return new Response('{"code":"proof_unavailable"}', { status: 409, headers });
   };
 }
 

@@ -146,8 +146,7 @@ test("maxAgeMs applies unless the state is an earlier one", async () => {
 });
 
 test.each([
-  [404, 0],
-  [403, 0],
+  [403, 1],
   [409, 1],
 ])("after status %i, the next read asks for %i state proofs", async (status, count) => {
   const { client, requestsOf } = await counting(async (url, init) =>
@@ -158,10 +157,7 @@ test.each([
   expect(paths.filter((path) => path === STATE)).toHaveLength(count);
 });
 
-test("a proven write takes one request, and its conditions one more", async () => {
-  const { client, requestsOf } = await counting();
-  expect(await requestsOf(() => client.put("w", "1", { prove: true }))).toEqual(["/v1/kv/w"]);
-  const ops = ["w/1", "w/2"].map((key) => ({ op: "put" as const, key, value: "", ifAbsent: true }));
-  const paths = await requestsOf(() => client.batch(ops, { prove: true }));
-  expect(paths.filter((path) => !path.startsWith("/tile/"))).toEqual(["/v1/batch", STATE]);
+test("an older node is reported", async () => {
+  const client = verifying((url, init) => fetch(url.replace(STATE, "/v1/proof/none"), init));
+  await expect(client.get("d/1")).rejects.toThrow("upgrade nodes before clients");
 });

@@ -5,10 +5,12 @@ import { join } from "node:path";
 import {
   Client,
   ConditionFailedError,
+  type ClientOptions,
   type Entry,
   type Fetch,
   ForbiddenError,
   type Receipt,
+  RollbackError,
   StaleError,
   UnprovableError,
   checkEvidence,
@@ -18,10 +20,19 @@ import { Ledger, collect, tampering } from "./harness.js";
 
 const ledger = new Ledger().withErasure();
 const keyOf = (name: string) => readFileSync(join(ledger.dir, name), "utf8").trim();
-const connect = (name: string, fetch?: Fetch, maxAgeMs?: number) =>
-  new Client(ledger.url, { verify: ledger.key, accessKey: keyOf(name), fetch, maxAgeMs });
+const connect = (name: string, fetch?: Fetch, options?: ClientOptions) =>
+  new Client(ledger.url, { verify: ledger.key, accessKey: keyOf(name), fetch, ...options });
 const keysOf = async (list: AsyncIterable<Entry>) =>
   (await collect(list)).map(({ key }) => key).join(" ");
+
+const ANSWER = "/v1/proof/answer";
+
+/** Returns a new client, and a function that lists the requests since it was last called. */
+function counting(name: string, next: Fetch = fetch, options?: ClientOptions) {
+  const paths: string[] = [];
+  const send: Fetch = (url, init) => (paths.push(new URL(url).pathname), next(url, init));
+  return [connect(name, send, options), () => paths.splice(0)] as const;
+}
 
 let [admin, tenant]: Client[] = [];
 let early: Receipt;
@@ -55,7 +66,7 @@ afterAll(() => ledger.remove());
 test("reads are current, also as of a seq or a time", async () => {
   expect(await tenant.getMany(["a/2", "c/1", "c/2"])).toMatchObject([
     null,
-    { proven: "current" },
+    { proven: "current", signed: true },
     null,
   ]);
   expect(await keysOf(tenant.history("a/1", { pageSize: 1 }))).toBe("a/1 a/1");
@@ -70,10 +81,28 @@ test("reads are current, also as of a seq or a time", async () => {
   await expect(tenant.get("b/1")).rejects.toThrow(ForbiddenError);
 });
 
-test("a repeated read appends nothing", async () => {
-  await tenant.get("a/1");
+test("a read takes one request, and appends nothing", async () => {
+  const [client, requests] = counting("tenant");
   const { size } = await admin.checkpoint();
-  await Promise.all([tenant.get("a/1"), tenant.getMany(["a/2"]), collect(tenant.range())]);
+  await client.get("a/1");
+  expect(requests()).toEqual(["/v1/proof/access", ANSWER]);
+  for (const read of [
+    () => client.get("a/1", { asOfTime: early.time }),
+    () => client.get("a/1", { stale: true }),
+    () => client.getMany(["a/1", "a/2"]),
+    () => client.transact((tx) => tx.get("a/1")),
+    () => collect(client.range({ prefix: "a/", asOf: early.seq })),
+    () => collect(client.history("a/2")),
+    () => collect(client.entries({ prefix: "a/" })),
+    () => collect(client.query("by-n", { eq: 3 })),
+  ]) {
+    await read();
+    expect(requests()).toEqual([ANSWER]);
+  }
+  const [first] = await collect(client.watch({ from: 0, limit: 5 }));
+  expect([first.signed, requests()]).toEqual([true, ["/v1/watch", ANSWER]]);
+  const rest = client.entries({ after: first.position, pageSize: 1 });
+  expect(await keysOf(rest)).toBe("a/2 a/1 c/1 a/2");
   expect((await admin.checkpoint()).size).toBe(size);
 });
 
@@ -97,7 +126,7 @@ test("queries and evidence cover the tenant's documents", async () => {
 test("a proxy cannot narrow the scope, hide an entry or force a weaker proof", async () => {
   const narrowed = connect("tenant", (url, init) => {
     const headers = new Headers(init.headers);
-    if (!url.endsWith("/access")) headers.set("authorization", `Bearer ${keyOf("part")}`);
+    if (!url.includes("/access?")) headers.set("authorization", `Bearer ${keyOf("part")}`);
     return fetch(url, { ...init, headers });
   });
   for (const list of [narrowed.range(), narrowed.entries(), narrowed.query("by-n")])
@@ -106,32 +135,98 @@ test("a proxy cannot narrow the scope, hide an entry or force a weaker proof", a
 
   const rewriting = (from: RegExp, to: string) =>
     connect("tenant", (url, init) => fetch(url.replace(from, to), init));
-  await expect(collect(rewriting(/entries\?/, "$&op=put&").entries())).rejects.toThrow("omits");
-  await expect(collect(rewriting(/from=0/, `from=${early.seq}`).entries())).rejects.toThrow(
-    "other entries",
-  );
-  await expect(collect(rewriting(/eq=4/, "eq=9").query("by-n", { eq: 4 }))).rejects.toThrow(
-    "another query",
-  );
-  for (const year of [2001, 2201]) {
-    const shifted = rewriting(/time=\d+/, `time=${year}`);
-    await expect(shifted.get("a/1", { asOfTime: early.time })).rejects.toThrow("precede the time");
-  }
-  await expect(rewriting(/extract$/, "none").get("a/1")).rejects.toThrow(UnprovableError);
+  const filtered = rewriting(/watch\?/, "$&op=delete&");
+  await expect(collect(filtered.watch({ from: 0, limit: 1 }))).rejects.toThrow("omits");
+  await expect(rewriting(/answer$/, "none").get("a/1")).rejects.toThrow("upgrade nodes before");
 });
 
-test("an old extract is rejected", async () => {
+test("only a proven limit or the caller's consent selects signed answers", async () => {
+  const as =
+    (name: string): Fetch =>
+    (url, init) => {
+      const headers = new Headers(init.headers);
+      headers.set("authorization", `Bearer ${keyOf(name)}`);
+      return fetch(url, { ...init, headers });
+    };
+  expect(await admin.get("a/1")).toMatchObject({ proven: "current", signed: false });
+  await expect(connect("admin", as("part")).get("a/1")).rejects.toThrow(UnprovableError);
+  const gateway = (signedAnswers: boolean) =>
+    new Client(ledger.url, { verify: ledger.key, fetch: as("part"), signedAnswers });
+  await expect(gateway(false).get("a/1")).rejects.toThrow("set signedAnswers");
+  expect(await keysOf(gateway(true).range({ prefix: "a/" }))).toBe("a/1");
+
+  let name = "part";
+  const changing = connect(name, fetch, { accessKey: () => keyOf(name) });
+  for (name of ["part", "admin", "tenant"])
+    expect((await changing.get("a/1"))?.signed).toBe(name !== "admin");
+});
+
+test("an answer that is replayed, old or behind a receipt is rejected", async () => {
   let old: string | undefined;
-  const client = connect(
+  const replayed = connect(
     "tenant",
-    tampering(/extract$/, (body) => (old ??= body)),
-    600_000,
+    tampering(/answer$/, (body) => (old ??= body)),
   );
-  await client.get("a/1");
+  await replayed.get("a/1");
+  await expect(replayed.get("a/1")).rejects.toThrow("a signature is invalid");
+  const ahead = connect(
+    "tenant",
+    tampering(/batch/, (body) => body.replace(/"first_seq":/, "$&9")),
+  );
+  await ahead.batch([{ op: "put", key: "a/new", value: "" }]);
+  await expect(ahead.get("a/1")).rejects.toThrow(RollbackError);
   vi.setSystemTime(Date.now() + 700_000);
-  await expect(client.get("a/1")).rejects.toThrow(StaleError);
-  await client.put("a/new", "");
-  await expect(client.get("a/1")).rejects.toThrow("fewer entries");
+  await expect(connect("tenant", fetch, { maxAgeMs: 600_000 }).get("a/1")).rejects.toThrow(
+    StaleError,
+  );
+});
+
+test("a read outlasts members that cannot sign", async () => {
+  let refusals = 32;
+  const headers = { "content-type": "application/problem+json" };
+  const balancer: Fetch = async (url, init) =>
+    url.endsWith(ANSWER) && refusals-- > 0
+      ? new Response('{"code":"cannot_sign"}', { status: 409, headers })
+      : fetch(url, init);
+  const get = (name: string) => connect(name, balancer, { attempts: 1 }).get("a/1");
+  expect((await get("tenant"))?.signed).toBe(true);
+  refusals = Infinity;
+  await expect(get("tenant")).rejects.toThrow(UnprovableError);
+  const add = "key add near --to near --prefix a/ --neighbor-proofs --role reader --key-from admin";
+  await ledger.scribe(...add.split(" "));
+  expect(await get("near")).toMatchObject({ proven: "current", signed: false });
+});
+
+test.each(["tenant", "admin"])("a write of the %s comes with its proofs", async (name) => {
+  const [[client, requests], prove, dir] = [counting(name), true, `a/${name}/`];
+  await client.put(dir + "person", "1", { subject: "payer", ifAbsent: true, prove });
+  await collect(client.query("by-n", { eq: 3 }));
+  expect(requests()).toHaveLength(3);
+  const payment = (id: number) =>
+    [
+      { op: "add", key: dir + "from", amount: -5 },
+      { op: "add", key: dir + "to", amount: 5 },
+      { op: "put", key: `${dir}${id}`, value: "paid", ifAbsent: true, subject: "payer" },
+      { op: "put", key: dir + "person", value: "inherited" },
+    ] as const;
+  for (const [write, hasDependents] of [
+    [() => client.put(dir + "plain", "", { prove }), false],
+    [() => client.put(dir + "person", "inherited"), false],
+    [() => client.add(dir + "from", 100, { prove }), true],
+    [() => client.batch(payment(1), { prove }), true],
+  ] as const) {
+    expect(!!(await write()).signed).toBe(hasDependents && name === "tenant");
+    expect(requests()).toHaveLength(1);
+  }
+  const writer = client.writer({ flushIntervalMs: Infinity });
+  for (let i = 0; i < 1000; i++)
+    await writer.put(`${dir}e/${i % 700}`, `${i}`, { subject: "payer" });
+  await writer.close();
+  expect(requests()).toEqual(["/v1/stream", ANSWER]);
+
+  const [bare, asked] = counting(name, (url, init) => fetch(url.replace(/batch.*/, "batch"), init));
+  expect((await bare.batch(payment(2), { prove })).balances).toEqual([90n, 10n]);
+  expect(asked().slice(2)).toEqual([ANSWER, name === "admin" ? "/v1/proof/state" : ANSWER]);
 });
 
 test("transactions and conditions are proven", async () => {
@@ -155,7 +250,7 @@ test("transactions and conditions are proven", async () => {
   );
 });
 
-test("a watch skips many foreign entries with an extract", async () => {
+test("a watch skips many foreign entries with a signed answer", async () => {
   const first = await tenant.put("a/w/1", "", { subject: "someone" });
   await admin.batch(
     Array.from({ length: 6200 }, (_, i) => ({ op: "put", key: `b/${i}`, value: "" })),
@@ -165,16 +260,29 @@ test("a watch skips many foreign entries with an extract", async () => {
   await tenant.put("a/w/3", "");
   const options = { prefix: "a/w/", from: first.seq, limit: 3 };
   expect(await keysOf(tenant.watch(options))).toBe("a/w/1 a/w/2 a/w/3");
-  for (const route of ["changes", "none"]) {
-    const spy = vi.fn<Fetch>((url, init) =>
-      fetch(url.replace("proof/changes", `proof/${route}`), init),
-    );
-    const onErasure = vi.fn();
-    expect(await keysOf(connect("admin", spy).watch({ ...options, onErasure }))).toBe(
-      "a/w/1 a/w/2 a/w/3",
-    );
+  for (const signedAnswers of [true, false]) {
+    const [[client, requests], onErasure] = [counting("admin", fetch, { signedAnswers }), vi.fn()];
+    expect(await keysOf(client.watch({ ...options, onErasure }))).toBe("a/w/1 a/w/2 a/w/3");
     expect(onErasure.mock.calls).toMatchObject([[{ subjectId }]]);
-    const bundles = spy.mock.calls.filter(([url]) => url.includes("/tile/entries"));
-    expect(bundles.length <= 8).toBe(route === "changes");
+    const paths = requests().join();
+    expect([paths.includes(ANSWER), paths.includes("/tile/")]).toEqual([
+      signedAnswers,
+      !signedAnswers,
+    ]);
+    expect(paths).not.toMatch(/changes|extract/);
   }
+});
+
+test("a receipt outlasts a rotation of the signing key", async () => {
+  let rotates = true;
+  const client: Client = connect("tenant", async (url, init) => {
+    const response = await fetch(url, init);
+    if (init.method !== "PUT" || !rotates) return response;
+    rotates = false;
+    await ledger.scribe(..."signing rotate --overlap 0s --key-from admin".split(" "));
+    await client.put("a/r/2", "", { ifAbsent: true, prove: true });
+    return response;
+  });
+  const { seq } = await client.put("a/r/1", "", { ifAbsent: true, prove: true });
+  expect(await client.get("a/r/1")).toMatchObject({ seq, signed: true });
 });

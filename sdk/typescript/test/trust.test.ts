@@ -179,7 +179,7 @@ test("false values, omissions, receipts and old states are rejected", async () =
   ).rejects.toThrow(StaleError);
 });
 
-test("a client certificate with prefixes gets full proofs over a private CA", async () => {
+test("a client certificate with prefixes gets signed answers over a private CA", async () => {
   for (const args of [["ca"], ["node", "node1", "127.0.0.1"], ["client", "orders"]])
     await ledger.scribe("certs", ...args);
   const pem = (name: string) => readFileSync(path(`certs/${name}.pem`));

@@ -70,7 +70,7 @@ async function included({ proof, keys, request }: Vector) {
   return { checkpoint: summarize(checkpoint), record: recordOf(entry) };
 }
 
-const verifiers: Record<string, (vector: Vector, kind?: "versions") => Promise<object>> = {
+const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
   async checkpoint({ proof, keys }) {
     const checkpoint = parseCheckpoint(proof);
     await verifySigned(checkpoint, keys);
@@ -129,12 +129,11 @@ const verifiers: Record<string, (vector: Vector, kind?: "versions") => Promise<o
       records: page.records.map((record) => recordOf(new ProvenEntry(record))),
     };
   },
-  extract: (vector) => verifiers.stateproof(vector, "versions"),
-  async stateproof({ proof, keys, request }, kind) {
+  async stateproof({ proof, keys, request }) {
     const verify = async (base64: string, view: View) => {
       const decoded = decodeProof(fromByteString(binary(base64)));
       await verifySigned(decoded.checkpoint, keys);
-      return verifyState(decoded, view, kind);
+      return verifyState(decoded, view);
     };
     const earlier = request.earlier ? await verify(request.earlier, new Map()) : undefined;
     const { state } = await verify(proof, earlier?.view ?? new Map());

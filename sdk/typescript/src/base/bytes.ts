@@ -90,6 +90,10 @@ export function toHex(bytes: string): string {
   return out;
 }
 
+export function fromHex(hex: string): string {
+  return hex.replace(/../g, (digits) => String.fromCharCode(parseInt(digits, 16)));
+}
+
 export function concat(chunks: readonly Uint8Array[]): Bytes {
   const out = new Uint8Array(chunks.reduce((size, chunk) => size + chunk.length, 0));
   let at = 0;

@@ -19,8 +19,9 @@ import { fetchQuery, proveCurrentQuery, queryPath, verifyRequested } from "../pr
 import { min } from "../proven/records.js";
 import type { Reader } from "../reader.js";
 import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
-import { MAX_EVIDENCE_BYTES, QUERY_EXTRACT_FORMAT } from "../verify/document.js";
+import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
 import { type RangeStatement, verifyRangeEvidence } from "../verify/evidence.js";
+import { rangeOfPrefix } from "../verify/extract.js";
 import { areTotals, verifyQueryFile } from "../verify/extractfile.js";
 import { parseProof } from "../verify/inclusion.js";
 import {
@@ -35,6 +36,8 @@ import {
 
 /** How far the ledger's clock may be behind the client's. */
 const MAX_SKEW_MS = 300_000;
+/** How often a request is repeated if its extract is too old. */
+const MAX_REPEATS = 2;
 
 /** Returns verified evidence. Without a prover, it trusts the key that the document names. */
 export async function requestEvidence(
@@ -94,22 +97,25 @@ export async function requestIndexEvidence(
   const [request, needed] = [{ ...search, values, atMost }, min(size, atMost)];
   const fetchExtract = async (atLeast: bigint) => {
     const path = queryPath(request, atLeast, form);
-    const json = (await fetchFile(transport, path, context).catch(ifUnavailable)) ?? "{}";
-    const document = parseProof(json);
-    // An older node ignores the form.
-    if (document.string("format", "") !== QUERY_EXTRACT_FORMAT) return undefined;
-    const answer = await verifyQueryFile(document);
+    const json = await fetchFile(transport, path, context).catch(ifUnavailable);
+    if (json === undefined) return undefined;
+    const answer = await verifyQueryFile(parseProof(json));
     const { query, checkpoint, definition, limitedTo = [] } = answer;
     verifyRequested(query, request);
     verifyTotals(answer.totals, options);
     const isInRange = query.size >= needed && query.size <= (atMost ?? query.size);
     check(isInRange, "the proof is for another state than requested");
     await prover?.trust.accept(checkpoint, context);
-    await prover?.access.verifyScope(limitedTo, definition.prefix, context);
-    return { ...answer, json, size: query.size, until: answer.completeBefore };
+    await prover?.access.verifyScope(limitedTo, rangeOfPrefix(definition.prefix), context);
+    return { ...answer, json };
   };
-  const extract =
-    form && (await (prover?.proveExtract(atMost, fetchExtract) ?? fetchExtract(needed)));
+  let extract = form && (await fetchExtract(needed));
+  // The record of an extract gives an idle ledger a new time.
+  for (let repeats = 0; prover && extract && extract.query.size !== atMost; repeats++) {
+    if (repeats === MAX_REPEATS) prover.checkTime(extract.completeBefore);
+    if (prover.isRecent(extract.completeBefore)) break;
+    extract = await fetchExtract(min(prover.knownSize, atMost));
+  }
   const proof =
     extract ??
     (await (prover

@@ -11,6 +11,7 @@ import {
   ProtocolError,
   ServerError,
   UnauthenticatedError,
+  UnprovableError,
   VerificationError,
   messageOf,
 } from "../errors.js";
@@ -24,7 +25,7 @@ const OTHER_STATEMENTS = ["precondition_failed", "erased"];
 /** The statements with which a route can respond. The first match applies. */
 const STATEMENTS: [RegExp, string[]][] = [
   [/^\/v1\/kv\//, ["key_not_found", "version_not_found", ...OTHER_STATEMENTS]],
-  [/^\/v1\/proof\/index\//, ["index_not_found"]],
+  [/^\/v1\/proof\/(?:index\/|answer)/, ["index_not_found"]],
   [/^\/v1\/proof\/erasure\//, ["subject_not_found"]],
   [/^\/(?:v1\/proof\/|verify\/|checkpoint|tile\/)/, []],
 ];
@@ -80,6 +81,14 @@ export function rejectStrayStatement(path: string, error: ServerError): Error {
   return new VerificationError(message, { cause: error });
 }
 
+/** Throws the error of a request for a proof, or explains that the node predates its route. */
+export function explainIfTooOld(cause: unknown): never {
+  const isMissing = cause instanceof ServerError && [404, 405, 415].includes(cause.status);
+  if (!isMissing || cause.code === "index_not_found") throw cause;
+  const message = "the node is too old for this client's proofs; upgrade nodes before clients";
+  throw new UnprovableError(message, { cause });
+}
+
 /** Rejects the response of a node that predates a query parameter. */
 export function checkApplied(parameter: string, headers: Headers): void {
   if (headers.get("x-scribe-ignored")?.split(", ").includes(parameter)) {
@@ -88,8 +97,8 @@ export function checkApplied(parameter: string, headers: Headers): void {
 }
 
 /** Reports whether a later attempt can succeed where the server has sent this error. */
-export function isTemporary({ status }: ServerError): boolean {
-  return status === 429 || status === 502 || status === 503 || status === 504;
+export function isTemporary({ status, code }: ServerError): boolean {
+  return [429, 502, 503, 504].includes(status) || code === "cannot_sign";
 }
 
 /** Reports whether a write that failed in this way may have been applied. */

@@ -8,6 +8,7 @@ import {
   UnavailableError,
   VerificationError,
   checkArgument,
+  hasCode,
 } from "../errors.js";
 import { type AccessKeySource, Credentials, type Presented } from "./credentials.js";
 import { Exchange } from "./exchange.js";
@@ -82,8 +83,6 @@ export interface Request {
   staysOpen?: boolean;
   /** A status of an error that is passed to `read` like a success. */
   readsStatus?: number;
-  /** Set if a request that may have failed its CORS preflight is not retried. */
-  hasFallback?: boolean;
 }
 
 const MIN_BACKOFF_MS = 50;
@@ -91,6 +90,8 @@ const MAX_BACKOFF_MS = 2000;
 export const USER_AGENT = "scribe-ledger-typescript/0.1.0";
 /** How often a call is repeated because its credentials have changed. */
 const MAX_RENEWALS = 2;
+/** An endpoint that cannot sign may be a load balancer, so this many rounds are not counted. */
+const MAX_UNSIGNED_ROUNDS = 32;
 const MAX_PROBLEM_BYTES = 1 << 20;
 const MIN_RETENTION_SECONDS = 600;
 
@@ -164,7 +165,7 @@ export class Transport {
     const failures = new Map<string, unknown>();
     let [isUncertain, limitedMs, rounds, renewals] = [false, 0, this.attempts, 0];
     try {
-      for (let attempt = 0, first = this.preferred; ; attempt++) {
+      for (let attempt = 0, unsigned = 0, first = this.preferred; ; attempt++) {
         signal?.throwIfAborted();
         const at = (first + attempt) % length;
         const presented = this.credentials.current();
@@ -192,10 +193,14 @@ export class Transport {
           // Also after a cancellation: the caller may never wait long enough for the watchdog.
           this.avoid(exchange.endpoint);
           signal?.throwIfAborted();
-          if (request.hasFallback && mayBeBlocked(error)) throw error;
           failures.set(exchange.endpoint, error);
           if (upload && !upload.canRepeat()) throw unavailable(failures);
           if ((attempt + 1) % length > 0) continue;
+          const lacksSigner = [...failures.values()].every((e) => hasCode(e, "cannot_sign"));
+          if (lacksSigner && unsigned++ < MAX_UNSIGNED_ROUNDS) {
+            attempt -= length;
+            continue;
+          }
 
           // A rate limit uses up no round, as long as the waits add up to less than the timeout.
           const askedMs = error instanceof ServerError ? (error.retryAfterMs ?? 0) : 0;
@@ -204,7 +209,7 @@ export class Transport {
             rounds = (limitedMs += askedMs) > this.timeoutMs ? 0 : rounds + 1;
           const round = (attempt + 1) / length;
           const isHopeless = [...failures.values()].every(isHandshakeFailure);
-          if (round >= rounds || isHopeless) throw unavailable(failures);
+          if (round >= rounds || isHopeless) throw lacksSigner ? error : unavailable(failures);
           const waitMs = isLimited ? askedMs : Math.min(askedMs, MAX_BACKOFF_MS);
           await sleep(Math.max(waitMs, retryDelay(round)), signal);
         }

@@ -1,21 +1,19 @@
-// An access key with prefixes gets proofs of its own keys only or, from an older node, proofs of
-// inclusion. A response cannot justify either limit, because any proxy can send one. The client
-// requires the ledger entry that defines its own access key instead.
+// An access key with prefixes gets signed answers about its own keys. A response cannot justify
+// that, because any proxy can send one. The client requires the entry that defines its access key.
 
+import { Mutex } from "../base/async.js";
 import { type ByteString, fromByteString, toByteString } from "../base/bytes.js";
 import { Fields } from "../base/fields.js";
 import type { KeyRange } from "../base/keyrange.js";
 import { type Hash, sha256 } from "../base/sha256.js";
 import { ForbiddenError, UnprovableError, VerificationError, check, hasCode } from "../errors.js";
+import { explainIfTooOld } from "../http/problem.js";
 import type { Context, Transport } from "../http/transport.js";
-import { type Scope, covers, isInScope, rangeOfPrefix } from "../verify/extract.js";
+import { type Scope, covers } from "../verify/extract.js";
 import { parseProof, verifyPortable } from "../verify/inclusion.js";
 import { verifyValue } from "../verify/record.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import type { Trust } from "./trust.js";
-
-/** How long a proven limit is relied on before the stronger proofs are requested again. */
-const LIMIT_LIFETIME_MS = 60_000;
 
 /** What the client authenticates with. As on the server, a secret takes precedence. */
 export interface Identity {
@@ -23,110 +21,104 @@ export interface Identity {
   certificateName?: string;
 }
 
-/** The result of a proof that the caller's access key is proven not to allow. */
-export const LIMITED = Symbol("limited");
-
-/** The proven definition of the client's access key. */
+/** The proven definition of the client's access key, which has prefixes. */
 interface Grant {
-  seq: bigint;
   prefixes: Scope;
   hasNeighborProofs: boolean;
 }
 
-export class AccessLimit {
-  /** Set once the ledger is proven to offer extracts. Proofs of inclusion then no longer suffice. */
-  hasExtracts = false;
-  /** Set once a member has served an extract. During an upgrade, the next one may have none. */
-  hasSeenExtract = false;
-  private scope?: { prefixes: Scope; provenAt: number };
-  /** Is like `allowedAt` for a proof that only an access key without prefixes gets. */
+/** Chooses between signed answers and full proofs. */
+export class Access {
+  grant?: Grant;
+  /** The credential for which `grant` was fetched. */
+  #credential?: string;
+  /** A size at which a state proof was served. Earlier definitions of the key are outdated. */
   private unlimitedAt = 0n;
-  private provenAt = -Infinity;
-  /** A size at which a stronger proof was served. Earlier definitions of the key are outdated. */
-  private allowedAt = 0n;
+  private readonly mutex = new Mutex();
 
   constructor(
     private readonly transport: Transport,
     private readonly trust: Trust,
     readonly identity: () => Identity,
+    private readonly hasOptedIn: boolean,
   ) {}
 
-  get isLimitProven(): boolean {
-    return !this.hasExtracts && performance.now() - this.provenAt < LIMIT_LIFETIME_MS;
+  get usesAnswers(): boolean {
+    return this.hasOptedIn || !!this.grant;
   }
 
   /** Records that a state proof was served after the ledger had `size` entries. */
   markUnlimited(size: bigint): void {
-    this.allowedAt = this.unlimitedAt = size;
-    this.scope = undefined;
+    if (size > this.unlimitedAt) this.unlimitedAt = size;
   }
 
-  /** Returns the access key's proven prefixes, unless `scope` covers a range regardless of them. */
-  async ownScope(scope: Scope, range: KeyRange, context: Context): Promise<Scope> {
-    if (covers(scope, range)) return [];
-    const known = this.scope;
-    const isRecent = known && performance.now() - known.provenAt < LIMIT_LIFETIME_MS;
-    if (isRecent && covers(scope, range, known.prefixes)) return known.prefixes;
-    const grant = await this.proveGrant(context);
-    if (!grant) {
-      throw new UnprovableError(
-        "the proof covers only some prefixes, which are not proven to be those of the access key; set accessKey, or ask for one prefix",
-      );
-    }
-    const prefixes = grant.seq >= this.unlimitedAt ? grant.prefixes : [];
-    this.scope = { prefixes, provenAt: performance.now() };
-    return prefixes;
+  /** Returns the grant. It is fetched once for each credential, and again if it `mayBeOutdated`. */
+  async load(context: Context, mayBeOutdated = false): Promise<Grant | undefined> {
+    const { accessKey, certificateName } = this.identity();
+    const credential = accessKey ?? certificateName;
+    const fetch = async () => {
+      if (credential !== this.#credential) this.unlimitedAt = 0n;
+      else if (!mayBeOutdated) return;
+      this.grant = credential ? await this.proveGrant(context) : undefined;
+      this.#credential = credential;
+    };
+    if (mayBeOutdated || credential !== this.#credential)
+      await this.mutex.run(fetch, context.signal);
+    return this.grant;
   }
 
-  /** Verifies that a scope has all keys with a prefix that the access key may see. */
-  async verifyScope(scope: Scope, prefix: ByteString, context: Context): Promise<void> {
-    const range = rangeOfPrefix(prefix);
-    const own = await this.ownScope(scope, range, context);
-    check(covers(scope, range, own), "the extract does not cover the requested keys");
-  }
-
-  /** Reports whether the client must not accept less than a proof from extracts. */
-  async requiresExtracts(context: Context): Promise<boolean> {
-    if (!this.hasExtracts && !this.isLimitProven) await this.proveGrant(context);
-    return this.hasExtracts;
-  }
-
-  /** Returns the proof about a key, or LIMITED if the access key is proven not to allow it. */
-  async unlessLimited<T>(
-    key: ByteString,
-    prove: () => Promise<T>,
+  /** Runs one of two forms of a read, and the other one if the access key's rights have changed. */
+  async choose<T>(
+    signed: () => Promise<T>,
+    proven: () => Promise<T>,
     context: Context,
-  ): Promise<T | typeof LIMITED> {
-    // Inclusion does not show that a version is the newest one as of a signed time.
-    const needsMore = context.stale?.isProven;
-    if (this.isLimitProven && !needsMore) return LIMITED;
-    const { size } = this.trust;
+  ): Promise<T> {
+    await this.load(context);
+    const { usesAnswers } = this;
     try {
-      const result = await prove();
-      if (!this.hasSeenExtract) this.allowedAt = size;
-      return result;
-    } catch (error) {
-      if (!(error instanceof ForbiddenError)) throw error;
-      const grant = await this.proveGrant(context);
-      if (grant && !isInScope(grant.prefixes, key)) throw error;
-      const isLimited =
-        grant?.prefixes.length && !grant.hasNeighborProofs && grant.seq >= this.allowedAt;
-      if (!isLimited || this.hasExtracts || needsMore) throw forbiddenProof(error);
-      this.provenAt = performance.now();
-      return LIMITED;
+      return await (usesAnswers ? signed() : proven());
+    } catch (cause) {
+      if (cause instanceof ForbiddenError && !this.usesAnswers) await this.load(context, true);
+      if (usesAnswers !== this.usesAnswers) return usesAnswers ? proven() : signed();
+      if (hasCode(cause, "cannot_sign") && this.grant?.hasNeighborProofs) return proven();
+      throw cause;
     }
+  }
+
+  /** Is like `choose` for a list. Its first item decides. */
+  async *chooseList<T>(signed: AsyncGenerator<T>, proven: AsyncGenerator<T>, context: Context) {
+    const start = (list: AsyncGenerator<T>) => async () => ({ list, first: await list.next() });
+    const { list, first } = await this.choose(start(signed), start(proven), context);
+    if (!first.done) yield first.value;
+    yield* list;
+  }
+
+  /** Verifies that the client may accept a signed answer with these prefixes. */
+  async verifyAnswer(scope: Scope, range: KeyRange | undefined, context: Context): Promise<void> {
+    await this.load(context, JSON.stringify(scope) !== JSON.stringify(this.grant?.prefixes ?? []));
+    const isAllowed = this.hasOptedIn || (this.grant && scope.length > 0);
+    check(isAllowed, "the answer is signed for an access key without prefixes");
+    if (range) await this.verifyScope(scope, range, context);
+  }
+
+  /** Verifies that a scope has all keys of a range that the access key may see. */
+  async verifyScope(scope: Scope, range: KeyRange, context: Context): Promise<void> {
+    if (covers(scope, range, this.grant?.prefixes)) return;
+    const own = (await this.load(context, true))?.prefixes;
+    if (this.#credential)
+      return check(covers(scope, range, own), "the answer does not cover the keys");
+    throw new UnprovableError(
+      "the proof covers only some prefixes, which are not proven to be those of the access key; set accessKey, or ask for one prefix",
+    );
   }
 
   private async proveGrant(context: Context): Promise<Grant | undefined> {
-    let proof: Fields;
-    try {
-      proof = parseProof(
-        await this.transport.get("/v1/proof/access", context, 3 * MAX_PROOF_BYTES),
-      );
-    } catch (error) {
-      if (hasCode(error, "no_route", "forbidden")) return undefined;
-      throw error;
-    }
+    const path = "/v1/proof/access?if_limited=1&consistency=stale";
+    const body = await this.transport
+      .get(path, { signal: context.signal }, 3 * MAX_PROOF_BYTES)
+      .catch((error: unknown) => (hasCode(error, "forbidden") ? "" : explainIfTooOld(error)));
+    if (body.length === 0) return undefined;
+    const proof = parseProof(body);
     const value = proof.base64("value_b64");
     const [own, first] = ["proof", "first_proof"].map((name) => verifyPortable(proof.string(name)));
     await this.trust.accept(own.checkpoint, context);
@@ -146,13 +138,11 @@ export class AccessLimit {
       own.record.key.endsWith(`/keys/${name}`) && isReserved,
       "the entry does not define an access key",
     );
-    if (!this.authenticatesAs(key)) return undefined;
-    this.hasExtracts ||= isSet(key, "extracts");
-    return {
-      seq: own.record.seq,
-      prefixes: key.has("prefixes") ? key.strings("prefixes").map(toByteString) : [],
-      hasNeighborProofs: isSet(key, "neighbor_proofs"),
-    };
+    const prefixes = key.has("prefixes") ? key.strings("prefixes").map(toByteString).sort() : [];
+    const isOwn = this.authenticatesAs(key) && own.record.seq >= this.unlimitedAt;
+    if (!isOwn || prefixes.length === 0) return undefined;
+    const outermost = prefixes.filter((p, i) => !prefixes.slice(0, i).some((q) => p.startsWith(q)));
+    return { prefixes: outermost, hasNeighborProofs: isSet(key, "neighbor_proofs") };
   }
 
   private authenticatesAs(key: Fields): boolean {
@@ -175,16 +165,6 @@ function hashSecret(accessKey: string): Hash {
     .slice(0, 256)
     .replace(/.{8}/g, (byte) => String.fromCharCode(parseInt(byte, 2)));
   return sha256(bytes as ByteString);
-}
-
-export function forbiddenProof(cause: ForbiddenError): UnprovableError {
-  return new UnprovableError(`the access key may not fetch the proof: ${cause.message}`, { cause });
-}
-
-export function unprovableAbsence(): UnprovableError {
-  return new UnprovableError(
-    "cannot prove that the version is absent: the access key has prefixes, and the node offers no extracts; upgrade it, or use an access key that was added with --neighbor-proofs",
-  );
 }
 
 function isSet(key: Fields, name: string): boolean {

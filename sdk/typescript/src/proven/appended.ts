@@ -2,16 +2,14 @@
 
 import type { ByteString } from "../base/bytes.js";
 import { type Hash, hashValue } from "../base/sha256.js";
-import type { Listed } from "../entry.js";
-import { check, hasCode } from "../errors.js";
+import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { type Operation, isEncrypted } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
 import { type LedgerRecord, leafOf } from "../verify/record.js";
+import type { Shown } from "../verify/stateproof/view.js";
 import { readBack } from "./inclusion.js";
-import { verifyListed } from "./lists.js";
 import type { Prover } from "./prover.js";
-import { MAX_RUN, max, min } from "./records.js";
 
 /** The size and hash of a value that was sent. */
 export interface Digest {
@@ -25,43 +23,39 @@ export interface Appended {
   digest: Digest;
   seq: bigint;
   time: bigint;
-  /** Set if the write is known to have a subject. */
-  encrypted?: boolean;
 }
 
+/** One request proves this many entries, and about this many bytes of their values. */
+const [MAX_INCLUDED, MAX_INCLUDED_BYTES] = [10_000, 6 << 20];
 const MISMATCH = "the proven entry does not match the request";
 
-/** Returns the proven records of writes. `first` is that of the first write, if it is known. */
+/** Returns the proven records of writes. It asks for those that are not `shown` already. */
 export async function proveAppended(
   prover: Prover,
   writes: Appended[],
   context: Context,
-  first?: LedgerRecord,
+  shown?: Partial<Shown>,
 ): Promise<LedgerRecord[]> {
-  const end = writes.reduce((end, { seq }) => max(end, seq + 1n), 0n);
   const records: LedgerRecord[] = [];
-  let [run, readsBundles] = [first ? [first] : [], writes.length > 1 || !writes[0]?.encrypted];
-  for (const write of writes) {
-    const { op, seq } = write;
-    const find = () =>
-      run.length > 0 && seq >= run[0].seq ? run.at(Number(seq - run[0].seq)) : undefined;
-    if (!find() && readsBundles) {
-      try {
-        const tree = await prover.trust.cover(end, context);
-        run = await prover.records.read(seq, min(seq + MAX_RUN, end), tree, context);
-      } catch (error) {
-        if (!hasCode(error, "forbidden")) throw error;
-        readsBundles = false;
-      }
+  let bytes = 0;
+  for (const [i, write] of writes.entries()) {
+    if (!shown?.proven?.has(write.seq) || bytes > MAX_INCLUDED_BYTES) {
+      const seqs = writes.slice(i, i + MAX_INCLUDED).map(({ seq }) => seq);
+      [shown, bytes] = [await prover.answers.include(seqs, context), 0];
     }
-    const record = find() ?? (await prover.proveIncluded(op.key, seq, context));
+    const record = shown.proven?.get(write.seq);
+    check(record, "the server withholds the proof of a written entry");
     verifyRecord(write, record);
     records.push(record);
+    if (!isEncrypted(write.op, !!envelopeOf(record))) continue;
+    // Only the salt of an encrypted value shows what its record commits to.
+    const sent = await shown.state?.withValue(record);
+    bytes += sent?.value?.length ?? 0;
+    const { value, subject } = sent?.value ? sent : await readBack(prover, record, context);
+    if (!value) continue; // It is proven to be erased already.
+    const isSameSubject = !write.op.subject || subject?.name === write.op.subject;
+    check(isSameSubject && (await hashValue(value)) === write.digest.hash, MISMATCH);
   }
-  const encrypted = writes.flatMap((write, i) =>
-    isEncrypted(write.op, !!envelopeOf(records[i])) ? { ...write, record: records[i] } : [],
-  );
-  await provePlaintexts(prover, encrypted, end, context);
   return records;
 }
 
@@ -92,27 +86,4 @@ function verifyRecord(write: Appended, record: LedgerRecord): void {
   }
   const leaf = expectedLeaf(write, record.principal, hasSubject ? record : undefined);
   check(record.leaf === leaf, MISMATCH);
-}
-
-/** Reads encrypted values back, because only their salts show what their records commit to. */
-async function provePlaintexts(
-  prover: Prover,
-  writes: (Appended & { record: LedgerRecord })[],
-  end: bigint,
-  context: Context,
-): Promise<void> {
-  let page: (Listed | null)[] = [];
-  for (const [i, { op, digest, record }] of writes.entries()) {
-    if (page.length === 0 && i + 1 < writes.length) {
-      const keys = writes.slice(i).map(({ op }) => op.key);
-      page = (await prover.plain.fetchMany(keys, { seq: end - 1n }, context)).listed;
-    }
-    const listed = page.shift();
-    const { value, subject } = await (listed?.record.seq === record.seq && !listed.missing
-      ? verifyListed(prover, listed, record, false, context)
-      : readBack(prover, record, context));
-    if (!value) continue; // It is proven to be erased already.
-    const isSameSubject = !op.subject || subject?.name === op.subject;
-    check(isSameSubject && (await hashValue(value)) === digest.hash, MISMATCH);
-  }
 }

@@ -10,16 +10,15 @@ import {
 } from "../balance.js";
 import { type ByteString, toByteString } from "../base/bytes.js";
 import { sha256 } from "../base/sha256.js";
-import { type AddRejectedError, UnprovableError, check } from "../errors.js";
+import { type AddRejectedError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { Operation } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
 import type { LedgerRecord } from "../verify/record.js";
-import { LIMITED } from "./access.js";
 import { readBack } from "./inclusion.js";
 import type { Prover } from "./prover.js";
 import { max } from "./records.js";
-import { select, selectEach } from "./versions.js";
+import { select } from "./versions.js";
 
 /** Replaces each add with the put that its claimed balance implies, which must be within bounds. */
 export function settleAdds(writes: Operation[], balances: bigint[]): Operation[] {
@@ -33,32 +32,24 @@ export function settleAdds(writes: Operation[], balances: bigint[]): Operation[]
   });
 }
 
-/** Proves that each settled add, in a batch that follows `size` entries, has added its amount. */
+/** Proves that each settled add has added its amount. `preceding` has the proven versions. */
 export async function proveSums(
   prover: Prover,
   writes: Operation[],
-  size: bigint,
+  preceding: ReadonlyMap<ByteString, LedgerRecord | undefined>,
   context: Context,
 ): Promise<void> {
   const violation = "a balance is not the preceding version plus the amount";
   const previous = new Map<ByteString, Operation>();
-  const opening = new Map<ByteString, bigint>();
   for (const op of writes) {
     if (op.addition) {
-      const [before, earlier] = [
-        BigInt(op.value as string) - op.addition.amount,
-        previous.get(op.key),
-      ];
-      if (earlier) check(balanceWrittenBy(earlier) === before, violation);
-      else opening.set(op.key, before);
+      const before = BigInt(op.value as string) - op.addition.amount;
+      const earlier = previous.get(op.key);
+      const read = () => readBalance(prover, preceding.get(op.key), before, context);
+      check((earlier ? balanceWrittenBy(earlier) : await read()) === before, violation);
     }
     previous.set(op.key, op);
   }
-  const states = await selectEach(prover, [...opening.keys()], size, context);
-  if (states === LIMITED)
-    throw new UnprovableError("the access key may not fetch the proof of the preceding balance");
-  for (const [i, before] of [...opening.values()].entries())
-    check((await readBalance(prover, states[i].record, before, context)) === before, violation);
 }
 
 /** Is like `isJustified` for the last of `ops`. It corrects the rejection's balance and seq. */
@@ -80,8 +71,7 @@ export async function isAddJustified(
 
   // A busy key changes faster than its versions could be searched, so the rejection names one.
   const seq = since === undefined ? since : max(since - 1n, rejection.seq ?? -1n);
-  const state = await select(prover, key, { seq }, false, context);
-  if (state === LIMITED) return true;
+  const state = await select(prover, key, { seq, values: false }, context);
   let before = await readBalance(prover, state.record, rejection.balance, context);
   for (const op of earlier)
     before = op.addition ? applyAddition(before, op.addition) : balanceWrittenBy(op);
@@ -98,9 +88,7 @@ async function hasSubject(
   context: Context,
 ): Promise<boolean> {
   for (let seq: bigint | undefined; ;) {
-    const state = await select(prover, key, { seq }, false, context);
-    if (state === LIMITED) return true;
-    const { record } = state;
+    const { record } = await select(prover, key, { seq, values: false }, context);
     if (record && envelopeOf(record)) return true;
     if (!record || (record.op === "put" && record.seq < (since ?? Infinity))) return false;
     seq = record.seq - 1n;

@@ -1,37 +1,31 @@
 // Proves that the conditions of a write held, or that they justify its rejection. A record does not
 // contain its condition, so a proxy could otherwise remove or invent one unnoticed.
 
-import { EMPTY } from "../base/bytes.js";
-import { AddRejectedError, type ServerError, check, hasCode } from "../errors.js";
+import { type ByteString, EMPTY } from "../base/bytes.js";
+import { AddRejectedError, type ServerError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
-import { type Operation, hasCondition } from "../operation.js";
+import type { Operation } from "../operation.js";
+import { covers } from "../verify/extract.js";
 import { type LedgerRecord, isVersionIn } from "../verify/record.js";
-import { LIMITED } from "./access.js";
 import { isAddJustified } from "./balances.js";
 import { proveChanges } from "./changes.js";
 import type { Prover } from "./prover.js";
 import { min } from "./records.js";
-import { select, selectEach } from "./versions.js";
+import { select } from "./versions.js";
 
-/** Proves the conditions of `ops` among the first `size` entries, as far as the access key allows. */
+/** Proves the conditions of `ops` among the first `size` entries, given their keys' versions. */
 export async function proveConditions(
   prover: Prover,
   ops: readonly Operation[],
   size: bigint,
+  preceding: ReadonlyMap<ByteString, LedgerRecord | undefined>,
   context: Context,
 ): Promise<void> {
   const ranges = ops.filter((op) => op.range);
   const since = ranges.reduce((seq, op) => min(seq, op.ifUnchangedSince), size);
   const isChanged = await hasChange(prover, ranges, since, size, context);
-  check(isChanged !== true, "the batch was accepted although a checked range had changed");
-  const guarded = ops.filter((op) => !op.range && hasCondition(op));
-  const states = await selectEach(
-    prover,
-    guarded.map((op) => op.key),
-    size,
-    context,
-  );
-  const allHold = states === LIMITED || guarded.every((op, i) => holds(op, states[i].record));
+  check(!isChanged, "the batch was accepted although a checked range had changed");
+  const allHold = ops.every((op) => op.range ?? holds(op, preceding.get(op.key)));
   check(allHold, "the write was accepted although a condition did not hold");
 }
 
@@ -54,16 +48,12 @@ export async function isJustified(
   if (op.range) {
     const { seq } = rejection;
     check(isCondition && seq !== undefined, "the rejection of a range check names no entry");
-    check(
-      (await hasChange(prover, [op], seq, seq + 1n, context)) !== false,
-      "the named entry did not change the checked range",
-    );
+    const isChanged = await hasChange(prover, [op], seq, seq + 1n, context);
+    check(isChanged, "the named entry did not change the checked range");
     return true;
   }
   for (let seq: bigint | undefined; ;) {
-    const state = await select(prover, op.key, { seq }, false, context);
-    if (state === LIMITED) return true;
-    const { record } = state;
+    const { record } = await select(prover, op.key, { seq, values: false }, context);
     if (isCondition ? !holds(op, record) : op.op === "delete" && record?.op !== "put") {
       rejection.seq = record?.seq;
       return true;
@@ -86,22 +76,19 @@ async function hasChange(
   from: bigint,
   to: bigint,
   context: Context,
-): Promise<boolean | typeof LIMITED> {
+): Promise<boolean> {
   const violates = (record: LedgerRecord) =>
     checks.some(
       ({ range, ifUnchangedSince = 0n }) =>
         range && record.seq >= ifUnchangedSince && isVersionIn(record, range),
     );
-  try {
-    while (from < to) {
-      const { records, end } = await proveChanges(prover, EMPTY, from, to, context);
-      if (records.some((record) => record.seq < to && violates(record))) return true;
-      from = end;
-    }
-    return false;
-  } catch (error) {
-    if (hasCode(error, "forbidden") && !(await prover.access.requiresExtracts(context)))
-      return LIMITED;
-    throw error;
+  let prefix = checks.at(0)?.range?.start ?? EMPTY;
+  for (const { range } of checks)
+    while (range && prefix && !covers([prefix], range)) prefix = prefix.slice(0, -1) as ByteString;
+  while (from < to) {
+    const { records, end } = await proveChanges(prover, prefix, from, to, context);
+    if (records.some((record) => record.seq < to && violates(record))) return true;
+    from = end;
   }
+  return false;
 }

@@ -4,7 +4,7 @@ import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { Erasure } from "../options.js";
 import { verifyStatus } from "../verify/erasure.js";
-import { type LedgerRecord, isSystemRecord } from "../verify/record.js";
+import { type LedgerRecord, isClientRecord, isSystemRecord } from "../verify/record.js";
 import { proveChanges } from "./changes.js";
 import { verifyListed } from "./lists.js";
 import type { Prover } from "./prover.js";
@@ -13,6 +13,7 @@ import type { Prover } from "./prover.js";
 export class FeedChecker {
   /** The proven records below `end` that have not been passed yet, in reverse order. */
   private ahead: LedgerRecord[] = [];
+  private signed = false;
 
   constructor(
     private readonly prover: Prover,
@@ -28,7 +29,7 @@ export class FeedChecker {
     check(record && this.isSelected(record), "an entry does not have the requested prefix");
     const proven = await verifyListed(this.prover, listed, record, this.keysOnly, this.context);
     this.ahead.pop();
-    return proven;
+    return { ...proven, signed: this.signed };
   }
 
   /** Verifies that the entries of an event are all the next ones below `end`. */
@@ -37,7 +38,8 @@ export class FeedChecker {
     try {
       const verified: Listed[] = [];
       for (const listed of entries)
-        verified.push({ proven: "current", ...(await this.verify(listed)) });
+        if (isClientRecord(listed.record) || !this.prover.access.usesAnswers)
+          verified.push({ proven: "current", ...(await this.verify(listed)) });
       await this.skipTo(end);
       return verified;
     } catch (error) {
@@ -56,7 +58,7 @@ export class FeedChecker {
     const { seq } = claimed;
     const record = await this.seek(seq);
     if (!record) {
-      // An extract has no statuses, so the subject's receipt proves the erasure.
+      // A signed answer has no statuses, so the subject's receipt proves the erasure.
       const receipt = await this.prover.erasures.proveReceipt(claimed.subjectId, this.context);
       const isCovered = claimed.erasedThrough > 0 && claimed.erasedThrough <= receipt.erasedThrough;
       check(isCovered && seq <= receipt.record.seq, "the receipt does not cover the erasure");
@@ -77,7 +79,7 @@ export class FeedChecker {
         check(isSystemRecord(r) || !this.isSelected(r), "the list omits an entry");
       if (this.end >= reach) return;
       const page = await proveChanges(this.prover, this.prefix, this.end, reach, this.context);
-      [this.ahead, this.end] = [page.records.reverse(), page.end];
+      [this.ahead, this.end, this.signed] = [page.records.reverse(), page.end, page.signed];
     }
   }
 

@@ -8,7 +8,7 @@ import { formatPortable } from "../verify/inclusion.js";
 import type { Checkpoint } from "../verify/note.js";
 import { type LedgerRecord, verifyPlaintext } from "../verify/record.js";
 import { returnIfErased } from "./erasures.js";
-import { type Prover, proofFailure } from "./prover.js";
+import { type Prover, failProof } from "./prover.js";
 
 /** A verified inclusion proof. */
 export interface Inclusion {
@@ -30,19 +30,16 @@ export async function proveInclusion(
 ): Promise<Inclusion> {
   const value = expected.value && new Uint8Array(expected.value);
   await prover.trust.load(context);
-  const fail = (error: unknown) => {
-    throw proofFailure(error);
-  };
-  const included = await prover.fetchInclusion(key, seq, context).catch(fail);
+  const included = await prover.fetchInclusion(key, seq, context).catch(failProof);
   const { record, checkpoint, data, siblings } = included;
   const envelope = envelopeOf(record);
   let subject: SubjectClaim | undefined;
   if (expected.erased) {
     check(envelope, "the entry has no subject, so it cannot be erased");
-    subject = await prover.erasures.prove(record, envelope.subjectId, context).catch(fail);
+    subject = await prover.erasures.prove(record, envelope.subjectId, context).catch(failProof);
   } else if (value) {
     check(record.op === "put", "the entry is a delete, and has no value");
-    subject = envelope && (await readBack(prover, record, context).catch(fail)).subject;
+    subject = envelope && (await readBack(prover, record, context).catch(failProof)).subject;
     if (subject?.erased) throw new ErasedError(seq, subject.id);
     await verifyPlaintext(record, value, subject);
   }

@@ -1,30 +1,38 @@
 // Verified lists. The records come from proofs. The server's lists supply only missing values.
 
 import { type ByteString, toText } from "../base/bytes.js";
-import { type KeyRange, isEmpty, rangeOfKey } from "../base/keyrange.js";
+import { isEmpty, rangeOfKey } from "../base/keyrange.js";
 import type { Listed } from "../entry.js";
 import { UnprovableError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
-import type { Listing } from "../reader.js";
 import { envelopeOf, plainTypeOf, verifySubjectId } from "../verify/envelope.js";
 import { type RangeClaim, keepNewest, verifyRange } from "../verify/range.js";
 import {
   type LedgerRecord,
-  type Selector,
   isSystemRecord,
-  isSelected,
+  isClientRecord,
   isVersionIn,
   verifyPlaintext,
 } from "../verify/record.js";
-import { LIMITED, unprovableAbsence } from "./access.js";
+import type { Question } from "../verify/stateproof/answer.js";
+import type { State } from "../verify/stateproof/state.js";
 import { proveSize } from "./changes.js";
 import type { Prover } from "./prover.js";
 import { MAX_PAGE_BYTES } from "./records.js";
-import { type Page, atMostOf, proveVersions } from "./versions.js";
+import { proveJsonVersions } from "./versions.js";
 
-/** Limits the values that a reversed range holds while it waits for their proof. */
-const MAX_HELD_BYTES = 16 << 20;
+export type ListQuestion = Question & { kind: "range" | "history" | "changes" };
+type RangeQuestion = Question & { kind: "range" };
+
+/** Proven records of the first `size` entries, and the state that may have their values. */
+interface Page {
+  records: LedgerRecord[];
+  size: bigint;
+  state?: State;
+}
+
+type Pages = AsyncGenerator<Page>;
 
 /** Compares a listed entry with its proven record, and returns the two combined. */
 export async function verifyListed(
@@ -57,168 +65,116 @@ export async function verifyListed(
     : { record, batch, value: value ?? new Uint8Array(), subject };
 }
 
-export async function* proveHistory(
+/** Yields the results of a question, from signed answers or else from full proofs. */
+export async function* proveList(
   prover: Prover,
-  key: ByteString,
-  selector: Selector,
-  listing: Listing,
+  q: ListQuestion,
+  signed: boolean,
   context: Context,
 ): AsyncGenerator<Listed> {
-  const pages = proveVersions(prover, key, selector, listing, context);
-  let page = await prover.access.unlessLimited(key, () => pages.next(), context);
-  if (page === LIMITED) return yield* includedVersions(prover, key, selector, listing, context);
-  for (; !page.done; page = await pages.next()) {
-    if (page.value.records.some(isSystemRecord)) return;
-    const list = ({ seq }: LedgerRecord, part: Listing) =>
-      prover.plain.history(key, { seq }, part, context);
-    yield* withValues(prover, page.value, list, listing.keysOnly, context);
+  if (q.kind === "range" && isEmpty(q)) return;
+  for await (const page of provePages(prover, { ...q }, signed, context)) {
+    if (page.records.some(isSystemRecord)) return;
+    for await (const listed of withValues(prover, q, page, context)) yield { ...listed, signed };
   }
 }
 
-export async function* proveRange(
+/** Yields all pages from the state of the first one. It advances `q` after each. */
+async function* provePages(
   prover: Prover,
-  range: KeyRange,
-  selector: Selector,
-  reverse: boolean,
-  listing: Listing,
+  q: ListQuestion,
+  signed: boolean,
   context: Context,
-): AsyncGenerator<Listed> {
-  if (isEmpty(range)) return;
-  const { pageSize: limit, keysOnly } = listing;
-  const complete = (page: Page, size: bigint) => {
-    const list = ({ key }: LedgerRecord, part: Listing) => {
-      const rest = reverse ? { ...range, end: rangeOfKey(key).end } : { ...range, start: key };
-      return prover.plain.range(rest, { seq: size - 1n }, reverse, part, context);
-    };
-    return withValues(prover, page, list, keysOnly, context);
-  };
-  let atMost = atMostOf(selector);
-  if (selector.time !== undefined) atMost = await proveSize(prover, selector, context);
-  while (atMost !== 0n) {
-    const wanted = { ...range, reverse, limit };
-    const request = { values: !keysOnly, asOf: atMost, ranges: [wanted] };
-    const state = await prover.states.prove(request, context);
-    if (!state) break;
-    const own = await prover.access.ownScope(state.scope, range, context);
-    const { records, rest } = state.findRange(wanted, own);
-    const live = records.filter((record) => record.op === "put");
-    yield* complete({ records: reverse ? live.reverse() : live, state }, state.size);
-    if (!rest) return;
-    [range, atMost] = [rest, state.size];
+): Pages {
+  if (!signed && q.kind === "range" && q.time !== undefined)
+    [q.asOf, q.time] = [await proveSize(prover, q, context), undefined];
+  while (q.asOf !== 0n) {
+    const at = { seq: q.asOf && q.asOf - 1n, time: q.time };
+    const checkNotLost = q.kind === "history" ? prover.own.expect(q.key, at) : undefined;
+    const page = await (signed ? prover.answers.ask(q, context) : provePage(prover, q, context));
+    if (!page) {
+      if (q.kind === "history") yield* proveJsonVersions(prover, q.key, at, q.limit, context);
+      if (q.kind === "range") yield* (q.reverse ? proveBackward : proveForward)(prover, q, context);
+      return;
+    }
+    const { records, state, hasMore } = page;
+    checkNotLost?.(records.at(0));
+    yield { records, state, size: state.size };
+    if (!hasMore) return;
+    [q.asOf, q.time] = [state.size, undefined];
+    const last = records[records.length - 1];
+    if (q.kind === "history") q.asOf = last.seq;
+    else if (q.kind === "changes") q.from = last.seq + 1n;
+    else if ("rest" in page) Object.assign(q, page.rest);
+    else if (q.reverse) q.end = last.key;
+    else if (!(q.start = rangeOfKey(last.key).end)) return;
+    if (q.kind === "range" && isEmpty(q)) return;
   }
-  if (atMost === 0n) return;
-  if (reverse) {
-    const size = await proveSize(prover, { seq: atMost && atMost - 1n }, context);
-    if (size > 0n) yield* proveBackward(prover, range, size, listing, context);
-    return;
-  }
-  for await (const { live, size } of proveLive(prover, range, atMost, limit, context))
-    yield* complete({ records: live }, size);
 }
 
-/** Yields the live keys of a range in pages, all as of the first `size` entries. */
-async function* proveLive(
-  prover: Prover,
-  range: KeyRange,
-  atMost: bigint | undefined,
-  limit: number,
-  context: Context,
-): AsyncGenerator<{ live: LedgerRecord[]; size: bigint }> {
-  if (isEmpty(range)) return;
-  const query = { ...range, limit, compact: true, as_of_seq: atMost && atMost - 1n };
+/** Returns a page from a state proof, or undefined if there is none for the question. */
+async function provePage(prover: Prover, q: ListQuestion, context: Context) {
+  if (q.kind === "changes" || q.time !== undefined) return undefined;
+  const items = q.kind === "range" ? { ranges: [q] } : { histories: [q] };
+  const state = await prover.states.prove({ values: !!q.values, asOf: q.asOf, ...items }, context);
+  if (!state) return undefined;
+  if (q.kind === "history") {
+    const { records, isAll } = state.findVersions(q.key);
+    return { state, records, hasMore: !isAll };
+  }
+  const { records, rest } = state.findRange(q);
+  const live = records.filter((record) => record.op === "put");
+  return { state, records: q.reverse ? live.reverse() : live, hasMore: !!rest, rest };
+}
+
+/** Yields the live keys of a range from JSON proofs. */
+async function* proveForward(prover: Prover, q: RangeQuestion, context: Context): Pages {
+  const { start, end, limit, asOf: atMost } = q;
+  const query = { start, end, limit, compact: true, as_of_seq: atMost && atMost - 1n };
   const fetch = async (claim: RangeClaim, atLeast?: bigint, cursor?: string) => {
     const path = withQuery("/v1/proof/range", { ...query, as_of: atLeast, cursor });
     const page = verifyRange(await prover.transport.get(path, context, MAX_PAGE_BYTES), claim);
     await prover.trust.accept(page.checkpoint, context);
     return page;
   };
-  const { proof, later, size } = await prover.proveCurrent(
-    (atLeast) => fetch({ ...range, atMost }, atLeast),
-    atMost,
-    context,
-  );
+  const fetchFirst = (atLeast?: bigint) => fetch({ start, end, atMost }, atLeast);
+  const { proof, later, size } = await prover.proveCurrent(fetchFirst, atMost, context);
   for (let page = proof; ;) {
     const versions = [...page.records, ...later.filter((record) => isVersionIn(record, page))];
-    yield { live: keepNewest(versions).filter((record) => record.op === "put"), size };
+    yield { records: keepNewest(versions).filter((record) => record.op === "put"), size };
     if (!page.next) return;
-    page = await fetch({ start: page.end, end: range.end, asOf: page.asOf }, undefined, page.next);
+    page = await fetch({ start: page.end, end, asOf: page.asOf }, undefined, page.next);
   }
 }
 
-/** JSON range proofs only run forward, so each page of a reversed list is proven after it is read. */
-async function* proveBackward(
-  prover: Prover,
-  range: KeyRange,
-  size: bigint,
-  listing: Listing,
-  context: Context,
-): AsyncGenerator<Listed> {
-  const verifyPage = async (page: Listed[], part: KeyRange) => {
-    const proven: Listed[] = [];
-    for await (const { live } of proveLive(prover, part, size, listing.pageSize, context)) {
-      for (const record of live) {
-        const listed = page.pop();
-        check(listed, "the list omits a key");
-        proven.push(await verifyListed(prover, listed, record, listing.keysOnly, context));
-      }
-    }
-    check(page.length === 0, "the list has a key that is proven to have no value");
-    return proven.reverse();
+/** JSON range proofs only run forward, so an unverified list supplies the start of each page. */
+async function* proveBackward(prover: Prover, q: RangeQuestion, context: Context): Pages {
+  const size = await proveSize(prover, { seq: q.asOf && q.asOf - 1n }, context);
+  if (size === 0n) return;
+  let [count, end] = [0, q.end];
+  const proveFrom = async (start: ByteString) => {
+    const [part, pages] = [{ ...q, start, end, asOf: size }, [] as Page[]];
+    if (!isEmpty(part))
+      for await (const page of proveForward(prover, part, context)) pages.push(page);
+    end = start;
+    return { records: pages.flatMap((page) => page.records).reverse(), size };
   };
-  const page: Listed[] = [];
-  let [held, end] = [0, range.end];
-  for await (const listed of prover.plain.range(
-    range,
-    { seq: size - 1n },
-    true,
-    listing,
-    context,
-  )) {
-    held += listed.value?.length ?? 0;
-    if (page.push(listed) < listing.pageSize && held < MAX_HELD_BYTES) continue;
-    yield* await verifyPage(page, { start: listed.record.key, end });
-    [held, end] = [0, listed.record.key];
-  }
-  yield* await verifyPage(page, { start: range.start, end });
+  const listing = { pageSize: q.limit, keysOnly: true };
+  for await (const { record } of prover.plain.range(q, { seq: size - 1n }, true, listing, context))
+    if (++count % q.limit === 0) yield await proveFrom(record.key);
+  yield await proveFrom(q.start);
 }
 
-/** Yields the versions that the server lists, and proves only that each is in the ledger. */
-async function* includedVersions(
-  prover: Prover,
-  key: ByteString,
-  selector: Selector,
-  listing: Listing,
-  context: Context,
-): AsyncGenerator<Listed> {
-  let isFirst = true;
-  const checkNotLost = prover.own.expect(key, selector);
-  for await (const listed of prover.plain.history(key, selector, listing, context)) {
-    const record = await prover.proveIncluded(key, listed.record.seq, context);
-    check(isSelected(record, selector), "a listed version is newer than requested");
-    if (isFirst) {
-      checkNotLost(record);
-      await prover.checkAge(undefined, context);
-    }
-    isFirst = false;
-    yield {
-      ...(await verifyListed(prover, listed, record, listing.keysOnly, context)),
-      proven: "inclusion",
-    };
-  }
-  if (isFirst) throw unprovableAbsence();
-}
-
-/**
- * Yields proven records with their values. Those that the proof lacks come from `list`, which must
- * have the same entries from the given one on.
- */
-async function* withValues(
-  prover: Prover,
-  { records, state }: Page,
-  list: (first: LedgerRecord, listing: Listing) => AsyncIterable<Listed>,
-  keysOnly: boolean,
-  context: Context,
-): AsyncGenerator<Listed> {
+/** Yields proven records with their values. Those that the proof lacks come from a list. */
+async function* withValues(prover: Prover, q: ListQuestion, page: Page, context: Context) {
+  const [{ records, state, size }, { plain }, keysOnly] = [page, prover, !q.values];
+  const list = ({ key, seq }: LedgerRecord, count: number) => {
+    const part = { pageSize: Math.min(count, 10_000), keysOnly };
+    if (q.kind === "history") return plain.history(key, { seq }, part, context);
+    if (q.kind === "changes") return plain.entries({ prefix: q.prefix, from: seq }, part, context);
+    const rest = q.reverse ? { ...q, end: rangeOfKey(key).end } : { ...q, start: key };
+    return plain.range(rest, { seq: size - 1n }, !!q.reverse, part, context);
+  };
   // Only the list says which of the encrypted values are erased.
   const needsList = (record: LedgerRecord) =>
     keysOnly ? envelopeOf(record) : !state || (record.op === "put" && !state.hasValue(record));
@@ -226,11 +182,11 @@ async function* withValues(
   for (let i = 0; i < records.length;) {
     if (!needsList(records[i])) {
       const record = records[i++];
-      yield state && !keysOnly ? await state.withValue(record) : { record };
+      yield state ? await state.withValue(record) : { record };
       continue;
     }
-    const listing = { pageSize: Math.min(end - i, 10_000), keysOnly };
-    for await (const listed of list(records[i], listing)) {
+    for await (const listed of list(records[i], end - i)) {
+      if (!isClientRecord(listed.record)) continue;
       yield await verifyListed(prover, listed, records[i], keysOnly, context);
       if (++i === end) break;
     }

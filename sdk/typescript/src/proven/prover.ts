@@ -1,9 +1,10 @@
-import { type ByteString, EMPTY } from "../base/bytes.js";
+import type { ByteString } from "../base/bytes.js";
 import { formatNanos, nowNanos } from "../base/time.js";
 import {
   ForbiddenError,
   RollbackError,
   StaleError,
+  UnprovableError,
   VerificationError,
   check,
   hasCode,
@@ -11,14 +12,15 @@ import {
 } from "../errors.js";
 import { linearizable } from "../http/stale.js";
 import type { Context, Transport } from "../http/transport.js";
-import { isDotSegment, keyPath, timeParameter, withQuery } from "../http/url.js";
+import { isDotSegment, keyPath, withQuery } from "../http/url.js";
 import type { ClientOptions } from "../options.js";
 import { PlainReader } from "../reader.js";
 import { type Included, verifyInclusion } from "../verify/inclusion.js";
 import { type Checkpoint, originOf } from "../verify/note.js";
 import { parsePolicy } from "../verify/policy.js";
-import { type LedgerRecord, isClientRecord } from "../verify/record.js";
-import { AccessLimit, type Identity, forbiddenProof } from "./access.js";
+import type { LedgerRecord } from "../verify/record.js";
+import { Access, type Identity } from "./access.js";
+import { Answers } from "./answers.js";
 import { Erasures } from "./erasures.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { OwnWrites } from "./ownwrites.js";
@@ -26,15 +28,6 @@ import { MAX_RUN, RecordReader, max, min } from "./records.js";
 import { pinRecentTime } from "./signedtime.js";
 import { StateProver } from "./states.js";
 import { Trust } from "./trust.js";
-
-/** How often a request is repeated if its extract is too old. */
-export const MAX_REPEATS = 2;
-
-/** A verified proof from extracts of the first `size` entries. No later entry precedes `until`. */
-interface Extracted {
-  size: bigint;
-  until?: bigint;
-}
 
 /** A verified proof about the first `asOf` entries, whose checkpoint has been accepted. */
 export interface Covering {
@@ -55,23 +48,23 @@ export interface Extended<T> {
 export class Prover {
   readonly trust: Trust;
   readonly records: RecordReader;
-  readonly access: AccessLimit;
+  readonly access: Access;
   readonly erasures: Erasures;
   readonly plain: PlainReader;
   readonly states = new StateProver(this);
+  readonly answers: Answers = new Answers(this);
   readonly maxAgeMs?: number;
   /** Set if the ledger is declared or proven to sign times. */
   signsTimes: boolean;
   private ownWrites: OwnWrites;
   /** The newest entry whose time is proven. */
   private newest?: LedgerRecord;
-  canReadBundles = true;
 
   constructor(
     readonly transport: Transport,
     verifiers: readonly string[],
     identity: () => Identity,
-    { trust: store, policy, maxAgeMs, requireSignedTime }: ClientOptions,
+    { trust: store, policy, maxAgeMs, requireSignedTime, signedAnswers }: ClientOptions,
   ) {
     this.trust = new Trust(
       transport,
@@ -82,7 +75,7 @@ export class Prover {
     this.signsTimes = requireSignedTime ?? false;
     this.maxAgeMs = maxAgeMs;
     this.records = new RecordReader(transport);
-    this.access = new AccessLimit(transport, this.trust, identity);
+    this.access = new Access(transport, this.trust, identity, signedAnswers === true);
     this.erasures = new Erasures(transport, this.trust);
     this.plain = new PlainReader(transport);
     this.ownWrites = new OwnWrites(verifiers.map(originOf));
@@ -126,17 +119,10 @@ export class Prover {
 
   /** Proves that a version is in the ledger, without proving that it is the newest. */
   async proveIncluded(key: ByteString, seq: bigint, context: Context): Promise<LedgerRecord> {
-    if (isDotSegment(key)) {
-      const [record] = await this.records.read(
-        seq,
-        seq + 1n,
-        await this.trust.cover(seq + 1n, context),
-        context,
-      );
-      check(record.key === key, "the record is not a version of the requested key");
-      return record;
-    }
-    return (await this.fetchInclusion(key, seq, context)).record;
+    if (!isDotSegment(key)) return (await this.fetchInclusion(key, seq, context)).record;
+    const record = (await this.answers.include([seq], linearizable(context))).proven.get(seq);
+    check(record?.key === key, "the record is not a version of the requested key");
+    return record;
   }
 
   /** Returns the verified inclusion proof of a version, whose checkpoint has been accepted. */
@@ -196,62 +182,16 @@ export class Prover {
   }
 
   /** Rejects the state of the first `size` entries if its newest entry is older than `maxAgeMs`. */
-  async checkAge(size: bigint | undefined, context: Context): Promise<void> {
-    if (this.maxAgeMs === undefined) return;
-    const [now, maxAge] = [nowNanos(), BigInt(Math.ceil(this.maxAgeMs)) * 1_000_000n];
-    const timeOf = (r?: LedgerRecord) => (r && r.seq < (size ?? r.seq + 1n) ? r.time : undefined);
-    if (this.isRecent(timeOf(this.newest))) return;
-    const end = size ?? this.trust.size;
-    let last = end > 0n ? (await this.readGap(end - 1n, end, context))?.[0] : undefined;
-    if (!last && end > 0n) {
-      const listing = {
-        pageSize: 100,
-        keysOnly: true,
-        query: { from_time: timeParameter(now - maxAge) },
-      };
-      for await (const { record } of this.plain.entries(
-        { prefix: EMPTY, from: 0n },
-        listing,
-        context,
-      )) {
-        if (!isClientRecord(record)) continue;
-        last = await this.proveIncluded(record.key, record.seq, context);
-        break;
-      }
-    }
-    this.checkTime(timeOf(last));
+  async checkAge(size: bigint, context: Context): Promise<void> {
+    if (this.isRecent(this.newest && this.newest.seq < size ? this.newest.time : undefined)) return;
+    const last = size > 0n ? await this.readGap(size - 1n, size, context) : undefined;
+    this.checkTime(last?.[0].time);
   }
 
   /** Reports whether the proven time of a state satisfies `maxAgeMs`. */
   isRecent(time: bigint | undefined): boolean {
     if (this.maxAgeMs === undefined) return true;
     return time !== undefined && Math.abs(Number(time - nowNanos())) <= this.maxAgeMs * 1e6;
-  }
-
-  /**
-   * Calls `prove` until its extract is of the state that ends at `atMost`, or else of a current one.
-   * The record of an extract can itself take the ledger past `atMost`, or give an idle one a new time.
-   */
-  async proveExtract<T extends Extracted | undefined>(
-    atMost: bigint | undefined,
-    prove: (atLeast: bigint, isRepeat: boolean) => Promise<T>,
-  ): Promise<T> {
-    for (let repeats = 0; ; repeats++) {
-      const atLeast =
-        atMost === undefined
-          ? max(this.trust.stateSize, this.own.size)
-          : min(this.knownSize, atMost);
-      const { own } = this;
-      const proof = await prove(atLeast, repeats > 0);
-      // A failover or a restore voids the view and the receipts that the request has named.
-      if (this.own !== own && repeats === 0) continue;
-      if (!proof || proof.size === atMost) return proof;
-      check(proof.size >= atLeast, "the proof covers fewer entries than are known to exist");
-      check(proof.size <= (atMost ?? proof.size), "the proof is for another state than requested");
-      if (atMost !== undefined && atMost <= this.trust.size) continue;
-      if (repeats >= MAX_REPEATS) this.checkTime(proof.until);
-      if (this.isRecent(proof.until)) return proof;
-    }
   }
 
   checkTime(time: bigint | undefined): void {
@@ -270,24 +210,15 @@ export class Prover {
   }
 
   /** Returns proven records, or undefined if they are too many or the caller may not read them. */
-  private async readGap(
-    from: bigint,
-    to: bigint,
-    context: Context,
-  ): Promise<LedgerRecord[] | undefined> {
-    if (to - from > MAX_RUN || !this.canReadBundles) return undefined;
+  private async readGap(from: bigint, to: bigint, context: Context) {
+    if (to - from > MAX_RUN || this.access.grant) return undefined;
     try {
-      const records = await this.records.read(
-        from,
-        to,
-        await this.trust.cover(to, context),
-        context,
-      );
+      const tree = await this.trust.cover(to, context);
+      const records = await this.records.read(from, to, tree, context);
       this.rememberTime(records.at(-1));
       return records;
     } catch (error) {
       if (!hasCode(error, "forbidden", "no_route")) throw error;
-      this.canReadBundles = error.code !== "forbidden";
       return undefined;
     }
   }
@@ -304,5 +235,13 @@ export function proofFailure(cause: unknown): unknown {
       { cause },
     );
   }
-  return cause instanceof ForbiddenError ? forbiddenProof(cause) : cause;
+  const unprovable = (reason: string) => new UnprovableError(reason, { cause });
+  if (hasCode(cause, "cannot_sign")) return unprovable(`no endpoint can sign: ${cause.message}`);
+  if (!(cause instanceof ForbiddenError)) return cause;
+  const remedy = "if a gateway adds an access key with prefixes, set signedAnswers";
+  return unprovable(`the access key may not fetch the proof: ${cause.message}; ${remedy}`);
+}
+
+export function failProof(cause: unknown): never {
+  throw proofFailure(cause);
 }

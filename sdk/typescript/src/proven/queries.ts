@@ -2,25 +2,24 @@
 
 import { toExactText } from "../base/bytes.js";
 import type { Listed } from "../entry.js";
-import { ForbiddenError, ScribeError, UnprovableError, check } from "../errors.js";
+import { ScribeError, check } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { type Search, searchQuery } from "../indexes.js";
-import type { Listing } from "../reader.js";
 import { type IndexRow, type Span, definitionKey, toCoverage } from "../verify/definition.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
-import { verifyQueryExtract } from "../verify/extract.js";
 import { parseProof } from "../verify/inclusion.js";
 import { type QueryClaim, type QueryStatement, verifyQuery } from "../verify/query.js";
-import { type LedgerRecord, type Selector, isClientRecord } from "../verify/record.js";
+import { type LedgerRecord, isClientRecord } from "../verify/record.js";
+import type { Question } from "../verify/stateproof/answer.js";
 import { type QueryPage, findQueryPage } from "../verify/stateproof/query.js";
 import { proveSize } from "./changes.js";
 import { readBack } from "./inclusion.js";
 import type { Covering, Prover } from "./prover.js";
 import { max, min } from "./records.js";
-import { atMostOf } from "./versions.js";
 
 const USUAL_PAGE_SIZE = 1000;
+const REBUILT = "the index was rebuilt during the query; repeat it";
 
 interface ProofRequest extends Search {
   values: boolean;
@@ -36,29 +35,16 @@ type QueryProof = QueryStatement & { json: string };
 type ProvenPage = Omit<QueryPage, "matches"> &
   Covering & { rows: Listed[]; matches: Pick<IndexRow, "seq" | "hasSiblings">[] };
 
-export async function* proveQuery(
-  prover: Prover,
-  search: Search,
-  selector: Selector,
-  reverse: boolean,
-  { pageSize, keysOnly }: Listing,
-  context: Context,
-): AsyncGenerator<Listed> {
-  let atMost = atMostOf(selector);
-  if (selector.time !== undefined) atMost = await proveSize(prover, selector, context);
-  const paging = { limit: pageSize, reverse };
+type QueryQuestion = Question & Search & { kind: "query"; values: boolean };
+
+export async function* proveQuery(prover: Prover, search: QueryQuestion, context: Context) {
+  const { asOf, time, limit, reverse } = search;
+  const atMost = time === undefined ? asOf : await proveSize(prover, { time }, context);
+  const paging = { limit, reverse };
   // Even a state without entries needs a proof, which shows that the index exists.
-  const request = { ...search, values: !keysOnly, atMost: atMost === 0n ? 1n : atMost, paging };
+  const request = { ...search, atMost: atMost === 0n ? 1n : atMost, paging };
   const fetch = (atLeast?: bigint) => provePage(prover, request, atLeast, context);
-  const fromSegments =
-    prover.states.isForbidden && prover.access.hasSeenExtract
-      ? undefined
-      : await prover
-          .proveCurrent(fetch, request.atMost, context, changesOf(request))
-          .catch((error: unknown) => {
-            if (!(error instanceof ForbiddenError)) throw error;
-          });
-  let proof = fromSegments?.proof ?? (await proveExtractPage(prover, request, context));
+  let { proof } = await prover.proveCurrent(fetch, request.atMost, context, changesOf(request));
   search.onCoverage?.(atMost === 0n ? toCoverage(0, true) : proof.coverage);
   if (atMost === 0n) return;
   const { span, definition, query, clear } = proof;
@@ -78,14 +64,30 @@ export async function* proveQuery(
     // The limit also counts documents that no longer match, and there may be many of those.
     if (proof.rows.length < paging.limit && paging.limit < USUAL_PAGE_SIZE) paging.limit *= 2;
     const next = { ...request, atMost: query.size, paging: { ...paging, [near]: edge } };
-    proof = await (fromSegments
-      ? provePage(prover, next, proof.asOf, context)
-      : proveExtractPage(prover, next, context));
+    proof = await provePage(prover, next, proof.asOf, context);
     check(proof.query.size === query.size, "a page covers fewer entries than the first");
     check(proof.definition.id === definition.id, "the index was replaced during the query");
-    if ((clear !== undefined || !fromSegments) && proof.clear !== clear) {
-      throw new ScribeError("the index was rebuilt during the query; repeat it");
+    if (clear !== undefined && proof.clear !== clear) throw new ScribeError(REBUILT);
+  }
+}
+
+/** Is like `proveQuery` with signed answers. */
+export async function* askQuery(prover: Prover, q: QueryQuestion, context: Context) {
+  let page = await prover.answers.ask(q, context);
+  const [first, asOf, returned] = [page.query, page.state.size, new Set<bigint>()];
+  q.onCoverage?.(first?.coverage ?? toCoverage());
+  for (;;) {
+    for (const record of page.records.filter(({ seq }) => !returned.has(seq))) {
+      returned.add(record.seq);
+      const row = await page.state.withValue(record);
+      const read = q.values && !row.value ? await readBack(prover, record, context) : row;
+      yield { ...read, record, signed: true };
     }
+    if (!page.query?.cursor || asOf === 0n) return;
+    q = { ...q, time: undefined, asOf, cursor: page.query.cursor };
+    page = await prover.answers.ask(q, context);
+    check(page.query?.text === first?.text, "the index was replaced during the query");
+    if (page.query?.supplement !== first?.supplement) throw new ScribeError(REBUILT);
   }
 }
 
@@ -135,42 +137,6 @@ async function provePage(
       return { ...page, rows, checkpoint: state.proof.checkpoint, following: state.unsorted };
   }
   return proveJsonPage(prover, request, atLeast, context);
-}
-
-/** Is like `provePage` for an access key with prefixes. */
-async function proveExtractPage(
-  prover: Prover,
-  request: ProofRequest,
-  context: Context,
-): Promise<ProvenPage> {
-  const { values, atMost, paging } = request;
-  const state = await prover.proveExtract(atMost, (atLeast, current) => {
-    const path = queryPath(request, atLeast || undefined, { extract: true, current });
-    return prover.states.get(path, context, MAX_EVIDENCE_BYTES, "query");
-  });
-  if (!state) throw new UnprovableError("the server offers this access key no proof of the query");
-  const { extract: x, entry, records } = state.findSelection();
-  const { size, checkpoint } = state.proof;
-  const text = toExactText(state.proof.values.get(entry.seq)?.data ?? new Uint8Array()) ?? "";
-  const answer = verifyQueryExtract(x, records, { ...request, size }, text);
-  const { span, definition } = answer;
-  const page = { start: x.start || span.start, end: x.end || span.end };
-  const isPart = span.start <= page.start && page.start < page.end && page.end <= span.end;
-  // A first page, whose count of uncovered documents is audited, has only one spelling.
-  const isCanonical = x.start !== span.start && x.end !== span.end;
-  check((isPart && isCanonical) || !(x.start || x.end), "the page is not a part of the query");
-  check(x.reverse === !!paging?.reverse, "the extract has another order than requested");
-  await prover.access.verifyScope(x.prefixes, definition.prefix, context);
-  const rows: Listed[] = [];
-  for (const record of records) {
-    if (!values) rows.push({ record });
-    else if (state.hasValue(record)) rows.push(await state.withValue(record));
-    else rows.push({ ...(await readBack(prover, record, context)), record });
-  }
-  // An extract does not show which versions have further rows.
-  const matches = records.map(({ seq }) => ({ seq, hasSiblings: true }));
-  if (x.reverse) matches.reverse();
-  return { ...answer, page, rows, matches, checkpoint, asOf: size };
 }
 
 async function proveJsonPage(

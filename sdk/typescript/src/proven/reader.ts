@@ -20,24 +20,21 @@ import {
   type LedgerRecord,
   type Selector,
   isSystemRecord,
-  isSelected,
   verifyPlaintext,
   verifyValue,
 } from "../verify/record.js";
 import { type WatchRequest, watch } from "../watch.js";
-import { LIMITED, unprovableAbsence } from "./access.js";
 import { proveSize } from "./changes.js";
 import { returnIfErased } from "./erasures.js";
 import { FeedChecker } from "./feed.js";
-import { proveHistory, proveRange } from "./lists.js";
+import { type ListQuestion, proveList } from "./lists.js";
 import { type Prover, proofFailure } from "./prover.js";
-import { proveQuery } from "./queries.js";
-import { type Selection, atMostOf, select, selectAll } from "./versions.js";
-
-const MAX_CONCURRENT_PROOFS = 8;
+import { askQuery, proveQuery } from "./queries.js";
+import { MAX_CONCURRENT_PROOFS, type Selection, atMostOf, select, selectAll } from "./versions.js";
 
 /** A proven version. Unless it is erased, it has a verified value or an unverified response. */
 type Located<R> = Listed & { record: LedgerRecord; response?: R };
+type List = AsyncGenerator<Listed>;
 
 /** Reads and verifies. A proof identifies each version, and the server supplies only its value. */
 export class ProvenReader implements Reader {
@@ -82,47 +79,34 @@ export class ProvenReader implements Reader {
     isOnlyRead = false,
   ): Promise<Snapshot> {
     return this.run(context, async () => {
-      const { prover } = this;
-      const findSize = () =>
-        proveSize(prover, selector, context).catch((error: unknown) => {
-          throw proofFailure(error);
-        });
-      const known = selector.time === undefined ? undefined : await findSize();
-      const asOf = known ?? atMostOf(selector);
-      // A state of the whole ledger always needs a new extract.
-      const mayReuse = isOnlyRead && prover.states.isForbidden;
-      const wholeLedger = asOf ? asOf > prover.trust.size : !mayReuse;
-      const request = { values: true, asOf, wholeLedger };
-      const found = asOf === 0n ? undefined : await selectAll(prover, keys, request, context);
-      const size = found?.size ?? known ?? (await findSize());
-      if (size === 0n) return { size, versions: keys.map(() => null) };
+      const wanted = { ...selector, values: keys.length > 0, wholeLedger: !isOnlyRead };
+      const { selections, size, position } = await selectAll(this.prover, keys, wanted, context);
       const get = ([i, key]: [number, ByteString]) =>
-        this.getListed(key, { seq: size - 1n }, context, found?.selections[i]);
+        this.getListed(key, { seq: size - 1n }, context, selections[i]);
       const versions = await mapConcurrently([...keys.entries()], MAX_CONCURRENT_PROOFS, get);
-      return { size, position: found?.position, versions };
+      return { size, position, versions };
     });
   }
 
   history(key: ByteString, selector: Selector, listing: Listing, context: Context) {
-    return this.iterate(context, proveHistory(this.prover, key, selector, listing, context));
+    return this.list({ kind: "history", key, ...toPaging(selector, listing) }, context);
   }
 
   range(range: KeyRange, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
-    return this.iterate(
-      context,
-      proveRange(this.prover, range, selector, reverse, listing, context),
-    );
+    return this.list({ kind: "range", ...range, reverse, ...toPaging(selector, listing) }, context);
   }
 
   query(search: Search, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
-    return this.iterate(
-      context,
-      proveQuery(this.prover, search, selector, reverse, listing, context),
-    );
+    const [{ prover }, paging] = [this, toPaging(selector, listing)];
+    const q = { kind: "query", ...search, reverse, cursor: "", ...paging } as const;
+    return this.iterate(askQuery(prover, q, context), proveQuery(prover, q, context), context);
   }
 
   entries(feed: Feed, listing: Listing, context: Context) {
-    return this.iterate(context, this.proveEntries(feed, listing, context));
+    const question = { kind: "changes", ...feed, ...toPaging({}, listing) } as const;
+    const position = feed.after === "start" ? undefined : feed.after;
+    const signed = proveList(this.prover, question, true, { ...context, position });
+    return this.iterate(signed, this.proveEntries(feed, listing, context), context);
   }
 
   async *watch(
@@ -133,6 +117,7 @@ export class ProvenReader implements Reader {
     const { prover } = this;
     try {
       await prover.beginRead(context);
+      await prover.access.load(context);
       // A start that the server names could skip entries.
       const from = request.from ?? (await prover.currentCheckpoint(context)).size;
       const checker = new FeedChecker(prover, request.prefix, keysOnly, from, context);
@@ -173,11 +158,7 @@ export class ProvenReader implements Reader {
     });
   }
 
-  private async *proveEntries(
-    feed: Feed,
-    listing: Listing,
-    context: Context,
-  ): AsyncGenerator<Listed> {
+  private async *proveEntries(feed: Feed, listing: Listing, context: Context): List {
     const size = await proveSize(this.prover, {}, context);
     const checker = new FeedChecker(this.prover, feed.prefix, listing.keysOnly, feed.from, context);
     for await (const listed of this.prover.plain.entries(feed, listing, context)) {
@@ -199,39 +180,30 @@ export class ProvenReader implements Reader {
     known?: Selection,
   ): Promise<Located<R> | null> {
     const { prover } = this;
-    const checkNotLost = prover.own.expect(key, target);
     const read = (at: Target) => fetch(at).catch(returnIfErased);
     // Inclusion is all there is to prove about an exact version that exists.
     let response = target.isExact ? await read(target) : null;
-    const selection: Selection | typeof LIMITED = response
-      ? LIMITED
-      : (known ?? (await select(prover, key, target, withValue, context)));
-    let record: LedgerRecord;
-    if (selection === LIMITED) {
-      response ??= await read(target);
-      if (!response) throw unprovableAbsence();
+    const proven = response ? "inclusion" : "current";
+    let record: LedgerRecord, signed;
+    if (response) {
       const { seq } = response instanceof ErasedError ? response : response.record;
       record = await prover.proveIncluded(key, seq, context);
-      const isRequested = target.isExact ? record.seq === target.seq : isSelected(record, target);
-      check(isRequested && record.op === "put", "the entry is not the requested version");
-      checkNotLost(record);
-      if (!target.isExact) await prover.checkAge(undefined, context);
+      check(seq === target.seq && record.op === "put", "the entry is not the requested version");
     } else {
-      if (selection.record?.op !== "put" || (target.isExact && selection.record.seq !== target.seq))
-        return null;
-      record = selection.record;
-      if (isSystemRecord(record)) return null;
-      if (selection.value) return { ...selection, record, proven: "current" };
+      known ??= await select(prover, key, { ...target, values: withValue }, context);
+      if (known.record?.op !== "put") return null;
+      ({ record, signed } = known);
+      if (isSystemRecord(record) || (target.isExact && record.seq !== target.seq)) return null;
+      if (known.value) return { ...known, record, proven };
       response = await read({ seq: record.seq, isExact: true });
       check(response, "the server withholds the value of a proven version");
     }
-    const proven = selection === LIMITED ? "inclusion" : "current";
     if (response instanceof ErasedError) {
       const subject = await prover.erasures.prove(record, response.subjectId, context);
-      return { record, proven, subject };
+      return { record, proven, signed, subject };
     }
     verifyHeaders(response, record);
-    return { record, proven, subject: response.subject, response };
+    return { record, proven, signed, subject: response.subject, response };
   }
 
   private async run<T>(context: Context, read: () => Promise<T>): Promise<T> {
@@ -244,14 +216,24 @@ export class ProvenReader implements Reader {
     }
   }
 
-  private async *iterate(context: Context, list: AsyncIterable<Listed>): AsyncGenerator<Listed> {
+  private list(question: ListQuestion, context: Context): List {
+    const read = (signed: boolean) => proveList(this.prover, question, signed, context);
+    return this.iterate(read(true), read(false), context);
+  }
+
+  private async *iterate(signed: List, proven: List, context: Context): List {
     try {
       await this.prover.beginRead(context);
+      const list = this.prover.access.chooseList(signed, proven, context);
       for await (const listed of list) yield { proven: "current", ...listed };
     } catch (error) {
       throw proofFailure(error);
     }
   }
+}
+
+function toPaging(selector: Selector, { pageSize, keysOnly }: Listing) {
+  return { asOf: atMostOf(selector), time: selector.time, limit: pageSize, values: !keysOnly };
 }
 
 function verifyHeaders({ record: headers }: Described, record: LedgerRecord): void {

@@ -3,7 +3,7 @@
 import { EMPTY, fromBase64, toText } from "../base/bytes.js";
 import { InconclusiveError, StaleError, check, hasCode } from "../errors.js";
 import type { Context } from "../http/transport.js";
-import { isSigned, parseCheckpoint } from "../verify/note.js";
+import { parseCheckpoint } from "../verify/note.js";
 import { MAX_PROOF_BYTES, verifySameTree } from "./lineage.js";
 import type { Prover } from "./prover.js";
 
@@ -46,9 +46,8 @@ export async function pinRecentTime(
   const match = SIGNED_TIME.exec(signed);
   check(match, "a signed time is malformed");
   const tree = { ...parseCheckpoint(match.slice(1, 4).join("\n") + "\n"), note: signed };
-  const verify = () => isSigned(tree, trust.keysFor(tree));
-  const isTrusted = (await verify()) || (await trust.updateKeys(context).then(verify));
-  check(isTrusted && tree.origin === checkpoint.origin, "no trusted key signed the time");
+  check(tree.origin === checkpoint.origin, "no trusted key signed the time");
+  await trust.verifyStatement(tree, "time", context);
   prover.signsTimes = true;
   check(tree.size <= checkpoint.size, "the checkpoint does not cover the signed time");
   await verifySameTree(transport, checkpoint, tree, context);

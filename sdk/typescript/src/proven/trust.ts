@@ -3,6 +3,7 @@ import { type Data, decodeFile } from "../base/bytes.js";
 import { Fields } from "../base/fields.js";
 import type { Json } from "../base/json.js";
 import { RecentMap } from "../base/recent.js";
+import type { Hash } from "../base/sha256.js";
 import { nowNanos } from "../base/time.js";
 import {
   InconclusiveError,
@@ -51,7 +52,6 @@ import {
   verifyAcrossOrigins,
   verifySameTree,
 } from "./lineage.js";
-import { max, min } from "./records.js";
 import type { TrustStore } from "./store.js";
 
 /** The client and its store can each have a lost pin. */
@@ -69,8 +69,7 @@ const COSIGN_INTERVAL_MS = 250;
 export class Trust {
   pin?: Checkpoint;
   /** Increases whenever the pin is replaced by one that is not proven to be consistent with it. */
-  era = 0;
-  private demanded = 0n;
+  private era = 0;
   private keys: Keyring;
   private readonly accepted = new RecentMap<string, true>(32);
   /** Held while the keys or the pin change. */
@@ -94,12 +93,14 @@ export class Trust {
     return this.pin?.size ?? 0n;
   }
 
-  /**
-   * The number of entries that a current state must have. Unlike `size`, it omits those that only the
-   * checkpoint of an extract covers, or else every read would need a new extract.
-   */
-  get stateSize(): bigint {
-    return min(this.demanded, this.size);
+  /** Names the pin's history, if there is a pin. Proven entries remain valid until it changes. */
+  get history(): string {
+    return this.pin ? `${this.era} ${this.pin.origin}` : "";
+  }
+
+  /** Reports whether an earlier `history` and an accepted checkpoint are still those of the pin. */
+  isCurrent(history: string, { origin }: Checkpoint): boolean {
+    return (history ? history === this.history : this.era === 0) && origin === this.pin?.origin;
   }
 
   /** Reads the store, if that has not happened yet. Every call must begin with it. */
@@ -108,10 +109,15 @@ export class Trust {
   }
 
   /** Verifies that a checkpoint is signed and consistent with the pin, and pins the newer one. */
-  async accept(seen: Checkpoint, context: Context, hint?: Hint, stateSize?: bigint): Promise<void> {
+  async accept(seen: Checkpoint, context: Context, hint?: Hint): Promise<void> {
     const shortfall = await this.verifyAndPin(seen, context, hint);
     if (shortfall) await this.awaitCosigned(seen, shortfall, context);
-    this.demanded = max(this.stateSize, min(seen.size, stateSize));
+  }
+
+  /** Accepts the checkpoint of a response to a request that has named the pin's size `since`. */
+  acceptProof(p: { checkpoint: Checkpoint; consistency: Hash[] }, since: bigint, context: Context) {
+    const hint = p.consistency.length > 0 ? { since, proof: p.consistency } : undefined;
+    return this.accept(p.checkpoint, context, hint);
   }
 
   /** If a checkpoint does not meet the policy, it pins nothing and returns the reason. */
@@ -215,9 +221,14 @@ export class Trust {
     return validKeys(this.keys, origin, nowNanos());
   }
 
-  /** Follows the ledger's key changes. */
-  async updateKeys(context: Context): Promise<void> {
+  /** Verifies the signature of another note than a checkpoint, and follows key changes if needed. */
+  async verifyStatement(signed: Checkpoint, name: string, context: Context): Promise<void> {
+    if (await isSigned(signed, this.keysFor(signed))) return;
     await this.mutex.run(() => this.followChanges(context), context.signal);
+    if (await isSigned(signed, this.keysFor(signed))) return;
+    const isOvertaken = signed.size < this.size && (await isSigned(signed, knownKeys(this.keys)));
+    check(isOvertaken, `no trusted key signed the ${name}`);
+    throw new StaleError(`the ${name} is signed by a key that has since been retired; try again`);
   }
 
   private async verifySignature(seen: Checkpoint, context: Context): Promise<void> {
@@ -320,7 +331,6 @@ export class Trust {
     }
     if (state) {
       const { pin } = this;
-      this.demanded = max(this.demanded, state.pin.size);
       // A pin whose signer turns out to be retired proves nothing.
       const isVoid = pin && pin.size > state.pin.size && !(await isSigned(pin, this.keysFor(pin)));
       if (pin && !isVoid) {

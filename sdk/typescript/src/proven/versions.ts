@@ -1,38 +1,40 @@
 // Proves which versions a key has.
 
+import { mapConcurrently } from "../base/async.js";
 import type { ByteString, Bytes } from "../base/bytes.js";
 import { rangeOfKey } from "../base/keyrange.js";
-import { positionOf } from "../entry.js";
-import { ForbiddenError, check } from "../errors.js";
+import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { isDotSegment, keyPath, selectorQuery, withQuery } from "../http/url.js";
-import type { Listing } from "../reader.js";
 import type { SubjectClaim } from "../verify/envelope.js";
 import { verifyLatest } from "../verify/latest.js";
 import { type HistoryPage, verifyHistory } from "../verify/range.js";
 import { type LedgerRecord, type Selector, isSelected, isVersionOf } from "../verify/record.js";
 import type { StateRequest } from "../verify/stateproof/codec.js";
-import type { State } from "../verify/stateproof/state.js";
-import { LIMITED } from "./access.js";
+import type { Answer } from "./answers.js";
 import { proveSize } from "./changes.js";
-import type { Prover } from "./prover.js";
+import { type Prover, failProof } from "./prover.js";
 import { MAX_PAGE_BYTES } from "./records.js";
 
-/** The most keys in a request for a state proof, and the most bytes that they have together. */
+/** The most keys in a request for a proof, and the most bytes that they have together. */
 const MAX_KEYS = 1000;
 const MAX_KEYS_BYTES = 1 << 20;
+export const MAX_CONCURRENT_PROOFS = 8;
 
 /** The version that a selector is proven to select, if any, and its value if the proof had it. */
 export interface Selection {
   record?: LedgerRecord;
   value?: Bytes;
   subject?: SubjectClaim;
+  signed?: boolean;
 }
 
-/** Proven records, and the state that may have their values. */
-export interface Page {
-  records: LedgerRecord[];
-  state?: State;
+type Wanted = Selector & Pick<StateRequest, "values" | "wholeLedger">;
+
+interface Selections {
+  selections: Selection[];
+  size: bigint;
+  position?: string;
 }
 
 /** Returns the most entries that a selector admits by its seq. */
@@ -40,151 +42,87 @@ export function atMostOf({ seq }: Selector): bigint | undefined {
   return seq === undefined ? undefined : seq + 1n;
 }
 
-/** Proves the newest version of each key in one state, or returns undefined without state proofs. */
-export async function selectAll(
+/** Proves the newest version of each key in one state. */
+export function selectAll(prover: Prover, keys: ByteString[], wanted: Wanted, context: Context) {
+  const prove = async (): Promise<Selections> => {
+    const findSize = () => proveSize(prover, wanted, context);
+    const known = wanted.time === undefined ? undefined : await findSize();
+    const at = known === undefined ? wanted : { values: wanted.values, seq: known - 1n };
+    const found = await selectPages(prover, keys, at, false, context);
+    if (found) return found;
+    const size = known ?? (await findSize());
+    const one = (key: ByteString) => selectFromJson(prover, key, { seq: size - 1n }, context);
+    return { size, selections: await mapConcurrently(keys, MAX_CONCURRENT_PROOFS, one) };
+  };
+  const ask = async () => (await selectPages(prover, keys, wanted, true, context)) ?? prove();
+  return prover.access.choose(ask, () => prove().catch(failProof), context);
+}
+
+/** Proves the newest version that a selector admits, which may be a delete. */
+export function select(prover: Prover, key: ByteString, wanted: Wanted, context: Context) {
+  const prove = async (signed: boolean): Promise<Selection> => {
+    const hasPages = signed || wanted.time === undefined;
+    const found = hasPages && (await selectPages(prover, [key], wanted, signed, context));
+    if (found) return found.selections[0];
+    return (wanted.seq ?? wanted.time) === undefined && !isDotSegment(key)
+      ? proveLatest(prover, key, wanted.values, context)
+      : selectFromJson(prover, key, wanted, context);
+  };
+  const ask = () => prove(true);
+  return prover.access.choose(ask, () => prove(false).catch(failProof), context);
+}
+
+/** Selects from signed answers or from state proofs. It returns undefined if there are none. */
+async function selectPages(
   prover: Prover,
-  keys: readonly ByteString[],
-  request: Pick<StateRequest, "values" | "wholeLedger" | "asOf">,
+  keys: ByteString[],
+  wanted: Wanted,
+  signed: boolean,
   context: Context,
-): Promise<{ selections: Selection[]; size: bigint; position?: string } | undefined> {
-  let { asOf } = request;
-  const checks = keys.map((key) => prover.own.expect(key, { seq: asOf && asOf - 1n }));
+): Promise<Selections | undefined> {
+  const checks = keys.map((key) => prover.own.expect(key, wanted));
   const selections: Selection[] = [];
-  for (;;) {
+  for (let [asOf, time] = [atMostOf(wanted), wanted.time]; asOf !== 0n; time = undefined) {
     let bytes = 0;
     const page = keys
       .slice(selections.length, selections.length + MAX_KEYS)
       .filter((key) => (bytes += key.length) <= MAX_KEYS_BYTES);
-    const wholeLedger = request.wholeLedger || (!asOf && page.length < keys.length);
-    const state = await prover.states.prove({ ...request, wholeLedger, asOf, keys: page }, context);
+    const isKnown = !!asOf && asOf <= prover.trust.size;
+    const wholeLedger = !isKnown && (!!wanted.wholeLedger || page.length < keys.length);
+    const request = { values: wanted.values, wholeLedger, asOf, time, keys: page };
+    const items = page.map((key) => ({ key, before: 0n }));
+    const { state, results }: Partial<Answer> = signed
+      ? await prover.answers.ask({ ...request, kind: "keys", items }, context)
+      : { state: await prover.states.prove(request, context) };
     if (!state) return undefined;
-    const { size, position } = state.proof;
-    for (const key of size > 0n ? page : keys) {
-      const record = state.findNewest(key);
+    for (const [i, key] of page.entries()) {
+      const record = results ? results[i] : state.findNewest(key);
       checks[selections.length](record);
-      selections.push(record ? await state.withValue(record) : {});
+      selections.push({ ...(record && (await state.withValue(record))), signed });
     }
-    if (selections.length === keys.length) {
-      // The record of an extract follows its state, and so identifies the same history.
-      const { extract, entry } = state.parts.at(0) ?? {};
-      if (extract && entry)
-        return { selections, size, position: positionOf(entry.seq, entry.leaf) };
-      const isOfState = position.startsWith(`${size - 1n}-`);
-      return { selections, size, position: isOfState ? position : undefined };
-    }
+    const { size, position: claimed } = state.proof;
+    const position = claimed.startsWith(`${size - 1n}-`) ? claimed : undefined;
+    if (selections.length === keys.length) return { selections, size, position };
     asOf = size;
   }
+  return { selections: keys.map(() => ({})), size: 0n };
 }
 
-/** Proves the newest version that a selector admits, which may be a delete. */
-export async function select(
-  prover: Prover,
-  key: ByteString,
-  selector: Selector,
-  withValue: boolean,
-  context: Context,
-): Promise<Selection | typeof LIMITED> {
-  if (selector.seq === -1n) return {};
-  return prover.access.unlessLimited(
-    key,
-    async () => {
-      if (selector.time === undefined) {
-        const request = { values: withValue, asOf: atMostOf(selector) };
-        const found = await selectAll(prover, [key], request, context);
-        if (found) return found.selections[0];
-      }
-      if (selector.seq === undefined && selector.time === undefined && !isDotSegment(key)) {
-        return proveLatest(prover, key, withValue, context);
-      }
-      const listing = { pageSize: 1, keysOnly: true };
-      for await (const { records } of proveOtherwise(prover, key, selector, listing, context))
-        return { record: records[0] };
-      return {};
-    },
-    context,
-  );
-}
-
-/** Proves the newest version of each key among the first `size` entries, without values. */
-export async function selectEach(
-  prover: Prover,
-  keys: readonly ByteString[],
-  size: bigint,
-  context: Context,
-): Promise<Selection[] | typeof LIMITED> {
-  const found =
-    size > 0n &&
-    keys.length > 1 &&
-    (await selectAll(prover, keys, { values: false, asOf: size }, context));
-  if (found) return found.selections;
-  const selections: Selection[] = [];
-  for (const key of keys) {
-    const selection = await select(prover, key, { seq: size - 1n }, false, context);
-    if (selection === LIMITED) return LIMITED;
-    selections.push(selection);
-  }
-  return selections;
+async function selectFromJson(prover: Prover, key: ByteString, at: Selector, context: Context) {
+  if (at.seq === -1n) return {};
+  return {
+    record: (await proveJsonVersions(prover, key, at, 1, context).next()).value?.records[0],
+  };
 }
 
 /** Yields the versions that a selector admits, newest first and without gaps, in nonempty pages. */
-export async function* proveVersions(
-  prover: Prover,
-  key: ByteString,
-  selector: Selector,
-  listing: Listing,
-  context: Context,
-): AsyncGenerator<Page, void> {
-  const { pageSize: limit, keysOnly } = listing;
-  while (selector.time === undefined) {
-    const checkNotLost = prover.own.expect(key, selector);
-    const request = { values: !keysOnly, asOf: atMostOf(selector), histories: [{ key, limit }] };
-    const state = await prover.states.prove(request, context);
-    if (!state) break;
-    const { records, isAll } = state.findVersions(key);
-    checkNotLost(records.at(0));
-    if (records.length > 0) yield { records, state };
-    const oldest = records.at(-1)?.seq;
-    if (isAll || !oldest) return;
-    selector = { seq: oldest - 1n };
-  }
-  yield* proveOtherwise(prover, key, selector, listing, context);
-}
-
-/** Is like `proveVersions` for a time, which no state proof selects, or without state proofs. */
-async function* proveOtherwise(
-  prover: Prover,
-  key: ByteString,
-  selector: Selector,
-  listing: Listing,
-  context: Context,
-): AsyncGenerator<Page, void> {
-  let hasBegun = false;
-  try {
-    for await (const records of proveJsonVersions(
-      prover,
-      key,
-      selector,
-      listing.pageSize,
-      context,
-    )) {
-      hasBegun = true;
-      yield { records };
-    }
-  } catch (error) {
-    if (hasBegun || selector.time === undefined || !(error instanceof ForbiddenError)) throw error;
-    const size = await proveSize(prover, selector, context);
-    if (size > 0n) yield* proveVersions(prover, key, { seq: size - 1n }, listing, context);
-  }
-}
-
-/** Is like `proveVersions` with the JSON proofs. */
-async function* proveJsonVersions(
+export async function* proveJsonVersions(
   prover: Prover,
   key: ByteString,
   selector: Selector,
   limit: number,
   context: Context,
-): AsyncGenerator<LedgerRecord[], void> {
+): AsyncGenerator<{ records: LedgerRecord[]; size: bigint }, undefined> {
   const fetchPage = async (wanted: Selector, atLeast?: bigint): Promise<HistoryPage> => {
     // The default form of a range proof of one key is also a history proof.
     const path = isDotSegment(key)
@@ -216,7 +154,7 @@ async function* proveJsonVersions(
       checkNotLost(records.at(0));
       isFirst = false;
     }
-    if (records.length > 0) yield records;
+    if (records.length > 0) yield { records, size };
     if (rest === 0n) return;
     const page = await fetchPage({ seq: rest - 1n }, rest);
     check(

@@ -1,25 +1,32 @@
-import { toByteString, toBytes, toText } from "../base/bytes.js";
+import { type ByteString, toByteString, toBytes, toText } from "../base/bytes.js";
 import { hashValue, sha256 } from "../base/sha256.js";
 import {
   InconclusiveError,
   OutcomeUnknownError,
+  StaleError,
   VerificationError,
   check,
   isRejection,
 } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { ValueUpload } from "../http/upload.js";
-import { type Operation, isEncrypted } from "../operation.js";
+import { type Operation, hasCondition, isEncrypted } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
-import { verifyPortable } from "../verify/inclusion.js";
-import { parseCheckpoint } from "../verify/note.js";
+import { formatPortable, verifyPortable } from "../verify/inclusion.js";
+import type { Reply } from "../verify/stateproof/answer.js";
+import type { Shown } from "../verify/stateproof/view.js";
 import type { Claim, Send, WriteKey } from "../writes.js";
 import { type Digest, expectedLeaf, proveAppended } from "./appended.js";
 import { proveSums, settleAdds } from "./balances.js";
 import { isJustified, proveConditions } from "./conditions.js";
 import type { PendingWrite } from "./ownwrites.js";
 import { type Prover, proofFailure } from "./prover.js";
-import { min } from "./records.js";
+import { max, min } from "./records.js";
+import type { Offer } from "./states.js";
+import { selectAll } from "./versions.js";
+
+/** A longer view could make a proxy reject the write's URL. */
+const MAX_VIEW_LENGTH = 2048;
 
 export interface CheckedWrite {
   ops: readonly Operation[];
@@ -50,6 +57,15 @@ export async function sendChecked(
   const digests =
     writes.length === 1 ? [await digestOfOne(writes[0])] : isProven ? writes.map(digestOf) : [];
   await prover.trust.load(context);
+  const dependent = prove ? ops.filter((op) => !op.range && (op.addition ?? hasCondition(op))) : [];
+  const keys = [...new Set(dependent.map((op) => op.key))];
+  if (keys.length > 0) await prover.access.load(context);
+  const offer = keys.length > 0 && !prover.access.usesAnswers ? prover.states.offer() : undefined;
+  const query = {
+    prove: offer ? "state" : keys.length > 0 ? "signed" : prove ? "entries" : "encrypted",
+    since: prover.trust.size,
+    view: offer && offer.parameter.length <= MAX_VIEW_LENGTH && offer.parameter,
+  };
   const pending = prover.own.begin(key.idempotencyKey, prover.knownSize, !key.isGenerated);
   const unknown = (cause: unknown) => {
     prover.own.markUnsettled(pending);
@@ -64,7 +80,7 @@ export async function sendChecked(
   let claim: Claim | undefined;
   for (let since: bigint | undefined; !claim; since = prover.knownSize) {
     try {
-      claim = await send(prover.trust.size);
+      claim = await send(query);
     } catch (error) {
       if (!isRejection(error)) throw error instanceof OutcomeUnknownError ? unknown(error) : error;
       if (upload && !upload.canRepeat()) since ??= pending.known;
@@ -102,29 +118,35 @@ export async function sendChecked(
         context,
       );
     verifyReceipt(prover, pending, ops, digests[0], claim);
-    if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted)))
-      await proveEntries(
-        prover,
-        settled,
-        prove,
-        digests,
-        claim,
-        claim.seq >= pending.known,
-        context,
-      );
-    if (prove) {
-      await proveConditions(prover, ops, claim.seq, context);
-      if (claim.balances) await proveSums(prover, settled, claim.seq, context);
+    if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted))) {
+      const { seq, time, answer, encrypted } = claim;
+      const attached = answer && prover.answers.acceptAttached(answer, query.since, context);
+      const shown = await attached?.catch(ignoreIfRetired);
+      const appended = settled
+        .map((op, i) => ({ op, digest: digests[i], seq: seq + BigInt(i), time }))
+        .filter(({ op }) => prove || isEncrypted(op, encrypted));
+      const portable = await acceptPortable(prover, claim, query.since, context);
+      const known = shown ?? (portable && { proven: new Map([[seq, portable]]) });
+      for (const { principal, leaf } of await proveAppended(prover, appended, context, known)) {
+        check(leaf === (portable?.leaf ?? leaf), "the receipt has the proof of another entry");
+        prover.checkPrincipal(principal);
+        const isNew = seq >= pending.known;
+        if (isNew && prover.access.identity().accessKey) prover.own.principal = principal;
+      }
+      if (prove) {
+        await prover.trust.cover(seq, context);
+        const preceding = await provePreceding(prover, keys, claim, { shown, offer }, context);
+        await proveConditions(prover, ops, seq, preceding, context);
+        await proveSums(prover, settled, preceding, context);
+        claim.signed = prover.access.usesAnswers && (keys.length > 0 || ops.some((op) => op.range));
+      }
     }
   } catch (error) {
     throw unknown(error);
   }
-  if (writes.length > 0)
-    prover.own.record(
-      pending,
-      writes.map((op) => op.key),
-      claim,
-    );
+  const written = writes.map((op) => op.key);
+  if (written.length > 0) prover.own.record(pending, written, claim);
+  else prover.own.size = max(prover.own.size, claim.seq);
   return claim;
 }
 
@@ -189,33 +211,46 @@ async function proveRepeated(
   check(isSame, "the repeated entry does not match the request");
 }
 
-/** Proves the entries of a write: all of them with `prove`, and otherwise the encrypted ones. */
-async function proveEntries(
-  prover: Prover,
-  ops: Operation[],
-  prove: boolean,
-  digests: Digest[],
-  claim: Claim,
-  isNew: boolean,
-  context: Context,
-): Promise<void> {
-  const { seq, time, proof, hint } = claim;
-  const writes = ops.flatMap((op, i) => {
-    const encrypted = isEncrypted(op, claim.encrypted);
-    return prove || encrypted
-      ? { op, digest: digests[i], seq: seq + BigInt(i), time, encrypted }
-      : [];
-  });
-  const first = proof ? verifyPortable(proof) : undefined;
-  const checkpoint = claim.checkpoint ? parseCheckpoint(claim.checkpoint) : first?.checkpoint;
-  if (checkpoint) await prover.trust.accept(checkpoint, context, hint);
-  if (prove) await prover.trust.cover(seq + BigInt(writes.length), context);
-  check(!first || first.record.seq === seq, "the proof in the receipt is that of another entry");
-  const records = await proveAppended(prover, writes, context, first?.record);
-  for (const { principal } of records) {
-    prover.checkPrincipal(principal);
-    if (isNew && prover.access.identity().accessKey) prover.own.principal = principal;
+/** Returns the record in the portable proof of a receipt, if it has one. */
+async function acceptPortable(prover: Prover, claim: Claim, since: bigint, context: Context) {
+  const { proof, consistency = [] } = claim;
+  if (!proof) return undefined;
+  let included = verifyPortable(proof);
+  try {
+    await prover.trust.acceptProof({ ...included, consistency }, since, context);
+  } catch (error) {
+    ignoreIfRetired(error);
+    included = await prover.fetchInclusion(included.record.key, claim.seq, context);
+    claim.proof = formatPortable(included);
   }
+  return included.record;
+}
+
+/** Returns the newest version of each key before a write. It asks unless the receipt proves them. */
+async function provePreceding(
+  prover: Prover,
+  keys: ByteString[],
+  { seq, state: body }: Claim,
+  { shown, offer }: { shown?: Reply & Shown; offer?: Offer },
+  context: Context,
+) {
+  if (keys.length === 0 || seq === 0n) return new Map<ByteString, undefined>();
+  const wanted = { seq: seq - 1n, values: false };
+  const state = body && (await offer?.accept(body, context).catch(ignoreIfRetired));
+  let records = state?.size === seq ? keys.map((key) => state.findNewest(key)) : undefined;
+  if (shown?.question && !offer) {
+    // The access key may have lost its prefixes since the write was sent.
+    const ignore = (e: unknown) => (prover.access.usesAnswers ? ignoreIfRetired(e) : undefined);
+    records = await prover.answers.verifyDependents(shown, keys, seq, context).catch(ignore);
+  }
+  records ??= (await selectAll(prover, keys, wanted, context)).selections.map((s) => s.record);
+  keys.forEach((key, i) => prover.own.expect(key, wanted)(records[i]));
+  return new Map(keys.map((key, i) => [key, records[i]]));
+}
+
+/** Treats a proof as missing if a rotation has retired its signer while it was in flight. */
+function ignoreIfRetired(error: unknown): undefined {
+  if (!(error instanceof StaleError)) throw error;
 }
 
 async function digestOfOne({ value }: Operation): Promise<Digest> {

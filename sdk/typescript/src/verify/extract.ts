@@ -96,7 +96,7 @@ export function parseExtract(record: LedgerRecord, kind: ExtractKind): Extract {
   return x;
 }
 
-function isScope(prefixes: Scope): boolean {
+export function isScope(prefixes: Scope): boolean {
   const follows = (p: ByteString, i: number) =>
     i === 0 ? p : p > prefixes[i - 1] && !p.startsWith(prefixes[i - 1]);
   return prefixes.length <= MAX_PREFIXES && prefixes.every(follows);

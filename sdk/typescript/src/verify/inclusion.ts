@@ -1,7 +1,7 @@
 // Inclusion, portable and consistency proofs. As everywhere in this folder, the caller must also
 // verify the signature of the checkpoint that a function returns.
 
-import { type ByteString, type Data, fromBase64, toHex } from "../base/bytes.js";
+import { type ByteString, type Data, fromBase64, fromHex, toHex } from "../base/bytes.js";
 import { Fields, parseUint } from "../base/fields.js";
 import type { Hash } from "../base/sha256.js";
 import { VerificationError, check } from "../errors.js";
@@ -74,8 +74,7 @@ export function verifyPortable(text: string): Included {
 }
 
 export function formatPortable({ record, checkpoint, data, siblings }: Included): string {
-  const toByte = (digits: string) => String.fromCharCode(parseInt(digits, 16));
-  const lines = siblings.map((hash) => btoa(hash.replace(/../g, toByte)) + "\n").join("");
+  const lines = siblings.map((hash) => btoa(fromHex(hash)) + "\n").join("");
   return `c2sp.org/tlog-proof@v1\nextra ${btoa(data)}\nindex ${record.seq}\n${lines}\n${checkpoint.note}`;
 }
 

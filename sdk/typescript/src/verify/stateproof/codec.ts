@@ -17,7 +17,7 @@ const MAX_SMALL_ITEMS = 1 << 18;
 const MALFORMED = "the state proof is malformed";
 
 export interface RangeRequest extends KeyRange {
-  reverse: boolean;
+  reverse?: boolean;
 }
 
 export interface StateRequest {
@@ -65,8 +65,12 @@ export interface ClaimedValue {
   data: Uint8Array;
 }
 
-/** Encodes a view. `seqs` must ascend. */
 export function encodeView(pinSize: bigint, seqs: Iterable<bigint>): ByteString {
+  return (uint(pinSize) + runs(seqs)) as ByteString;
+}
+
+/** Encodes ascending seqs. */
+export function runs(seqs: Iterable<bigint>): string {
   const runs: { gap: bigint; length: number }[] = [];
   let end = 0n;
   for (const seq of seqs) {
@@ -74,7 +78,7 @@ export function encodeView(pinSize: bigint, seqs: Iterable<bigint>): ByteString 
     else runs.push({ gap: seq - end, length: 1 });
     end = seq + 1n;
   }
-  return (uint(pinSize) + list(runs, (run) => uint(run.gap) + uint(run.length))) as ByteString;
+  return list(runs, (run) => uint(run.gap) + uint(run.length));
 }
 
 export function encodeRequest(request: StateRequest, atLeast: bigint, view: ByteString) {
@@ -91,17 +95,17 @@ export function encodeRequest(request: StateRequest, atLeast: bigint, view: Byte
 }
 
 /** Encodes a number. One beyond the format's range becomes its largest. */
-function uint(value: bigint | number): string {
+export function uint(value: bigint | number): string {
   let [n, out] = [value > MAX_UINT ? MAX_UINT : BigInt(value), ""];
   for (; n >= 128n; n >>= 7n) out += String.fromCharCode(Number(n & 127n) | 128);
   return out + String.fromCharCode(Number(n));
 }
 
-function bytes(field: string): string {
+export function bytes(field: string): string {
   return uint(field.length) + field;
 }
 
-function list<T>(items: readonly T[], encode: (item: T) => string): string {
+export function list<T>(items: readonly T[], encode: (item: T) => string): string {
   return uint(items.length) + items.map(encode).join("");
 }
 

@@ -7,7 +7,6 @@ import { type Hash, startHash } from "../../base/sha256.js";
 import type { Batch } from "../../entry.js";
 import { check } from "../../errors.js";
 import { type SubjectClaim, envelopeOf } from "../envelope.js";
-import { type Extract, type Scope, covers, isInScope } from "../extract.js";
 import { keepNewest } from "../range.js";
 import {
   type LedgerRecord,
@@ -21,10 +20,9 @@ import type { Run, Segment } from "../segments.js";
 import { type Gap, gapsOf, hasGapAt } from "../shown.js";
 import type { RangeRequest, StateProof } from "./codec.js";
 
-/** The verified leaves and filter blocks of a segment, an in-memory tree or an extract. */
+/** The verified leaves and filter blocks of a segment or an in-memory tree. */
 export interface ShownPart extends Segment, Run {
   blocks: ReadonlyMap<bigint, ByteString>;
-  extract?: Extract;
 }
 
 /** What a verified proof shows of the ledger's first `size` entries. */
@@ -46,25 +44,6 @@ export class State {
     this.tail = unsorted.filter(({ seq }) => seq < proof.size).reverse();
   }
 
-  /** The keys whose versions the parts have. */
-  get scope(): Scope {
-    return this.parts.at(0)?.extract?.prefixes ?? [];
-  }
-
-  /** For a state from extracts, no later entry has an earlier time. */
-  get until(): bigint | undefined {
-    return this.parts.at(0)?.extract?.until;
-  }
-
-  /** Returns the only part, which must be a whole extract. */
-  findSelection(): ShownPart & { extract: Extract } {
-    const [part] = this.parts;
-    const { extract, records } = part;
-    const isWhole = extract?.size === this.size && extract.count === BigInt(records.length);
-    check(isWhole && this.parts.length === 1, "the proof is not one whole extract");
-    return { ...part, extract };
-  }
-
   /** Returns a key's newest version among the first `size` entries, which may be a delete. */
   findNewest(key: ByteString, size = this.size): LedgerRecord | undefined {
     return this.findVersions(key, size, 1).records.at(0);
@@ -72,7 +51,6 @@ export class State {
 
   /** Returns a key's newest versions without omissions, and whether it has no older ones. */
   findVersions(key: ByteString, size = this.size, limit = Infinity) {
-    check(isInScope(this.scope, key), "the extracts do not cover the key");
     const records = this.tail.filter((record) => isVersionOf(record, key) && record.seq < size);
     const digest = startHash().byte(2).update(key).digest();
     const takeAll = (part: ShownPart) => {
@@ -91,17 +69,13 @@ export class State {
 
   /**
    * Returns the proven span of the only requested range, the newest version of each of its keys in
-   * ascending order, and what remains of the range. Keys outside `own` may be omitted.
+   * ascending order, and what remains of the range.
    */
-  findRange(
-    range: RangeRequest,
-    own?: Scope,
-  ): { span: KeyRange; records: LedgerRecord[]; rest?: KeyRange } {
+  findRange(range: RangeRequest): { span: KeyRange; records: LedgerRecord[]; rest?: KeyRange } {
     const { proof, size } = this;
     check(proof.spans.length === 1, "the proof does not have one span for each range");
     const [span] = proof.spans;
     const rest = restOf(range, span);
-    check(covers(this.scope, range, own), "the extracts do not cover the range");
     check(this.isComplete, "the proof does not cover the oldest entries");
     const parts = this.parts.filter(({ firstSeq }) => firstSeq < size);
     const isWhole = parts.flatMap(gapsOf).every((gap) => isHarmless(gap, span, size));

@@ -4,7 +4,6 @@ import type { ByteString } from "../../base/bytes.js";
 import { compare } from "../../base/keyrange.js";
 import { type Hash, sha256 } from "../../base/sha256.js";
 import { check } from "../../errors.js";
-import { type ExtractKind, parseExtract, verifyCandidates } from "../extract.js";
 import { type Tree, leafHash, verifyMulti } from "../merkle.js";
 import { ByteReader, type LedgerRecord, parseRecord, verifyValue } from "../record.js";
 import { type Segment, parseLeaf } from "../segments.js";
@@ -12,6 +11,7 @@ import type { Part, StateProof } from "./codec.js";
 import { type ShownPart, State, countBlocks } from "./state.js";
 
 const MAX_ENTRIES = 4096;
+const MAX_SEGMENTS = 1024;
 const FILTER_KEY = /^scribe-filter\/([\da-f]{16}-([\da-f]{16})\/[\da-f]{64})\/([\da-f]{64})$/;
 
 /** An entry that is proven to be in the ledger. */
@@ -31,18 +31,58 @@ export type View = ReadonlyMap<bigint, Known>;
 
 /**
  * Verifies a proof under its checkpoint, which the caller must trust. `held` is the view that the
- * request has named. It returns the proven state, and the view for later requests. With `kind`,
- * the parts must be extracts of that kind.
+ * request has named. It returns the proven state, and the view for later requests.
  */
-export function verifyState(
-  proof: StateProof,
-  held: View,
-  kind?: ExtractKind,
-): { state: State; view: View } {
+export function verifyState(proof: StateProof, held: View): { state: State; view: View } {
+  const { size, sorted } = proof;
+  const { known, find } = verifyEntries(proof, held);
+  const unsorted: LedgerRecord[] = [];
+  for (let entry = find(sorted); entry; entry = find(entry.record.seq + 1n))
+    unsorted.push(entry.record);
+  check(unsorted.length >= size - sorted, "the proof omits an entry of the tail");
+  let uncovered = sorted;
+  const parts = proof.parts.map((part) => {
+    const shown = verifyPart(part, find);
+    check(shown.lastSeq + 1n === uncovered, "the segments have a gap or overlap");
+    uncovered = shown.firstSeq;
+    return shown;
+  });
+  const state = new State(proof, parts, unsorted, uncovered === 0n);
+  return { state, view: known === held ? held : prune(known, sorted, uncovered, parts) };
+}
+
+/** The puts and deletes that the proof of an answer shows. `state` has only their values. */
+export interface Shown {
+  proven: ReadonlyMap<bigint, LedgerRecord>;
+  state: State;
+}
+
+/** Is like `verifyState` for the proof of a signed answer. */
+export function verifyShown(proof: StateProof, held: View): Shown & { added: Known[] } {
+  const isBare = !proof.sorted && !proof.spans.length && !proof.parts.some((part) => part.filter);
+  check(isBare, "the signed answer is malformed");
+  const { entries, find } = verifyEntries(proof, held);
+  const leaves = proof.parts.flatMap((part) => verifyPart(part, find).records);
+  const records = [...entries.map((e) => e.record), ...leaves].filter((r) => r.op !== "segment");
+  const proven = new Map(records.map((record) => [record.seq, record]));
+  check(proven.size === records.length, "an entry is proven twice");
+  return { proven, state: new State(proof, [], [], false), added: entries };
+}
+
+/** Adds the segment records among `added` to a view, in place of those that they overlap. */
+export function addSegments(view: View, added: Known[]): View {
+  const fresh = added.filter(({ segment }) => segment);
+  if (fresh.length === 0) return view;
+  const isReplaced = ({ segment: a }: Known) =>
+    fresh.some(({ segment: b }) => a && b && a.firstSeq <= b.lastSeq && b.firstSeq <= a.lastSeq);
+  const kept = [...view.values()].filter((entry) => !isReplaced(entry)).concat(fresh);
+  return toView(kept.slice(-MAX_SEGMENTS).map((entry) => [entry.record.seq, entry]));
+}
+
+function verifyEntries(proof: StateProof, held: View) {
   const { checkpoint, size, sorted } = proof;
   const isCovered = size <= checkpoint.size && sorted <= checkpoint.size;
   check(isCovered, "the proof covers more entries than its checkpoint");
-  check(!kind || (proof.parts.length > 0 && size <= sorted), "no extract covers the state");
   const entries = proof.entries.map(parseEntry);
   const seqs = entries.map(({ record }) => record.seq);
   const leaves = entries.map(({ record }) => record.leaf);
@@ -50,29 +90,7 @@ export function verifyState(
   const added = entries.map((entry) => [entry.record.seq, entry] as const);
   const known: View = added.length > 0 ? new Map([...held, ...added]) : held;
   const find = (seq: bigint) => (seq < checkpoint.size ? known.get(seq) : undefined);
-
-  const unsorted: LedgerRecord[] = [];
-  for (let entry = find(sorted); entry; entry = find(entry.record.seq + 1n))
-    unsorted.push(entry.record);
-  check(unsorted.length >= size - sorted, "the proof omits an entry of the tail");
-  let uncovered = sorted;
-  const parts = proof.parts.map((part) => {
-    const shown = kind ? verifyExtract(part, find(part.recordSeq), kind) : verifyPart(part, find);
-    check(shown.lastSeq + 1n === uncovered, "the segments have a gap or overlap");
-    uncovered = shown.firstSeq;
-    return shown;
-  });
-  const state = new State(proof, parts, unsorted, uncovered === 0n);
-  if (kind) {
-    const scopes = new Set(parts.map(({ extract }) => JSON.stringify(extract?.prefixes)));
-    check(scopes.size === 1, "the extracts have different prefixes");
-    // Keep the records of older extracts, unless these parts replace them.
-    const used = new Set(parts.map(({ entry }) => entry.seq));
-    const oldest = parts[parts.length - 1].entry.seq;
-    const kept = [...known].filter(([seq]) => used.has(seq) || (uncovered > 0n && seq < oldest));
-    return { state, view: known === held ? held : toView(kept) };
-  }
-  return { state, view: known === held ? held : prune(known, sorted, uncovered, parts) };
+  return { entries, known, find };
 }
 
 function parseEntry({ record: data, descriptor }: StateProof["entries"][number]): Known {
@@ -117,23 +135,6 @@ function verifyPart(part: Part, find: (seq: bigint) => Known | undefined): Shown
     verifyLeaves([...blocks.values()].map(leafHash), [...blocks.keys()], filter.hashes, filterTree);
   }
   return { ...segment, records, ordinals, blocks };
-}
-
-function verifyExtract(part: Part, known: Known | undefined, kind: ExtractKind): ShownPart {
-  const { leaves, blocks } = part;
-  check(known && blocks.size === 0, "a part names no proven extract record");
-  const extract = parseExtract(known.record, kind);
-  const [records, ordinals] = [[...leaves.values()].map(parseRecord), [...leaves.keys()]];
-  const tree = { size: extract.count, root: extract.root };
-  verifyLeaves(
-    records.map(({ leaf }) => leaf),
-    ordinals,
-    part.hashes,
-    tree,
-  );
-  verifyCandidates(extract, records);
-  const seqs = { firstSeq: extract.first, lastSeq: extract.size - 1n };
-  return { ...tree, ...seqs, entry: known.record, records, ordinals, blocks, extract };
 }
 
 /** Is like `verifyMulti`, but a proof without leaves is empty. */

@@ -1,0 +1,116 @@
+// Asks for signed answers, and applies the rules for a client to them.
+
+import type { ByteString } from "../base/bytes.js";
+import { compare } from "../base/keyrange.js";
+import { RollbackError, check, hasCode } from "../errors.js";
+import { explainIfTooOld } from "../http/problem.js";
+import { linearizable } from "../http/stale.js";
+import type { Context, Transport } from "../http/transport.js";
+import {
+  ANSWER_TYPE,
+  type Question,
+  type Reply,
+  decodeQuestion,
+  decodeReply,
+  encodeAnswerRequest,
+  encodeQuestion,
+  verifyClaim,
+} from "../verify/stateproof/answer.js";
+import { type Shown, type View, addSegments, verifyShown } from "../verify/stateproof/view.js";
+import type { Access } from "./access.js";
+import { MAX_PAGE_BYTES, max, min } from "./records.js";
+import type { Trust } from "./trust.js";
+
+/** What the client knows about the ledger. */
+interface Knowledge {
+  transport: Transport;
+  trust: Trust;
+  access: Access;
+  knownSize: bigint;
+  checkTime(time: bigint): void;
+}
+
+export type Answer = Shown & ReturnType<typeof verifyClaim>;
+
+export class Answers {
+  /** Verified segment records, with the history in which they are valid. */
+  private held?: { view: View; history: string };
+
+  constructor(private readonly client: Knowledge) {}
+
+  /** Returns a verified answer that is no older than anything that the client has accepted. */
+  async ask(question: Question, context: Context): Promise<Answer> {
+    const { client } = this;
+    const atLeast = min(max(client.knownSize, question.atLeast ?? 0n), question.asOf);
+    const encoded = encodeQuestion({ ...question, atLeast }, !!context.stale);
+    const shown = await this.fetch([], encoded, context).catch((error: unknown) => {
+      const isStray = hasCode(error, "index_not_found") && question.kind !== "query";
+      check(!isStray, "the server withholds a proof");
+      throw error;
+    });
+    const answer = await this.verify(shown, question, encoded, context);
+    const { checkpoint, size } = shown.proof;
+    // A failover or an accepted loss lowers the known size.
+    if (checkpoint.size < min(atLeast, client.knownSize)) {
+      if (context.stale) return this.ask(question, linearizable(context));
+      const sizes = `it shows ${checkpoint.size} entries, but ${atLeast} are known to exist`;
+      throw new RollbackError(`the server is behind, or was rolled back: ${sizes}`);
+    }
+    if (size !== question.asOf && size === checkpoint.size) client.checkTime(answer.time);
+    return answer;
+  }
+
+  /** Proves those of the puts and deletes with these seqs that the server shows. */
+  include(seqs: bigint[], context: Context): Promise<Shown> {
+    return this.fetch([...new Set(seqs)].sort(compare), "", context);
+  }
+
+  /** Verifies the entries that came with a receipt. `since` is the pin that the write has named. */
+  async acceptAttached(body: Uint8Array, since: bigint, context: Context): Promise<Reply & Shown> {
+    const reply = decodeReply(body);
+    await this.client.trust.acceptProof(reply.proof, since, context);
+    return { ...reply, ...verifyShown(reply.proof, new Map()) };
+  }
+
+  /** Returns the signed newest versions below `seq` that came with a receipt, in the keys' order. */
+  async verifyDependents(shown: Reply & Shown, keys: ByteString[], seq: bigint, context: Context) {
+    const question = decodeQuestion(shown.question);
+    const { results } = await this.verify(shown, question, shown.question, context);
+    const found = new Map(question.items.map(({ key }, i) => [key, results[i]]));
+    const isOwn = question.items.every(({ before }) => before === seq);
+    return isOwn && keys.every((k) => found.has(k)) ? keys.map((k) => found.get(k)) : undefined;
+  }
+
+  private async verify(shown: Reply & Shown, q: Question, encoded: string, context: Context) {
+    const claim = verifyClaim(shown, shown.proven, q, encoded);
+    const statement = { ...shown.proof.checkpoint, note: claim.note };
+    await this.client.trust.verifyStatement(statement, "answer", context);
+    await this.client.access.verifyAnswer(claim.prefixes, claim.range, context);
+    return { ...shown, ...claim };
+  }
+
+  private async fetch(seqs: bigint[], question: string, context: Context): Promise<Reply & Shown> {
+    const { transport, trust } = this.client;
+    const [{ size: since, history }, held] = [trust, this.view];
+    const body = encodeAnswerRequest(since, [...held.keys()], seqs, question);
+    const request = { path: "/v1/proof/answer", headers: { "content-type": ANSWER_TYPE }, body };
+    const reply = await transport
+      .send({ ...request, method: "POST" }, context, (exchange) => exchange.bytes(MAX_PAGE_BYTES))
+      .then(decodeReply, explainIfTooOld);
+    check(!reply.question, "the server answers another question");
+    await trust.acceptProof(reply.proof, since, context);
+    const isCurrent = trust.isCurrent(history, reply.proof.checkpoint);
+    if (!isCurrent && held.size > 0) {
+      this.held = undefined;
+      return this.fetch(seqs, question, context);
+    }
+    const shown = verifyShown(reply.proof, held);
+    if (isCurrent)
+      this.held = { view: addSegments(this.view, shown.added), history: trust.history };
+    return { ...reply, ...shown };
+  }
+
+  private get view(): View {
+    return this.held?.history === this.client.trust.history ? this.held.view : new Map();
+  }
+}
