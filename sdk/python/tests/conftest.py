@@ -25,14 +25,14 @@ def prefix() -> str:
     return f"{uuid.uuid4().hex}/"
 
 
-@pytest.fixture(params=["unverified", "verified", "verified with JSON proofs"])
+@pytest.fixture(params=["unverified", "verified", "verified with JSON proofs", "signed"])
 def client(
     request: pytest.FixtureRequest, node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Client]:
     verify = None if request.param == "unverified" else node.verifier_key
     if "JSON" in request.param:
-        monkeypatch.setattr(StateProver, "_send", AsyncMock(return_value=None))
-    with Client(node.url, verify=verify) as client:
+        monkeypatch.setattr(StateProver, "_exchange", AsyncMock(return_value=None))
+    with Client(node.url, verify=verify, signed_answers=request.param == "signed") as client:
         yield client
 
 

@@ -95,7 +95,7 @@ class Driver:
         if op in ("put", "add", "delete"):
             receipt = await result_of(getattr(self.client, op)(**to_arguments(fields)))
             return {"seq": receipt.seq} | encode_balances(receipt)
-        if op in ("history", "range", "entries", "watch"):
+        if op in ("history", "range", "query", "entries", "watch"):
             entries = await list_of(getattr(self.client, op)(**to_arguments(fields)))
             return [encode_entry(entry) for entry in entries]
         return await getattr(self, op)(fields)

@@ -43,7 +43,7 @@ def problem(status: int, code: str) -> Reply:
 class Proxy:
     """`handle` returns the reply to a call, or None to drop its connection.
 
-    Unless `has_state_proofs` is set, the proxy declines them like an older node, and omits those
+    Unless `has_state_proofs` is set, the proxy declines them like an archive, and omits those
     requests from `calls`. A client then uses the JSON proofs.
     """
 
@@ -71,9 +71,11 @@ class Proxy:
         self.url = f"http://127.0.0.1:{self._server.server_port}"
 
     def _respond(self, call: Call) -> Reply | None:
-        wants_state = call.target.startswith("/v1/proof/state") or "&view=" in call.target
+        wants_state = call.target.startswith("/v1/proof/state") or (
+            call.method == "GET" and "&view=" in call.target
+        )
         if wants_state and not self.has_state_proofs:
-            return problem(404, "no_route")
+            return problem(409, "proof_unavailable")
         self.calls.append(call)
         return self.handle(call)
 

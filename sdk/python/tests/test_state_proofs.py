@@ -16,8 +16,8 @@ import scribe_ledger as scribe
 from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import AsyncClient, Client, Entry, Put, VerificationError
 from scribe_ledger._encoding import KeyRange
-from scribe_ledger._proofs.binary import Proof, Question
-from scribe_ledger._proofs.query import Search, check_state_query
+from scribe_ledger._proofs.binary import Proof, Question, Search
+from scribe_ledger._proofs.query import check_state_query
 from scribe_ledger._proofs.stateproof import ShownState, View
 from scribe_ledger.testing import Node, run_node
 
@@ -104,7 +104,7 @@ def describe(entries: Iterable[Entry | None]) -> list[Entry | None]:
 
 
 def read_with_json(node: Node, read: Read) -> list[Entry | None]:
-    with Proxy(node.url) as older, Client(older.url, verify=node.verifier_key) as client:
+    with Proxy(node.url) as archive, Client(archive.url, verify=node.verifier_key) as client:
         return describe(read(client))
 
 
@@ -126,6 +126,18 @@ def test_values_that_a_proof_omits(name: str, client: Client, proxy: Proxy, node
     routes = take_routes(proxy)
     assert routes[0] in (STATE, INDEX)
     assert any(route in other for other in routes)
+    with Client(node.url, verify=node.verifier_key, signed_answers=True) as signed:
+        assert describe(read(signed)) == describe(read(client))
+
+
+@pytest.mark.parametrize("name", READS)
+def test_signed_answers_agree(name: str, client: Client, proxy: Proxy, node: Node) -> None:
+    read, count = READS[name]
+    with Client(proxy.url, verify=node.verifier_key, signed_answers=True) as signed:
+        found = describe(read(signed))
+        assert describe(read(signed)) == found  # with the segment records that it now holds
+    assert take_routes(proxy) == ["POST /v1/proof/answer"] * count * 2
+    assert found == describe(read(client))
 
 
 def test_query(client: Client, proxy: Proxy) -> None:
@@ -146,9 +158,9 @@ def test_requests_of_writes(client: Client, proxy: Proxy, prefix: str) -> None:
     assert [call.method for call in proxy.calls] == ["PUT"] * 3
     proxy.calls.clear()
     seq = client.put(a, "2", if_seq=seq, prove=True).seq
-    assert take_routes(proxy)[1:] == [STATE]
+    assert len(take_routes(proxy)) == 1
     client.batch([Put(a, "3", if_seq=seq), Put(b, "3", if_absent=True)], prove=True)
-    assert take_routes(proxy).count(STATE) == 1
+    assert take_routes(proxy) == ["POST /v1/batch"]
 
     def swap(tx: scribe.Transaction) -> None:
         for key, entry in zip((b, a), tx.get_many([a, b]), strict=True):
@@ -207,17 +219,6 @@ def test_threads_and_tasks_share_a_view(node: Node, prefix: str) -> None:
     assert [entry and entry.key for entry in asyncio.run(gather())] == KEYS[4:24]
 
 
-@pytest.mark.parametrize(
-    ("status", "code", "requests"),
-    [(404, "no_route", 1), (403, "forbidden", 1), (409, "proof_unavailable", 2)],
-)
-def test_fallback(status: int, code: str, requests: int, client: Client, proxy: Proxy) -> None:
-    proxy.handle = lambda c: problem(status, code) if c.method == "POST" else c.forward()
-    assert client.get("k/0001")
-    assert client.get("k/0003") is None
-    assert take_routes(proxy).count(STATE) == requests
-
-
 @pytest.mark.parametrize("name", ["history in pages", "range in pages", "reverse"])
 def test_fallback_within_a_list(name: str, client: Client, proxy: Proxy) -> None:
     read, _ = READS[name]
@@ -227,9 +228,13 @@ def test_fallback_within_a_list(name: str, client: Client, proxy: Proxy) -> None
     assert describe(read(client)) == want
 
 
-def test_node_that_ignores_the_view(client: Client, proxy: Proxy) -> None:
+def test_older_node(client: Client, proxy: Proxy) -> None:
     proxy.handle = lambda c: replace(c, target=re.sub("&view=.*", "", c.target)).forward()
-    assert len(list(client.query("by-n", eq=0))) == 3
+    with pytest.raises(scribe.UnprovableError, match="upgrade nodes before clients"):
+        list(client.query("by-n", eq=0))
+    proxy.handle = lambda _: problem(404, "no_route")
+    with pytest.raises(scribe.UnprovableError, match="upgrade nodes before clients"):
+        client.get("h")
 
 
 @pytest.mark.parametrize("name", ["get", "past", "encrypted", "many", "history", "range", "query"])
@@ -256,12 +261,12 @@ def test_altered_proof(name: str, lie: str, client: Client, proxy: Proxy) -> Non
     ("name", "question"),
     [
         ("get", Question(keys=[b"k/0900"])),
-        ("deleted", Question(4, keys=[b"k/0003"])),
+        ("deleted", Question(3, keys=[b"k/0003"])),
         ("past", Question(keys=[b"k/0003"])),
         ("many", Question(keys=[b"k/0000"])),
-        ("history", Question(histories=[(b"k/0900", 9)])),
-        ("range", Question(ranges=[(KeyRange(b"k/005", b"k/01"), False, 100)])),
-        ("reverse", Question(ranges=[(KeyRange(b"k/", b"k0"), False, 5)])),
+        ("history", Question(history=b"k/0900")),
+        ("range", Question(range=KeyRange(b"k/005", b"k/01"), limit=100)),
+        ("reverse", Question(range=KeyRange(b"k/", b"k0"), limit=5)),
     ],
 )
 def test_proof_of_another_question(

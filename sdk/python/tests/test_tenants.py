@@ -1,23 +1,28 @@
-"""Verified calls with an access key that is limited to prefixes, and other uses of extracts."""
+"""Verified calls with an access key that is limited to prefixes, and proofs of writes."""
 
 import asyncio
+import json
 import os
 from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from datetime import timedelta
+from pathlib import Path
 from typing import Any
-from urllib.parse import parse_qsl, urlencode
 
 import httpx
 import pytest
 
 import scribe_ledger as scribe
 from proxy import Call, Proxy, Reply, problem
-from scribe_ledger import AsyncClient, Client, Entry, Put, VerificationError
-from scribe_ledger._proofs.binary import Question, Reader
+from scribe_ledger import Add, AsyncClient, Client, Entry, Put, VerificationError
+from scribe_ledger._proofs.answer import parse_response
+from scribe_ledger._proofs.binary import encode
 from scribe_ledger.testing import Node, run_node
 
 ADMIN = "scribe_" + "b" * 51 + "a"
+ANSWER = "/v1/proof/answer"
 
 
 @pytest.fixture(scope="module")
@@ -62,7 +67,9 @@ def tenant(node: Node, proxy: Proxy, own: str) -> Iterator[Client]:
 
 def names(entries: Iterable[Entry | None]) -> str:
     listed = list(entries)
-    assert all(e.proven and e.proven.guarantee == "current" for e in listed if e)
+    assert all(
+        e.proven and e.proven.guarantee == "current" and e.proven.signed for e in listed if e
+    )
     return "".join(entry.key[-1] if entry else "-" for entry in listed)
 
 
@@ -76,12 +83,10 @@ def alter(proxy: Proxy, path: str, change: Callable[[Call], object]) -> None:
     proxy.handle = handle
 
 
-def alter_query(proxy: Proxy, path: str, params: dict[str, object]) -> None:
-    def change(call: Call) -> None:
-        route, _, query = call.target.partition("?")
-        call.target = f"{route}?{urlencode(dict(parse_qsl(query)) | params)}"
-
-    alter(proxy, path, change)
+def take_routes(proxy: Proxy) -> list[str]:
+    routes = [call.target.partition("?")[0] for call in proxy.calls]
+    proxy.calls.clear()
+    return routes
 
 
 def test_reads(tenant: Client, own: str) -> None:
@@ -107,14 +112,57 @@ def test_reads(tenant: Client, own: str) -> None:
     assert (claim.limited_to, claim.coverage) == ((own,), scribe.IndexCoverage(1, True))
 
 
-def test_repeated_reads_append_nothing(tenant: Client, own: str, proxy: Proxy) -> None:
-    first = tenant.get(own + "1")
+def test_reads_take_one_request_and_append_nothing(tenant: Client, own: str, proxy: Proxy) -> None:
+    last = tenant.put(own + "4", "", subject="eve", if_absent=True, prove=True)
     proxy.calls.clear()
-    second = tenant.get(own + "2")
-    assert first
-    assert second
-    assert first.proven == second.proven
-    assert [call.target for call in proxy.calls] == ["/v1/proof/extract"]
+    for as_of in None, last.seq, last.time:
+        assert names([tenant.get(own + "4", as_of=as_of)]) == "4"
+        assert names(tenant.get_many([own + "1", own + "9"], as_of=as_of)) == "1-"
+        assert names(tenant.range(as_of=as_of)) == "1234"
+        assert names(tenant.history(own + "1", as_of=as_of)) == "1"
+        assert names(tenant.query("tags", eq="a", as_of=as_of)) == "1"
+        assert take_routes(proxy) == [ANSWER] * 5
+    assert names(tenant.entries(page_size=3)) == "1234"
+    assert names([tenant.get(own + "1", stale=True)]) == "1"
+    tenant.transact(lambda tx: tx.get(own + "1"))
+    assert take_routes(proxy) == [ANSWER] * 4
+    assert tenant.put("unused/without an index row", "").seq == last.seq + 1
+
+
+@pytest.mark.parametrize("is_tenant", [True, False])
+def test_requests_of_writes(node: Node, proxy: Proxy, own: str, is_tenant: bool) -> None:
+    def pay(name: str) -> None:
+        event = Put(own + name, "paid", subject="eve", if_absent=True)
+        ops = [Add(own + "a", -1), Add(own + "b", 1), event, Put(own + "s", "inherits")]
+        proven = client.batch(ops, prove=True).proven
+        assert proven
+        assert (proven.guarantee, proven.signed) == ("current", is_tenant)
+
+    def detach(call: Call) -> Reply:
+        reply = call.forward()
+        if call.target.startswith("/v1/batch"):
+            reply.body = json.dumps(json.loads(reply.body) | {"answer": "", "state": ""}).encode()
+        return reply
+
+    proxy.has_state_proofs, secret = True, add_key(node, own) if is_tenant else ADMIN
+    with Client(proxy.url, verify=node.verifier_key, access_key=secret) as client:
+        client.put(own + "s", "1", subject="eve", prove=True)
+        assert list(client.query("tags", eq="a"))
+        assert len(take_routes(proxy)) <= 4
+        client.put(own + "s", "3", if_seq=client.put(own + "s", "2").seq, prove=True)
+        client.add(own + "a", 5, prove=True)
+        pay("first")
+        assert len(take_routes(proxy)) == 4
+        with client.writer(flush_interval=None) as writer:
+            for i in range(1000):
+                writer.put(f"{own}e/{i}", "event", subject=f"user {i % 3}")
+        assert take_routes(proxy) == ["/v1/stream", ANSWER]
+        proxy.handle = detach
+        pay("second")
+        assert take_routes(proxy)[1:] == [ANSWER, ANSWER if is_tenant else "/v1/proof/state"]
+        alter(proxy, "/v1/batch", lambda c: setattr(c, "body", c.body.replace(b'"-1"', b'"-2"')))
+        with pytest.raises(scribe.OutcomeUnknownError, match="preceding version"):
+            pay("third")
 
 
 def test_writes(tenant: Client, admin: Client, own: str) -> None:
@@ -161,74 +209,90 @@ def test_subjects_of_a_tenant(node: Node, admin: Client, own: str) -> None:
         assert [entry.key for entry in client.range() if entry.erased] == [own + "4"]
 
 
-def test_narrower_extracts(tenant: Client, node: Node, proxy: Proxy, own: str) -> None:
+def test_other_prefixes(tenant: Client, node: Node, proxy: Proxy, own: str) -> None:
     narrow = {"Authorization": "Bearer " + add_key(node, own + "1")}
-    reads: dict[str, Callable[[], object]] = {
-        "/v1/proof/extract": lambda: list(tenant.range()),
-        "/v1/proof/changes": lambda: list(tenant.entries(own)),
-        "/v1/proof/index/": lambda: list(tenant.query("tags")),
-        "/v1/proof/index/tags": lambda: tenant.evidence(index="tags"),
-    }
-    for path, read in reads.items():
-        alter(proxy, path, lambda call: call.headers.update(narrow))
+    alter(proxy, ANSWER, lambda call: call.headers.update(narrow))
+    for entries in tenant.range(), tenant.entries(own), tenant.query("tags"):
         with pytest.raises(VerificationError, match="only a part of the requested keys"):
-            read()
-
-
-def test_earlier_states(tenant: Client, admin: Client, proxy: Proxy, own: str) -> None:
-
-    def lower_size(call: Call) -> Reply:
-        reply = call.forward()
-        if call.target == "/v1/proof/extract":
-            reader = Reader(reply.body)
-            _ = reader.take(1), reader.take_bytes(), reader.take_hashes(), reader.take_bytes()
-            start, _ = reader.offset, reader.take_uint()
-            reply.body = reply.body[:start] + b"\x01" + reply.body[reader.offset :]
-        return reply
-
-    proxy.handle = lower_size
-    with pytest.raises(VerificationError, match="another state"):
+            list(entries)
+    alter(proxy, "/v1/proof/index/", lambda call: call.headers.update(narrow))
+    with pytest.raises(VerificationError, match="only a part of the requested keys"):
+        tenant.evidence(index="tags")
+    alter(proxy, ANSWER, lambda call: call.headers.update(Authorization="Bearer " + ADMIN))
+    with pytest.raises(VerificationError, match="another access key"):
         tenant.get(own + "1")
-    old = Question(keys=[f"{own}2".encode()]).encode(0, b"")  # answered from the same extract
-    seq = admin.put(own + "1", "newer", prove=True).seq
-    alter(proxy, "/v1/proof/extract", lambda call: setattr(call, "body", old))
-    with pytest.raises(VerificationError, match="too few entries"):
-        tenant.get(own + "1", as_of=seq)
 
 
-def test_other_questions(tenant: Client, proxy: Proxy, own: str) -> None:
-    last = tenant.put(own + "4", "")
-    alter_query(proxy, "/v1/entries", {"prefix": own + "2"})
-    with pytest.raises(VerificationError, match="omits an entry"):
-        list(tenant.entries(own))
-    alter_query(proxy, "/v1/proof/changes", {"from": last.seq})
-    with pytest.raises(VerificationError, match="other changes"):
-        list(tenant.entries(own))
-    alter_query(proxy, "/v1/proof/changes", {"as_of_time": "2001-01-01T00:00:00Z"})
-    with pytest.raises(VerificationError, match="precede the time"):
-        list(tenant.range(own, as_of=last.time))
-    for name in "eq", "to", "history", "reverse":
-        alter_query(proxy, "/v1/proof/index/", {name: 1})
-        with pytest.raises(VerificationError, match="another query"):
-            list(tenant.query("tags"))
+def test_replayed_or_unsigned_answer(tenant: Client, proxy: Proxy, own: str) -> None:
+    assert tenant.get(own + "1")
+    saved = proxy.calls[-1].forward()
+    proxy.handle = lambda call: saved if call.target == ANSWER else call.forward()
+    with pytest.raises(VerificationError, match="signature is invalid"):
+        tenant.get(own + "1")
+    saved.body = saved.body.removesuffix(encode(parse_response(saved.body).signatures)) + b"\0"
+    with pytest.raises(VerificationError, match="unsigned"):
+        tenant.get(own + "1")
+
+
+def test_never_goes_back(tenant: Client, proxy: Proxy, own: str) -> None:
+    def move_receipt(call: Call) -> Reply:
+        fields = json.loads((reply := call.forward()).body) | {"first_seq": 1 << 40}
+        return replace(reply, body=json.dumps(fields).encode())
+
+    proxy.handle = move_receipt
+    tenant.batch([Put(own + "4", "")])
+    proxy.handle = Call.forward
+    for stale in False, True:
+        with pytest.raises(scribe.RollbackError):
+            tenant.get(own + "1", stale=stale)
+
+
+def test_threads_share_a_state_file(node: Node, own: str, tmp_path: Path) -> None:
+    def work(i: int) -> bool:
+        seq = (client := (a, b)[i % 2]).add(own + "n", 1, prove=i % 3 == 0).seq
+        return bool((entry := client.get(own + "n", stale=True)) and entry.seq >= seq)
+
+    options: dict[str, Any] = {"access_key": add_key(node, own), "state_file": tmp_path / "state"}
+    a, b = (Client(node.url, verify=node.verifier_key, **options) for _ in range(2))
+    with a, b, ThreadPoolExecutor(6) as pool:
+        assert all(pool.map(work, range(24)))
+
+
+@pytest.mark.parametrize("has_neighbors", [False, True])
+def test_cannot_sign(node: Node, proxy: Proxy, own: str, has_neighbors: bool) -> None:
+    secret, declined = (
+        add_key(node, own, neighbor_proofs=has_neighbors),
+        problem(409, "cannot_sign"),
+    )
+    with Client(proxy.url, verify=node.verifier_key, access_key=secret, attempts=1) as client:
+        proxy.handle = lambda c: declined if 1 < len(proxy.calls) < 9 else c.forward()
+        assert names([client.get(own + "1")]) == "1"
+        proxy.calls.clear()
+        proxy.handle = lambda c: declined if c.target == ANSWER else c.forward()
+        if has_neighbors:
+            assert [e.proven and e.proven.signed for e in client.range(own)] == [False] * 3
+            assert client.get(own + "9") is None
+        else:
+            with pytest.raises(scribe.UnprovableError, match="signing key"):
+                client.get(own + "1")
+        assert take_routes(proxy).count(ANSWER) == 33
 
 
 @pytest.mark.parametrize("denial", [problem(403, "forbidden"), problem(404, "no_route")])
 def test_no_downgrade(tenant: Client, proxy: Proxy, own: str, denial: Reply) -> None:
-    proxy.handle = lambda call: denial if call.target == "/v1/proof/extract" else call.forward()
+    proxy.handle = lambda call: denial if call.target == ANSWER else call.forward()
     with pytest.raises(scribe.UnprovableError):
         tenant.get(own + "1")
+    assert take_routes(proxy) == ["/v1/proof/access", ANSWER]
 
 
-def test_unlimited_key_skips_far(node: Node, admin: Client, proxy: Proxy, own: str) -> None:
-    first = admin.batch([Put(f"busy/{i}", "") for i in range(4200)]).seq
-    last = admin.put(own + "4", "").seq
-    with Client(proxy.url, verify=node.verifier_key, access_key=ADMIN) as client:
-        for from_seq, proxy.has_state_proofs, has_bundles in (
-            (first, True, False),
-            (first, False, True),
-            (last, True, True),
-        ):
-            proxy.calls.clear()
-            assert names(client.entries(own, from_seq=from_seq)) == "4"
-            assert any("/tile/" in call.target for call in proxy.calls) == has_bundles
+@pytest.mark.parametrize("secret", [None, ADMIN])
+def test_gateway_needs_consent(node: Node, proxy: Proxy, own: str, secret: str | None) -> None:
+    added, proxy.has_state_proofs = {"Authorization": "Bearer " + add_key(node, own)}, True
+    alter(proxy, "/", lambda call: call.headers.update(added))
+    options: dict[str, Any] = {"verify": node.verifier_key, "access_key": secret}
+    with Client(proxy.url, **options) as client, pytest.raises(scribe.UnprovableError):
+        client.get(own + "1")
+    assert ANSWER not in take_routes(proxy)
+    with Client(proxy.url, signed_answers=True, **options) as client:
+        assert names(client.range(own)) == "123"

@@ -51,6 +51,25 @@ def test_state_file_is_shared_with_scribe(scribe_node: Node, tmp_path: Path) -> 
     assert scribe.check_proof(tmp_path / "proof", fields["keys"][0]["key"], value="2").key == "a"
 
 
+def test_receipt_survives_a_rotation(scribe_node: Node) -> None:
+    def delay(call: Call) -> Reply:
+        reply, proxy.handle = call.forward(), Call.forward
+        run_scribe(scribe_node, "signing", "rotate", "--overlap", "0s")
+        client.put("b", "2", prove=True)
+        return reply
+
+    key = scribe_node.verifier_key
+    with (
+        Proxy(scribe_node.url) as proxy,
+        Client(proxy.url, verify=key, signed_answers=True) as client,
+    ):
+        seq, proxy.handle = client.put("a", "1").seq, delay
+        receipt = client.put("a", "2", if_seq=seq, prove=True)
+        assert receipt.proven
+        assert receipt.proven.signed
+        assert [entry.seq for entry in client.history("a")] == [receipt.seq, seq]
+
+
 @pytest.mark.parametrize("is_pinned", [False, True])
 def test_response_from_before_a_rotation_is_stale(scribe_node: Node, is_pinned: bool) -> None:
     def deny_consistency(call: Call) -> Reply:

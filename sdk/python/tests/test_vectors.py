@@ -17,8 +17,6 @@ from scribe_ledger._proofs.binary import Proof
 from scribe_ledger._proofs.definition import parse_definition
 from scribe_ledger._proofs.document import parse_document
 from scribe_ledger._proofs.erasure import check_erased
-from scribe_ledger._proofs.extract import VERSIONS
-from scribe_ledger._proofs.extractproof import ExtractState
 from scribe_ledger._proofs.keys import Keys, parse_valid_changes
 from scribe_ledger._proofs.note import check_signature, parse_checkpoint, parse_verifier
 from scribe_ledger._proofs.record import PUT, Record, parse_record
@@ -198,16 +196,10 @@ def run_evidence_v2(proof: str, keys: list[str], request: Fields) -> Result:
     return file.checkpoint, result | ({"totals": list(file.totals)} if file.totals else {})
 
 
-def run_extract(proof: str, keys: list[str], request: Fields) -> Result:
-    return run_stateproof(proof, keys, request | {"extracts": True})
-
-
 def run_stateproof(proof: str, keys: list[str], request: Fields) -> Result:
     def verify(text: str, view: View) -> ShownState:
         decoded = Proof(b64decode(text))
         check_signature(decoded.checkpoint, map(parse_verifier, keys))
-        if "extracts" in request:
-            return ExtractState(decoded, view, VERSIONS)
         return ShownState(decoded, view)
 
     view = verify(request["earlier"], View()).view if "earlier" in request else View()
@@ -221,8 +213,6 @@ def run_stateproof(proof: str, keys: list[str], request: Fields) -> Result:
             result["value_b64"] = encode(opened[0])
     else:
         wanted = KeyRange(b64decode(request["start_b64"]), b64decode(request["end_b64"]))
-        if isinstance(state, ExtractState) and not state.extract.covers(wanted):
-            raise scribe.VerificationError
         span, records = state.find_range(wanted, request.get("reverse", False))
         result |= {"start_b64": encode(span.start), "end_b64": encode(span.end)}
     return state.checkpoint, result | {"records": [describe(record) for record in records]}
@@ -252,7 +242,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path not in (SPANS, HINTS)
+    if path not in (SPANS, HINTS, TESTDATA / "extract.json")
     for vector in json.loads(path.read_bytes())
 ]
 

@@ -5,15 +5,15 @@ from hashlib import sha256
 from typing import NamedTuple
 
 from ._encoding import to_micros
-from ._errors import ErasedError, ProofDeniedError, VerificationError, require
+from ._errors import ErasedError, VerificationError, require
 from ._operations import Operation
+from ._proofs.answer import MAX_INCLUDED, Included
 from ._proofs.record import DELETE, PUT, Record, compute_leaf
 from ._prover import Prover
 from ._results import Checkpoint, Entry, Proven
 from ._streams import Spool
 from ._values import check_read
 
-_MAX_INCLUSION_PROOFS = 8  # More cost more than an extract.
 _MISMATCH = "an entry does not match the request"
 
 
@@ -39,6 +39,10 @@ class Appended(NamedTuple):
     def digest(self) -> bytes:
         return (self.spool.hash if self.spool else sha256(self.op.value)).digest()
 
+    def check_value(self, value: bytes, subject: str | None) -> None:
+        is_same = self.op.subject in (None, subject) and sha256(value).digest() == self.digest
+        require(is_same, _MISMATCH)
+
     def compute_leaf(self, principal: bytes, encrypted: Record | None = None) -> bytes:
         """Return the leaf hash. `encrypted` has the fields that the server chooses."""
         op, micros = self.op, to_micros(self.time)
@@ -51,47 +55,31 @@ class Appended(NamedTuple):
 
 
 async def prove_appended(
-    prover: Prover, writes: list[Appended], under: Checkpoint | None = None
+    prover: Prover, writes: list[Appended], shown: Included | None
 ) -> list[Record]:
-    """Return the proven records of writes. `under` is a checkpoint that covers them."""
-    if not writes:
-        return []
-    if len(writes) == 1 and writes[0].is_encrypted:
-        record, proven = await prover.prove_included(writes[0].op.key, writes[0].seq)
-        await check_appended(prover, writes, [record], proven.checkpoint)
-        return [record]
-    end, has_runs = max(write.seq for write in writes) + 1, True
-    under = under or await prover.trust.fetch_current(end)
-    run: dict[int, Record] = {}
-    records = []
-    for op, seq, *_ in writes:
-        if seq not in run and has_runs:
-            try:
-                run = {r.seq: r for r in await _read_run(prover, under, seq, end, len(writes))}
-            except ProofDeniedError:
-                has_runs = False
-        records.append(run.get(seq) or (await prover.prove_included(op.key, seq))[0])
-    await check_appended(prover, writes, records, under)
+    """Return the proven records of writes. Ask for them unless their receipt has shown them."""
+    records: list[Record] = []
+    while some := writes[len(records) :][:MAX_INCLUDED]:
+        seqs = {write.seq for write in some}
+        if not shown or not seqs <= shown.records.keys():
+            shown = await prover.answers.fetch(sorted(seqs))
+        require(seqs <= shown.records.keys(), "the ledger lacks an entry of the receipt")
+        found = [shown.records[write.seq] for write in some]
+        await check_appended(prover, some, found, shown.checkpoint, shown)
+        records += found
     return records
 
 
-async def _read_run(
-    prover: Prover, under: Checkpoint, first: int, end: int, wanted: int
-) -> list[Record]:
-    try:
-        return await prover.records.read(under, first, end)
-    except ProofDeniedError:
-        if wanted <= _MAX_INCLUSION_PROOFS:
-            raise
-        return (await prover.extracts.prove_changes(b"", first, end))[0]
-
-
 async def check_appended(
-    prover: Prover, writes: list[Appended], records: list[Record], under: Checkpoint
+    prover: Prover,
+    writes: list[Appended],
+    records: list[Record],
+    under: Checkpoint,
+    shown: Included | None,
 ) -> None:
     """Check the proven records of writes.
 
-    Encrypted values are read back, because only their salts show what their records commit to.
+    Only its salt shows what an encrypted value's record commits to, so it is shown or read back.
     """
     encrypted = []
     for write, record in zip(writes, records, strict=True):
@@ -101,7 +89,10 @@ async def check_appended(
                 record.envelope, "the value was stored without its subject, and cannot be erased"
             )
             require(record.plain_type == write.op.content_type.encode(), _MISMATCH)
-            encrypted.append((write, record))
+            if shown and (opened := shown.open(record)):
+                write.check_value(opened[0], opened[1].name)
+            else:
+                encrypted.append((write, record))
         leaf = write.compute_leaf(record.principal, record if is_encrypted else None)
         require(leaf == record.leaf, _MISMATCH)
     newest: list[Entry | None] = [None] * len(encrypted)
@@ -116,5 +107,4 @@ async def check_appended(
             raise VerificationError(f"the server withholds the value of entry {record.seq}")
         entry = await check_read(prover, read, None, record, Proven("inclusion", under))
         if entry.value is not None:  # Otherwise it is proven to be erased already.
-            is_same = write.op.subject in (None, entry.subject)
-            require(is_same and sha256(entry.value).digest() == write.digest, _MISMATCH)
+            write.check_value(entry.value, entry.subject)

@@ -88,6 +88,8 @@ class AsyncClient:
         policy: A witness policy, as text or a `Path`. Every checkpoint needs its cosignatures.
         proxy: The URL of an HTTP forward proxy.
         headers: Added to every request. They can replace the User-Agent.
+        signed_answers: Accepts a member's signature that a result is complete and current, as an
+            access key with prefixes always does. Set it if a gateway adds such a key.
 
     The files of `access_key`, `ca_file`, `cert_file` and `key_file` are reread when they change.
     """
@@ -110,6 +112,7 @@ class AsyncClient:
         policy: FileName | None = None,
         proxy: str | None = None,
         headers: Mapping[str, str] | None = None,
+        signed_answers: bool = False,
     ) -> None:
         check_int(attempts, "attempts", least=1)
         urls = parse_endpoints(endpoints)
@@ -124,13 +127,15 @@ class AsyncClient:
             file = None if state_file is None else StateFile(state_file)
             self._trust = Trust(transport, given, file, None if policy is None else Policy(policy))
             age = None if max_age is None else to_seconds(max_age, "max_age")
-            self._prover = prover = Prover(transport, self._trust, age)
+            self._prover = prover = Prover(transport, self._trust, age, signed_answers)
             self._reads = ProvenReads(transport, prover)
             checks = WriteChecks(prover, credentials)
         elif max_age is not None:
             raise ValueError("max_age requires verify")
         elif policy is not None:
             raise ValueError("policy requires verify")
+        elif signed_answers:
+            raise ValueError("signed_answers requires verify")
         self._stale = StaleReads(transport, self._prover)
         self._subjects = Subjects(transport, self._trust)
         self._writes = Writes(transport, checks)

@@ -131,6 +131,7 @@ class Client:
         policy: FileName | None = None,
         proxy: str | None = None,
         headers: Mapping[str, str] | None = None,
+        signed_answers: bool = False,
     ) -> None:
         self._core = _BlockingCore(
             endpoints,
@@ -146,6 +147,7 @@ class Client:
             policy=policy,
             proxy=proxy,
             headers=headers,
+            signed_answers=signed_answers,
         )
 
     def __enter__(self) -> "Client":

@@ -12,7 +12,6 @@ class StaleRead(NamedTuple):
     max_staleness: float | None
     # For a verified read, returns the number of entries that the node must have.
     least_size: Callable[[], int] | None = None
-    has_signed_time: bool = False
 
     def add_to(self, target: str) -> str:
         bound = f"&max_staleness={self.max_staleness:.9f}s" if self.max_staleness else ""

@@ -94,6 +94,10 @@ class Credentials:
         return bool(self._secret)
 
     @property
+    def has_identity(self) -> bool:
+        return bool(self._secret or self._cert_file)
+
+    @property
     def has_secret_file(self) -> bool:
         return self._secret_file is not None
 

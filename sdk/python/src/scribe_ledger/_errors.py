@@ -149,7 +149,15 @@ class UnprovableError(ScribeError):
 
 
 class ProofDeniedError(UnprovableError):
-    """The server denied a request for a proof, which may leave a weaker proof to ask for."""
+    """The server denied a request for a proof."""
+
+
+class CannotSignError(UnprovableError):
+    """No endpoint that responded has the signing key."""
+
+
+def too_old() -> UnprovableError:
+    return UnprovableError("the node is too old for this client; upgrade nodes before clients")
 
 
 def require(condition: object, problem: str) -> None:
@@ -219,6 +227,7 @@ _OTHER_STATEMENTS = "precondition_failed", "erased"
 _STATEMENTS: list[tuple[str, tuple[str, ...]]] = [
     ("/v1/kv/", ("key_not_found", "version_not_found", *_OTHER_STATEMENTS)),
     ("/v1/proof/index/", ("index_not_found",)),
+    ("/v1/proof/answer", ("index_not_found",)),
     ("/v1/proof/erasure/", ("subject_not_found",)),
     *((path, ()) for path in ("/v1/proof/", "/verify/", "/checkpoint", "/tile/")),
 ]

@@ -16,6 +16,7 @@ from ._proofs.document import parse_document
 from ._proofs.evidence import RangeStatement, check_document
 from ._proofs.keychain import follow_chain
 from ._proofs.note import Verifier, check_signature, parse_signatures
+from ._proofs.prefixes import covers
 from ._proofs.query import QueryStatement
 from ._proofs.statement import take_format_and_key
 from ._results import EvidenceFile, IndexClaim, Proven
@@ -90,7 +91,9 @@ def accept_statement(
 def _to_claim(statement: QueryStatement) -> IndexClaim:
     definition, micros = statement.definition, statement.complete_before
     x = statement.extract
-    prefixes = x.prefixes if x and not x.covers(KeyRange.of(definition.prefix, "", "")) else ()
+    prefixes = (
+        x.prefixes if x and not covers(x.prefixes, KeyRange.of(definition.prefix, "", "")) else ()
+    )
     return IndexClaim(
         **asdict(statement.search),
         index_prefix=decode_key(definition.prefix),

@@ -4,33 +4,34 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import asdict
 from datetime import datetime, timedelta, timezone
-from typing import NamedTuple
 
 from ._encoding import AsOf, KeyRange, check_time, format_time, from_micros, to_bytes, to_micros
 from ._errors import (
     ForbiddenError,
     ServerError,
     StaleError,
-    UnprovableError,
     VerificationError,
     require,
 )
 from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
-from ._extract_prover import NoExtractError
+from ._proofs.binary import Search
 from ._proofs.claim import end_of
 from ._proofs.evidence import RangeStatement, check_document
-from ._proofs.extract import Extract
-from ._proofs.query import QueryStatement, Search
+from ._proofs.prefixes import check_scope
+from ._proofs.query import QueryStatement
 from ._proofs.statement import Head, are_valid_totals
 from ._proven_queries import ProofRequest, fetch_document, prove_current
 from ._prover import Prover
 from ._reads import Reads
-from ._results import Checkpoint, EvidenceClaim, EvidenceFile
+from ._records import is_recent
+from ._results import EvidenceClaim, EvidenceFile
 from ._transport import Transport
 from ._wire import Params, Request, build_target, parsing
 
 # How far the ledger's clock may be behind the client's, in seconds.
 _MAX_SKEW = 300.0
+# On an idle ledger, the second attempt appends the entry whose time the third one shows.
+_ATTEMPTS = 3
 
 
 class Form:
@@ -47,7 +48,7 @@ class Form:
             raise ValueError("a file with neighbors cannot have totals")
 
     async def fetch(self, transport: Transport, path: str, params: Params) -> str:
-        """Fall back to version 1 if the server records no extract. An older one does so itself."""
+        """Fall back to version 1 if the server records no extract."""
         if self.neighbors:
             return await _fetch(transport, path, params)
         try:
@@ -59,18 +60,8 @@ class Form:
             raise
 
     def check(self, head: Head) -> None:
-        if head.chain and self.totals:
-            raise UnprovableError("the server cannot make a file with totals; upgrade it")
         is_requested = head.totals == self.totals and (head.chain or not self.neighbors)
         require(is_requested, "the evidence has another format or other totals than requested")
-
-
-class _ExtractFile(NamedTuple):
-    extract: Extract
-    size: int
-    checkpoint: Checkpoint
-    text: str
-    statement: QueryStatement
 
 
 async def request_evidence(
@@ -128,10 +119,7 @@ async def request_index_evidence(
     if not prover:
         text, statement = await _fetch_answer(transport, request, form, size)
         return accept_statement(text, statement, [statement.head.named_key])
-    found = None
-    if not form.neighbors:
-        with suppress(NoExtractError):
-            found = await _prove_answer(transport, prover, request, form)
+    found = None if form.neighbors else await _prove_answer(transport, prover, request, form)
     if not found:
         page, _ = await prove_current(prover, request, fetch_document, size)
         found = page.body.decode(), page.proof
@@ -140,21 +128,20 @@ async def request_index_evidence(
 
 async def _prove_answer(
     transport: Transport, prover: Prover, request: ProofRequest, form: Form
-) -> tuple[str, QueryStatement]:
-    """Return a current file of version 2, or raise NoExtractError."""
-
-    async def fetch(at_least: int, _: bool) -> _ExtractFile:
-        known = prover.extracts.floor
-        text, statement = await _fetch_answer(transport, request, form, at_least)
-        if not (extract := statement.extract):
-            raise NoExtractError("the server makes only files with neighbors")
+) -> tuple[str, QueryStatement] | None:
+    """Return a current file of version 2, unless the server records no extract."""
+    for _ in range(_ATTEMPTS):
+        known = prover.own.known_size
+        text, statement = await _fetch_answer(transport, request, form, request.size_in(known))
+        if not (x := statement.extract):
+            return None
         await prover.trust.accept(statement.head.checkpoint)
-        require(extract.record.seq >= known, "the proof covers too few entries")
-        await prover.extracts.check_scope(extract, KeyRange.of(statement.definition.prefix, "", ""))
-        return _ExtractFile(extract, extract.size, statement.head.checkpoint, text, statement)
-
-    file = await prover.extracts.make_current(fetch, request.end)
-    return file.text, file.statement
+        require(x.record.seq >= known, "the proof covers too few entries")
+        own = (await prover.access.prove(x.prefixes)).prefixes if x.prefixes else ()
+        check_scope(x.prefixes, KeyRange.of(statement.definition.prefix, "", ""), own)
+        if x.size == request.end or not prover.max_age or is_recent(x.until, prover.max_age):
+            return text, statement
+    raise StaleError("the evidence is not within max_age; check the clocks, or raise max_age")
 
 
 async def _fetch_answer(

@@ -11,8 +11,8 @@ from typing import Any
 
 from ._encoding import Key, check_time, decode_key, format_time, to_bytes
 from ._errors import ScribeError
+from ._proofs.binary import Search
 from ._proofs.definition import INDEX_NAME
-from ._proofs.query import Search
 from ._results import Index, IndexCoverage, IndexField
 from ._transport import Transport, backoff
 from ._wire import Params, Request, parse_uint, parsing

@@ -1,42 +1,37 @@
 """Verified queries of an index. Each page is a proof, which has most values too."""
 
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import TypeVar
 
-from ._encoding import AsOf, KeyRange
-from ._errors import ProofDeniedError, ScribeError, require
+from ._errors import ScribeError, UnprovableError, require
 from ._evidence import MAX_EVIDENCE_BYTES
-from ._extract_prover import NoExtractError
 from ._indexes import OnCoverage, search_params
+from ._proofs.binary import Question, Search
 from ._proofs.chain import Page
 from ._proofs.definition import definition_key
 from ._proofs.document import parse_document
-from ._proofs.envelope import NO_SUBJECT
-from ._proofs.extract import QUERY
-from ._proofs.extractproof import ExtractState
+from ._proofs.envelope import NO_SUBJECT, SubjectClaim
 from ._proofs.query import (
     Answer,
     QueryStatement,
-    Search,
-    check_extract_query,
     check_query,
     check_state_query,
 )
 from ._proofs.record import Record
 from ._proofs.statement import Head, Rows
-from ._proofs.stateproof import ShownState
+from ._proofs.stateproof import ShownEntries
 from ._prover import Prover
 from ._reads import Entries, Listing
 from ._results import Entry, IndexCoverage, Proven
-from ._state_prover import build_get
 from ._values import read_value
 from ._wire import Params
 
 # The most values of a page that are read one by one. The JSON proof has all values and erasures.
 _MAX_OMITTED_VALUES = 8
+_REPLACED = "the index was replaced during the query"
+_REBUILT = "the index was rebuilt during the query; repeat it"
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,24 +91,43 @@ class DocumentPage(QueryPage):
 P = TypeVar("P", bound=QueryPage)
 
 
-async def prove_query(
-    prover: Prover,
-    search: Search,
-    as_of: AsOf,
-    listing: Listing,
-    reverse: bool,
-    on_coverage: OnCoverage,
-) -> Entries:
+async def prove_query(prover: Prover, question: Question, on_coverage: OnCoverage) -> Entries:
+    if not (first := await prover.answers.ask(question)):
+        async for entry in _prove_rows(prover, question, on_coverage):
+            yield entry
+        return
+    if on_coverage:
+        on_coverage(first.coverage)
+    page, returned = first, set()
+    while True:
+        new = [record for record in page.results if record.seq not in returned]
+        for row in _open_results(page.shown, new, question.values):
+            returned.add(row[0].seq)
+            yield await _to_result(prover, *row, first.proven, question.values)
+        if not page.has_more or not first.shown.size:
+            return
+        rest = replace(question, as_of=first.shown.size - 1, cursor=page.cursor)
+        if not (following := await prover.answers.ask(rest)):
+            raise UnprovableError("signed answers became unavailable during the query; repeat it")
+        page = following
+        require(page.shown.size == first.shown.size, "the proof covers too few entries")
+        require(page.definition == first.definition, _REPLACED)
+        if page.supplement != first.supplement:
+            raise ScribeError(_REBUILT)
+
+
+async def _prove_rows(prover: Prover, question: Question, on_coverage: OnCoverage) -> Entries:
+    """Answer a query from the proven rows of its index."""
+    assert question.search
+    as_of, limit, reverse = question.as_of, question.limit, question.reverse
     is_empty = False
     if isinstance(as_of, datetime):
         size, _ = await prover.prove_size(as_of)
         # Even a state without entries needs a proof, which shows that the index exists.
         as_of, is_empty = max(size - 1, 0), size == 0
-    limit = listing.first_page_size
-    request = ProofRequest(
-        search, not listing.keys_only, as_of, {"limit": limit, "reverse": reverse}
-    )
-    page, proven = await _prove_first_page(prover, request)
+    paging: Params = {"limit": limit, "reverse": reverse}
+    request = ProofRequest(question.search, question.values, as_of, paging)
+    page, proven = await prove_current(prover, request, _fetch_page)
     first = proof = page.answer
     if on_coverage:
         on_coverage(IndexCoverage(0, True) if is_empty else first.coverage)
@@ -122,15 +136,11 @@ async def prove_query(
     while not is_empty:
         require(getattr(proof.covered, near) == edge, "a page does not continue the previous one")
         by_seq = {row[0].seq: row for row in page.rows}
-        for seq, can_repeat in _order_results(proof, reverse):
-            if seq not in returned:
-                record, value, claim = by_seq[seq]
-                if request.values and value is None and not claim.erased:
-                    yield await _read_result(prover, record, proven)
-                else:
-                    yield record.to_entry(value, proven, claim)
-            if can_repeat:
-                returned.add(seq)
+        for row in proof.matches[:: -1 if reverse else 1]:
+            if row.seq not in returned:
+                yield await _to_result(prover, *by_seq[row.seq], proven, request.values)
+            if row.has_siblings:
+                returned.add(row.seq)
         if (edge := getattr(proof.covered, far)) == getattr(first.span, far):
             return
         # The limit also counts documents that no longer match, and there may be many of those.
@@ -138,14 +148,11 @@ async def prove_query(
             limit *= 2
         paging = request.paging | {"limit": limit, near: edge}
         rest = replace(request, as_of=first.size - 1, paging=paging)
-        if first.extract:
-            page, _ = await _prove_from_extract(prover, rest)
-        else:
-            page = await _fetch_page(prover, rest, first.as_of)
+        page = await _fetch_page(prover, rest, first.as_of)
         proof = page.answer
-        require(proof.definition == first.definition, "the index was replaced during the query")
+        require(proof.definition == first.definition, _REPLACED)
         if first.clear not in (None, proof.clear):
-            raise ScribeError("the index was rebuilt during the query; repeat it")
+            raise ScribeError(_REBUILT)
 
 
 async def prove_current(
@@ -183,56 +190,33 @@ async def fetch_document(prover: Prover, request: ProofRequest, at_least: int) -
 
 
 async def _fetch_page(prover: Prover, request: ProofRequest, at_least: int) -> QueryPage:
-    params = request.params(at_least)
-    if state := await prover.states.fetch_query(request.path, params, MAX_EVIDENCE_BYTES):
+    query = request.path, request.params(at_least), MAX_EVIDENCE_BYTES
+    if not await prover.answers.are_used() and (state := await prover.states.fetch_query(*query)):
         require(state.size >= at_least, "the proof covers too few entries")
         answer = check_state_query(state, request.search, request.size_in(state.size))
-        rows = _open_results(state, answer, request.values)
+        rows = _open_results(state, answer.results, request.values)
         if not request.values or sum(value is None for _, value, _ in rows) <= _MAX_OMITTED_VALUES:
             return QueryPage(state.checkpoint, state.size, [], answer, rows)
     return await fetch_document(prover, request, at_least)
 
 
-async def _prove_first_page(prover: Prover, request: ProofRequest) -> tuple[QueryPage, Proven]:
-    if prover.states.is_denied:
-        with suppress(NoExtractError):
-            return await _prove_from_extract(prover, request)
-    try:
-        return await prove_current(prover, request, _fetch_page)
-    except ProofDeniedError:
-        return await _prove_from_extract(prover, request)
-
-
-async def _prove_from_extract(prover: Prover, request: ProofRequest) -> tuple[QueryPage, Proven]:
-    async def fetch(at_least: int, is_retry: bool) -> ExtractState:
-        at_least = max(at_least, prover.extracts.floor)  # so that the definition is recent
-        params = request.params(at_least) | {"extract": True, "current": is_retry}
-        state = await prover.extracts.fetch(build_get(request.path, params), QUERY)
-        require(state.extract.record.seq >= at_least, "the proof covers too few entries")
-        return state
-
-    state = await prover.extracts.make_current(fetch, request.end)
-    answer = check_extract_query(state, request.search, bool(request.paging["reverse"]))
-    await prover.extracts.check_scope(state.extract, KeyRange.of(answer.definition.prefix, "", ""))
-    under, rows = state.checkpoint, _open_results(state, answer, request.values)
-    return QueryPage(under, state.size, [], answer, rows), Proven("current", under, state.size)
-
-
-def _open_results(state: ShownState, answer: Answer, values: bool) -> Rows:
+def _open_results(state: ShownEntries, results: list[Record], values: bool) -> Rows:
     rows: Rows = []
-    for record in answer.results:
+    for record in results:
         opened = state.open(record) if values else None
         rows.append((record, *opened) if opened else (record, None, NO_SUBJECT))
     return rows
 
 
-def _order_results(answer: Answer, reverse: bool) -> list[tuple[int, bool]]:
-    """Return the seq of each result, and whether it can occur again."""
-    if answer.extract:
-        return [(record.seq, True) for record in answer.results]
-    return [(row.seq, row.has_siblings) for row in answer.matches[:: -1 if reverse else 1]]
-
-
-async def _read_result(prover: Prover, record: Record, proven: Proven) -> Entry:
+async def _to_result(
+    prover: Prover,
+    record: Record,
+    value: bytes | None,
+    claim: SubjectClaim,
+    proven: Proven,
+    values: bool,
+) -> Entry:
+    if not values or value is not None or claim.erased:
+        return record.to_entry(value, proven, claim)
     entry = await read_value(prover, prover.reads, record, proven)
     return entry if record.plain_type else replace(entry, content_type="")

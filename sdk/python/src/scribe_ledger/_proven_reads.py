@@ -5,17 +5,16 @@ from contextlib import aclosing, suppress
 from dataclasses import replace
 from datetime import datetime
 
-from ._access import InclusionOnlyError
+from ._consistency import current_stale_read
 from ._encoding import AsOf, KeyRange, seq_after, to_micros
 from ._errors import ServerError, VerificationError, require
 from ._feed import Feed
 from ._filter import apply_filter, compile_selector, without_filter
 from ._indexes import OnCoverage
-from ._proofs.extractproof import ExtractState
-from ._proofs.query import Search
+from ._proofs.binary import Question, Search
 from ._proofs.record import PUT, Record
 from ._proven_queries import prove_query
-from ._prover import Newest, Prover, Selected, check_not_lost
+from ._prover import Newest, Prover, Selected
 from ._reads import Entries, Listing, Reads, Snapshot
 from ._results import Entry, check_readable
 from ._streams import Spool
@@ -35,7 +34,15 @@ class ProvenReads(Reads):
     async def get(
         self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
     ) -> Entry | None:
-        entry = await self._get(key, seq, as_of, sink)
+        # Inclusion is all there is to prove about an exact version. Absence always needs more.
+        if seq is not None and (read := await self.fetch_value(key, seq, None, sink)):
+            included = await self._prover.prove_included(key, seq)
+            entry: Entry | None = await check_read(self._prover, read, sink, *included)
+        else:
+            until = as_of if seq is None else seq
+            newest = await self._prover.prove_version(key, until, with_value=not sink)
+            is_selected = newest.record and seq in (None, newest.record.seq)
+            entry = await self._load_value(newest, sink) if is_selected else None
         check_readable(entry)
         return entry
 
@@ -43,23 +50,23 @@ class ProvenReads(Reads):
         self, keys: list[bytes], as_of: AsOf, snapshot: Snapshot | None = None
     ) -> tuple[list[Entry | None], Snapshot]:
         size = snapshot.size if snapshot else None
-        if size is None and isinstance(as_of, datetime):
-            size, _ = await self._prover.prove_size(as_of)
-        seq = size - 1 if size else as_of if isinstance(as_of, int) else None
         if size == 0 or (snapshot and not keys):
             return [None] * len(keys), snapshot or Snapshot(0, "start")
-        if found := await self._prover.prove_keys(keys, seq, values=True, whole=True):
+        until = size - 1 if size else as_of
+        if found := await self._prover.prove_keys(keys, until, values=True, whole=True):
             versions, state = found
             require(size in (None, state.size), "the proof covers too few entries")
-            if isinstance(state, ExtractState):  # A later position identifies the history too.
-                snapshot = snapshot or Snapshot(state.size, state.extract.record.position)
-            snapshot = snapshot or await self._locate(state.size, state.proof.position)
+            if until is None and not current_stale_read():  # A transaction needs the position.
+                snapshot = await self._locate(state.size, state.proof.position)
             pairs = zip(keys, versions, strict=True)
-            return [await self._get_listed(k, state.size, v) for k, v in pairs], snapshot
+            entries = [await self._get_listed(k, state.size, v) for k, v in pairs]
+            return entries, snapshot or Snapshot(state.size)
         if size is None:
             size, _ = await self._prover.prove_size(as_of)
+        if isinstance(until, datetime):
+            return await self.get_many(keys, None, Snapshot(size))
         snapshot = snapshot or await self._locate(size, "")
-        return [await self._get_listed(key, size) for key in keys], snapshot
+        return [await self._get_listed(key, size) if size else None for key in keys], snapshot
 
     def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
         entries = self._list_versions(key, as_of, without_filter(listing))
@@ -80,9 +87,10 @@ class ProvenReads(Reads):
     def query(
         self, search: Search, as_of: AsOf, listing: Listing, reverse: bool, on_coverage: OnCoverage
     ) -> Entries:
-        entries = prove_query(
-            self._prover, search, as_of, without_filter(listing), reverse, on_coverage
-        )
+        page = without_filter(listing)
+        limit, values = page.first_page_size, not page.keys_only
+        question = Question(as_of, search=search, limit=limit, reverse=reverse, values=values)
+        entries = prove_query(self._prover, question, on_coverage)
         return apply_filter(self._transport, entries, listing)
 
     def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
@@ -100,7 +108,8 @@ class ProvenReads(Reads):
         whole_batches: bool = False,
     ) -> Events:
         select, unfiltered = compile_selector(self._transport, listing), without_filter(listing)
-        pin = await self._prover.trust.fetch_current()
+        start = await self._prover.answers.ask(Question(whole_ledger=True))
+        pin = start.shown.checkpoint if start else await self._prover.trust.fetch_current()
         if from_seq is None:  # A start that the server names could skip entries.
             from_seq = pin.size
         feed = Feed(self._prover, pin, prefix, from_seq, unfiltered)
@@ -115,24 +124,6 @@ class ProvenReads(Reads):
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         """Values are checked against their records instead."""
 
-    async def _get(
-        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
-    ) -> Entry | None:
-        """Like `get`, but return an erased version too."""
-        # Inclusion is all there is to prove about an exact version. Absence always needs more.
-        if seq is not None and (entry := await self._get_included(key, seq, None, sink)):
-            return entry
-        try:
-            until = as_of if seq is None else seq
-            newest = await self._prover.prove_version(key, until, with_value=not sink)
-        except InclusionOnlyError:
-            if seq is None and (entry := await self._get_included(key, None, as_of, sink)):
-                return entry
-            raise
-        if newest.record and seq not in (None, newest.record.seq):
-            return None
-        return await self._load_value(newest, sink)
-
     async def _locate(self, size: int, position: str) -> Snapshot:
         """Return the snapshot of size entries. Ask for its position unless it is given."""
         with suppress(ValueError):
@@ -145,9 +136,10 @@ class ProvenReads(Reads):
     async def _get_listed(
         self, key: bytes, size: int, newest: Newest | None = None
     ) -> Entry | None:
-        """Like `_get_in`, but return a version whose encryption key is missing or corrupt too."""
+        """Like `get`, but also return a version that is erased, or whose key is unavailable."""
         try:
-            return await (self._load_value(newest, None) if newest else self._get_in(key, size))
+            newest = newest or await self._prover.prove_version(key, size - 1)
+            return await self._load_value(newest, None)
         except ServerError as error:
             if error.code not in ("subject_key_missing", "subject_key_lost", "corrupt"):
                 raise
@@ -155,32 +147,6 @@ class ProvenReads(Reads):
                 if (entry := await anext(versions, None)) and not entry.deleted:
                     return replace(entry, content_type=entry.content_type or ANY_BYTES)
             raise
-
-    async def _get_in(self, key: bytes, size: int) -> Entry | None:
-        """Read a key as of size entries, with one request if it has not changed since."""
-        if size == 0:
-            return None
-        try:
-            record, value, proven = await self._prover.prove_version(key, with_value=True)
-        except InclusionOnlyError:
-            return await self._get(key, None, size - 1)
-        if record and record.seq >= size:
-            return await self._get(key, None, size - 1)
-        return await self._load_value(Newest(record, value, replace(proven, as_of=size)), None)
-
-    async def _get_included(
-        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None
-    ) -> Entry | None:
-        """Prove that the version that the server selects is in the ledger. None is not proven."""
-        own_seq = self._prover.own.last_seq_of(key)
-        if not (read := await self.fetch_value(key, seq, as_of, sink)):
-            return None
-        record, proven = await self._prover.prove_included(key, read.seq if seq is None else seq)
-        require(record.is_within(as_of), "the version is newer than requested")
-        if seq is None:
-            check_not_lost(own_seq, record, as_of)
-            await self._prover.check_age(proven.checkpoint, None)
-        return await check_read(self._prover, read, sink, record, proven)
 
     async def _load_value(self, newest: Newest, sink: Spool | None) -> Entry | None:
         record, opened, proven = newest
@@ -194,39 +160,28 @@ class ProvenReads(Reads):
         def list_run(run: list[Record], page: Listing) -> Entries:
             return Reads.history(self, key, run[0].seq, page)
 
-        try:
-            limit, values = listing.first_page_size, not listing.keys_only
-            async for page in self._prover.prove_versions(key, as_of, limit, values=values):
-                if page.records and not page.records[0].is_system:
-                    async for entry in self._join_values(page, list_run, listing):
-                        yield entry
-        except InclusionOnlyError:
-            last = None
-            async for entry in super().history(key, as_of, listing):
-                record, proven = await self._prover.prove_included(key, entry.seq)
-                require(record.is_within(last.seq - 1 if last else as_of), "a version is misplaced")
-                if last is None:
-                    await self._prover.check_age(proven.checkpoint, None)
-                last = record
-                yield await check_entry(self._prover, entry, record, proven, listing)
-            if last is None:
-                raise
+        limit, values = listing.first_page_size, not listing.keys_only
+        async for page in self._prover.prove_versions(key, as_of, limit, values=values):
+            if page.records and not page.records[0].is_system:
+                async for entry in self._join_values(page, list_run, listing):
+                    yield entry
 
     async def _list_range(
         self, keys: KeyRange, as_of: AsOf, listing: Listing, reverse: bool
     ) -> Entries:
         if keys.is_empty:
             return
-        if isinstance(as_of, datetime):
-            size, _ = await self._prover.prove_size(as_of)
-            if size == 0:
-                return
-            as_of = size - 1
         limit, values, first_size = listing.first_page_size, not listing.keys_only, None
-        while found := await self._prover.prove_span(
-            keys, as_of, limit, reverse=reverse, values=values
-        ):
-            page, span = found
+        while True:
+            question = Question(as_of, range=keys, limit=limit, reverse=reverse, values=values)
+            if not (found := await self._prover.prove_state(question)):
+                if not isinstance(as_of, datetime):
+                    break
+                if (as_of := (await self._prover.prove_size(as_of))[0] - 1) < 0:
+                    return
+                continue
+            span, records = found[0].find_range(keys, reverse)
+            page = Selected(records, *found[1:])
             first_size = first_size or page.proven.as_of
             require(page.proven.as_of == first_size, "the proof covers too few entries")
             async for entry in self._list_live(page, span, listing, reverse):
@@ -288,10 +243,24 @@ class ProvenReads(Reads):
     async def _list_feed(
         self, prefix: bytes, from_seq: int, after: str | None, listing: Listing, wanted: Listing
     ) -> Entries:
-        size, pin = await self._prover.prove_size(None)
+        def list_run(run: list[Record], page: Listing) -> Entries:
+            return Reads.entries(self, prefix, run[0].seq, None, page)
+
         if wanted.from_time and to_micros(wanted.from_time) > 0 and not after:
-            earlier = wanted.from_time - datetime.resolution
-            from_seq = max(from_seq, await self._prover.count_until(pin, earlier))
+            earlier, _ = await self._prover.prove_size(wanted.from_time - datetime.resolution)
+            from_seq = max(from_seq, earlier)
+        limit, values = listing.first_page_size, not listing.keys_only
+        question = Question(changes=(prefix, from_seq), limit=limit, values=values)
+        while answer := await self._prover.answers.ask(question, position=after):
+            require(question.size in (None, answer.shown.size), "the proof covers too few entries")
+            page = Selected(answer.results, answer.proven, answer.shown)
+            async for entry in self._join_values(page, list_run, listing):
+                yield entry
+            if not answer.has_more:
+                return
+            from_seq, after = answer.results[-1].seq + 1, None
+            question = replace(question, as_of=answer.shown.size - 1, changes=(prefix, from_seq))
+        size, pin = await self._prover.prove_size(None)
         feed = Feed(self._prover, pin, prefix, from_seq, listing)
         async for entry in super().entries(prefix, from_seq, after, listing):
             yield await feed.check(entry)

@@ -7,7 +7,8 @@ from datetime import datetime, timedelta, timezone
 from itertools import accumulate
 from typing import NamedTuple, TypeVar
 
-from ._access import AccessLimit, InclusionOnlyError
+from ._access import Access
+from ._answers import Answers
 from ._consistency import current_stale_read
 from ._encoding import AsOf, KeyRange
 from ._errors import (
@@ -18,16 +19,16 @@ from ._errors import (
     UnsignedError,
     require,
 )
-from ._extract_prover import ExtractProver, NoExtractError
 from ._own_writes import OwnWrites, lost_receipt
+from ._proofs.answer import SignedAnswer
 from ._proofs.binary import Question
 from ._proofs.chain import Page
 from ._proofs.inclusion import check_inclusion, check_requested
 from ._proofs.ranges import RangePage, check_range, select_newest
 from ._proofs.record import Record
-from ._proofs.stateproof import Opened, ShownState
+from ._proofs.stateproof import Opened, ShownEntries, ShownState
 from ._proofs.versions import HistoryPage, LatestPage, check_history, check_latest
-from ._reads import Listing, Reads
+from ._reads import Listing, Reads, take
 from ._records import MAX_RUN, Records, is_recent
 from ._results import Checkpoint, Proven
 from ._state_prover import StateProver
@@ -43,11 +44,11 @@ _MAX_BYTES_OF_KEYS = 1 << 20
 
 
 class Selected(NamedTuple):
-    """Proven versions. `state` has some of their values, if a state proof has selected them."""
+    """Proven versions. `state` has some of their values, unless a JSON proof has selected them."""
 
     records: list[Record]
     proven: Proven
-    state: ShownState | None = None
+    state: ShownEntries | None = None
 
 
 class Newest(NamedTuple):
@@ -62,14 +63,16 @@ Pages = AsyncGenerator[Selected, None]
 
 
 class Prover:
-    def __init__(self, transport: Transport, trust: Trust, max_age: float | None) -> None:
+    def __init__(
+        self, transport: Transport, trust: Trust, max_age: float | None, consent: bool
+    ) -> None:
         self.trust = trust
         self.own = OwnWrites(trust)
         self.records = Records(trust)
-        self.states = StateProver(transport, trust)
+        self.states = StateProver(trust)
         self.subjects = Subjects(transport, trust)
-        self.limit = AccessLimit(trust, transport.credentials)
-        self.extracts = ExtractProver(transport, trust, self.own, self.limit, max_age)
+        self.access = Access(trust, transport.credentials)
+        self.answers = Answers(trust, self.own, self.access, max_age, consent)
         self.reads = Reads(transport)
         self.max_age = max_age
 
@@ -81,37 +84,37 @@ class Prover:
         return record, Proven("inclusion", checkpoint)
 
     async def prove_keys(
-        self, keys: list[bytes], as_of: int | None, *, values: bool = False, whole: bool = False
-    ) -> tuple[list[Newest], ShownState] | None:
+        self, keys: list[bytes], as_of: AsOf, *, values: bool = False, whole: bool = False
+    ) -> tuple[list[Newest], ShownEntries] | None:
         """Prove keys in one state, which includes all committed entries if whole is set.
 
-        Return None if there is no state proof.
+        Return None if there are only JSON proofs.
         """
         own_seqs, end = [self.own.last_seq_of(key) for key in keys], _size_at(as_of)
         whole = whole and not current_stale_read() and not (end and end <= self.trust.size)
         found: list[Newest] = []
+        first, until = None, as_of
         while True:
             wanted = _take_keys(keys[len(found) : len(found) + _MAX_KEYS])
-            question = Question(end, wanted, values=values, whole_ledger=whole)
-            if not (shown := await self._prove_state(question)):
+            question = Question(until, wanted, values=values, whole_ledger=whole)
+            if not (result := await self.prove_state(question)):
                 return None
-            state, proven = shown
-            require(not found or state.size == end, "the proof covers too few entries")
-            for key in wanted if state.size else keys:
+            state, proven, shown = result
+            first = first or shown
+            require(shown.size == first.size, "the proof covers too few entries")
+            for key in wanted if shown.size else keys:
                 record = state.find_newest(key)
-                check_not_lost(own_seqs[len(found)], record, as_of)
-                found.append(Newest(record, record and state.open(record), proven))
+                _check_not_lost(own_seqs[len(found)], record, as_of)
+                found.append(Newest(record, record and shown.open(record), proven))
             if len(found) == len(keys):
-                return found, state
-            end, whole = state.size, False
+                return found, first
+            until, whole = shown.size - 1, False
 
     async def prove_version(
         self, key: bytes, as_of: AsOf = None, *, with_value: bool = False
     ) -> Newest:
         """Prove the version that is newest, or was at a seq or time."""
-        if not isinstance(as_of, datetime) and (
-            found := await self.prove_keys([key], as_of, values=with_value)
-        ):
+        if found := await self.prove_keys([key], as_of, values=with_value):
             return found[0][0]
         if as_of is None:
             return await self._prove_latest(key, with_value)
@@ -133,10 +136,10 @@ class Prover:
             return page
 
         own_seq = self.own.last_seq_of(key)
-        page, later, proven = await self.limit.guard(lambda: self.cover(fetch, None))
+        page, later, proven = await self.cover(fetch, None)
         versions = [record for record in later if record.is_version_of(key)]
         newest = next(reversed(page.records + versions), None)
-        check_not_lost(own_seq, newest, None)
+        _check_not_lost(own_seq, newest, None)
         if versions or page.value is None:
             return Newest(newest, None, proven)
         return Newest(newest, (page.value, page.subject), proven)
@@ -153,42 +156,31 @@ class Prover:
             await self.trust.accept(page.checkpoint)
             return page
 
-        async def fetch_state(end: int | None) -> tuple[Selected, int] | None:
+        async def fetch_state(until: AsOf) -> tuple[Selected, int] | None:
             """Also return the number of entries that may have older versions."""
-            question = Question(end, histories=[(key, page_size)], values=values)
-            if not (shown := await self._prove_state(question)):
+            question = Question(until, history=key, limit=page_size, values=values)
+            if not (found := await self.prove_state(question)):
                 return None
-            records, is_all = shown[0].find_versions(key)
-            return Selected(records, shown[1], shown[0]), 0 if is_all else records[-1].seq
-
-        async def fetch_json(end: int | None) -> tuple[Selected, int]:
-            page, later, proven = await self.limit.guard(lambda: self.cover(fetch, end))
-            records = [r for r in reversed(later) if r.is_version_of(key)] + page.records
-            return Selected(records, proven), min(page.from_seq, end or page.from_seq)
+            records, is_all = found[0].find_versions(key)
+            return Selected(records, *found[1:]), 0 if is_all else records[-1].seq
 
         own_seq, end, is_first = self.own.last_seq_of(key), _size_at(as_of), True
-        if isinstance(as_of, datetime):
-            try:
-                first = await fetch_json(end)
-            except (ProofDeniedError, InclusionOnlyError) as denied:
-                try:
-                    end = max(1, await self.extracts.count_until(as_of))
-                except NoExtractError:
-                    raise denied from None
-                first = await fetch_state(end) or await fetch_json(end)
+        if found := await fetch_state(as_of):
+            (records, proven, state), rest = found
         else:
-            first = await fetch_state(end) or await fetch_json(end)
-        (records, proven, state), rest = first
+            page, later, proven = await self.cover(fetch, end)
+            records = [r for r in reversed(later) if r.is_version_of(key)] + page.records
+            rest, state = min(page.from_seq, end or page.from_seq), None
         while True:
             records = [record for record in records if record.is_within(as_of)]
             if records or (is_first and rest == 0):
                 if is_first:
-                    check_not_lost(own_seq, next(iter(records), None), as_of)
+                    _check_not_lost(own_seq, next(iter(records), None), as_of)
                 is_first = False
                 yield Selected(records, proven, state)
             if rest == 0:
                 return
-            if state and (found := await fetch_state(rest)):
+            if state and (found := await fetch_state(rest - 1)):
                 require(found[0].proven.as_of == rest, "the proof covers too few entries")
                 (records, _, state), rest = found
                 continue
@@ -197,16 +189,6 @@ class Prover:
             if page.from_seq >= rest:
                 raise UnprovableError(f"the server proves no versions before entry {rest}")
             records, rest, state = page.records, page.from_seq, None
-
-    async def prove_span(
-        self, keys: KeyRange, as_of: int | None, limit: int, *, reverse: bool, values: bool
-    ) -> tuple[Selected, KeyRange] | None:
-        """Prove the first or last part of a range. Return None if there is no state proof."""
-        question = Question(_size_at(as_of), ranges=[(keys, reverse, limit)], values=values)
-        if not (shown := await self._prove_state(question)):
-            return None
-        span, records = shown[0].find_range(keys, reverse)
-        return Selected(records, shown[1], shown[0]), span
 
     async def prove_range(self, keys: KeyRange, as_of: int | None, page_size: int) -> Pages:
         """Yield the newest version of each key in key order, including tombstones, from JSON."""
@@ -233,58 +215,50 @@ class Prover:
         end, pin = _size_at(as_of), self.trust.pin
         if end and pin and end <= pin.size:
             return end, pin
+        if answer := await self.answers.ask(Question(as_of, whole_ledger=True)):
+            return answer.shown.size, answer.shown.checkpoint
         pin = await self.own.fetch_current()
         size = min(pin.size, end or pin.size)
         if isinstance(as_of, datetime):
-            size = await self.count_until(pin, as_of)
+            size = await self.records.count_until(pin, as_of)
         if size == pin.size:
-            await self.check_age(pin, size)
+            await self._check_age(pin, size)
         return size, pin
 
-    async def count_until(self, under: Checkpoint, moment: datetime) -> int:
-        """Return the number of a checkpoint's entries that were written at or before a time."""
-        try:
-            return await self.records.count_until(under, moment)
-        except ProofDeniedError:
-            return min(under.size, await self.extracts.count_until(moment))
-
-    async def check_age(self, under: Checkpoint, size: int | None) -> None:
-        """Check that one of the first size entries, or with None any entry, is within max_age."""
-        max_age = self.max_age
-        if max_age is None:
+    async def _check_age(self, under: Checkpoint, size: int) -> None:
+        """Check that one of the first size entries is within max_age."""
+        if (max_age := self.max_age) is None or self.records.knows_recent(size, max_age):
             return
-        if self.records.knows_recent(self.trust.size if size is None else size, max_age):
-            return
-        if await self._has_recent_entry(under, size, max_age):
+        if size and await self._has_recent_entry(under, size, max_age):
             return
         raise StaleError(
             f"the response may be older than {max_age:g} s: the checkpoint of {under.size} entries "
             "has no recent entry; if the ledger is idle, write to it regularly or raise max_age"
         )
 
-    async def _has_recent_entry(self, under: Checkpoint, size: int | None, max_age: float) -> bool:
-        if size:
-            with suppress(ProofDeniedError):
-                [last] = await self.records.read(under, size - 1, size)
-                return is_recent(last.micros, max_age)
+    async def _has_recent_entry(self, under: Checkpoint, size: int, max_age: float) -> bool:
+        if not (await self.access.prove()).prefixes:
+            [last] = await self.records.read(under, size - 1, size)
+            return is_recent(last.micros, max_age)
         since = datetime.now(timezone.utc) - timedelta(seconds=max_age)
-        if size:
-            with suppress(NoExtractError):
-                return await self.extracts.count_until(since) < size
-        recent = Listing(from_time=since, keys_only=True)
-        chosen, count = None, 0
-        async for entry in self.reads.entries(b"", 0, None, recent):
-            if (size is not None and entry.seq >= size) or (count := count + 1) > recent.page_size:
-                break
-            chosen = entry
-        if not chosen:
+        entries = self.reads.entries(b"", 0, None, page := Listing(from_time=since, keys_only=True))
+        if not (recent := [e async for e in take(entries, page.page_size) if e.seq < size]):
             return False
-        record, _ = await self.prove_included(chosen.key_bytes, chosen.seq)
+        record, _ = await self.prove_included(recent[-1].key_bytes, recent[-1].seq)
         return is_recent(record.micros, max_age)
 
-    async def _prove_state(self, question: Question) -> tuple[ShownState, Proven] | None:
-        """Fetch a state proof that covers the pin and the client's own writes, up to as_of."""
-        pinned, known, end = self.trust.size, self.own.known_size, question.as_of
+    async def prove_state(
+        self, question: Question
+    ) -> tuple[ShownState | SignedAnswer, Proven, ShownEntries] | None:
+        """Decide a question in a state that covers the pin and the client's writes, up to as_of.
+
+        Return None if there are only JSON proofs.
+        """
+        if answer := await self.answers.ask(question):
+            return answer, answer.proven, answer.shown
+        if question.time or await self.answers.are_used():
+            return None
+        pinned, known, end = self.trust.size, self.own.known_size, question.size
         had_pin, at_least = self.trust.pin is not None, min(known, end or known)
         try:
             state = await self.states.fetch(question, at_least)
@@ -292,23 +266,20 @@ class Prover:
             if had_pin:
                 raise
             await self.trust.fetch_current()  # as in cover
-            return await self._prove_state(question)
-        if not state and self.states.is_denied:
-            with suppress(NoExtractError):
-                state = await self.extracts.prove_state(question)
-                return state, Proven("current", state.checkpoint, state.size)
-        if not state:
-            return None
+            return await self.prove_state(question)
+        if not state:  # After a 403, the access key may turn out to have prefixes.
+            answer = await self.answers.ask(question)
+            return (answer, answer.proven, answer.shown) if answer else None
         under = state.checkpoint
         require(under.size >= at_least, "the proof covers too few entries")
-        is_requested = state.size == min(under.size, end or under.size)
+        is_requested = state.size == question.size_under(under)
         require(is_requested, "the proof is for another state than requested")
-        self.limit.note_allowed(pinned)
+        self.access.least_seq = pinned
         if state.size != end:  # Otherwise later entries cannot change the result.
             if state.tail:
                 self.records.remember(state.tail[-1])
-            await self.check_age(under, state.size)
-        return state, Proven("current", under, state.size)
+            await self._check_age(under, state.size)
+        return state, Proven("current", under, state.size), state
 
     async def cover(
         self,
@@ -347,9 +318,9 @@ class Prover:
         under, later = page.checkpoint, []
         pin = self.trust.pin or under
         target = min(max(pinned, under.size), pin.size, reach or pin.size)
-        if 0 < target - page.as_of <= MAX_RUN:
+        if 0 < target - page.as_of <= MAX_RUN and not (await self.access.prove()).prefixes:
             with suppress(ProofDeniedError):
-                held = self.states.find_records(pin, page.as_of, target)
+                held = self.states.view.get().view.find_records(page.as_of, target)
                 later, under = held or await self.records.read(pin, page.as_of, target), pin
                 self.records.remember(later[-1])
         if changes and any(changes(record, page) for record in later):
@@ -361,11 +332,11 @@ class Prover:
         size = page.as_of + len(later)
         if end and size >= end:  # Later entries cannot change the result, so it has no age.
             return page, later, Proven("current", under, end)
-        await self.check_age(under, size)
+        await self._check_age(under, size)
         return page, later, Proven("current", under, size)
 
 
-def check_not_lost(own_seq: int | None, selected: Record | None, as_of: AsOf) -> None:
+def _check_not_lost(own_seq: int | None, selected: Record | None, as_of: AsOf) -> None:
     """Check that a read does not precede the client's own write, whose receipt was then forged."""
     if own_seq is not None and (as_of is None or (isinstance(as_of, int) and as_of >= own_seq)):
         require(selected and selected.seq >= own_seq, "the response omits this client's write")

@@ -12,7 +12,7 @@ from typing import NamedTuple, TypeVar
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
 from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
 from ._indexes import OnCoverage, parse_coverage, search_params
-from ._proofs.query import Search
+from ._proofs.binary import Search
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport

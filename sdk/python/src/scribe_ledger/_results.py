@@ -28,11 +28,13 @@ class Proven(Serializable):
 
     "inclusion" means that the entry is in the ledger. "current" means that, among the first `as_of`
     entries, it is also the version that the request selects, or that the list omits nothing.
+    If `signed` is set, the entry is proven, but that selection rests on a member's signature.
     """
 
     guarantee: Literal["current", "inclusion"]
     checkpoint: Checkpoint
     as_of: int | None = None
+    signed: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -57,13 +57,13 @@ class StaleReads:
         if not (prover := self._prover):
             return read
         read = read._replace(least_size=lambda: prover.own.known_size)
-        if not (bound := read.max_staleness):
-            return read
-        with reading(read):
-            return read._replace(has_signed_time=await self._pin_signed_time(prover.trust, bound))
+        if read.max_staleness:
+            with reading(read):
+                await self._pin_signed_time(prover.trust, read.max_staleness)
+        return read
 
-    async def _pin_signed_time(self, trust: Trust, bound: float) -> bool:
-        """Pin a checkpoint with a time within the bound. Report whether the ledger signs times."""
+    async def _pin_signed_time(self, trust: Trust, bound: float) -> None:
+        """Pin a checkpoint with a time within the bound, if the ledger signs times."""
         began, is_required = time.time(), self._has_seen_time
         try:
             request = Request("GET", "/checkpoint", limit=MAX_NOTE_BYTES)
@@ -72,11 +72,11 @@ class StaleReads:
         except ServerError as error:
             if error.code != "no_route" or is_required:
                 raise
-            return False
+            return
         if not (header := response.headers.get("X-Scribe-Signed-Time")):
             if is_required or "X-Scribe-Staleness" in response.headers:
                 raise InconclusiveError("the response has no signed time, so its age is not proven")
-            return False
+            return
         under = parse_checkpoint(response.body.decode(errors="surrogateescape"))
         await trust.accept(under)
         covered, signed_at = _parse_signed_time(header)
@@ -87,7 +87,6 @@ class StaleReads:
                 f"the signed time is not within {bound:g} s of the local time; use another node, "
                 "check the clocks, or raise max_staleness"
             )
-        return True
 
 
 def _parse_options(stale: bool, bound: Bound) -> StaleRead | None:

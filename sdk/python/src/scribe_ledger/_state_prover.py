@@ -1,32 +1,24 @@
 """Fetches state proofs, and keeps the client's view.
 
-Where there is no state proof, a read uses the JSON proofs, which prove the same in more requests.
-After a 403, it tries extracts first. An invalid proof is an error, with no fallback.
+An archive or a lagging node may have no state proof. A read then uses the JSON proofs, which prove
+the same in more requests. An invalid proof is an error, with no fallback.
 """
 
 import threading
-import time
 from base64 import urlsafe_b64encode
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._errors import ServerError
-from ._proofs.binary import MEDIA_TYPE, Proof, Question, encode_view
-from ._proofs.record import Record
-from ._proofs.stateproof import ShownState, View
-from ._results import Checkpoint
-from ._transport import Transport
-from ._trust import MAX_PROOF_BYTES, REQUIRE_SIGNATURE, Trust, link_sizes
+from ._errors import ProofDeniedError, ServerError, too_old
+from ._proofs.binary import MEDIA_TYPE, Proof, Question, encode
+from ._proofs.stateproof import ShownEntries, ShownState, View
+from ._trust import MAX_PROOF_BYTES, Trust, link_sizes
 from ._wire import Params, Request, build_target
 
-Build = Callable[[bytes], Request]  # returns the request for an encoded view
-
-_PAUSE = 60  # seconds without requests, after a node had no state proofs for this client
-_DECLINED_REQUEST = 400, 409, 413  # The JSON routes give the result, or a better reason.
-_DECLINED_CLIENT = 403, 404, 405
+_DECLINED = 400, 404, 409, 413  # The JSON routes give the result, or a better reason.
 
 
-class _Held(NamedTuple):
+class Held(NamedTuple):
     """A view with the history in which it is valid, and the size of its newest checkpoint."""
 
     view: View
@@ -34,94 +26,80 @@ class _Held(NamedTuple):
     origin: str
     size: int
 
+    @property
+    def encoded(self) -> bytes:
+        return encode(self.size) + self.view.runs
+
+    @property
+    def params(self) -> Params:
+        return {"view": urlsafe_b64encode(self.encoded).rstrip(b"=")}
+
 
 class HeldView:
     """The client's view. Safe for concurrent use."""
 
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._held = _Held(View(), 0, "", 0)
+    def __init__(self, trust: Trust) -> None:
+        self._trust, self._lock = trust, threading.Lock()
+        self._held = Held(View(), 0, "", 0)
 
-    def get(self, era: int, origin: str) -> View:
-        held = self._held
-        return held.view if (held.era, held.origin) == (era, origin) else View()
+    def get(self) -> Held:
+        """Return the view and the pin to name in a request."""
+        held, era, pin = self._held, self._trust.era, self._trust.pin
+        origin, size = (pin.origin, pin.size) if pin else ("", 0)
+        is_valid = (held.era, held.origin) == (era, origin)
+        return Held(held.view if is_valid else View(), era, origin, size)
 
-    def keep(self, state: ShownState, era: int) -> None:
+    async def accept(self, proof: Proof, sent: Held) -> bool:
+        """Accept a proof's checkpoint. Report whether the view of its request is still valid."""
+        seen = proof.checkpoint
+        await self._trust.accept(seen, link_sizes(sent.size, seen, proof.consistency))
+        return not sent.view.entries or (self._trust.era, seen.origin) == (sent.era, sent.origin)
+
+    def keep(self, shown: ShownEntries, sent: Held) -> None:
         """Replace the view, unless a concurrent call has left a newer one."""
-        new = _Held(state.view, era, state.checkpoint.origin, state.checkpoint.size)
+        new = Held(shown.view, sent.era, shown.checkpoint.origin, shown.checkpoint.size)
         with self._lock:
             old = self._held
             is_newer = new.origin != old.origin or new.size >= old.size
-            if new.era > old.era or (new.era == old.era and is_newer):
+            if new.view is not sent.view and (new.era, is_newer) > (old.era, False):
                 self._held = new
 
 
 class StateProver:
     """Safe for concurrent use. A result of None means that the caller must use other proofs."""
 
-    def __init__(self, transport: Transport, trust: Trust) -> None:
-        self._transport, self._trust = transport, trust
-        self._view = HeldView()
-        self._paused_until = 0.0
-        self.is_denied = False  # The last response was a 403, so the client needs extracts.
+    def __init__(self, trust: Trust) -> None:
+        self._trust, self.view = trust, HeldView(trust)
 
     async def fetch(self, question: Question, at_least: int) -> ShownState | None:
-        return await self._exchange(build_post("/v1/proof/state", question, at_least))
+        def build(held: Held) -> Request:
+            headers, body = {"Content-Type": MEDIA_TYPE}, question.encode(at_least, held.encoded)
+            return Request("POST", "/v1/proof/state", headers, body, MAX_PROOF_BYTES)
+
+        return await self._exchange(build)
 
     async def fetch_query(self, path: str, params: Params, limit: int) -> ShownState | None:
-        return await self._exchange(build_get(path, params, limit))
+        return await self._exchange(
+            lambda held: Request("GET", build_target(path, b"", params | held.params), limit=limit)
+        )
 
-    def find_records(self, under: Checkpoint, first: int, end: int) -> list[Record] | None:
-        """Return the records from first to end, if the view has all of them."""
-        return self._view.get(self._trust.era, under.origin).find_records(first, end)
-
-    async def _exchange(self, build: Build) -> ShownState | None:
-        if time.monotonic() < self._paused_until:
+    async def open(self, body: bytes, sent: Held) -> ShownState | None:
+        """Verify a response, unless it may omit entries of a view that has become invalid."""
+        if not await self.view.accept(proof := Proof(body), sent):
             return None
-        era, pin = self._trust.era, self._trust.pin
-        origin, pinned = (pin.origin, pin.size) if pin else ("", 0)
-        view = self._view.get(era, origin)
-        if (body := await self._send(build(encode_view(pinned, view.runs)))) is None:
-            return None
-        proof = Proof(body)
-        seen = proof.checkpoint
-        await self._trust.accept(seen, link_sizes(pinned, seen, proof.consistency))
-        if view.entries and (self._trust.era, seen.origin) != (era, origin):
-            return None  # The proof may omit entries of a view that has become invalid.
-        state = ShownState(proof, view)
-        if state.view is not view:
-            self._view.keep(state, era)
+        self.view.keep(state := ShownState(proof, sent.view), sent)
         return state
 
-    async def _send(self, request: Request) -> bytes | None:
+    async def _exchange(self, build: Callable[[Held], Request]) -> ShownState | None:
+        sent = self.view.get()
         try:
-            response = await self._transport.send(request)
+            response = await self._trust.send(build(sent))
+        except ProofDeniedError:
+            return None
         except ServerError as error:
-            if error.status in _DECLINED_REQUEST:
+            if error.status in _DECLINED and error.code != "index_not_found":
                 return None
-            if error.status not in _DECLINED_CLIENT or error.code == "index_not_found":
-                raise
-            self.is_denied = error.status == 403
-        else:
-            self.is_denied = False
-            # An older node ignores the view of an index query, and responds in JSON.
-            if response.headers.get("Content-Type") == MEDIA_TYPE:
-                return response.body
-        self._paused_until = time.monotonic() + _PAUSE
-        return None
-
-
-def build_post(path: str, question: Question, at_least: int) -> Build:
-    def build(view: bytes) -> Request:
-        headers = REQUIRE_SIGNATURE | {"Content-Type": MEDIA_TYPE}
-        return Request("POST", path, headers, question.encode(at_least, view), MAX_PROOF_BYTES)
-
-    return build
-
-
-def build_get(path: str, params: Params, limit: int = MAX_PROOF_BYTES) -> Build:
-    def build(view: bytes) -> Request:
-        target = build_target(path, b"", params | {"view": urlsafe_b64encode(view).rstrip(b"=")})
-        return Request("GET", target, dict(REQUIRE_SIGNATURE), limit=limit)
-
-    return build
+            raise
+        if response.headers.get("Content-Type", "").startswith("application/json"):
+            raise too_old()
+        return await self.open(response.body, sent)

@@ -14,6 +14,7 @@ import httpx
 
 from ._consistency import StaleRead, current_stale_read
 from ._errors import (
+    CannotSignError,
     ProtocolError,
     ServerError,
     UnavailableError,
@@ -28,6 +29,7 @@ from ._wire import TOO_LARGE, Request, Response, parse_digits, parse_problem
 
 _MIN_BACKOFF, _MAX_BACKOFF = 0.1, 2.0
 _MAX_RATE_LIMIT_WAIT = 60
+_SIGNER_ROUNDS = 32  # One endpoint can be a load balancer.
 _MIN_RETENTION = 600
 _MAX_PROBLEM_BYTES = 1 << 20
 _MIN_BYTES_PER_SECOND = 16 << 10
@@ -121,7 +123,7 @@ class Transport:
         try:
             response = await self._send(stale)
         except ServerError as error:
-            # Only the leader can record an extract, whereas a state proof has a local substitute.
+            # Only the leader can sort new entries, whereas a state proof has a local substitute.
             needs_leader = error.code == "proof_unavailable" and request.target != "/v1/proof/state"
             if needs_leader or error.code in _LAG_CODES:
                 return None
@@ -133,9 +135,10 @@ class Transport:
         """Try the endpoints in rounds, until one gives a final response."""
         failures: dict[httpx.URL, Exception] = {}
         may_be_applied = False
-        rounds = limited = 0
+        rounds = limited = declined = 0
+        keyless: list[int] = []  # the endpoints that could not sign in the last round
         while True:
-            for index in self._iterate_round():
+            for index in self._iterate_round(keyless if declined <= _SIGNER_ROUNDS else []):
                 url = self.endpoints[index]
                 try:
                     response = await self._attempt_with_renewal(index, request)
@@ -147,13 +150,16 @@ class Transport:
                 may_be_applied |= request.is_write and _may_be_applied(failure)
                 if isinstance(failure, ProtocolError) and not request.is_write:
                     raise failure
-                if not is_transient(failure):
+                if not is_transient(failure) and (request.is_write or not _cannot_sign(failure)):
                     if may_be_applied:
                         key = request.headers.get("Idempotency-Key")
                         raise outcome_unknown(failure, key) from failure
                     self._preferred = index
                     raise failure
                 self.leave(index)
+            keyless = [i for i, url in enumerate(self.endpoints) if _cannot_sign(failures[url])]
+            if keyless and (declined := declined + 1) <= _SIGNER_ROUNDS:
+                continue
             asked = failure.retry_after if isinstance(failure, ServerError) else 0
             is_limited = isinstance(failure, ServerError) and failure.status == 429
             if is_limited and 0 < asked <= _MAX_RATE_LIMIT_WAIT - limited and self._attempts > 1:
@@ -164,14 +170,16 @@ class Transport:
             else:
                 break
         causes = "; ".join(f"{url}: {cause}" for url, cause in failures.items())
+        if keyless:
+            raise CannotSignError(f"the read needs a member with the signing key: {causes}")
         unavailable = UnavailableError(f"no endpoint served the request: {causes}")
         if may_be_applied:
             raise outcome_unknown(unavailable, request.headers.get("Idempotency-Key")) from failure
         raise unavailable from failure
 
-    def _iterate_round(self) -> Iterator[int]:
+    def _iterate_round(self, only: list[int]) -> Iterator[int]:
         """Yield each endpoint once. The watchdog may change the preferred one meanwhile."""
-        untried = list(range(len(self.endpoints)))
+        untried = list(only or range(len(self.endpoints)))
         while untried:
             yield untried.pop(bisect_left(untried, self._preferred) % len(untried))
 
@@ -328,6 +336,10 @@ class Transport:
     def check_open(self) -> None:
         if self._is_closed:
             raise RuntimeError("the client is closed")
+
+
+def _cannot_sign(error: Exception) -> bool:
+    return isinstance(error, ServerError) and error.code == "cannot_sign"
 
 
 def _may_be_applied(error: Exception) -> bool:

@@ -20,6 +20,7 @@ from ._errors import (
     UnprovableError,
     VerificationError,
     require,
+    too_old,
 )
 from ._proofs import merkle
 from ._proofs.inclusion import parse_consistency
@@ -31,13 +32,12 @@ from ._proofs.state import State
 from ._results import Checkpoint
 from ._statefile import StateFile
 from ._transport import Transport, backoff
-from ._wire import Params, Request, build_target, parsing
+from ._wire import Params, Request, Response, build_target, parsing
 
 # Consistency proofs that arrived with another response, by their two sizes.
 Paths = Mapping[tuple[int, int], list[bytes]]
 
 MAX_PROOF_BYTES = 64 << 20
-REQUIRE_SIGNATURE = {"X-Scribe-Signature": "required"}
 
 _MAX_PREFIXES = 64
 _CHECKPOINT_ATTEMPTS = 5
@@ -65,7 +65,8 @@ class Trust:
         self.keys = stored.with_given(given)
         self.pin = self._saved.pin if self._saved else None
         self._prefixes: set[Checkpoint] = set()  # known to be consistent with the pin
-        self._era, self._floor = 0, self.size
+        self._era = 0
+        self.denials = 0  # the number of requests for proofs that got a 403
         self._refreshed_for: set[Signer] | None = None
         if not self.keys.current:
             raise ValueError("state_file has no keys yet; pass verify= too")
@@ -80,18 +81,6 @@ class Trust:
         with self._lock:
             return self._era
 
-    @property
-    def floor(self) -> int:
-        """Like `size`, without the checkpoints that came with extracts.
-
-        An extract precedes its record, so every read would otherwise need a new one.
-        """
-        return min(self._floor, self.size)
-
-    def raise_floor(self, size: int) -> None:
-        with self._lock:
-            self._floor = max(self._floor, size)
-
     async def fetch(
         self,
         path: str,
@@ -99,21 +88,28 @@ class Trust:
         params: Params | None = None,
         limit: int = MAX_PROOF_BYTES,
     ) -> bytes:
-        """Fetch a proof, which must have a signed checkpoint."""
-        target, headers = build_target(path, key, params), dict(REQUIRE_SIGNATURE)
+        return (await self.send(Request("GET", build_target(path, key, params), limit=limit))).body
+
+    async def send(self, request: Request) -> Response:
+        """Request a proof, which must have a signed checkpoint."""
+        request.headers["X-Scribe-Signature"] = "required"
         try:
-            request = Request("GET", target, headers, limit=limit)
-            return (await self._transport.send(request)).body
+            return await self._transport.send(request)
         except ForbiddenError as error:
+            self.denials += 1
             raise ProofDeniedError(
-                f"the access key may not fetch the proof: {error}; with prefixes, it needs an "
-                "upgraded member that accepts writes"
+                f"the access key may not fetch the proof: {error}; if a gateway adds an access key "
+                "with prefixes, pass signed_answers=True"
             ) from error
+        except ServerError as error:
+            if request.method == "POST" and (error.code == "no_route" or error.status == 405):
+                raise too_old() from error
+            raise
 
     async def fetch_current(self, at_least: int = 0) -> Checkpoint:
         """Accept a checkpoint of all committed entries, and return the pin."""
         for attempt in range(_CHECKPOINT_ATTEMPTS):
-            if attempt:  # An archive or an older server may lag by a second.
+            if attempt:  # An archive may lag by a second.
                 await self._transport.io.sleep(backoff(attempt))
             try:
                 with reading(None if attempt else current_stale_read()):
@@ -127,21 +123,22 @@ class Trust:
                 return pin
         raise UnprovableError(f"the server has no signed checkpoint of at least {at_least} entries")
 
-    async def accept(
-        self, seen: Checkpoint, paths: Paths | None = None, *, is_floor: bool = True
-    ) -> Checkpoint:
+    async def accept(self, seen: Checkpoint, paths: Paths | None = None) -> Checkpoint:
         """Check a checkpoint's signature and its consistency with the pin. Return the new pin."""
         while True:
             await self._check_signature(seen)
             keys = self.keys
             await self._await_witnesses(seen)
             pin = await self._advance(seen, paths or {})
-            if is_floor:
-                self.raise_floor(seen.size)
             await self._save()
             await self._await_witnesses(self.pin or pin)  # It may be from the state file.
             if self.keys == keys:  # Otherwise the signer may have been retired.
                 return pin
+
+    async def check_note(self, note: Checkpoint) -> None:
+        """Check that a trusted key has signed another note about an accepted checkpoint."""
+        if not self._is_signed(note):
+            await self._check_signature(note)
 
     async def check_signed_prefix(self, prefix: Checkpoint, under: Checkpoint) -> None:
         """Check that a trusted key has signed a note about a prefix of an accepted checkpoint."""
@@ -179,7 +176,7 @@ class Trust:
 
     def _start_era(self, pin: Checkpoint) -> None:
         """The caller holds the lock."""
-        self.pin, self._era, self._floor = pin, self._era + 1, pin.size
+        self.pin, self._era = pin, self._era + 1
         self._prefixes.clear()
         self._witnessed = None
 
@@ -354,7 +351,6 @@ class Trust:
                     await self._check_across_origins(found.pin, pin)
                 else:
                     await self._advance(found.pin, {})
-                self.raise_floor(found.pin.size)
             self._saved = found
             if found == state:
                 return

@@ -7,7 +7,13 @@ from contextlib import aclosing, suppress
 from typing import Any, Protocol
 
 from ._encoding import seq_after
-from ._errors import ProtocolError, ServerError, UnauthenticatedError, UnavailableError
+from ._errors import (
+    CannotSignError,
+    ProtocolError,
+    ServerError,
+    UnauthenticatedError,
+    UnavailableError,
+)
 from ._io import Exchange
 from ._results import Entry, Erasure
 from ._transport import LinkError, Transport, backoff, is_transient
@@ -81,7 +87,7 @@ async def watch(
                         failures = 0
             finally:
                 await exchange.close()
-        except (LinkError, UnavailableError, ServerError) as error:
+        except (LinkError, CannotSignError, UnavailableError, ServerError) as error:
             # Data that is corrupt on one node may be intact on another.
             is_local = isinstance(error, ServerError) and error.status == 500
             has_spare = failures + 1 < len(transport.endpoints)

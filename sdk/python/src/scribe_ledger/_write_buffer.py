@@ -120,11 +120,12 @@ class WriteBuffer:
     async def _check(self, ops: list[Operation], outcomes: list[Outcome]) -> None:
         if not (checks := self._writes.checks):
             return
-        await checks.prove_encrypted(
+        encrypted = (
             outcome.appended(op)
             for op, outcome in zip(ops, outcomes, strict=True)
             if isinstance(outcome, Claim) and (op.subject or outcome.is_encrypted)
         )
+        await checks.prove_encrypted(encrypted, None)
         claims = [outcome for outcome in outcomes if isinstance(outcome, Claim)]
         is_plain = len(claims) == len(outcomes) and not self._guarded
         keys, sizes = [key for _, key, _ in self._items[: len(ops)]], self._known_sizes[: len(ops)]

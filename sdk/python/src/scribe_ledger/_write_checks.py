@@ -6,23 +6,23 @@ from datetime import datetime
 from hashlib import sha256
 from typing import Any, NamedTuple
 
-from ._access import InclusionOnlyError
 from ._add_checks import check_opening, is_add_rejected, resolve_adds
 from ._appended import Appended, check_appended, prove_appended
+from ._attached import Attached
 from ._credentials import Credentials
 from ._encoding import parse_time, to_micros
 from ._errors import (
     AddRejectedError,
     ConditionFailedError,
     NotFoundError,
-    ProofDeniedError,
     ServerError,
+    StaleError,
     VerificationError,
     require,
 )
-from ._extract_prover import NoExtractError
 from ._operations import Operation, RangeCheck, has_condition
 from ._own_writes import Pending
+from ._proofs.answer import Included
 from ._proofs.inclusion import check_portable
 from ._proofs.record import PUT, Record, compute_leaf
 from ._prover import Prover
@@ -63,7 +63,7 @@ def parse_claim(fields: dict[str, Any]) -> Claim:
 class WriteChecks:
     def __init__(self, prover: Prover, credentials: Credentials) -> None:
         self.own, self.trust = prover.own, prover.trust
-        self._prover = prover
+        self.prover = prover
         self._credentials = credentials
 
     async def check_receipt(
@@ -72,7 +72,7 @@ class WriteChecks:
         op: Operation,
         claim: Claim,
         spool: Spool | None = None,
-        since: int = 0,
+        attached: Attached | None = None,
     ) -> Receipt:
         """Check that the receipt of a put or delete matches the request and is new.
 
@@ -85,25 +85,29 @@ class WriteChecks:
         require(is_same, "the receipt does not match the request")
         self._check_principal(claim.principal, is_proven=False)
         is_repeated, proven = await self._check_new(write, [op], claim.seq, spool), None
-        if claim.proof:
+        if claim.proof and attached:
             record, checkpoint = check_portable(claim.proof)
             is_same = (record.leaf, record.seq) == (claim.leaf, claim.seq)
             require(
                 is_same and record.principal == claim.principal,
                 "the proof in the receipt is of another entry",
             )
-            paths = link_sizes(since, checkpoint, claim.consistency)
-            await self.trust.accept(checkpoint, paths)
-            await check_appended(self._prover, [appended], [record], checkpoint)
+            paths = link_sizes(attached.sent.size, checkpoint, claim.consistency)
+            try:
+                await self.trust.accept(checkpoint, paths)
+            except StaleError:  # The signing key was rotated meanwhile.
+                record, again = await self.prover.prove_included(op.key, claim.seq)
+                checkpoint = again.checkpoint
+            await check_appended(self.prover, [appended], [record], checkpoint, attached.shown)
             self._check_principal(claim.principal, is_proven=not is_repeated)
-            proven = await self._prove_conditions([op], {}, claim.seq, checkpoint)
+            proven = await self._prove_conditions([op], {}, claim.seq, checkpoint, attached)
         self.own.record(write, [op.key], claim.seq)
         self.own.note_time(to_micros(claim.time))
         return Receipt(claim.seq, claim.time, 1, is_repeated, claim.proof, proven)
 
-    async def prove_encrypted(self, writes: Iterable[Appended]) -> None:
+    async def prove_encrypted(self, writes: Iterable[Appended], shown: Included | None) -> None:
         """Prove the writes that have a subject, because their receipts cannot be recomputed."""
-        await prove_appended(self._prover, [write for write in writes if write.is_encrypted])
+        await prove_appended(self.prover, [w for w in writes if shown or w.is_encrypted], shown)
 
     def accept_in_bulk(
         self, ops: list[Operation], keys: list[str], claims: list[Claim], known_size: int
@@ -123,7 +127,13 @@ class WriteChecks:
         return self.own.record_if_newest(keys, [op.key for op in ops], seqs, known_size)
 
     async def check_batch(
-        self, write: Pending, ops: Sequence[Operation], receipt: Receipt, *, prove: bool
+        self,
+        write: Pending,
+        ops: Sequence[Operation],
+        receipt: Receipt,
+        attached: Attached,
+        *,
+        prove: bool,
     ) -> Receipt:
         ops, opening = resolve_adds(ops, receipt.balances)
         writes = [op for op in ops if op.kind != "check"]
@@ -134,13 +144,14 @@ class WriteChecks:
         seqs = enumerate(writes, receipt.seq)
         appended = (Appended(op, seq, receipt.time) for seq, op in seqs if receipt.time)
         if prove:
-            under = await self.trust.fetch_current(receipt.seq + len(writes))
-            for record in await prove_appended(self._prover, list(appended), under):
+            for record in await prove_appended(self.prover, list(appended), attached.shown):
                 self._check_principal(record.principal, is_proven=not receipt.repeated)
-            proven = await self._prove_conditions(ops, opening, receipt.seq, under)
+            if not (under := self.trust.pin) or under.size < receipt.seq + len(writes):
+                under = await self.trust.fetch_current(receipt.seq + len(writes))
+            proven = await self._prove_conditions(ops, opening, receipt.seq, under, attached)
             receipt = replace(receipt, proven=proven)
         else:
-            await self.prove_encrypted(appended)
+            await self.prove_encrypted(appended, attached.shown)
         if writes:
             self.own.record(write, [op.key for op in writes], receipt.seq)
             if receipt.time:
@@ -163,14 +174,11 @@ class WriteChecks:
             return await self._is_add_justified(rejection, ops[: index + 1], since)
         if isinstance(op, RangeCheck):
             return await self._is_range_changed(op, rejection.seq)
-        try:
-            state, _, _ = await self._prover.prove_version(op.key)
-            while not _is_rejected(op, rejection, state):
-                if since is None or state is None or state.seq < since:
-                    return False
-                state = await self._prove_state(op.key, state.seq)
-        except InclusionOnlyError:
-            return True
+        state, _, _ = await self.prover.prove_version(op.key)
+        while not _is_rejected(op, rejection, state):
+            if since is None or state is None or state.seq < since:
+                return False
+            state = await self._prove_state(op.key, state.seq)
         rejection.seq = state.seq if state else None
         return True
 
@@ -180,17 +188,14 @@ class WriteChecks:
         """A busy key has too many versions to search, so the rejection selects the state."""
         if ops[-1].kind != "add":
             return False
-        try:
-            if since is None or rejection.code == "add_to_subject":  # It names no version.
-                state, _, _ = await self._prover.prove_version(ops[-1].key)
-            else:
-                size = since if rejection.seq is None else max(since, rejection.seq + 1)
-                await self.trust.fetch_current()
-                state = await self._prove_state(ops[-1].key, size)
-            rejection.seq = state.seq if state else None
-            return await is_add_rejected(self._prover, rejection, ops, state)
-        except InclusionOnlyError:
-            return True
+        if since is None or rejection.code == "add_to_subject":  # It names no version.
+            state, _, _ = await self.prover.prove_version(ops[-1].key)
+        else:
+            size = since if rejection.seq is None else max(since, rejection.seq + 1)
+            await self.trust.fetch_current()
+            state = await self._prove_state(ops[-1].key, size)
+        rejection.seq = state.seq if state else None
+        return await is_add_rejected(self.prover, rejection, ops, state)
 
     def _check_principal(self, name: bytes, *, is_proven: bool) -> None:
         """Only a secret fixes the principal, and a new one may belong to another access key."""
@@ -218,49 +223,40 @@ class WriteChecks:
 
     async def _prove_repeated(self, op: Operation, seq: int, spool: Spool | None) -> None:
         """Prove that an earlier entry is the requested one. Ciphertext cannot be predicted."""
-        record, _ = await self._prover.prove_included(op.key, seq)
+        record, _ = await self.prover.prove_included(op.key, seq)
         appended = Appended(op, seq, record.time, spool)
         is_encrypted_put = record.envelope and op.kind == "put"
         is_same = is_encrypted_put or record.leaf == appended.compute_leaf(record.principal)
         require(is_same, "the repeated entry does not match the request")
 
     async def _prove_conditions(
-        self, ops: Sequence[Operation], opening: dict[bytes, int], first: int, under: Checkpoint
+        self,
+        ops: Sequence[Operation],
+        opening: dict[bytes, int],
+        first: int,
+        under: Checkpoint,
+        attached: Attached,
     ) -> Proven:
         """A record does not contain its condition or amount, so a proxy could alter them."""
         conditional = [op for op in ops if has_condition(op)]
         keys = list(dict.fromkeys([*(op.key for op in conditional), *opening]))
-        try:
-            states = dict(zip(keys, await self._prove_states(keys, first), strict=True))
-            is_met = all(_holds(op, states[op.key]) for op in conditional)
-            require(is_met, "the write was applied although a condition failed")
-            await check_opening(self._prover, opening, states)
-        except InclusionOnlyError:
+        if not keys:
             return Proven("inclusion", under)
-        return Proven("current", under, first) if keys else Proven("inclusion", under)
-
-    async def _prove_states(self, keys: list[bytes], size: int) -> list[Record | None]:
-        if len(keys) > 1 and size and (found := await self._prover.prove_keys(keys, size - 1)):
-            return [newest.record for newest in found[0]]
-        return [await self._prove_state(key, size) for key in keys]
+        versions, is_signed = await attached.prove_before(keys, first)
+        states = dict(zip(keys, versions, strict=True))
+        is_met = all(_holds(op, states[op.key]) for op in conditional)
+        require(is_met, "the write was applied although a condition failed")
+        await check_opening(self.prover, opening, states)
+        return Proven("current", under, first, is_signed)
 
     async def _prove_state(self, key: bytes, size: int) -> Record | None:
-        return (await self._prover.prove_version(key, size - 1))[0] if size else None
+        return (await self.prover.prove_version(key, size - 1))[0] if size else None
 
     async def _is_range_changed(self, check: RangeCheck, seq: int | None) -> bool:
         if seq is None or seq < check.size:
             return False
-        under = await self.trust.fetch_current(seq + 1)
-        try:
-            records = await self._prover.records.read(under, seq, seq + 1)
-        except ProofDeniedError:  # The access key has prefixes.
-            try:
-                records, _ = await self._prover.extracts.prove_changes(b"", seq, seq + 1)
-            except NoExtractError:
-                if await self._prover.limit.requires_extracts():
-                    raise
-                return True
-        return any(r.seq == seq and r.is_client and r.key in check.keys for r in records)
+        record = (await self.prover.answers.fetch([seq])).records.get(seq)
+        return bool(record and record.is_client and record.key in check.keys)
 
 
 def _holds(op: Operation, state: Record | None) -> bool:

@@ -5,6 +5,7 @@ import secrets
 from collections.abc import Sequence
 from typing import Any
 
+from ._attached import Attached
 from ._balances import MAX_BALANCE_BYTES
 from ._encoding import clean_header, decode_key, parse_time
 from ._errors import (
@@ -22,6 +23,7 @@ from ._own_writes import Pending
 from ._results import Receipt
 from ._streams import Spool
 from ._transport import Transport
+from ._trust import MAX_PROOF_BYTES
 from ._wire import Params, Request, Response, build_target, parse_uint, parsing, position_header
 from ._write_checks import WriteChecks, parse_claim
 
@@ -48,8 +50,9 @@ class Writes:
         """Send a put or a delete. A spool replaces the value."""
         # A server or proxy that ignored the header would store plaintext, but not on this route.
         route = "/v1/erasable/" if op.subject else "/v1/kv/"
-        since = self.checks.trust.size if self.checks else 0
-        params: Params = {"wait": "checkpoint", "since": since or None} if prove else {}
+        params: Params = {"wait": "checkpoint"} if prove else {}
+        if attached := self.checks and Attached(self.checks.prover):
+            params |= await attached.request([op], prove, "encrypted")
         request = Request(op.kind.upper(), build_target(route, op.key, params))
         if op.kind == "put":
             request.body = spool or op.value
@@ -60,9 +63,7 @@ class Writes:
         if op.no_subject:
             request.headers["X-Scribe-No-Subject"] = "1"
         if op.if_seq is not None:
-            request.headers["If-Match"] = f'"{op.if_seq}"'
-        if op.is_erased:  # An older node matches the plain tag.
-            request.headers["If-Match"] += f', "{op.if_seq}-erased"'
+            request.headers["If-Match"] = f'"{op.if_seq}{"-erased" if op.is_erased else ""}"'
         if op.if_absent:
             request.headers["If-None-Match"] = "*"
         write = self._begin(request, idempotency_key)
@@ -74,10 +75,11 @@ class Writes:
             if prove and not claim.proof:
                 cause = fields.get("proof_missing", "no reason was given")
                 raise ProtocolError(f"the receipt has no proof: {cause!r:.200}")
-            if self.checks:
+            if self.checks and attached:
+                await attached.receive(fields)
                 if not claim.proof:
-                    await self.checks.prove_encrypted([claim.appended(op, spool)])
-                return await self.checks.check_receipt(write, op, claim, spool, since)
+                    await self.checks.prove_encrypted([claim.appended(op, spool)], attached.shown)
+                return await self.checks.check_receipt(write, op, claim, spool, attached)
             return Receipt(claim.seq, claim.time, proof=claim.proof)
         except ScribeError as error:
             raise self._unknown(write, error) from error
@@ -94,15 +96,20 @@ class Writes:
         """Send a batch. is_new_key indicates that no earlier call can have used the key."""
         body = b'{"ops":[%b]}' % b",".join(b"{%b}" % encode_fields(op) for op in ops)
         headers = position_header(position) | {"Content-Type": "application/json"}
-        request = Request("POST", "/v1/batch", headers, body)
+        attached = self.checks and Attached(self.checks.prover)
+        params = await attached.request(ops, prove, "entries") if attached else None
+        request = Request("POST", build_target("/v1/batch", params=params), headers, body)
         write = self._begin(request, idempotency_key, is_new_key=is_new_key)
         count = sum(op.kind != "check" for op in ops)
         request.is_write = count > 0
         response = await self._send(request, write, ops)
         try:
-            receipt = _parse_batch_receipt(response, count, sum(op.kind == "add" for op in ops))
-            if self.checks:
-                return await self.checks.check_batch(write, ops, receipt, prove=prove)
+            with parsing("receipt"):
+                fields = json.loads(response.body)
+                receipt = _parse_batch_receipt(fields, count, sum(op.kind == "add" for op in ops))
+            if self.checks and attached:
+                await attached.receive(fields)
+                return await self.checks.check_batch(write, ops, receipt, attached, prove=prove)
             return receipt
         except ScribeError as error:
             if count == 0:
@@ -130,7 +137,7 @@ class Writes:
             request.headers |= self.transport.retention_header()
         request.headers["Idempotency-Key"] = key = clean_idempotency_key(key)
         request.headers |= INHERIT_HEADER
-        request.is_write, request.limit = True, _MAX_RECEIPT_BYTES
+        request.is_write, request.limit = True, MAX_PROOF_BYTES
         if self.checks:
             return self.checks.own.begin(key, may_repeat=not is_new_key)
         return Pending(key, 0, not is_new_key)
@@ -176,17 +183,15 @@ def unjustified(rejection: ServerError) -> VerificationError:
     return VerificationError(f"the key's proven state contradicts the rejection {rejection}")
 
 
-def _parse_batch_receipt(response: Response, count: int, adds: int) -> Receipt:
-    with parsing("receipt"):
-        fields = json.loads(response.body)
-        if fields["count"] != count:
-            raise ValueError(f"it does not count {count} writes")
-        if count == 0:
-            return Receipt(parse_uint(fields["tree_size"]), None, 0)
-        if len(balances := _parse_balances(fields)) != adds:
-            raise ValueError(f"it does not have {adds} balances")
-        seq, time = parse_uint(fields["first_seq"]), parse_time(fields["time"])
-        return Receipt(seq, time, count, balances=balances)
+def _parse_batch_receipt(fields: dict[str, Any], count: int, adds: int) -> Receipt:
+    if fields["count"] != count:
+        raise ValueError(f"it does not count {count} writes")
+    if count == 0:
+        return Receipt(parse_uint(fields["tree_size"]), None, 0)
+    if len(balances := _parse_balances(fields)) != adds:
+        raise ValueError(f"it does not have {adds} balances")
+    seq, time = parse_uint(fields["first_seq"]), parse_time(fields["time"])
+    return Receipt(seq, time, count, balances=balances)
 
 
 def _parse_balances(fields: dict[str, Any]) -> tuple[int, ...]:

@@ -3,9 +3,10 @@
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import NamedTuple, TypeVar
 
-from .._encoding import KeyRange
+from .._encoding import AsOf, KeyRange
 from .._errors import VerificationError, require
 from .._results import Batch, Checkpoint
 from .chain import DESCRIPTOR
@@ -22,31 +23,65 @@ _VERSION = 1
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
-    """What a request asks about the first `as_of` entries, or with None about all."""
+class Search:
+    """Selects documents. Unless empty, `from_` and `to` bound the field after those of `eq`."""
 
-    as_of: int | None = None
+    index: str
+    eq: tuple[str, ...]
+    from_: str
+    to: str
+    history: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """Asks for keys or a page of one list. A state proof has no times, changes or search."""
+
+    as_of: AsOf = None
     keys: Sequence[bytes] = ()
-    ranges: Sequence[tuple[KeyRange, bool, int]] = ()  # with the direction and the limit
-    histories: Sequence[tuple[bytes, int]] = ()  # with the limit
+    range: KeyRange | None = None
+    history: bytes = b""
+    changes: tuple[bytes, int] | None = None  # a prefix and the first seq
+    search: Search | None = None
+    cursor: bytes = b""
+    limit: int = 1000
+    reverse: bool = False
     values: bool = False
     whole_ledger: bool = False
 
+    @property
+    def size(self) -> int | None:
+        return self.as_of + 1 if isinstance(self.as_of, int) else None
+
+    @property
+    def time(self) -> datetime | None:
+        return self.as_of if isinstance(self.as_of, datetime) else None
+
+    @property
+    def named_keys(self) -> Sequence[bytes]:
+        return [self.history] if self.history else self.keys
+
+    def size_under(self, checkpoint: Checkpoint) -> int:
+        return min(checkpoint.size, self.size or checkpoint.size)
+
     def encode(self, at_least: int, view: bytes) -> bytes:
-        fields = [bytes([_VERSION, self.values | self.whole_ledger << 1])]
-        fields += _uint(min(at_least, MAX_UINT)), _uint(min(self.as_of or 0, MAX_UINT))
-        fields += _bytes(view), _uint(len(self.keys)), *map(_bytes, self.keys)
-        fields.append(_uint(len(self.ranges)))
-        for keys, reverse, limit in self.ranges:
-            fields += bytes([reverse]), _bytes(keys.start), _bytes(keys.end), _uint(limit)
-        fields.append(_uint(len(self.histories)))
-        for key, limit in self.histories:
-            fields += _bytes(key), _uint(limit)
-        return b"".join(fields)
+        flags, span = self.values | self.whole_ledger << 1, self.range
+        data = encode(_VERSION, flags, at_least, self.size or 0, view, len(self.keys), *self.keys)
+        data += encode(1, self.reverse, span.start, span.end, self.limit) if span else encode(0)
+        return data + (encode(1, self.history, self.limit) if self.history else encode(0))
 
 
-def encode_view(pinned: int, runs: bytes) -> bytes:
-    return _uint(pinned) + runs
+def encode(*fields: int | bytes | str) -> bytes:
+    """Encode each number as a `uint`, limited to the greatest one, and the rest as `bytes`."""
+    data = bytearray()
+    for field in fields:
+        item = field.encode() if isinstance(field, str) else field
+        number, rest = (min(item, MAX_UINT), b"") if isinstance(item, int) else (len(item), item)
+        while number >= 0x80:
+            data.append(number & 0x7F | 0x80)
+            number >>= 7
+        data += b"%c%b" % (number, rest)
+    return bytes(data)
 
 
 def encode_runs(seqs: Iterable[int]) -> bytes:
@@ -59,7 +94,7 @@ def encode_runs(seqs: Iterable[int]) -> bytes:
         else:
             numbers += seq - end, 1
         end = seq + 1
-    return b"".join(map(_uint, [len(numbers) // 2, *numbers]))
+    return encode(len(numbers) // 2, *numbers)
 
 
 class Part(NamedTuple):
@@ -96,7 +131,7 @@ class Proof:
         ]
         self.values = dict(reader.take_steps(reader.take_value))
         self._batches = list(reader.take_batches())
-        require(reader.offset == len(data), "the state proof has trailing bytes")
+        reader.finish()
 
     def find_batch(self, seq: int) -> Batch | None:
         """Return the batch that the server claims for an entry."""
@@ -131,6 +166,13 @@ class Reader:
     def take_bytes(self) -> bytes:
         return self.take(self.take_uint())
 
+    def take_list(self, limit: int) -> tuple[bytes, ...]:
+        require(len(count := self.take_count()) <= limit, "a list is too long")
+        return tuple(self.take_bytes() for _ in count)
+
+    def finish(self) -> None:
+        require(self.offset == len(self._data), "the proof has trailing bytes")
+
     def take_hashes(self) -> list[bytes]:
         data = self.take(32 * self.take_uint())
         return [data[i : i + 32] for i in range(0, len(data), 32)]
@@ -164,16 +206,3 @@ class Reader:
     def take_value(self) -> ClaimedValue:
         subject = self.take_bytes()
         return ClaimedValue(subject, self.take(32) if subject else None, self.take_bytes())
-
-
-def _uint(number: int) -> bytes:
-    data = bytearray()
-    while number >= 0x80:
-        data.append(number & 0x7F | 0x80)
-        number >>= 7
-    data.append(number)
-    return bytes(data)
-
-
-def _bytes(data: bytes) -> bytes:
-    return _uint(len(data)) + data

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from .._encoding import KeyRange
 from .._errors import VerificationError, require
 from .._results import IndexCoverage
+from .binary import Search
 from .definition import (
     INDEX_NAME,
     Definition,
@@ -25,7 +26,6 @@ from .definition import (
 from .document import Document
 from .erasure import check_erasures
 from .extract import QUERY, Extract, take_extract
-from .extractproof import ExtractState
 from .record import PUT, SEGMENT, Record
 from .shown import ShownLeaves, take_leaves
 from .statement import QUERY_FORMAT, Head, Statement, take_rows
@@ -33,17 +33,6 @@ from .stateproof import ShownState
 
 _Match = tuple[Row, Record]  # a row and the version that it names
 _Gap = tuple[Row, Row]  # the shown rows on both sides of omitted rows of their group
-
-
-@dataclass(frozen=True, slots=True)
-class Search:
-    """Selects documents. Unless empty, `from_` and `to` bound the field after those of `eq`."""
-
-    index: str
-    eq: tuple[str, ...]
-    from_: str
-    to: str
-    history: bool
 
 
 @dataclass
@@ -171,11 +160,14 @@ def check_state_query(state: ShownState, search: Search, size: int) -> Answer:
     )
 
 
-def check_extract_query(state: ExtractState, search: Search, reverse: bool) -> Answer:
-    """Answer a query within the prefixes of an extract, which the caller must check."""
-    value = state.proof.values.get(state.extract.record.seq)
-    text = value.data if value else b""
-    return _to_answer(state.extract, state.find_selected(), text, search, reverse)
+def check_documents(results: list[Record], text: bytes, search: Search) -> Definition:
+    """Check the results of a query that come without rows. Return the parsed definition."""
+    definition = _parse_ready(text, search.index)
+    is_document = all(r.op == PUT and r.key.startswith(definition.prefix) for r in results)
+    require(is_document, "a result is not a document of the index")
+    distinct = {r.seq if search.history else r.key for r in results}
+    require(len(distinct) == len(results), "a result is repeated")
+    return definition
 
 
 def _check_extract_file(
@@ -183,7 +175,14 @@ def _check_extract_file(
 ) -> QueryStatement:
     x, results = take_extract(document, head.checkpoint, QUERY)
     require((x.size, x.bounds) == (size, KeyRange()), "the extract is not the claimed answer")
-    answer = _to_answer(x, results, _to_utf8(document.take("definition", str)), search, False)
+    terms = map(_to_utf8, (search.index, search.from_, search.to, *search.eq))
+    recorded = x.history, x.reverse, x.index, x.from_, x.to, *x.eq
+    require(recorded == (search.history, False, *terms), "the extract answers another query")
+    require(x.size > 0, "the proof does not cover the claimed entries")
+    text = _to_utf8(document.take("definition", str))
+    require(sha256(text).digest() == x.definition, "the definition is not the recorded one")
+    definition = check_documents(results, text, search)
+    span = definition.compute_span(search.eq, search.from_, search.to)
     listed = take_rows(document, results, values)
     check_erasures(document, listed, head.checkpoint)
     document.finish()
@@ -196,33 +195,11 @@ def _check_extract_file(
         values=values,
         complete_before=x.until,
         other_rows=0,
-        **vars(answer),
-    )
-
-
-def _to_answer(
-    x: Extract, results: list[Record], text: bytes, search: Search, reverse: bool
-) -> Answer:
-    terms = map(_to_utf8, (search.index, search.from_, search.to, *search.eq))
-    recorded = x.history, x.reverse, x.index, x.from_, x.to, *x.eq
-    require(recorded == (search.history, reverse, *terms), "the extract answers another query")
-    require(x.size > 0, "the proof does not cover the claimed entries")
-    require(sha256(text).digest() == x.definition, "the definition is not the recorded one")
-    definition = _parse_ready(text, search.index)
-    is_document = all(r.op == PUT and r.key.startswith(definition.prefix) for r in results)
-    require(is_document, "a result is not a document of the index")
-    distinct = {r.seq if search.history else r.key for r in results}
-    require(len(distinct) == len(results), "a result is repeated")
-    span = definition.compute_span(search.eq, search.from_, search.to)
-    page = KeyRange(x.bounds.start or span.start, x.bounds.end or span.end)
-    is_part = x.bounds == KeyRange() or span.start <= page.start < page.end <= span.end
-    require(is_part, "the page is not a part of the query")
-    return Answer(
         size=x.size,
         as_of=x.record.seq,
         definition=definition,
         span=span,
-        covered=page,
+        covered=span,
         matches=[],
         results=results,
         clear=x.supplement - 1 if x.supplement else None,

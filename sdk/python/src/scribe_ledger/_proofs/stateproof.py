@@ -41,8 +41,8 @@ class View:
         return _find_records(self.entries, first, end)
 
 
-class ShownState:
-    """The first `size` entries, as far as a proof shows them. The caller trusts its checkpoint."""
+class ShownEntries:
+    """The entries and values of a proof. The caller trusts its checkpoint."""
 
     def __init__(self, proof: Proof, view: View) -> None:
         self.proof, self.size, self.checkpoint = proof, proof.size, proof.checkpoint
@@ -52,12 +52,52 @@ class ShownState:
         seqs, leaves = [e.record.seq for e in added], [e.record.leaf for e in added]
         merkle.check_multi(leaves, seqs, self.checkpoint.size, proof.hashes, self.checkpoint.root)
         self._known = view.entries | dict(zip(seqs, added, strict=True)) if added else view.entries
+        self.view = view  # for later requests
+
+    def has_value(self, record: Record) -> bool:
+        return record.seq in self.proof.values
+
+    def open(self, record: Record) -> Opened | None:
+        """Return the checked value of a record, unless the proof omits it."""
+        if not (value := self.proof.values.get(record.seq)):
+            return None
+        envelope, name = record.envelope, value.subject.decode(errors="surrogateescape")
+        claim = SubjectClaim(envelope.subject_id if envelope else None, name or None, value.salt)
+        record.check_value(value.data, claim)
+        return value.data, claim
+
+    def _get_known(self, seq: int) -> _Known:
+        require(seq in self._known and seq < self.checkpoint.size, f"entry {seq} is not proven")
+        return self._known[seq]
+
+    def _check_part(self, part: Part) -> Run:
+        if not (segment := self._get_known(part.record_seq).segment):
+            raise VerificationError("invalid proof: a part does not name a segment record")
+        records, ordinals = list(part.leaves.values()), list(part.leaves)
+        segment.check_records(records)
+        leaves = [record.leaf for record in records]
+        merkle.check_multi(leaves, ordinals, segment.size, part.hashes, segment.root)
+        if not part.blocks:
+            return Run(segment, records, ordinals)
+        recorded = self._get_known(part.filter_seq).filter
+        shown = check_blocks(segment, recorded, part.blocks, part.block_hashes)
+        return Run(segment, records, ordinals, shown)
+
+
+class ShownState(ShownEntries):
+    """The first `size` entries, as far as a state proof shows them."""
+
+    def __init__(self, proof: Proof, view: View) -> None:
+        super().__init__(proof, view)
         if (tail := _find_records(self._known, proof.sorted, proof.size)) is None:
             raise VerificationError("invalid proof: an entry of the tail is missing")
         self.tail = tail
         self._rest = proof.sorted  # the number of entries before the parts
-        self.leaves = ShownLeaves([self._take_part(part) for part in proof.parts])
-        self.view = self._prune() if added else view  # for later requests
+        self.leaves = ShownLeaves([self._check_part(part) for part in proof.parts])
+        for segment, *_ in self.leaves.runs:
+            require(segment.last_seq + 1 == self._rest, "the segments are not contiguous")
+            self._rest = segment.first_seq
+        self.view = self._prune() if proof.entries else view
 
     def check_complete(self) -> None:
         require(self._rest == 0, "the segments do not reach the start of the ledger")
@@ -91,18 +131,6 @@ class ShownState:
         versions = (record for record in leaves.records + self.tail if record.seq < self.size)
         return span, select_newest(versions, span)
 
-    def has_value(self, record: Record) -> bool:
-        return record.seq in self.proof.values
-
-    def open(self, record: Record) -> Opened | None:
-        """Return the checked value of a record, unless the proof omits it."""
-        if not (value := self.proof.values.get(record.seq)):
-            return None
-        envelope, name = record.envelope, value.subject.decode(errors="surrogateescape")
-        claim = SubjectClaim(envelope.subject_id if envelope else None, name or None, value.salt)
-        record.check_value(value.data, claim)
-        return value.data, claim
-
     def _walk_versions(self, key: bytes) -> Iterator[Record | None]:
         """Yield the versions, newest first. None indicates that older ones may exist."""
         yield from reversed(self._tail_by_key.get(key, ()))
@@ -117,25 +145,6 @@ class ShownState:
             if record.op != SEGMENT:
                 by_key.setdefault(record.key, []).append(record)
         return by_key
-
-    def _get_known(self, seq: int) -> _Known:
-        require(seq in self._known and seq < self.checkpoint.size, f"entry {seq} is not proven")
-        return self._known[seq]
-
-    def _take_part(self, part: Part) -> Run:
-        if not (segment := self._get_known(part.record_seq).segment):
-            raise VerificationError("invalid proof: a part does not name a segment record")
-        require(segment.last_seq + 1 == self._rest, "the segments are not contiguous")
-        self._rest = segment.first_seq
-        records, ordinals = list(part.leaves.values()), list(part.leaves)
-        segment.check_records(records)
-        leaves = [record.leaf for record in records]
-        merkle.check_multi(leaves, ordinals, segment.size, part.hashes, segment.root)
-        if not part.blocks:
-            return Run(segment, records, ordinals)
-        recorded = self._get_known(part.filter_seq).filter
-        shown = check_blocks(segment, recorded, part.blocks, part.block_hashes)
-        return Run(segment, records, ordinals, shown)
 
     def _prune(self) -> View:
         """Drop the entries that have left the tail, and the records of replaced trees."""

@@ -1,0 +1,159 @@
+"""Signed answers, as defined in docs/reference/format/answer.md."""
+
+import secrets
+from base64 import b64encode
+from dataclasses import replace
+from hashlib import sha256
+from itertools import pairwise
+from typing import NamedTuple
+
+from .._encoding import KeyRange, to_micros
+from .._errors import require
+from .._results import Checkpoint, IndexCoverage, Proven
+from .binary import Proof, Question, Reader, encode, encode_runs
+from .prefixes import has_key, take_prefixes
+from .query import check_documents
+from .record import PUT, SEGMENT, Record
+from .stateproof import ShownEntries, View
+
+MEDIA_TYPE = "application/vnd.scribe.answer"
+MAX_INCLUDED = 10_000
+
+_KEYS, _RANGE, _HISTORY, _CHANGES, _QUERY = range(1, 6)
+_MAX_HELD = 1024
+_MISFIT = "the results do not fit the question"
+
+
+def encode_request(pinned: int, view: View, included: list[int], question: bytes) -> bytes:
+    steps = (b - a - 1 for a, b in pairwise([-1, *view.entries]))
+    return encode(1, pinned, len(view.entries), *steps) + encode_runs(included) + encode(question)
+
+
+def encode_question(q: Question, at_least: int, is_stale: bool) -> bytes:
+    flags = q.values | q.whole_ledger << 1 | is_stale << 2 | bool(q.time) << 3 | q.reverse << 4
+    if q.range:
+        kind, fields = _RANGE, encode(q.range.start, q.range.end, q.limit)
+    elif q.history:
+        kind, fields = _HISTORY, encode(q.history, q.limit)
+    elif q.changes:
+        kind, fields = _CHANGES, encode(*q.changes, q.limit)
+    elif s := q.search:
+        kind, fields = _QUERY, encode(s.index, len(s.eq), *s.eq, s.from_, s.to, q.cursor, q.limit)
+        flags |= s.history << 5
+    else:
+        kind, fields = _KEYS, encode(len(q.keys)) + b"".join(encode(key, 0) for key in q.keys)
+    time = to_micros(q.time).to_bytes(8, "big", signed=True) if q.time else b""
+    head = bytes([kind, flags]) + secrets.token_bytes(16)
+    return head + encode(at_least, q.size or 0) + time + fields
+
+
+def parse_write_question(data: bytes, first: int) -> Question:
+    """Parse the question that a node has asked about the versions before a write."""
+    reader = Reader(data)
+    (kind, flags, *_), _, size = reader.take(18), reader.take_uint(), reader.take_uint()
+    require(kind == _KEYS and flags < 8, "the receipt answers another question")
+    items = [(reader.take_bytes(), reader.take_uint()) for _ in reader.take_count()]
+    reader.finish()
+    require(all(before == first for _, before in items), "the receipt answers another question")
+    return Question(size - 1 if size else None, [key for key, _ in items])
+
+
+class Response(NamedTuple):
+    proof: Proof
+    question: bytes
+    claim: bytes
+    signatures: bytes
+
+
+def parse_response(data: bytes) -> Response:
+    reader = Reader(data)
+    proof, *fields = (reader.take_bytes() for _ in Response._fields)
+    reader.finish()
+    return Response(Proof(proof), *fields)
+
+
+class Included(ShownEntries):
+    """The puts and deletes that a response proves. The caller must accept its checkpoint."""
+
+    def __init__(self, response: Response, view: View) -> None:
+        proof, self.question, self.claim, self.signatures = response
+        super().__init__(proof, view)
+        is_state = proof.sorted or proof.spans or any(part.blocks for part in proof.parts)
+        require(not is_state, "the answer has parts of a state proof")
+        records = [record for record, _ in proof.entries]
+        records += (record for part in proof.parts for record in self._check_part(part).records)
+        require(len({r.seq for r in records}) == len(records), "an entry is proven twice")
+        self.records = {record.seq: record for record in records if record.op != SEGMENT}
+        if added := [s for r, _ in proof.entries if (s := self._known[r.seq].segment)]:
+            kept = sorted(
+                (seq, entry)
+                for seq, entry in self._known.items()
+                if (s := entry.segment) and (s in added or not any(map(s.overlaps, added)))
+            )
+            self.view = View(dict(kept[-_MAX_HELD:]))
+
+
+class SignedAnswer:
+    """Results that fit a question. The caller must check the note, the scope and the age."""
+
+    def __init__(self, shown: Included, q: Question, before: int = 0) -> None:
+        self.shown, size, reader = shown, shown.size, Reader(shown.claim)
+        require(q.time or size == q.size_under(shown.checkpoint), "the answer is for another state")
+        self.proven = Proven("current", shown.checkpoint, size, signed=True)
+        flags, self.micros = reader.take(1)[0], reader.take_uint()
+        require(flags < 4, "the answer has an unknown flag")
+        self.has_more, self.prefixes = bool(flags & 1), take_prefixes(reader)
+        seqs = [reader.take_uint() - 1 for _ in reader.take_count()]
+        require(all(seq < 0 or seq in shown.records for seq in seqs), "a result is not proven")
+        self.results = found = [shown.records[seq] for seq in seqs if seq >= 0]
+        require(before <= size, "the proof covers too few entries")
+        require(all(r.seq < (before or size) and r.is_within(q.time) for r in found), _MISFIT)
+        keys = [*q.named_keys, *(record.key for record in found)]
+        require(all(has_key(self.prefixes, key) for key in keys), "a key is outside the answer")
+        self.scope = q.range  # the keys that a list can select
+        pairs = list(pairwise(found[::-1] if q.reverse else found))
+        fits = len(found) == len(seqs) <= q.limit and bool(found or q.search or not self.has_more)
+        if q.range:
+            fits &= all(r.is_client and r.op == PUT and r.key in q.range for r in found)
+            fits &= all(a.key < b.key for a, b in pairs)
+        elif q.history:
+            fits &= all(r.key == q.history for r in found) and all(a.seq > b.seq for a, b in pairs)
+        elif q.changes:
+            self.scope, first = KeyRange.of(q.changes[0], "", ""), q.changes[1]
+            fits &= all(r.is_client and r.key in self.scope and r.seq >= first for r in found)
+            fits &= all(a.seq < b.seq for a, b in pairs)
+        elif q.search:
+            self.cursor = cursor = reader.take_bytes()
+            self.definition = check_documents(found, reader.take_bytes(), q.search)
+            self.scope = KeyRange.of(self.definition.prefix, "", "")
+            self.supplement = reader.take_uint()
+            self.coverage = IndexCoverage(reader.take_uint(), bool(flags & 2))
+            advances = b"" < cursor < q.cursor if q.reverse and q.cursor else cursor > q.cursor
+            fits &= advances if self.has_more else not cursor
+        else:
+            require(len(seqs) == len(q.keys) and not self.has_more, _MISFIT)
+            self.newest = dict(zip(q.keys, map(shown.records.get, seqs), strict=True))
+            fits = [r.key for r in found] == [q.keys[i] for i, seq in enumerate(seqs) if seq >= 0]
+        require(fits, _MISFIT)
+        reader.finish()
+
+    def compute_note(self, question: bytes) -> Checkpoint:
+        """Return the checkpoint with the answer's signed note in place of its own."""
+        shown, under = self.shown, self.shown.checkpoint
+        statement = encode(under.origin, under.size) + under.root
+        statement += encode(shown.size, question, shown.claim)
+        digest = sha256(statement + b"".join(record.leaf for record in self.results)).digest()
+        note = b"scribe signed answer v1\n%b\n\n%b" % (b64encode(digest), shown.signatures)
+        return replace(under, note=note.decode(errors="surrogateescape"))
+
+    def find_newest(self, key: bytes) -> Record | None:
+        return self.newest.get(key)
+
+    def find_versions(self, _: bytes) -> tuple[list[Record], bool]:
+        return self.results, not self.has_more
+
+    def find_range(self, keys: KeyRange, reverse: bool) -> tuple[KeyRange, list[Record]]:
+        if self.has_more:
+            last = self.results[-1].key
+            keys = KeyRange(last, keys.end) if reverse else KeyRange(keys.start, last + b"\x00")
+        return keys, self.results[:: -1 if reverse else 1]
