@@ -38,6 +38,9 @@ type AccessKey struct {
 	// NeedsRotation is set by Keys for an access key with Prefixes that is older than extracts. Until it
 	// is rotated, its clients accept results with the guarantee Included.
 	NeedsRotation bool `json:"needs_rotation,omitempty"`
+	// LastFrozenUse is set by Keys to when a client without signed answers last requested a live extract
+	// with the access key. A member forgets its requests when it restarts.
+	LastFrozenUse time.Time `json:"last_frozen_use,omitzero"`
 	// GeneratedSecret is set only in the result of AddKey, if the ledger generated the secret. It
 	// cannot be retrieved again.
 	GeneratedSecret string `json:"key,omitempty"`
@@ -75,11 +78,22 @@ const keysPath = "/v1/admin/keys"
 
 // Keys lists the ledger's access keys. An unprotected ledger has none.
 func (c *Client) Keys(ctx context.Context) ([]AccessKey, error) {
-	var out struct {
-		Keys []AccessKey `json:"keys"`
-	}
+	list, err := c.ListKeys(ctx)
+	return list.Keys, err
+}
+
+// A KeyList is the result of ListKeys.
+type KeyList struct {
+	Keys []AccessKey `json:"keys"`
+	// UnreportedMembers are unreachable or run an older version, so LastFrozenUse does not cover them.
+	UnreportedMembers []uint64 `json:"unreported_members,omitempty"`
+}
+
+// ListKeys is like Keys, but also returns the members that did not report their use of the access keys.
+func (c *Client) ListKeys(ctx context.Context) (KeyList, error) {
+	var out KeyList
 	err := c.doJSON(ctx, &call{method: http.MethodGet, target: keysPath}, &out)
-	return out.Keys, err
+	return out, err
 }
 
 // AddKey creates an access key. The first one must have the admin role, and permanently protects
@@ -96,7 +110,7 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 	if k.Tenant != "" && k.Role == "" {
 		k.Role = string(access.Writer)
 	}
-	k.GeneratedSecret, k.NeedsRotation = "", false // not fields of the request
+	k.GeneratedSecret, k.NeedsRotation, k.LastFrozenUse = "", false, time.Time{} // not fields of the request
 	err = c.changeJSON(ctx, http.MethodPost, keysPath, struct {
 		AccessKey
 		Hash   *access.Hash `json:"secret_sha256,omitempty"`

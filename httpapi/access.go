@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
@@ -305,4 +306,12 @@ func (az *authorization) principalName() string {
 		return ""
 	}
 	return az.principal.Name
+}
+
+// scope returns the keys that the caller may see.
+func (az *authorization) scope() stateproof.Scope {
+	if !az.hasPrefixes() {
+		return nil
+	}
+	return az.principal.Prefixes
 }

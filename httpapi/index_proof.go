@@ -259,16 +259,11 @@ func (r *indexProofRequest) proveFromExtract() error {
 	if err != nil {
 		return err
 	}
-	ctx, l := r.c.req.Context(), r.node.Ledger()
 	if r.held != nil {
-		p, err := l.ExtractPage(ctx, opts, r.held.Pin, r.record, r.c.read.awaitCheckpoint)
-		if err != nil {
-			return extractError(err)
-		}
-		return sendStateProof(r.c, p)
+		return r.sendExtractPage(opts)
 	}
 	opts.AtLeast = opts.Query.Size // a file also shows that its definition is current
-	e, err := l.ExtractAnswer(ctx, opts, r.record, r.cosignedCheckpoint)
+	e, err := r.node.Ledger().ExtractAnswer(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
 	if err != nil {
 		return extractError(err)
 	}
@@ -293,13 +288,8 @@ func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error)
 		}
 		opts.Scope, opts.Query.Prefixes = scope, scope
 	}
-	// The client's own state, if it gives the same answer, lets a repeated query use one extract.
-	if r.held != nil && o.AtMost == 0 && r.atLeast > 0 && !r.isCurrent {
-		if hasChanged, err := r.node.Ledger().HasChanged(opts.Scope, stateproof.PrefixSpan(o.Definition.Prefix), r.atLeast); err != nil {
-			return opts, err
-		} else if !hasChanged {
-			opts.Query.AsOf = r.atLeast - 1
-		}
+	if err := r.preferHeldState(&opts); err != nil {
+		return opts, err
 	}
 	if !r.supplement.Exists || !r.isWhole(o.Span) {
 		return opts, nil

@@ -2720,6 +2720,7 @@ components:
         append_only: {type: boolean}
         manage_subjects: {type: boolean}
         needs_rotation: {type: boolean, description: Clients accept proofs of inclusion until the access key is rotated.}
+        last_frozen_use: {type: string, format: date-time, description: When an older client last requested a live extract from any member.}
         key: {type: string}
         previous_expires: {type: string, format: date-time}
     Diagnosis:
@@ -2770,6 +2771,7 @@ components:
       required: [keys]
       properties:
         keys: {type: array, items: {$ref: '#/components/schemas/AccessKey'}}
+        unreported_members: {type: array, items: {type: integer, format: int64}, description: The members that last_frozen_use does not cover.}
     Revoked:
       type: object
       required: [name]

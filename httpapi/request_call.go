@@ -31,6 +31,7 @@ const (
 type call struct {
 	backend Backend // fixed for the duration of the request
 	logs    *requestLogs
+	frozen  *frozenUse
 
 	rejected bool // the request was not admitted, and its handler did not run
 	yielded  bool // the connection was marked as evictable
@@ -52,7 +53,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	if c.lease == nil {
 		c.lease = &lease{auth: &c.auth}
 	}
-	c.backend, c.logs = a.opt.Backend(), &a.logs
+	c.backend, c.logs, c.frozen = a.opt.Backend(), &a.logs, a.metrics.frozen
 	c.req = requestInfo{Request: r, conn: w, lease: c.lease, opt: &a.opt, route: rt, rawKey: rawKey,
 		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}

@@ -29,9 +29,9 @@
 //	tree         the ledger's Merkle tree, and the trees within a memtable
 //	prove        proofs
 //	filters      key filters, which shorten proofs of absence
-//	extracts     trees of one scope, for access keys that are limited to prefixes
 //	index        secondary indexes
 //	erasure      subjects and their status
+//	frozen       live extracts, which only clients without signed answers request
 //
 // # Invariants
 //

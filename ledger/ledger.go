@@ -49,6 +49,7 @@ type Ledger struct {
 	captures  captures
 	filters   *keyFilters
 	extracts  *extracts
+	recorded  recentStatements
 
 	dir        *directory
 	files      *fileRefs

@@ -38,29 +38,6 @@ func (l *Ledger) ExtractAnswer(ctx context.Context, opts QueryExtractOptions, re
 	return l.recordEvidence(ctx, x, s, record, cover)
 }
 
-// ExtractPage is like ExtractAnswer, but returns a state proof for a client whose checkpoint has pin
-// entries. The last of its puts is the definition.
-func (l *Ledger) ExtractPage(ctx context.Context, opts QueryExtractOptions, pin uint64, record ExtractRecorder, cover Cover) (*StateProof, error) {
-	x, s, err := l.selectAnswer(&opts)
-	if err != nil {
-		return nil, err
-	}
-	stored, err := l.recordSelection(ctx, x, s.records, 1, s.minSeq, record)
-	if err != nil {
-		return nil, err
-	}
-	p := &StateProof{Puts: make([]Entry, 1)}
-	p.Puts[0].Seq, p.Puts[0].Value = stored.record.seq, opts.Query.Index.Encode(true)
-	if opts.Values {
-		var size EvidenceSize
-		for i := range s.versions {
-			p.addPut(&s.versions[i], &size)
-			p.addBatch(&s.versions[i])
-		}
-	}
-	return p, l.proveSelection(p, stored, s.records, pin, cover)
-}
-
 // selectAnswer returns the results of a query, and their extract without its tree.
 func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *extractResult, error) {
 	q, s := &opts.Query, &extractResult{values: opts.Values, progress: opts.Progress, minSeq: opts.AtLeast}

@@ -67,7 +67,7 @@ func (n *Node) createComponents() {
 		hasOlderMember: func(ctx context.Context) bool { return n.queries.hasOlderMember(ctx, n.opts.NodeID) },
 		initialLevel:   &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
 	}
-	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter}
+	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter, countWaiting: n.CountWaitingWrites}
 	n.filterRecorder = &filterRecorder{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, space: &n.space, health: n.health,
 		queries: n.queries, submitter: n.submitter, metrics: n.metrics,

@@ -1,6 +1,9 @@
 // Package extractfile stores the records of an extract with their Merkle tree, so that a member can
 // search and prove them without reading segments. The files are derived data and are never synced.
 //
+// The package is frozen, and can go with the files frozen_* of package ledger. Evidence files use only
+// [Compare].
+//
 // A file is the tree in post-order, so it is written in one pass, and a subtree is one run of bytes:
 //
 //	file:    subtree · the length of its node, u32

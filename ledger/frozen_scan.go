@@ -12,15 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// selectionOf returns the keys of span that are in scope.
-func selectionOf(scope stateproof.Scope, span stateproof.Span) *Selection {
-	only := new(Selection)
-	for _, part := range scope.Spans(span) {
-		only.Spans = append(only.Spans, KeySpan(part))
-	}
-	return only
-}
-
 // sortedCandidates returns the candidates of x in each segment and memtable, and an upper bound of their
 // number. The sources are valid while the caller holds v.
 func (s *segments) sortedCandidates(v *view, x stateproof.Extract) (sources []extractfile.Source, count uint64, _ error) {

@@ -3,7 +3,6 @@ package ledger
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -21,9 +20,12 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A tenant's proofs use extracts of its scope in place of segments; see
+// The files frozen_* serve only the frozen routes of package httpapi, and can go when those do. Change
+// them only to fix a defect.
+//
+// On those routes, a tenant's proofs use extracts of its scope in place of segments; see
 // docs/reference/format/extract.md. Each member keeps a chain of its own for each scope that it serves.
-// A proof extends that chain if it needs to (extracts_build.go). A lost file costs only a rebuild.
+// A proof extends that chain if it needs to (frozen_build.go). A lost file costs only a rebuild.
 
 const (
 	// maxScopes is twice the number of access keys that a ledger can have.
@@ -32,22 +34,6 @@ const (
 	// shortScopeLifetime applies.
 	scopeLifetime, shortScopeLifetime = 7 * 24 * time.Hour, time.Minute
 )
-
-// ErrNoExtract is wrapped by the error for an extract that this member cannot make.
-var ErrNoExtract = errors.New("cannot make an extract")
-
-// An ExtractRecorder sets the nonce of x, and appends its record with that many pads on each side. It
-// returns the record's seq once this ledger has it.
-type ExtractRecorder func(ctx context.Context, x *stateproof.Extract, pads int) (seq uint64, _ error)
-
-// A storedExtract is an immutable link of a scope's chain.
-type storedExtract struct {
-	*stateproof.Extract
-	record *segmentRecord
-	name   string // of its file; empty if data has the contents
-	data   []byte
-	bytes  uint64
-}
 
 // A scopeChain holds the extracts of one scope. Its fields are guarded by extracts.mu.
 type scopeChain struct {
@@ -75,7 +61,6 @@ func sizeOfChain(links []*storedExtract) uint64 {
 // extracts holds the chains of all scopes. It is safe for concurrent use.
 type extracts struct {
 	l                        *Ledger
-	recent                   recentStatements
 	smallBuilds, largeBuilds workerPool
 	tasks                    sync.WaitGroup // started under mu, and not once the ledger is closing
 
@@ -200,37 +185,6 @@ func (s *extracts) loadFiles(c *scopeChain, scope stateproof.Scope, seqs []uint6
 		}
 	}
 	return links, nil
-}
-
-// extractAt returns the extract that entry seq records, without its file. The result is never nil.
-func (l *Ledger) extractAt(seq uint64) (*storedExtract, error) {
-	x := &storedExtract{record: &segmentRecord{seq: seq}}
-	e, err := l.peekEntry(seq)
-	if err != nil {
-		return x, err
-	}
-	if x.Extract = stateproof.ParseExtract(&e.Record); x.Extract == nil {
-		return x, fmt.Errorf("%w: entry %d records none", ErrNoExtract, seq)
-	}
-	x.record.record, err = encodeRecord(*e)
-	return x, err
-}
-
-// peekEntry returns an entry that an extract needs, possibly without its value.
-func (l *Ledger) peekEntry(seq uint64) (e *Entry, _ error) {
-	size := l.NextSeq()
-	v, err := l.acquire()
-	if err != nil {
-		return nil, err
-	}
-	defer v.release()
-	if seq < size {
-		e, err = v.entryAt(seq, true)
-	}
-	if err == nil && e == nil {
-		err = fmt.Errorf("%w: the ledger has no entry %d", ErrNoExtract, seq)
-	}
-	return e, err
 }
 
 // open returns a reader of x. The caller must call release, even after an error.

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"errors"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,41 +13,12 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
+// The frozen routes serve live extracts to released clients that lack signed answers. Change them only to
+// fix a defect. The files frozen_*, here and in package ledger, can go once those clients are no longer
+// supported.
+
 // maxScopeBytes is the total size of prefixes that always fits in an extract record.
 const maxScopeBytes = 2800
-
-func (c *call) extractor() (Extractor, error) {
-	node, ok := c.backend.(Extractor)
-	if !ok {
-		return nil, extractError(ledger.ErrNoExtract)
-	}
-	if c.backend.Signing() == nil {
-		return nil, extractError(sign.ErrNoSigner)
-	}
-	return node, nil
-}
-
-// extractError returns the problem for an error of a proof from extracts.
-func extractError(err error) error {
-	switch {
-	case errors.Is(err, ledger.ErrExtractPending):
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: err.Error() + "; try again"}
-	case err == ledger.ErrNoExtract:
-		return &problem{status: http.StatusConflict, code: codeProofUnavailable,
-			detail: "this proof must be recorded in the ledger, which a read-only server cannot do; ask a member"}
-	case errors.Is(err, ledger.ErrNoExtract), errors.Is(err, ledger.ErrLargeProof):
-		return &problem{status: http.StatusConflict, code: codeProofUnavailable, detail: err.Error()}
-	}
-	return err
-}
-
-// scope returns the keys that the caller may see.
-func (az *authorization) scope() stateproof.Scope {
-	if !az.hasPrefixes() {
-		return nil
-	}
-	return az.principal.Prefixes
-}
 
 // scopeFor returns the scope in which to prove r. That is the caller's, so that all its requests share
 // their extracts, unless a record cannot hold it.
@@ -78,6 +48,7 @@ func (h proofHandler) proveScope(c *call) error {
 	if c.body.unread = true; !c.auth.hasPrefixes() {
 		return forbidden("this route is for access keys with prefixes; use /v1/proof/state")
 	}
+	c.frozen.recordUse(c)
 	opts, err := h.readStateOptions(c)
 	if err != nil {
 		return err
@@ -100,6 +71,9 @@ func (h proofHandler) proveScope(c *call) error {
 		}
 		return signed, err
 	})
+	if errors.Is(err, ledger.ErrExtractPending) {
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: err.Error() + "; try again"}
+	}
 	if err != nil {
 		return extractError(err)
 	}
@@ -108,6 +82,7 @@ func (h proofHandler) proveScope(c *call) error {
 
 // proveChanges serves /v1/proof/changes.
 func (h proofHandler) proveChanges(c *call) error {
+	c.frozen.recordUse(c)
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
@@ -152,4 +127,27 @@ func (h proofHandler) proveChanges(c *call) error {
 		return extractError(err)
 	}
 	return sendStateProof(c, p)
+}
+
+// sendExtractPage serves /v1/proof/index/<name> with extract=1 and a view.
+func (r *indexProofRequest) sendExtractPage(opts ledger.QueryExtractOptions) error {
+	r.c.frozen.recordUse(r.c)
+	p, err := r.node.Ledger().ExtractPage(r.c.req.Context(), opts, r.held.Pin, r.record, r.c.read.awaitCheckpoint)
+	if err != nil {
+		return extractError(err)
+	}
+	return sendStateProof(r.c, p)
+}
+
+// preferHeldState moves a query with a view to the client's own state, if that gives the same answer. A
+// repeated query then uses one extract.
+func (r *indexProofRequest) preferHeldState(opts *ledger.QueryExtractOptions) error {
+	if r.held == nil || r.opts.AtMost > 0 || r.atLeast == 0 || r.isCurrent {
+		return nil
+	}
+	hasChanged, err := r.node.Ledger().HasChanged(opts.Scope, stateproof.PrefixSpan(r.opts.Definition.Prefix), r.atLeast)
+	if err == nil && !hasChanged {
+		opts.Query.AsOf = r.atLeast - 1
+	}
+	return err
 }

@@ -1,0 +1,32 @@
+package httpapi
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+func (c *call) extractor() (Extractor, error) {
+	node, ok := c.backend.(Extractor)
+	if !ok {
+		return nil, extractError(ledger.ErrNoExtract)
+	}
+	if c.backend.Signing() == nil {
+		return nil, extractError(sign.ErrNoSigner)
+	}
+	return node, nil
+}
+
+// extractError returns the problem for an error of a proof from extracts.
+func extractError(err error) error {
+	switch {
+	case err == ledger.ErrNoExtract:
+		return &problem{status: http.StatusConflict, code: codeProofUnavailable,
+			detail: "this proof must be recorded in the ledger, which a read-only server cannot do; ask a member"}
+	case errors.Is(err, ledger.ErrNoExtract), errors.Is(err, ledger.ErrLargeProof):
+		return &problem{status: http.StatusConflict, code: codeProofUnavailable, detail: err.Error()}
+	}
+	return err
+}
