@@ -287,8 +287,10 @@ proxies: ## test the configurations of docs/operations/proxies.md in rolling res
 migration: ## import 100,000 revisions from etcd, kill the import halfway and compare every revision (needs etcd 3.6)
 	$(GO) test $(E2E)/cli -tags etcd -run '^TestEtcd' -count 1 -v -timeout 30m
 
-# The commit of the release whose programs must keep working. CONTRIBUTING.md says when to change it.
-RELEASE ?= c9f35d4
+# The commit of the last release, and those of all releases whose clients must keep working.
+# CONTRIBUTING.md says when to change them.
+RELEASE ?= 835182a
+CLIENT_RELEASES ?= c9f35d4 $(RELEASE)
 COMPAT := internal/test/compat
 
 .PHONY: compat
@@ -300,8 +302,8 @@ compat-api: | $(BIN)/release/$(RELEASE) ## compare the importable Go packages an
 	$(COMPAT)/api.sh $| $(BIN)
 
 .PHONY: compat-clients
-compat-clients: build | $(BIN)/release/$(RELEASE) ## run the scribe command and the clients of RELEASE against the current node
-	$(COMPAT)/clients.sh $| $(BIN)/scribe-node
+compat-clients: build | $(CLIENT_RELEASES:%=$(BIN)/release/%) ## run the scribe command and the clients of CLIENT_RELEASES against the current node
+	for release in $|; do $(COMPAT)/clients.sh $$release $(BIN)/scribe-node || exit; done
 
 $(BIN)/release/%:
 	$(COMPAT)/extract.sh $* $@

@@ -2,7 +2,7 @@
 # Usage: clients.sh RELEASE_DIR NODE, from the root of the repository; see make compat-clients.
 #
 # Runs the tests of the release whose source tree is in RELEASE_DIR, with its own scribe command
-# and clients, against the scribe-node binary NODE.
+# and clients, against the scribe-node binary NODE. RELEASE_DIR is named after the commit.
 set -euo pipefail
 root=$PWD release=$(cd "$1" && pwd)
 export AWS_EC2_METADATA_DISABLED=true PYTHONPATH=$release/sdk/python/src
@@ -37,7 +37,7 @@ wrap() {
 
 install_tools python .venv tools pyproject.toml requirements-dev.txt
 install_tools typescript node_modules node_modules/.installed package.json package-lock.json
-cp "$(dirname "$0")/testdata/main_test.go" "$release/internal/test/e2e/"
+cp -R "$(dirname "$0")/testdata/${release##*/}/." "$release/internal/test/e2e/"
 
 cd "$release"
 make -s -C sdk/typescript -o node_modules/.installed tools
@@ -53,10 +53,26 @@ if [[ $python_client != "$PYTHONPATH"/* ]]; then
 fi
 
 status=0
-go test -tags sdk -count 1 -parallel 4 -run '^TestCompat$' ./internal/test/e2e || status=1
+run_go() { go test -tags sdk -count 1 -parallel 4 -run '^TestCompat$' "$@" || status=1; }
+run_python() { (cd sdk/python && .venv/bin/python -m pytest -q "$@") || status=1; }
+run_typescript() { (cd sdk/typescript && node_modules/.bin/vitest run "$@") || status=1; }
+
 # The shared scenarios have no subjects or indexes, which each SDK tests separately.
-# One test of each replaces a value that has a subject with plaintext, which the node now rejects.
-(cd sdk/python && .venv/bin/python -m pytest -q tests/test_{erasure,indexes}.py -k 'not test_writer_overwrites') || status=1
-(cd sdk/typescript && node_modules/.bin/vitest run test/{erasure,indexes}.test.ts \
-  -t '^(?!.*reads back values that it has overwritten)') || status=1
+case ${release##*/} in
+c9f35d4)
+  run_go ./internal/test/e2e
+  # One test of each replaces a value that has a subject with plaintext, which the node now rejects.
+  run_python tests/test_{erasure,indexes}.py -k 'not test_writer_overwrites'
+  run_typescript test/{erasure,indexes}.test.ts -t '^(?!.*reads back values that it has overwritten)'
+  ;;
+835182a)
+  run_go ./internal/test/e2e/sdk
+  run_python tests/test_tenants.py
+  run_typescript test/tenant.test.ts
+  ;;
+*)
+  echo "clients.sh selects no tests for release ${release##*/}" >&2
+  status=1
+  ;;
+esac
 exit "$status"
