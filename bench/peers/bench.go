@@ -33,6 +33,7 @@ type Options struct {
 	EtcdMember, ScribeNode, Bare string
 	Before                       string    // a second scribe-node, measured as the system "before"
 	Follow                       bool      // a tileReader follows Scribe in the row put
+	Tenant                       bool      // Scribe's clients have a tenant's access key, if they need one
 	Profile                      string    // directory for a CPU profile of each node in each run
 	Dir                          string    // for temporary data; default os.TempDir
 	Log                          io.Writer // receives one line per run

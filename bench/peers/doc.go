@@ -24,7 +24,8 @@
 // The rows verified-get and verified-put have no peer, because etcd and Redis offer no proofs. The
 // Go client checks each result against a signed checkpoint. In the rows go-*, every system is driven by
 // its own Go client with TLS and authentication, and reads run beside 1,000 writes per second. The
-// peers of go-verified-* make the same call without a proof (goclients.go).
+// peers of go-verified-* make the same call without a proof (goclients.go). In the rows *-shared-*, all
+// callers of a system share one client, and in *-separate-*, each has its own.
 //
 // In the rows verify and sealed-verify, wrk sends GET /verify to a new node in each window. The rows
 // sealed-* seal the memtable first. The row second-get repeats get, for use after put.

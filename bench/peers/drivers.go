@@ -58,7 +58,7 @@ func driverFor(r row, name string, o Options, dir string) (driver, error) {
 		return catchUp(watchScribe), err
 	case r.isGo(): // The peers of a verified row make the plain call.
 		return goClients{system: systemOf(name), op: r.op(), verifies: r.isVerified() && name == "scribe", isBusy: r.op() != "put",
-			conns: loop.conns}, err
+			conns: loop.conns, clients: r.clients()}, err
 	case r.isVerified():
 		return goClients{op: r.op(), verifies: true}, err
 	case !isLoop || r.name != "transfer":

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -32,17 +33,22 @@ type goClients struct {
 	verifies bool
 	isBusy   bool // other callers write meanwhile
 	conns    int  // of etcd, over all members
+	clients  int  // if not 0, replaces conns, and each client has all endpoints
 }
 
 func (d goClients) run(l load) (outcome, error) {
 	var calls []call
 	var write call
-	for i := range max(d.conns, len(l.addrs)) {
+	for i := range cmp.Or(d.clients, max(d.conns, len(l.addrs))) {
+		urls := []string{l.url(l.addrs[i%len(l.addrs)])}
+		for d.clients > 0 && len(urls) < len(l.addrs) {
+			urls = append(urls, l.url(l.addrs[(i+len(urls))%len(l.addrs)]))
+		}
 		connect := d.connectScribe
 		if d.system == "etcd" {
 			connect = d.connectEtcd
 		}
-		callOf, disconnect, err := connect(&l, l.addrs[i%len(l.addrs)])
+		callOf, disconnect, err := connect(&l, urls)
 		if err != nil {
 			return outcome{}, err
 		}
@@ -106,10 +112,10 @@ func pageEnd(l *load, key string) string {
 	return "g"
 }
 
-func (d goClients) connectScribe(l *load, addr string) (callOf func(op string, verifies bool) call, disconnect func(), _ error) {
+func (d goClients) connectScribe(l *load, urls []string) (callOf func(op string, verifies bool) call, disconnect func(), _ error) {
 	// An earlier build is measured with one request per call, as its own client would send them.
 	o := client.Options{TLS: l.tls, Key: l.token, NoSharing: d.system == "before"}
-	plain, err := client.New([]string{l.url(addr)}, o)
+	plain, err := client.New(urls, o)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -118,7 +124,7 @@ func (d goClients) connectScribe(l *load, addr string) (callOf func(op string, v
 	if o.Verifiers, err = plain.FetchVerifiers(ctx); err != nil {
 		return nil, nil, err
 	}
-	verifying, err := client.New([]string{l.url(addr)}, o)
+	verifying, err := client.New(urls, o)
 	return func(op string, verifies bool) call {
 		if verifies {
 			return scribeCall(verifying, l, op, client.Current)
@@ -180,8 +186,8 @@ func scribeCall(c *client.Client, l *load, op string, want client.Guarantee) cal
 	}
 }
 
-func (goClients) connectEtcd(l *load, addr string) (callOf func(op string, _ bool) call, disconnect func(), _ error) {
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{l.url(addr)}, TLS: l.tls, DialTimeout: callTime})
+func (goClients) connectEtcd(l *load, urls []string) (callOf func(op string, _ bool) call, disconnect func(), _ error) {
+	c, err := clientv3.New(clientv3.Config{Endpoints: urls, TLS: l.tls, DialTimeout: callTime})
 	return func(op string, _ bool) call {
 		return func(ctx context.Context, key string, value []byte) (int, error) {
 			ctx = metadata.AppendToOutgoingContext(ctx, "token", l.token)

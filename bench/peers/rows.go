@@ -12,7 +12,8 @@ const (
 	rowNames = "tls-put, tls-get, put, get, stale, stream, one-put, one-get, range, range-100, watch, transfer, " +
 		"second-get, sealed-get, verify, sealed-verify, " +
 		"verified-get, verified-put, raft, go-get, go-many, go-range, go-transact, go-put, go-one-put, go-verified-get, " +
-		"go-verified-many, go-verified-range, go-verified-transact, go-verified-put, go-verified-one-put"
+		"go-verified-many, go-verified-range, go-verified-transact, go-verified-put, go-verified-one-put, " +
+		"go-verified-shared-get, go-verified-shared-put, go-verified-separate-get, go-verified-separate-put"
 	// goalRows lists the rows of the published table, in order. The stream runs last on
 	// its node, because it leaves millions of entries.
 	goalRows = "tls-put@1,tls-get@1,tls-put@3,tls-get@3," +
@@ -54,6 +55,17 @@ func (r row) isSealed() bool { return strings.HasPrefix(r.name, "sealed-") }
 
 // isGo reports whether each system's own Go client drives the row, with TLS and authentication.
 func (r row) isGo() bool { return strings.HasPrefix(r.name, "go-") }
+
+// clients returns the number of Go clients that the row prescribes for every system, or 0.
+func (r row) clients() int {
+	switch {
+	case strings.Contains(r.name, "-shared-"):
+		return 1
+	case strings.Contains(r.name, "-separate-"):
+		return goCallers
+	}
+	return 0
+}
 
 // op returns the last word of the row's name.
 func (r row) op() string { return r.name[strings.LastIndexByte(r.name, '-')+1:] }

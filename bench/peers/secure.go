@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -79,24 +80,27 @@ func secureEnv(system, dir string, i int) []string {
 
 // addWriter creates a user who may read and write all keys but is not an administrator, and makes
 // it the cluster's client.
-func (c *cluster) addWriter(ctx context.Context) (err error) {
+func (c *cluster) addWriter(ctx context.Context, isTenant bool) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	if c.name == "etcd" {
 		c.token, err = addEtcdWriter(ctx, c)
 	} else {
-		c.token, err = addScribeWriter(ctx, c)
+		c.token, err = addScribeWriter(ctx, c, isTenant)
 	}
 	return err
 }
 
-func addScribeWriter(ctx context.Context, c *cluster) (string, error) {
+func addScribeWriter(ctx context.Context, c *cluster, isTenant bool) (string, error) {
 	admin, err := client.New([]string{c.url(c.addrs[0])}, client.Options{TLS: c.tls, Key: c.token})
 	if err != nil {
 		return "", err
 	}
 	defer admin.CloseIdleConnections()
 	key := client.NewAccessKey{AccessKey: client.AccessKey{Name: "writer", Role: "writer"}, Secret: client.DrawSecret()}
+	if isTenant { // Every key starts with a hexadecimal digit.
+		key.Tenant, key.Prefixes = "tenant", strings.Split("0123456789abcdef", "")
+	}
 	_, err = admin.AddKey(ctx, key)
 	return key.Secret, err
 }

@@ -53,7 +53,7 @@ func (b *bench) start(ctx context.Context, c *cluster, s setup) error {
 	if err != nil || !s.secure {
 		return err
 	}
-	return c.addWriter(ctx)
+	return c.addWriter(ctx, b.Tenant)
 }
 
 // arguments returns the command line of member i, and its readiness path.
