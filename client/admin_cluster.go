@@ -150,28 +150,20 @@ func (c *Client) Leave(ctx context.Context, id uint64) (Membership, error) {
 // ForceLeave is like Leave, but also removes the last holder of the signing key. The ledger then
 // cannot sign until a member is given the key, or the key is replaced as lost.
 func (c *Client) ForceLeave(ctx context.Context, id uint64) (Membership, error) {
-	out, err := c.changeMembership(ctx, "leave", struct {
+	return c.changeMembership(ctx, "leave", struct {
 		memberID
 		Force bool `json:"force"`
 	}{memberID{id}, true})
-	if IsCode(err, CodeBadRequest) { // An older server has neither the field nor the check.
-		return c.Leave(ctx, id)
-	}
-	return out, err
 }
 
 // LeaveAcceptingSplitBrain is like ForceLeave. With regions.fence_after, it also removes a replica
 // while too few replicas respond. If the silent replicas have failed over, both their cluster and
 // this one then accept writes.
 func (c *Client) LeaveAcceptingSplitBrain(ctx context.Context, id uint64) (Membership, error) {
-	out, err := c.changeMembership(ctx, "leave", struct {
+	return c.changeMembership(ctx, "leave", struct {
 		memberID
 		Accept bool `json:"accept_split_brain"`
 	}{memberID{id}, true})
-	if IsCode(err, CodeBadRequest) { // On an older server, force has this effect.
-		return c.ForceLeave(ctx, id)
-	}
-	return out, err
 }
 
 // Promote makes a learner a voter once it has caught up.

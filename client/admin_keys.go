@@ -1,10 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -185,9 +187,9 @@ func (c *Client) KeyPrefixes(ctx context.Context) ([]string, error) {
 	if len(caller.Prefixes) == 0 || !c.verifiesReads() {
 		return caller.Prefixes, nil
 	}
-	own, err := c.limit.ownKey(ctx, false)
-	if err != nil {
-		return nil, proofRequestError("proving the access key's prefixes", err)
+	own, err := c.access.path(ctx)
+	if err != nil || own.prefixes == nil {
+		return nil, cmp.Or(err, fmt.Errorf("%w: the server does not prove the prefixes of this client's access key", ErrUnprovable))
 	}
-	return slices.Clone(own.Prefixes), nil
+	return slices.Clone(own.prefixes), nil
 }

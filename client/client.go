@@ -99,8 +99,8 @@ type Options struct {
 	// cosignatures. Policy requires Verifiers.
 	Policy Policy
 	// MaxAge limits the age of the state that is read, measured from the time of its newest entry
-	// to Now. The ledger must therefore be written at least once per MaxAge. MaxAge requires
-	// Verifiers. The default is no limit.
+	// to Now. The ledger must therefore be written at least once per MaxAge, unless the answer is
+	// signed and so has its own time. MaxAge requires Verifiers. The default is no limit.
 	MaxAge time.Duration
 	// RequireSignedTime declares that the ledger has regions, so that a read with MaxStaleness
 	// fails unless its response has a signed time. Set it if the first server contacted is not
@@ -110,6 +110,10 @@ type Options struct {
 	// ledger, so a server can return an overwritten value. A write's rejection and its condition
 	// are not proven either. By default, results are proven to be current; see [Proven].
 	InclusionOnly bool
+	// SignedAnswers accepts a member's signature, instead of a proof, that a result is complete and current
+	// ([Proven].Signed). By default, only an access key with prefixes does. Set it for smaller proofs, or if
+	// a gateway adds such an access key to the requests.
+	SignedAnswers bool
 	// Archive declares that the server presents an archive or a backup, which may predate the
 	// verifier keys. A checkpoint that an earlier key may have signed then matches ErrInconclusive.
 	Archive bool
@@ -141,7 +145,8 @@ type Client struct {
 	isReleased atomic.Bool // Close has begun, and Options.OnClose makes that final
 
 	own      ownWrites
-	limit    accessLimit
+	access   accessProver
+	answers  answerProver
 	records  recordReader
 	states   stateProver
 	versions keyProver
@@ -166,14 +171,15 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	}
 	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now}
 	c.own = ownWrites{history: &c.history, verifiers: c.Verifiers, hasKey: opts.Key != ""}
-	c.limit = accessLimit{d: &c.dispatcher, checkpoints: c, own: &c.own, usesExtracts: c.states.usesExtracts}
 	c.records = recordReader{d: &c.dispatcher, history: &c.history, shared: &c.shared}
 	c.versions, c.ranges, c.writes = keyProver{c: c}, rangeProver{c}, writeChecker{c}
-	c.states.c, c.sharing.writes.isTentative = c, writeResult.isRejection
-	c.sharing.batches.isTentative = writeResult.isRejection
-	c.sharing.batches.gathers, c.sharing.spans.gathers = true, true
+	c.access.c, c.answers.c, c.states.c = c, c, c
+	for _, s := range []*writeSharer{&c.sharing.writes, &c.sharing.batches, &c.sharing.proven} {
+		s.isTentative, s.gathers = writeResult.isRejection, s != &c.sharing.writes
+	}
 	c.opts.NoSharing = opts.NoSharing || hasCallHeader(opts.Header)
 	c.needsSignature = c.verifiesReads
+	c.access.hasConsent.Store(opts.SignedAnswers)
 	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {
 		base, err := parseEndpoint(e)

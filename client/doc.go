@@ -113,8 +113,9 @@
 //
 //   - that the ledger has no entries beyond the pin and the client's own writes. A server can
 //     withhold them, except from a read with MaxStaleness in a ledger with regions;
-//   - that a version is the newest or that a history is complete, if Options.InclusionOnly is set
-//     or the ledger proves that the access key is limited to inclusion proofs;
+//   - that a version is the newest or that a history is complete, if Options.InclusionOnly is set;
+//   - that a result is complete and current, if [Proven].Signed is set. An access key with prefixes gets
+//     a member's signature of that instead, because the proof would show other keys;
 //   - that other clients see the same history, because a holder of the signing key could sign two.
 //     Options.Policy requires cosignatures from witnesses, which cosign only one history. Without
 //     witnesses, use [Client.Accept] to compare against a checkpoint that another client received.
@@ -124,8 +125,7 @@
 //
 // While no node can sign, a call that needs a new signature fails with an [Error] that has
 // [CodeNoSigner]. The ledger is then unavailable for that call, and [Refused] reports false. A
-// write still succeeds, and its receipt says why it has no proof. A server below feature level 5
-// sends an unsigned checkpoint instead, which results in an [UnsignedError].
+// write still succeeds, and its receipt says why it has no proof.
 //
 // Without verifier keys, Get trusts the server. Verify performs every check except the signature
 // check: it trusts the first checkpoint that the server sends, and checks later ones against the
@@ -159,7 +159,7 @@
 // older than MaxAge. As a consequence:
 //
 //   - reads of a ledger that has had no write for longer than MaxAge fail with a [StaleError]. To
-//     avoid this, write regularly under a prefix that the reader may read;
+//     avoid this, write regularly. A signed answer has its own time, and needs no writes;
 //   - ages are as accurate as the clocks of the leader and the client. A timestamp more than MaxAge
 //     in the future is ignored;
 //   - MaxAge does not apply to a version requested by seq, which never changes.

@@ -1,12 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -89,30 +91,12 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 // makeExtractFile returns a file of version 2, or errNoStateProof if the server cannot make one. p.want.Size
 // must be the size that o selects under a current checkpoint.
 func (p queryProver) makeExtractFile(ctx context.Context, o *EvidenceOptions) (*EvidenceFile, error) {
-	size := p.want.Size
 	if p.want.IsExtract = true; o.Query.AsOfSeq != nil {
 		p.want.Size = *o.Query.AsOfSeq + 1
 	} else if o.AsOfTime.IsZero() {
 		p.want.Size = 0 // MaxAge applies only to an answer that is not as of a requested size
 	}
-	s, err := p.fetchExtract(ctx, size, func(ctx context.Context, atLeast uint64) (*verify.IndexStatement, error) {
-		a, err := p.c.do(ctx, o.newCall(p.target(ctx, atLeast), true))
-		if IsCode(err, CodeProofUnavailable) || IsCode(err, CodePeriodNotProvable) || IsCode(err, CodeNoRoute) {
-			return nil, errNoStateProof
-		}
-		if err != nil {
-			return nil, err
-		}
-		s, err := converted(verify.CheckIndexStatement(string(a.body)))
-		switch {
-		case err != nil:
-			return nil, err
-		case s.Extract == nil: // An older node has ignored the parameter.
-			return nil, errNoStateProof
-		}
-		_, err = p.c.acceptCosigned(ctx, s.Note)
-		return s, err
-	})
+	s, err := p.fetchExtract(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -135,4 +119,52 @@ func wholeAnswer(s *verify.IndexStatement) (*attestation, error) {
 		return nil, convertError(err)
 	}
 	return indexAttestation(s), nil
+}
+
+// fetchExtract returns a current answer to p.want, and accepts its checkpoint.
+func (p *queryProver) fetchExtract(ctx context.Context, o *EvidenceOptions) (*verify.IndexStatement, error) {
+	c := p.c
+	for attempt := 1; ; attempt++ {
+		atLeast := c.own.knownSize()
+		a, err := c.do(ctx, o.newCall(p.target(ctx, atLeast), true))
+		if IsCode(err, CodeProofUnavailable, CodePeriodNotProvable) {
+			return nil, errNoStateProof
+		}
+		var s *verify.IndexStatement
+		if err == nil {
+			s, err = converted(verify.CheckIndexStatement(string(a.body)))
+		}
+		if err == nil {
+			err = p.checkExtract(ctx, s, atLeast)
+		}
+		switch {
+		case err != nil:
+			return nil, proofRequestError("proving the query", err)
+		case s.AsOf == p.want.Size:
+			return s, nil
+		case s.AsOf < p.want.Size && p.want.Size <= s.Checkpoint.Size && attempt <= 3: // The pin now covers the requested state.
+		case c.opts.MaxAge <= 0 || c.isRecent(provenTime{time: s.Extract.Until}):
+			return s, nil
+		case attempt > 2: // On an idle ledger, the third extract has the time of the second one's record.
+			return nil, &StaleError{Checkpoint: s.Checkpoint, MaxAge: c.opts.MaxAge, Newest: time.UnixMicro(s.Extract.Until).UTC()}
+		}
+	}
+}
+
+// checkExtract compares the extract of s with the request, and with the prefixes of the access key.
+func (p *queryProver) checkExtract(ctx context.Context, s *verify.IndexStatement, atLeast uint64) error {
+	if s.Extract == nil {
+		return errOlderNode
+	}
+	if _, err := p.c.acceptCosigned(ctx, s.Note); err != nil {
+		return err
+	}
+	if s.ExtractSeq < atLeast || s.AsOf < min(atLeast, cmp.Or(p.want.Size, atLeast)) {
+		return shortProofError(s.AsOf, atLeast)
+	}
+	scope, span := s.Extract.Scope, stateproof.PrefixSpan(s.Definition.Prefix)
+	if err := p.checkClaim(s); err != nil || !p.c.verifiesReads() || scope.Covers(span, nil) {
+		return err
+	}
+	return p.c.access.checkPrefixes(ctx, func(path *accessPath) bool { return scope.Covers(span, path.prefixes) })
 }

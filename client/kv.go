@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -163,25 +162,6 @@ func (c *Client) keyOr(given string) string {
 	return c.opts.NewKey()
 }
 
-// sendWriteAlone sends a put or delete in a request of its own.
-func (c *Client) sendWriteAlone(ctx context.Context, r *call) (Receipt, error) {
-	r.limit = 1 << 20
-	a, err := c.do(ctx, r)
-	if err != nil && r.header["X-Scribe-Subject"] != "" {
-		err = explainNoErasure(err)
-	}
-	if err != nil {
-		return Receipt{}, err
-	}
-	var w wireReceipt
-	if err := json.Unmarshal(a.body, &w); err != nil {
-		w.Seq = nil
-	}
-	r.consistency = w.Consistency
-	receipt, err := w.toReceipt(r.target)
-	return receipt, r.outcomeUnknown(err)
-}
-
 type wireReceipt struct {
 	Seq       *uint64 `json:"seq"`
 	Time      string  `json:"time"`
@@ -191,8 +171,6 @@ type wireReceipt struct {
 	Proof     string  `json:"proof"`
 	Unproven  string  `json:"proof_missing"`
 	Encrypted bool    `json:"encrypted"`
-
-	Consistency []wireHash `json:"consistency"`
 }
 
 func (w *wireReceipt) toReceipt(path string) (_ Receipt, err error) {

@@ -13,8 +13,6 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
-
-	"github.com/scribe-ledger/scribe/internal/base/integer"
 )
 
 const batchPath = "/v1/batch"
@@ -125,7 +123,8 @@ func shorterForm(s string) (text, b64 *string) {
 // requests of up to 64 MiB; encoding can make keys and values up to a third longer.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
 	if !c.verifiesReads() {
-		return c.sendBatchInAnyForm(ctx, ops, c.keyOr(idempotencyKey), idempotencyKey == "")
+		out, _, err := c.sendBatchInAnyForm(ctx, ops, call{key: c.keyOr(idempotencyKey), hasGeneratedKeys: idempotencyKey == ""})
+		return out, err
 	}
 	return c.writes.writeBatch(ctx, ops, idempotencyKey, false)
 }
@@ -143,8 +142,10 @@ func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey 
 // writeBatch sends a batch for a client with verifier keys, and checks the response.
 func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (out BatchReceipt, err error) {
 	w, requested := wc.c.own.beginWrite(wc.c.keyOr(idempotencyKey), idempotencyKey != ""), newRequestedBatch(ops)
+	r := call{key: w.idempotencyKey, hasGeneratedKeys: idempotencyKey == "", proofs: wc.modeFor(ctx, requested, prove)}
+	var proofs *writeProofs
 	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
-		out, err = wc.c.sendBatchInAnyForm(ctx, ops, w.idempotencyKey, idempotencyKey == "")
+		out, proofs, err = wc.c.sendBatchInAnyForm(ctx, ops, r)
 		return err
 	}); err != nil {
 		return BatchReceipt{}, err
@@ -159,10 +160,7 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 		return BatchReceipt{}, wc.c.own.unknownOutcome(w, err)
 	}
 	if out.Repeated, err = wc.checkNew(ctx, w, requested, out.FirstSeq); err == nil {
-		if err = wc.readBack(ctx, appendedFrom(out.FirstSeq, requested)); err == nil && prove {
-			err = wc.proveBatch(ctx, requested, &out)
-		}
-		if err != nil {
+		if err = wc.proveBatch(ctx, requested, &out, proofs, prove); err != nil {
 			wc.c.own.forgetReceipt(out.FirstSeq, out.Repeated)
 		}
 	}
@@ -173,18 +171,19 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 	return out, nil
 }
 
-func (c *Client) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, idempotencyKey string, isGenerated bool) (BatchReceipt, error) {
-	receipt, err := c.sendBatch(ctx, ops, idempotencyKey, isGenerated, shorterForm)
+// sendBatchInAnyForm sends ops with the idempotency key and the proof mode of r.
+func (c *Client) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, r call) (BatchReceipt, *writeProofs, error) {
+	receipt, proofs, err := c.sendBatch(ctx, ops, r, shorterForm)
 	if !IsCode(err, CodeIdempotencyMismatch) || !slices.ContainsFunc(ops, isShortened) {
-		return receipt, err
+		return receipt, proofs, err
 	}
 	// The ledger identifies a batch by its encoding. An older version of this package, which never
 	// encoded valid text as base64, may have sent the same batch.
-	receipt, again := c.sendBatch(ctx, ops, idempotencyKey, isGenerated, splitBytes)
+	receipt, proofs, again := c.sendBatch(ctx, ops, r, splitBytes)
 	if e, ok := errors.AsType[*Error](again); ok && e.Status == http.StatusRequestEntityTooLarge {
-		return receipt, err
+		return receipt, proofs, err
 	}
-	return receipt, again
+	return receipt, proofs, again
 }
 
 // isShortened reports whether shorterForm encodes valid text of o as base64.
@@ -193,23 +192,23 @@ func isShortened(o BatchOp) bool {
 	return w.KeyB64 != nil && utf8.ValidString(o.Key) || w.ValueB64 != nil && utf8.Valid(o.Value)
 }
 
-func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, isGenerated bool, form byteForm) (BatchReceipt, error) {
+func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, r call, form byteForm) (BatchReceipt, *writeProofs, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
 		if err := cmp.Or(checkSubject(ops[i].Subject), ops[i].checkAdd()); err != nil {
-			return BatchReceipt{}, fmt.Errorf("%w (operation %d)", err, i)
+			return BatchReceipt{}, nil, fmt.Errorf("%w (operation %d)", err, i)
 		}
 		wire[i] = ops[i].toWireAs(form)
 	}
 	body, err := json.Marshal(map[string]any{"ops": wire})
 	if err != nil {
-		return BatchReceipt{}, err
+		return BatchReceipt{}, nil, err
 	}
-	r := &call{method: http.MethodPost, target: batchPath, body: body, limit: 1<<20 + int64(len(ops))*integer.MaxValueBytes,
-		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1"}, key: idempotencyKey, hasGeneratedKeys: isGenerated}
-	result := c.shareWrite(ctx, &c.sharing.batches, r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0)
+	r.method, r.target, r.body, r.limit = http.MethodPost, batchPath, body, maxProofPageBytes
+	r.header = map[string]string{"Content-Type": "application/json", inheritHeader: "1"}
+	result := c.shareWrite(ctx, &r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0)
 	if result.err != nil {
-		return BatchReceipt{}, result.err
+		return BatchReceipt{}, nil, result.err
 	}
 	var w struct {
 		FirstSeq *uint64  `json:"first_seq"`
@@ -220,15 +219,15 @@ func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey st
 	}
 	err, writes := json.Unmarshal(result.document, &w), uint64(len(ops))-countOps(ops, OpCheck)
 	if err == nil && writes == 0 && w.Count == 0 && w.TreeSize != nil {
-		return BatchReceipt{FirstSeq: *w.TreeSize}, nil
+		return BatchReceipt{FirstSeq: *w.TreeSize}, nil, nil
 	}
 	balances, ok := joinBalances(w.Balances)
 	if err != nil || w.FirstSeq == nil || w.Count != writes || writes == 0 || !ok || uint64(len(w.Balances)) != countOps(ops, OpAdd) {
-		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt does not match the batch"})
+		return BatchReceipt{}, nil, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt does not match the batch"})
 	}
 	out := BatchReceipt{FirstSeq: *w.FirstSeq, LastSeq: *w.FirstSeq + w.Count - 1, Count: w.Count, Balances: balances}
 	if out.Time, err = parseTime(w.Time); err != nil {
-		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt has no time"})
+		return BatchReceipt{}, nil, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt has no time"})
 	}
-	return out, nil
+	return out, result.proofs, nil
 }

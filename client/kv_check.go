@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -48,56 +47,51 @@ func (op *requestedOp) isViolatedBy(r *tlog.Record) bool {
 }
 
 // findViolation returns the first proven entry with from <= seq < end that violates a range check
-// of ops, or nil. It also reports whether the server has a proof for the access key.
-func (wc *writeChecker) findViolation(ctx context.Context, ops []requestedOp, from, end uint64) (found *tlog.Record, under tlog.Checkpoint, proven bool, err error) {
-	under, err = wc.c.awaitCheckpoint(ctx, end)
-	for from < end && err == nil {
-		var records []tlog.Record
-		if records, from, err = wc.c.provenRun(ctx, "", under, from, end); IsCode(err, CodeForbidden) && !errors.As(err, new(*scopeError)) {
-			return nil, under, false, nil
+// of ops, or nil.
+func (wc *writeChecker) findViolation(ctx context.Context, ops []requestedOp, from, end uint64) (*tlog.Record, Proven, error) {
+	f := feedChecker{c: wc.c, next: from, end: end}
+	for ; f.next < end; f.next = f.covered {
+		if err := f.load(ctx, end); err != nil {
+			return nil, Proven{}, err
 		}
-		for i := range records {
-			if records[i].Seq < end && slices.ContainsFunc(ops, func(op requestedOp) bool { return op.isViolatedBy(&records[i]) }) {
-				return &records[i], under, true, err
+		for _, r := range f.records {
+			if r.Seq < end && slices.ContainsFunc(ops, func(op requestedOp) bool { return op.isViolatedBy(&r) }) {
+				return &r, f.proven, nil
 			}
 		}
 	}
-	return nil, under, err == nil, err
+	return nil, f.proven, nil
 }
 
 // proveRangeRejection proves that the range check op is violated by the entry named in rejection.
-// It leaves rejection unproven if the server has no proof for the access key.
 func (wc *writeChecker) proveRangeRejection(ctx context.Context, rejection *Error, op *requestedOp) error {
 	if rejection.Code != CodePreconditionFailed || !rejection.HasSeq || rejection.Seq+1 == 0 {
 		return invalidProof("document", "the rejection of a range check names no entry")
 	}
-	found, under, proven, err := wc.findViolation(ctx, []requestedOp{*op}, rejection.Seq, rejection.Seq+1)
-	if !proven || err != nil {
+	found, proven, err := wc.findViolation(ctx, []requestedOp{*op}, rejection.Seq, rejection.Seq+1)
+	if err != nil {
 		return err
 	}
 	if found == nil {
 		return invalidProof("record", "entry %d did not change the checked range", rejection.Seq)
 	}
-	rejection.Proven = Proven{Guarantee: Included, Checkpoint: under}
+	rejection.Proven = Proven{Guarantee: Included, Checkpoint: proven.Checkpoint}
 	return nil
 }
 
 // proveRangeChecks proves that the range checks of ops held in the ledger of the given size. It
-// reports whether the access key allows the proof.
+// reports whether that rests on a signed answer.
 func (wc *writeChecker) proveRangeChecks(ctx context.Context, ops []requestedOp, size uint64) (bool, error) {
 	ranges := slices.DeleteFunc(slices.Clone(ops), func(op requestedOp) bool { return !op.isRangeCheck() })
 	from := size
 	for i := range ranges {
 		from = min(from, ranges[i].condition.seq)
 	}
-	if from == size {
-		return true, nil
-	}
-	found, _, proven, err := wc.findViolation(ctx, ranges, from, size)
+	found, proven, err := wc.findViolation(ctx, ranges, from, size)
 	if found != nil {
 		return false, invalidProof("record", "the batch was accepted although entry %d changed a checked range", found.Seq)
 	}
-	return proven, err
+	return proven.Signed, err
 }
 
 // confirmChecks verifies the response to a batch that has only checks.
@@ -110,7 +104,7 @@ func (wc *writeChecker) confirmChecks(ctx context.Context, w pendingWrite, ops [
 	}
 	under, err := wc.c.awaitCheckpoint(ctx, out.FirstSeq)
 	if err == nil {
-		out.Proven, err = wc.proveConditions(ctx, ops, out.FirstSeq, under, nil)
+		out.Proven, err = wc.proveConditions(ctx, ops, out.FirstSeq, under, new(writeProofs))
 	}
 	return proofRequestError("proving the checks", err)
 }

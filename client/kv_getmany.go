@@ -38,7 +38,7 @@ type Values struct {
 // lacks the route returns an *Error with CodeNoRoute.
 //
 // With Options.Verifiers, the state ends at or before a signed checkpoint, and each key is proven
-// as by Get. An older server, or an access key with prefixes, takes up to two requests per key.
+// as by Get. An archive can take up to two requests per key.
 func (c *Client) GetMany(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
 	if o.Version.isExact() {
 		return nil, errors.New("client: GetMany cannot use AtSeq, which selects a version of one key; use AsOfSeq")

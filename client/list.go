@@ -123,7 +123,7 @@ func (d *dispatcher) listHistory(ctx context.Context, key string, o HistoryOptio
 // Entries iterates over the ledger in seq order.
 //
 // With Options.Verifiers, the client proves each entry, and proves that none is omitted. With a
-// Prefix, the client reads the records of the other entries too.
+// Prefix, the client reads the records of the other entries too, unless it uses signed answers.
 func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
 	if o.After != "" {
 		var err error

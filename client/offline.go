@@ -121,6 +121,7 @@ type Complete struct {
 	Newest     []tlog.Record // in key order, including deletes
 	Checkpoint tlog.Checkpoint
 	Next       string // cursor of the next part, which starts at End; empty after the last part
+	Signed     bool   // as in Proven
 
 	note string // the signed note of Checkpoint
 }

@@ -95,14 +95,14 @@ func latestOf(l *verify.Latest) *Latest {
 	if l == nil {
 		return nil
 	}
-	return &Latest{l.AsOf, l.Newest, l.Checkpoint, l.Recorded, l.Segments, l.Note, l.Content}
+	return &Latest{l.AsOf, l.Newest, l.Checkpoint, l.Recorded, l.Segments, false, l.Note, l.Content}
 }
 
 func completeOf(p *verify.Complete) *Complete {
 	if p == nil {
 		return nil
 	}
-	return &Complete{p.Start, p.End, p.AsOf, p.Newest, p.Checkpoint, p.Next, p.Note}
+	return &Complete{p.Start, p.End, p.AsOf, p.Newest, p.Checkpoint, p.Next, false, p.Note}
 }
 
 func attestationOf(a *verify.Attestation, claim EvidenceOptions) *attestation {

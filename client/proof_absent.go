@@ -16,14 +16,7 @@ import (
 // Calls that always fetch a proof, such as MakeEvidence and VerifyRange, can return it either way.
 var ErrUnprovable = errors.New("client: this read cannot be proven")
 
-// errLimitedAbsence replaces a "not found" response to a caller that is limited to inclusion
-// proofs.
-var errLimitedAbsence = fmt.Errorf("%w: the server found no such version, but the access key has prefixes and may not fetch "+
-	"proofs of absence; use an access key that was added with --neighbor-proofs", ErrUnprovable)
-
-// errLimitedStaleness is the error of a read with MaxStaleness by a caller that is limited to
-// inclusion proofs.
-var errLimitedStaleness = fmt.Errorf("%w: the access key has prefixes and may not fetch the proofs that bound staleness", ErrUnprovable)
+var errOlderNode = fmt.Errorf("%w: the node is older than this client; upgrade all nodes before their clients", ErrUnprovable)
 
 func isNotFound(err error) bool { return IsCode(err, CodeKeyNotFound, CodeVersionNotFound) }
 

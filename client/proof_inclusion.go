@@ -43,11 +43,6 @@ func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evid
 	switch {
 	case proofErr != nil:
 		return e, proofErr
-	case s == nil && err != nil:
-		return e, errLimitedAbsence
-	case s == nil:
-		e.addStep("newest", "not proven, because the access key has prefixes")
-		return e, nil
 	case s.record == nil && e != nil:
 		return e, invalidProof("segment", "the proof of the newest version omits entry %d", e.Record.Seq)
 	case s.record == nil:
@@ -64,6 +59,9 @@ func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evid
 	if !sel.isExact() {
 		e.Proven = s.proven
 		e.addStep("newest", "the key has no later version among the first %d entries", s.proven.AsOf)
+		if s.proven.Signed {
+			e.addStep("signed", "a member has signed that there is no later version; that is not proven")
+		}
 	}
 	return e, nil
 }

@@ -30,7 +30,7 @@ func TestGetIsProven(t *testing.T) {
 	if v, err := c.Get(ctx, "k1", GetOptions{Version: AtSeq(1)}); err != nil || v.Seq != 1 {
 		t.Errorf("%+v, %v", v, err)
 	}
-	if want := (Proven{Current, 20, c.Pin()}); v.Proven != want {
+	if want := (Proven{Current, 20, c.Pin(), false}); v.Proven != want {
 		t.Errorf("proven %+v, want %+v", v.Proven, want)
 	}
 	var absent *Error

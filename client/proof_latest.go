@@ -30,6 +30,7 @@ type Latest struct {
 	Checkpoint tlog.Checkpoint
 	Recorded   time.Time // when the proof's newest segment was recorded; zero if it has none
 	Segments   int       // number of segments in the proof
+	Signed     bool      // as in Proven
 
 	note    string  // the signed note of Checkpoint
 	content content // of Newest; verified against its record if it has a value
@@ -61,15 +62,14 @@ type LatestOptions struct {
 // and those of the first checkpoint that the server returns. This normally takes one request.
 // Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
-	var l *Latest
-	err := c.states.orWithExtracts(func(usesExtracts bool) (err error) {
-		if usesExtracts {
-			l, err = c.states.latestFromExtracts(ctx, key, o)
-		} else {
-			l, err = c.versions.proveLatest(ctx, key, o, false)
-		}
-		return err
-	})
+	ctx, err := c.startBoundedRead(ctx, o.Consistency)
+	if err != nil {
+		return nil, err
+	}
+	l, err := c.answers.verifyLatest(ctx, key, o)
+	if errors.Is(err, errNoStateProof) {
+		l, err = c.versions.proveLatest(ctx, key, o, false)
+	}
 	if isAboutKey(err) { // Absence is a result with a proof, not an error.
 		err = proofRequestError("proving the newest version", err)
 	}
@@ -79,9 +79,6 @@ func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) 
 // proveLatest implements VerifyLatest. If withValue is set, it also asks for the value, which the
 // server may omit.
 func (kp *keyProver) proveLatest(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
-	if ctx, err = kp.c.startBoundedRead(ctx, o.Consistency); err != nil {
-		return nil, err
-	}
 	if o.SealedOnly {
 		return kp.proveLatestAsOf(ctx, key, o, withValue)
 	}
@@ -132,8 +129,7 @@ func (kp *keyProver) fetchLatest(ctx context.Context, key string, o LatestOption
 	if withValue {
 		q.addUint("value", 1)
 	}
-	a, err := kp.c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes,
-		optional: []string{"since", "tail", "value"}})
+	a, err := kp.c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes})
 	if err != nil {
 		return nil, err
 	}

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"net/http"
-	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
@@ -31,11 +29,11 @@ func (o *CompleteOptions) pageSize() uint64 { return cmp.Or(o.PageSize, defaultP
 // takes. AsOf is chosen as for VerifyLatest. Iteration stops at the first error. An empty range has
 // no parts. The range must be within the prefixes of the access key.
 func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*Complete, error] {
-	return c.verifyRange(ctx, o, false)
+	return c.verifyRange(ctx, o, true)
 }
 
-// verifyRange implements VerifyRange. With isList, it omits the keys outside those prefixes, as a list does.
-func (c *Client) verifyRange(ctx context.Context, o CompleteOptions, isList bool) iter.Seq2[*Complete, error] {
+// verifyRange implements VerifyRange. Without mayAsk, it uses only the JSON proofs.
+func (c *Client) verifyRange(ctx context.Context, o CompleteOptions, mayAsk bool) iter.Seq2[*Complete, error] {
 	whole := rangeOf(o.Prefix, o.Start, o.End)
 	claim := CompleteClaim{Start: whole.start, End: whole.end}
 	if o.AsOfSeq != nil {
@@ -45,22 +43,13 @@ func (c *Client) verifyRange(ctx context.Context, o CompleteOptions, isList bool
 		if claim.End != "" && claim.Start >= claim.End {
 			return
 		}
-		rest := claim // what another kind of proof must continue with
-		yieldPart := func(p *Complete) bool {
-			rest.Start, rest.atMost = p.End, p.AsOf
-			return yield(p, nil)
-		}
+		yieldPart := func(p *Complete) bool { return yield(p, nil) }
 		ctx, err := c.startBoundedRead(ctx, o.Consistency)
-		if err == nil {
-			err = c.states.orWithExtracts(func(usesExtracts bool) error {
-				if usesExtracts {
-					return c.states.completeFromExtracts(ctx, &o, rest, isList, yieldPart)
-				}
-				if rest.Start != claim.Start {
-					return fmt.Errorf("%w: the server has stopped proving the range", ErrUnprovable)
-				}
-				return c.completeFromSegments(ctx, o, claim, yieldPart)
-			})
+		if err == nil && mayAsk {
+			err = c.answers.verifyRange(ctx, &o, claim, yieldPart)
+		}
+		if err == nil && !mayAsk || errors.Is(err, errNoStateProof) {
+			err = c.completeFromSegments(ctx, o, claim, yieldPart)
 		}
 		if err != nil {
 			yield(nil, err)
@@ -114,34 +103,12 @@ func (rp *rangeProver) fetchCompletePart(ctx context.Context, o *CompleteOptions
 	}
 	q.addUint("limit", o.pageSize())
 	q.addAsOf(ctx, asOf)
-	q.add("compact", "1") // older servers send the default form
+	q.add("compact", "1")
 	o.addTo(&q)
-	r := call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes,
-		optional: []string{"compact", "as_of_seq"}}
 	if o.AsOfSeq != nil {
-		return rp.fetchPastPart(ctx, r, *o.AsOfSeq, claim, asOf)
+		q.addUint("as_of_seq", *o.AsOfSeq)
 	}
-	return rp.fetchCheckedPart(ctx, &r, claim, asOf)
-}
-
-// fetchPastPart asks for a proof that goes no further than seq. Servers below feature level 5
-// reject or ignore that limit. Their ordinary proof is also sufficient, unless it skips the old
-// versions of a key that has very many.
-func (rp *rangeProver) fetchPastPart(ctx context.Context, r call, seq uint64, claim *CompleteClaim, asOf uint64) (*Complete, error) {
-	past := r
-	past.target += "&as_of_seq=" + strconv.FormatUint(seq, 10)
-	p, err := rp.fetchCheckedPart(ctx, &past, claim, asOf)
-	if !IsCode(err, CodeBadRequest) {
-		return p, err
-	}
-	if p, err = rp.fetchCheckedPart(ctx, &r, claim, asOf); errors.Is(err, verify.ErrOpenEnded) {
-		return nil, fmt.Errorf("%w: the server is too old to prove a key with this many versions as of a past seq", ErrUnprovable)
-	}
-	return p, err
-}
-
-func (rp *rangeProver) fetchCheckedPart(ctx context.Context, r *call, claim *CompleteClaim, asOf uint64) (*Complete, error) {
-	a, err := rp.c.do(ctx, r)
+	a, err := rp.c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes})
 	if err != nil {
 		return nil, err
 	}

@@ -9,29 +9,23 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Verified reads first ask for a state proof (docs/reference/format/state-proof.md). Where there is
-// none, they use the JSON proofs, which prove the same in more requests. This file alone decides
-// between the two.
+// A verified read asks for a signed answer or a state proof (docs/reference/format/state-proof.md), depending
+// on its accessPath. Archives, times and bounded staleness can need the JSON proofs instead of a state
+// proof, which prove the same in more requests.
 
-// errNoStateProof indicates that a read must use the JSON proofs. It never reaches a caller.
+// errNoStateProof indicates that a read must use the next kind of proof. It never reaches a caller.
 var errNoStateProof = errors.New("client: there is no state proof")
 
 // errViewChanged indicates that a proof may omit entries of a view that has become invalid.
 var errViewChanged = fmt.Errorf("%w for this history", errNoStateProof)
 
-const (
-	stateProofPath = "/v1/proof/state"
-	// stateProofPause is how long a client asks for no state proof after it has met a node that has
-	// none for it.
-	stateProofPause = time.Minute
-)
+var errForbiddenState = fmt.Errorf("%w for this access key", errNoStateProof)
 
 // A stateProver fetches and verifies state proofs, and keeps the client's view.
 type stateProver struct {
@@ -39,41 +33,70 @@ type stateProver struct {
 	// gets and snapshots combine concurrent reads of keys. Only snapshots need the whole ledger.
 	gets, snapshots sharer[[]string, stateResult]
 
-	mu       sync.Mutex // guards the fields below
-	view     heldView
-	pausedAt time.Time
-	extracts extractMode
+	views viewCache
 }
 
 // A heldView is a view with the history in which it is valid.
 type heldView struct {
 	stateproof.View
 	origin    string
-	era, size uint64 // size is that of its newest checkpoint
+	era, size uint64 // size is that of its newest checkpoint, or 0 if it is empty
+	pin       uint64 // the size that a request names with it
 }
 
-// A provenState is a verified state with its accepted checkpoint.
+// A viewCache keeps a client's newest view.
+type viewCache struct {
+	mu   sync.Mutex
+	view heldView
+}
+
+// current returns the view for the next request, which may be empty.
+func (v *viewCache) current(h *history) (view heldView) {
+	pin, era := h.currentPin()
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.view.origin == pin.Origin && v.view.era == era {
+		view = v.view
+	}
+	view.era, view.pin = era, pin.Size
+	return view
+}
+
+// keep stores a view that was verified under a checkpoint, unless a concurrent call has left a newer one.
+func (v *viewCache) keep(view heldView, under tlog.Checkpoint) {
+	view.origin, view.size = under.Origin, under.Size
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if was := &v.view; view.era > was.era || view.era == was.era && (view.origin != was.origin || view.size >= was.size) {
+		*was = view
+	}
+}
+
+// A provenState is a verified state proof or answer, with its accepted checkpoint.
 type provenState struct {
-	*stateproof.State
-	proof  *stateproof.Proof
+	*stateproof.Proof
+	stateproof.Contents
+	state  *stateproof.State // nil for an answer
+	answer *answer           // nil for a state proof
 	proven Proven
-	scope  stateproof.Scope // of extracts, once it is known to cover the requested ranges
 }
 
-// prove returns a state that satisfies r and is current, or errNoStateProof. It sets r.AtLeast and
-// r.Held.
-func (sp *stateProver) prove(ctx context.Context, r *stateproof.Request, consistency Consistency) (*provenState, error) {
-	var q query
-	consistency.addTo(&q)
-	if !sp.usesExtracts() {
-		if s, err := sp.proveFromSegments(ctx, r, &q); err != errNeedsExtracts {
-			return s, err
+// prove returns a state that satisfies r and is current, or errNoStateProof.
+func (sp *stateProver) prove(ctx context.Context, r *stateproof.Request, consistency Consistency) (s *provenState, err error) {
+	for range 2 { // A 403 can reveal that the path has changed.
+		if s, err = sp.c.answers.ask(ctx, questionOf(r), consistency); !errors.Is(err, errNoStateProof) {
+			break
+		}
+		if s, err = sp.proveFromSegments(ctx, *r, consistency); err != errForbiddenState {
+			break
 		}
 	}
-	return sp.proveFromExtracts(ctx, r, &q)
+	return s, err
 }
 
-func (sp *stateProver) proveFromSegments(ctx context.Context, r *stateproof.Request, q *query) (s *provenState, _ error) {
+func (sp *stateProver) proveFromSegments(ctx context.Context, r stateproof.Request, consistency Consistency) (s *provenState, _ error) {
+	var q query
+	consistency.addTo(&q)
 	c := sp.c
 	err := c.versions.retryIfOutdated(func() (err error) {
 		known := c.own.knownSize()
@@ -81,7 +104,8 @@ func (sp *stateProver) proveFromSegments(ctx context.Context, r *stateproof.Requ
 		var seen tlog.Checkpoint
 		if s, seen, err = sp.exchange(ctx, func(held stateproof.Held) *call {
 			r.Held = held
-			return stateCall(stateProofPath, q, r)
+			return &call{method: http.MethodPost, target: "/v1/proof/state" + q.String(), body: r.Append(nil), limit: maxProofPageBytes,
+				header: map[string]string{"Content-Type": stateproof.MediaType}}
 		}); err != nil {
 			return err
 		}
@@ -91,7 +115,7 @@ func (sp *stateProver) proveFromSegments(ctx context.Context, r *stateproof.Requ
 		case r.AsOf > 0 && s.Size == r.AsOf: // Later entries cannot change the result, so it has no age.
 			return nil
 		}
-		if latest := s.Latest(); latest != nil && c.opts.MaxAge > 0 {
+		if latest := s.state.Latest(); latest != nil && c.opts.MaxAge > 0 {
 			c.records.rememberTime(latest)
 		}
 		return c.checkAge(ctx, seen)
@@ -100,120 +124,72 @@ func (sp *stateProver) proveFromSegments(ctx context.Context, r *stateproof.Requ
 }
 
 // exchange sends the request that newCall makes for the client's view, and verifies the response. It
-// also returns the proof's own checkpoint, which may be older than the accepted, cosigned one.
-func (sp *stateProver) exchange(ctx context.Context, newCall func(stateproof.Held) *call) (*provenState, tlog.Checkpoint, error) {
-	return sp.exchangeOf(ctx, 0, newCall)
-}
-
-// exchangeOf implements exchange, and with a kind exchangeExtracts.
-func (sp *stateProver) exchangeOf(ctx context.Context, kind stateproof.ExtractKind, newCall func(stateproof.Held) *call) (_ *provenState, seen tlog.Checkpoint, _ error) {
-	pin, era := sp.c.history.currentPin()
-	view, isPaused := sp.currentView(pin.Origin, era, kind != 0)
-	if isPaused || localOf(ctx) != nil || kind == 0 && sp.c.limit.isProven(sp.c.opts.Now()) {
-		return nil, seen, errNoStateProof
+// returns errNoStateProof if the server declines to make a proof.
+func (sp *stateProver) exchange(ctx context.Context, newCall func(stateproof.Held) *call) (_ *provenState, seen tlog.Checkpoint, _ error) {
+	if path, err := sp.c.access.path(ctx); err != nil || path.prefixes != nil || localOf(ctx) != nil {
+		return nil, seen, cmp.Or(err, errNoStateProof)
 	}
-	request := newCall(view.Held(pin.Size))
-	body, err := sp.send(ctx, request, kind != 0)
-	if err != nil {
+	view := sp.views.current(&sp.c.history)
+	a, err := sp.c.do(ctx, newCall(view.Held(view.pin)))
+	switch e, isRejected := errors.AsType[*Error](err); {
+	case err == nil && a.header.Get("Content-Type") == stateproof.MediaType:
+		return sp.verify(ctx, a.body, view)
+	case err == nil:
+	case !isRejected || isVerdict(err) || e.Code == CodeIndexNotFound:
+		return nil, seen, err
+	case e.Status == http.StatusForbidden:
+		sp.c.access.forget()
+		return nil, seen, errForbiddenState
+	case e.Status == http.StatusUnauthorized || e.Status > http.StatusUnsupportedMediaType:
 		return nil, seen, err
 	}
+	return nil, seen, errNoStateProof // The JSON routes give the result, or a better reason.
+}
+
+// verify verifies a state proof that was requested with view. It also returns the proof's own checkpoint.
+func (sp *stateProver) verify(ctx context.Context, body []byte, view heldView) (s *provenState, seen tlog.Checkpoint, _ error) {
 	p, err := stateproof.Decode(body)
 	if err != nil {
 		return nil, seen, invalidProof("document", "%w", err)
 	}
-	if seen, _, err = tlog.ParseCheckpoint(p.Checkpoint); err != nil {
-		return nil, seen, invalidProof("checkpoint", "%w", err)
-	}
-	if len(p.Consistency) > 0 {
-		ctx = withConsistencyProof(ctx, pin.Size, seen.Size, p.Consistency)
-	}
-	if kind != 0 {
-		sp.raiseFloor(0, 0) // before this checkpoint hides a pin from another source
-	}
-	accepted, err := sp.c.acceptCosigned(ctx, p.Checkpoint)
-	if err != nil {
+	if s, seen, err = sp.c.acceptProof(ctx, p, view); err != nil {
 		return nil, seen, err
 	}
-	if _, now := sp.c.history.currentPin(); view.size > 0 && (now != era || seen.Origin != view.origin) {
-		return nil, seen, errViewChanged
-	}
-	s := &provenState{proof: p, proven: Proven{Current, p.Size, accepted}}
-	if kind == 0 {
-		s.State, view.View, err = view.Verify(p, seen)
-	} else {
-		s.State, view.View, err = view.VerifyExtracts(p, seen, kind)
-	}
-	if err != nil {
+	if s.state, view.View, err = view.Verify(p, seen); err != nil {
 		return nil, seen, invalidProof("segment", "%w", err)
 	}
-	if len(p.Entries) > 0 && (kind == 0 || request.method == http.MethodPost) { // other extracts are used once
-		sp.keep(heldView{view.View, seen.Origin, era, seen.Size})
+	if s.Contents = s.state.Contents; len(p.Entries) > 0 {
+		sp.views.keep(view, seen)
 	}
 	return s, seen, nil
 }
 
-// send returns the body of a state proof, or errNoStateProof if the server declines to make one.
-func (sp *stateProver) send(ctx context.Context, r *call, wantsExtracts bool) ([]byte, error) {
-	a, err := sp.c.do(ctx, r)
-	e, isRejected := errors.AsType[*Error](err)
-	isLasting := true
-	switch {
-	case err == nil && a.header.Get("Content-Type") == stateproof.MediaType:
-		return a.body, nil
-	case err == nil: // An older node has ignored the view of an index query.
-		err = &ProtocolError{Path: r.target, Problem: "the response is not a state proof"}
-	case !isRejected || isVerdict(err) || e.Code == CodeIndexNotFound:
-		return nil, err
-	case e.Status == http.StatusForbidden && !wantsExtracts:
-		sp.setUsesExtracts(true)
-		return nil, errNeedsExtracts
-	case e.Status == http.StatusBadRequest, e.Status == http.StatusConflict, e.Status == http.StatusRequestEntityTooLarge,
-		e.Status == http.StatusInsufficientStorage && wantsExtracts:
-		isLasting = false // The JSON routes give the result, or a better reason.
-	case e.Status != http.StatusForbidden && e.Status != http.StatusNotFound && e.Status != http.StatusMethodNotAllowed &&
-		e.Status != http.StatusUnsupportedMediaType:
-		return nil, err
+// acceptProof accepts the checkpoint of a proof that was requested with view, and returns it. It may be
+// older than the cosigned one of the result. The caller must verify the proof, and complete the result.
+func (c *Client) acceptProof(ctx context.Context, p *stateproof.Proof, view heldView) (*provenState, tlog.Checkpoint, error) {
+	seen, _, err := tlog.ParseCheckpoint(p.Checkpoint)
+	if err != nil {
+		return nil, seen, invalidProof("checkpoint", "%w", err)
 	}
-	if wantsExtracts {
-		if err := sp.explainNoExtract(ctx, err); err != nil {
-			return nil, err
-		}
+	if len(p.Consistency) > 0 {
+		ctx = withConsistencyProof(ctx, view.pin, seen.Size, p.Consistency)
 	}
-	if !isLasting {
-		return nil, errNoStateProof
+	accepted, err := c.acceptCosigned(ctx, p.Checkpoint)
+	if err != nil {
+		return nil, seen, err
 	}
-	sp.mu.Lock()
-	defer sp.mu.Unlock()
-	*sp.pauseOf(wantsExtracts) = sp.c.opts.Now()
-	return nil, errNoStateProof
+	if _, era := c.history.currentPin(); view.size > 0 && (era != view.era || seen.Origin != view.origin) {
+		return nil, seen, errViewChanged
+	}
+	return &provenState{Proof: p, proven: Proven{Guarantee: Current, AsOf: p.Size, Checkpoint: accepted}}, seen, nil
 }
 
-// currentView returns the view for a history, which may be empty.
-func (sp *stateProver) currentView(origin string, era uint64, wantsExtracts bool) (view heldView, isPaused bool) {
-	sp.mu.Lock()
-	defer sp.mu.Unlock()
-	if sp.view.origin == origin && sp.view.era == era {
-		view = sp.view
+// position returns a position of any history that has the state, or "". It is not proven.
+func (s *provenState) position() string {
+	if size, err := seqAfter(s.Position); err == nil && size == s.Size {
+		return s.Position
 	}
-	pausedAt := *sp.pauseOf(wantsExtracts)
-	return view, !pausedAt.IsZero() && sp.c.opts.Now().Sub(pausedAt).Abs() < stateProofPause
-}
-
-// pauseOf returns when a node last had no proof of a kind. The caller must hold mu.
-func (sp *stateProver) pauseOf(wantsExtracts bool) *time.Time {
-	if wantsExtracts {
-		return &sp.extracts.pausedAt
-	}
-	return &sp.pausedAt
-}
-
-// keep replaces the view, unless a concurrent call has left a newer one.
-func (sp *stateProver) keep(view heldView) {
-	sp.mu.Lock()
-	defer sp.mu.Unlock()
-	if was := &sp.view; view.era > was.era || view.era == was.era && (view.origin != was.origin || view.size >= was.size) {
-		*was = view
-	}
+	return ""
 }
 
 // contentOf returns the verified value of a put, which has no value if the proof omits it.
@@ -237,7 +213,7 @@ func (sp *stateProver) proveQuery(ctx context.Context, p *queryProver, atLeast u
 	if err != nil {
 		return nil, err
 	}
-	s, err := converted(verify.CheckIndexState(state.State, state.proof, seen, p.want))
+	s, err := converted(verify.CheckIndexState(state.state, state.Proof, seen, p.want))
 	if err != nil {
 		return nil, err
 	}
@@ -248,8 +224,7 @@ func (sp *stateProver) proveQuery(ctx context.Context, p *queryProver, atLeast u
 func (p *queryProver) stateCall(ctx context.Context, atLeast uint64) func(stateproof.Held) *call {
 	return func(held stateproof.Held) *call {
 		view := "&view=" + base64.RawURLEncoding.EncodeToString(held.Append(nil))
-		return &call{method: http.MethodGet, target: p.target(ctx, atLeast) + view, limit: maxEvidenceBytes,
-			optional: []string{"supplement", "view", "extract"}}
+		return &call{method: http.MethodGet, target: p.target(ctx, atLeast) + view, limit: maxEvidenceBytes}
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
@@ -33,9 +32,6 @@ type keySelection struct {
 // selectKeys proves the newest version of each key, in the one state that r selects. It returns
 // errNoStateProof unless it has proven all of them.
 func (sp *stateProver) selectKeys(ctx context.Context, keys []string, r stateproof.Request, consistency Consistency) (out keySelection, _ error) {
-	if slices.ContainsFunc(keys, func(key string) bool { return key == "" || len(key) > tlog.MaxKeyBytes }) {
-		return out, errNoStateProof // The other routes say what is wrong with the key.
-	}
 	own := make([]ownVersion, len(keys))
 	for i, key := range keys {
 		own[i] = sp.c.own.versionOf(key)
@@ -105,7 +101,9 @@ func (sp *stateProver) proveKeys(ctx context.Context, keys []string, r stateproo
 
 // selectKey returns the newest version of a requested key.
 func (s *provenState) selectKey(key string) (out selection, err error) {
-	if out.record, err = s.Newest([]byte(key)); err != nil {
+	if s.answer != nil {
+		out.record = s.answer.byKey[stateproof.KeyAt{Key: key}]
+	} else if out.record, err = s.state.Newest([]byte(key)); err != nil {
 		return out, invalidProof("leaf", "%w", err)
 	}
 	if out.proven = s.proven; out.record != nil {

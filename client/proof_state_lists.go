@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"iter"
@@ -47,9 +48,6 @@ func (sp *stateProver) listRange(ctx context.Context, o *RangeOptions, yield fun
 			next := &stateproof.Request{Values: !o.KeysOnly, Ranges: []stateproof.Range{rest}, AsOf: s.Size}
 			ahead = startPrefetch(ctx, func(ctx context.Context) (*provenState, error) { return sp.prove(ctx, next, Consistency{}) })
 		}
-		if live = slices.DeleteFunc(live, func(r tlog.Record) bool { return r.Op != tlog.OpPut }); o.Reverse {
-			slices.Reverse(live)
-		}
 		isLast := o.Limit > 0 && uint64(len(live)) >= o.Limit
 		if isLast {
 			live = live[:o.Limit]
@@ -73,16 +71,27 @@ func (sp *stateProver) listRange(ctx context.Context, o *RangeOptions, yield fun
 	return nil
 }
 
-// pageOf returns the newest versions in the proven part of r, and what remains of r.
-func (s *provenState) pageOf(r stateproof.Range) (newest []tlog.Record, rest stateproof.Range, hasRest bool, err error) {
+// pageOf returns the live versions in the proven part of r, in its order, and what remains of r.
+func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest stateproof.Range, hasRest bool, err error) {
+	if a := s.answer; a != nil {
+		if live = verify.Records(a.results); a.More && r.Reverse {
+			r.End = live[len(live)-1].Key
+		} else if a.More {
+			r.Start = append(bytes.Clone(live[len(live)-1].Key), 0)
+		}
+		return live, r, a.More, nil
+	}
 	var span stateproof.Span
-	if len(s.proof.Spans) > 0 {
-		span = s.proof.Spans[0]
+	if len(s.Spans) > 0 {
+		span = s.Spans[0]
 	}
 	if rest, hasRest, err = r.After(span); err == nil {
-		newest, err = s.RangeIn(span, s.scope)
+		live, err = s.state.Range(span)
 	}
-	return newest, rest, hasRest, err
+	if live = slices.DeleteFunc(live, func(r tlog.Record) bool { return r.Op != tlog.OpPut }); r.Reverse {
+		slices.Reverse(live)
+	}
+	return live, rest, hasRest, err
 }
 
 // entriesOf yields the entries of records. It calls list for those that the proof does not complete: for
@@ -119,30 +128,29 @@ func (s *provenState) entriesOf(records []tlog.Record, values, canListRuns bool,
 
 // entryOf returns the entry of a record, with its value if that is wanted.
 func (s *provenState) entryOf(r *tlog.Record, withValue bool) (*Entry, error) {
-	e := entryOf(r)
-	if !withValue {
+	e, batch := entryOf(r), s.ClaimedBatch(r.Seq)
+	if e.Batch = (Batch{FirstSeq: batch.First, Count: batch.End - batch.First}); !withValue {
 		return e, nil
 	}
 	c, err := s.contentOf(r)
-	batch := s.ClaimedBatch(r.Seq)
 	e.Value, e.HasValue, e.Subject, e.Salt = c.Value, c.HasValue, c.Subject, c.Salt
-	e.Batch = Batch{FirstSeq: batch.First, Count: batch.End - batch.First}
 	return e, err
 }
 
 // proveVersions continues a walk with a state proof of the versions below before, or of the newest
 // ones if before is 0.
 func (sp *stateProver) proveVersions(ctx context.Context, w *versionWalk, before uint64, consistency Consistency) ([]tlog.Record, error) {
-	if w.state = nil; w.key == "" || len(w.key) > tlog.MaxKeyBytes {
-		return nil, errNoStateProof
-	}
+	w.state = nil
 	s, err := sp.prove(ctx, &stateproof.Request{Values: w.values, AsOf: before,
 		Histories: []stateproof.History{{Key: []byte(w.key), Limit: min(w.limit, stateproof.MaxLimit)}}}, consistency)
 	if err != nil {
 		return nil, err
 	}
-	versions, isAll, err := s.Versions([]byte(w.key))
-	if err != nil {
+	var versions []tlog.Record
+	var isAll bool
+	if s.answer != nil {
+		versions, isAll = verify.Records(s.answer.results), !s.answer.More
+	} else if versions, isAll, err = s.state.Versions([]byte(w.key)); err != nil {
 		return nil, invalidProof("leaf", "%w", err)
 	}
 	if w.state, w.rest = s, 0; !isAll {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -10,15 +11,11 @@ import (
 
 // proveTimeBoundary returns the number of entries of an accepted checkpoint whose time is at or
 // before t.
-func (c *Client) proveTimeBoundary(ctx context.Context, t time.Time, under tlog.Checkpoint) (size uint64, _ error) {
-	err := c.states.orWithExtracts(func(usesExtracts bool) (err error) {
-		if usesExtracts {
-			size, err = c.states.proveSizeAt(ctx, t)
-		} else {
-			size, err = c.records.searchTime(ctx, t, under)
-		}
-		return err
-	})
+func (c *Client) proveTimeBoundary(ctx context.Context, t time.Time, under tlog.Checkpoint) (uint64, error) {
+	size, err := c.answers.sizeAt(ctx, t, Consistency{})
+	if errors.Is(err, errNoStateProof) {
+		size, err = c.records.searchTime(ctx, t, under)
+	}
 	return min(size, under.Size), err
 }
 

@@ -24,7 +24,6 @@ type versionWalk struct {
 	state  *provenState // the proof of the records that were returned last, if that is a state proof
 	proven Proven
 	rest   uint64 // the versions at or above this seq have been returned
-	legacy bool   // the server has no history proofs
 	scans  bool   // proofs make no progress, so the walk reads entry bundles
 }
 
@@ -57,7 +56,7 @@ func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err err
 	if err != nil {
 		return nil, err
 	}
-	w.proven, w.rest = Proven{Current, x.asOf, x.checkpoint}, min(page.From, x.asOf)
+	w.proven, w.rest = Proven{Guarantee: Current, AsOf: x.asOf, Checkpoint: x.checkpoint}, min(page.From, x.asOf)
 	if pin := c.Pin(); pin.Size > x.checkpoint.Size {
 		w.proven.Checkpoint = pin
 	}
@@ -92,7 +91,7 @@ func (w *versionWalk) startWithoutSealing(ctx context.Context, cause error) ([]t
 			return nil, err
 		}
 	}
-	w.proven = Proven{Current, w.rest, pin}
+	w.proven = Proven{Guarantee: Current, AsOf: w.rest, Checkpoint: pin}
 	// A stale read seals nothing. Without such a proof, the walk reads all entries.
 	page, err := w.fetchPage(ctx, w.sel, Consistency{Stale: true}, 0)
 	if err == nil {
@@ -131,7 +130,7 @@ func (w *versionWalk) hasVersionFrom(ctx context.Context, seq uint64) bool {
 
 // next proves the versions that follow those returned so far.
 func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
-	if w.state != nil && w.rest > 0 {
+	if (w.state != nil || w.proven.Signed) && w.rest > 0 {
 		if records, err := w.c.states.proveVersions(ctx, w, w.rest, Consistency{}); !errors.Is(err, errNoStateProof) {
 			return records, err
 		}
@@ -144,7 +143,6 @@ func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
 		if err != nil && !isUnsealable(err) {
 			return nil, err
 		}
-		// The range proof of an older server shows only one version of a key that has very many.
 		if w.scans = err != nil || page.From > 0 && len(page.Records) == 0; w.scans {
 			break
 		}
@@ -154,7 +152,7 @@ func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
 		}
 	}
 	records, err := w.scanDownTo(ctx, 0)
-	w.scans = w.legacy // Otherwise proofs may cover the remaining entries.
+	w.scans = false // Proofs may cover the remaining entries.
 	return records, err
 }
 
@@ -195,20 +193,10 @@ func (w *versionWalk) fetchPage(ctx context.Context, sel Selector, consistency C
 	var q query
 	consistency.addTo(&q)
 	q.addAsOf(ctx, atLeast)
-	path := "/v1/proof/range"
-	if w.legacy {
-		q.add("start", w.key)
-		q.add("end", w.key+"\x00")
-	} else {
-		path = keyPath("/v1/proof/history/", w.key)
-		sel.addTo(&q)
-		q.addUint("limit", w.limit)
-	}
-	a, err := w.c.do(ctx, &call{method: http.MethodGet, target: path + q.String(), limit: maxProofPageBytes})
+	sel.addTo(&q)
+	q.addUint("limit", w.limit)
+	a, err := w.c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/history/", w.key) + q.String(), limit: maxProofPageBytes})
 	switch {
-	case IsCode(err, CodeNoRoute) && !w.legacy:
-		w.legacy = true
-		return w.fetchPage(ctx, sel, consistency, atLeast)
 	case IsCode(err, CodeBadRequest) && consistency.Stale && atLeast > 0: // The node lags.
 		return w.fetchPage(ctx, sel, Consistency{}, atLeast)
 	case err != nil:

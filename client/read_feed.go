@@ -10,48 +10,38 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxSkippedRecords is the number of unrelated records that cost about as much as an extract.
-const maxSkippedRecords = 4096
-
-// provenRun returns proven records in seq order, from seq from up to next. They include the visible puts
-// and deletes of prefix. next is greater than from, and can be on either side of to, which under covers.
-func (c *Client) provenRun(ctx context.Context, prefix string, under tlog.Checkpoint, from, to uint64) (records []tlog.Record, next uint64, _ error) {
-	err := c.states.orWithExtracts(func(usesExtracts bool) (err error) {
-		if usesExtracts {
-			records, next, err = c.states.proveChanges(ctx, prefix, from, to)
-		} else {
-			next = min(to, from+maxRun)
-			records, err = c.records.provenRecords(ctx, under, from, next)
-		}
-		return err
-	})
-	return records, next, err
-}
-
-// A feedChecker verifies entries that arrive in seq order, from Entries or Watch. It reads their records
-// from extracts, or those of all entries from the entry bundles. Either proves that no entry with the
-// prefix is omitted.
-type feedChecker struct {
-	c             *Client
-	accessKey     string // with which the feed was opened
-	prefix        []byte
-	values        bool            // values were requested
-	rows          bool            // index entries were requested
-	stored        bool            // entries were requested as they are stored
-	next          uint64          // every selected entry below this seq has been checked
-	end           uint64          // if not 0, no entry from this seq on will be checked
-	under         tlog.Checkpoint // accepted; replaced when it does not cover an entry
-	records       []tlog.Record   // proven; they include the selected entries from next up to covered
-	covered       uint64
-	hasNoExtracts bool // the server has declined an extract that bundles can replace
-	readsAhead    bool
-	ahead         *prefetch[recordRun] // if not nil, the records from covered on
-}
-
-// A recordRun is the result of provenRun.
+// A recordRun has proven records in seq order. They include all requested entries up to seq next.
 type recordRun struct {
 	records []tlog.Record
 	next    uint64
+	proven  Proven
+}
+
+// provenRun returns the records of all entries from seq from on, but not beyond to, which under covers.
+func (c *Client) provenRun(ctx context.Context, under tlog.Checkpoint, from, to uint64) (run recordRun, err error) {
+	run = recordRun{next: min(to, from+maxRun), proven: Proven{Guarantee: Current, Checkpoint: under}}
+	run.records, err = c.records.provenRecords(ctx, under, from, run.next)
+	return run, err
+}
+
+// A feedChecker verifies entries that arrive in seq order, from Entries or Watch. It reads their records
+// from signed answers, or those of all entries from the entry bundles. Either shows that no entry with the
+// prefix is omitted.
+type feedChecker struct {
+	c          *Client
+	accessKey  string // with which the feed was opened
+	prefix     []byte
+	values     bool            // values were requested
+	rows       bool            // index entries were requested
+	stored     bool            // entries were requested as they are stored
+	next       uint64          // every selected entry below this seq has been checked
+	end        uint64          // if not 0, no entry from this seq on will be checked
+	under      tlog.Checkpoint // accepted; replaced when it does not cover an entry
+	records    []tlog.Record   // proven; they include the selected entries from next up to covered
+	covered    uint64
+	proven     Proven // of records
+	readsAhead bool
+	ahead      *prefetch[recordRun] // if not nil, the records from covered on
 }
 
 // check verifies that e is the next selected entry. After an error that is not a verification
@@ -73,7 +63,8 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 		return err
 	}
 	f.advance()
-	e.Proven = Proven{Guarantee: Current, AsOf: f.next, Checkpoint: f.under}
+	e.Proven = f.proven
+	e.Proven.AsOf = f.next
 	return nil
 }
 
@@ -83,12 +74,9 @@ func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error
 	if seq < f.next || seq+1 == 0 {
 		return nil, invalidProof("ledger", "got entry %d, want %d or later", seq, f.next)
 	}
-	if err := f.cover(ctx, seq+1); err != nil {
-		return nil, err
-	}
 	err := f.skipTo(ctx, seq)
 	if err == nil {
-		err = f.load(ctx, seq)
+		err = f.load(ctx, seq+1)
 	}
 	if err != nil || len(f.records) == 0 || f.records[0].Seq != seq {
 		return nil, err
@@ -96,31 +84,15 @@ func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error
 	return &f.records[0], nil
 }
 
-// cover makes f.under cover the first size entries.
-func (f *feedChecker) cover(ctx context.Context, size uint64) error {
-	if size <= f.under.Size {
-		return nil
-	}
-	under, err := f.c.awaitCheckpoint(ctx, size)
-	if err == nil {
-		f.under = under
-	}
-	return err
-}
-
 // finish verifies that no further entry below end is selected. f may be nil.
 func (f *feedChecker) finish(ctx context.Context, end uint64) error {
 	if f == nil {
 		return nil
 	}
-	if err := f.cover(ctx, end); err != nil {
-		return err
-	}
 	return f.skipTo(ctx, end)
 }
 
-// skipTo verifies that no entry from f.next up to seq is selected. The checkpoint f.under must
-// cover those entries.
+// skipTo verifies that no entry from f.next up to seq is selected.
 func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
 	for ; f.next < seq; f.next = min(seq, f.covered) {
 		if err := f.load(ctx, seq); err != nil {
@@ -150,42 +122,47 @@ func (f *feedChecker) selects(r *tlog.Record) bool {
 	return len(f.prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.prefix)
 }
 
-// load makes f.records cover the entry f.next. The caller's next entry is seq.
-func (f *feedChecker) load(ctx context.Context, seq uint64) error {
+// load makes f.records cover the entry f.next. The ledger must have size entries, more than f.next.
+func (f *feedChecker) load(ctx context.Context, size uint64) error {
 	if f.next < f.covered {
 		return nil
 	}
-	to := f.under.Size
-	if f.end > f.next {
-		to = min(to, f.end)
-	}
-	var records []tlog.Record
-	covered, err := f.next, errNoStateProof
-	if f.ahead != nil {
-		var run recordRun
-		run, err = f.ahead.wait()
-		records, covered, f.ahead = run.records, run.next, nil
-	} else if seq-f.next > maxSkippedRecords && len(f.prefix) > 0 && !f.rows && !f.hasNoExtracts { // Extracts have no system records.
-		records, covered, err = f.c.states.proveChanges(ctx, string(f.prefix), f.next, to)
-		f.hasNoExtracts = errors.Is(err, errNoStateProof)
+	var run recordRun
+	q, err := f.c.answers.changesOf(ctx, string(f.prefix), f.next, f.rows || len(f.prefix) == 0 || f.ahead != nil)
+	if err == nil {
+		run, err = f.c.answers.runOf(ctx, q, size)
 	}
 	if errors.Is(err, errNoStateProof) {
-		records, covered, err = f.c.provenRun(ctx, string(f.prefix), f.under, f.next, to)
+		run, err = f.readBundles(ctx, size)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		f.records, f.covered, f.proven = run.records, run.next, run.proven
 	}
-	if f.records, f.covered = records, covered; covered > f.under.Size {
-		f.under = f.c.Pin()
+	return err
+}
+
+// readBundles returns the next run for load from the entry bundles.
+func (f *feedChecker) readBundles(ctx context.Context, size uint64) (run recordRun, err error) {
+	c, under := f.c, f.under
+	if size > under.Size {
+		if under, err = c.awaitCheckpoint(ctx, size); err != nil {
+			return run, err
+		}
 	}
-	if f.readsAhead && seq < covered && covered < to {
-		c, prefix, under := f.c, string(f.prefix), f.under
-		f.ahead = startPrefetch(ctx, func(ctx context.Context) (recordRun, error) {
-			records, next, err := c.provenRun(ctx, prefix, under, covered, to)
-			return recordRun{records, next}, err
-		})
+	to := under.Size
+	if f.under = under; f.end > f.next {
+		to = min(to, f.end)
 	}
-	return nil
+	if f.ahead != nil {
+		run, err = f.ahead.wait()
+	} else {
+		run, err = c.provenRun(ctx, under, f.next, to)
+	}
+	if f.ahead = nil; err == nil && f.readsAhead && run.next < to {
+		from := run.next
+		f.ahead = startPrefetch(ctx, func(ctx context.Context) (recordRun, error) { return c.provenRun(ctx, under, from, to) })
+	}
+	return run, err
 }
 
 func (f *feedChecker) advance() {
@@ -198,6 +175,9 @@ func (f *feedChecker) advance() {
 // checkpoint that was newest when it started, and to the client's own writes.
 func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func(*Entry) bool) error {
 	if _, err := c.startBoundedRead(ctx, o.Consistency); err != nil {
+		return err
+	}
+	if err := c.answers.listChanges(ctx, o, yield); !errors.Is(err, errNoStateProof) {
 		return err
 	}
 	begun, err := c.awaitCheckpoint(ctx, 0)

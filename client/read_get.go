@@ -31,8 +31,7 @@ func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*
 		return nil, err
 	}
 	// Inclusion is all there is to prove about an exact version. "Not found" always needs more.
-	triedInclusion := o.Version.isExact() || kp.wantsInclusion(ctx, o.InclusionOnly)
-	if triedInclusion {
+	if o.Version.isExact() || kp.wantsInclusion(ctx, o.InclusionOnly) {
 		if v, err := kp.getIncluded(ctx, key, o); !isNotFound(err) {
 			return v, err
 		}
@@ -41,14 +40,6 @@ func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*
 	switch {
 	case err != nil:
 		return nil, err
-	case s == nil && triedInclusion:
-		return nil, errLimitedAbsence
-	case s == nil:
-		v, err := kp.getIncluded(ctx, key, o)
-		if isNotFound(err) {
-			return nil, errLimitedAbsence
-		}
-		return v, err
 	case !isLive(s.record):
 		return nil, kp.c.absenceError(o.Version, s.record, s.proven)
 	}
@@ -84,64 +75,66 @@ type selection struct {
 	content content // verified if it has a value
 }
 
-// proveSelected proves which version of a key sel selects. It returns nil if the access key is
-// limited to inclusion proofs. If withValue is set, the result may include the value.
-func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (*selection, error) {
+// proveSelected proves which version of a key sel selects. If withValue is set, the result may include
+// the value.
+func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (s *selection, err error) {
 	own := kp.c.own.versionOf(key)
-	s := &selection{}
-	limited, err := kp.proveCurrent(ctx, func(usesExtracts bool) (err error) {
-		if usesExtracts {
-			found, err := kp.c.states.selectFromExtracts(ctx, key, sel, consistency, withValue)
-			s = cmp.Or(found, s)
-			return err
-		}
-		if sel == (Selector{}) || sel.before() > 0 {
-			r := stateproof.Request{Values: withValue, AsOf: sel.before()}
-			if found, err := kp.c.states.selectKeys(ctx, []string{key}, r, consistency); err == nil {
-				s = &found.selections[0]
-				return nil
-			} else if !errors.Is(err, errNoStateProof) {
-				return err
-			}
-		}
-		w := &versionWalk{c: kp.c, key: key, sel: sel, consistency: consistency, limit: 1}
-		if sel.isExact() {
-			w.sel = AsOfSeq(sel.seq)
-		}
-		var records []tlog.Record
-		if sel != (Selector{}) {
-			records, err = w.start(ctx)
-		} else {
-			var l *Latest
-			if l, err = kp.proveLatest(ctx, key, LatestOptions{Consistency: consistency}, withValue); err == nil {
-				*s = selection{l.Newest, Proven{Current, l.AsOf, l.Checkpoint}, l.content}
-				return nil
-			}
-			if isUnsealable(err) && localOf(ctx) == nil {
-				records, err = w.startWithoutSealing(ctx, err)
-			}
-		}
-		if s.proven = w.proven; len(records) > 0 && sel.canSelect(&records[0]) {
-			s.record = &records[0]
+	if err := kp.retryIfOutdated(func() error {
+		if s, err = kp.selectFromState(ctx, key, sel, consistency, withValue); errors.Is(err, errNoStateProof) {
+			s, err = kp.selectFromJSON(ctx, key, sel, consistency, withValue)
 		}
 		return err
-	})
-	if limited || err != nil {
-		return nil, err
+	}); err != nil {
+		return nil, proofRequestError("proving the key's versions", err)
+	}
+	if s.record != nil && !sel.canSelect(s.record) {
+		s.record = nil
 	}
 	return s, own.checkNotLost(sel, s.record)
 }
 
-// proveCurrent is like unlessLimited, for a proof about one key. It calls prove again if checking
-// the age of the state has turned up a newer checkpoint.
-func (kp *keyProver) proveCurrent(ctx context.Context, prove func(usesExtracts bool) error) (limited bool, err error) {
-	limited, err = kp.c.limit.unlessLimited(ctx, func() error {
-		return kp.retryIfOutdated(func() error { return kp.c.states.orWithExtracts(prove) })
-	})
-	if limited && localOf(ctx) != nil {
-		return false, errLimitedStaleness
+// selectFromState returns the newest version up to the point that sel names, or errNoStateProof.
+func (kp *keyProver) selectFromState(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (*selection, error) {
+	if sel.isByTime() {
+		s, err := kp.c.answers.ask(ctx, stateproof.Question{Kind: stateproof.AskKeys, Keys: []stateproof.KeyAt{{Key: key}},
+			Values: withValue, ByTime: true, Time: sel.time.UnixMicro()}, consistency)
+		if err != nil {
+			return nil, err
+		}
+		found, err := s.selectKey(key)
+		return &found, err
 	}
-	return limited, proofRequestError("proving the key's versions", err)
+	r := stateproof.Request{Values: withValue, AsOf: sel.before()}
+	if sel.isExact() {
+		r.AsOf = sel.seq + 1
+	}
+	found, err := kp.c.states.selectKeys(ctx, []string{key}, r, consistency)
+	if err != nil {
+		return nil, err
+	}
+	return &found.selections[0], nil
+}
+
+// selectFromJSON is like selectFromState with the JSON proofs.
+func (kp *keyProver) selectFromJSON(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (_ *selection, err error) {
+	w := &versionWalk{c: kp.c, key: key, sel: sel, consistency: consistency, limit: 1}
+	if sel.isExact() {
+		w.sel = AsOfSeq(sel.seq)
+	}
+	var records []tlog.Record
+	var l *Latest
+	if sel != (Selector{}) {
+		records, err = w.start(ctx)
+	} else if l, err = kp.proveLatest(ctx, key, LatestOptions{Consistency: consistency}, withValue); err == nil {
+		return &selection{l.Newest, Proven{Guarantee: Current, AsOf: l.AsOf, Checkpoint: l.Checkpoint}, l.content}, nil
+	} else if isUnsealable(err) && localOf(ctx) == nil {
+		records, err = w.startWithoutSealing(ctx, err)
+	}
+	s := &selection{proven: w.proven}
+	if len(records) > 0 {
+		s.record = &records[0]
+	}
+	return s, err
 }
 
 // retryIfOutdated calls read. If read fails because its checkpoint is too old, and the client has

@@ -25,4 +25,7 @@ type Proven struct {
 	AsOf uint64
 	// Checkpoint is the signed checkpoint that the proof leads to.
 	Checkpoint tlog.Checkpoint
+	// Signed indicates that a Current result rests on a signed answer: its entries are proven, but that they are
+	// complete and current is only signed by a member. See docs/guides/proofs.md#trust-model.
+	Signed bool
 }

@@ -15,8 +15,7 @@ func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOpt
 	if err != nil {
 		return err
 	}
-	triedInclusion := kp.wantsInclusion(ctx, o.InclusionOnly)
-	if triedInclusion {
+	if kp.wantsInclusion(ctx, o.InclusionOnly) {
 		if listed, err := kp.includedVersions(ctx, key, o, yield); listed || err != nil {
 			return err
 		}
@@ -30,20 +29,13 @@ func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOpt
 	}
 	own := kp.c.own.versionOf(key)
 	var records []tlog.Record
-	limited, err := kp.proveCurrent(ctx, func(bool) (err error) {
+	err = kp.retryIfOutdated(func() (err error) {
 		records, err = w.start(ctx)
 		return err
 	})
 	switch {
 	case err != nil:
-		return err
-	case limited && !triedInclusion:
-		if listed, err := kp.includedVersions(ctx, key, o, yield); listed || err != nil {
-			return err
-		}
-		fallthrough
-	case limited:
-		return errLimitedAbsence
+		return proofRequestError("proving the key's versions", err)
 	case o.Before != nil && (len(records) == 0 || *o.Before == 0):
 		return kp.checkWritten(ctx, key, o.Consistency)
 	case len(records) == 0:
@@ -58,7 +50,7 @@ func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOpt
 // checkWritten returns a proven "not found" error if the key has no version at all.
 func (kp *keyProver) checkWritten(ctx context.Context, key string, consistency Consistency) error {
 	s, err := kp.proveSelected(ctx, key, Selector{}, consistency, false)
-	if s != nil && err == nil && s.record == nil {
+	if err == nil && s.record == nil {
 		return kp.c.absenceError(Selector{}, nil, s.proven)
 	}
 	return err

@@ -45,6 +45,31 @@ func yieldRecords(records []tlog.Record, yield func(*Entry) bool) {
 	}
 }
 
+// checkedList yields the entries of proven records. If the records do not suffice, it reads list, which
+// must be limited to that many entries.
+func (c *Client) checkedList(ctx context.Context, records []tlog.Record, values bool, list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+	return listOf(func(yield func(*Entry) bool) error {
+		if !needsList(records, values) {
+			yieldRecords(records, yield)
+			return nil
+		}
+		left := records
+		for e, err := range list {
+			if err == nil {
+				err = c.checkEntry(ctx, e, &left[0], values)
+			}
+			if err != nil || !yield(e) {
+				return err
+			}
+			left = left[1:]
+		}
+		if len(left) > 0 {
+			return invalidProof("record", "list omits key %.100q", left[0].Key)
+		}
+		return nil
+	})
+}
+
 // checkEntry compares a listed entry with its proven record. wantValue indicates that values were
 // requested.
 func (c *Client) checkEntry(ctx context.Context, e *Entry, r *tlog.Record, wantValue bool) error {

@@ -18,6 +18,13 @@ func (kp *keyProver) getManyProven(ctx context.Context, keys []string, o GetOpti
 	if err != nil {
 		return nil, err
 	}
+	if o.Version.isByTime() {
+		if size, err := kp.c.answers.sizeAt(ctx, o.Version.time, o.Consistency); size > 0 {
+			o.Version = AsOfSeq(size - 1)
+		} else if err != nil && !errors.Is(err, errNoStateProof) {
+			return nil, err
+		}
+	}
 	if !o.Version.isByTime() && !kp.wantsInclusion(ctx, o.InclusionOnly) {
 		before := o.Version.before()
 		r := stateproof.Request{AsOf: before, WholeLedger: !o.Stale && (before == 0 || before > kp.c.Pin().Size)}

@@ -25,7 +25,6 @@ type queryProver struct {
 	reverse     bool
 	consistency Consistency
 	mayUseState bool // the result need not be an evidence file, and no state proof has been declined
-	isRepeated  bool // an extract was too old
 }
 
 // fetchFirst returns the first page, which covers at least atLeast entries, and its extension to
@@ -86,13 +85,13 @@ func (p *queryProver) fetchAgain(ctx context.Context, s *verify.IndexStatement, 
 		return nil, err
 	}
 	if next.Definition.ID != s.Definition.ID || s.Supplement.Exists && next.Supplement != s.Supplement {
-		return nil, p.redefinedError()
+		return nil, redefinedError(p.want.Index)
 	}
 	return next, nil
 }
 
-func (p *queryProver) redefinedError() error {
-	return fmt.Errorf("%w: index %s was created again or rebuilt during the query; repeat it", ErrUnprovable, p.want.Index)
+func redefinedError(index string) error {
+	return fmt.Errorf("%w: index %s was created again or rebuilt during the query; repeat it", ErrUnprovable, index)
 }
 
 // fetch returns a proof for p.want that covers at least atLeast entries. The caller must still
@@ -130,11 +129,7 @@ func (p *queryProver) fetchStatement(ctx context.Context, atLeast uint64) (*veri
 		}
 		p.mayUseState = false
 	}
-	a, err := p.c.do(ctx, &call{method: http.MethodGet, target: p.target(ctx, atLeast), limit: maxEvidenceBytes,
-		optional: []string{"supplement"}})
-	if IsCode(err, CodeNoRoute) {
-		return nil, fmt.Errorf("%w: the server is too old for indexes; upgrade it", ErrUnprovable)
-	}
+	a, err := p.c.do(ctx, &call{method: http.MethodGet, target: p.target(ctx, atLeast), limit: maxEvidenceBytes})
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +148,6 @@ func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
 		}
 	}
 	q.addFlag("extract", w.IsExtract)
-	q.addFlag("current", p.isRepeated && p.limit > 0)
 	q.addFlag("history", w.History)
 	q.addFlag("values", w.Values)
 	q.addFlag("supplement", true)
@@ -191,30 +185,16 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 	if err != nil {
 		return err
 	}
-	var late error // follows a result, so the query must not start again
-	err = c.states.orWithExtracts(func(usesExtracts bool) error {
-		hasBegun := false
-		err := c.answerQuery(ctx, name, &o, usesExtracts, func(e *Entry) bool {
-			hasBegun = true
-			return yield(e)
-		})
-		if hasBegun {
-			late, err = err, nil
-		}
+	if err := c.answers.query(ctx, name, &o, yield); !errors.Is(err, errNoStateProof) {
 		return err
-	})
-	return cmp.Or(late, err)
-}
-
-// answerQuery answers a query with one kind of proof.
-func (c *Client) answerQuery(ctx context.Context, name string, o *QueryOptions, usesExtracts bool, yield func(*Entry) bool) (err error) {
+	}
 	pageSize := cmp.Or(o.PageSize, defaultPageSize)
 	p := queryProver{c: c, limit: min(pageSize, cmp.Or(o.Limit, pageSize)), reverse: o.Reverse, consistency: o.Consistency, mayUseState: true,
-		want: evidence.IndexClaim{Index: name, Eq: o.Eq, From: o.From, To: o.To, History: o.History, Values: !o.KeysOnly, IsExtract: usesExtracts}}
+		want: evidence.IndexClaim{Index: name, Eq: o.Eq, From: o.From, To: o.To, History: o.History, Values: !o.KeysOnly}}
 	if o.AsOfSeq != nil {
 		p.want.Size = *o.AsOfSeq + 1
 	} else if !o.AsOfTime.IsZero() {
-		if p.want.Size, err = p.sizeAt(ctx, o); err != nil {
+		if p.want.Size, err = p.sizeAt(ctx, &o); err != nil {
 			return err
 		}
 		if p.want.Size == 0 {
@@ -222,10 +202,7 @@ func (c *Client) answerQuery(ctx context.Context, name string, o *QueryOptions, 
 			return nil
 		}
 	}
-	if usesExtracts {
-		return p.listFromExtracts(ctx, o, yield)
-	}
-	return p.listFromSegments(ctx, o, yield)
+	return p.listFromSegments(ctx, &o, yield)
 }
 
 // listFromSegments passes the results of all pages to yield, and reports the coverage.
@@ -277,9 +254,6 @@ func (p *queryProver) fetchCurrent(ctx context.Context) (s *verify.IndexStatemen
 
 // sizeAt returns the proven number of entries with a time at or before o.AsOfTime.
 func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error) {
-	if p.want.IsExtract {
-		return p.c.states.proveSizeAt(ctx, o.AsOfTime)
-	}
 	p.limit, p.want.Values = 1, false
 	_, x, err := p.fetchCurrent(ctx)
 	if err != nil {

@@ -19,6 +19,13 @@ func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield fu
 	if err != nil {
 		return err
 	}
+	if !o.AsOfTime.IsZero() {
+		if size, err := rp.c.answers.sizeAt(ctx, o.AsOfTime, o.Consistency); size > 0 {
+			o.AsOfSeq, o.AsOfTime = new(size-1), time.Time{}
+		} else if !errors.Is(err, errNoStateProof) {
+			return err
+		}
+	}
 	if o.AsOfTime.IsZero() {
 		if err := rp.c.states.listRange(ctx, &o, yield); !errors.Is(err, errNoStateProof) {
 			return err
@@ -43,7 +50,7 @@ func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield fu
 // only entries at or before that time count. It returns 0 if the range cannot contain any key.
 func (rp *rangeProver) provenSize(ctx context.Context, proof CompleteOptions, asOf time.Time) (uint64, error) {
 	proof.PageSize = 1
-	for p, err := range rp.c.verifyRange(ctx, proof, true) {
+	for p, err := range rp.c.verifyRange(ctx, proof, false) {
 		switch {
 		case err != nil:
 			return 0, err
@@ -60,7 +67,7 @@ func (rp *rangeProver) provenSize(ctx context.Context, proof CompleteOptions, as
 // same entries.
 func (rp *rangeProver) provenForward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
 	count := uint64(0)
-	for p, err := range rp.c.verifyRange(ctx, proof, true) {
+	for p, err := range rp.c.verifyRange(ctx, proof, false) {
 		if err != nil {
 			return err
 		}
@@ -94,27 +101,11 @@ func (p *Complete) takeLive() []tlog.Record {
 // entriesOf lists the entries that correspond to live. live holds the proven live records of a
 // range, as of the first asOf entries.
 func (rp *rangeProver) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
-	return listOf(func(yield func(*Entry) bool) error {
-		if !needsList(live, values) {
-			yieldRecords(live, yield)
-			return nil
-		}
-		last, left := asOf-1, live
-		list := RangeOptions{Start: string(live[0].Key), AsOfSeq: &last, Limit: uint64(len(live)), KeysOnly: !values}
-		for e, err := range rp.c.listRange(ctx, list) {
-			if err == nil {
-				err = rp.c.checkEntry(ctx, e, &left[0], values)
-			}
-			if err != nil || !yield(e) {
-				return err
-			}
-			left = left[1:]
-		}
-		if len(left) > 0 {
-			return invalidProof("record", "list omits key %.100q", left[0].Key)
-		}
-		return nil
-	})
+	list := RangeOptions{AsOfSeq: new(asOf - 1), Limit: uint64(len(live)), KeysOnly: !values}
+	if len(live) > 0 {
+		list.Start = string(live[0].Key)
+	}
+	return rp.c.checkedList(ctx, live, values, rp.c.listRange(ctx, list))
 }
 
 // maxBackwardBytes limits the values that provenBackward holds while it waits for their proof.
@@ -152,7 +143,7 @@ func (rp *rangeProver) provenBackward(ctx context.Context, o *RangeOptions, proo
 func (rp *rangeProver) yieldBackward(ctx context.Context, page []*Entry, proof CompleteOptions, values bool,
 	yield func(*Entry) bool) (more bool, _ error) {
 	left := page
-	for p, err := range rp.c.verifyRange(ctx, proof, true) {
+	for p, err := range rp.c.verifyRange(ctx, proof, false) {
 		if err != nil {
 			return false, err
 		}

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -24,7 +23,7 @@ type requestedOp struct {
 	condition Condition
 	isCheck   bool          // only the key of record is set
 	add       *requestedAdd // if set, acceptBalances completes record
-	// With a subject, record describes the plaintext, and readBack sets stored.
+	// With a subject, record describes the plaintext, and proveStored sets stored.
 	subject string
 	stored  *tlog.Record
 	// canInherit is set for a put that leaves its subject to the key, and isInherited once the server
@@ -63,7 +62,7 @@ func (op *requestedOp) checkLeaf(leaf merkle.Hash, seq uint64, at time.Time, pri
 }
 
 // checkReceipt checks that the receipt of a single operation matches the request and is new. An
-// operation with a subject must have been read back.
+// operation with a subject must have its stored record.
 func (wc *writeChecker) checkReceipt(ctx context.Context, w pendingWrite, op *requestedOp, r *Receipt) (err error) {
 	if r.Size != op.record.ValueSize {
 		return invalidProof("record", "receipt has size %d, want %d", r.Size, op.record.ValueSize)
@@ -128,24 +127,21 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	if err := checkSubject(request.Subject); err != nil {
 		return Receipt{}, err
 	}
-	if prove {
-		r.target += "?wait=checkpoint"
-	}
-	if !wc.c.verifiesReads() {
-		return wc.c.sendWrite(ctx, r, request.Key, prove)
-	}
-	since := wc.c.Pin().Size
-	if prove && since > 0 {
-		r.target, r.optional = r.target+"&since="+strconv.FormatUint(since, 10), []string{"since"}
+	if r.wantsPortable = prove; !wc.c.verifiesReads() {
+		sent := wc.c.shareWrite(ctx, r, request.Key, !prove)
+		return sent.receipt, sent.err
 	}
 	request.ContentType = inHeader(request.ContentType)
 	w, ops := wc.c.own.beginWrite(r.key, callersKey), []requestedOp{newRequestedOp(&request)}
 	if r.upload != nil {
 		r.upload.hashes = true
 	}
-	if err := wc.sendChecked(ctx, w, ops, r.upload == nil || r.upload.section != nil, func() (err error) {
-		out, err = wc.c.sendWrite(ctx, r, request.Key, prove)
-		return err
+	r.proofs = wc.modeFor(ctx, ops, prove && ops[0].dependsOnKey()) // The portable proof shows the entry.
+	var proofs *writeProofs
+	if err := wc.sendChecked(ctx, w, ops, r.upload == nil || r.upload.section != nil, func() error {
+		sent := wc.c.shareWrite(ctx, r, request.Key, true)
+		out, proofs = sent.receipt, sent.proofs
+		return sent.err
 	}); err != nil {
 		return Receipt{}, err
 	}
@@ -156,11 +152,11 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 		}
 	}
 	ops[0].isInherited = ops[0].canInherit && out.Encrypted
-	if err = wc.readBack(ctx, appendedFrom(out.Seq, ops)); err == nil {
+	if _, err = wc.proveStored(ctx, proofs, appendedFrom(out.Seq, ops), false); err == nil {
 		err = wc.checkReceipt(ctx, w, &ops[0], &out)
 	}
 	if err == nil && out.Proof != "" {
-		if err = wc.proveReceipt(ctx, &ops[0], &out, since, r.consistency); err != nil {
+		if err = wc.proveReceipt(ctx, &ops[0], &out, proofs); err != nil {
 			wc.c.own.forgetReceipt(out.Seq, out.Repeated)
 		}
 	}
@@ -174,9 +170,8 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	return out, nil
 }
 
-// proveReceipt verifies the proof in a receipt that matches op. consistency, if not empty, is the
-// receipt's proof between the size since and its checkpoint.
-func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *Receipt, since uint64, consistency []wireHash) error {
+// proveReceipt verifies the proof in a receipt that matches op.
+func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *Receipt, proofs *writeProofs) error {
 	p, _, err := parsePortable(out.Proof)
 	if err != nil {
 		return err
@@ -188,10 +183,10 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 	if e.Leaf != out.LeafHash {
 		return invalidProof("record", "receipt does not match the record of entry %d", out.Seq)
 	}
-	if hashes, err := verify.ParseHashes(consistency); err != nil {
+	if hashes, err := verify.ParseHashes(proofs.Consistency); err != nil {
 		return invalidProof("history", "%w", err)
 	} else if len(hashes) > 0 {
-		ctx = withConsistencyProof(ctx, since, e.Checkpoint.Size, hashes)
+		ctx = withConsistencyProof(ctx, proofs.view.pin, e.Checkpoint.Size, hashes)
 	}
 	if err := wc.c.acceptEvidence(ctx, e); err != nil {
 		return err
@@ -205,21 +200,22 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 		return err
 	}
 	out.Unproven = ""
-	out.Proven, err = wc.proveConditions(ctx, []requestedOp{*op}, out.Seq, e.Checkpoint, nil)
+	out.Proven, err = wc.proveConditions(ctx, []requestedOp{*op}, out.Seq, e.Checkpoint, proofs)
 	return err
 }
 
 // proveConditions proves that the conditions of ops held when their entries were appended at seq
 // first. A record does not contain its condition, so a proxy could otherwise remove it unnoticed.
-// The same holds for the amount of an add. before has the versions of dependentKeys, or is nil.
-func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, first uint64, under tlog.Checkpoint, before []selection) (_ Proven, err error) {
+// The same holds for the amount of an add. proofs must be verified.
+func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, first uint64, under tlog.Checkpoint, proofs *writeProofs) (_ Proven, err error) {
 	proven := Proven{Guarantee: Included, Checkpoint: under}
 	if wc.c.opts.InclusionOnly {
 		return proven, nil
 	}
-	if ok, err := wc.proveRangeChecks(ctx, ops, first); !ok || err != nil {
+	if proven.Signed, err = wc.proveRangeChecks(ctx, ops, first); err != nil {
 		return proven, err
 	}
+	before := proofs.selectBefore(dependentKeys(ops), first)
 	if before == nil {
 		if before, err = wc.proveDependentKeys(ctx, ops, first); err != nil {
 			return proven, err
@@ -238,7 +234,7 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 		if len(before) > 0 {
 			s, before = &before[0], before[1:]
 		} else if first > 0 {
-			if s, err = wc.c.versions.proveSelected(ctx, string(op.record.Key), AsOfSeq(first-1), Consistency{}, false); s == nil || err != nil {
+			if s, err = wc.c.versions.proveSelected(ctx, string(op.record.Key), AsOfSeq(first-1), Consistency{}, false); err != nil {
 				return Proven{Guarantee: Included, Checkpoint: under}, err
 			}
 		}
@@ -252,7 +248,7 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 				return proven, err
 			}
 		}
-		proven.Guarantee, proven.AsOf = Current, first
+		proven.Guarantee, proven.AsOf, proven.Signed = Current, first, proven.Signed || s.proven.Signed
 	}
 	return proven, nil
 }
@@ -286,45 +282,17 @@ func (wc *writeChecker) proveDependentKeys(ctx context.Context, ops []requestedO
 	return found.selections, err
 }
 
-// proveBatch proves that the entries from r.FirstSeq are those of the requested writes.
-func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp, r *BatchReceipt) error {
-	ops, end := withoutChecks(requested), r.FirstSeq+r.Count
-	batch := batchSpan{r.FirstSeq, end, dependentKeys(requested)}
-	span, err := wc.proveSpan(ctx, batch)
-	if err != nil {
-		return fmt.Errorf("proving the batch: %w", err)
+// proveBatch proves that the entries from r.FirstSeq are those of the requested writes. Without all, it
+// proves only those with a subject.
+func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp, r *BatchReceipt, proofs *writeProofs, all bool) error {
+	ops := appendedFrom(r.FirstSeq, requested)
+	under, err := wc.proveStored(ctx, proofs, ops, all)
+	for i := 0; all && i < len(ops) && err == nil; i++ {
+		stored := ops[i].stored
+		err = errors.Join(ops[i].checkLeaf(stored.LeafHash(), ops[i].seq, r.Time, stored.Principal), wc.c.own.checkPrincipal(stored.Principal, !r.Repeated))
 	}
-	records := span.recordsFrom(r.FirstSeq) // the proven records of the next operations
-	var inherited []appendedOp
-	bundles := !span.isForbidden
-	for i := 0; i < len(ops) && err == nil; i++ {
-		seq := r.FirstSeq + uint64(i)
-		if len(records) == 0 && bundles {
-			records, err = wc.c.records.provenRecords(ctx, span.under, seq, min(end, seq+maxRun))
-			bundles = !IsCode(err, CodeForbidden) // The access key may have prefixes.
-		}
-		if !bundles {
-			var e *Evidence
-			if e, err = wc.c.proveClaim(ctx, Claim{Key: string(ops[i].record.Key), Seq: &seq}, Consistency{}); err == nil {
-				records = []tlog.Record{e.Record}
-			}
-		}
-		if err == nil {
-			if _, subjectID := verify.DescribeValue(&records[0]); ops[i].canInherit && subjectID != "" {
-				ops[i].isInherited, ops[i].stored = true, new(records[0])
-				inherited = append(inherited, appendedOp{&ops[i], seq})
-			}
-			err = errors.Join(ops[i].checkLeaf(records[0].LeafHash(), seq, r.Time, records[0].Principal),
-				wc.c.own.checkPrincipal(records[0].Principal, !r.Repeated))
-			records = records[1:]
-		}
+	if all && err == nil {
+		r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under, proofs)
 	}
-	if err == nil {
-		err = wc.checkStoredValues(ctx, inherited, end)
-	}
-	if err != nil {
-		return fmt.Errorf("proving the batch: %w", err)
-	}
-	r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, span.under, span.selectBefore(batch))
 	return err
 }

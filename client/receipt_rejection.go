@@ -89,14 +89,13 @@ func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []req
 }
 
 // proveRejection proves that a state of op's key justifies rejection, and records that state in it.
-// It leaves rejection unproven if the access key is limited to inclusion proofs.
 func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op *requestedOp, since uint64) error {
 	if op.isRangeCheck() {
 		return wc.proveRangeRejection(ctx, rejection, op)
 	}
 	key := string(op.record.Key)
 	s, err := wc.c.versions.proveSelected(ctx, key, Selector{}, Consistency{}, false)
-	if s == nil || err != nil {
+	if err != nil {
 		return err
 	}
 	state := s.record
@@ -113,12 +112,9 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 		if since == 0 || state == nil || state.Seq < since {
 			return &ProofError{Step: "record", Err: errRejectionOutdated}
 		}
-		if op.add != nil || wc.c.states.usesExtracts() { // A walk has no values, and reveals neighboring keys.
-			seq := state.Seq - 1
-			if op.add != nil { // Skip to the version that the server names.
-				seq = min(seq, max(rejection.Seq, since-1))
-			}
-			if s, err = wc.c.versions.proveSelected(ctx, key, AsOfSeq(seq), Consistency{}, false); s == nil || err != nil {
+		if op.add != nil { // Skip to the version that the server names.
+			seq := min(state.Seq-1, max(rejection.Seq, since-1))
+			if s, err = wc.c.versions.proveSelected(ctx, key, AsOfSeq(seq), Consistency{}, false); err != nil {
 				return err
 			}
 			state = s.record

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
@@ -28,16 +27,13 @@ const (
 	// therefore also sent alone after patienceFactor times the usual duration, within these bounds.
 	patienceFactor           = 4
 	minPatience, maxPatience = 250 * time.Millisecond, time.Second
-	// sharePause is how long calls are sent alone after a node did not support a shared request.
-	sharePause = time.Minute
 )
 
-// sharing holds a sharer for each kind of plain call, and for the proofs of batches.
+// sharing holds a sharer for each kind of plain read and of write.
 type sharing struct {
-	gets, staleGets sharer[string, *Value]
-	txReads         sharer[[]string, *Values]
-	writes, batches sharer[*sharedWrite, writeResult]
-	spans           sharer[batchSpan, *provenSpan]
+	gets, staleGets         sharer[string, *Value]
+	txReads                 sharer[[]string, *Values]
+	writes, batches, proven writeSharer
 }
 
 // canShare reports whether a call may use a request that lacks the values of ctx.
@@ -74,8 +70,6 @@ type sharer[In, Out any] struct {
 	inFlight int
 	isBursty bool                    // gathers is set, and the last request that started from next had several calls
 	next     *sharedRequest[In, Out] // accepts more calls; may be nil
-	// pausedUntil is zero unless a node has not supported a shared request.
-	pausedUntil time.Time
 }
 
 // A sharedSender sends one request, and returns one result per call. If a request of several calls
@@ -169,7 +163,7 @@ func (s *sharer[In, Out]) patience(r *sharedRequest[In, Out]) time.Duration {
 func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sharedSender[In, Out]) (*sharedRequest[In, Out], int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.inFlight < maxUnsharedRequests && s.next == nil && !s.isBursty || ctx.Err() != nil || !s.pausedUntil.IsZero() && time.Now().Before(s.pausedUntil) {
+	if s.inFlight < maxUnsharedRequests && s.next == nil && !s.isBursty || ctx.Err() != nil {
 		s.inFlight++
 		return nil, 0
 	}
@@ -235,10 +229,6 @@ func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], wa
 	defer time.AfterFunc(s.patience(r), func() { close(r.overdue) }).Stop()
 	if results, err := s.sendTimed(ctx, r.calls, send); err == nil {
 		r.results = results
-	} else if IsCode(err, CodeNoRoute, codeMediaType) || errors.Is(err, errNoListedBatches) {
-		s.mu.Lock()
-		s.pausedUntil = time.Now().Add(sharePause)
-		s.mu.Unlock()
 	}
 	close(r.done)
 	s.finish()

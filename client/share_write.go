@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,8 +22,7 @@ import (
 // maxSharedOps limits the operations of a batch in a list.
 const maxSharedOps = 16
 
-// errNoListedBatches indicates that a node accepts only puts and deletes in a list.
-var errNoListedBatches = errors.New("client: the node does not support batches in a list of writes")
+type writeSharer = sharer[*sharedWrite, writeResult]
 
 var writeListHeader = map[string]string{"Content-Type": listwire.WritesMediaType}
 
@@ -40,6 +41,7 @@ type sharedWrite struct {
 type writeResult struct {
 	receipt  Receipt // of a put or delete
 	document []byte  // the receipt of a batch
+	proofs   *writeProofs
 	err      error
 	isFinal  bool
 }
@@ -49,17 +51,17 @@ func (r writeResult) isRejection() bool {
 	return r.err != nil && !errors.As(r.err, new(*OutcomeUnknownError))
 }
 
-// sendWrite sends r, which is a put or delete of key.
-func (c *Client) sendWrite(ctx context.Context, r *call, key string, prove bool) (Receipt, error) {
-	result := c.shareWrite(ctx, &c.sharing.writes, r, key, !prove)
-	return result.receipt, result.err
-}
-
-// shareWrite sends r, together with other writes of s if it is eligible and small.
-func (c *Client) shareWrite(ctx context.Context, s *sharer[*sharedWrite, writeResult], r *call, key string, isEligible bool) writeResult {
+// shareWrite sends r, which is a batch or a write of key, together with others if it is eligible and small.
+func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible bool) writeResult {
 	size := len(key) + len(r.body) + len(r.key) + len(r.header["Content-Type"])
 	if !isEligible || size > maxSharedValueBytes || !r.isListable() || !c.canShare(ctx) || r.checkSendable(ctx) != nil {
 		return c.sendUnlisted(ctx, r)
+	}
+	s := &c.sharing.writes
+	if r.wantsPortable || r.proofs > proveEncrypted { // Other writes must not wait for a checkpoint.
+		s = &c.sharing.proven
+	} else if r.listedKind() == listwire.Batch {
+		s = &c.sharing.batches
 	}
 	w := &sharedWrite{ctx: ctx, call: r, key: key}
 	result, err := s.do(ctx, w, size, c.sendWrites)
@@ -81,15 +83,27 @@ func (c *Client) shareWrite(ctx context.Context, s *sharer[*sharedWrite, writeRe
 
 // sendUnlisted sends a write in a request of its own.
 func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
-	if r.listedKind() != listwire.Batch {
-		receipt, err := c.sendWriteAlone(ctx, r)
-		return writeResult{receipt: receipt, err: err, isFinal: true}
-	}
+	out := writeResult{proofs: c.requestProofs(r), isFinal: true}
+	r.limit = cmp.Or(r.limit, maxProofPageBytes)
 	a, err := c.do(ctx, r)
-	if err != nil {
-		return writeResult{err: err, isFinal: true}
+	if err != nil && r.header["X-Scribe-Subject"] != "" {
+		err = explainNoErasure(err)
 	}
-	return writeResult{document: a.body, isFinal: true}
+	if out.err = err; err != nil {
+		return out
+	}
+	w := struct {
+		wireReceipt
+		*writeProofs
+	}{writeProofs: out.proofs}
+	if json.Unmarshal(a.body, &w) != nil {
+		w.Seq = nil
+	}
+	if out.document = a.body; r.listedKind() != listwire.Batch {
+		out.receipt, err = w.toReceipt(r.target)
+		out.err = r.outcomeUnknown(err)
+	}
+	return out
 }
 
 func (r *call) listedKind() listwire.Kind {
@@ -118,38 +132,35 @@ func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]write
 		results[0] = c.sendUnlisted(ctx, &own)
 		return results, nil
 	}
-	var body []byte
+	list := &call{method: http.MethodPost, target: streamPath, header: writeListHeader, change: true, once: true, limit: maxProofPageBytes}
 	sent := make([]int, 0, len(writes)) // indexes into writes
 	for i, w := range writes {
-		if longer, ok := c.appendWrite(body, w); ok {
-			body, sent = longer, append(sent, i)
+		if c.appendWrite(list, w) {
+			sent = append(sent, i)
 		}
 	}
 	if len(sent) == 0 {
 		return results, nil
 	}
-	a, err := c.do(ctx, &call{method: http.MethodPost, target: streamPath, header: writeListHeader, body: body,
-		change: true, once: true, limit: listwire.MaxWritesBytes})
+	proofs := c.requestProofs(list)
+	a, err := c.do(ctx, list)
 	if err != nil {
 		if !errors.As(err, new(*OutcomeUnknownError)) {
 			for _, i := range sent {
 				writes[i].setNotApplied()
 			}
 		}
-		if IsCode(err, CodeBadRequest) && writes[0].call.listedKind() == listwire.Batch {
-			return nil, errNoListedBatches
-		}
 		return nil, err
 	}
-	return results, a.parseWriteResults(writes, sent, results)
+	return results, a.parseWriteResults(writes, sent, results, proofs)
 }
 
 // appendWrite appends w to a list, unless its caller has given up.
-func (d *dispatcher) appendWrite(list []byte, w *sharedWrite) (_ []byte, ok bool) {
+func (d *dispatcher) appendWrite(list *call, w *sharedWrite) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.isOver || w.ctx.Err() != nil {
-		return nil, false
+		return false
 	}
 	w.maybeApplied = true
 	r := w.call
@@ -164,7 +175,10 @@ func (d *dispatcher) appendWrite(list []byte, w *sharedWrite) (_ []byte, ok bool
 			item.Headers[i] = r.header[name]
 		}
 	}
-	return listwire.AppendWrite(list, &item), true
+	if list.body, list.proofs = listwire.AppendWrite(list.body, &item), max(list.proofs, r.proofs); r.wantsPortable {
+		list.wantsPortable, list.proofs = true, max(list.proofs, proveEntries) // The answer has the consistency proof.
+	}
+	return true
 }
 
 func (w *sharedWrite) setNotApplied() {
@@ -174,14 +188,26 @@ func (w *sharedWrite) setNotApplied() {
 }
 
 // parseWriteResults sets the results of the writes whose indexes are in sent.
-func (a *response) parseWriteResults(writes []*sharedWrite, sent []int, results []writeResult) error {
+func (a *response) parseWriteResults(writes []*sharedWrite, sent []int, results []writeResult, proofs *writeProofs) error {
 	if a.header.Get("Content-Type") != listwire.WritesMediaType {
 		return errors.New("the response is not a list of results")
 	}
-	n := 0
-	err := listwire.DecodeResults(a.body, func(r *listwire.Result) error {
-		if n++; n <= len(sent) {
-			results[sent[n-1]] = a.toWriteResult(writes[sent[n-1]].call, r)
+	var attached listwire.Proofs
+	body, n := a.body, 0
+	if proofs.mode != proveNothing {
+		attached, body = listwire.CutProofs(body)
+		proofs.Answer, proofs.State = attached.Answer, attached.State
+	}
+	err := listwire.DecodeResults(body, func(r *listwire.Result) error {
+		if n++; n > len(sent) {
+			return nil
+		}
+		request, out := writes[sent[n-1]].call, &results[sent[n-1]]
+		if *out = a.toWriteResult(request, r); r.Status == 0 && len(attached.Portable) > 0 {
+			out.receipt.Proof, attached.Portable = attached.Portable[0], attached.Portable[1:]
+		}
+		if out.proofs = proofs; r.Status == 0 && request.wantsPortable && out.receipt.Proof == "" {
+			out.isFinal = false // Its own request returns the proof, or the reason.
 		}
 		return nil
 	})

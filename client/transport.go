@@ -57,8 +57,10 @@ type call struct {
 
 	hasGeneratedKeys bool // the client generated the idempotency key, or those in the body; needs header
 
-	// consistency receives the consistency proof in the receipt of a single write.
-	consistency []wireHash
+	// A write asks for these proofs with params, which follow the target; see requestProofs.
+	proofs        proofMode
+	wantsPortable bool
+	params        string
 
 	upload *upload // replaces body if set
 }
@@ -71,6 +73,10 @@ type response struct {
 	body     []byte
 	unread   io.ReadCloser // replaces body if call.unread is set
 }
+
+// maxDeclinedRounds is how often a round is repeated without a wait because a node could not sign. Behind a
+// load balancer, the next attempt can reach one that can.
+const maxDeclinedRounds = 32
 
 // do sends a call until an endpoint returns a final response or the rounds are exhausted. A final
 // response is a 2xx or an *Error.
@@ -90,8 +96,9 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	maybeApplied := false         // an attempt may have been applied
 	failedHandshakes := uint32(0) // endpoints whose TLS handshake failed in this round
 	rounds := uint32(d.opts.Rounds)
-	var limited time.Duration // total wait imposed by rate limits
-	var hanging []string      // endpoints that this call has abandoned; never all of them
+	var limited time.Duration       // total wait imposed by rate limits
+	var hanging []string            // endpoints that this call has abandoned; never all of them
+	isDeclined, repeats := false, 0 // a node could not sign in this round; the rounds repeated for that
 	var err, serverErr error
 	for attempt := uint32(0); attempt < rounds*n; attempt++ {
 		if attempt > 0 && attempt%n == 0 {
@@ -111,6 +118,10 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 				limited += asked
 				rounds++
 			}
+			if isDeclined && repeats < maxDeclinedRounds {
+				wait, rounds, repeats = 0, rounds+1, repeats+1
+			}
+			isDeclined = false
 			if waitErr := d.opts.Sleep(ctx, wait); waitErr != nil {
 				err = fmt.Errorf("client: %w, after %w", waitErr, err)
 				break
@@ -169,7 +180,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		case errors.Is(err, errUnfit):
 			err = cmp.Or(serverErr, err)
 		case errors.As(err, new(*Error)):
-			serverErr = err
+			serverErr, isDeclined = err, isDeclined || IsCode(err, CodeCannotSign)
 		case isDial(err) && serverErr != nil:
 			err = serverErr // A node's response is more informative than a dial error.
 		}
@@ -215,7 +226,7 @@ func (d *dispatcher) classifyFailure(ctx context.Context, err error) (again, may
 		case http.StatusBadGateway, http.StatusGatewayTimeout: // from a cold read or a proxy
 			return true, !e.notApplied()
 		}
-		return false, e.Status >= 500 && !e.notApplied()
+		return e.Code == CodeCannotSign, e.Status >= 500 && !e.notApplied()
 	}
 	if errors.Is(err, ErrClosed) {
 		return false, false

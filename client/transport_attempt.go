@@ -44,7 +44,7 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if r.body != nil {
 		body = bytes.NewReader(r.body)
 	}
-	req, err := http.NewRequestWithContext(ctx, r.method, endpoint+r.target, body)
+	req, err := http.NewRequestWithContext(ctx, r.method, endpoint+r.target+r.params, body)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
@@ -129,6 +129,9 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 	}
 	if (a.status < 200 || a.status > 299) && a.status != r.status {
 		a.body = d.withoutKey(a.body, resp.Request)
+		if a.status == http.StatusBadRequest && strings.HasPrefix(a.header.Get("X-Scribe-Ignored"), "prove") {
+			return nil, fmt.Errorf("%w: %w", errOlderNode, problemOf(a))
+		}
 		return nil, r.rejectStrayStatement(problemOf(a))
 	}
 	return a, nil

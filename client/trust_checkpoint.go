@@ -56,7 +56,7 @@ func (c *Client) CurrentCheckpoint(ctx context.Context) (SignedCheckpoint, error
 }
 
 // currentCheckpoint asks for a checkpoint of everything that is committed, accepts it, and returns
-// the pin. Servers below feature level 5 may return a checkpoint that is up to a second old.
+// the pin.
 func (c *Client) currentCheckpoint(ctx context.Context) (tlog.Checkpoint, error) {
 	note, err := c.fetchCurrentNote(ctx)
 	if err == nil {

@@ -22,10 +22,10 @@ type ownWrites struct {
 	hasKey    bool            // Options.Key is set
 
 	mu sync.Mutex // guards the fields below
-	// The knowledge applies to a ledger with one of these origins, during one era of the history.
+	// The knowledge applies to a ledger with one of these origins, until the pin is replaced.
 	// A failover or a restore changes the origin, and may reassign seqs.
 	origins []string
-	era     uint64
+	resets  uint64
 
 	principal string                    // the proven name of Options.Key; empty if it is not known
 	size      uint64                    // one more than the greatest seq in a receipt
@@ -61,9 +61,9 @@ func (m *recentMap[K, V]) delete(key K) {
 func (own *ownWrites) locked(f func()) {
 	own.mu.Lock()
 	defer own.mu.Unlock()
-	pin, era := own.history.currentPin()
-	if own.era != era || pin.Origin != "" && !slices.Contains(own.origins, pin.Origin) {
-		own.era, own.origins, own.principal, own.size, own.newest = era, nil, "", 0, time.Time{}
+	pin, _ := own.history.currentPin()
+	if resets := own.history.resets.Load(); own.resets != resets || pin.Origin != "" && !slices.Contains(own.origins, pin.Origin) {
+		own.resets, own.origins, own.principal, own.size, own.newest = resets, nil, "", 0, time.Time{}
 		own.bySeq, own.byKey, own.unsettled = recentMap[uint64, string]{}, recentMap[string, uint64]{}, recentMap[string, uint64]{}
 	}
 	if pin.Origin != "" {

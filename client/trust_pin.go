@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -22,6 +23,7 @@ type history struct {
 	accepted map[string]tlog.Checkpoint // by note; each is the pin or a prefix of it
 	era      uint64                     // incremented when the pin is replaced or the trusted keys change
 	times    []provenTime
+	resets   atomic.Uint64 // incremented when the pin is replaced
 }
 
 // Pin returns the newest checkpoint accepted so far, or the zero value. Passing it to a later
@@ -58,6 +60,7 @@ func (h *history) reset(pin sign.Signed) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.pin, h.note, h.times = pin.Checkpoint, pin.Note, nil
+	h.resets.Add(1)
 	h.startEra()
 }
 

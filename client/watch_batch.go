@@ -101,11 +101,6 @@ func (w *watch) handleBatch(ctx context.Context, entries []*Entry) (more bool, e
 // unchanged, so that the event can be checked again.
 func (f *feedChecker) checkBatch(ctx context.Context, entries []*Entry, end uint64) (err error) {
 	next := *f
-	if end > next.under.Size {
-		if next.under, err = f.c.awaitCheckpoint(ctx, end); err != nil {
-			return err
-		}
-	}
 	for _, e := range entries {
 		if err := next.check(ctx, e); err != nil {
 			return err

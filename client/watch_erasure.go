@@ -65,7 +65,7 @@ func (f *feedChecker) checkErasure(ctx context.Context, claimed Erasure, status 
 	return Erasure{id.String(), s.Erased, seq, time.UnixMicro(r.Time).UTC(), position.After(seq, r.LeafHash()).String()}, nil
 }
 
-// checkErasureByReceipt is for a status that an extract has skipped. The receipt proves the erasure, but
+// checkErasureByReceipt is for a status that a signed answer has skipped. The receipt proves the erasure, but
 // not its seq and time.
 func (f *feedChecker) checkErasureByReceipt(ctx context.Context, e Erasure) (Erasure, error) {
 	receipt, err := f.c.fetchErasureReceipt(ctx, e.SubjectID)

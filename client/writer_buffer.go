@@ -165,7 +165,7 @@ func (b *writeBuffer) checkOutcomes(ctx context.Context, outcomes []Written) err
 			appended = append(appended, appendedOp{&b.requested[i], outcomes[i].Receipt.Seq})
 		}
 	}
-	if err := b.c.writes.readBack(ctx, appended); err != nil {
+	if _, err := b.c.writes.proveStored(ctx, new(writeProofs), appended, false); err != nil {
 		return proofRequestError("proving the operations", err)
 	}
 	for i := range outcomes {

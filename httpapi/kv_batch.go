@@ -56,7 +56,7 @@ func (h kvHandler) writeBatch(c *call) error {
 	}
 	if len(cmd.Ops) == 0 {
 		c.resp.out = strconv.AppendUint(append(c.resp.out[:0], `{"count":0,"tree_size":`...), rc.FirstSeq, 10)
-		c.resp.sendJSON(http.StatusOK, c.appendWriteProof(append(c.resp.out, "}\n"...), &wait, cmd, &rc))
+		c.resp.sendJSON(http.StatusOK, append(c.resp.out, "}\n"...))
 		return nil
 	}
 	if c.resp.out, err = c.appendBatchReceipt(c.resp.out[:0], cmd, &rc); err != nil {

@@ -19,6 +19,7 @@ type printer struct {
 	stdout, stderr io.Writer
 	isTerminal     func(any) bool
 	json           bool // set by --json
+	hasNotedSigned bool
 }
 
 // printResult prints doc as JSON if --json is set, and otherwise prints the formatted line.

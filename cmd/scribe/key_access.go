@@ -334,7 +334,7 @@ func (kc *keyListCmd) printFrozenUse(list client.KeyList) {
 func (p *printer) printNeededRotations(keys []client.AccessKey) {
 	for _, k := range keys {
 		if k.NeedsRotation {
-			fmt.Fprintf(p.stderr, "note: clients of %[1]s still accept proofs of inclusion only; run scribe key rotate %[1]s\n", humanize.Key(k.Name))
+			fmt.Fprintf(p.stderr, "note: older clients of %[1]s still accept proofs of inclusion only; run scribe key rotate %[1]s\n", humanize.Key(k.Name))
 		}
 	}
 }

@@ -106,9 +106,7 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
-	if gc.seq == "" && !gc.inclusion {
-		gc.out.noteDowngrade(v.Proven)
-	}
+	gc.out.noteSigned(v.Proven)
 	if gc.out.json {
 		return gc.printVersion(args[0], v, gc.output)
 	}
@@ -218,13 +216,10 @@ func (gc *getCmd) printMany(ctx context.Context, c *client.Client, keys []string
 	if got.AsOf > 0 {
 		doc.AsOfSeq = new(got.AsOf - 1)
 	}
-	noteDowngrade, missing := !gc.inclusion, missingValues(0)
+	missing := missingValues(0)
 	for i, v := range got.Values {
-		if v != nil && noteDowngrade {
-			gc.out.noteDowngrade(v.Proven)
-			noteDowngrade = false
-		}
 		if v != nil {
+			gc.out.noteSigned(v.Proven)
 			doc.Entries[i] = toValueJSON(keys[i], v)
 			doc.Entries[i].setValue(v.Data)
 			missing.add(v.KeyMissing, v.Lost)

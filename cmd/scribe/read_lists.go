@@ -67,21 +67,8 @@ func (hc *historyCmd) run(ctx context.Context, c *client.Client, args []string) 
 	if err := hc.trust.apply(hc.env, hc.exit, c); err != nil {
 		return err
 	}
-	var proven client.Proven
-	if err := hc.out.printEntries(func(yield func(*client.Entry, error) bool) {
-		for e, err := range c.History(ctx, args[0], hc.opts) {
-			if err == nil {
-				proven = e.Proven
-			}
-			if !yield(e, err) {
-				return
-			}
-		}
-	}); err != nil {
+	if err := hc.out.printEntries(c.History(ctx, args[0], hc.opts)); err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-	}
-	if !hc.opts.InclusionOnly {
-		hc.out.noteDowngrade(proven)
 	}
 	return nil
 }
@@ -213,12 +200,12 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 		if err != nil {
 			return err
 		}
-		if header {
+		if pr.noteSigned(e.Proven); header {
 			fmt.Fprintf(out, "%10s  %-27s  %-7s  %12s  %s\n", "SEQ", "TIME", "OP", "BYTES", "KEY")
 			header = false
 		}
 		if pr.json {
-			err = encode.Encode(e)
+			err = encode.Encode(listedEntry{e})
 		} else {
 			_, err = io.WriteString(out, entryRow(e))
 		}

@@ -18,6 +18,7 @@ import (
 type trustFlags struct {
 	keys          []string
 	policy, state string
+	acceptsSigned bool
 }
 
 func (t *trustFlags) addFlags(cmd *cobra.Command) {
@@ -25,6 +26,7 @@ func (t *trustFlags) addFlags(cmd *cobra.Command) {
 	f.StringArrayVar(&t.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
 	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
 	f.StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
+	f.BoolVar(&t.acceptsSigned, "signed-answers", false, "accept a signature that a result is complete, as an access key with prefixes does")
 }
 
 // apply configures the client to verify responses as the flags require. The client keeps the state
@@ -68,6 +70,9 @@ func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Cli
 	}
 	if err := c.SetVerifiers(keys...); err != nil {
 		return err
+	}
+	if t.acceptsSigned {
+		c.AcceptSignedAnswers()
 	}
 	if policy != nil {
 		c.SetPolicy(policy)

@@ -39,11 +39,12 @@ func checkProven(r client.Receipt, idempotencyKey string) error {
 
 // provenJSON is the JSON form of client.Proven.
 type provenJSON struct {
-	Guarantee client.Guarantee `json:"guarantee"`
-	AsOf      *uint64          `json:"as_of,omitempty"`
-	Origin    string           `json:"origin"`
-	Size      uint64           `json:"tree_size"`
-	Root      string           `json:"root"`
+	Guarantee    client.Guarantee `json:"guarantee"`
+	AsOf         *uint64          `json:"as_of,omitempty"`
+	Origin       string           `json:"origin"`
+	Size         uint64           `json:"tree_size"`
+	Root         string           `json:"root"`
+	Completeness string           `json:"completeness,omitempty"` // of a current result
 }
 
 // toProvenJSON returns nil for an unverified result.
@@ -53,17 +54,38 @@ func toProvenJSON(p client.Proven) *provenJSON {
 	}
 	out := &provenJSON{Guarantee: p.Guarantee, Origin: p.Checkpoint.Origin, Size: p.Checkpoint.Size, Root: p.Checkpoint.Root.String()}
 	if p.Guarantee == client.Current {
-		out.AsOf = &p.AsOf
+		out.AsOf, out.Completeness = &p.AsOf, completenessOf(p.Signed)
 	}
 	return out
 }
 
-// noteDowngrade warns if a result that should be current is proven by inclusion only.
-func (pr *printer) noteDowngrade(p client.Proven) {
-	if p.Guarantee == client.Included {
-		fmt.Fprintln(pr.stderr, "scribe: the access key has prefixes, so only inclusion is proven, not that the result is current; "+
-			"use --inclusion-only to accept that, or an access key added with --neighbor-proofs")
+// completenessOf names what shows that a result is complete and current.
+func completenessOf(isSigned bool) string {
+	if isSigned {
+		return "signed"
 	}
+	return "proven"
+}
+
+const signedNote = "each entry is proven; that the result is complete and current is signed by a member"
+
+// noteSigned tells a person, once, that results rest on signed answers. Programs get a JSON field.
+func (pr *printer) noteSigned(p client.Proven) {
+	if p.Signed && !pr.hasNotedSigned && !pr.json && pr.isTerminal(pr.stderr) {
+		pr.hasNotedSigned = true
+		fmt.Fprintln(pr.stderr, "scribe: "+signedNote)
+	}
+}
+
+// listedEntry is the JSON form of an entry in a list. It states whether the list rests on a signed answer.
+type listedEntry struct{ *client.Entry }
+
+func (e listedEntry) MarshalJSON() ([]byte, error) {
+	doc, err := e.Entry.MarshalJSON()
+	if err != nil || !e.Proven.Signed {
+		return doc, err
+	}
+	return append(doc[:len(doc)-1], `,"completeness":"signed"}`...), nil
 }
 
 // noteRepeated warns if a receipt is for an entry that was known before the write was sent.

@@ -42,16 +42,17 @@ func isRangeProof(cmd *cobra.Command) bool {
 
 // extentJSON describes which entries a result covers, and what it was checked against.
 type extentJSON struct {
-	Verified bool   `json:"verified"`
-	AsOf     uint64 `json:"as_of"`
-	TreeSize uint64 `json:"tree_size"`
-	Root     string `json:"root"`
-	Pinned   bool   `json:"pinned"`
-	Signed   bool   `json:"signed"`
+	Verified     bool   `json:"verified"`
+	AsOf         uint64 `json:"as_of"`
+	TreeSize     uint64 `json:"tree_size"`
+	Root         string `json:"root"`
+	Pinned       bool   `json:"pinned"`
+	Signed       bool   `json:"signed"` // the checkpoint
+	Completeness string `json:"completeness"`
 }
 
-func (vc *verifyCmd) extentOf(asOf uint64, under tlog.Checkpoint) extentJSON {
-	return extentJSON{true, asOf, under.Size, under.Root.String(), vc.trust.pinned, vc.trust.keyed}
+func (vc *verifyCmd) extentOf(asOf uint64, under tlog.Checkpoint, isSigned bool) extentJSON {
+	return extentJSON{true, asOf, under.Size, under.Root.String(), vc.trust.pinned, vc.trust.keyed, completenessOf(isSigned)}
 }
 
 // printConclusion prints the last line: the finding and its extent, or doc as JSON.
@@ -62,6 +63,9 @@ func (vc *verifyCmd) printConclusion(finding string, x extentJSON, doc any) erro
 	where := fmt.Sprintf("in the ledger of %d entries", x.TreeSize)
 	if x.AsOf < x.TreeSize {
 		where = fmt.Sprintf("among the first %d of the ledger's %d entries", x.AsOf, x.TreeSize)
+	}
+	if x.Completeness == completenessOf(true) {
+		where += " (" + signedNote + ")"
 	}
 	_, err := fmt.Fprintf(vc.out.stdout, "%s: %s %s, root %s\n", vc.describeVerdict(x.Pinned || x.Signed), finding, where, x.Root)
 	return err
@@ -107,7 +111,7 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 		version.Seq, version.Written = &r.Seq, newRecordJSON(r)
 		finding = fmt.Sprintf("entry %d, a %s, is the newest version of %s", r.Seq, r.Op, humanize.Key(key))
 	}
-	x := vc.extentOf(l.AsOf, l.Checkpoint)
+	x := vc.extentOf(l.AsOf, l.Checkpoint, l.Signed)
 	return vc.printConclusion(finding, x, struct {
 		versionJSON
 		Found        bool `json:"found"`
@@ -145,7 +149,7 @@ func (vc *verifyCmd) listRange(ctx context.Context, c *client.Client) error {
 			return err
 		}
 		sum.Live, sum.Deleted = sum.Live+live, sum.Deleted+len(p.Newest)-live
-		sum.extentJSON = vc.extentOf(p.AsOf, p.Checkpoint)
+		sum.extentJSON = vc.extentOf(p.AsOf, p.Checkpoint, p.Signed)
 	}
 	if !sum.Verified {
 		return errEmptyRange

@@ -115,8 +115,8 @@ func (p *Proofs) Append(b []byte) []byte {
 	return b
 }
 
-// CutProofs decodes the Proofs at the start of b, and returns the rest. It reports whether they are well-formed.
-func CutProofs(b []byte) (p Proofs, rest []byte, ok bool) {
+// CutProofs decodes the Proofs at the start of b, and returns the rest, which is empty if they are malformed.
+func CutProofs(b []byte) (p Proofs, rest []byte) {
 	d := &decoder{wire.NewDecoder(b)}
 	p.Answer, p.State = d.bytes(), d.bytes()
 	n := d.Uvarint()
@@ -124,7 +124,7 @@ func CutProofs(b []byte) (p Proofs, rest []byte, ok bool) {
 		p.Portable = append(p.Portable, string(d.bytes()))
 	}
 	if d.Failed() {
-		return Proofs{}, nil, false
+		return Proofs{}, nil
 	}
-	return p, b[d.Offset():], true
+	return p, b[d.Offset():]
 }

@@ -10,6 +10,9 @@
 // A [Proof] is only a claim. A [State] holds verified leaves, and each of its methods returns an
 // error unless those leaves decide the question.
 //
+// Signed answers (docs/reference/format/answer.md) share that encoding. [View.VerifyEntries] proves their
+// entries, and [Entries.Results] checks them against the [Statement] that a member has signed.
+//
 // The package performs no I/O, reads no clock and checks no signature. Whether a checkpoint is
 // trusted and recent, and whether a value matches its record, is for the caller to decide. Views and
 // states are immutable, and so are the records that they return.

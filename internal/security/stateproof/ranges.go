@@ -37,13 +37,7 @@ func (r Range) After(proven Span) (rest Range, hasRest bool, _ error) {
 
 // Range returns the newest version of every key in span, by ascending key. That includes deletes, but
 // not system records.
-func (s *State) Range(span Span) ([]tlog.Record, error) { return s.RangeIn(span, nil) }
-
-// RangeIn is like Range, but accepts a proof that omits the keys outside own.
-func (s *State) RangeIn(span Span, own Scope) (newest []tlog.Record, _ error) {
-	if !s.Covers(span, own) {
-		return nil, fmt.Errorf("the proof covers only the prefixes %.100q", s.Extract.Scope)
-	}
+func (s *State) Range(span Span) (newest []tlog.Record, _ error) {
 	if !s.IsComplete() {
 		return nil, fmt.Errorf("no segment covers the entries below %d", s.uncovered)
 	}

@@ -12,7 +12,6 @@ import (
 type State struct {
 	Size     uint64
 	Segments []Segment // adjacent, newest first
-	Extract  *Extract  // the newest part, in a proof from extracts
 
 	tail      []*knownEntry // from the end of the segments up to Size
 	later     []*knownEntry // those that the checkpoint covers, from Size on
@@ -29,17 +28,20 @@ type Contents struct {
 // MaxFollowing limits the entries after its state that a proof shows on request.
 const MaxFollowing = 2048
 
-// Following returns the records of the n entries after the state, or nil unless all are proven.
-func (s *State) Following(n uint64) []tlog.Record {
-	run, err := View{entries: s.later}.run(s.Size, s.Size+n)
-	if err != nil {
-		return nil
+// NewestBefore is like Newest among the first size entries, which can extend beyond the state. It reports
+// whether the proof decides that.
+func (s *State) NewestBefore(key []byte, size uint64) (*tlog.Record, bool) {
+	following, err := View{entries: s.later}.run(s.Size, size)
+	if err != nil || size < s.Size {
+		return nil, false
 	}
-	records := make([]tlog.Record, len(run))
-	for i, e := range run {
-		records[i] = e.Record
+	for _, e := range slices.Backward(following) {
+		if isVersionOf(&e.Record, key) {
+			return &e.Record, true
+		}
 	}
-	return records
+	r, err := s.Newest(key)
+	return r, err == nil
 }
 
 // Newest returns the newest version of key, which may be a delete, or nil if the key has none.
@@ -74,9 +76,6 @@ func undecidedError(key []byte) error {
 // walkVersions passes the consecutive versions of key to visit, newest first, until visit returns
 // false or the proof ends. It reports whether it has passed all versions.
 func (s *State) walkVersions(key []byte, visit func(*tlog.Record) bool) (isAll bool) {
-	if !s.coversKey(key) {
-		return false
-	}
 	for _, e := range slices.Backward(s.tail) {
 		if isVersionOf(&e.Record, key) && !visit(&e.Record) {
 			return false

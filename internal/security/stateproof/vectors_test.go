@@ -27,8 +27,6 @@ type vector struct {
 		Earlier []byte
 	}
 	Want result
-
-	hasExtracts bool
 }
 
 type result struct {
@@ -45,21 +43,14 @@ type seqOnly struct {
 }
 
 func loadVectors(t testing.TB) (vectors []vector) {
-	for _, kind := range []string{"stateproof", "extract"} {
-		var file []vector
-		text, err := os.ReadFile("../../../sdk/testdata/" + kind + ".json")
-		if err := errors.Join(err, json.Unmarshal(text, &file)); err != nil || len(file) == 0 {
-			t.Fatalf("%d vectors: %v", len(file), err)
-		}
-		for _, v := range file {
-			v.hasExtracts = kind == "extract"
-			vectors = append(vectors, v)
-		}
+	text, err := os.ReadFile("../../../sdk/testdata/stateproof.json")
+	if err := errors.Join(err, json.Unmarshal(text, &vectors)); err != nil || len(vectors) == 0 {
+		t.Fatalf("%d vectors: %v", len(vectors), err)
 	}
 	return vectors
 }
 
-func verify(v View, proof []byte, hasExtracts bool) (*Proof, *State, View, error) {
+func verify(v View, proof []byte) (*Proof, *State, View, error) {
 	p, err := Decode(proof)
 	if err != nil {
 		return nil, nil, v, err
@@ -67,10 +58,6 @@ func verify(v View, proof []byte, hasExtracts bool) (*Proof, *State, View, error
 	c, _, err := tlog.ParseCheckpoint(p.Checkpoint)
 	if err != nil {
 		return nil, nil, v, err
-	}
-	if hasExtracts {
-		s, v, err := v.VerifyExtracts(p, c, ExtractVersions)
-		return p, s, v, err
 	}
 	s, v, err := v.Verify(p, c)
 	return p, s, v, err
@@ -80,11 +67,11 @@ func verify(v View, proof []byte, hasExtracts bool) (*Proof, *State, View, error
 func (v *vector) answer(proof []byte) (got result, err error) {
 	var view View
 	if v.Request.Earlier != nil {
-		if _, _, view, err = verify(view, v.Request.Earlier, false); err != nil {
+		if _, _, view, err = verify(view, v.Request.Earlier); err != nil {
 			panic(err)
 		}
 	}
-	p, s, _, err := verify(view, proof, v.hasExtracts)
+	p, s, _, err := verify(view, proof)
 	if err != nil {
 		return got, err
 	}
@@ -188,6 +175,26 @@ func FuzzParseExtract(f *testing.F) {
 		x := ParseExtract(&tlog.Record{Op: tlog.OpDelete, Seq: 9, Key: key, Principal: FilterPrincipal})
 		if x != nil && (x.Count > 9 || !bytes.Equal(x.Key(), key)) {
 			t.Errorf("got %+v, which the key does not record", x)
+		}
+	})
+}
+
+// FuzzAnswer checks that whatever a signature covers has only one encoding.
+func FuzzAnswer(f *testing.F) {
+	for kind := AskKeys; kind <= AskQuery; kind++ {
+		q := &Question{Kind: kind, ByTime: true, Keys: []KeyAt{{"a", 3}}, Limit: 2, Key: []byte("a"), Eq: []string{"1"}}
+		claim := (&Claim{Scope: Scope{"a"}, Results: []uint64{0}}).Append(nil, kind)
+		f.Add((&AnswerRequest{Held{7, []Run{{1, 3}}}, []Run{{4, 6}}, q}).Append(nil))
+		f.Add((&Answer{new(Proof), q, claim, "signature"}).Append(nil))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if r, err := ParseAnswerRequest(b); err == nil && !bytes.Equal(r.Append(nil), b) {
+			t.Errorf("the request %+v has two encodings", r)
+		}
+		if a, err := DecodeAnswer(b); err == nil && a.Question != nil {
+			if c, err := ParseClaim(a.Claim, a.Question.Kind); err == nil && !bytes.Equal(c.Append(nil, a.Question.Kind), a.Claim) || !bytes.Equal(a.Append(nil), b) {
+				t.Errorf("the answer %+v has two encodings", a)
+			}
 		}
 	})
 }

@@ -10,11 +10,6 @@ import (
 // Verify checks p under its checkpoint c, which the caller trusts. v must be the view that the
 // request has named. Verify returns the state that p shows, and the view for later requests.
 func (v View) Verify(p *Proof, c tlog.Checkpoint) (*State, View, error) {
-	return v.verify(p, c, func(known View, _ *State, part *Part, g *Segment) error { return known.verifyPart(part, c.Size, g) })
-}
-
-// verify implements Verify. verifyPart fills a segment from a part.
-func (v View) verify(p *Proof, c tlog.Checkpoint, verifyPart func(View, *State, *Part, *Segment) error) (*State, View, error) {
 	if max(p.Size, p.Sorted) > c.Size {
 		return nil, v, fmt.Errorf("the checkpoint has %d entries, but the proof covers %d", c.Size, max(p.Size, p.Sorted))
 	}
@@ -31,7 +26,7 @@ func (v View) verify(p *Proof, c tlog.Checkpoint, verifyPart func(View, *State, 
 	s.later = known.entries[from:to]
 	for i := range p.Parts {
 		g := &s.Segments[i]
-		if err := verifyPart(known, s, &p.Parts[i], g); err != nil {
+		if err := known.verifyPart(&p.Parts[i], c.Size, g); err != nil {
 			return nil, v, err
 		}
 		if g.LastSeq+1 != s.uncovered {

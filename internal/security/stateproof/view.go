@@ -23,11 +23,10 @@ type View struct {
 // A knownEntry is an entry that is proven to be in the ledger.
 type knownEntry struct {
 	tlog.Record
-	// segment is the descriptor of a segment record or an extract record, or the segment of a filter
+	// segment is the descriptor of a segment record, or the segment of a filter
 	// record. Otherwise it is zero.
 	segment    tlog.Descriptor
 	filterRoot *merkle.Hash // only for a filter record
-	extract    *Extract     // only for an extract record
 }
 
 // Held returns what a request says about v, for a client whose pin has that size.
@@ -98,9 +97,6 @@ func parseEntry(e Entry) (k *knownEntry, err error) {
 	if f, ok := ParseFilterRecord(&k.Record); ok {
 		k.segment, k.filterRoot = f.Segment, &f.Root
 	}
-	if k.extract = ParseExtract(&k.Record); k.extract != nil {
-		k.segment = k.extract.Descriptor()
-	}
 	if k.Op != tlog.OpSegment {
 		return k, nil
 	}
@@ -122,9 +118,8 @@ func (v View) pruned(sorted uint64, parts []Segment) View {
 		isCurrent[parts[i].Descriptor], oldest = true, parts[i].FirstSeq
 	}
 	var out View
-	hasExtracts := len(parts) > 0 && parts[0].Entry.Op != tlog.OpSegment
 	for _, e := range v.entries {
-		if d := e.segment; e.Seq >= sorted || d != (tlog.Descriptor{}) && (d.LastSeq < oldest && (e.extract == nil || hasExtracts) || isCurrent[d]) {
+		if d := e.segment; e.Seq >= sorted || d != (tlog.Descriptor{}) && (d.LastSeq < oldest || isCurrent[d]) {
 			out.entries = append(out.entries, e)
 		}
 	}

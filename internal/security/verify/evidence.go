@@ -114,7 +114,7 @@ func (s *Statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 	}
 	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !isSystemRecord(&records[last]) &&
 		(s.keys.end == "" || isBefore(&records[last], s.keys.end)) {
-		return nil, invalidProof("leaf", "%w after leaf %d of segment %s", ErrOpenEnded, ordinals[last], d.ID())
+		return nil, invalidProof("leaf", "the range may have more records after leaf %d of segment %s", ordinals[last], d.ID())
 	}
 	for i := range records {
 		r := &records[i]

@@ -3,7 +3,6 @@ package verify
 import (
 	"bytes"
 	"cmp"
-	"errors"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -114,9 +113,6 @@ func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 	return p, nil
 }
 
-// ErrOpenEnded indicates that the leaves of a segment end inside the range.
-var ErrOpenEnded = errors.New("the range may have more records")
-
 // addRun verifies that a run of leaves includes every relevant record of its segment, and collects
 // the records in the range.
 func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
@@ -128,7 +124,7 @@ func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
 		return invalidProof("leaf", "the range may have more records before leaf %d of segment %s", ordinals[0], d.ID())
 	}
 	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !p.endsBefore(&records[last]) {
-		return invalidProof("leaf", "%w after leaf %d of segment %s", ErrOpenEnded, ordinals[last], d.ID())
+		return invalidProof("leaf", "the range may have more records after leaf %d of segment %s", ordinals[last], d.ID())
 	}
 	for i, r := range records {
 		if i > 0 && ordinals[i] != ordinals[i-1]+1 && !p.canSkipBetween(&records[i-1], &r) {

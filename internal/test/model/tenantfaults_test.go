@@ -55,16 +55,14 @@ func TestProxyCannotHideTenantEntries(t *testing.T) {
 	withTenant(t, func(w *world) {
 		w.putKeys("t/a", 3)
 		other := w.addKey("narrow", "reader", "t/a0", "t/a2")
-		isExtract := func(r *http.Request) bool {
-			return r.URL.Path == "/v1/proof/extract" || r.URL.Path == "/v1/proof/changes"
-		}
+		isAnswer := func(r *http.Request) bool { return r.URL.Path == "/v1/proof/answer" }
 		edit := func(change func(*stateproof.Proof)) proxy {
 			return func(r *http.Request) (*http.Response, error) {
 				response, err := w.RoundTrip(r)
 				w.must(err)
 				body, _ := io.ReadAll(response.Body)
-				if p, err := stateproof.Decode(body); err == nil {
-					change(p)
+				if p, err := stateproof.DecodeAnswer(body); err == nil {
+					change(p.Proof)
 					body = p.Append(nil)
 				}
 				response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
@@ -81,9 +79,9 @@ func TestProxyCannotHideTenantEntries(t *testing.T) {
 		}
 		asOther := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+other) }
 		for name, lie := range map[string]proxy{
-			"no leaves":          edit(func(p *stateproof.Proof) { p.Parts[0] = stateproof.Part{RecordSeq: p.Parts[0].RecordSeq} }),
+			"no leaves":          edit(func(p *stateproof.Proof) { p.Parts, p.Entries, p.Hashes = nil, nil, nil }),
 			"an earlier state":   edit(func(p *stateproof.Proof) { p.Size = 1 }),
-			"an old server":      divert(isExtract, func(r *http.Request) { r.URL.Path += "s" }),
+			"an old server":      divert(isAnswer, func(r *http.Request) { r.URL.Path += "s" }),
 			"a narrower key":     divert(func(r *http.Request) bool { return r.URL.Path != "/v1/proof/access" }, asOther),
 			"another definition": divert(func(*http.Request) bool { return true }, asOther),
 		} {
@@ -108,12 +106,21 @@ func TestProxyCannotHideTenantEntries(t *testing.T) {
 	})
 }
 
+// Only released clients ask for these extracts. make compat runs their verifiers.
 func TestExtractsAreReusedMergedAndRebuilt(t *testing.T) {
 	withTenant(t, func(w *world) {
 		read := func(key string) {
 			w.t.Helper()
-			if v, err := w.tenant.Get(w.ctx, key, client.GetOptions{}); err != nil || string(v.Data) != "v" || v.Proven.Guarantee != client.Current {
-				w.t.Fatalf("get %s: %+v, %v", key, v, err)
+			ask := stateproof.Request{Values: true, Keys: [][]byte{[]byte(key)}}
+			r, err := http.NewRequestWithContext(w.ctx, "POST", serverURL+"/v1/proof/extract", bytes.NewReader(ask.Append(nil)))
+			w.must(err)
+			r.Header = http.Header{"Content-Type": {stateproof.MediaType}, "Authorization": {"Bearer " + w.tenant.secret}}
+			response, err := w.RoundTrip(r)
+			w.must(err)
+			defer response.Body.Close()
+			body, _ := io.ReadAll(response.Body)
+			if p, err := stateproof.Decode(body); err != nil || len(p.Values) != 1 || string(p.Values[0].Data) != "v" {
+				w.t.Fatalf("get %s: %q, %v", key, body, err)
 			}
 		}
 		files := func() []string {
@@ -157,7 +164,9 @@ func TestPrefixWatchSkipsOtherEntries(t *testing.T) {
 		w.putKeys("busy/", 5000)
 		w.putKeys("quiet/", 2)
 		tap := &tenant{w: w}
-		got := w.collect(w.watch(w.connect(tap, w.trust.originKey), "quiet/", 2))
+		c := w.connect(tap, w.trust.originKey)
+		c.AcceptSignedAnswers()
+		got := w.collect(w.watch(c, "quiet/", 2))
 		if n := len(tap.received.String()); len(got) != 2 || n > 10_000 {
 			w.t.Errorf("got %v in %d bytes, want two entries in at most 10,000", got, n)
 		}
@@ -176,7 +185,7 @@ func TestRangeBeyondPrefixesIsNotComplete(t *testing.T) {
 	})
 }
 
-func TestRepeatedQuestionsAppendNothing(t *testing.T) {
+func TestTenantReadsAppendNothing(t *testing.T) {
 	withTenant(t, func(w *world) {
 		w.awaitIndex(w.plain.AddIndex(w.ctx, client.IndexDefinition{Name: "i", Prefix: "t/", Fields: []client.IndexField{{Path: "n", Type: "number"}}}))
 		past := time.Now()
@@ -184,10 +193,10 @@ func TestRepeatedQuestionsAppendNothing(t *testing.T) {
 			return len(w.collect(c.Query(w.ctx, "i", client.QueryOptions{Eq: []string{n}})))
 		}
 		for want := range 2 {
-			var before uint64
-			for range 5 {
-				time.Sleep(time.Second)
-				before = w.size()
+			time.Sleep(time.Minute) // for seals and their records
+			before := w.size()
+			for range 2 {
+				w.collect(w.tenant.Entries(w.ctx, client.EntriesOptions{}))
 				w.collect(w.tenant.Range(w.ctx, client.RangeOptions{}))
 				w.collect(w.tenant.Range(w.ctx, client.RangeOptions{Prefix: "u/", AsOfSeq: new(uint64(1))}))
 				_, err := w.tenant.Get(w.ctx, "u/1", client.GetOptions{Version: client.AsOfTime(past)})
@@ -196,7 +205,7 @@ func TestRepeatedQuestionsAppendNothing(t *testing.T) {
 				}
 			}
 			if n := w.size() - before; n > 0 {
-				w.t.Errorf("the fifth round has appended %d entries", n)
+				w.t.Errorf("the reads have appended %d entries", n)
 			}
 			_, err := w.plain.Put(w.ctx, "t/a1", []byte(`{"n":1}`), client.PutOptions{})
 			w.must(err)
@@ -204,7 +213,7 @@ func TestRepeatedQuestionsAppendNothing(t *testing.T) {
 		strict, err := client.New([]string{serverURL}, client.Options{HTTPClient: &http.Client{Transport: w}, Key: w.tenant.secret,
 			Verifiers: []string{w.trust.originKey}, MaxAge: 3 * time.Second})
 		w.must(err)
-		for range 3 { // each fails if its extract is too old
+		for range 3 { // each fails if its answer is too old
 			time.Sleep(5 * time.Second)
 			count(strict, "1")
 			time.Sleep(5 * time.Second)
@@ -219,7 +228,7 @@ func (w *world) size() uint64 {
 	return status.TreeSize
 }
 
-func TestAccessKeyFromBeforeExtractsWorksDuringUpgrade(t *testing.T) {
+func TestAccessKeyFromBeforeExtractsIsNotDowngraded(t *testing.T) {
 	withTenant(t, func(w *world) {
 		w.putKeys("t/a", 1)
 		w.server.hasOlderMember.Store(true)
@@ -227,18 +236,18 @@ func TestAccessKeyFromBeforeExtractsWorksDuringUpgrade(t *testing.T) {
 		if !client.IsCode(err, client.CodeBadRequest) {
 			w.t.Errorf("a tenant beside an older member: got %v, want a rejection", err)
 		}
-		var offered client.Guarantee
+		var isOlder bool
 		c := w.connectAs(w.addKey("older", "reader", "t/a"), proxy(func(r *http.Request) (*http.Response, error) {
-			if r = r.Clone(r.Context()); offered == client.Included && r.URL.Path == "/v1/proof/extract" {
+			if r = r.Clone(r.Context()); isOlder && r.URL.Path == "/v1/proof/answer" {
 				r.URL.Path += "s"
 			}
 			return w.RoundTrip(r)
 		}), w.trust.originKey)
-		for _, offered = range []client.Guarantee{client.Current, client.Current, client.Included, client.Current} {
-			if v, err := c.Get(w.ctx, "t/a0", client.GetOptions{}); err != nil || v.Proven.Guarantee != offered {
-				w.t.Errorf("got %+v, %v, want the guarantee %s", v, err, offered)
+		for _, isOlder = range []bool{false, true, false} {
+			v, err := c.Get(w.ctx, "t/a0", client.GetOptions{})
+			if isOlder && (!errors.Is(err, client.ErrUnprovable) || !strings.Contains(err.Error(), "upgrade")) || !isOlder && (err != nil || !v.Proven.Signed) {
+				w.t.Errorf("an older node: %t; got %+v, %v", isOlder, v, err)
 			}
-			time.Sleep(time.Minute)
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -85,7 +86,7 @@ type queryTap struct {
 }
 
 func (q *queryTap) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r = r.Clone(r.Context()); q.change != nil && strings.HasPrefix(r.URL.Path, "/v1/proof/index/") {
+	if r = r.Clone(r.Context()); q.change != nil && (strings.HasPrefix(r.URL.Path, "/v1/proof/index/") || r.URL.Path == "/v1/proof/answer") {
 		q.change(r)
 	}
 	response, err := q.node.http.Transport.RoundTrip(r)
@@ -146,9 +147,25 @@ func TestTenantQueriesASharedIndex(t *testing.T) {
 	tenant.want(400, "GET /v1/proof/index/i?extract=1&total=n&total=n").has("distinct")
 	tenant.want(403, "GET /v1/proof/evidence?extract=1&prefix=t/")
 
-	add := func(text string) func(*http.Request) { return func(r *http.Request) { r.URL.RawQuery += text } }
+	// edit changes the request for a file by a parameter, and the question of an answer by a function.
+	type question = stateproof.Question
+	edit := func(param string, change func(*question)) func(*http.Request) {
+		return func(r *http.Request) {
+			if r.Method == http.MethodGet {
+				r.URL.RawQuery += param
+				return
+			}
+			body, _ := io.ReadAll(r.Body)
+			ask, err := stateproof.ParseAnswerRequest(body)
+			testkit.NoError(t, err)
+			change(ask.Question)
+			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(ask.Append(nil))), -1
+		}
+	}
 	for name, change := range map[string]func(*http.Request){
-		"narrower query": add("&to=5"), "history": add("&history=1"), "older state": add(fmt.Sprint("&as_of_seq=", past.Seq)),
+		"narrower query":      edit("&to=5", func(q *question) { q.To = "5" }),
+		"history":             edit("&history=1", func(q *question) { q.Superseded = true }),
+		"older state":         edit(fmt.Sprint("&as_of_seq=", past.Seq), func(q *question) { q.AsOf = past.Seq }),
 		"narrower access key": func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+narrow.secret) },
 	} {
 		tap.change = change
@@ -157,10 +174,9 @@ func TestTenantQueriesASharedIndex(t *testing.T) {
 			t.Errorf("%s: got %v and %v", name, queryErr, err)
 		}
 	}
-	for name, change := range map[string]func(*http.Request){"reversed": add("&reverse=1"),
-		"skipped rows": func(r *http.Request) {
-			r.URL.RawQuery = regexp.MustCompile(`start=[^&]*`).ReplaceAllString(r.URL.RawQuery, "${0}%FF")
-		},
+	for name, change := range map[string]func(*http.Request){
+		"reversed":     edit("", func(q *question) { q.Reverse = true }),
+		"skipped rows": edit("", func(q *question) { q.Cursor = append(slices.Clip(q.Cursor), q.Cursor...) }),
 	} {
 		tap.change = change
 		if _, err := answer(verifying, client.QueryOptions{PageSize: 2}); !client.Refused(err) {

@@ -12,7 +12,7 @@ import (
 
 func TestVectorsAreCurrent(t *testing.T) {
 	for kind, generate := range map[string]func(*suite){
-		"extract": extractVectors, "checkpoint": checkpointVectors, "inclusion": inclusionVectors, "portable": portableVectors,
+		"checkpoint": checkpointVectors, "inclusion": inclusionVectors, "portable": portableVectors,
 		"consistency": consistencyVectors, "latest": latestVectors, "history": historyVectors,
 		"range": rangeVectors, "trust": trustVectors, "evidence": evidenceVectors, "index": indexVectors,
 		"encrypted": encryptedVectors, "erasure": receiptVectors, "stateproof": stateProofVectors, "evidence_v2": extractFileVectors,

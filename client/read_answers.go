@@ -1,0 +1,191 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// This file has the reads that differ with signed answers. Each returns errNoStateProof, before any result,
+// if the client must use other proofs. Keys, ranges and histories go through stateProver.prove.
+
+// questionOf returns the question for a request with only keys, one range or one history.
+func questionOf(r *stateproof.Request) stateproof.Question {
+	q := stateproof.Question{Kind: stateproof.AskKeys, Values: r.Values, Snapshot: r.WholeLedger, AtLeast: r.AtLeast, AsOf: r.AsOf}
+	for _, key := range r.Keys {
+		q.Keys = append(q.Keys, stateproof.KeyAt{Key: string(key)})
+	}
+	for _, x := range r.Ranges {
+		q.Kind, q.Span, q.Limit, q.Reverse = stateproof.AskRange, x.Span, x.Limit, x.Reverse
+	}
+	for _, h := range r.Histories {
+		q.Kind, q.Key, q.Limit = stateproof.AskHistory, h.Key, h.Limit
+	}
+	return q
+}
+
+// sizeAt returns the number of entries whose time is at or before t.
+func (ap *answerProver) sizeAt(ctx context.Context, t time.Time, consistency Consistency) (uint64, error) {
+	s, err := ap.ask(ctx, stateproof.Question{Kind: stateproof.AskKeys, ByTime: true, Time: t.UnixMicro()}, consistency)
+	if err != nil {
+		return 0, err
+	}
+	return s.Size, nil
+}
+
+// pages passes each page of a range, a list of changes or a query to visit, until that returns false. visit
+// can change q.Limit.
+func (ap *answerProver) pages(ctx context.Context, q *stateproof.Question, consistency Consistency, visit func(*provenState, []tlog.Record) (bool, error)) error {
+	for isFirst := true; ; isFirst, consistency = false, (Consistency{}) {
+		s, err := ap.ask(ctx, *q, consistency)
+		if !isFirst && errors.Is(err, errNoStateProof) {
+			return fmt.Errorf("%w: the server has stopped signing the pages; repeat the read", ErrUnprovable)
+		} else if err != nil {
+			return err
+		}
+		records := verify.Records(s.answer.results)
+		if q.AsOf, q.ByTime, q.Cursor = s.Size, false, s.answer.Cursor; len(records) > 0 {
+			if last := &records[len(records)-1]; q.Kind == stateproof.AskChanges {
+				q.First = last.Seq + 1
+			} else if q.Kind == stateproof.AskRange {
+				q.Start = append(bytes.Clone(last.Key), 0)
+			}
+		}
+		if more, err := visit(s, records); err != nil || !more || !s.answer.More {
+			return err
+		}
+	}
+}
+
+// verifyRange implements VerifyRange.
+func (ap *answerProver) verifyRange(ctx context.Context, o *CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) error {
+	q := &stateproof.Question{Kind: stateproof.AskRange, Superseded: true, AsOf: claim.atMost, AtLeast: min(o.AsOf, cmp.Or(claim.atMost, o.AsOf)),
+		Span: stateproof.Span{Start: []byte(claim.Start), End: []byte(claim.End)}, Limit: o.pageSize()}
+	return ap.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+		span := s.answer.Question.Span
+		if !s.answer.Scope.Covers(span, nil) {
+			return false, &Error{Endpoint: ap.c.describe(), Status: http.StatusForbidden, Code: CodeForbidden,
+				Detail: "the range extends beyond the prefixes that your access key allows"}
+		} else if s.Size < q.AtLeast {
+			return false, beyondEndError(q.AtLeast, s.Size)
+		}
+		p := &Complete{Start: string(span.Start), End: claim.End, AsOf: s.Size, Newest: records, Checkpoint: s.proven.Checkpoint, Signed: true}
+		if s.answer.More {
+			p.End, p.Next = string(q.Start), base64.RawURLEncoding.EncodeToString(q.Start)
+		}
+		return yield(p), nil
+	})
+}
+
+// verifyLatest implements VerifyLatest.
+func (ap *answerProver) verifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
+	own := ap.c.own.versionOf(key)
+	s, err := ap.ask(ctx, stateproof.Question{Kind: stateproof.AskKeys, Keys: []stateproof.KeyAt{{Key: key}}, AtLeast: o.AsOf}, o.Consistency)
+	if err != nil {
+		return nil, err
+	} else if s.Size < o.AsOf {
+		return nil, beyondEndError(o.AsOf, s.Size)
+	} else if err := own.checkNotLost(Selector{}, s.answer.results[0]); err != nil {
+		return nil, err
+	}
+	return &Latest{AsOf: s.Size, Newest: s.answer.results[0], Checkpoint: s.proven.Checkpoint, Signed: true}, nil
+}
+
+func beyondEndError(want, size uint64) error {
+	return fmt.Errorf("%w: %d entries are required, but the ledger has only %d", ErrUnprovable, want, size)
+}
+
+// changesOf returns the question for the puts and deletes of a prefix. needsAll indicates that an access
+// key without prefixes would also see segment records or system records, which no answer has.
+func (ap *answerProver) changesOf(ctx context.Context, prefix string, from uint64, needsAll bool) (*stateproof.Question, error) {
+	if path, err := ap.c.access.path(ctx); err != nil || needsAll && path.prefixes == nil {
+		return nil, cmp.Or(err, errNoStateProof)
+	}
+	return &stateproof.Question{Kind: stateproof.AskChanges, Key: []byte(prefix), First: from, Limit: maxRun}, nil
+}
+
+// runOf returns one page of the changes that q selects. The ledger must have size entries, more than q.First.
+func (ap *answerProver) runOf(ctx context.Context, q *stateproof.Question, size uint64) (run recordRun, err error) {
+	q.AtLeast = size
+	err = ap.pages(ctx, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
+		if run = (recordRun{records, s.Size, s.proven}); s.answer.More {
+			run.next = q.First
+		} else if s.Size < size {
+			return false, beyondEndError(size, s.Size)
+		}
+		return false, nil
+	})
+	return run, err
+}
+
+// listChanges implements Entries.
+func (ap *answerProver) listChanges(ctx context.Context, o EntriesOptions, yield func(*Entry) bool) error {
+	q, err := ap.changesOf(ctx, o.Prefix, o.From, o.IndexRows || o.Prefix == "")
+	if err != nil || o.Stored {
+		return cmp.Or(err, errNoStateProof)
+	}
+	left := cmp.Or(o.Limit, math.MaxUint64)
+	q.Values, q.AtLeast, q.Limit = !o.KeysOnly, o.From, min(cmp.Or(o.PageSize, defaultPageSize), left)
+	return ap.pages(withRequiredPosition(ctx, o.After), q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+		if s.Size < o.From && o.BeyondEnd != nil {
+			o.BeyondEnd(s.Size)
+		}
+		return ap.yieldPage(ctx, s, records, &left, yield)
+	})
+}
+
+// query implements Query, without its filters.
+func (ap *answerProver) query(ctx context.Context, name string, o *QueryOptions, yield func(*Entry) bool) error {
+	left := cmp.Or(o.Limit, math.MaxUint64)
+	q := &stateproof.Question{Kind: stateproof.AskQuery, Index: name, Eq: o.Eq, From: o.From, To: o.To, Superseded: o.History, Reverse: o.Reverse,
+		Values: !o.KeysOnly, Limit: min(cmp.Or(o.PageSize, defaultPageSize), left), ByTime: !o.AsOfTime.IsZero(), Time: o.AsOfTime.UnixMicro()}
+	if o.AsOfSeq != nil {
+		q.AsOf = *o.AsOfSeq + 1
+	}
+	var first *answer
+	seen := make(map[uint64]bool) // a version with several rows can be on several pages
+	return ap.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+		if a := s.answer; first == nil {
+			first = a
+			o.OnCoverage(IndexCoverage{Uncovered: a.Uncovered, Exact: a.Exact})
+		} else if !bytes.Equal(a.Definition, first.Definition) || a.Supplement != first.Supplement {
+			return false, redefinedError(name)
+		}
+		records = slices.DeleteFunc(records, func(r tlog.Record) (isRepeated bool) {
+			isRepeated, seen[r.Seq] = seen[r.Seq], true
+			return isRepeated
+		})
+		return ap.yieldPage(ctx, s, records, &left, yield)
+	})
+}
+
+// yieldPage yields the entries of up to *left records of a query or a list of changes, and counts them
+// down. It reports whether more are wanted.
+func (ap *answerProver) yieldPage(ctx context.Context, s *provenState, records []tlog.Record, left *uint64, yield func(*Entry) bool) (bool, error) {
+	q := s.answer.Question
+	for e, err := range s.entriesOf(records, q.Values, q.Kind == stateproof.AskChanges, func(run []tlog.Record) iter.Seq2[*Entry, error] {
+		return ap.c.checkedList(ctx, run, q.Values, ap.c.listEntries(withMinEntries(ctx, s.Size),
+			EntriesOptions{From: run[0].Seq, Prefix: string(q.Key), Limit: uint64(len(run)), KeysOnly: !q.Values}))
+	}) {
+		if err != nil {
+			return false, err
+		}
+		e.Proven = s.proven
+		if *left--; !yield(e) || *left == 0 {
+			return false, nil
+		}
+	}
+	return true, nil
+}

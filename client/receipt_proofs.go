@@ -1,0 +1,199 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// The response to a write has its proofs (docs/reference/format/answer.md#proofs-of-writes), and the client
+// asks for any that are missing. The node chooses the envelope of a put with a subject, so a client with
+// verifier keys proves the record of each such put, whether or not its caller wants a proof.
+
+// A proofMode is a value of the parameter prove. Each asks for more than those before it.
+type proofMode uint8
+
+const (
+	proveNothing proofMode = iota
+	proveEncrypted
+	proveEntries
+	proveSigned
+	proveState
+)
+
+// modeFor returns the proofs that ops need.
+func (wc *writeChecker) modeFor(ctx context.Context, ops []requestedOp, prove bool) proofMode {
+	if !prove {
+		return proveEncrypted
+	}
+	if wc.c.opts.InclusionOnly || len(dependentKeys(ops)) == 0 {
+		return proveEntries
+	}
+	if path, err := wc.c.access.path(ctx); err != nil { // The write does not depend on it.
+		return proveEntries
+	} else if path.usesAnswers {
+		return proveSigned
+	}
+	return proveState
+}
+
+// writeProofs is the proofs in the response to one write, or to a list whose writes share them.
+type writeProofs struct {
+	Answer      []byte     `json:"answer"`
+	State       []byte     `json:"state"`
+	Consistency []wireHash `json:"consistency"` // for a portable proof
+
+	mode proofMode
+	view heldView
+
+	mu            sync.Mutex
+	entries, keys *provenState // verified; may be nil
+}
+
+// maxViewBytes limits the view in the target of a write.
+const maxViewBytes = 1024
+
+// requestProofs sets the parameters of r, and returns the value into which its proofs must be decoded.
+func (c *Client) requestProofs(r *call) *writeProofs {
+	p := &writeProofs{mode: r.proofs}
+	var q query
+	if r.wantsPortable {
+		q.add("wait", "checkpoint")
+	}
+	if p.mode != proveNothing {
+		p.view = c.states.views.current(&c.history)
+		q.add("prove", [...]string{"", "encrypted", "entries", "signed", "state"}[p.mode])
+		q.addUint("since", p.view.pin)
+	}
+	if held := p.view.Held(p.view.pin); p.mode == proveState && len(held.Append(nil)) <= maxViewBytes {
+		q.add("view", base64.RawURLEncoding.EncodeToString(held.Append(nil)))
+	}
+	r.params = q.String()
+	return p
+}
+
+// verify verifies the proofs, unless another write has done so.
+func (p *writeProofs) verify(ctx context.Context, c *Client) (err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var entries, keys *provenState
+	if len(p.Answer) == 0 {
+		return nil
+	}
+	if entries, err = c.answers.verify(ctx, p.Answer, heldView{pin: p.view.pin}, nil, p.mode == proveSigned); err == nil && len(p.State) > 0 {
+		keys, _, err = c.states.verify(ctx, p.State, p.view)
+	}
+	if err != nil && err != errViewChanged && !errors.Is(err, errRetiredSigner) {
+		return err
+	}
+	p.Answer, p.entries, p.keys = nil, entries, keys
+	return nil
+}
+
+// selectBefore returns the newest version of each key below seq first, or nil unless the verified proofs
+// determine all of them.
+func (p *writeProofs) selectBefore(keys []string, first uint64) []selection {
+	s := cmp.Or(p.keys, p.entries)
+	if s == nil || first == 0 {
+		return nil
+	}
+	before := make([]selection, len(keys))
+	for i, key := range keys {
+		var ok bool
+		if before[i].proven = s.proven; s.answer != nil {
+			before[i].record, ok = s.answer.byKey[stateproof.KeyAt{Key: key, Before: first}]
+		} else {
+			before[i].record, ok = s.state.NewestBefore([]byte(key), first)
+		}
+		if !ok {
+			return nil
+		}
+	}
+	return before
+}
+
+// inheritHeader declares that the client can check a put that has inherited the subject of its key.
+const inheritHeader = "X-Scribe-Inherit-Subject"
+
+// An appendedOp is a requested operation and the seq that the server has reported for it.
+type appendedOp struct {
+	*requestedOp
+	seq uint64
+}
+
+// appendedFrom returns the puts and deletes of a batch whose first entry has the given seq.
+func appendedFrom(first uint64, ops []requestedOp) (out []appendedOp) {
+	for i := range ops {
+		if !ops[i].isCheck {
+			out = append(out, appendedOp{&ops[i], first + uint64(len(out))})
+		}
+	}
+	return out
+}
+
+// maxIncludedBytes limits the values of the entries that one request proves.
+const maxIncludedBytes = 4 << 20
+
+// proveStored sets the stored record of each put with a subject, or with all of each operation. It proves
+// that those puts were stored encrypted, with the requested value and subject. It returns a checkpoint
+// that covers the records, and modifies the slice.
+func (wc *writeChecker) proveStored(ctx context.Context, p *writeProofs, ops []appendedOp, all bool) (under tlog.Checkpoint, err error) {
+	if err := p.verify(ctx, wc.c); err != nil {
+		return under, err
+	}
+	ops = slices.DeleteFunc(ops, func(op appendedOp) bool { return !all && !op.isEncrypted() })
+	slices.SortFunc(ops, func(a, b appendedOp) int { return cmp.Compare(a.seq, b.seq) })
+	s := p.entries
+	for i, op := range ops {
+		if s == nil || s.answer.At(op.seq) == nil {
+			if s, err = wc.fetchEntries(ctx, ops[i:]); err != nil {
+				return under, err
+			}
+		}
+		if op.stored, under = s.answer.At(op.seq), s.proven.Checkpoint; op.stored == nil {
+			return under, invalidProof("record", "the ledger does not show entry %d", op.seq)
+		}
+		if op.isInherited = op.isInherited || op.canInherit && verify.IsEncrypted(op.stored); op.isEncrypted() {
+			if err := wc.checkStoredValue(ctx, op, s); err != nil {
+				return under, err
+			}
+		}
+	}
+	return under, nil
+}
+
+// fetchEntries asks for the entries of the leading operations, whose seqs must ascend.
+func (wc *writeChecker) fetchEntries(ctx context.Context, ops []appendedOp) (*provenState, error) {
+	var r stateproof.AnswerRequest
+	for i, size := 0, uint64(0); i < min(len(ops), stateproof.MaxLimit) && size < maxIncludedBytes; i++ {
+		r.Included, size = stateproof.AppendSeq(r.Included, ops[i].seq), size+ops[i].record.ValueSize
+	}
+	return wc.c.answers.exchange(ctx, r, Consistency{})
+}
+
+// checkStoredValue compares a put with its stored record, which s proves.
+func (wc *writeChecker) checkStoredValue(ctx context.Context, op appendedOp, s *provenState) error {
+	r, want := op.stored, &op.record
+	if contentType, subjectID := verify.DescribeValue(r); subjectID == "" {
+		return invalidProof("record", "entry %d was stored without its subject, so it is not encrypted and cannot be erased", r.Seq)
+	} else if r.Op != tlog.OpPut || string(r.Key) != string(want.Key) || r.ValueSize != want.ValueSize || contentType != want.ContentType {
+		return invalidProof("record", "entry %d does not match the request", r.Seq)
+	}
+	c, err := s.contentOf(r)
+	if err != nil {
+		return err
+	}
+	v, err := wc.c.versions.readSelected(ctx, &selection{record: r, content: c}, Consistency{})
+	if err == nil && !v.Erased && (v.Subject != op.subject && !op.isInherited || sha256.Sum256(v.Data) != want.ValueHash) {
+		return invalidProof("value", "entry %d has another value or subject than the request", r.Seq)
+	}
+	return err
+}
