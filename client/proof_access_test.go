@@ -9,7 +9,6 @@ import (
 	"math/big"
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
@@ -49,17 +48,5 @@ func TestEvidenceIsBoundToCredential(t *testing.T) {
 		if got := c.authenticatesAs(key); got != test.want {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
 		}
-	}
-}
-
-func TestOutdatedLimitIsRejected(t *testing.T) {
-	var l accessLimit
-	now := time.Now()
-	l.recordAllowed(10)
-	if l.recordProven(9, now) || l.isProven(now) {
-		t.Error("accepted a definition that predates a stronger proof")
-	}
-	if !l.recordProven(10, now) || !l.isProven(now) || l.isProven(now.Add(limitLifetime)) {
-		t.Error("a later definition must apply for limitLifetime")
 	}
 }

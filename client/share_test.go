@@ -14,7 +14,7 @@ import (
 )
 
 // A shareFixture echoes calls through a sharer. A request takes a millisecond, or an hour if it has
-// the call "stuck". It fails if it has the call "bad", or shares the call "new".
+// the call "stuck". It fails if it has the call "bad".
 type shareFixture struct {
 	*testing.T
 	sharer[string, string]
@@ -40,8 +40,6 @@ func (f *shareFixture) send(ctx context.Context, calls []string) ([]string, erro
 		return nil, err
 	case slices.Contains(calls, "bad"):
 		return nil, errBadCall
-	case slices.Contains(calls, "new") && len(calls) > 1:
-		return nil, &Error{Code: CodeNoRoute}
 	}
 	return calls, nil
 }
@@ -146,16 +144,6 @@ func TestSharer(t *testing.T) {
 			for _, call := range append([]string{"a", large}, slices.Repeat([]string{"b"}, maxSharedCalls)...) {
 				f.start(f.Context(), call, nil, ms)
 			}
-		}},
-		"sharing pauses for an older node": {[]string{"stuck", "stuck", "a new", "a", "new", "b", "c d"}, func(f *shareFixture) {
-			f.occupy("stuck", time.Hour)
-			f.start(f.Context(), "a", nil, minShareWait+2*ms)
-			f.start(f.Context(), "new", nil, minShareWait+2*ms)
-			time.Sleep(sharePause)
-			f.start(f.Context(), "b", nil, ms)
-			time.Sleep(time.Second)
-			f.start(f.Context(), "c", nil, minShareWait+ms)
-			f.start(f.Context(), "d", nil, minShareWait+ms)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

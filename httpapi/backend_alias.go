@@ -59,6 +59,12 @@ type (
 
 // These aliases name the types of state proofs.
 type (
+	AnswerRequest          = stateproof.AnswerRequest
+	AnswerClaim            = stateproof.Claim
+	AnswerKeyAt            = stateproof.KeyAt
+	AnswerQuestion         = stateproof.Question
+	AnswerQuestionKind     = stateproof.QuestionKind
+	AnswerStatement        = stateproof.Statement
 	StateProofBlock        = stateproof.Block
 	StateProofEntry        = stateproof.Entry
 	StateProofExtract      = stateproof.Extract

@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 // This file has the optional interfaces of a Backend; package capability has the internal ones.
@@ -33,6 +34,14 @@ type StateProver interface {
 	// ProveState and ProveIndexState are like the methods of ledger.Ledger.
 	ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error)
 	ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error)
+}
+
+// AnswerProver is implemented by a Backend that serves signed answers and the proofs of writes.
+type AnswerProver interface {
+	// ProveAnswer is like the method of ledger.Ledger.
+	ProveAnswer(opts ledger.AnswerOptions, cover ledger.Cover) (*ledger.Answer, error)
+	// SigningKeys returns the ledger's current signing keys, as far as this node has them.
+	SigningKeys() []*sign.Key
 }
 
 // Extractor is implemented by a Backend that serves proofs from extracts.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -120,7 +119,7 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions) error {
 // buildAnswer answers a request within the caller's rights. Unless it is lagging, this node must have
 // every relevant write that was acknowledged before began.
 func (c *call) buildAnswer(opts ledger.AnswerOptions, began time.Time, cover ledger.Cover) (*stateproof.Answer, error) {
-	node, ok := c.backend.(capability.AnswerSigner)
+	node, ok := c.backend.(AnswerProver)
 	if !ok {
 		return nil, cannotSign()
 	}
@@ -139,7 +138,7 @@ func (c *call) buildAnswer(opts ledger.AnswerOptions, began time.Time, cover led
 		return nil, err
 	}
 	opts.Scope, opts.Values = c.auth.scope(), c.auth.canReadValues()
-	found, err := node.Ledger().ProveAnswer(opts, cover)
+	found, err := node.ProveAnswer(opts, cover)
 	if err == nil {
 		err = c.completeProof(&found.Proof)
 	}

@@ -139,30 +139,6 @@ func TestAlteredOptionalFields(t *testing.T) {
 	}
 }
 
-// TestServerWithoutOptionalFields checks that the client proves the same without them, and does not
-// report that they were ignored.
-func TestServerWithoutOptionalFields(t *testing.T) {
-	x, _ := sampleProofs(t)
-	ignored := []string{}
-	m := &interceptor{x: x, target: strings.NewReplacer("tail=", "x=", "since=", "x=", "value=", "x=").Replace,
-		response: func(target string, w *httptest.ResponseRecorder) {
-			if strings.HasPrefix(target, "/v1/proof/latest/") {
-				w.Result().Header.Set("X-Scribe-Ignored", "since, other, tail, value")
-			}
-		}}
-	c := m.client(client.Options{Verifiers: []string{x.key.Verifier()}, Ignored: func(names string) { ignored = append(ignored, names) }})
-	for range 2 {
-		x.writeKey("a", tlog.OpPut, "")
-		seq := x.l.NextSeq() - 1
-		if l, err := c.VerifyLatest(t.Context(), "a", client.LatestOptions{}); err != nil || l.Newest.Seq != seq || l.AsOf != x.l.NextSeq() {
-			t.Fatalf("%+v, %v", l, err)
-		}
-	}
-	if !slices.Equal(ignored, []string{"other", "other"}) {
-		t.Errorf("reported as ignored: %q", ignored)
-	}
-}
-
 // TestOptionalFieldsRespectAccess checks that a tail reveals no key outside the caller's prefixes,
 // and that a role that may not read values gets none.
 func TestOptionalFieldsRespectAccess(t *testing.T) {

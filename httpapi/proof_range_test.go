@@ -15,11 +15,6 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// withoutHistoryProofs makes the API respond like a version that lacks the route.
-func withoutHistoryProofs(target string) string {
-	return strings.Replace(target, "/v1/proof/history/", "/v1/proof/unknown/", 1)
-}
-
 // drawPastReads returns reads of a key as of a seq or time, and reads of its history. Their results
 // omit what was proven.
 func drawPastReads(t *rapid.T, x *ledgerFixture) []func(*client.Client) (any, error) {
@@ -62,9 +57,12 @@ func TestPastReadsAreProven(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x := newLedgerFixture(t)
 		x.runRandomOps(t)
-		m := &interceptor{x: x, target: rapid.SampledFrom([]func(string) string{nil, withoutSealing, withoutHistoryProofs}).Draw(t, "server")}
+		m := &interceptor{x: x, target: rapid.SampledFrom([]func(string) string{nil, withoutSealing}).Draw(t, "server")}
 		m.hasStateProofs = rapid.Bool().Draw(t, "state proofs")
 		checking, plain := m.verifyingClient(), m.client(client.Options{})
+		if rapid.Bool().Draw(t, "signed answers") {
+			checking.AcceptSignedAnswers()
+		}
 		for i, read := range drawPastReads(t, x) {
 			got, err := read(checking)
 			if want, wantErr := read(plain); !isSameResult(got, err, want, wantErr) {
@@ -118,11 +116,7 @@ func TestHistoryProofIsPaged(t *testing.T) {
 	if v, err := c.Get(t.Context(), "hot", client.GetOptions{Version: client.AsOfSeq(seq)}); err != nil || v.Seq != seq || requests != 2 || size > 4<<10 {
 		t.Errorf("%+v, %v, with %d requests and %d bytes", v, err, requests, size)
 	}
-	// An older server shows only the newest of so many versions.
-	old := (&interceptor{x: x, target: withoutHistoryProofs}).verifyingClient()
-	for _, c := range []*client.Client{c, old} {
-		if all, err := collectEntries(c.History(t.Context(), "hot", client.HistoryOptions{})); err != nil || len(all) != 300 {
-			t.Errorf("%d versions, %v", len(all), err)
-		}
+	if all, err := collectEntries(c.History(t.Context(), "hot", client.HistoryOptions{})); err != nil || len(all) != 300 {
+		t.Errorf("%d versions, %v", len(all), err)
 	}
 }

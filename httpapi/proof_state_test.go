@@ -8,6 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -17,6 +18,14 @@ const asStateProof = "Content-Type: " + stateproof.MediaType
 func (x *ledgerFixture) ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {
 	return x.l.ProveState(opts, cover)
 }
+
+// ProveAnswer implements AnswerProver.
+func (x *ledgerFixture) ProveAnswer(opts ledger.AnswerOptions, cover ledger.Cover) (*ledger.Answer, error) {
+	return x.l.ProveAnswer(opts, cover)
+}
+
+// SigningKeys implements AnswerProver.
+func (x *ledgerFixture) SigningKeys() []*sign.Key { return []*sign.Key{x.key} }
 
 // ProveIndexState implements StateProver.
 func (x *ledgerFixture) ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error) {

@@ -62,7 +62,7 @@ func (c *call) appendWriteProof(dst []byte, wait *checkpointWait, cmd *ledger.Co
 // build returns the encoded proofs. The writes are durable, so it omits a proof that fails. The client
 // then asks for that proof, and gets the error.
 func (p *writeProof) build(c *call) (answer, state []byte) {
-	node, ok := c.backend.(capability.AnswerSigner)
+	node, ok := c.backend.(AnswerProver)
 	if !ok || len(p.entries) == 0 {
 		return nil, nil
 	}

@@ -145,7 +145,7 @@ func FuzzProof(f *testing.F) {
 		if p, err := Decode(b); err == nil && !bytes.Equal(p.Append(nil), b) {
 			t.Fatalf("%x is encoded as %x", b, p.Append(nil))
 		}
-		if _, s, _, err := verify(View{}, b, bytes.Contains(b, []byte(ExtractPrefix))); err == nil {
+		if _, s, _, err := verify(View{}, b); err == nil {
 			_, _, _ = s.Versions([]byte("m"))
 			_, _ = s.Range(Span{})
 		}

@@ -6,13 +6,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/sign"
 )
 
 // Member is what an open node provides. The methods are documented on node.Node.
 type Member interface {
 	AdminChecker
-	AnswerSigner
 	FilterRecorder
 	GenerationReporter
 	KeyTableHolder
@@ -39,10 +37,6 @@ type (
 	TenantSurveyor     interface{ HasMemberWithoutTenants(context.Context) bool }
 	WriteCounter       interface{ CountWaitingWrites(entries uint64) }
 
-	AnswerSigner interface {
-		LedgerOwner
-		SigningKeys() []*sign.Key
-	}
 	SplitLeaver interface {
 		SplitLeave(ctx context.Context, id uint64) error
 	}

@@ -25,6 +25,7 @@ var (
 		capability.Member
 		feed.BatchSource
 		feed.Notifier
+		httpapi.AnswerProver
 		httpapi.Extractor
 		httpapi.Failovers
 		httpapi.IndexRebuilder
@@ -44,6 +45,11 @@ func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n} }
 // ProveState implements httpapi.StateProver.
 func (b Backend) ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {
 	return b.Ledger().ProveState(opts, cover)
+}
+
+// ProveAnswer implements httpapi.AnswerProver.
+func (b Backend) ProveAnswer(opts ledger.AnswerOptions, cover ledger.Cover) (*ledger.Answer, error) {
+	return b.Ledger().ProveAnswer(opts, cover)
 }
 
 // ProveIndexState implements httpapi.StateProver.

@@ -112,7 +112,7 @@ var layers = []map[string]string{
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
 			plaintext raft sign tlog vfs wire`,
-		"internal/server/capability": "access ledger sign subject",
+		"internal/server/capability": "access ledger subject",
 		"internal/server/feed":       "access index ledger",
 		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable tlog vfs wire`,

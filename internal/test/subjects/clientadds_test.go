@@ -166,7 +166,7 @@ func TestAddsInTransactions(t *testing.T) {
 	})
 }
 
-// whileBusyWithBatches is like whileBusy, with stuck batches. A verifying client also has stuck proofs.
+// whileBusyWithBatches is like whileBusy, with stuck batches. Those of a verifying client are proven.
 func (c *caller) whileBusyWithBatches(o client.Options, via transportFunc, f func(*busyClient)) {
 	var stuck atomic.Value // a path
 	c.whileBusy(o, func(r *http.Request) (*http.Response, error) {
@@ -176,12 +176,12 @@ func (c *caller) whileBusyWithBatches(o client.Options, via transportFunc, f fun
 		}
 		return via(r)
 	}, func(b *busyClient) {
-		send, paths := b.Batch, []string{"/v1/batch", "/v1/batch"}
+		send := b.Batch
 		if len(o.Verifiers) > 0 {
-			send, paths = b.BatchProven, append([]string{"/v1/proof/state", "/v1/proof/state"}, paths...)
+			send = b.BatchProven
 		}
-		for _, path := range paths {
-			stuck.Store(path)
+		stuck.Store("/v1/batch")
+		for range 2 {
 			go send(b.t.Context(), []client.BatchOp{addOf("t/stuck", 1)}, "")
 			b.start(func() {})
 		}
@@ -193,7 +193,7 @@ func (c *caller) whileBusyWithBatches(o client.Options, via transportFunc, f fun
 
 func TestSharedBatchesEqualLoneOnes(t *testing.T) {
 	const lone = "POST /v1/batch"
-	for _, mode := range []string{"plain", "lost response", "older node"} {
+	for _, mode := range []string{"plain", "lost response", "rejected list"} {
 		t.Run(mode, func(t *testing.T) {
 			n := startNode(t).as("root", "admin", "").as("app", "writer", `,"tenant":"t"`)
 			ops := []client.BatchOp{addOf("t/a", 1), {Op: client.OpPut, Key: "t/b", Subject: "ann"}, client.CheckKey("t/c", client.IfAbsent())}
@@ -205,7 +205,7 @@ func TestSharedBatchesEqualLoneOnes(t *testing.T) {
 				if r.URL.Path != "/v1/stream" || mode == "plain" {
 					return n.http.Transport.RoundTrip(r)
 				}
-				if mode == "older node" { // It does not know the kind of the first write.
+				if mode == "rejected list" {
 					return liar{node: n, request: func(_ *http.Request, body string) string { return "\x7f" + body[1:] }}.RoundTrip(r)
 				}
 				return liar{node: n, response: func(_ string, m *message) { m.body = "" }}.RoundTrip(r)
@@ -222,9 +222,7 @@ func TestSharedBatchesEqualLoneOnes(t *testing.T) {
 							}
 						})
 					}
-					if b.wantRequests(want...); mode == "older node" {
-						want = want[1:]
-					}
+					b.wantRequests(want...)
 				}
 			})
 			n.wantValue("t/hot", "3", "")
@@ -239,32 +237,40 @@ func TestListedBatchCannotHaveChecks(t *testing.T) {
 }
 
 func TestSharedProofsExposeOnlyTheAlteredBatch(t *testing.T) {
-	n := startNode(t)
-	n.want(201, "PUT /v1/kv/hot 100")
-	for _, query := range []string{"unchanged", "", "following=11"} { // An older node ignores the query.
-		var stateProofs, others atomic.Int32
-		n.whileBusyWithBatches(client.Options{Verifiers: n.verifiers()}, func(r *http.Request) (*http.Response, error) {
-			if r.URL.Path == "/v1/proof/state" {
-				if stateProofs.Add(1); query != "unchanged" {
-					r.URL.RawQuery = query
+	root := startNode(t).as("root", "admin", "")
+	root.want(201, "PUT /v1/kv/t/hot 100")
+	for _, n := range []*caller{root, root.as("app", "writer", `,"tenant":"t"`)} {
+		for mode, want := range map[string]int32{"": 0, "prove=entries": 6, "prove=encrypted": 12} { // A node can omit proofs.
+			var proofs atomic.Int32
+			n.whileBusyWithBatches(client.Options{Verifiers: n.verifiers()}, func(r *http.Request) (*http.Response, error) {
+				if r.URL.Path == "/v1/proof/state" || r.URL.Path == "/v1/proof/answer" {
+					proofs.Add(1)
+				} else if r.URL.Path == "/v1/stream" && mode != "" {
+					r.URL.RawQuery = mode
 				}
-			} else if r.Method == http.MethodGet {
-				others.Add(1)
+				return n.editWrites(`"amount":"3"`, `"amount":"4"`)(r)
+			}, func(b *busyClient) {
+				for i := range int64(6) {
+					b.start(func() {
+						r, err := b.BatchProven(b.t.Context(), []client.BatchOp{addOf(fmt.Sprint("t/own/", i), 10), addOf("t/hot", i)}, "")
+						if client.Refused(err) != (i == 3) || (r.Proven.Guarantee == client.Current) == (i == 3) || r.Proven.Signed != (n != root && i != 3) {
+							b.t.Errorf("mode %q, batch %d: %+v, %v", mode, i, r, err)
+						}
+					})
+				}
+				if mode == "" {
+					b.start(func() {
+						r, err := b.Put(b.t.Context(), "t/note", nil, client.PutOptions{Prove: true, Subject: "ann"})
+						if err != nil || r.Proof == "" || r.Proven.Guarantee != client.Included {
+							b.t.Errorf("a shared put: %+v, %v", r, err)
+						}
+					})
+				}
+				b.wantRequests(sharedWrite)
+			})
+			if proofs.Load() != want {
+				t.Errorf("mode %q: %d requests for proofs, want %d", mode, proofs.Load(), want)
 			}
-			return n.editWrites(`"amount":"3"`, `"amount":"4"`)(r)
-		}, func(b *busyClient) {
-			for i := range int64(6) {
-				b.start(func() {
-					r, err := b.BatchProven(b.t.Context(), []client.BatchOp{addOf(fmt.Sprint("own/", i), 10), addOf("hot", i)}, "")
-					if client.Refused(err) != (i == 3) || (r.Proven.Guarantee == client.Current) == (i == 3) {
-						b.t.Errorf("query %q, batch %d: %+v, %v", query, i, r, err)
-					}
-				})
-			}
-			b.wantRequests(sharedWrite)
-		})
-		if stateProofs.Load() != 1 || (others.Load() == 1) != (query == "unchanged") { // The altered batch reads a value.
-			t.Errorf("query %q: %d state proofs and %d other reads", query, stateProofs.Load(), others.Load())
 		}
 	}
 }

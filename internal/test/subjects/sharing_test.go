@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -33,6 +34,8 @@ type busyClient struct {
 	requests []string // methods and targets, except for proofs
 }
 
+var proofParams = regexp.MustCompile(`\?(wait|prove)=.*`)
+
 // whileBusy runs f with a busyClient whose requests go through via.
 func (c *caller) whileBusy(o client.Options, via transportFunc, f func(*busyClient)) {
 	synctest.Test(c.t, func(t *testing.T) {
@@ -45,7 +48,7 @@ func (c *caller) whileBusy(o client.Options, via transportFunc, f func(*busyClie
 			}
 			if len(o.Verifiers) == 0 || r.Method != http.MethodGet && !strings.HasPrefix(r.URL.Path, "/v1/proof/") {
 				b.mu.Lock()
-				b.requests = append(b.requests, r.Method+" "+r.URL.RequestURI())
+				b.requests = append(b.requests, r.Method+" "+proofParams.ReplaceAllString(r.URL.RequestURI(), ""))
 				b.mu.Unlock()
 			}
 			return via(r)
@@ -281,12 +284,13 @@ func TestSwappedResultsOfSharedWritesAreRejected(t *testing.T) {
 		}
 		defer resp.Body.Close()
 		body, _ := io.ReadAll(resp.Body)
+		proofs, body := listwire.CutProofs(body)
 		var reversed []byte
 		err = listwire.DecodeResults(body, func(r *listwire.Result) error {
 			reversed = append(listwire.AppendResult(nil, r), reversed...)
 			return nil
 		})
-		resp.Body = io.NopCloser(bytes.NewReader(reversed))
+		resp.Body = io.NopCloser(bytes.NewReader(append(proofs.Append(nil), reversed...)))
 		return resp, err
 	}, func(b *busyClient) {
 		for _, key := range []string{"a", "b"} {

@@ -1,0 +1,64 @@
+package subjects
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+func TestSizeOfAnAnswerDoesNotDependOnSegments(t *testing.T) {
+	root := startNode(t, func(o *node.Options, _ *httpapi.Options) { o.Ledger.CompactFanIn = -1 }).as("root", "admin", "")
+	m, sent := &proofMeter{RoundTripper: root.http.Transport}, int64(0)
+	c := root.connect(client.Options{Key: root.as("app", "writer", `,"tenant":"t"`).secret, Verifiers: root.verifiers()},
+		transportFunc(func(r *http.Request) (*http.Response, error) {
+			sent = r.ContentLength
+			return m.RoundTrip(r)
+		}))
+	for segments := 1; segments <= 400; segments++ {
+		ops := make([]client.BatchOp, 130)
+		for i := range ops {
+			ops[i] = client.BatchOp{Op: client.OpPut, Key: orderKey(1000*segments + i), Value: make([]byte, 256)}
+		}
+		_, err := c.Batch(t.Context(), ops, "")
+		testkit.NoError(t, err)
+		root.want(200, "POST /v1/admin/seal")
+		root.want(200, "GET /checkpoint?current=1")
+		for _, key := range []string{ops[0].Key, orderKey(1001)} { // The first read adds the new segment to the view.
+			m.bytes.Store(0)
+			if v, err := c.Get(t.Context(), key, client.GetOptions{}); err != nil || !v.Proven.Signed {
+				t.Fatalf("%+v, %v", v, err)
+			}
+		}
+		if n := len(root.node.Ledger().Manifest().Segments); n < segments || sent+m.bytes.Load() > 2000 {
+			t.Fatalf("%d segments: a request of %d bytes and a response of %d", n, sent, m.bytes.Load())
+		} else if segments == 5 || segments == 400 {
+			t.Logf("%d segments: a request of %d bytes and a response of %d", n, sent, m.bytes.Load())
+		}
+	}
+}
+
+func TestRequestsOfBufferedWritesWithSubjects(t *testing.T) {
+	app := startNode(t).as("root", "admin", "").as("app", "writer", `,"tenant":"t"`)
+	m := &proofMeter{RoundTripper: app.http.Transport}
+	w := app.connect(client.Options{Key: app.secret, Verifiers: app.verifiers()}, m).NewWriter(nil)
+	for i := range 1000 {
+		testkit.NoError(t, w.Write(t.Context(), client.BatchOp{Op: client.OpPut, Key: orderKey(i % 900), Value: []byte("v"), Subject: "ann"}))
+	}
+	if testkit.NoError(t, w.Flush(t.Context())); m.requests.Load() > 10 {
+		t.Errorf("%d requests", m.requests.Load())
+	}
+}
+
+func TestRequestPastALimitNamesIt(t *testing.T) {
+	n := startNode(t)
+	state := stateproof.Request{Keys: slices.Repeat([][]byte{{'a'}}, stateproof.MaxKeys+1)}
+	n.want(400, "POST /v1/proof/state "+string(state.Append(nil)), "Content-Type: "+stateproof.MediaType).has("1001 keys, but the limit is 1000")
+	answer := stateproof.AnswerRequest{Included: []stateproof.Run{{End: 1 << 40}}}
+	n.want(400, "POST /v1/proof/answer "+string(answer.Append(nil)), "Content-Type: "+stateproof.AnswerMediaType).has("included entries, but the limit is 10000")
+}
