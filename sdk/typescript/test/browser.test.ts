@@ -75,9 +75,11 @@ describe.skipIf(skipsChromium)("in Chromium", () => {
         const keys = [];
         for await (const entry of client.range({ prefix: "web/" })) keys.push(entry.key);
         const version = await client.get("web/a");
+        const signing = new scribe.Client(url, { verify: key, signedAnswers: true });
         return {
           read: [version?.text(), version?.proven],
           absent: await client.get("web/none"),
+          signed: (await signing.get("web/a"))?.signed,
           streamed: (await new Response((await client.getStream("web/b"))?.value).text()).length,
           conflict: await client
             .put("web/a", "2", { ifAbsent: true })
@@ -93,6 +95,7 @@ describe.skipIf(skipsChromium)("in Chromium", () => {
     expect(result).toEqual({
       read: ["1", "current"],
       absent: null,
+      signed: true,
       streamed: 100_000,
       conflict: "ConditionFailedError",
       offline: "web/a",
@@ -107,7 +110,7 @@ describe.skipIf(skipsChromium)("in Chromium", () => {
       async ({ url, key, kind }) => {
         const forge: Scribe.Fetch = async (target, init) => {
           const isState = target.endsWith("/v1/proof/state");
-          if (isState && kind === "JSON") throw new TypeError("the preflight has failed");
+          if (isState && kind === "JSON") return new Response("", { status: 409 });
           const response = await fetch(target, init);
           if (isState) {
             const body = String.fromCharCode(...new Uint8Array(await response.arrayBuffer()));
