@@ -120,7 +120,7 @@ export class Prover {
   /** Proves that a version is in the ledger, without proving that it is the newest. */
   async proveIncluded(key: ByteString, seq: bigint, context: Context): Promise<LedgerRecord> {
     if (!isDotSegment(key)) return (await this.fetchInclusion(key, seq, context)).record;
-    const record = (await this.answers.include([seq], linearizable(context))).proven.get(seq);
+    const record = (await this.answers.include([seq], { signal: context.signal })).proven.get(seq);
     check(record?.key === key, "the record is not a version of the requested key");
     return record;
   }

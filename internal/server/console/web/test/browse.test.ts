@@ -173,7 +173,7 @@ test("downloads have the whole list, and evidence names no other keys", async ()
   };
   const csv = await save("csv");
   expect(csv.name).toBe("customers-42-keys.csv");
-  expect(csv.text).toMatch(/^customers\/42\/note,.*,current,'=SUM\(A1\),,,,,,,\r$/m);
+  expect(csv.text).toMatch(/^customers\/42\/note,.*,current,'=SUM\(A1\),,,,,,,,\r$/m);
   const lines = (await save("ndjson")).text.trim().split("\n");
   expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
     { key: "customers/42/avatar", value_b64: expect.stringMatching(/^iVBOR/) },

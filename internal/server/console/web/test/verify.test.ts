@@ -238,16 +238,18 @@ test.each([
   );
   await link(page, "42/").click();
   await link(page, "order").waitFor();
-  await seeText(page, `Verified: ${proven}`);
+  await seeText(page, `Verified: ${proven}, completeness ${key.prefixes ? "signed" : "proven"}`);
   await button(page, "Download").click();
   const { text } = await download(
     page.getByRole("dialog").getByRole("button", { name: "Download" }),
   );
   expect(text).toMatch(/order,.*,root,.*,current,/);
+  expect(text.endsWith(",true\r\n")).toBe(!!key.prefixes);
 
   await link(page, "order").click();
   await seeText(page, key.role === "auditor" ? "This role cannot read values" : '"shipped"');
-  await seeText(page, `Verified: ${proven}`);
+  await seeText(page, `Verified: ${proven}, completeness ${key.prefixes ? "signed" : "proven"}`);
+  await seeText(page, key.prefixes ? "Signed by a member: that none" : "Proven: no version is");
   expect(await page.locator(".crumbs + .row button").allTextContents()).toEqual(buttons);
   await link(page, "Show the proof").click();
   await seeText(page, "The proof holds");

@@ -1,5 +1,6 @@
 import { useSession } from "../session.js";
 import { Badge } from "../ui/index.js";
+import { useSignedAnswers } from "../verify/ledger.js";
 import { Verdict } from "../verify/verdict.js";
 import { decodeText } from "./formats.js";
 import type { Page } from "./listing.js";
@@ -9,6 +10,7 @@ import { type Query, countFilters, isPast, linkTo } from "./query.js";
 export function Coverage({ query, page }: { query: Query; page: Page }) {
   const { proven, rows, skipsFolders } = page;
   const { prefixes } = useSession().identity;
+  const isSigned = useSignedAnswers();
   const isPartial = prefixes?.every((own) => !decodeText(query.prefix)?.startsWith(own));
   const keys = rows.filter((row) => !row.folder);
   return (
@@ -16,7 +18,10 @@ export function Coverage({ query, page }: { query: Query; page: Page }) {
       {skipsFolders && keys.length === 0 ? (
         <Badge icon="folder">Folders only</Badge>
       ) : (
-        <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} />
+        <Verdict
+          isSigned={isSigned}
+          proven={rows.length > 0 || proven === "current" ? proven : undefined}
+        />
       )}{" "}
       {describe(query, page)} {isPartial && "This covers only the prefixes of your access key."}{" "}
       {proven && keys.some((row) => !row.proven) && "Rows with a warning sign are not verified."}{" "}

@@ -44,8 +44,9 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
       <form class="stack" onSubmit={run}>
         <p>
           The file has all pages of the list{!query.search && ", including all folders"}. Its field{" "}
-          <code>proven</code> says what this browser verified for each row. Unlike evidence, it
-          proves nothing to others.
+          <code>proven</code> says what this browser verified for each row, and <code>signed</code>{" "}
+          whether completeness rests on a member's signature. Unlike evidence, it proves nothing to
+          others.
         </p>
         <Field label="Format">
           <select

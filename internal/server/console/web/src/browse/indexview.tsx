@@ -14,7 +14,7 @@ import {
 } from "../ui/index.js";
 import { describeKeys } from "../verify/claim.js";
 import { describeOmissions } from "../verify/coverage.js";
-import { useLedger, useRead } from "../verify/ledger.js";
+import { useLedger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
 import { DETAIL_COLUMNS, Name } from "./cells.js";
 import { DownloadDialog } from "./download.js";
@@ -105,6 +105,7 @@ function Matches({ query, search }: { query: Query; search: Search }) {
     error,
     reload,
   } = useRead((ledger, signal) => listMatches(ledger, query, search, LIMITS[step], signal), [step]);
+  const isSigned = useSignedAnswers();
   if (error) return <Failure title="The query has failed" error={error} retry={reload} />;
   if (!page) return <Loading label="Reading and verifying" />;
   const { rows, proven, hasMore, coverage } = page;
@@ -123,7 +124,10 @@ function Matches({ query, search }: { query: Query; search: Search }) {
   return (
     <>
       <p class="coverage">
-        <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} />{" "}
+        <Verdict
+          isSigned={isSigned}
+          proven={rows.length > 0 || proven === "current" ? proven : undefined}
+        />{" "}
         {describe(search, page, !omissions)}
       </p>
       {omissions && (

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useSession } from "../session.js";
 import { Button, Bytes, Card, EmptyState, Facts, Loading, Time, UserText } from "../ui/index.js";
-import { type Ledger, useLedger, useRead } from "../verify/ledger.js";
+import { type Ledger, useLedger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
 import { Writer } from "./cells.js";
 import { Comparison } from "./compare.js";
@@ -92,6 +92,7 @@ async function selectVersion(ledger: Ledger, query: KeyQuery, signal: AbortSigna
 }
 
 function VersionCard({ query, row }: { query: KeyQuery; row: Row }) {
+  const isSigned = useSignedAnswers();
   const isPut = row.op === "put";
   return (
     <Card
@@ -106,7 +107,7 @@ function VersionCard({ query, row }: { query: KeyQuery; row: Row }) {
         {(subject) => (
           <>
             <p class="coverage">
-              <Verdict proven={row.proven} /> {describeGuarantee(query, row)}{" "}
+              <Verdict isSigned={isSigned} proven={row.proven} /> {describeGuarantee(query, row)}{" "}
               {row.proven && <a href={linkToProof(query.key, row.seq)}>Show the proof</a>}
             </p>
             <Facts
@@ -137,14 +138,16 @@ function describeGuarantee(query: Query, { proven }: Row): string {
 }
 
 function Absent({ query, page }: { query: Query; page: Page }) {
+  const isSigned = useSignedAnswers();
+  const basis = isSigned ? "A member has signed this." : "The signed ledger proves this.";
   const isProven = page.proven === "current";
   const title = query.seq === undefined ? "This key has no versions" : "No such version";
   return (
     <Card>
       <EmptyState icon="search" title={title}>
         <p class="coverage">
-          <Verdict proven={isProven ? "current" : undefined} />{" "}
-          {isProven ? "The signed ledger proves this." : "This is only the node's claim."}
+          <Verdict isSigned={isSigned} proven={isProven ? "current" : undefined} />{" "}
+          {isProven ? basis : "This is only the node's claim."}
         </p>
       </EmptyState>
     </Card>

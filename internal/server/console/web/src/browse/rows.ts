@@ -31,7 +31,7 @@ export type Row = Pick<
   | "keyMissing"
   | "lost"
   | "proven"
->;
+> & { signed?: boolean };
 
 /** The largest value that a list loads. */
 const PREVIEW_BYTES = 2048;
@@ -43,8 +43,8 @@ const MAX_RUN = 2048n;
 
 export function toRow(entry: Row, changes: Partial<Row> = {}): Row {
   const { keyBytes, seq, time, op, size, contentType, principal, value, proven } = entry;
-  const { subject, subjectId, erased, keyMissing, lost } = entry;
-  const record = { keyBytes, seq, time, op, size, contentType, principal };
+  const { subject, subjectId, erased, keyMissing, lost, signed } = entry;
+  const record = { keyBytes, seq, time, op, size, contentType, principal, signed };
   return { ...record, value, subject, subjectId, erased, keyMissing, lost, proven, ...changes };
 }
 

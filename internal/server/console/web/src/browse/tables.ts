@@ -8,7 +8,7 @@ export type TableFormat = "csv" | "ndjson";
 const COLUMNS = [
   ...["key", "seq", "time", "op", "principal", "content_type", "size", "proven"],
   ...["value", "key_b64", "value_b64", "subject", "subject_id", "erased"],
-  ...["key_missing", "lost"],
+  ...["key_missing", "lost", "signed"],
 ];
 
 /** Matches -5, +1.5e3, -1.234,50, -1 234 and -5%. */
@@ -35,6 +35,7 @@ export function encodeEntry(format: TableFormat, entry: Row): string {
     erased: entry.erased || undefined,
     key_missing: entry.keyMissing || undefined,
     lost: entry.lost || undefined,
+    signed: entry.signed ? true : undefined,
   };
   if (format === "csv") {
     return COLUMNS.map((name) => encodeCell(String(fields[name] ?? ""))).join() + "\r\n";

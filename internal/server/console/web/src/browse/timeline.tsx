@@ -1,5 +1,5 @@
 import { Badge, Bytes, Card, Loading, Time } from "../ui/index.js";
-import { useRead } from "../verify/ledger.js";
+import { useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { SubjectBadge, Writer } from "./cells.js";
 import { parentOf } from "./keys.js";
@@ -10,6 +10,7 @@ const PAGE_SIZE = 20;
 
 const COVERAGE = {
   current: "Proven: no version is omitted.",
+  signed: "Each version is proven. Signed by a member: that none is omitted.",
   inclusion: "Each version is verified. Not proven: that none is omitted.",
   none: "Not verified.",
 };
@@ -23,10 +24,11 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
     (ledger, signal) => listVersions(ledger, key, moment, PAGE_SIZE + 1, signal),
     [...props.inputs, from],
   );
+  const coverage = useSignedAnswers() && value?.proven === "current" ? "signed" : value?.proven;
   if (value?.rows.length === 0 && from === undefined) return null;
   const older = value?.rows.at(PAGE_SIZE);
   return (
-    <Card title="History" description={value && COVERAGE[value.proven ?? "none"]}>
+    <Card title="History" description={value && COVERAGE[coverage ?? "none"]}>
       {error !== undefined && <Failure title="No history" error={error} retry={reload} />}
       {!value && !error && <Loading />}
       {value && (

@@ -69,6 +69,11 @@ export function useLedger(): Ledger {
   return useContext(LedgerContext) as Ledger; // It is used only inside a provider.
 }
 
+/** Reports whether the completeness of the results that were read rests on a member's signature. */
+export function useSignedAnswers(): boolean {
+  return useLedger().verified?.usesSignedAnswers ?? false;
+}
+
 /** Is like `useLoad` for a read of the ledger, but keeps no earlier result after a failure. */
 export function useRead<T>(
   read: (ledger: Ledger, signal: AbortSignal) => Promise<T>,

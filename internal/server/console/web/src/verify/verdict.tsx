@@ -10,7 +10,8 @@ import {
 import { href } from "../router.js";
 import { Badge, Button, ErrorState, Notice, UserText, sentence } from "../ui/index.js";
 
-export function Verdict({ proven }: { proven: Guarantee | undefined }) {
+/** `isSigned` indicates that `current` rests on a member's signature. */
+export function Verdict({ proven, isSigned }: { proven?: Guarantee; isSigned?: boolean }) {
   if (!proven) {
     return (
       <Badge tone="warning" icon="alert">
@@ -20,7 +21,9 @@ export function Verdict({ proven }: { proven: Guarantee | undefined }) {
   }
   return (
     <Badge tone={proven === "current" ? "ok" : "info"} icon="shield">
-      {proven === "current" ? "Verified: current" : "Verified: included"}
+      {proven === "current"
+        ? `Verified: current, completeness ${isSigned ? "signed" : "proven"}`
+        : "Verified: included"}
     </Badge>
   );
 }
