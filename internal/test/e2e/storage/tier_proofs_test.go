@@ -76,7 +76,7 @@ func TestProofsAfterRestartNeedNoStore(t *testing.T) {
 	s.Put("t/5/local", "1")
 	s.Seal()
 
-	secrets := []string{admin}
+	secrets := []string{admin, tenant}
 	for i, secret := range secrets {
 		restart()
 		proveLocal(secret, fmt.Sprint("t/5/up", i))
