@@ -100,7 +100,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	var hanging []string            // endpoints that this call has abandoned; never all of them
 	isDeclined, repeats := false, 0 // a node could not sign in this round; the rounds repeated for that
 	var err, serverErr error
-	for attempt := uint32(0); attempt < rounds*n; attempt++ {
+	for attempt := uint32(0); attempt < rounds*n || isDeclined && repeats < maxDeclinedRounds; attempt++ {
 		if attempt > 0 && attempt%n == 0 {
 			if failedHandshakes == n {
 				break // Waiting does not fix a certificate.
