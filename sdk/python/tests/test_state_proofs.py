@@ -235,6 +235,10 @@ def test_older_node(client: Client, proxy: Proxy) -> None:
     proxy.handle = lambda _: problem(404, "no_route")
     with pytest.raises(scribe.UnprovableError, match="upgrade nodes before clients"):
         client.get("h")
+    rejection = problem(400, "bad_request")
+    rejection.headers["X-Scribe-Ignored"], proxy.handle = "prove", lambda _: rejection
+    with pytest.raises(scribe.ServerError, match="upgrade nodes before clients"):
+        client.put("h", "")
 
 
 @pytest.mark.parametrize("name", ["get", "past", "encrypted", "many", "history", "range", "query"])

@@ -296,3 +296,5 @@ def test_gateway_needs_consent(node: Node, proxy: Proxy, own: str, secret: str |
     assert ANSWER not in take_routes(proxy)
     with Client(proxy.url, signed_answers=True, **options) as client:
         assert names(client.range(own)) == "123"
+        with pytest.raises(scribe.UnprovableError, match="only some prefixes"):
+            list(client.range(""))

@@ -242,7 +242,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path not in (SPANS, HINTS, TESTDATA / "extract.json")
+    if path not in (SPANS, HINTS)
     for vector in json.loads(path.read_bytes())
 ]
 

@@ -160,4 +160,7 @@ test.each([
 test("an older node is reported", async () => {
   const client = verifying((url, init) => fetch(url.replace(STATE, "/v1/proof/none"), init));
   await expect(client.get("d/1")).rejects.toThrow("upgrade nodes before clients");
+  const rejection = { status: 400, headers: { "x-scribe-ignored": "prove" } };
+  const writer = verifying(() => Promise.resolve(new Response("", rejection)));
+  await expect(writer.put("d/1", "")).rejects.toThrow("upgrade nodes before clients");
 });

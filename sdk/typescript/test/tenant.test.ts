@@ -154,6 +154,8 @@ test("only a proven limit or the caller's consent selects signed answers", async
     new Client(ledger.url, { verify: ledger.key, fetch: as("part"), signedAnswers });
   await expect(gateway(false).get("a/1")).rejects.toThrow("set signedAnswers");
   expect(await keysOf(gateway(true).range({ prefix: "a/" }))).toBe("a/1");
+  for (const client of [gateway(true), connect("admin", as("part"), { signedAnswers: true })])
+    await expect(keysOf(client.range({ prefix: "" }))).rejects.toThrow(UnprovableError);
 
   let name = "part";
   const changing = connect(name, fetch, { accessKey: () => keyOf(name) });

@@ -20,6 +20,7 @@ from ._errors import (
     UnavailableError,
     outcome_unknown,
     reject_stray_statement,
+    too_old,
 )
 from ._io import IO, Exchange, withhold_body
 from ._route import Route
@@ -239,6 +240,9 @@ class Transport:
                 body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
                 text = self.credentials.redact(body.decode(errors="replace"))
                 problem = parse_problem(exchange.status, exchange.headers, text)
+                ignored = exchange.headers.get("X-Scribe-Ignored", "").split(", ")
+                if exchange.status == 400 and "prove" in ignored:
+                    problem.args = (f"{problem}: {too_old()}",)
                 raise reject_stray_statement(request.target, problem)
             body = await self._read_body(exchange, request.limit, request.sink)
         finally:

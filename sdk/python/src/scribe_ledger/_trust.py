@@ -137,8 +137,11 @@ class Trust:
 
     async def check_note(self, note: Checkpoint) -> None:
         """Check that a trusted key has signed another note about an accepted checkpoint."""
-        if not self._is_signed(note):
-            await self._check_signature(note)
+        if self._is_signed(note):
+            return
+        if self.keys.has_signed(note):
+            raise StaleError("the response is signed by a key that has been retired; try again")
+        await self._check_signature(note)
 
     async def check_signed_prefix(self, prefix: Checkpoint, under: Checkpoint) -> None:
         """Check that a trusted key has signed a note about a prefix of an accepted checkpoint."""

@@ -21,6 +21,7 @@ const NOT_CONNECTED = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIME
 const BAD_HANDSHAKE =
   /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|TLSV1_ALERT_UNKNOWN_CA)$/;
 
+const TOO_OLD = "the node is too old for this client's proofs; upgrade nodes before clients";
 const OTHER_STATEMENTS = ["precondition_failed", "erased"];
 /** The statements with which a route can respond. The first match applies. */
 const STATEMENTS: [RegExp, string[]][] = [
@@ -32,6 +33,8 @@ const STATEMENTS: [RegExp, string[]][] = [
 
 /** Converts an error response, which may come from a proxy. */
 export function errorOfResponse(status: number, headers: Headers, body: string): ServerError {
+  if (status === 400 && isIgnored("prove", headers))
+    return newServerError(TOO_OLD, { status, code: "bad_request" });
   // A proxy that compresses makes the tag weak.
   const tag = headers.get("etag")?.replace(/^W\/|"/g, "");
   const seq = parseUint(headers.get("x-scribe-seq") ?? tag ?? "");
@@ -85,13 +88,16 @@ export function rejectStrayStatement(path: string, error: ServerError): Error {
 export function explainIfTooOld(cause: unknown): never {
   const isMissing = cause instanceof ServerError && [404, 405, 415].includes(cause.status);
   if (!isMissing || cause.code === "index_not_found") throw cause;
-  const message = "the node is too old for this client's proofs; upgrade nodes before clients";
-  throw new UnprovableError(message, { cause });
+  throw new UnprovableError(TOO_OLD, { cause });
+}
+
+function isIgnored(parameter: string, headers: Headers): boolean {
+  return !!headers.get("x-scribe-ignored")?.split(", ").includes(parameter);
 }
 
 /** Rejects the response of a node that predates a query parameter. */
 export function checkApplied(parameter: string, headers: Headers): void {
-  if (headers.get("x-scribe-ignored")?.split(", ").includes(parameter)) {
+  if (isIgnored(parameter, headers)) {
     throw new ProtocolError(`the node ignored the parameter ${parameter}; upgrade the node`);
   }
 }

@@ -105,8 +105,7 @@ export class Access {
   async verifyScope(scope: Scope, range: KeyRange, context: Context): Promise<void> {
     if (covers(scope, range, this.grant?.prefixes)) return;
     const own = (await this.load(context, true))?.prefixes;
-    if (this.#credential)
-      return check(covers(scope, range, own), "the answer does not cover the keys");
+    if (own) return check(covers(scope, range, own), "the answer does not cover the keys");
     throw new UnprovableError(
       "the proof covers only some prefixes, which are not proven to be those of the access key; set accessKey, or ask for one prefix",
     );

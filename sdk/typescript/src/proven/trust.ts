@@ -226,8 +226,7 @@ export class Trust {
     if (await isSigned(signed, this.keysFor(signed))) return;
     await this.mutex.run(() => this.followChanges(context), context.signal);
     if (await isSigned(signed, this.keysFor(signed))) return;
-    const isOvertaken = signed.size < this.size && (await isSigned(signed, knownKeys(this.keys)));
-    check(isOvertaken, `no trusted key signed the ${name}`);
+    check(await isSigned(signed, knownKeys(this.keys)), `no trusted key signed the ${name}`);
     throw new StaleError(`the ${name} is signed by a key that has since been retired; try again`);
   }
 

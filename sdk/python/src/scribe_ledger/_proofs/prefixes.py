@@ -3,7 +3,7 @@
 from itertools import pairwise
 
 from .._encoding import KeyRange
-from .._errors import require
+from .._errors import UnprovableError, require
 from .binary import Reader
 
 Prefixes = tuple[bytes, ...]  # empty for all keys
@@ -26,6 +26,11 @@ def check_scope(prefixes: Prefixes, keys: KeyRange, own: Prefixes) -> None:
     """Check that the prefixes have every key of a range that is also within own."""
     parts = (KeyRange.of(prefix, keys.start, keys.end) for prefix in own or [b""])
     is_covered = all(p.is_empty or covers(prefixes, p) for p in parts)
+    if not is_covered and not own:
+        raise UnprovableError(
+            "the proof covers only some prefixes, which are not proven to be those of the access "
+            "key; set access_key, or ask for one prefix"
+        )
     require(is_covered, "the answer covers only a part of the requested keys")
 
 
