@@ -23,7 +23,11 @@ func TestProductionPage(t *testing.T) {
 	script := strings.NewReplacer("http://127.0.0.1:7070", s3test.Start(t).Endpoint,
 		":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1"),
 	).Replace(strings.Join(e2e.Commands(t, page, "production"), "\n"))
-	wanted := []string{"balance 100", "Ann Lee", "Nodes that answered: 3 of 3"}
+	script += `
+before=$(scribe checkpoint | sed -n 2p)
+for read in 'get shop/balances/ann' 'history shop/customers/ann' 'range shop/'; do scribe $read --key-from shop.key --key ledger.key; done
+echo "the tenant's reads appended $(($(scribe checkpoint | sed -n 2p) - $before)) entries"`
+	wanted := []string{"reads appended 0 entries", "balance 100", "Ann Lee", "Nodes that answered: 3 of 3"}
 	if *python != "" {
 		program := strings.Join(e2e.Commands(t, page, "payment"), "\n")
 		script, wanted = script+"\n'"+*python+"' - <<'EOF'\n"+program+"\nEOF", append(wanted, "(30, 70)")

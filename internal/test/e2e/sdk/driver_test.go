@@ -31,6 +31,7 @@ import (
 //	history   key, page_size                                            all versions, newest first
 //	range     prefix, start, end, reverse, as_of, as_of_time, filter,   all entries
 //	          page_size, stale, max_staleness_ms
+//	query     index, eq, page_size                                      all results
 //	entries   from, prefix, page_size                                   all but segment records
 //	watch     from, prefix, count                                       the first count of those
 //	watch_batches  from, prefix, count                                  count lists of ENTRY
@@ -71,7 +72,7 @@ func TestSDK(t *testing.T) {
 		"one-node": sdkOneNode, "leader-killed": sdkLeaderKilled, "lost-responses": sdkLostResponses,
 		"access": sdkAccess, "rotation": sdkRotation, "trust-file": sdkTrustFile, "evidence": sdkEvidence,
 		"add": sdkAdd, "hung-member": sdkHungMember, "writer": sdkWriter, "renewal": sdkRenewal, "witness": sdkWitness,
-		"failover": sdkFailover, "restore": sdkRestore, "conventions": sdkConventions, "nginx": sdkNginx,
+		"failover": sdkFailover, "restore": sdkRestore, "conventions": sdkConventions, "nginx": sdkNginx, "answers": sdkAnswers,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },

@@ -24,7 +24,7 @@ type gateway struct {
 	mu        sync.Mutex // held during a round trip
 	transport http.RoundTripper
 	// jsonOnly, if set before the first request, makes the gateway decline state proofs like an
-	// older node. Clients then use the JSON proofs.
+	// archive. Clients then use the JSON proofs.
 	jsonOnly bool
 }
 
@@ -45,8 +45,8 @@ func startGateway(t *testing.T, node *e2e.Process) *gateway {
 			}
 			g.mu.Lock()
 			defer g.mu.Unlock()
-			if g.jsonOnly && (r.URL.Path == "/v1/proof/state" || r.URL.Query().Has("view")) {
-				return &http.Response{StatusCode: http.StatusNotFound, Header: http.Header{}, Body: http.NoBody}, nil
+			if g.jsonOnly && (r.URL.Path == "/v1/proof/state" || r.Method == http.MethodGet && r.URL.Query().Has("view")) {
+				return &http.Response{StatusCode: http.StatusConflict, Header: http.Header{}, Body: http.NoBody}, nil
 			}
 			return g.transport.RoundTrip(r)
 		}),

@@ -106,6 +106,8 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 			o.Filter = &client.Filter{Expr: "(" + strings.Join(filter, ") and (") + ")"}
 		}
 		return collectEntries(g.c.Range(ctx, o), 0)
+	case "query":
+		return collectEntries(g.c.Query(ctx, fieldOf[string](r, "index"), client.QueryOptions{Eq: fieldOf[[]string](r, "eq"), PageSize: pageSize}), 0)
 	case "entries":
 		return collectEntries(g.c.Entries(ctx, client.EntriesOptions{From: fieldOf[uint64](r, "from"), Prefix: prefix, PageSize: pageSize}), 0)
 	case "watch":

@@ -271,7 +271,7 @@ func TestReadsCoverOwnWrites(t *testing.T) {
 	}
 }
 
-func TestDowngradeToInclusionNeedsEvidence(t *testing.T) {
+func TestReadsAreNotDowngradedToInclusion(t *testing.T) {
 	t.Parallel()
 	s, ctx := e2e.Start(t, e2e.Options{}), t.Context()
 	k := e2e.Protect(t, s)
@@ -302,13 +302,13 @@ func TestDowngradeToInclusionNeedsEvidence(t *testing.T) {
 			}
 		}
 	}
-	strong := []string{"GET /v1/proof/latest", "GET /v1/proof/history", "GET /v1/proof/range", "POST /v1/proof/extract"}
+	strong := []string{"GET /v1/proof/latest", "GET /v1/proof/history", "GET /v1/proof/range", "POST /v1/proof/answer"}
 	for name, meddle := range map[string]func(*e2e.Meddler){
 		"403":                  func(m *e2e.Meddler) { m.Reject(403, client.CodeForbidden, strong...) },
 		"403 without evidence": func(m *e2e.Meddler) { m.Reject(403, client.CodeForbidden, append(strong, "GET /v1/proof/access")...) },
 		"an old server":        func(m *e2e.Meddler) { m.Reject(404, client.CodeNoRoute, append(strong, "GET /v1/proof/access")...) },
 		"another's evidence": func(m *e2e.Meddler) {
-			m.Reject(404, client.CodeNoRoute, "POST /v1/proof/extract")
+			m.Reject(404, client.CodeNoRoute, "POST /v1/proof/answer")
 			hide := m.Answer
 			m.Answer = func(r *http.Request) *http.Response { r.Header.Set("Authorization", "Bearer "+limited); return hide(r) }
 		},
