@@ -160,7 +160,7 @@ func (l *tenantLedger) checkRequestCounts(t *testing.T, d *driver) {
 type lie struct {
 	name, ops string
 	// leftToAudit lists the calls that a member with the signing key deceives. Their results are real entries
-	// of the tenant. Every other call must fail.
+	// of the tenant. Every other call must fail. The stream of a watch stays honest, so it exposes an omission.
 	leftToAudit string
 	edit        func(*e2e.Forgery)
 }
