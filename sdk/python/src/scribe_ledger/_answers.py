@@ -3,6 +3,7 @@
 import time
 
 from ._access import Access
+from ._answer_log import AnswerLog
 from ._consistency import current_stale_read
 from ._errors import (
     CannotSignError,
@@ -41,6 +42,7 @@ class Answers:
         self._trust, self._own, self._access = trust, own, access
         self._max_age, self._has_consent = max_age, consent
         self._view, self._paused_until = HeldView(trust), 0.0
+        self.log: AnswerLog | None = None
 
     async def are_used(self) -> bool:
         return bool((await self._access.prove()).prefixes) or self._has_consent
@@ -82,13 +84,16 @@ class Answers:
 
     async def accept(self, answer: SignedAnswer, asked: bytes) -> bool:
         """Check the signature and the scope. Report whether the client still takes answers."""
-        await self._trust.check_note(answer.compute_note(asked))
+        statement = answer.compute_statement(asked)
+        await self._trust.check_note(answer.compute_note(statement))
         own = (await self._access.prove(answer.prefixes)).prefixes
         if not own and not self._has_consent:
             return False
         require(answer.prefixes or self._has_consent, "the answer is for another access key")
         if answer.scope:
             check_scope(answer.prefixes, answer.scope, own)
+        if self.log:
+            await self.log.keep(statement, answer.shown.signatures)
         return True
 
     async def fetch(

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, TypeVar
 
+from ._answer_log import AnswerLog
 from ._consistency import reading
 from ._credentials import DEFAULT_ENDPOINT, Credentials, Verify, load_verifiers, parse_endpoints
 from ._encoding import (
@@ -90,6 +91,8 @@ class AsyncClient:
         headers: Added to every request. They can replace the User-Agent.
         signed_answers: Accepts a member's signature that a result is complete and current, as an
             access key with prefixes always does. Set it if a gateway adds such a key.
+        answer_log: A file to which signed answers are appended, so that an audit can check them.
+        answer_sample: The fraction of the answers to keep, which are chosen at random.
 
     The files of `access_key`, `ca_file`, `cert_file` and `key_file` are reread when they change.
     """
@@ -113,6 +116,8 @@ class AsyncClient:
         proxy: str | None = None,
         headers: Mapping[str, str] | None = None,
         signed_answers: bool = False,
+        answer_log: FileName | None = None,
+        answer_sample: float = 1.0,
     ) -> None:
         check_int(attempts, "attempts", least=1)
         urls = parse_endpoints(endpoints)
@@ -128,6 +133,8 @@ class AsyncClient:
             self._trust = Trust(transport, given, file, None if policy is None else Policy(policy))
             age = None if max_age is None else to_seconds(max_age, "max_age")
             self._prover = prover = Prover(transport, self._trust, age, signed_answers)
+            if answer_log is not None:
+                prover.answers.log = AnswerLog(answer_log, answer_sample, layer)
             self._reads = ProvenReads(transport, prover)
             checks = WriteChecks(prover, credentials)
         elif max_age is not None:
@@ -136,6 +143,8 @@ class AsyncClient:
             raise ValueError("policy requires verify")
         elif signed_answers:
             raise ValueError("signed_answers requires verify")
+        elif answer_log is not None:
+            raise ValueError("answer_log requires verify")
         self._stale = StaleReads(transport, self._prover)
         self._subjects = Subjects(transport, self._trust)
         self._writes = Writes(transport, checks)

@@ -132,6 +132,8 @@ class Client:
         proxy: str | None = None,
         headers: Mapping[str, str] | None = None,
         signed_answers: bool = False,
+        answer_log: FileName | None = None,
+        answer_sample: float = 1.0,
     ) -> None:
         self._core = _BlockingCore(
             endpoints,
@@ -148,6 +150,8 @@ class Client:
             proxy=proxy,
             headers=headers,
             signed_answers=signed_answers,
+            answer_log=answer_log,
+            answer_sample=answer_sample,
         )
 
     def __enter__(self) -> "Client":

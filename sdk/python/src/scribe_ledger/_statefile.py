@@ -81,14 +81,14 @@ class StateFile:
         )
 
     def _try_swap(self, expected: State | None, state: State, keeps_audit: bool) -> State:
-        with open(f"{self.path}.lock", "ab", buffering=0, opener=_open_private) as lock:
+        with open(f"{self.path}.lock", "ab", buffering=0, opener=open_private) as lock:
             _lock(lock.fileno())
             found = self.load()
             if found and found != expected:
                 return found
             temporary = Path(f"{self.path}.tmp")
             temporary.unlink(missing_ok=True)
-            with open(temporary, "xb", opener=_open_private) as file:
+            with open(temporary, "xb", opener=open_private) as file:
                 file.write(
                     encode_state(
                         replace(state, audit=found.audit if found and keeps_audit else None)
@@ -101,5 +101,5 @@ class StateFile:
             return state
 
 
-def _open_private(name: str, flags: int) -> int:
+def open_private(name: str, flags: int) -> int:
     return os.open(name, flags, 0o600)

@@ -137,14 +137,17 @@ class SignedAnswer:
         require(fits, _MISFIT)
         reader.finish()
 
-    def compute_note(self, question: bytes) -> Checkpoint:
-        """Return the checkpoint with the answer's signed note in place of its own."""
+    def compute_statement(self, question: bytes) -> bytes:
         shown, under = self.shown, self.shown.checkpoint
         statement = encode(under.origin, under.size) + under.root
         statement += encode(shown.size, question, shown.claim)
-        digest = sha256(statement + b"".join(record.leaf for record in self.results)).digest()
-        note = b"scribe signed answer v1\n%b\n\n%b" % (b64encode(digest), shown.signatures)
-        return replace(under, note=note.decode(errors="surrogateescape"))
+        return statement + b"".join(record.leaf for record in self.results)
+
+    def compute_note(self, statement: bytes) -> Checkpoint:
+        """Return the checkpoint with the answer's signed note in place of its own."""
+        digest = b64encode(sha256(statement).digest())
+        note = b"scribe signed answer v1\n%b\n\n%b" % (digest, self.shown.signatures)
+        return replace(self.shown.checkpoint, note=note.decode(errors="surrogateescape"))
 
     def find_newest(self, key: bytes) -> Record | None:
         return self.newest.get(key)
