@@ -114,6 +114,11 @@ type Options struct {
 	// ([Proven].Signed). By default, only an access key with prefixes does. Set it for smaller proofs, or if
 	// a gateway adds such an access key to the requests.
 	SignedAnswers bool
+	// AnswerLog names a file to which signed answers are appended, for scribe audit --answers. That is the only
+	// check of their completeness. A call fails if its answer cannot be kept. AnswerSample is the fraction
+	// to keep, chosen at random; the default is all.
+	AnswerLog    string
+	AnswerSample float64
 	// Archive declares that the server presents an archive or a backup, which may predate the
 	// verifier keys. A checkpoint that an earlier key may have signed then matches ErrInconclusive.
 	Archive bool
@@ -165,6 +170,9 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	if opts.TLS != nil && opts.HTTPClient != nil {
 		return nil, errors.New("client: Options.TLS cannot be combined with Options.HTTPClient; configure TLS in that client's Transport")
 	}
+	if !(opts.AnswerSample >= 0 && opts.AnswerSample <= 1) {
+		return nil, errors.New("client: Options.AnswerSample must be a fraction from 0 to 1")
+	}
 	c := &Client{dispatcher: dispatcher{opts: opts.withDefaults(), renewal: renewal}, history: history{pin: opts.Pin}}
 	if renewal.transport != nil {
 		c.opts.HTTPClient.Transport = renewal.transport
@@ -190,7 +198,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	}
 	c.routing.table = route.NewTable(len(c.endpoints), slices.Clone(opts.Regions))
 	c.routing.ahead.Store(len(c.endpoints) > 1 && (opts.Measure || len(opts.Regions) > 0))
-	if err := errors.Join(c.useKey(), c.initTrust()); err != nil {
+	if err := errors.Join(c.useKey(), c.initTrust(), c.KeepAnswers(opts.AnswerLog)); err != nil {
 		return nil, err
 	}
 	return c, nil

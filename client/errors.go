@@ -26,6 +26,7 @@ const (
 	CodeBatchTooLarge       Code = "batch_too_large"
 	CodeEvidenceTooLarge    Code = "evidence_too_large"
 	CodePeriodNotProvable   Code = "period_not_provable"
+	CodeNotAudited          Code = "not_audited"
 	CodeCannotSign          Code = "cannot_sign"
 	CodeProofUnavailable    Code = "proof_unavailable"
 	CodeIdempotencyMismatch Code = "idempotency_mismatch"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/percent"
+	"github.com/scribe-ledger/scribe/internal/security/cosig"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
@@ -33,6 +34,9 @@ type EvidenceOptions struct {
 	Neighbors bool
 	// Display cannot be combined with Neighbors, and is not a part of a file's Claim either.
 	Display *EvidenceDisplay
+	// Auditor, if set, is an auditor's public key. MakeEvidence then waits for its confirmation, until the
+	// context's deadline or else for ten minutes, and adds it to the file. The same limits as for Display apply.
+	Auditor string
 }
 
 // EvidenceDisplay determines how the page and verifiers present the records of an evidence file.
@@ -58,14 +62,17 @@ const maxClockSkew = 5 * time.Minute
 // the real end of the period. An older node or an archive can only make a file that reveals
 // other records and has no totals, so check HasNeighbors before you hand it over.
 //
-// MakeEvidence verifies the file, and accepts its checkpoint as Verify does. Without
-// Options.Verifiers, it verifies the file with the key that the file names. It returns an *Error
+// MakeEvidence verifies the file, and accepts its checkpoint as Verify does. With Options.Verifiers, it
+// also compares the records with a verified read. Without them, it verifies the file with the key that the file names. It returns an *Error
 // with CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file, and
 // ErrUnprovable if the server is too old.
 func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*EvidenceFile, error) {
 	totals, makeFile := cmp.Or(o.Display, new(EvidenceDisplay)).Totals, c.makeRangeEvidence
 	if len(totals) > 0 && (o.Neighbors || o.NoValues) {
 		return nil, errors.New("client: Totals cannot be combined with Neighbors or NoValues")
+	}
+	if _, err := cosig.ParseAuditorKey(o.Auditor); o.Auditor != "" && err != nil {
+		return nil, fmt.Errorf("client: %w", err)
 	}
 	if o.Query != nil {
 		makeFile = c.makeIndexEvidence
@@ -74,7 +81,16 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 	if err == nil && !f.HasNeighbors && !slices.EqualFunc(f.Totals, totals, func(t EvidenceTotal, path string) bool { return t.Path == path }) {
 		return nil, invalidProof("claim", "the evidence does not have the requested totals")
 	}
-	return f, err
+	if err == nil && !f.HasNeighbors && c.verifiesReads() {
+		err = c.compareWithRead(ctx, f)
+	}
+	if err == nil && o.Auditor != "" {
+		err = c.addConfirmation(ctx, f, o.Auditor)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
 }
 
 // makeRangeEvidence implements MakeEvidence for a key range.

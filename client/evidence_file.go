@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -24,6 +25,9 @@ const maxEvidenceBytes = 256 << 20
 // The HTML form is a page with the JSON document between these tags. The files are generated from
 // sdk/typescript/page.
 const documentOpen, documentClose = `<script type="application/json" id="evidence">`, "</script>"
+
+// looksOpen starts the settings that determine how a page looks. They cannot change what it says.
+const looksOpen = `<script type="application/json" id="looks">`
 
 var (
 	//go:embed evidence_page.html
@@ -57,7 +61,10 @@ type EvidenceFile struct {
 	OtherRecords int            // their number inside the range: superseded, deleted or outside the period
 	Index        *IndexEvidence // set if Claim.Query is; NeighborKeys then has all keys that are not in Records
 
-	document string
+	document  string
+	extract   *stateproof.Extract // nil with HasNeighbors
+	recorded  []uint64            // as in verify.Attestation
+	auditNote string              // likewise
 }
 
 // An EvidenceTotal is the exact sum of a JSON field over the records of an evidence file.
@@ -160,14 +167,19 @@ func documentOf(data []byte) (string, error) {
 	if !found {
 		return "", invalidProof("document", "the file is not evidence in the JSON or the HTML form")
 	}
-	sum := sha256.Sum256([]byte(head + documentOpen + documentClose + strings.TrimRight(tail, space) + "\n"))
+	page := head + documentOpen + documentClose + strings.TrimRight(tail, space) + "\n"
+	if before, looks, ok := strings.Cut(page, looksOpen); ok {
+		_, after, _ := strings.Cut(looks, "<")
+		page = before + looksOpen + "<" + after
+	}
+	sum := sha256.Sum256([]byte(page))
 	known := strings.Fields(knownPages)
 	if !strings.Contains(document, "<") && slices.Contains(known, hex.EncodeToString(sum[:])) {
 		return document, nil
 	}
 	if version := pageVersion.FindStringSubmatch(head); version != nil {
 		if n, _ := strconv.Atoi(version[1]); n > len(known) {
-			return "", fmt.Errorf("%w for this page; upgrade it, or ask for the JSON form", ErrClientTooOld)
+			return "", fmt.Errorf("%w for this page; upgrade to check this, or ask for the JSON form", ErrClientTooOld)
 		}
 	}
 	return "", invalidProof("page", "the page was altered, or was saved again by a browser; use the original file")

@@ -26,7 +26,7 @@ func convertError(err error) error {
 	case *verify.ProofError:
 		return (*ProofError)(e)
 	case verify.LaterFormatError:
-		return fmt.Errorf("%w for the format %s; upgrade it", ErrClientTooOld, string(e))
+		return fmt.Errorf("%w for the format %s; upgrade to check this", ErrClientTooOld, string(e))
 	case *verify.SignatureError:
 		if e.IsForged {
 			return &SignatureError{Checkpoint: e.Checkpoint, Err: e.Err}
@@ -108,7 +108,7 @@ func completeOf(p *verify.Complete) *Complete {
 func attestationOf(a *verify.Attestation, claim EvidenceOptions) *attestation {
 	f := EvidenceFile{ID: a.ID, Claim: claim, Records: make([]EvidenceRecord, len(a.Records)), NeighborKeys: a.NeighborKeys,
 		Checkpoint: SignedCheckpoint{a.Checkpoint, a.Note}, VerifierKey: a.VerifierKey, document: a.Document,
-		Totals: totalsOf(a), HasNeighbors: a.Extract == nil}
+		Totals: totalsOf(a), HasNeighbors: a.Extract == nil, extract: a.Extract, recorded: a.Recorded, auditNote: a.AuditNote}
 	for i, r := range a.Records {
 		f.Records[i] = EvidenceRecord(r)
 	}

@@ -18,6 +18,14 @@ var ErrUnprovable = errors.New("client: this read cannot be proven")
 
 var errOlderNode = fmt.Errorf("%w: the node is older than this client; upgrade all nodes before their clients", ErrUnprovable)
 
+// explainOlderNode explains the error for a route that older nodes lack, and returns any other unchanged.
+func explainOlderNode(err error) error {
+	if IsCode(err, CodeNoRoute) {
+		return fmt.Errorf("%w: %w", errOlderNode, err)
+	}
+	return err
+}
+
 func isNotFound(err error) bool { return IsCode(err, CodeKeyNotFound, CodeVersionNotFound) }
 
 // isAboutKey reports whether err is a statement about a key: "not found", or a failed condition or add.

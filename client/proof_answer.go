@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -20,6 +21,7 @@ import (
 type answerProver struct {
 	c     *Client
 	views viewCache
+	log   atomic.Pointer[string] // Options.AnswerLog
 }
 
 // An answer is a verified response of the route for answers.
@@ -35,11 +37,17 @@ type scopeError struct{ error }
 
 func (e *scopeError) Unwrap() error { return e.error }
 
+// answerConsentKey marks the context of a read that only checks another proof, and so can use signed
+// answers with any access key.
+type answerConsentKey struct{}
+
+func hasAnswerConsent(ctx context.Context) bool { return ctx.Value(answerConsentKey{}) != nil }
+
 // ask returns the current answer to q. It returns errNoStateProof if the client must use other proofs.
 func (ap *answerProver) ask(ctx context.Context, q stateproof.Question, consistency Consistency) (*provenState, error) {
 	c := ap.c
 	path, err := c.access.path(ctx)
-	if err != nil || !path.usesAnswers {
+	if err != nil || !path.usesAnswers && !hasAnswerConsent(ctx) {
 		return nil, cmp.Or(err, errNoStateProof)
 	}
 	floor := func() uint64 { return min(c.own.knownSize(), cmp.Or(q.AsOf, math.MaxUint64)) }
@@ -48,7 +56,7 @@ func (ap *answerProver) ask(ctx context.Context, q stateproof.Question, consiste
 	q.AtLeast, q.Stale, q.Limit = max(q.AtLeast, known), consistency.Stale || localOf(ctx) != nil, min(q.Limit, stateproof.MaxLimit)
 	s, err := ap.exchange(ctx, stateproof.AnswerRequest{Question: &q}, consistency)
 	switch {
-	case IsCode(err, CodeCannotSign) && path.seesNeighbors:
+	case IsCode(err, CodeCannotSign) && path.seesNeighbors && !hasAnswerConsent(ctx):
 		return nil, errNoStateProof
 	case IsCode(err, CodeCannotSign):
 		return nil, fmt.Errorf("%w: %w", ErrUnprovable, err)
@@ -77,10 +85,8 @@ func (ap *answerProver) exchange(ctx context.Context, r stateproof.AnswerRequest
 		r.Held = view.Held(view.pin)
 		a, err := ap.c.do(ctx, &call{method: http.MethodPost, target: "/v1/proof/answer" + q.String(), body: r.Append(nil),
 			limit: maxProofPageBytes, header: map[string]string{"Content-Type": stateproof.AnswerMediaType}})
-		if IsCode(err, CodeNoRoute) {
-			return nil, fmt.Errorf("%w: %w", errOlderNode, err)
-		} else if err != nil {
-			return nil, err
+		if err != nil {
+			return nil, explainOlderNode(err)
 		}
 		s, err := ap.verify(ctx, a.body, view, r.Question, false)
 		if err != errViewChanged && !errors.Is(err, errRetiredSigner) {
@@ -126,9 +132,13 @@ func (ap *answerProver) verify(ctx context.Context, body []byte, view heldView, 
 	for i, k := range q.Keys {
 		a.byKey[k] = a.results[i]
 	}
-	return s, ap.c.access.checkPrefixes(ctx, func(path *accessPath) bool {
-		return path.usesAnswers && (len(a.Scope) > 0 || ap.c.access.hasConsent.Load()) && (q.Kind == stateproof.AskKeys || a.Scope.Covers(span, path.prefixes))
-	})
+	if err := ap.c.access.checkPrefixes(ctx, func(path *accessPath) bool {
+		isAllowed := path.prefixes != nil && len(a.Scope) > 0 || ap.c.access.hasConsent.Load() || hasAnswerConsent(ctx)
+		return isAllowed && (q.Kind == stateproof.AskKeys || a.Scope.Covers(span, path.prefixes))
+	}); err != nil {
+		return nil, err
+	}
+	return s, ap.keep(&a.Statement, w.Signatures)
 }
 
 // checkSignature checks that a trusted key has signed a statement.

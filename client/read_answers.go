@@ -113,7 +113,7 @@ func (ap *answerProver) changesOf(ctx context.Context, prefix string, from uint6
 	if path, err := ap.c.access.path(ctx); err != nil || needsAll && path.prefixes == nil {
 		return nil, cmp.Or(err, errNoStateProof)
 	}
-	return &stateproof.Question{Kind: stateproof.AskChanges, Key: []byte(prefix), First: from, Limit: maxRun}, nil
+	return &stateproof.Question{Kind: stateproof.AskChanges, Span: stateproof.PrefixSpan(prefix), First: from, Limit: maxRun}, nil
 }
 
 // runOf returns one page of the changes that q selects. The ledger must have size entries, more than q.First.
@@ -177,7 +177,7 @@ func (ap *answerProver) yieldPage(ctx context.Context, s *provenState, records [
 	q := s.answer.Question
 	for e, err := range s.entriesOf(records, q.Values, q.Kind == stateproof.AskChanges, func(run []tlog.Record) iter.Seq2[*Entry, error] {
 		return ap.c.checkedList(ctx, run, q.Values, ap.c.listEntries(withMinEntries(ctx, s.Size),
-			EntriesOptions{From: run[0].Seq, Prefix: string(q.Key), Limit: uint64(len(run)), KeysOnly: !q.Values}))
+			EntriesOptions{From: run[0].Seq, Prefix: string(q.Start), Limit: uint64(len(run)), KeysOnly: !q.Values}))
 	}) {
 		if err != nil {
 			return false, err

@@ -84,7 +84,9 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 // sendUnlisted sends a write in a request of its own.
 func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
 	out := writeResult{proofs: c.requestProofs(r), isFinal: true}
-	r.limit = cmp.Or(r.limit, maxProofPageBytes)
+	if r.limit = cmp.Or(r.limit, 1<<20); r.proofs > proveEntries {
+		r.limit = maxProofPageBytes
+	}
 	a, err := c.do(ctx, r)
 	if err != nil && r.header["X-Scribe-Subject"] != "" {
 		err = explainNoErasure(err)

@@ -89,6 +89,8 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/stream":       notAudited,
 
 		"POST /v1/get":             notAudited, // a read
+		"POST /v1/audits":          notAudited, // The ledger keeps the principal.
+		"POST /v1/proof/audit":     notAudited,
 		"POST /v1/proof/answer":    notAudited,
 		"POST /v1/proof/extract":   notAudited,
 		"POST /v1/proof/state":     notAudited,

@@ -62,6 +62,9 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/proof/answer":      {access.Inspect},    // values and queries require Read
 		"POST /v1/proof/extract":     {access.Inspect},
 		"GET /v1/proof/changes":      {access.Inspect},
+		"POST /v1/proof/audit":       {access.Inspect},
+		"GET /v1/audits":             {access.Inspect, access.Operate},
+		"POST /v1/audits":            {access.InspectAll}, // also requires Read
 		"GET /checkpoint":            {access.Inspect},
 		"GET /tile/*tile":            {access.Inspect}, // entry bundles contain keys and require InspectAll
 		"GET /v1/manifest":           {access.InspectAll, access.Operate},

@@ -533,6 +533,72 @@ paths:
           content:
             application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/audits:
+    get:
+      operationId: listAudits
+      summary: List each auditor's newest confirmation
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The ledger's size, and the confirmations; see docs/reference/format/audit.md.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [tree_size, audits]
+                properties:
+                  tree_size: {type: integer, format: int64}
+                  audits:
+                    type: array
+                    items:
+                      type: object
+                      required: [auditor, checkpoint, tree_size, time]
+                      properties:
+                        auditor: {type: string}
+                        checkpoint: {type: string}
+                        tree_size: {type: integer, format: int64}
+                        time: {$ref: '#/components/schemas/Time'}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      operationId: recordAudit
+      summary: Store a checkpoint that an auditor has cosigned
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object, required: [auditor, checkpoint], properties: {auditor: {type: string}, checkpoint: {type: string}}}
+      responses:
+        '204': {description: The ledger has this confirmation or a later one.}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/audit:
+    post:
+      operationId: proveAudit
+      summary: Prove entries under an auditor's confirmation
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [auditor, seqs]
+              properties: {auditor: {type: string}, seqs: {type: array, items: {type: integer, format: int64}}}
+      responses:
+        '200':
+          description: The field audit of an evidence file.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [checkpoint, proofs]
+                properties:
+                  checkpoint: {type: string}
+                  proofs: {type: array, items: {type: array, items: {$ref: '#/components/schemas/Hash'}}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/proof/answer:
     post:
       operationId: proveAnswer
@@ -1944,7 +2010,7 @@ components:
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
-        evidence_too_large, period_not_provable, proof_unavailable, cannot_sign, index_not_found, index_building, index_conflict,
+        evidence_too_large, period_not_provable, proof_unavailable, cannot_sign, not_audited, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,

@@ -39,6 +39,7 @@ const (
 	codeHistoryChanged    = "history_changed"
 	codeEvidenceTooLarge  = "evidence_too_large"
 	codePeriod            = "period_not_provable"
+	codeNotAudited        = "not_audited"
 	codeCannotSign        = "cannot_sign"
 	codeProofUnavailable  = "proof_unavailable"
 	codeIndexNotFound     = "index_not_found"
@@ -322,6 +323,8 @@ func (p *problem) title() string {
 		return "The evidence is too large"
 	case codePeriod:
 		return "The period cannot be proven"
+	case codeNotAudited:
+		return "The auditor has not confirmed this yet"
 	case codeCannotSign:
 		return "This server cannot sign answers"
 	case codeProofUnavailable:

@@ -50,6 +50,8 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		return a.applyCheck(c.Check)
 	case command.KindSigned:
 		return a.applySigned(&c.Signed, res)
+	case command.KindAudit:
+		a.l.signing.Store(a.l.signing.Load().WithAudit(*c.Audit))
 	case command.KindSigners:
 		a.applySigners(&c.Signers, now, res)
 		return a.publish()

@@ -35,7 +35,7 @@ func (b *answerProver) read() error {
 	case q.Kind == stateproof.AskHistory:
 		return b.readList(l.History(q.Key, size, true))
 	case q.Kind == stateproof.AskChanges:
-		return b.readList(l.Entries(EntriesOptions{From: q.First, End: size, Only: selectionOf(b.Scope, q.ListedSpan())}))
+		return b.readList(l.Entries(EntriesOptions{From: q.First, End: size, Only: selectionOf(b.Scope, q.Span)}))
 	}
 	return b.readRange()
 }

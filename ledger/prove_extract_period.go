@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -39,6 +40,23 @@ func (l *Ledger) RecordTime(ctx context.Context, record ExtractRecorder) error {
 		_, err = l.recordSelection(ctx, &stateproof.Extract{Kind: stateproof.ExtractVersions, First: size, Size: size, Until: last.Time}, nil, 1, 0, record)
 	}
 	return err
+}
+
+// HideFollowing reports whether each hash that proves the extract record seq of an evidence file, in a tree of
+// size entries, covers a pad or more than evidencePads entries. If not, it appends pads until a later tree can.
+func (l *Ledger) HideFollowing(ctx context.Context, seq, size uint64, record ExtractRecorder) (bool, error) {
+	// Only the hash of the last subtree, which starts here, can be that of fewer entries than its height allows.
+	height := max(bits.Len64(seq^(size-1)), 1) - 1
+	first := (size - 1) >> height << height
+	if first <= seq+evidencePads || size > first+evidencePads {
+		return true, nil
+	}
+	for l.NextSeq() <= first+evidencePads {
+		if err := cmp.Or(ctx.Err(), l.RecordTime(ctx, record)); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
 }
 
 // locateExtract sets the seqs of x to exactly those of its period.

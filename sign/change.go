@@ -244,7 +244,7 @@ func (s *State) WithChange(text string) (*State, error) {
 	case s == nil && c.After != 0, s != nil && c.After != s.Changes:
 		return nil, ErrChanged
 	case s != nil && s.Origin == c.Origin:
-		next.Newest, next.Shown = s.Newest, s.Shown
+		next.Newest, next.Shown, next.Audits = s.Newest, s.Shown, s.Audits
 	case s != nil && !s.Inherited(c.Cluster):
 		return nil, fmt.Errorf("sign: the ledger's origin is permanently %q and cannot change to %q", s.Origin, c.Origin)
 	}

@@ -25,6 +25,8 @@ type State struct {
 	// Successions holds the notes of the changes that followed failovers, oldest first, up to
 	// MaxSuccessions.
 	Successions []string
+	// Audits holds the confirmations of this origin, largest first.
+	Audits []Audit
 }
 
 // Public is one of the ledger's public keys.
@@ -111,6 +113,7 @@ type stateText struct {
 	Restored string       `json:"restored,omitempty"`
 
 	Successions []string `json:"successions,omitempty"`
+	Audits      []Audit  `json:"audits,omitempty"` // from feature level 7
 }
 
 type publicText struct {
@@ -126,7 +129,7 @@ func (s *State) Encode() string {
 		return ""
 	}
 	t := stateText{Version: stateVersion, Cluster: s.Cluster, Origin: s.Origin, Changes: s.Changes, Newest: s.Newest.Note, Shown: s.Shown.Note,
-		Restored: s.Restored, Successions: s.Successions}
+		Restored: s.Restored, Successions: s.Successions, Audits: s.Audits}
 	if s.First != s.Origin {
 		t.First = s.First
 	}
@@ -152,7 +155,7 @@ func Decode(text string) (*State, error) {
 		return nil, fmt.Errorf("%w: signature state of version %d", tlog.ErrMalformed, t.Version)
 	}
 	s := &State{Cluster: t.Cluster, Origin: t.Origin, First: cmp.Or(t.First, t.Origin), Changes: t.Changes, Restored: t.Restored,
-		Successions: t.Successions}
+		Successions: t.Successions, Audits: t.Audits}
 	for _, k := range t.Keys {
 		s.Keys = append(s.Keys, Public(k))
 	}
@@ -179,5 +182,5 @@ func Decode(text string) (*State, error) {
 func (s *State) Equal(t *State) bool {
 	return s == t || s != nil && t != nil && s.Cluster == t.Cluster && s.Origin == t.Origin && s.First == t.First && s.Changes == t.Changes &&
 		slices.Equal(s.Keys, t.Keys) && s.Newest == t.Newest && s.Shown == t.Shown && s.Restored == t.Restored &&
-		slices.Equal(s.Successions, t.Successions)
+		slices.Equal(s.Successions, t.Successions) && slices.Equal(s.Audits, t.Audits)
 }

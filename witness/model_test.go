@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/cosig"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -95,7 +96,7 @@ func newFakeWitness(l *log, name string) *fakeWitness {
 // verifier returns the key as the operator would publish it.
 func (w *fakeWitness) verifier() string {
 	key := append([]byte{4}, w.private.Public().(ed25519.PublicKey)...)
-	return fmt.Sprintf("%s+%08x+%s", w.name, keyID(w.name, 4, key[1:]), base64.StdEncoding.EncodeToString(key))
+	return fmt.Sprintf("%s+%08x+%s", w.name, cosig.KeyID(w.name, 4, key[1:]), base64.StdEncoding.EncodeToString(key))
 }
 
 // cosign returns a signature line for a checkpoint's text.

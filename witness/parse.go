@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/mod/sumdb/note"
+
+	"github.com/scribe-ledger/scribe/internal/security/cosig"
 )
 
 const (
@@ -91,11 +93,11 @@ func (p *parser) parseLog(args []string) string {
 	if len(args) < 1 || len(args) > 2 {
 		return "expected: log KEY [URL]"
 	}
-	_, _, kind, key, err := splitKey(args[0])
+	_, _, kind, key, err := cosig.SplitKey(args[0])
 	if err != nil {
 		return "the log's key " + err.Error()
 	}
-	if kind != typeNote {
+	if kind != cosig.TypeNote {
 		return fmt.Sprintf("the log's key has unsupported type %d; this release supports only type 1 (Ed25519)", kind)
 	}
 	v, err := note.NewVerifier(args[0])
@@ -120,7 +122,7 @@ func (p *parser) parseWitness(args []string) string {
 	if err != nil {
 		return "witness " + quoteName(args[0]) + ": " + err.Error()
 	}
-	if problem := p.registerKey("witness", key.public, args[0]); problem != "" {
+	if problem := p.registerKey("witness", key.key.Public(), args[0]); problem != "" {
 		return problem
 	}
 	i := len(p.policy.Witnesses)

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/security/cosig"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -114,7 +115,7 @@ func (p *Policy) Signers(c *sign.Signed) (Set, error) {
 		switch _, err := w.Key.findCosignature(text, lines); err {
 		case nil:
 			signed = signed.With(i)
-		case errNotSigned:
+		case cosig.ErrNotSigned:
 		default:
 			return 0, fmt.Errorf("witness %s: %w", w.Name, err)
 		}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/security/cosig"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -283,8 +284,8 @@ func TestCosignatureRejectsChangedBytes(t *testing.T) {
 
 func TestUnsupportedKeyTypeIsNamed(t *testing.T) {
 	key := make([]byte, 1312)
-	text := fmt.Sprintf("w.example+%08x+%s", keyID("w.example", typeMLDSA, key),
-		base64.StdEncoding.EncodeToString(append([]byte{typeMLDSA}, key...)))
+	text := fmt.Sprintf("w.example+%08x+%s", cosig.KeyID("w.example", 6, key),
+		base64.StdEncoding.EncodeToString(append([]byte{6}, key...)))
 	if _, err := ParseKey(text); err == nil || !strings.Contains(err.Error(), "ML-DSA") {
 		t.Errorf("got %v", err)
 	}

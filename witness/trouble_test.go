@@ -56,7 +56,7 @@ func TestCosignaturesOfTwoLeaders(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.expect("")
-		if published.Note = p.r.cosignedNote(); strings.Count(published.Note, sigPrefix) != 3 {
+		if published.Note = p.r.cosignedNote(); strings.Count(published.Note, "— ") != 3 {
 			t.Fatalf("want three signatures:\n%s", published.Note)
 		}
 	}

@@ -43,6 +43,8 @@ period count, and the period ends now unless a flag sets an earlier end.
 With --index, the file has the answer to a query, as scribe index query gives it,
 and --history selects every matching put.
 
+A file is the issuer's statement until an auditor confirms it; --auditor waits for that.
+
 The ledger records the selection, so the file shows no other record. A file with
 --neighbors, from an archive or from an older node reveals adjacent keys, hashes
 of their values, and indexed field values. Evidence names those on standard error
@@ -66,10 +68,12 @@ before it writes the file. It trusts and remembers the ledger as scribe verify d
 	ec.opts.Display = new(client.EvidenceDisplay)
 	f.StringArrayVar(&ec.opts.Display.Totals, "total", nil, "show the exact sum of the JSON field at `PATH`; repeat it for more fields")
 	f.BoolVar(&ec.opts.Neighbors, "neighbors", false, "use the format that older verifiers read, which reveals neighboring records")
+	f.StringVar(&ec.opts.Auditor, "auditor", "", "wait for the auditor with the public `KEY_OR_FILE`, and include its confirmation")
 	f.StringVarP(&ec.output, "output", "o", "", "write to `FILE`, which must end in .html or .json")
 	ec.query.register(cmd)
 	cmd.MarkFlagsMutuallyExclusive("as-of-time", "from-time")
 	cmd.MarkFlagsMutuallyExclusive("as-of-time", "to-time")
+	cmd.MarkFlagsMutuallyExclusive("auditor", "neighbors")
 	cmd.MarkFlagsMutuallyExclusive("total", "neighbors")
 	cmd.MarkFlagsMutuallyExclusive("total", "no-values")
 	return run.withClientOrArchive(cmd, ec.run)
@@ -92,11 +96,14 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 	if err := ec.parsePeriod(); err != nil {
 		return err
 	}
+	if ec.opts.Auditor, err = ec.trust.env.loadAuditorKey(ec.trust.cmd, ec.opts.Auditor); err != nil {
+		return err
+	}
 	f, err := ec.fetch(ctx, c, ec.opts)
 	if err != nil {
 		return err
 	}
-	return ec.save(f, ec.output)
+	return ec.save(f, ec.output, ec.opts.Auditor)
 }
 
 func (ec *evidenceCmd) parsePeriod() error {
@@ -187,7 +194,7 @@ func (es evidenceSaver) request(ctx context.Context, c *client.Client, o client.
 }
 
 // save reports what f reveals, writes it in the form that name selects, and prints its summary.
-func (es evidenceSaver) save(f *client.EvidenceFile, name string) (err error) {
+func (es evidenceSaver) save(f *client.EvidenceFile, name, auditorKey string) (err error) {
 	var data []byte
 	if !isPageName(name) {
 		data = f.JSON()
@@ -199,6 +206,9 @@ func (es evidenceSaver) save(f *client.EvidenceFile, name string) (err error) {
 		return fmt.Errorf("cannot write %s: %w", name, err)
 	}
 	r := evidenceReport{file: f, name: name, policy: es.trust.flags.policy != "", trusted: es.trust.keyed}
+	if err := r.checkAuditor(auditorKey); err != nil {
+		return err
+	}
 	if es.out.json {
 		return r.printJSON(es.out.stdout, false)
 	}

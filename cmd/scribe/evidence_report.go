@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/cosig"
 )
 
 // evidenceReport describes a valid evidence file.
@@ -18,6 +20,27 @@ type evidenceReport struct {
 	name    string
 	trusted bool // its key was given or remembered, and not only named by the file or the server
 	policy  bool // its cosignatures have met a policy
+	audited client.Audited
+}
+
+// checkAuditor sets r.audited for the auditor key that the user has given, if any. A missing confirmation
+// is not an error.
+func (r *evidenceReport) checkAuditor(key string) (err error) {
+	if key == "" {
+		return nil
+	}
+	if r.audited, err = r.file.ConfirmedBy(key); errors.Is(err, client.ErrNotAudited) {
+		return nil
+	}
+	return err
+}
+
+// describeAudit returns the first line of the verdict.
+func (r *evidenceReport) describeAudit() string {
+	if a := &r.audited; a.Entries {
+		return fmt.Sprintf("confirmed by auditor %s at %s", humanize.Line(strings.TrimPrefix(a.Auditor, cosig.AuditorPrefix)), a.Time.Format(time.RFC3339))
+	}
+	return "stated by the issuer, not yet audited"
 }
 
 // printSummary prints the claim in words, followed by a conclusion.
@@ -64,7 +87,7 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 	}...) {
 		fmt.Fprintf(out, "%-12s %s\n", line[0], line[1])
 	}
-	fmt.Fprintln(out, conclusion)
+	fmt.Fprintln(out, r.describeAudit()+"\n"+conclusion)
 	return out.Flush()
 }
 
@@ -121,6 +144,8 @@ func (r *evidenceReport) printJSON(w io.Writer, withRecords bool) error {
 		Fingerprint  string                 `json:"fingerprint"`
 		Cosigners    []string               `json:"cosigners"`
 		Witnessed    bool                   `json:"meets_policy"`
+		Audited      bool                   `json:"audited"`
+		ConfirmedBy  string                 `json:"confirmed_by,omitempty"`
 		Sums         []client.EvidenceTotal `json:"sums,omitempty"`
 		HasNeighbors bool                   `json:"has_neighbors"`
 		NeighborKeys []humanize.JSONKey     `json:"neighbor_keys"`
@@ -133,6 +158,9 @@ func (r *evidenceReport) printJSON(w io.Writer, withRecords bool) error {
 	}
 	if !withRecords {
 		doc.Records = nil
+	}
+	if doc.Audited = r.audited.Entries; doc.Audited {
+		doc.ConfirmedBy = r.audited.Auditor
 	}
 	doc.Index = toAnswerJSON(f.Index)
 	doc.Verified, doc.Signed, doc.Witnessed, doc.File = true, r.trusted, r.policy, r.name

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/cosig"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -19,6 +20,7 @@ type trustFlags struct {
 	keys          []string
 	policy, state string
 	acceptsSigned bool
+	answerLog     string
 }
 
 func (t *trustFlags) addFlags(cmd *cobra.Command) {
@@ -26,6 +28,7 @@ func (t *trustFlags) addFlags(cmd *cobra.Command) {
 	f.StringArrayVar(&t.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
 	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
 	f.StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
+	f.StringVar(&t.answerLog, "answer-log", "", "append signed answers to `FILE`, for scribe audit --answers")
 	f.BoolVar(&t.acceptsSigned, "signed-answers", false, "accept a signature that a result is complete, as an access key with prefixes does")
 }
 
@@ -68,7 +71,7 @@ func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Cli
 	if err != nil {
 		return err
 	}
-	if err := c.SetVerifiers(keys...); err != nil {
+	if err := errors.Join(c.SetVerifiers(keys...), c.KeepAnswers(t.answerLog)); err != nil {
 		return err
 	}
 	if t.acceptsSigned {
@@ -117,6 +120,25 @@ func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile st
 	keys = slices.Compact(keys)
 	exit.hasTrustedKey = len(keys) > 0
 	return keys, policy, nil
+}
+
+// loadAuditorKey returns the auditor key in the value of --auditor, or in the file that it names. It returns
+// "" without that flag.
+func (env *environment) loadAuditorKey(cmd *cobra.Command, given string) (string, error) {
+	if !cmd.Flags().Changed("auditor") {
+		return "", nil
+	}
+	key, err := cosig.ParseAuditorKey(given)
+	if err != nil && given != "" && strings.Count(given, "+") < 2 {
+		if given, err = env.awaitText(given, 4<<10); err != nil {
+			return "", err
+		}
+		key, err = cosig.ParseAuditorKey(given)
+	}
+	if err != nil {
+		return "", &usageError{"--auditor: " + err.Error()}
+	}
+	return key.String(), nil
 }
 
 // loadVerifiers returns the verifier keys in a flag's value, or in the file that it names.

@@ -19,7 +19,7 @@ import (
 
 // verifyFlags holds the flags of scribe verify.
 type verifyFlags struct {
-	fingerprint           string
+	fingerprint, auditor  string
 	seq, value            string
 	save, saveValue, file string
 	subject               string
@@ -115,6 +115,7 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 	f.BoolVar(&vc.flags.opts.NoValue, "no-value", false, "do not fetch the value to check its hash")
 	f.StringVar(&vc.flags.save, "save", "", "write a portable proof (*.tlog-proof) to `FILE`; with --latest or a range, an evidence file")
 	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the verified value to `FILE`")
+	f.StringVar(&vc.flags.auditor, "auditor", "", "require that the auditor with the public `KEY_OR_FILE` has confirmed the evidence file")
 	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof, evidence or receipt of erasure in `FILE`, without a server")
 	f.StringVar(&vc.flags.subject, "subject", "", "with --proof and --value, the `NAME` of an encrypted value's subject")
 	f.BytesBase64Var(&vc.flags.salt, "salt", nil, "with --subject, the value's `SALT` in base64")
@@ -130,6 +131,9 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 	}
 	online := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("auditor") && vc.flags.file == "" {
+			return errAuditorNeedsEvidence
+		}
 		if cmd.Flags().Changed("fingerprint") && (vc.flags.file == "" || vc.flags.fingerprint == "") {
 			return &usageError{"--fingerprint requires a value, and --proof with an evidence file"}
 		}
@@ -242,6 +246,8 @@ func (v *verifyFlags) checkValue(e *client.Evidence, value []byte) error {
 	return e.CheckPlaintext(value, v.subject, v.salt)
 }
 
+var errAuditorNeedsEvidence = &usageError{"--auditor applies only to --proof with an evidence file"}
+
 // verifyFile verifies a portable proof, an evidence file or a receipt without a server.
 func (vc *verifyCmd) verifyFile(args []string) error {
 	keys, policy, err := loadTrust(vc.env, vc.exit, vc.trust.flags.keys, vc.trust.flags.policy)
@@ -254,6 +260,8 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 		return err
 	case isEvidence(data) && vc.flags.subject != "":
 		return &usageError{"--subject and --salt apply only to a portable proof; give the subject of a receipt as the argument"}
+	case vc.trust.cmd.Flags().Changed("auditor") && (isErasureReceipt(data) || !isEvidence(data)):
+		return errAuditorNeedsEvidence
 	case isErasureReceipt(data):
 		return vc.verifyReceipt(data, keys, policy, args)
 	case isEvidence(data):

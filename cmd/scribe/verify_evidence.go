@@ -101,15 +101,27 @@ func findEndorsers(note, signer string, isTrusted func(key string) bool) []strin
 
 // verifyEvidence verifies an evidence file without a server.
 func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.Policy, args []string) error {
+	auditor, err := vc.env.loadAuditorKey(vc.trust.cmd, vc.flags.auditor)
+	if err != nil {
+		return err
+	}
 	r := evidenceReport{name: vc.flags.file, trusted: true, policy: policy != nil}
 	if err := vc.checkSignedFile(data, keys, func(keys []string) (_, _ string, err error) {
 		if r.file, err = client.CheckEvidence(data, keys...); err != nil {
 			return "", "", err
 		}
-		return r.file.VerifierKey, r.file.Checkpoint.Note, vc.checkExpectations(r.file, policy, args)
+		return r.file.VerifierKey, r.file.Checkpoint.Note, cmp.Or(vc.checkExpectations(r.file, policy, args), r.checkAuditor(auditor))
 	}); err != nil {
 		return err
 	}
+	if err := vc.printVerdict(&r); err != nil || auditor == "" || r.audited.Entries {
+		return err
+	}
+	return fmt.Errorf("%s is %w; ask its issuer for a file that is made with --auditor", vc.flags.file, client.ErrNotAudited)
+}
+
+// printVerdict prints the records and the verdict of a valid file.
+func (vc *verifyCmd) printVerdict(r *evidenceReport) error {
 	if vc.out.json {
 		return r.printJSON(vc.out.stdout, true)
 	}
@@ -117,13 +129,17 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 		return err
 	}
 	count, subject := humanize.Count(len(r.file.Records), "such record", "such records"), "these keys and this period"
+	source := ", according to the issuer"
+	if r.audited.Entries {
+		source = ""
+	}
 	if x := r.file.Index; x != nil && !x.Coverage.IsComplete() {
 		return r.printSummary(vc.out.stdout, "verified: the index has "+count+" for this query"+describeLimit(x)+", and none is altered; the answer "+
-			describeOmissions(x.Coverage))
+			describeOmissions(x.Coverage)+source)
 	} else if x != nil {
 		subject = "this query" + describeLimit(x)
 	}
-	return r.printSummary(vc.out.stdout, "verified: the ledger has "+count+" for "+subject+"; none is altered or missing")
+	return r.printSummary(vc.out.stdout, "verified: the ledger has "+count+" for "+subject+"; none is altered or missing"+source)
 }
 
 // checkExpectations checks a valid file against the flags and the KEY argument.
@@ -193,7 +209,7 @@ func (vc *verifyCmd) saveRange(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	return saver.save(f, vc.flags.save)
+	return saver.save(f, vc.flags.save, "")
 }
 
 // saveLatest implements --latest with --save: it writes an evidence file for one key.
@@ -219,5 +235,5 @@ func (vc *verifyCmd) saveLatest(ctx context.Context, c *client.Client, key strin
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)
 	}
-	return saver.save(f, flags.save)
+	return saver.save(f, flags.save, "")
 }

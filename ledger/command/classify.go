@@ -64,6 +64,8 @@ func NeedsLevel(data []byte) uint16 {
 		return 3
 	case KindTree, KindReconciled, KindExtended, KindIndexed, KindAddIndex, KindDropIndex, KindBackfill, KindEncrypted, KindErasure:
 		return 5
+	case KindAudit:
+		return LevelAudits
 	case KindLoss:
 		return LevelLoss
 	case KindGuarded:

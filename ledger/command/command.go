@@ -7,6 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -55,6 +56,8 @@ const (
 	KindSupplement Kind = 24
 	// KindRebuild is a KindBackfill for the supplement of an index that is ready.
 	KindRebuild Kind = 25
+	// KindAudit is an auditor's confirmation. It requires feature level 7.
+	KindAudit Kind = 26
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -71,6 +74,7 @@ type Command struct {
 	Tiered   Tiered          // KindTiered
 	Reserved Reserved        // KindReserved
 	Signed   Signed          // KindSigned
+	Audit    *sign.Audit     // KindAudit
 	Signers  Signers         // KindSigners
 	Size     uint64          // KindTree: the number of entries that proofs should cover
 

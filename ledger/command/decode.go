@@ -69,6 +69,8 @@ func (c *Command) Decode(data []byte) error {
 		c.Tiered = decodeTiered(&d)
 	case KindSigned:
 		c.Signed = decodeSigned(&d)
+	case KindAudit:
+		c.Audit = decodeAudit(&d)
 	case KindSigners:
 		c.Signers = decodeSigners(&d)
 	case KindTree:

@@ -59,6 +59,8 @@ func Describe(data []byte) (Info, error) {
 		if at, _, err := tlog.ParseCheckpoint(c.Signed.Note); err == nil {
 			out.Summary = fmt.Sprintf("the first %d entries of %s have root %s", at.Size, at.Origin, at.Root)
 		}
+	case KindAudit:
+		out.Kind, out.Summary = "audit", fmt.Sprintf("%q has confirmed %d entries", c.Audit.Auditor, c.Audit.Checkpoint().Size)
 	case KindSigners:
 		out.Kind, out.Summary = "signers", "a change of the ledger's keys that does not parse"
 		if change, _, err := sign.ParseChange(c.Signers.Note); err == nil {

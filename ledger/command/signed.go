@@ -2,6 +2,8 @@ package command
 
 import (
 	"fmt"
+	"math"
+	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -44,6 +46,26 @@ func EncodeSigners(s Signers) ([]byte, error) {
 	b := make([]byte, HeaderBytes, HeaderBytes+1+len(s.Principal)+len(s.Note))
 	b[0] = byte(KindSigners)
 	return append(append(append(b, byte(len(s.Principal))), s.Principal...), s.Note...), nil
+}
+
+// LevelAudits is the feature level that adds KindAudit.
+const LevelAudits = 7
+
+// EncodeAudit returns the command for a confirmation (sign.State.WithAudit), with a zero timestamp.
+func EncodeAudit(a sign.Audit) ([]byte, error) {
+	if max(len(a.Principal), len(a.Auditor)) > math.MaxUint8 || a.Note == "" || len(a.Note) > sign.MaxAuditBytes {
+		return nil, fmt.Errorf("ledger: a confirmation must have 1 to %d bytes, and a key and a principal of at most 255", sign.MaxAuditBytes)
+	}
+	b := make([]byte, HeaderBytes)
+	b[0] = byte(KindAudit)
+	b = append(append(b, byte(len(a.Auditor))), a.Auditor...)
+	return append(append(append(b, byte(len(a.Principal))), a.Principal...), a.Note...), nil
+}
+
+func decodeAudit(d *wire.Decoder) *sign.Audit {
+	a := &sign.Audit{Auditor: string(d.Take(uint64(d.U8()))), Principal: string(d.Take(uint64(d.U8()))), Note: decodeNote(d, sign.MaxAuditBytes)}
+	d.FailIf(!utf8.ValidString(a.Auditor + " " + a.Principal + " " + a.Note)) // The manifest stores them as JSON.
+	return a
 }
 
 func decodeSigned(d *wire.Decoder) Signed {

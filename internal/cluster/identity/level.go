@@ -11,7 +11,11 @@ package identity
 //	4  member regions
 //	5  signing keys on every voter, and additions to proofs
 //	6  the sessions that own stores, whole backups, and lost subject keys
-const Level = 6
+//	7  auditors' confirmations
+const Level = 7
+
+// LevelAudits is the feature level that adds auditors' confirmations.
+const LevelAudits = 7
 
 // LevelStores is the feature level that adds the ownership of stores.
 const LevelStores = 6

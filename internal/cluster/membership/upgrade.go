@@ -144,6 +144,8 @@ func featureOf(level uint16) string {
 		return "checks in batches, visible batches, lasting idempotency keys, indexes, erasure, faster proofs, neighbor proofs for access keys with prefixes, and the role maintainer"
 	case identity.LevelStores:
 		return "backups that prove all their writes, and the record of lost subject keys"
+	case identity.LevelAudits:
+		return "auditors' confirmations"
 	}
 	return unknownFeature
 }

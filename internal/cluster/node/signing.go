@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
@@ -27,6 +28,16 @@ func (n *Node) Covering(ctx context.Context, size uint64) (sign.Signed, error) {
 		return sign.Signed{}, err
 	}
 	return n.signer.Covering(ctx, size)
+}
+
+// RecordAudit stores a valid confirmation on a quorum, unless the ledger has one that covers as much. The
+// cluster must be at feature level 7.
+func (n *Node) RecordAudit(ctx context.Context, a sign.Audit) error {
+	data, err := command.EncodeAudit(a)
+	if s := n.ledger.Signing(); err == nil && s.WithAudit(a) != s {
+		_, err = n.submitter.submit(ctx, newProposal(data))
+	}
+	return err
 }
 
 // SigningKeys is like [signer.Daemon.SigningKeys].

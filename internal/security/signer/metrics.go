@@ -1,10 +1,14 @@
 package signer
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/security/cosig"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 type metrics struct {
@@ -23,6 +27,14 @@ func newMetrics(d *Daemon) *metrics {
 	m.signatures = m.set.Counter("scribe_signing_signatures_total", "Checkpoints signed by this node.")
 	m.set.GaugeFunc("scribe_signing_checkpoint_entries", "Entries covered by the newest signed checkpoint.", func() float64 {
 		return float64(d.Status().Signed)
+	})
+	m.set.GaugeFunc("scribe_signing_unaudited_entries", "Entries that no auditor has confirmed.", func() float64 {
+		confirmed, _ := d.newestAudit()
+		return float64(max(d.host.Ledger().NextSeq(), confirmed.Size) - confirmed.Size)
+	})
+	m.set.GaugeFunc("scribe_signing_audited_timestamp_seconds", "Time of the confirmation that covers the most entries, or 0.", func() float64 {
+		_, at := d.newestAudit()
+		return float64(max(at.Unix(), 0))
 	})
 	m.set.GaugeFunc("scribe_signing_checkpoint_age_seconds", "Time since this node learned of the newest signed checkpoint. It grows while the ledger is idle.", func() float64 {
 		at := d.Status().SignedAt
@@ -43,4 +55,12 @@ func newMetrics(d *Daemon) *metrics {
 	})
 	m.set.GaugeFunc(clock.StalenessMetricName, clock.StalenessMetricHelp, func() float64 { return d.Staleness().Gauge() })
 	return m
+}
+
+// newestAudit returns the largest checkpoint that an auditor has confirmed, and when. Both are zero if there is none.
+func (d *Daemon) newestAudit() (tlog.Checkpoint, time.Time) {
+	if s := d.host.Ledger().Signing(); s != nil && len(s.Audits) > 0 {
+		return cosig.Describe(s.Audits[0].Auditor, s.Audits[0].Note)
+	}
+	return tlog.Checkpoint{}, time.Time{}
 }

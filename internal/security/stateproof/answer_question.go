@@ -38,8 +38,8 @@ type Question struct {
 
 	Keys  []KeyAt // of AskKeys
 	Limit uint64  // of the other kinds
-	Span          // of AskRange
-	Key   []byte  // the key of AskHistory, or the prefix of AskChanges
+	Span          // of AskRange and AskChanges
+	Key   []byte  // of AskHistory
 	First uint64  // the first seq of AskChanges
 
 	// The remaining fields are only for AskQuery.
@@ -80,7 +80,7 @@ func (q *Question) Append(b []byte) []byte {
 	case AskHistory:
 		b = wire.AppendBytes(b, q.Key)
 	case AskChanges:
-		b = appendUint(wire.AppendBytes(b, q.Key), min(q.First, maxUint))
+		b = appendUint(wire.AppendBytes(wire.AppendBytes(b, q.Start), q.End), min(q.First, maxUint))
 	case AskQuery:
 		b = appendStrings(wire.AppendBytes(b, q.Index), q.Eq)
 		b = wire.AppendBytes(wire.AppendBytes(wire.AppendBytes(b, q.From), q.To), q.Cursor)
@@ -111,7 +111,7 @@ func ParseQuestion(b []byte) (*Question, error) {
 	case AskHistory:
 		q.Key = d.bytes()
 	case AskChanges:
-		q.Key, q.First = d.bytes(), d.uint()
+		q.Span, q.First = Span{d.bytes(), d.bytes()}, d.uint()
 	case AskQuery:
 		q.Index, q.Eq = d.string(), decodeAtMost(d, maxIndexFields, "values of eq", d.string)
 		q.From, q.To, q.Cursor = d.string(), d.string(), d.bytes()
@@ -122,11 +122,8 @@ func ParseQuestion(b []byte) (*Question, error) {
 
 // ListedSpan returns the keys that a range, a history or a list of changes can select.
 func (q *Question) ListedSpan() Span {
-	switch q.Kind {
-	case AskHistory:
+	if q.Kind == AskHistory {
 		return Span{q.Key, append(slices.Clip(q.Key), 0)}
-	case AskChanges:
-		return PrefixSpan(string(q.Key))
 	}
 	return q.Span
 }

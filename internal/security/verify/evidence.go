@@ -24,6 +24,8 @@ type Attestation struct {
 
 	Extract    *stateproof.Extract // nil in version 1
 	ExtractSeq uint64              // of its record
+	Recorded   []uint64            // the seqs of the extract record and of the erasures
+	AuditNote  string              // a checkpoint that has them, whose cosignature is not checked; may be empty
 	Totals     []string            // the paths that the document asks to add up
 
 	chain *segmentChain
@@ -86,7 +88,7 @@ func CheckStatement(document string) (_ *Statement, err error) {
 	if s.Records, err = matchRecords(w.Records, s.selectResult(versions), s.Claim.Values); err != nil {
 		return nil, err
 	}
-	if err := checkErasures(w.Erasures, s.Records, &s.chain.checkpoint); err != nil {
+	if err := s.checkErasuresAndAudit(&w.wireStatement, w.Erasures); err != nil {
 		return nil, err
 	}
 	s.NeighborKeys, s.OtherRecords = slices.Sorted(maps.Keys(s.neighbors)), len(s.inside)-len(s.Records)

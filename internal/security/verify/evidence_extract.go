@@ -17,8 +17,8 @@ import (
 // the document has a field of version 1 outside w.
 func (w *wireStatement) checkExtractFields(hasOthers bool) error {
 	switch {
-	case !w.isExtract() && (w.Extract != nil || w.Leaves != nil || w.Totals != nil):
-		return invalidProof("document", "extract, leaves and totals are unknown fields in version 1")
+	case !w.isExtract() && (w.Extract != nil || w.Leaves != nil || w.Totals != nil || w.Audit != nil):
+		return invalidProof("document", "audit, extract, leaves and totals are unknown fields in version 1")
 	case !w.isExtract():
 		return nil
 	case hasOthers || w.AsOf != nil || w.Segments != nil:

@@ -25,6 +25,7 @@ type wireStatement struct {
 	Extract *wireIncluded `json:"extract"`
 	Leaves  []string      `json:"leaves"`
 	Totals  []string      `json:"totals"`
+	Audit   *wireAudit    `json:"audit"`
 }
 
 type wireEvidence struct {

@@ -68,7 +68,7 @@ func CheckIndexStatement(document string) (*IndexStatement, error) {
 		c.Value = r.Value
 		s.Contents[r.Seq] = c
 	}
-	return s, checkErasures(w.Erasures, s.Records, &s.chain.checkpoint)
+	return s, s.checkErasuresAndAudit(&w.wireStatement, w.Erasures)
 }
 
 // checkSegmentFile verifies the segments and the rows of a document of version 1.

@@ -6,11 +6,13 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 // Member is what an open node provides. The methods are documented on node.Node.
 type Member interface {
 	AdminChecker
+	AuditRecorder
 	FilterRecorder
 	GenerationReporter
 	KeyTableHolder
@@ -37,6 +39,9 @@ type (
 	TenantSurveyor     interface{ HasMemberWithoutTenants(context.Context) bool }
 	WriteCounter       interface{ CountWaitingWrites(entries uint64) }
 
+	AuditRecorder interface {
+		RecordAudit(context.Context, sign.Audit) error
+	}
 	SplitLeaver interface {
 		SplitLeave(ctx context.Context, id uint64) error
 	}

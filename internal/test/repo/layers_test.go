@@ -62,6 +62,7 @@ var layers = []map[string]string{
 		"wal":                        "metricset raft vfs",
 	},
 	{
+		"internal/security/cosig":   "tlog",
 		"internal/base/diag":        "access vfs",
 		"internal/base/runbook":     "condition",
 		"internal/base/evidence":    "merkle tlog",
@@ -84,7 +85,7 @@ var layers = []map[string]string{
 		"internal/security/verify": "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system tlog trust verify",
+		"client":                       "access backoff certs cosig erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system tlog trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
@@ -93,7 +94,7 @@ var layers = []map[string]string{
 		"ledger/command":               "access erasure index integer manifest merkle sign tlog wire",
 		"tier/archive":                 "manifest merkle objstore sign tlog vfs wire",
 		"tier/objstore/s3store":        "objstore",
-		"witness":                      "merkle metricset sign",
+		"witness":                      "cosig merkle metricset sign",
 	},
 	{
 		"internal/admin/bulk/datafile": "client erasure humanize spool system xlsx",
@@ -110,9 +111,9 @@ var layers = []map[string]string{
 		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
 		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi raft",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
-		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
+		"internal/security/signer": `clock command cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign tlog vfs wire`,
-		"internal/server/capability": "access ledger subject",
+		"internal/server/capability": "access ledger sign subject",
 		"internal/server/feed":       "access index ledger",
 		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable tlog vfs wire`,
@@ -129,7 +130,7 @@ var layers = []map[string]string{
 			ownership raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access admission capability clock command condition diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
+		"httpapi": `access admission capability clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system tlog trust vfs`,
 		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
@@ -163,7 +164,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed backup bootstrap bulk certs client
-			config datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake migrate objopen
+			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",

@@ -5,7 +5,7 @@ func witnessMutations() []Mutation {
 	return []Mutation{
 		{Bug: 84, Name: "any-cosignature",
 			What: "a signature that names the witness's key is accepted without verification",
-			Edits: []Edit{{File: "witness/cosignature.go", In: "func (k *Key) findCosignature(",
+			Edits: []Edit{{File: "internal/security/cosig/cosignature.go", In: "func (k *Key) Find(",
 				Old: "!ed25519.Verify(k.public, signedText(text, seconds), signature[timeBytes:])",
 				New: "len(signedText(text, seconds)) == 0"}},
 			Tests: []string{"./witness"}, SkipSim: noWitnesses},

@@ -36,7 +36,8 @@ def encode_question(q: Question, at_least: int, is_stale: bool) -> bytes:
     elif q.history:
         kind, fields = _HISTORY, encode(q.history, q.limit)
     elif q.changes:
-        kind, fields = _CHANGES, encode(*q.changes, q.limit)
+        keys = KeyRange.of(q.changes[0], "", "")
+        kind, fields = _CHANGES, encode(keys.start, keys.end, q.changes[1], q.limit)
     elif s := q.search:
         kind, fields = _QUERY, encode(s.index, len(s.eq), *s.eq, s.from_, s.to, q.cursor, q.limit)
         flags |= s.history << 5

@@ -56,8 +56,9 @@ export function encodeQuestion(q: Question, isStale: boolean): string {
   if (q.kind === "keys") return out + list(q.items, ({ key, before }) => bytes(key) + uint(before));
   if (q.kind === "range") out += bytes(q.start) + bytes(q.end);
   else if (q.kind === "history") out += bytes(q.key);
-  else if (q.kind === "changes") out += bytes(q.prefix) + uint(q.from);
-  else out += text(q.index) + list(q.eq, text) + text(q.from) + text(q.to) + bytes(q.cursor);
+  else if (q.kind === "changes") {
+    out += bytes(q.prefix) + bytes(rangeOfPrefix(q.prefix).end) + uint(q.from);
+  } else out += text(q.index) + list(q.eq, text) + text(q.from) + text(q.to) + bytes(q.cursor);
   return out + uint(q.limit);
 }
 

@@ -1,4 +1,4 @@
-package witness
+package cosig
 
 import (
 	"crypto/ed25519"
@@ -12,27 +12,24 @@ import (
 const (
 	sigPrefix = "— " // starts each signature line of a signed note
 	timeBytes = 8
-	// maxAhead is how far a witness's clock may be ahead of the local one. Verifiers may reject a
-	// checkpoint with a future timestamp.
-	maxAhead = 5 * time.Minute
 )
 
 var (
-	errNotSigned = errors.New("no signature by the witness's key")
+	// ErrNotSigned indicates that a note has no line with the name and ID of a key.
+	ErrNotSigned = errors.New("no signature by the witness's key")
 	errForged    = errors.New("the signature does not verify: it is for another log, size or root, or by another key")
 )
 
-// A Cosignature is a witness's statement that, at a given time, this was the largest checkpoint of
-// the log that it had seen.
+// A Cosignature is a verified signature line.
 type Cosignature struct {
 	Line string // a signature line of a signed note, including the newline
 	Time time.Time
 }
 
-// findCosignature searches the signature lines for k's cosignature of the checkpoint text, skipping
-// lines from other keys. It returns errNotSigned if no line has k's name and ID, and errForged if
+// Find searches the signature lines for k's cosignature of the checkpoint text, skipping
+// lines from other keys. It returns ErrNotSigned if no line has k's name and ID, and errForged if
 // any such line fails verification, even if another one is valid.
-func (k *Key) findCosignature(text, lines string) (Cosignature, error) {
+func (k *Key) Find(text, lines string) (Cosignature, error) {
 	found := Cosignature{}
 	for line := range strings.Lines(lines) {
 		signature, ok := k.parseOwnLine(line)
@@ -51,7 +48,7 @@ func (k *Key) findCosignature(text, lines string) (Cosignature, error) {
 		}
 	}
 	if found.Line == "" {
-		return Cosignature{}, errNotSigned
+		return Cosignature{}, ErrNotSigned
 	}
 	return found, nil
 }
