@@ -104,6 +104,10 @@ async function sendWith(
     name,
     values.join(", "),
   ]);
+  if (status === 204) {
+    incoming.resume(); // A Response with this status must have no body.
+    return new Response(null, { status, headers: received });
+  }
   const stream = streamOf(incoming[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>, () =>
     incoming.destroy(),
   );
