@@ -47,7 +47,7 @@ func (r *call) rejectStrayStatement(e *Error) error {
 	case !strings.HasSuffix(string(e.Code), "_not_found") && e.Code != CodePreconditionFailed:
 	case isUnder("/v1/kv/"), isUnder("/verify/"):
 		isStray = !isAboutKey(e)
-	case isUnder("/v1/proof/index/"):
+	case isUnder("/v1/proof/index/"), r.isQuery:
 		isStray = e.Code != CodeIndexNotFound
 	case isUnder("/v1/proof/erasure/"):
 		isStray = e.Code != CodeSubjectNotFound

@@ -71,6 +71,9 @@ func (ap *answerProver) ask(ctx context.Context, q stateproof.Question, consiste
 			Err: errors.New("the answer is older than a checkpoint or a receipt that this client has")}
 	}
 	if isPast := q.AsOf > 0 && a.Size == q.AsOf || a.Size < a.Checkpoint.Size; c.opts.MaxAge > 0 && !isPast && !c.isRecent(provenTime{time: a.Time}) {
+		if q.Stale { // Its time is that of its newest entry, so it is old on an idle ledger.
+			return ap.ask((*localRead)(nil).attachTo(ctx), q, Consistency{})
+		}
 		return nil, &StaleError{Checkpoint: s.proven.Checkpoint, MaxAge: c.opts.MaxAge, Newest: time.UnixMicro(a.Time).UTC()}
 	}
 	return s, nil
@@ -84,7 +87,8 @@ func (ap *answerProver) exchange(ctx context.Context, r stateproof.AnswerRequest
 		view := ap.views.current(&ap.c.history)
 		r.Held = view.Held(view.pin)
 		a, err := ap.c.do(ctx, &call{method: http.MethodPost, target: "/v1/proof/answer" + q.String(), body: r.Append(nil),
-			limit: maxProofPageBytes, header: map[string]string{"Content-Type": stateproof.AnswerMediaType}})
+			limit: maxProofPageBytes, header: map[string]string{"Content-Type": stateproof.AnswerMediaType},
+			isQuery: r.Question != nil && r.Question.Kind == stateproof.AskQuery})
 		if err != nil {
 			return nil, explainOlderNode(err)
 		}

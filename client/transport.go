@@ -48,6 +48,7 @@ type call struct {
 	once   bool   // only one attempt is made
 	// readsValue indicates that the response can be "erased".
 	readsValue bool
+	isQuery    bool // the response can be "index not found", whatever the target
 	// lastsLong is an error code that each endpoint may return only once, because retries are futile.
 	lastsLong Code
 	// optional lists the query parameters that a server may ignore without affecting the result.
@@ -109,7 +110,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 				break
 			}
 			failedHandshakes = 0
-			wait := d.retryDelay(int(attempt/n), err)
+			wait := d.retryDelay(int(attempt/n)-repeats, err)
 			if asked := rateLimit(err); asked > 0 {
 				if !d.hasTime(ctx, limited, asked) {
 					break

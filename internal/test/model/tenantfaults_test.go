@@ -217,7 +217,7 @@ func TestTenantReadsAppendNothing(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			count(strict, "1")
 			time.Sleep(5 * time.Second)
-			w.collect(strict.Range(w.ctx, client.RangeOptions{}))
+			w.collect(strict.Range(w.ctx, client.RangeOptions{Consistency: client.Consistency{Stale: true}}))
 		}
 	})
 }
