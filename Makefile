@@ -123,7 +123,8 @@ sdk-tools:
 test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python, Node.js, Chromium and nginx)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools lint test; done
 	$(GO) test -tags sdk -count 1 -parallel 4 $(E2E)/sdk
-	$(GO) test $(E2E)/docs -count 1 -run '^TestProductionPage$$' -python $(abspath sdk/python/.venv/bin/python)
+	$(GO) test $(E2E)/docs -count 1 -run '^TestProductionPage$$' -python $(abspath sdk/python/.venv/bin/python) \
+	  -verdict $(abspath sdk/typescript/test/verdict.mjs)
 
 SQL_TOOLS := $(BIN)/sql-tools
 SQL_SCRIPTS := examples/postgres internal/admin/migrate/qldb_ion_to_json.py

@@ -14,6 +14,7 @@ import (
 )
 
 var python = flag.String("python", "", "a Python with the client, for the production page's program")
+var verdict = flag.String("verdict", "", "the script that opens an evidence page in Chromium")
 
 // TestProductionPage runs the page's commands in one shell, as a reader does. Only the ports differ.
 func TestProductionPage(t *testing.T) {
@@ -31,6 +32,10 @@ echo "the tenant's reads appended $(($(scribe checkpoint | sed -n 2p) - $before)
 	if *python != "" {
 		program := strings.Join(e2e.Commands(t, page, "payment"), "\n")
 		script, wanted = script+"\n'"+*python+"' - <<'EOF'\n"+program+"\nEOF", append(wanted, "(30, 70)")
+	}
+	script, wanted = script+"\n"+strings.Join(e2e.Commands(t, page, "statement"), "\n"), append(wanted, "confirmed by auditor acme")
+	if *verdict != "" {
+		script, wanted = script+"\nnode '"+*verdict+"' statement.html auditor.key", append(wanted, "Confirmed by auditor acme")
 	}
 	const stopNodes = "trap 'status=$?; set +e; kill -9 $(jobs -p); wait; ((status)) && tail -n 20 *.log; exit $status' EXIT\n"
 
