@@ -133,8 +133,9 @@
 //
 // # Evidence files
 //
-// [Client.MakeEvidence] returns the records of a key range and a period, with the proof that they
+// [Client.MakeEvidence] returns the records of a key range and a period, with the ledger's statement that they
 // are complete. Anyone can verify that file offline with [CheckEvidence], or open its HTML form.
+// [EvidenceFile.ConfirmedBy] reports whether an auditor has confirmed it, as [Client.Audited] does for a read.
 //
 // # Erasure
 //

@@ -37,7 +37,7 @@ func CheckPortable(text string, verifiers ...string) (*Evidence, error) {
 	_, note, _ := strings.Cut(text, "\n\n")
 	verifiers = trust.FollowChain(note, verifiers)
 	e, err := checkPortable(text, verifiers)
-	if errors.Is(excuseSigner(err, note, verifiers), ErrInconclusive) {
+	if !errors.Is(err, ErrClientTooOld) && errors.Is(excuseSigner(err, note, verifiers), ErrInconclusive) {
 		p, _, _ := parsePortable(text) // checkPortable has parsed it.
 		if _, invalid := p.Check(Claim{Key: p.Key}); invalid != nil {
 			return e, invalid

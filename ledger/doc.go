@@ -85,7 +85,8 @@
 //     FlushStep and CompactStep instead.
 //   - mover: runs in the caller of Evict, Fetch, FetchAll or RenewMeta, one call at a time. While
 //     it waits for the object store it holds no lock that a read, write or flush needs.
-//   - keyFilters: builds the key filter files on its own goroutine, or in FilterStep.
+//   - keyFilters: builds the key filter files on its own goroutine, or in FilterStep. That goroutine
+//     also downloads the missing proof blocks of evicted segments.
 //   - Staging: may be used by any goroutine, but by only one at a time.
 //
 // All other methods are safe for concurrent use.

@@ -1,6 +1,7 @@
 package smoke
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -10,9 +11,12 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/witness"
 )
 
 // Fragments of the walk's requests.
@@ -317,6 +321,14 @@ func (c *contract) walkAccess() {
 	c.send(200, "POST /v1/proof/extract?"+walkFresh+" "+string(state.Append(nil)), append(writer, "Content-Type", stateproof.MediaType)...)
 	answer := stateproof.AnswerRequest{Question: &stateproof.Question{Kind: stateproof.AskRange, Stale: true, Limit: 1}}
 	c.send(200, "POST /v1/proof/answer?"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
+	auditor, err := witness.NewAuditor("acme", rand.Reader)
+	c.check("an auditor's key", err)
+	note, err := auditor.Cosign(string(c.send(200, "GET /checkpoint?current=1", admin...).Body), time.Now())
+	c.check("a confirmation", err)
+	confirmed, _, _ := tlog.ParseCheckpoint(note)
+	c.send(204, fmt.Sprintf(`POST /v1/audits {"auditor":%q,"checkpoint":%q}`, auditor.Verifier(), note), admin...)
+	c.send(200, fmt.Sprintf(`POST /v1/proof/audit {"auditor":%q,"seqs":[%d]}`, auditor.Verifier(), confirmed.Size-1), writer...)
+	c.send(200, "GET /v1/audits?"+walkFresh, writer...)
 	c.send(204, "GET /v1/proof/access?if_limited=1", admin...)
 	c.send(200, "GET /v1/proof/changes?prefix=b&from=0&at_least=1&view=&"+walkFresh, writer...)
 	c.send(200, "GET /v1/proof/changes?as_of_time=2020-01-01T00:00:00Z", writer...)
