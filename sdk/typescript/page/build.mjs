@@ -18,6 +18,8 @@ const inRepository = (path) => join(here, "../../..", path);
 const read = (path) =>
   existsSync(path) ? readFileSync(path, "utf8").replaceAll("\r\n", "\n") : "";
 const sha256 = (text, encoding) => createHash("sha256").update(text).digest(encoding);
+// A change of the looks keeps the hash.
+const hashOf = (page) => sha256(page.replace(/(id="looks">)[^<]*/, "$1"), "hex");
 
 async function bundle(entry, loader) {
   const { outputFiles } = await build({
@@ -57,9 +59,9 @@ async function buildTemplate() {
 const unnumbered = await buildTemplate();
 const known = read(inRepository(HASHES)).match(/\S+/g) ?? [];
 const numbered = (version) => unnumbered.replace('"PAGE_VERSION"', `"${version}"`);
-const isReleased = sha256(numbered(known.length), "hex") === known.at(-1);
+const isReleased = hashOf(numbered(known.length)) === known.at(-1);
 const template = numbered(isReleased ? known.length : known.length + 1);
-const hashes = [...new Set([...known, sha256(template, "hex")])];
+const hashes = [...new Set([...known, hashOf(template)])];
 const list = hashes.join("\n") + "\n";
 const files = {
   "client/evidence_page.html": template,

@@ -8,16 +8,20 @@ import {
   VerificationError,
   messageOf,
 } from "../src/errors.js";
+import { findConfirmation, parseAuditor } from "../src/verify/audit.js";
 import { cosignersOf, fingerprintOf } from "../src/verify/document.js";
 import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
 import { chainKeysOf, keysForFile } from "../src/verify/keychain.js";
 import { type Checkpoint, isSigned } from "../src/verify/note.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
 import { toItem } from "./fields.js";
+import { applyLooks } from "./looks.js";
 import { showTable } from "./table.js";
 import { showTotals } from "./totals.js";
 import * as words from "./words.js";
 
+const UNAUDITED = "Stated by the issuer, not yet audited";
+const REJECTED = "Rejected: do not rely on this file";
 const MAX_NEIGHBORS = 50;
 const VERIFIER_KEY = /\S+?\+[0-9a-f]{8}\+\S{44}/g;
 
@@ -76,33 +80,41 @@ function showClaim(statement: Statement): void {
   }
 }
 
-/** Shows the fingerprint, and the verdict that follows from comparing it with the reader's. */
+/** Shows the fingerprint, and the verdict that follows from the reader's keys. */
 function showSigner(statement: Statement): void {
   const fingerprint = fingerprintOf(statement.namedKey);
   const groups = fingerprint.match(/.{8}/g) ?? [];
   fill("fingerprint", ...groups.flatMap((group) => [element("code", "", group), " "]));
   const input = byId<HTMLInputElement>("expected");
   const omissions = words.describeOmissions(statement);
-  const accept = (...detail: Content) =>
-    showVerdict(
-      omissions ? "incomplete" : "verified",
-      words.describeResult(statement),
-      omissions,
-      ...detail,
-    );
+  const auditor = byId<HTMLInputElement>("auditor");
   const chainKeys = chainKeysOf(statement.checkpoint);
   const compare = async () => {
-    const { value } = input;
+    const [value, auditorKey] = [input.value, auditor.value];
+    showVerdict("unchecked", "Checking the keys\u2026");
+    const { confirmed, note, isForged } = await checkAudit(statement, auditorKey);
+    const accept = (...detail: Content) => {
+      showVerdict(
+        omissions ? "incomplete" : "verified",
+        confirmed ? `Confirmed by auditor ${confirmed.auditor}` : UNAUDITED,
+        element("b", "result", words.describeResult(statement, !!confirmed)),
+        omissions,
+        ...detail,
+      );
+      byId("verdict").className = confirmed ? "confirmed" : "";
+    };
     const text = value.trim().toWellFormed();
     const expected = parseFingerprints(text);
     const candidates = [...chainKeys, ...(text.match(VERIFIER_KEY) ?? [])];
     const earlier = candidates.filter((key) => expected.includes(fingerprintOf(key)));
     const needsChain = earlier.length > 0 && !expected.includes(fingerprint);
-    if (needsChain) showVerdict("unchecked", "Checking the key\u2026");
     // A fingerprint alone does not name its ledger, so it may be that of any of the ledger's keys.
     const relation = needsChain ? await relate(statement.checkpoint, earlier) : "unknown";
-    if (input.value !== value) return;
-    if (relation === "endorsed") {
+    if (input.value !== value || auditor.value !== auditorKey) return;
+    fill("audited", ...note);
+    if (isForged) {
+      showVerdict("rejected", REJECTED, "Its confirmation was forged or damaged.");
+    } else if (relation === "endorsed") {
       fill("comparison", "Your key was replaced, and has endorsed this one.");
       accept("The proofs hold, and the file is signed with a successor of your key.");
     } else if (expected.includes(fingerprint)) {
@@ -122,15 +134,32 @@ function showSigner(statement: Statement): void {
     } else {
       fill(
         "comparison",
-        text && "Not compared yet: a fingerprint has 64 digits and letters a to f.",
+        text.startsWith("auditor/")
+          ? "This is an auditor's key. Paste it into the field above."
+          : text && "Not compared yet: a fingerprint has 64 digits and letters a to f.",
       );
-      const step = element("b", "", "One step is left for you: check who signed it.");
+      const step =
+        statement.audit && !confirmed
+          ? "Two steps are left for you: check who audited it, and who signed it."
+          : "One step is left for you: check who signed it.";
       const detail = "The proofs hold under the signing key that this file names. ";
-      accept(detail, step);
+      accept(detail, element("b", "", step));
     }
   };
-  input.oninput = compare;
+  input.oninput = auditor.oninput = compare;
   void compare();
+}
+
+/** Checks the file's confirmation with the text that the reader has entered. */
+async function checkAudit(statement: Statement, text: string) {
+  try {
+    const key = text.trim() && parseAuditor(text.toWellFormed());
+    const confirmed = await findConfirmation(statement.audit, key);
+    return { confirmed, note: words.describeAudit(statement, key, confirmed) };
+  } catch (error) {
+    const isForged = error instanceof VerificationError;
+    return { note: [messageOf(error).replace(/^./, (c) => c.toUpperCase())], isForged };
+  }
 }
 
 /** Returns how the checkpoint's signer is related to the keys, by the rules of the clients. */
@@ -160,7 +189,7 @@ function showFailure(error: unknown): void {
   // A page is made for its document, so it cannot be too old for it.
   if (error instanceof VerificationError || error instanceof ClientTooOldError) {
     const detail = "It was altered or damaged, so its records are not shown. Ask for a new file.";
-    showVerdict("rejected", "Rejected: do not rely on this file", detail, reason);
+    showVerdict("rejected", REJECTED, detail, reason);
     return;
   }
   // The verifier's only other error is that of a missing Ed25519.
@@ -175,5 +204,6 @@ function showFailure(error: unknown): void {
   );
 }
 
+applyLooks(byId("looks").textContent);
 showVerdict("unchecked", "Checking the file\u2026");
 verifyEvidence(byId("evidence").textContent).then(showReport).catch(showFailure);

@@ -46,6 +46,8 @@ const EXTENSIONS = new Map([
 
 /** With more columns, the page is wider, and is printed in landscape. */
 const MAX_NARROW_COLUMNS = 7;
+/** The printable widths that both A4 and Letter have. */
+const [PORTRAIT, LANDSCAPE] = ["57em", "79em"];
 
 interface Column {
   title: Node | string;
@@ -69,10 +71,13 @@ export function showTable(rows: Item[], totals: string[]): void {
   let [sorted, columns] = [rows, [] as Column[]];
   const extend = () => {
     const listed = isPrinting ? sorted : matches.slice(0, limit);
+    const labels = [...byId("columns").children].map((heading) => heading.textContent);
     for (const row of listed.slice(body.childElementCount)) {
       const cells = columns.map((c) => element("td", c.className, ...c.show(row, isPrinting)));
+      cells.forEach((cell, i) => (cell.dataset.label = labels[i]));
       body.append(element("tr", "", ...cells));
     }
+    fitTable(isPrinting);
     const hidden = isPrinting ? 0 : matches.length - listed.length;
     const total = count(matches.length, matches === sorted ? "record" : "matching record");
     const isPartial = listed.length < rows.length;
@@ -126,6 +131,12 @@ export function showTable(rows: Item[], totals: string[]): void {
     fill("columns", ...columns.map(showHeading));
     select();
   };
+  let width = innerWidth;
+  onresize = () => {
+    // A phone changes its height while it scrolls.
+    if (width !== innerWidth) fitTable(isPrinting);
+    width = innerWidth;
+  };
   search.oninput = select;
   stored.onchange = layOut;
   // Browsers differ in which of these they send before they lay out the pages.
@@ -137,6 +148,17 @@ export function showTable(rows: Item[], totals: string[]): void {
   layOut(); // A copy that the browser has saved contains the rows that were shown then.
 }
 
+/** Shows each record as a card if the columns do not fit side by side. */
+function fitTable(isPrinting: boolean): void {
+  const [box, { body }, top] = [byId("records"), document, scrollY];
+  box.classList.remove("cards");
+  // Paper cannot be measured, so the box briefly takes its width.
+  if (isPrinting) box.style.width = body.classList.contains("wide") ? LANDSCAPE : PORTRAIT;
+  box.classList.toggle("cards", box.scrollWidth > box.clientWidth + 1);
+  box.style.width = "";
+  if (scrollY !== top) scrollTo({ top });
+}
+
 function columnsOf(rows: Item[], paths: string[]): Column[] {
   const column = (title: string, show: Column["show"], sortKey?: Column["sortKey"]): Column => ({
     title,
@@ -146,7 +168,12 @@ function columnsOf(rows: Item[], paths: string[]): Column[] {
   });
   const showTime = ({ record }: Row) => {
     const [seconds, fraction] = timeOf(record.time).split(".");
-    return [seconds, element("small", "", "." + fraction)];
+    const [day, time] = seconds.split(" ");
+    return [
+      element("span", "word", day),
+      " ",
+      element("span", "word", time, element("small", "", "." + fraction)),
+    ];
   };
   const showWriter = ({ record }: Row) => (record.principal ? [showBytes(record.principal)] : []);
   const showRest = (row: Item, isExpanded: boolean) =>
@@ -178,8 +205,8 @@ function fieldColumn(rows: Item[], path: string): Column {
     show(row) {
       const text = formatField(fieldOf(row, path));
       const shown = showName(text.slice(0, MAX_CELL_LENGTH).toWellFormed());
-      // Only a long word may be broken, so that a number stays on one line.
-      if (/\S{25}/.test(text)) shown.className = "long";
+      // Only long text may be broken, so that a number stays on one line.
+      if (text.length > 24) shown.className = "long";
       else if (!text.includes(" ")) shown.className = "word";
       return text.length > MAX_CELL_LENGTH ? [shown, element("small", "", " \u2026")] : [shown];
     },

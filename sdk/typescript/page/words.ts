@@ -1,6 +1,7 @@
 // Describes a statement for a reader without a technical background.
 
-import { formatNanos } from "../src/base/time.js";
+import { formatNanos, toNanos } from "../src/base/time.js";
+import type { Confirmation } from "../src/verify/audit.js";
 import type { Claim } from "../src/verify/claim.js";
 import type { Statement } from "../src/verify/evidence.js";
 import type { QueryClaim, QueryAnswer } from "../src/verify/query.js";
@@ -8,19 +9,27 @@ import { type Content, count, element, showBytes, showName } from "./dom.js";
 
 const WITHOUT_VALUES = " The values are left out; their hashes identify them.";
 
-export function describeResult(statement: Statement): string {
+export function describeResult(statement: Statement, isConfirmed: boolean): string {
   const { length } = statement.rows;
   const erased = statement.rows.filter(({ subject }) => subject?.erased).length;
   const note = erased > 0 ? `; ${count(erased, "value")} erased` : "";
-  if ("query" in statement && !statement.coverage.complete) {
-    return `Verified: ${count(length, "record")}, unaltered but possibly incomplete${note}`;
-  }
-  if (length > 0) return `Verified: ${count(length, "record")}, complete and unaltered${note}`;
-  if ("query" in statement) {
-    return `Verified: no ${statement.query.history ? "" : "current "}records match this search`;
-  }
-  const kind = statement.claim.history ? "records" : "undeleted records";
-  return `Verified: no ${kind} for these keys and this period`;
+  const records = count(length, "record");
+  if ("query" in statement && !statement.coverage.complete)
+    return `${records}, ${isConfirmed ? "unaltered but " : ""}possibly incomplete${note}`;
+  if (length > 0)
+    return `${records}, ${isConfirmed ? "complete and unaltered" : "according to the issuer"}${note}`;
+  if ("query" in statement)
+    return `No ${statement.query.history ? "" : "current "}records match this search`;
+  return `No ${statement.claim.history ? "" : "undeleted "}records for these keys and this period`;
+}
+
+/** `key` is the reader's auditor key, or "". The file's own names are never shown. */
+export function describeAudit({ audit }: Statement, key: string, found?: Confirmation): Content {
+  if (found)
+    return ["Confirmed on ", showTime(toNanos(found.time)), " with the key ", showName(key)];
+  if (!audit) return ["This file has no confirmation. The issuer can make one that has."];
+  if (key) return ["This auditor has not confirmed the file. Check the key, then ask the issuer."];
+  return ["This file claims a confirmation, which counts only once you enter the auditor's key."];
 }
 
 /** Returns a sentence on the records that the answer to a query may omit, or "" if there are none. */

@@ -62,6 +62,7 @@ import {
   toSelector,
   toSeq,
 } from "./options.js";
+import { type Auditable, type Audited, addConfirmation, checkAudited } from "./proven/audits.js";
 import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
 import { Prover } from "./proven/prover.js";
 import { ProvenReader } from "./proven/reader.js";
@@ -71,6 +72,7 @@ import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from 
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
 import { flushWriters } from "./unflushed.js";
+import { parseAuditor } from "./verify/audit.js";
 import { type Checkpoint, parseVerifiers } from "./verify/note.js";
 import { watch } from "./watch.js";
 import { Writer, type WriterOptions } from "./writer.js";
@@ -125,6 +127,10 @@ export class Client extends Closable {
       !("policy" in options) || options.policy,
       "policy is empty; pass one, or omit it",
     );
+    const { answerLog, answerSample = 1 } = options;
+    const isLog = answerLog === undefined || typeof answerLog === "function";
+    checkArgument(isLog, "answerLog must be a function, such as answerFile(path)");
+    checkArgument(answerSample > 0 && answerSample <= 1, "answerSample must be in (0, 1]");
     const identity = () => ({
       accessKey:
         this.#transport.credentials.current().accessKey ??
@@ -408,10 +414,22 @@ export class Client extends Closable {
   async evidence(options: EvidenceOptions | IndexEvidenceOptions = {}): Promise<Evidence> {
     checkOptions(options, [...new Set([...KNOWN.evidence, ...KNOWN.indexEvidence])]);
     checkOptions(options, "index" in options ? KNOWN.indexEvidence : KNOWN.evidence);
-    const file: Evidence = await ("index" in options
+    const [{ auditTimeoutMs: ms = 600_000 }, context] = [options, { signal: options.signal }];
+    const auditor = options.auditor === undefined ? "" : parseAuditor(options.auditor);
+    checkArgument(ms > 0, "auditTimeoutMs must be positive");
+    checkArgument(!(auditor && options.neighbors), "set only one of auditor and neighbors");
+    let file: Evidence = await ("index" in options
       ? requestIndexEvidence(this.#transport, this.#prover, this.#reader, options)
       : requestEvidence(this.#transport, this.#prover, options));
-    return addKeyChain(this.#transport, file, { signal: options.signal }).then(serializable);
+    file = await addKeyChain(this.#transport, file, context);
+    if (auditor) file = await addConfirmation(this.#transport, file, auditor, ms, context);
+    return serializable(file);
+  }
+
+  /** Reports whether the auditor with a public key has confirmed a result. It does not wait. */
+  async audited(result: Auditable, auditor: Data, options: CallOptions = {}): Promise<Audited> {
+    const [key, context] = [parseAuditor(auditor), toContext(options)];
+    return checkAudited(this.#transport, result, key, context).then(serializable);
   }
 
   /**

@@ -5,6 +5,7 @@ import { parseExactly, serializable, toJsonFields } from "./base/serialize.js";
 import { formatNanos } from "./base/time.js";
 import { ErasedError, ProtocolError, ScribeError, ServerError } from "./errors.js";
 import { type SubjectClaim, parseEnvelope, parseSubjectClaim } from "./verify/envelope.js";
+import type { Checkpoint } from "./verify/note.js";
 import { type LedgerRecord, OPS, type Op } from "./verify/record.js";
 
 /** The content type of a value that was stored without one. */
@@ -32,13 +33,14 @@ export interface Listed {
   batch?: Batch;
   proven?: Guarantee;
   signed?: boolean;
+  checkpoint?: Checkpoint;
   subject?: SubjectClaim;
   /** Set if the server claims that it lacks the key that encrypts the value. */
   missing?: { lost: boolean };
 }
 
 /** What a version has besides its value. */
-export type Described = Pick<Listed, "proven" | "signed" | "subject" | "missing"> & {
+export type Described = Pick<Listed, "proven" | "signed" | "checkpoint" | "subject" | "missing"> & {
   record: Omit<Metadata, "op" | "size" | "leaf">;
 };
 
@@ -69,9 +71,14 @@ export class Version<Value = Bytes> {
   /** Whether `current` rests on a member's signature. The entry itself is proven either way. */
   readonly signed: boolean;
   readonly #key: ByteString;
+  readonly #checkpoint?: Checkpoint;
 
   /** @internal */
-  constructor({ record, proven, signed = false, subject, missing }: Described, value: Value) {
+  constructor(
+    { record, proven, signed = false, subject, missing, checkpoint }: Described,
+    value: Value,
+  ) {
+    this.#checkpoint = checkpoint;
     const envelope = parseEnvelope(record.contentType);
     this.#key = record.key;
     this.key = toText(record.key);
@@ -87,6 +94,11 @@ export class Version<Value = Bytes> {
     this.lost = missing?.lost ?? false;
     this.proven = proven;
     this.signed = signed;
+  }
+
+  /** A checkpoint that covers the proof of a verified read. */
+  get checkpoint(): Checkpoint | undefined {
+    return serializable(this.#checkpoint);
   }
 
   get keyBytes(): Bytes {

@@ -242,12 +242,18 @@ export function check(holds: unknown, violation: string): asserts holds {
 
 /** Is like `check` for the format of a file. A later version of a format is not invalid. */
 export function checkFormat(format: string, known: string[], violation: string): void {
-  if (!known.includes(format) && /^scribe-[a-z-]{1,40}-v([2-9]|[1-9]\d)$/.test(format)) {
-    throw new ClientTooOldError(`this version is too old for the format ${format}; upgrade it`);
+  if (!known.includes(format) && LATER_FORMAT.test(format)) {
+    throw tooOldFor(`the format ${format}`);
   }
   check(known.includes(format), violation);
 }
 
 export function checkArgument(holds: unknown, message: string): asserts holds {
   if (!holds) throw new InvalidArgumentError(message);
+}
+
+const LATER_FORMAT = /^(scribe-[a-z-]{1,40}-|c2sp\.org\/tlog-proof@)v([2-9]|[1-9]\d{1,8})$/;
+
+export function tooOldFor(subject: string): ClientTooOldError {
+  return new ClientTooOldError(`this version is too old for ${subject}; upgrade to check this`);
 }

@@ -78,6 +78,7 @@ export type {
   WatchOptions,
   WriteOptions,
 } from "./options.js";
+export type { Auditable, Audited } from "./proven/audits.js";
 export type { Inclusion } from "./proven/inclusion.js";
 export type { TrustStore } from "./proven/store.js";
 export type { Erasure } from "./options.js";
@@ -85,6 +86,7 @@ export type { ErasureReceipt, Subject, SubjectStatus } from "./subjects.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
+export type { Confirmation } from "./verify/audit.js";
 export type { IndexCoverage, IndexField } from "./verify/definition.js";
 export type { PathStep } from "./verify/merkle.js";
 export type { Checkpoint, VerifierKeys } from "./verify/note.js";

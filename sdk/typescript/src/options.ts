@@ -27,6 +27,10 @@ export interface ClientOptions extends TransportOptions {
   requireSignedTime?: boolean;
   /** Accepts signed answers with an access key that has no prefixes, or that a gateway adds. */
   signedAnswers?: boolean;
+  /** Stores a signed answer as a line for an audit, such as `answerFile(path)`. Calls wait for it. */
+  answerLog?: (line: string) => unknown;
+  /** The fraction of the answers that `answerLog` receives, chosen at random. The default is 1. */
+  answerSample?: number;
 }
 
 export interface ReadOptions extends CallOptions {
@@ -156,6 +160,10 @@ export interface EvidenceForm {
   totals?: readonly string[];
   /** Selects the form that older verifiers read. It reveals neighboring keys, and has no totals. */
   neighbors?: boolean;
+  /** Waits for the confirmation of the auditor with this public key, and adds it to the file. */
+  auditor?: Data;
+  /** Limits that wait. The default is 10 minutes. */
+  auditTimeoutMs?: number;
 }
 
 /** Selects the keys and the period of evidence. A period without an end ends now. */
@@ -264,8 +272,15 @@ export const CONDITION = ["ifSeq", "ifAbsent", "ifUnchangedSince"];
 const WRITE = ["signal", "idempotencyKey", "prove"];
 const AS_OF = ["asOf", "asOfTime"];
 const STALE = ["stale", "maxStalenessMs"];
-export const VERIFYING = ["maxAgeMs", "policy", "requireSignedTime", "signedAnswers"] as const;
-const FORM = ["totals", "neighbors"];
+export const VERIFYING = [
+  "maxAgeMs",
+  "policy",
+  "requireSignedTime",
+  "signedAnswers",
+  "answerLog",
+  "answerSample",
+] as const;
+const FORM = ["totals", "neighbors", "auditor", "auditTimeoutMs"];
 const BOUNDS = ["prefix", "start", "end"];
 const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];
 const LIST = [...FILTER, ...STALE, "toTime", "pageSize"];

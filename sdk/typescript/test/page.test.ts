@@ -7,6 +7,7 @@ import axe from "axe-core";
 import { type Browser, type Page, chromium } from "playwright-core";
 import { Client, type Evidence, evidenceHtml, fingerprint } from "scribe-ledger";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { newAuditor } from "./auditor.js";
 import { launchOptions, skipsChromium } from "./chromium.js";
 import { Ledger, cosigned, loadVectors } from "./harness.js";
 
@@ -96,11 +97,11 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
         const results = [];
         for (const { proof, trusted } of inputs) {
           document.body = pristine.cloneNode(true) as HTMLElement;
-          const [data, inert] = document.scripts;
+          const [, data, inert] = document.scripts;
           data.text = proof;
           inert.replaceWith(Object.assign(document.createElement("script"), { text: inert.text }));
           const verdict = document.getElementById("verdict") as HTMLElement;
-          await new Promise((r) => new MutationObserver(r).observe(verdict, { attributes: true }));
+          while (verdict.dataset.state === "unchecked") await new Promise((r) => setTimeout(r));
           const { state } = verdict.dataset;
           const seqs = [...document.querySelectorAll("td.entry")].map((cell) => cell.textContent);
           const input = document.querySelector<HTMLInputElement>("#expected");
@@ -133,7 +134,9 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     await client.put("u/gone", "secret", { subject: "forgotten" });
     const { subjectId } = await client.erase("forgotten");
     await open((await client.evidence({ prefix: "u/" })).json);
-    expect(await page.innerText("h1")).toMatch(/2 records, complete and unaltered; 1 value erased/);
+    expect(await page.innerText(".result")).toMatch(
+      /2 records, according to the issuer; 1 value erased/,
+    );
     expect(await cells("value")).toEqual([
       `ErasedSubject ID ${subjectId}`,
       `keptSubject Zoë ${MARKUP}`,
@@ -154,7 +157,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       neighbors: true,
     });
     await open(json);
-    expect(await page.innerText("h1")).toBe("Verified: 1 record, complete and unaltered");
+    expect(await page.innerText(".result")).toBe("1 record, according to the issuer");
     expect(await page.innerText("#conditions")).toBe(
       `The text field who is ${MARKUP}\nThe time field date is before 2026-04-01 (00:00 UTC)`,
     );
@@ -164,9 +167,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
 
     await client.put("t/3", "not JSON");
     await open((await client.evidence({ index: "by-who", eq: MARKUP })).json);
-    expect(await page.innerText("h1")).toBe(
-      "Verified: 1 record, unaltered but possibly incomplete",
-    );
+    expect(await page.innerText(".result")).toBe("1 record, possibly incomplete");
     expect(await page.innerText("#detail")).toContain("does not cover 1 record");
     await page.evaluate(axe.source);
     await expectAccessible();
@@ -174,7 +175,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
 
   test("states the claim, and shows users' text as text", async () => {
     await open(evidence.json);
-    expect(await page.innerText("h1")).toBe("Verified: 6 records, complete and unaltered");
+    expect(await page.innerText(".result")).toBe("6 records, according to the issuer");
     expect(await page.innerText("dl")).toMatch(
       /begins with c\/[^]*start of the ledger[^]*Every version/,
     );
@@ -250,6 +251,52 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     await open(cosigned(evidence.json, "bank.example"));
     expect(await page.innerText("#witnesses")).toBe("bank.example");
     expect(await page.innerText("#witnessed")).toContain("has not checked them");
+  });
+
+  test("is confirmed only by the auditor whose key the reader enters", async () => {
+    const { key, confirmDuring } = newAuditor(ledger);
+    const file = await confirmDuring(client.evidence({ prefix: "c/", auditor: key }));
+    const signature = file.confirmed?.checkpoint.note.slice(-40, -20) ?? "";
+    const stated = "Stated by the issuer, not yet audited";
+    for (const [json, typed, headline, note] of [
+      [file.json, ` ${key.slice(0, 30)}\r\n ${key.slice(30)}`, "Confirmed by auditor acme", key],
+      [file.json, "", stated, "counts only once"],
+      [file.json, newAuditor(ledger).key, stated, "has not confirmed"],
+      [file.json, newAuditor(ledger, "acme").key, stated, "witness's key"],
+      [file.json, ledger.key, stated, "ledger's key"],
+      [evidence.json, key, stated, "has no confirmation"],
+      [file.json.replace(signature, "A".repeat(20)), key, "Rejected", "signature is invalid"],
+    ]) {
+      await open(json);
+      await page.fill("#auditor", typed);
+      await page.locator("#audited", { hasText: note }).waitFor();
+      expect(await page.innerText("h1")).toContain(headline);
+      expect((await page.innerText("body")).includes("unaltered")).toBe(note === key);
+    }
+  });
+
+  test("applies only looks that keep the text legible", async () => {
+    const looks = { size: 0, font: "Wingdings", light: { page: "#ffffee", text: "#ffffee" } };
+    const restyle = (html: string) => html.replace(/(?<="looks">)[^<]*/, JSON.stringify(looks));
+    await open(evidence.json, page, restyle);
+    const style = await page.evaluate(() => {
+      const { font, color, backgroundColor } = getComputedStyle(document.body);
+      return [font, color, backgroundColor].join("; ");
+    });
+    expect(style).toBe("14px / 21px system-ui, sans-serif; rgb(26, 32, 41); rgb(255, 255, 238)");
+  });
+
+  test("fits wide records on paper, a phone and a desktop", async () => {
+    const fields = [..."abcdefghij"].map((c, i) => [c.repeat(6 * i + 1), c.repeat(12 * i)]);
+    await client.putJson("w/" + "k".repeat(200), Object.fromEntries(fields));
+    const { json } = await client.evidence({ prefix: "w/" });
+    for (const width of [948, 360, 1280]) {
+      await page.emulateMedia({ media: width === 948 ? "print" : "screen" });
+      await page.setViewportSize({ width, height: 900 });
+      await open(json);
+      const overflows = (all: Element[]) => all.some((e) => e.scrollWidth > e.clientWidth + 1);
+      expect(await page.locator("html, #records, td").evaluateAll(overflows)).toBe(false);
+    }
   });
 
   test("compares the fingerprint", async () => {

@@ -249,7 +249,7 @@ export async function runVector(kind: string, vector: Vector): Promise<unknown> 
     // Go checks the kind "inclusion" only as a server's response.
     if (error instanceof scribe.UnknownKeyError && kind !== "inclusion") {
       if ("inconclusive" in vector) return "rejected";
-    } else if ("too_old" in vector) {
+    } else if ("too_old" in vector || /version of the format|: format 3/.test(vector.name)) {
       if (error instanceof scribe.ClientTooOldError) return "rejected";
     } else if ("inconclusive" in vector) {
       if (error instanceof scribe.InconclusiveError) return "rejected";

@@ -47,8 +47,10 @@ from ._offline import (
 )
 from ._operations import Add, Check, Delete, Operation, Put
 from ._results import (
+    Audited,
     Batch,
     Checkpoint,
+    Confirmation,
     Entry,
     Erasure,
     ErasureReceipt,
@@ -74,12 +76,14 @@ __all__ = [
     "AsyncClient",
     "AsyncTransaction",
     "AsyncWriter",
+    "Audited",
     "Batch",
     "Check",
     "Checkpoint",
     "Client",
     "ClientTooOldError",
     "ConditionFailedError",
+    "Confirmation",
     "ConflictError",
     "Delete",
     "Entry",

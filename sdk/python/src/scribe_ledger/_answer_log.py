@@ -18,6 +18,7 @@ class AnswerLog:
         if not 0 < sample <= 1:
             raise ValueError("answer_sample must be greater than 0, and at most 1")
         self._path, self._sample, self._layer = Path(name).absolute(), sample, layer
+        self._append(b"")  # A write must not be the first call to find that the file is unusable.
 
     async def keep(self, statement: bytes, signatures: bytes) -> None:
         if secrets.SystemRandom().random() < self._sample:  # The server must not predict it.
@@ -31,4 +32,4 @@ class AnswerLog:
                 if file.write(line) != len(line):
                     raise OSError(f"short write to {self._path}")
         except OSError as error:
-            raise ScribeError(f"cannot keep the signed answer: {error}") from error
+            raise ScribeError(f"cannot keep signed answers: {error}") from error

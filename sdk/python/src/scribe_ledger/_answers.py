@@ -48,13 +48,14 @@ class Answers:
         return bool((await self._access.prove()).prefixes) or self._has_consent
 
     async def ask(
-        self, question: Question, least: int = 0, position: str | None = None
+        self, question: Question, least: int = 0, position: str | None = None, consent: bool = False
     ) -> SignedAnswer | None:
         """Return a current answer, or None if the caller must use other proofs."""
         known, end = self._own.known_size, question.size
         limit, known = await self._access.prove(), min(known, end or known)
-        has_json = limit.has_neighbor_proofs and not question.changes
-        if not await self.are_used() or (has_json and time.monotonic() < self._paused_until):
+        has_json = limit.has_neighbor_proofs and not question.changes and not consent
+        is_used = consent or await self.are_used()
+        if not is_used or (has_json and time.monotonic() < self._paused_until):
             return None
         asked = encode_question(question, max(known, least), bool(current_stale_read()))
         try:
@@ -70,7 +71,7 @@ class Answers:
         except ProofDeniedError as error:
             is_outside = not all(has_key(limit.prefixes, key) for key in question.named_keys)
             raise (is_outside and error.__cause__) or error from None
-        if not await self.accept(answer := SignedAnswer(shown, question), asked):
+        if not await self.accept(answer := SignedAnswer(shown, question), asked, consent):
             return None
         if (size := shown.checkpoint.size) < min(known, self._own.known_size):
             raise RollbackError(
@@ -82,14 +83,21 @@ class Answers:
             raise StaleError("the answer is not within max_age; check the clocks, or raise max_age")
         return answer
 
-    async def accept(self, answer: SignedAnswer, asked: bytes) -> bool:
+    async def demand(self, question: Question) -> SignedAnswer:
+        """Like `ask`, whatever the access key."""
+        answer = await self.ask(question, consent=True)
+        assert answer
+        return answer
+
+    async def accept(self, answer: SignedAnswer, asked: bytes, consent: bool = False) -> bool:
         """Check the signature and the scope. Report whether the client still takes answers."""
         statement = answer.compute_statement(asked)
         await self._trust.check_note(answer.compute_note(statement))
         own = (await self._access.prove(answer.prefixes)).prefixes
-        if not own and not self._has_consent:
+        consent = consent or self._has_consent
+        if not own and not consent:
             return False
-        require(answer.prefixes or self._has_consent, "the answer is for another access key")
+        require(answer.prefixes or consent, "the answer is for another access key")
         if answer.scope:
             check_scope(answer.prefixes, answer.scope, own)
         if self.log:

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 from ._answer_log import AnswerLog
+from ._audits import add_confirmation, check_audited
 from ._consistency import reading
 from ._credentials import DEFAULT_ENDPOINT, Credentials, Verify, load_verifiers, parse_endpoints
 from ._encoding import (
@@ -39,11 +40,13 @@ from ._indexes import (
 from ._io import IO, AsyncIO
 from ._key_chain import add_key_chain
 from ._operations import NO_JSON, Add, Delete, Operation, Put
+from ._proofs.audit import load_auditor
 from ._proofs.policy import Policy
 from ._proven_reads import ProvenReads
 from ._prover import Prover
 from ._reads import Listing, Reads, take
 from ._results import (
+    Audited,
     Checkpoint,
     Entry,
     ErasureReceipt,
@@ -51,6 +54,7 @@ from ._results import (
     EvidenceFile,
     Index,
     IndexField,
+    Proven,
     Receipt,
     SubjectStatus,
     TransactionResult,
@@ -301,6 +305,8 @@ class AsyncClient:
         as_of: AsOf = None,
         totals: str | Iterable[str] = (),
         neighbors: bool = False,
+        auditor: FileName | None = None,
+        audit_timeout: float | timedelta = 600,
     ) -> EvidenceFile:
         """Return records with proof that none is altered or missing, for others to check.
 
@@ -312,8 +318,14 @@ class AsyncClient:
 
         `totals` names the JSON fields that the page adds up. With `neighbors`, or from a server
         that cannot record an extract, the file has version 1, which reveals neighboring keys.
+
+        With `auditor`, a public key as text or a `Path`, the call waits up to `audit_timeout`
+        seconds for that auditor's confirmation, and adds it to the file.
         """
-        form = Form(totals, neighbors)
+        form, seconds = Form(totals, neighbors), to_seconds(audit_timeout, "audit_timeout")
+        key = None if auditor is None else load_auditor(auditor)
+        if key and neighbors:
+            raise ValueError("an auditor cannot confirm a file with neighbors")
         if index is not None:
             if prefix or start or end or from_time or to_time or (as_of_time and as_of is not None):
                 raise ValueError("with index, pass only eq, from_, to, history, values and as_of")
@@ -322,13 +334,21 @@ class AsyncClient:
             file = await request_index_evidence(
                 self._transport, self._prover, search, values, as_of, form
             )
-            return await add_key_chain(self._transport, file)
-        if (eq, from_, to, as_of) != ((), None, None, None):
+        elif (eq, from_, to, as_of) != ((), None, None, None):
             raise ValueError("eq, from_, to and as_of require index")
-        prefix, start, end = (decode_key(to_bytes(key, "a key")) for key in (prefix, start, end))
-        asked = EvidenceClaim(prefix, start, end, history, values, from_time, to_time, as_of_time)
-        file = await request_evidence(self._transport, self._prover, asked, form)
-        return await add_key_chain(self._transport, file)
+        else:
+            prefix, start, end = (decode_key(to_bytes(k, "a key")) for k in (prefix, start, end))
+            times = from_time, to_time, as_of_time
+            asked = EvidenceClaim(prefix, start, end, history, values, *times)
+            file = await request_evidence(self._transport, self._prover, asked, form)
+        file = await add_key_chain(self._transport, file)
+        return await add_confirmation(self._transport, file, key, seconds) if key else file
+
+    async def audited(self, proven: Proven | None, auditor: FileName) -> Audited:
+        """Report whether the auditor with a public key has confirmed a result. It does not wait."""
+        if not self._trust or not isinstance(proven, Proven):
+            raise ValueError("audited requires verify, and the attribute proven of a result")
+        return await check_audited(self._trust, proven, load_auditor(auditor))
 
     async def add_index(
         self,

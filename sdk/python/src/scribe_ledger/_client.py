@@ -210,6 +210,7 @@ class Client:
     get_stream = _blocking(AsyncClient.get_stream)
     get_many = _blocking(AsyncClient.get_many)
     evidence = _blocking(AsyncClient.evidence)
+    audited = _blocking(AsyncClient.audited)
     add_index = _blocking(AsyncClient.add_index)
     rebuild_index = _blocking(AsyncClient.rebuild_index)
     indexes = _blocking(AsyncClient.indexes)

@@ -160,6 +160,10 @@ def too_old() -> UnprovableError:
     return UnprovableError("the node is too old for this client; upgrade nodes before clients")
 
 
+def too_old_for(subject: str) -> ClientTooOldError:
+    return ClientTooOldError(f"this version is too old for {subject}; upgrade to check this")
+
+
 def require(condition: object, problem: str) -> None:
     """Raise VerificationError unless a rule of verification holds."""
     if not condition:
@@ -168,8 +172,9 @@ def require(condition: object, problem: str) -> None:
 
 def require_format(format_: str, known: tuple[str, ...], problem: str) -> None:
     """Like `require`, for the format of a file. A later version of a format is not invalid."""
-    if format_ not in known and re.fullmatch("scribe-[a-z-]{1,40}-v([2-9]|[1-9][0-9])", format_):
-        raise ClientTooOldError(f"this version is too old for the format {format_}; upgrade it")
+    later = r"(scribe-[a-z-]{1,40}-|c2sp\.org/tlog-proof@)v([2-9]|[1-9][0-9]{1,8})"
+    if format_ not in known and re.fullmatch(later, format_):
+        raise too_old_for(f"the format {format_}")
     require(format_ in known, problem)
 
 

@@ -3,15 +3,16 @@
 import codecs
 import re
 from collections.abc import Iterable
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from hashlib import sha256
 from importlib import resources
 from pathlib import Path
 
 from ._credentials import Verify, load_verifiers
-from ._encoding import KeyRange, decode_key, from_micros
-from ._errors import ClientTooOldError, VerificationError, require
+from ._encoding import FileName, KeyRange, decode_key, from_micros
+from ._errors import VerificationError, require, too_old_for
 from ._offline import Saved
+from ._proofs.audit import find_confirmation, load_auditor
 from ._proofs.document import parse_document
 from ._proofs.evidence import RangeStatement, check_document
 from ._proofs.keychain import follow_chain
@@ -24,21 +25,25 @@ from ._results import EvidenceFile, IndexClaim, Proven
 MAX_EVIDENCE_BYTES = 256 << 20
 
 _OPEN, _CLOSE = '<script type="application/json" id="evidence">', "</script>"
+_LOOKS = re.compile('(<script type="application/json" id="looks">)[^<]*')
 _ESCAPE = "\\u003c"
 # The position that a page claims to have in the list of known templates, counted from 1.
 _PAGE_VERSION = re.compile('<meta name="scribe-page" content="([0-9]{1,4})"')
 _JSON_FORM = re.compile(r"[ \t\r\n]*\{")
 
 
-def check_evidence(file: Saved, verify: Verify) -> EvidenceFile:
+def check_evidence(file: Saved, verify: Verify, *, auditor: FileName | None = None) -> EvidenceFile:
     """Check an evidence file in its JSON or HTML form. Compare `claim` with what you expect.
 
-    `file` is a `Path` or the content. `verify` must name the file's key, or an earlier one.
+    `file` is a `Path` or the content. `verify` must name the file's key, or an earlier one. The
+    result has `confirmed` only if the auditor with the public key `auditor` has confirmed the file.
     """
+    key = None if auditor is None else load_auditor(auditor)
     verifiers, text = load_verifiers(verify), _extract_document(file)
     statement = check_document(text)
     trusted = follow_chain(statement.head.checkpoint, verifiers)
-    return accept_statement(text, statement, trusted)
+    checked, audit = accept_statement(text, statement, trusted), statement.head.audit
+    return replace(checked, confirmed=find_confirmation(audit, key)) if audit and key else checked
 
 
 def evidence_html(evidence: EvidenceFile) -> str:
@@ -120,11 +125,10 @@ def _extract_document(file: Saved) -> str:
     hint = "; pass a file as a pathlib.Path" if isinstance(file, str) and "\n" not in file else ""
     require(is_page, f"the file is neither evidence in JSON nor an evidence page{hint}")
     template = head + _OPEN + _CLOSE + tail.rstrip(" \t\r\n") + "\n"
+    template = _LOOKS.sub(r"\1", template, 1)
     known, version = _read_resource("evidence_pages.txt").split(), _PAGE_VERSION.search(head)
     if version and int(version[1]) > len(known):
-        raise ClientTooOldError(
-            "this version is too old for the page; upgrade it, or ask for the JSON form"
-        )
+        raise too_old_for("the page (its JSON form may still work)")
     require(
         sha256(template.encode()).hexdigest() in known and "<" not in document,
         "the page around the evidence was altered; use the original file",

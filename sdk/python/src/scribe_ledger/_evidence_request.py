@@ -14,6 +14,7 @@ from ._errors import (
     require,
 )
 from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
+from ._evidence_read import compare_with_read
 from ._proofs.binary import Search
 from ._proofs.claim import end_of
 from ._proofs.evidence import RangeStatement, check_document
@@ -88,6 +89,8 @@ async def request_evidence(
         if written and micros is not None and not statement.after:
             covers_writes &= micros < (end_of(statement.claim) or 0)
         require(covers_writes, "the period omits a write for which the client has a receipt")
+    if not statement.head.chain:
+        await compare_with_read(prover.answers, statement)
     return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
 
 
@@ -140,6 +143,7 @@ async def _prove_answer(
         own = (await prover.access.prove(x.prefixes)).prefixes if x.prefixes else ()
         check_scope(x.prefixes, KeyRange.of(statement.definition.prefix, "", ""), own)
         if x.size == request.end or not prover.max_age or is_recent(x.until, prover.max_age):
+            await compare_with_read(prover.answers, statement)
             return text, statement
     raise StaleError("the evidence is not within max_age; check the clocks, or raise max_age")
 

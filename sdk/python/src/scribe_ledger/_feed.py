@@ -2,6 +2,7 @@
 
 from collections import deque
 
+from ._encoding import KeyRange
 from ._errors import (
     ScribeError,
     UnprovableError,
@@ -88,7 +89,7 @@ class Feed:
         """Cover the entry _next, under a checkpoint of at least size entries."""
         if self._next < self._covered:
             return
-        question = Question(changes=(self._prefix, self._next))
+        question = Question(changes=(KeyRange.of(self._prefix, "", ""), self._next))
         if answer := await self._prover.answers.ask(question, size):
             if answer.shown.size < size:
                 raise UnprovableError(f"the server proves fewer than {size} entries")

@@ -38,6 +38,27 @@ class Proven(Serializable):
 
 
 @dataclass(frozen=True, slots=True)
+class Confirmation(Serializable):
+    """A checkpoint that an auditor has cosigned. `auditor` is its key's name without "auditor/"."""
+
+    auditor: str
+    checkpoint: Checkpoint
+    time: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class Audited(Serializable):
+    """Whether an auditor has confirmed a result's `entries`, and also that it is `complete`.
+
+    The latter is never true of a signed answer. `newest` is the auditor's newest confirmation.
+    """
+
+    entries: bool
+    complete: bool
+    newest: Confirmation | None
+
+
+@dataclass(frozen=True, slots=True)
 class Batch(Serializable):
     """The `count` entries that one batch or transaction appended. No proof covers this."""
 
@@ -329,6 +350,7 @@ class EvidenceFile(Serializable):
         other_records: The number of further versions of the claimed keys whose metadata it reveals.
         other_rows: The number of index rows outside the query, whose field values it reveals.
         totals: The JSON fields that the page adds up. They are not a part of the claim.
+        confirmed: Set if the given auditor has confirmed it. Otherwise only its issuer states it.
         json: The JSON form of the file.
     """
 
@@ -344,3 +366,4 @@ class EvidenceFile(Serializable):
     json: str = field(repr=False)
     other_rows: int = 0
     totals: tuple[str, ...] = ()
+    confirmed: Confirmation | None = None

@@ -150,7 +150,7 @@ class Trust:
         if not self._is_signed(prefix):
             await self._follow_key_changes()
             self.keys.check(prefix, datetime.now(timezone.utc))
-        await self._check_same_tree(under, prefix, {})
+        await self.check_same_tree(under, prefix, {})
 
     async def accept_loss(self) -> range:
         """Replace a pin whose entries were lost, and return their seqs."""
@@ -249,7 +249,7 @@ class Trust:
             if not self._is_signed(newer):
                 return
         if newer.origin == seen.origin and newer.size > seen.size:
-            await self._check_same_tree(newer, seen, {})
+            await self.check_same_tree(newer, seen, {})
             raise StaleError(
                 f"the checkpoint of {seen.size} entries is signed by a key that has since been "
                 "retired; try again, or use another node"
@@ -277,7 +277,7 @@ class Trust:
             if pin and (seen == pin or seen in self._prefixes):
                 return self.pin or pin
             if pin and pin.origin == seen.origin:
-                await self._check_same_tree(pin, seen, paths)
+                await self.check_same_tree(pin, seen, paths)
             elif pin:
                 await self._check_across_origins(pin, seen)
             with self._lock:
@@ -292,7 +292,7 @@ class Trust:
                     self.pin = seen
                     return seen
 
-    async def _check_same_tree(self, pin: Checkpoint, seen: Checkpoint, paths: Paths) -> None:
+    async def check_same_tree(self, pin: Checkpoint, seen: Checkpoint, paths: Paths) -> None:
         old, new = sorted((pin, seen), key=lambda checkpoint: checkpoint.size)
         path = paths.get((old.size, new.size), [])
         if 0 < old.size < new.size and not path:
@@ -321,10 +321,10 @@ class Trust:
         for older, newer in pairs:
             succession = self.keys.succession_of(older.origin)
             if succession and succession.end and self.keys.leads_to(older.origin, newer.origin):
-                await self._check_same_tree(succession.end, newer, {})
+                await self.check_same_tree(succession.end, newer, {})
                 if older.size > succession.end.size:
                     raise _lost_tail(older, newer, succession.end.size, is_failover=True)
-                return await self._check_same_tree(pin, seen, {})
+                return await self.check_same_tree(pin, seen, {})
         if descends(seen.origin, pin.origin):
             raise _former_origin(seen)
         is_sibling = pin.size > 0 and descends(pin.origin.partition("/")[0], seen.origin)
@@ -333,7 +333,7 @@ class Trust:
         try:
             if seen.size < pin.size:
                 raise _fork(pin, seen, "the origins differ, and pinned entries are missing")
-            return await self._check_same_tree(pin, seen, {})
+            return await self.check_same_tree(pin, seen, {})
         except ForkError:
             kept = _count_kept([*changes, *self.keys.changes], pin.origin, seen.origin)
             if kept is None or kept >= pin.size:

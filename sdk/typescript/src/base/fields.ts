@@ -118,6 +118,12 @@ export class Fields {
     return this.list(name, asHash);
   }
 
+  hashLists(name: string): Hash[][] {
+    return this.list(name, (v) =>
+      Array.isArray(v) && v.every(asHash) ? (v as Hash[]) : undefined,
+    );
+  }
+
   base64s(name: string): ByteString[] {
     return this.list(name, asBase64);
   }

@@ -4,6 +4,7 @@ import { type Data, toData } from "../base/bytes.js";
 import { formatNanos } from "../base/time.js";
 import { checkArgument } from "../errors.js";
 import { ProvenEntry } from "../offline.js";
+import type { Confirmation } from "../verify/audit.js";
 import type { Claim } from "../verify/claim.js";
 import type { IndexCoverage, IndexField } from "../verify/definition.js";
 import { type Signed, cosignersOf, fingerprintOf } from "../verify/document.js";
@@ -80,6 +81,8 @@ export interface Evidence<Kind = EvidenceClaim | IndexClaim> {
   otherRows: number;
   /** The JSON fields that the page adds up. It is undefined in the form with neighbors. */
   totals?: string[];
+  /** Set if the given auditor has confirmed the file. Otherwise only its issuer states it. */
+  confirmed?: Confirmation;
   /** The JSON form of the file. */
   json: string;
 }

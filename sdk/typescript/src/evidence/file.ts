@@ -3,7 +3,9 @@
 import { type Data, checkData, toBytes } from "../base/bytes.js";
 import { serializable } from "../base/serialize.js";
 import { sha256 } from "../base/sha256.js";
-import { ClientTooOldError, VerificationError, check, checkArgument } from "../errors.js";
+import { VerificationError, check, checkArgument, tooOldFor } from "../errors.js";
+import { checkOptions } from "../options.js";
+import { findConfirmation, parseAuditor } from "../verify/audit.js";
 import { MAX_EVIDENCE_BYTES, namedKeyOf } from "../verify/document.js";
 import { verifyEvidence } from "../verify/evidence.js";
 import { parseProof } from "../verify/inclusion.js";
@@ -14,23 +16,30 @@ import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
 
 const OPEN = '<script type="application/json" id="evidence">';
 const CLOSE = "</script>";
+const LOOKS = /(<script type="application\/json" id="looks">)[^<]*/;
 const ESCAPE = "\\u003c";
 /** The position that a page claims to have in `PAGE_HASHES`, counted from 1. */
 const PAGE_VERSION = /<meta name="scribe-page" content="(\d{1,4})"/;
 /** The lookbehind keeps the search linear. */
 const FINAL_SPACE = /(?<![ \t\r\n])[ \t\r\n]+$/;
 
-/** Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. */
-export async function checkEvidence(file: Data, keys: VerifierKeys): Promise<Evidence> {
+/**
+ * Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. The
+ * result has `confirmed` only if the auditor with the public key `auditor` has confirmed the file.
+ */
+export async function checkEvidence(
+  file: Data,
+  keys: VerifierKeys,
+  options: { auditor?: Data } = {},
+): Promise<Evidence> {
+  checkOptions(options, ["auditor"]);
+  const auditor = options.auditor === undefined ? undefined : parseAuditor(options.auditor);
   const [verifiers, json] = [parseVerifiers(keys), extractDocument(file)];
   const statement = await verifyEvidence(json);
   const claim = "query" in statement ? toIndexClaim(statement) : toRangeClaim(statement.claim);
-  return toEvidence(
-    json,
-    claim,
-    statement,
-    await keysForFile(statement.checkpoint, verifiers),
-  ).then(serializable);
+  const trusted = await keysForFile(statement.checkpoint, verifiers);
+  const evidence = await toEvidence(json, claim, statement, trusted);
+  return serializable({ ...evidence, confirmed: await findConfirmation(statement.audit, auditor) });
 }
 
 /** Returns the HTML form: one page that verifies and shows the evidence without a network. */
@@ -59,12 +68,10 @@ function extractDocument(file: Data): string {
   const json = text.slice(start, end);
   const template = text.slice(0, start) + text.slice(end).replace(FINAL_SPACE, "") + "\n";
   if (Number(PAGE_VERSION.exec(text.slice(0, start))?.[1]) > PAGE_HASHES.length) {
-    throw new ClientTooOldError(
-      "this version is too old for the page; upgrade it, or ask for the JSON form",
-    );
+    throw tooOldFor("the page (its JSON form may still work)");
   }
   check(
-    !json.includes("<") && PAGE_HASHES.includes(sha256(toBytes(template))),
+    !json.includes("<") && PAGE_HASHES.includes(sha256(toBytes(template.replace(LOOKS, "$1")))),
     "the page around the evidence was altered; use the original file",
   );
   return json;

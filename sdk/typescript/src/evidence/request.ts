@@ -33,6 +33,7 @@ import {
   toIndexClaim,
   toRangeClaim,
 } from "./evidence.js";
+import { compareWithRead } from "./read.js";
 
 /** How far the ledger's clock may be behind the client's. */
 const MAX_SKEW_MS = 300_000;
@@ -70,6 +71,7 @@ export async function requestEvidence(
     !isOpenEnded || coversWrites,
     "the period omits a write for which the client has a receipt",
   );
+  if (statement.totals) await compareWithRead(prover.answers, statement, context);
   return toEvidence(json, claim, statement, prover.trust.keysFor(statement.checkpoint));
 }
 
@@ -116,6 +118,7 @@ export async function requestIndexEvidence(
     if (prover.isRecent(extract.completeBefore)) break;
     extract = await fetchExtract(min(prover.knownSize, atMost));
   }
+  if (prover && extract) await compareWithRead(prover.answers, extract, context);
   const proof =
     extract ??
     (await (prover

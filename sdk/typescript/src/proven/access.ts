@@ -94,9 +94,9 @@ export class Access {
   }
 
   /** Verifies that the client may accept a signed answer with these prefixes. */
-  async verifyAnswer(scope: Scope, range: KeyRange | undefined, context: Context): Promise<void> {
+  async verifyAnswer(scope: Scope, range: KeyRange | undefined, context: Context, consent = false) {
     await this.load(context, JSON.stringify(scope) !== JSON.stringify(this.grant?.prefixes ?? []));
-    const isAllowed = this.hasOptedIn || (this.grant && scope.length > 0);
+    const isAllowed = consent || this.hasOptedIn || (this.grant && scope.length > 0);
     check(isAllowed, "the answer is signed for an access key without prefixes");
     if (range) await this.verifyScope(scope, range, context);
   }

@@ -1,11 +1,12 @@
 // Asks for signed answers, and applies the rules for a client to them.
 
-import type { ByteString } from "../base/bytes.js";
+import { type ByteString, toText } from "../base/bytes.js";
 import { compare } from "../base/keyrange.js";
-import { RollbackError, check, hasCode } from "../errors.js";
+import { RollbackError, ScribeError, check, hasCode, messageOf } from "../errors.js";
 import { explainIfTooOld } from "../http/problem.js";
 import { linearizable } from "../http/stale.js";
 import type { Context, Transport } from "../http/transport.js";
+import type { ClientOptions } from "../options.js";
 import {
   ANSWER_TYPE,
   type Question,
@@ -36,7 +37,10 @@ export class Answers {
   /** Verified segment records, with the history in which they are valid. */
   private held?: { view: View; history: string };
 
-  constructor(private readonly client: Knowledge) {}
+  constructor(
+    private readonly client: Knowledge,
+    private readonly log: Pick<ClientOptions, "answerLog" | "answerSample">,
+  ) {}
 
   /** Returns a verified answer that is no older than anything that the client has accepted. */
   async ask(question: Question, context: Context): Promise<Answer> {
@@ -85,8 +89,22 @@ export class Answers {
     const claim = verifyClaim(shown, shown.proven, q, encoded);
     const statement = { ...shown.proof.checkpoint, note: claim.note };
     await this.client.trust.verifyStatement(statement, "answer", context);
-    await this.client.access.verifyAnswer(claim.prefixes, claim.range, context);
+    await this.client.access.verifyAnswer(claim.prefixes, claim.range, context, q.consent);
+    await this.keep(claim.statement, toText(shown.signatures));
     return { ...shown, ...claim };
+  }
+
+  /** Logs an answer if it is in the sample, which the server must not be able to predict. */
+  private async keep(statement: string, signatures: string): Promise<void> {
+    const { answerLog, answerSample = 1 } = this.log;
+    if (!answerLog || crypto.getRandomValues(new Uint32Array(1))[0] >= answerSample * 2 ** 32)
+      return;
+    try {
+      const line = { format: "scribe-answer-v1", statement: btoa(statement), signatures };
+      await answerLog(JSON.stringify(line) + "\n");
+    } catch (cause) {
+      throw new ScribeError(`cannot keep signed answers: ${messageOf(cause)}`, { cause });
+    }
   }
 
   private async fetch(seqs: bigint[], question: string, context: Context): Promise<Reply & Shown> {

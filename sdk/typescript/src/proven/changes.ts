@@ -3,6 +3,7 @@
 import type { ByteString } from "../base/bytes.js";
 import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
+import { rangeOfPrefix } from "../verify/extract.js";
 import type { LedgerRecord, Selector } from "../verify/record.js";
 import type { Prover } from "./prover.js";
 import { MAX_RUN, min } from "./records.js";
@@ -28,7 +29,7 @@ export function proveChanges(
   const ask = async () => {
     const question = {
       kind: "changes",
-      prefix,
+      ...rangeOfPrefix(prefix),
       from,
       atLeast: to,
       limit: Number(MAX_RUN),

@@ -29,7 +29,7 @@ export class FeedChecker {
     check(record && this.isSelected(record), "an entry does not have the requested prefix");
     const proven = await verifyListed(this.prover, listed, record, this.keysOnly, this.context);
     this.ahead.pop();
-    return { ...proven, signed: this.signed };
+    return { ...proven, signed: this.signed, checkpoint: this.prover.trust.pin };
   }
 
   /** Verifies that the entries of an event are all the next ones below `end`. */

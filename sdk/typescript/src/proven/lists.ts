@@ -171,7 +171,8 @@ async function* withValues(prover: Prover, q: ListQuestion, page: Page, context:
   const list = ({ key, seq }: LedgerRecord, count: number) => {
     const part = { pageSize: Math.min(count, 10_000), keysOnly };
     if (q.kind === "history") return plain.history(key, { seq }, part, context);
-    if (q.kind === "changes") return plain.entries({ prefix: q.prefix, from: seq }, part, context);
+    // A list of changes covers a prefix, with which its range starts.
+    if (q.kind === "changes") return plain.entries({ prefix: q.start, from: seq }, part, context);
     const rest = q.reverse ? { ...q, end: rangeOfKey(key).end } : { ...q, start: key };
     return plain.range(rest, { seq: size - 1n }, !!q.reverse, part, context);
   };

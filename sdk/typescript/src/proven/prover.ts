@@ -52,7 +52,7 @@ export class Prover {
   readonly erasures: Erasures;
   readonly plain: PlainReader;
   readonly states = new StateProver(this);
-  readonly answers: Answers = new Answers(this);
+  readonly answers: Answers;
   readonly maxAgeMs?: number;
   /** Set if the ledger is declared or proven to sign times. */
   signsTimes: boolean;
@@ -64,8 +64,11 @@ export class Prover {
     readonly transport: Transport,
     verifiers: readonly string[],
     identity: () => Identity,
-    { trust: store, policy, maxAgeMs, requireSignedTime, signedAnswers }: ClientOptions,
+    options: ClientOptions,
   ) {
+    const { trust: store, policy, maxAgeMs, requireSignedTime, signedAnswers } = options;
+    const { answerLog, answerSample } = options;
+    this.answers = new Answers(this, { answerLog, answerSample });
     this.trust = new Trust(
       transport,
       verifiers,

@@ -16,6 +16,7 @@ import type { Context } from "../http/transport.js";
 import type { Search } from "../indexes.js";
 import type { Feed, Listing, Reader, Snapshot, Target } from "../reader.js";
 import { plainTypeOf, preambleOf } from "../verify/envelope.js";
+import { rangeOfPrefix } from "../verify/extract.js";
 import {
   type LedgerRecord,
   type Selector,
@@ -103,7 +104,8 @@ export class ProvenReader implements Reader {
   }
 
   entries(feed: Feed, listing: Listing, context: Context) {
-    const question = { kind: "changes", ...feed, ...toPaging({}, listing) } as const;
+    const keys = rangeOfPrefix(feed.prefix);
+    const question = { kind: "changes", ...feed, ...keys, ...toPaging({}, listing) } as const;
     const position = feed.after === "start" ? undefined : feed.after;
     const signed = proveList(this.prover, question, true, { ...context, position });
     return this.iterate(signed, this.proveEntries(feed, listing, context), context);
@@ -194,16 +196,17 @@ export class ProvenReader implements Reader {
       if (known.record?.op !== "put") return null;
       ({ record, signed } = known);
       if (isSystemRecord(record) || (target.isExact && record.seq !== target.seq)) return null;
-      if (known.value) return { ...known, record, proven };
+      if (known.value) return { ...known, record, proven, checkpoint: prover.trust.pin };
       response = await read({ seq: record.seq, isExact: true });
       check(response, "the server withholds the value of a proven version");
     }
     if (response instanceof ErasedError) {
       const subject = await prover.erasures.prove(record, response.subjectId, context);
-      return { record, proven, signed, subject };
+      return { record, proven, signed, subject, checkpoint: prover.trust.pin };
     }
     verifyHeaders(response, record);
-    return { record, proven, signed, subject: response.subject, response };
+    const checkpoint = prover.trust.pin;
+    return { record, proven, signed, checkpoint, subject: response.subject, response };
   }
 
   private async run<T>(context: Context, read: () => Promise<T>): Promise<T> {
@@ -225,7 +228,8 @@ export class ProvenReader implements Reader {
     try {
       await this.prover.beginRead(context);
       const list = this.prover.access.chooseList(signed, proven, context);
-      for await (const listed of list) yield { proven: "current", ...listed };
+      for await (const listed of list)
+        yield { proven: "current", checkpoint: this.prover.trust.pin, ...listed };
     } catch (error) {
       throw proofFailure(error);
     }

@@ -6,6 +6,7 @@ import { RecentMap } from "../base/recent.js";
 import type { Hash } from "../base/sha256.js";
 import { nowNanos } from "../base/time.js";
 import {
+  ClientTooOldError,
   InconclusiveError,
   type Loss,
   LostTailError,
@@ -310,6 +311,7 @@ export class Trust {
     const { store } = this;
     if (!store) return;
     const failed = (cause: unknown): never => {
+      if (cause instanceof ClientTooOldError) throw cause;
       const remedy = "restore it, or remove it to trust the ledger's current state";
       throw new TrustStoreError(
         `cannot load the trust state ${store.name}: ${messageOf(cause)}; ${remedy}`,

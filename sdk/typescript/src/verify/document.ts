@@ -34,6 +34,8 @@ export interface Signed {
   otherRecords: number;
   /** The paths of the JSON fields that the page adds up. Only a document with an extract has it. */
   totals?: string[];
+  /** A checkpoint that covers the extract and the erasures. Its signatures are not verified. */
+  audit?: Checkpoint;
 }
 
 export interface Row {

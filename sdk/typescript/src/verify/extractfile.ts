@@ -5,6 +5,7 @@ import type { Fields } from "../base/fields.js";
 import { compare } from "../base/keyrange.js";
 import { EMPTY_HASH } from "../base/sha256.js";
 import { check } from "../errors.js";
+import { anchorsOf, verifyAudit } from "./audit.js";
 import { MICROSECOND, endOf, keysOf, linesOf, parseClaim } from "./claim.js";
 import { QUERY_EXTRACT_FORMAT, RANGE_EXTRACT_FORMAT, verifyHead, verifyRows } from "./document.js";
 import { verifyEntry, verifyErasures } from "./erasure.js";
@@ -18,10 +19,11 @@ import {
   verifyQueryExtract,
 } from "./extract.js";
 import { type Tree, rootOf } from "./merkle.js";
+import type { Checkpoint } from "./note.js";
 import { type QueryAnswer, linesOf as linesOfQuery, parseQueryClaim } from "./query.js";
 import { type LedgerRecord, parseRecord } from "./record.js";
 
-const FIELDS = ["extract", "leaves", "totals"];
+const FIELDS = ["extract", "leaves", "totals", "audit"];
 const EARLIEST = -(2n ** 63n) * MICROSECOND;
 
 export async function verifyPeriodFile(document: Fields): Promise<RangeStatement> {
@@ -77,7 +79,7 @@ function verifyExtract(document: Fields, tree: Tree, kind: ExtractKind) {
 
 async function verifyContent(
   document: Fields,
-  tree: Tree,
+  tree: Checkpoint,
   results: LedgerRecord[],
   hasValues: boolean,
 ) {
@@ -85,5 +87,8 @@ async function verifyContent(
   verifyErasures(document, rows, tree);
   const totals = document.has("totals") ? document.strings("totals") : [];
   check(areTotals(totals) && document.has("totals") === totals.length > 0, "totals is malformed");
-  return { rows, totals, neighborKeys: [], otherRecords: 0 };
+  const audit = document.has("audit")
+    ? verifyAudit(document.object("audit"), anchorsOf(document), tree.origin)
+    : undefined;
+  return { rows, totals, audit, neighborKeys: [], otherRecords: 0 };
 }

@@ -4,7 +4,7 @@
 import { type ByteString, type Data, fromBase64, fromHex, toHex } from "../base/bytes.js";
 import { Fields, parseUint } from "../base/fields.js";
 import type { Hash } from "../base/sha256.js";
-import { VerificationError, check } from "../errors.js";
+import { VerificationError, check, checkFormat } from "../errors.js";
 import { type Tree, verifyIncluded } from "./merkle.js";
 import { type Checkpoint, parseCheckpoint } from "./note.js";
 import { type LedgerRecord, isSegmentId, isVersionOf, parseRecord } from "./record.js";
@@ -57,7 +57,9 @@ export function verifyInclusion(document: Data, key: ByteString, seq?: bigint): 
 /** Verifies a C2SP tlog-proof. */
 export function verifyPortable(text: string): Included {
   const match = PORTABLE.exec(text);
-  check(match, "the text is not a tlog-proof with a record");
+  const violation = "the text is not a tlog-proof with a record";
+  checkFormat(text.split("\n", 1)[0], ["c2sp.org/tlog-proof@v1"], violation);
+  check(match, violation);
   const [, extra, index, lines, note] = match;
   const data = fromBase64(extra);
   check(data, "the record is not in canonical base64");

@@ -8,7 +8,7 @@ import { ByteReader } from "./record.js";
 
 const MAX_POLICY_BYTES = 256 << 10;
 const MAX_NAMES = 128;
-const COSIGNATURE_KEY = "\x04";
+export const COSIGNATURE_KEY = "\x04";
 
 interface Witness {
   name: string;
@@ -108,7 +108,7 @@ export async function findShortfall(
   for (const { signer, bytes } of signatures) {
     const witness = witnesses.find(({ verifier }) => verifier.startsWith(signer + "+"));
     if (!witness) continue;
-    if (!(await isCosignature(witness, bytes, body)))
+    if (!(await isCosignature(witness.key, bytes, body)))
       return `the cosignature of ${witness.name} is invalid`;
     missing.delete(witness);
   }
@@ -120,7 +120,7 @@ export async function findShortfall(
   return `it has no cosignature of ${[...missing].map(({ name }) => name).join(", ")}`;
 }
 
-async function isCosignature({ key }: Witness, bytes: ByteString, body: string): Promise<boolean> {
+export async function isCosignature(key: ByteString, bytes: ByteString, body: string) {
   const reader = new ByteReader(bytes);
   const [seconds, signature] = [reader.uint64(), reader.bytes(64)];
   if (reader.remaining !== 0 || seconds === 0n || seconds > 1n << 62n) return false;

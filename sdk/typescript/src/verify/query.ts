@@ -49,6 +49,8 @@ export interface QueryAnswer extends Signed {
   /** The number of revealed rows outside the query. */
   otherRows: number;
   coverage: IndexCoverage;
+  /** Identifies the supplement, if the proof covers one. */
+  clear?: number;
 }
 
 export interface QueryStatement extends QueryAnswer {
@@ -60,8 +62,6 @@ export interface QueryStatement extends QueryAnswer {
   page?: Span;
   /** The rows of the results in ascending order. A version can have several. */
   matches: IndexRow[];
-  /** Identifies the supplement, if the proof covers one. */
-  clear?: number;
 }
 
 /** A row and the version that it names. */

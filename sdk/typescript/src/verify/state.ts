@@ -4,7 +4,7 @@ import { type Data, decodeFile } from "../base/bytes.js";
 import { Fields } from "../base/fields.js";
 import { type Json, JsonNumber, formatJson } from "../base/json.js";
 import { formatNanos } from "../base/time.js";
-import { TrustStoreError } from "../errors.js";
+import { TrustStoreError, tooOldFor } from "../errors.js";
 import { type KeyChange, type TrustedKey, parseChange, parseExpiry } from "./keychange.js";
 import { type End, type Keyring, MAX_CHANGES, newKeyring } from "./keyring.js";
 import { type Checkpoint, isVerifier, parseCheckpoint, verifySigned } from "./note.js";
@@ -26,6 +26,7 @@ export async function parseState(file: Data): Promise<TrustState> {
 
   const state = Fields.parse(text, TrustStoreError);
   const format = state.uint("format");
+  if (format > 2n) throw tooOldFor(`a trust state of format ${format}`);
   checkState(format === 1n || format === 2n, `format ${format} is unknown to this version`);
   const strings = (name: string) => (state.has(name) ? state.strings(name) : []);
   const pin = parseCheckpoint(state.string("checkpoint"));

@@ -36,8 +36,8 @@ def encode_question(q: Question, at_least: int, is_stale: bool) -> bytes:
     elif q.history:
         kind, fields = _HISTORY, encode(q.history, q.limit)
     elif q.changes:
-        keys = KeyRange.of(q.changes[0], "", "")
-        kind, fields = _CHANGES, encode(keys.start, keys.end, q.changes[1], q.limit)
+        keys, first = q.changes
+        kind, fields = _CHANGES, encode(keys.start, keys.end, first, q.limit)
     elif s := q.search:
         kind, fields = _QUERY, encode(s.index, len(s.eq), *s.eq, s.from_, s.to, q.cursor, q.limit)
         flags |= s.history << 5
@@ -120,7 +120,7 @@ class SignedAnswer:
         elif q.history:
             fits &= all(r.key == q.history for r in found) and all(a.seq > b.seq for a, b in pairs)
         elif q.changes:
-            self.scope, first = KeyRange.of(q.changes[0], "", ""), q.changes[1]
+            self.scope, first = q.changes
             fits &= all(r.is_client and r.key in self.scope and r.seq >= first for r in found)
             fits &= all(a.seq < b.seq for a, b in pairs)
         elif q.search:

@@ -41,7 +41,7 @@ class Question:
     keys: Sequence[bytes] = ()
     range: KeyRange | None = None
     history: bytes = b""
-    changes: tuple[bytes, int] | None = None  # a prefix and the first seq
+    changes: tuple[KeyRange, int] | None = None  # with the first seq
     search: Search | None = None
     cursor: bytes = b""
     limit: int = 1000

@@ -23,6 +23,9 @@ class Document:
     def __contains__(self, name: str) -> bool:
         return name in self._fields
 
+    def copy(self) -> "Document":
+        return Document(list(self._fields.items()))
+
     def take(self, name: str, kind: type[T]) -> T:
         value = self._fields.pop(name, None)
         if type(value) is not kind:

@@ -2,7 +2,7 @@
 
 import re
 
-from .._errors import VerificationError, require
+from .._errors import VerificationError, require, require_format
 from .._results import Checkpoint
 from . import merkle
 from .document import Document, decode_base64, parse_document
@@ -35,6 +35,7 @@ def check_inclusion(data: bytes | str) -> tuple[Record, Checkpoint]:
 
 def check_portable(text: str) -> tuple[Record, Checkpoint]:
     """Check a C2SP tlog-proof. The caller must compare the record with its request."""
+    require_format(text.partition("\n")[0], ("c2sp.org/tlog-proof@v1",), "expected a tlog-proof")
     if not (match := _PORTABLE.fullmatch(text)):
         raise VerificationError("invalid proof: expected a tlog-proof with a record")
     record, checkpoint = parse_record(decode_base64(match[1])), parse_checkpoint(match[4])

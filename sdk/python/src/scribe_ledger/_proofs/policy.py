@@ -12,7 +12,7 @@ from .._results import Checkpoint
 from .note import Verifier, check_signature, parse_signatures, parse_verifier
 
 _MAX_BYTES = 256 << 10
-_WITNESS_KEY = 4
+WITNESS_KEY = 4
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 
 
@@ -40,7 +40,9 @@ class Policy:
             check_signature(checkpoint, self._logs)
         unmet = f"the checkpoint of {checkpoint.size} entries does not meet the policy"
         try:
-            signed = {n for n, key in self._witnesses.items() if _is_cosigned(checkpoint.note, key)}
+            signed = {
+                n for n, key in self._witnesses.items() if find_cosigned_time(checkpoint.note, key)
+            }
         except InvalidSignature:
             return UnwitnessedError(f"{unmet}: a cosignature is invalid")
         for name, (threshold, members) in self._groups.items():
@@ -75,7 +77,7 @@ class Policy:
     def _add_witness(self, name: str, text: str) -> None:
         self._check_unused(name)
         try:
-            key = parse_verifier(text, _WITNESS_KEY)
+            key = parse_verifier(text, WITNESS_KEY)
         except ValueError:
             raise ValueError("expected a witness's Ed25519 key (type 4) as name+id+key") from None
         if any(other.public_key == key.public_key for other in self._witnesses.values()):
@@ -104,13 +106,13 @@ class Policy:
 
 
 @lru_cache(maxsize=256)
-def _is_cosigned(note: str, witness: Verifier) -> bool:
-    """Raise InvalidSignature if any signature in the witness's name is invalid."""
+def find_cosigned_time(note: str, witness: Verifier) -> int:
+    """Return Unix seconds, or 0. Raise InvalidSignature for an invalid signature by the key."""
     key = Ed25519PublicKey.from_public_bytes(witness.public_key)
-    body = note.partition("\n\n")[0].encode()
+    body, seconds = note.partition("\n\n")[0].encode(), 0
     signatures = [data for signer, data in parse_signatures(note) if signer == witness.signer]
     for data in signatures:
         if not 0 < (seconds := int.from_bytes(data[:8], "big")) <= 1 << 62:
             raise InvalidSignature
         key.verify(data[8:], b"cosignature/v1\ntime %d\n%b\n" % (seconds, body))
-    return bool(signatures)
+    return seconds

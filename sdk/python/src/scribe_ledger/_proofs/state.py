@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .._encoding import format_time, parse_time
+from .._errors import too_old_for
 from .._results import Checkpoint
 from .keys import MAX_CHANGES, Keys, TrustedKey, parse_change
 from .note import check_signature, parse_checkpoint, parse_verifier
@@ -47,6 +48,8 @@ def encode_state(state: State) -> bytes:
 
 def _parse_fields(fields: dict[str, Any]) -> State:
     version = fields["format"]
+    if type(version) is int and version > 2:
+        raise too_old_for(f"a trust state of format {version}")
     if type(version) is not int or version not in (1, 2):
         raise ValueError(f"format {version!r:.20} is unknown to this version, which supports 2")
     pin = parse_checkpoint(fields["checkpoint"])

@@ -5,6 +5,7 @@ from hashlib import sha256
 
 from .._encoding import to_micros
 from .._errors import VerificationError, require, require_format
+from .audit import check_audit, peek_anchors
 from .chain import Chain
 from .claim import take_exact, take_optional, take_time
 from .document import Document
@@ -27,10 +28,14 @@ class Head:
         self.is_query = self.format.startswith("scribe-index-")
         self.chain = None if self.format in _EXTRACT_FORMATS else Chain(document)
         self.totals: tuple[str, ...] = ()
+        self.audit = None  # covers the extract and the erasures; its signatures are not checked
         if self.chain:
             self.checkpoint = self.chain.checkpoint
         else:
             self.checkpoint = parse_checkpoint(document.take("checkpoint", str))
+            if "audit" in document:
+                audit, origin = document.take("audit", Document), self.checkpoint.origin
+                self.audit = check_audit(audit, peek_anchors(document), origin)
             if "totals" in document:
                 self.totals = tuple(document.take_list("totals", str))
                 require(self.totals and are_valid_totals(self.totals), "totals is malformed")

@@ -20,6 +20,8 @@ const KINDS = ["keys", "range", "history", "changes", "query"];
 const MALFORMED = "the signed answer is malformed";
 
 export type Question = {
+  /** Accepts an answer whatever the access key. It is not sent. */
+  consent?: boolean;
   values?: boolean;
   wholeLedger?: boolean;
   reverse?: boolean;
@@ -32,7 +34,7 @@ export type Question = {
   | { kind: "keys"; items: { key: ByteString; before: bigint }[] }
   | ({ kind: "range"; limit: number } & KeyRange)
   | { kind: "history"; key: ByteString; limit: number }
-  | { kind: "changes"; prefix: ByteString; from: bigint; limit: number }
+  | ({ kind: "changes"; from: bigint; limit: number } & KeyRange)
   | ({ kind: "query"; index: string; cursor: string; limit: number } & Terms)
 );
 
@@ -56,9 +58,8 @@ export function encodeQuestion(q: Question, isStale: boolean): string {
   if (q.kind === "keys") return out + list(q.items, ({ key, before }) => bytes(key) + uint(before));
   if (q.kind === "range") out += bytes(q.start) + bytes(q.end);
   else if (q.kind === "history") out += bytes(q.key);
-  else if (q.kind === "changes") {
-    out += bytes(q.prefix) + bytes(rangeOfPrefix(q.prefix).end) + uint(q.from);
-  } else out += text(q.index) + list(q.eq, text) + text(q.from) + text(q.to) + bytes(q.cursor);
+  else if (q.kind === "changes") out += bytes(q.start) + bytes(q.end) + uint(q.from);
+  else out += text(q.index) + list(q.eq, text) + text(q.from) + text(q.to) + bytes(q.cursor);
   return out + uint(q.limit);
 }
 
@@ -122,7 +123,7 @@ export function verifyClaim(
   } else if (q.kind === "history") {
     [range, fits] = [rangeOfKey(q.key), isOrdered("seq", true) && isInScope(prefixes, q.key)];
   } else if (q.kind === "changes") {
-    range = rangeOfPrefix(q.prefix);
+    range = q;
     fits = isOrdered("seq") && records.every(({ seq }) => seq >= q.from);
   } else {
     const [cursor, text, supplement, uncovered] = [d.bytes(), d.bytes(), d.number(), d.number()];
@@ -146,5 +147,5 @@ export function verifyClaim(
   for (const { leaf } of records) statement += fromHex(leaf);
   const digest = btoa(fromHex(sha256(statement as ByteString)));
   const note = `scribe signed answer v1\n${digest}\n\n${toText(signatures)}`;
-  return { results, records, hasMore, time, prefixes, range, query, note };
+  return { results, records, hasMore, time, prefixes, range, query, note, statement };
 }

@@ -1,0 +1,101 @@
+"""Confirmations by an auditor, and kept answers."""
+
+import json
+from base64 import b64encode
+from dataclasses import replace
+from hashlib import sha256
+from pathlib import Path
+
+import pytest
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+import scribe_ledger as scribe
+from proxy import Call, Proxy, Reply
+from scribe_ledger import Client, _evidence_read
+from scribe_ledger.testing import Node
+
+
+class Auditor:
+    """Confirms a ledger without checking it."""
+
+    def __init__(self, name: str = "auditor/acme") -> None:
+        self._private = Ed25519PrivateKey.generate()
+        public = b"\x04" + self._private.public_key().public_bytes_raw()
+        self._id = sha256(f"{name}\n".encode() + public).digest()[:4]
+        self.key = f"{name}+{self._id.hex()}+{b64encode(public).decode()}"
+
+    def confirm(self, node: Node) -> None:
+        note = Call("GET", "/checkpoint?current=1", {}, b"", node.url).forward().body
+        signature = self._private.sign(b"cosignature/v1\ntime 1\n%b\n" % note.split(b"\n\n")[0])
+        line = f"— auditor/acme {b64encode(self._id + bytes([0] * 7 + [1]) + signature).decode()}\n"
+        body = json.dumps({"auditor": self.key, "checkpoint": note.decode() + line}).encode()
+        assert Call("POST", "/v1/audits", {}, body, node.url).forward().status == 204
+
+
+@pytest.mark.parametrize("signed", [False, True])
+def test_audited(node: Node, prefix: str, signed: bool) -> None:
+    (auditor := Auditor()).confirm(node)
+    with Client(node.url, verify=node.verifier_key, signed_answers=signed) as client:
+        client.put(prefix, "1")
+        proven = next(client.history(prefix)).proven
+        assert proven
+        assert not client.audited(proven, auditor.key).entries
+        auditor.confirm(node)
+        found = client.audited(proven, auditor.key)
+        assert (found.entries, found.complete) == (True, not signed)
+        assert client.audited(proven, Auditor().key) == scribe.Audited(False, False, None)
+        forked = replace(proven, checkpoint=replace(proven.checkpoint, root=bytes(32)))
+        with pytest.raises(scribe.ForkError):
+            client.audited(forked, auditor.key)
+
+
+def test_confirmed_evidence(node: Node, proxy: Proxy, prefix: str) -> None:
+    def confirm_later(call: Call) -> Reply:
+        if (reply := call.forward()).status == 409:
+            auditor.confirm(node)
+        return reply
+
+    def check(text: str, key: str | None = None) -> scribe.Confirmation | None:
+        return scribe.check_evidence(text, node.verifier_key, auditor=key).confirmed
+
+    auditor = Auditor()
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        client.put(prefix, "1")
+        with pytest.raises(scribe.UnavailableError, match="audit_timeout"):
+            client.evidence(prefix, auditor=auditor.key, audit_timeout=0.001)
+        proxy.handle = confirm_later
+        file = client.evidence(prefix, auditor=auditor.key)
+    found = check(scribe.evidence_html(file).replace('"size": 1', ""), auditor.key)
+    assert found
+    assert (found, found.auditor) == (file.confirmed, "acme")
+    assert check(file.json) is check(file.json, Auditor().key) is None
+    with pytest.raises(ValueError, match="witness"):
+        check(file.json, Auditor("acme").key)
+    signature, document = found.checkpoint.note.split()[-1], json.loads(file.json)
+    document["audit"]["proofs"][0].reverse()
+    for forged in json.dumps(document), file.json.replace(signature[20:40], "A" * 20):
+        with pytest.raises(scribe.VerificationError):
+            check(forged, auditor.key)
+
+
+def test_evidence_is_compared_with_kept_answers(
+    node: Node, prefix: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_evidence_read, "MAX_INCLUDED", 2)
+    log = tmp_path / "answers.log"
+    for sample in 1, 1e-12:
+        with Client(node.url, verify=node.verifier_key, answer_log=log, answer_sample=sample) as c:
+            c.batch([scribe.Put(prefix + key, "") for key in "abc"])
+            c.evidence(prefix)
+            c.evidence(prefix, history=True)
+            c.get(prefix)
+    formats = [json.loads(line)["format"] for line in log.read_text().splitlines()]
+    assert (formats, log.stat().st_mode & 0o777) == (["scribe-answer-v1"] * 4, 0o600)
+    with pytest.raises(scribe.ScribeError, match="cannot keep"):
+        Client(node.url, verify=node.verifier_key, answer_log=tmp_path)
+    monkeypatch.setattr(_evidence_read, "end_of", lambda _: 1)  # The read then finds nothing.
+    with (
+        Client(node.url, verify=node.verifier_key) as c,
+        pytest.raises(scribe.VerificationError, match="differs from a verified read"),
+    ):
+        c.evidence(prefix)
