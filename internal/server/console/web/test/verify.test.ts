@@ -2,6 +2,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { Client, checkProof, evidenceHtml, fingerprint } from "scribe-ledger";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { newAuditor } from "../../../../../sdk/typescript/test/auditor.js";
 import { call } from "./cluster.js";
 import { INSECURE_HOST, Ledger, addKey, checkView, open, signIn } from "./harness.js";
 import { type Lie, NO_STATE_PROOF, startProxy } from "./proxy.js";
@@ -75,7 +76,9 @@ test("the drop zone checks all three kinds of file, without a session", async ()
   await seeText(page, grouped(guarded.key));
 
   const pinned = "Verified, and signed by the pinned key";
-  expect(await check(page, "statement.html", html)).toContain(pinned);
+  expect(await check(page, "statement.html", html)).toMatch(
+    /Stated by the issuer, not yet audited[^]*is signed by the pinned key/,
+  );
   expect(await page.locator("tbody tr").count()).toBe(7);
   await checkView(page, "verify-evidence");
   const { proof } = await own.prove(ORDER, evidence.records[0].seq);
@@ -109,6 +112,21 @@ test("the drop zone checks all three kinds of file, without a session", async ()
   }, foreign.json);
   await seeText(page, "Not signed by the pinned key");
   await seeText(page, grouped(ledger.key));
+});
+
+test("an auditor appears in the overview, and confirms a file given its key", async () => {
+  const [client, { key, confirmDuring }] = [new Client(ledger.url), newAuditor(ledger)];
+  const page = await open(`${ledger.url}/ui`);
+  await seeText(page, "No auditor has confirmed anything yet.");
+  const { json } = await confirmDuring(client.evidence({ prefix: "customers/42/", auditor: key }));
+  await page.reload();
+  await page.getByRole("row", { name: /auditor\/acme\S+ \d+ entr/ }).waitFor();
+  await checkView(page, "overview-auditors");
+  await link(page, "Verify").click();
+  expect(await check(page, "confirmed.json", json)).toContain("not yet audited");
+  await field(page, "Auditor key").fill(key);
+  await seeText(page, "Confirmed by auditor acme");
+  await checkView(page, "verify-confirmed");
 });
 
 test("another key or a rewritten history fails loudly, until the user decides", async () => {

@@ -53,8 +53,8 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
     <Dialog title="Make evidence" onClose={onClose}>
       <form class="stack" onSubmit={run}>
         <p>
-          One file with the records of {describeKeys(bounds)}, and the proof that none is altered or
-          missing. Anyone can check it offline.
+          One file with the records of {describeKeys(bounds)}, and the ledger's signed statement
+          that none is altered or missing. Anyone can check it offline.
         </p>
         <div>
           <Checkbox
@@ -119,8 +119,8 @@ export function QueryEvidenceDialog(props: { query: Query; search: Search; onClo
     <Dialog title="Make evidence" onClose={onClose}>
       <form class="stack" onSubmit={run}>
         <p>
-          One file with all results of this query, and the proof that none is altered or missing.
-          Anyone can check it offline.
+          One file with all results of this query, and the ledger's signed statement that none is
+          altered or missing. Anyone can check it offline.
         </p>
         <Checkbox label="Include the values" checked={values} onChange={setValues} />
         {totalsField}

@@ -14,6 +14,7 @@ import {
   sentence,
 } from "../ui/index.js";
 import { Activity, useHistory } from "./activity.js";
+import { Auditors } from "./auditors.js";
 import { Members, Regions } from "./members.js";
 import { Problems, Verdict } from "./problems.js";
 import { FirstCommands, useIsEmpty } from "./start.js";
@@ -71,6 +72,7 @@ export default function Overview() {
           {isEmpty && status.leader !== 0 && <FirstCommands />}
           <Stats stats={statsOf(status, metrics)} />
           {status.members.length > 0 && <Members status={status} metrics={metrics} />}
+          {status.members.length > 0 && <Auditors />}
           <Activity samples={history.samples} />
           {status.regions && <Regions regions={status.regions.list} />}
         </>

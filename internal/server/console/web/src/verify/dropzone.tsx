@@ -17,6 +17,7 @@ import {
   type Column,
   Dialog,
   Facts,
+  Field,
   Icon,
   Loading,
   Notice,
@@ -47,7 +48,9 @@ export function DropZone({ pin, file, setFile }: Props) {
   const input = useRef<HTMLInputElement>(null);
   const zone = useRef<HTMLDivElement>(null);
   const isOver = useDrop(setFile);
-  const { value, error } = useLoad(async () => file && checkFile(file, pin), [file, pin]);
+  const [auditor, setAuditor] = useState("");
+  const check = async () => file && checkFile(file, pin, auditor.trim() || undefined);
+  const { value, error } = useLoad(check, [file, pin, auditor]);
   useEffect(() => {
     // A file can be dropped while the zone is out of view.
     if (file) zone.current?.scrollIntoView({ block: "center" });
@@ -81,6 +84,18 @@ export function DropZone({ pin, file, setFile }: Props) {
           }}
         />
       </div>
+      <Field
+        label="Auditor key"
+        hint="Optional, for evidence. Get it from the auditor, not from the file's issuer."
+      >
+        <input
+          class="mono"
+          autocomplete="off"
+          spellcheck={false}
+          value={auditor}
+          onInput={(event) => setAuditor(event.currentTarget.value)}
+        />
+      </Field>
       {error instanceof Error && (
         <Notice
           tone="danger"
@@ -131,17 +146,33 @@ function Result({ checked }: { checked: CheckedFile }) {
   const completeness = omissions
     ? `. ${omissions}`
     : `, and complete for ${query ? "the query" : "the keys and the period"} below.`;
-  const claim = evidence
-    ? `The records are unaltered${completeness}`
-    : receipt
-      ? "The ledger has recorded this erasure. The receipt does not prove that nobody kept a copy."
-      : "The entry is in the ledger. The file does not prove that it is the newest version.";
+  const confirmed = evidence?.confirmed;
+  const claim = receipt
+    ? "The ledger has recorded this erasure. The receipt does not prove that nobody kept a copy."
+    : "The entry is in the ledger. The file does not prove that it is the newest version.";
   return (
     <>
-      {signer === "pinned" ? (
-        <Notice tone={omissions ? "warning" : "ok"} title="Verified, and signed by the pinned key">
-          {claim}
+      {evidence && (
+        <Notice
+          tone={confirmed && !omissions && signer === "pinned" ? "ok" : "warning"}
+          title={
+            confirmed
+              ? `Confirmed by auditor ${confirmed.auditor}`
+              : "Stated by the issuer, not yet audited"
+          }
+        >
+          {signer === "pinned" && "The proofs hold, and the file is signed by the pinned key. "}
+          {confirmed
+            ? `The records are unaltered${completeness}`
+            : `A confirmation counts only with its auditor's key in the field above. ${omissions}`}
         </Notice>
+      )}
+      {signer === "pinned" ? (
+        !evidence && (
+          <Notice tone="ok" title="Verified, and signed by the pinned key">
+            {claim}
+          </Notice>
+        )
       ) : signer === "retired" ? (
         <Notice tone="warning" title="Signed by the pinned key, which has since been retired">
           The proofs hold. Rely on them only if you received the file before the key was retired.

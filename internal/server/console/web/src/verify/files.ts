@@ -23,7 +23,11 @@ export type CheckedFile = {
   receipt?: ErasureReceipt;
 };
 
-export async function checkFile(file: File, pin: Pin | undefined): Promise<CheckedFile> {
+export async function checkFile(
+  file: File,
+  pin: Pin | undefined,
+  auditor?: string,
+): Promise<CheckedFile> {
   if (file.size > MAX_FILE_BYTES) throw new Error("the file is larger than 256 MiB");
   const bytes = new Uint8Array(await file.arrayBuffer());
   const trusted = pin ? trustedKeys(pin) : [];
@@ -51,7 +55,7 @@ export async function checkFile(file: File, pin: Pin | undefined): Promise<Check
 
   const named = evidenceKey(bytes);
   const check = async (signer: CheckedFile["signer"], keys: string[]) => {
-    const evidence = await checkEvidence(bytes, keys);
+    const evidence = await checkEvidence(bytes, keys, { auditor });
     return { signer, records: evidence.records, checkpoint: evidence.checkpoint, evidence };
   };
   if (trusted.includes(named)) return check("pinned", trusted);
