@@ -3,7 +3,7 @@ import { join } from "node:path";
 import * as scribe from "scribe-ledger";
 import { answerFile } from "scribe-ledger/node";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { Answers } from "../src/proven/answers.js";
+import { Answers } from "../dist/proven/answers.js";
 import { newAuditor } from "./auditor.js";
 import { Ledger, collect } from "./harness.js";
 

@@ -35,7 +35,7 @@ const UNUSED = [
   "http.upload",
   "proven.writes",
   "proven.signedtime",
-  "verify.policy",
+  "proven.audits",
 ];
 const omitUnused = {
   name: "omit-unused",

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-RMAN2CQT.js";import"./chunk-IEBR4TLE.js";export{a as checkEvidence,b as evidenceHtml,c as evidenceKey};
