@@ -39,11 +39,14 @@ func main() {
 	profile := flag.String("profile", "", "write a CPU profile of the last audit to `FILE`")
 	faults := flag.Bool("faults", false, "afterwards, inject 20 faults into a copy and check that an audit finds each one")
 	hasher := flag.Bool("hasher", false, "make the baseline hash with merkle.Hasher, like the audit, instead of sha256.Sum256")
+	bin := flag.String("incremental", "", "instead, measure audits through a node, with the programs in this `directory`")
 	child := flag.String("child", "", "for the program itself")
 	flag.Parse()
 	var err error
 	if *child != "" {
 		err = measure.Answer(*child, os.Stdout, runOnce)
+	} else if *bin != "" {
+		err = measureIncremental(context.Background(), *bin, int(*entries))
 	} else {
 		err = run(*dir, *entries, *rounds, *profile, *faults, *hasher)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -20,6 +21,8 @@ import (
 type auditFlags struct {
 	trustFlags
 	bucket, dir, metrics string
+	cosign               string
+	answers              []string
 	follow               time.Duration
 	all, noValues        bool
 
@@ -33,7 +36,8 @@ type auditCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	flags auditFlags
+	flags    auditFlags
+	cosigner cosigner
 }
 
 func newAuditCommand(env *environment, conn *connector, out *printer, exit *exitPolicy) *cobra.Command {
@@ -48,7 +52,8 @@ verifier key and the results of earlier audits. It checks that:
   - every entry and value matches what was signed, by recomputing all hashes;
   - entry times never decrease;
   - every recorded segment is the sorted form of its entries, which proofs of
-    the newest version and of absence rely on.
+    the newest version and of absence rely on;
+  - key filters, indexes, extracts and subjects' statuses are true.
 Each violation is reported with its segment, file, block, entry and key.
 
 --key is the verifier key that the ledger's operator has published, or a file
@@ -57,14 +62,20 @@ first use. A new key is trusted if the previous key signed the change. After a
 lost key or a restore, the audit exits with 1 until you pass the new key, and
 accept any lost entries with scribe trust accept-loss.
 
---state FILE stores the key, the checkpoint and the audit's progress in a few
-kilobytes. The next audit reads only new entries, and an interrupted audit
-resumes. Keep the file where the ledger's operator cannot change it. --all also
-rereads the entries that were audited before. Other commands can use the same
-file, but they wait while an audit runs.
+--state FILE stores the key, the checkpoint, the progress and the violations.
+The next audit reads only new entries, also after a violation. Keep the file
+and the folder FILE.catalog where the ledger's operator cannot change them.
+--all rereads everything, and clears violations in a copy that was repaired.
+Other commands can use the same file, but they wait while an audit runs.
+
+--answers checks the signed answers that clients have kept with --answer-log.
+False ones are copied to FILE.lies, which anyone can pass to --answers.
+
+--cosign confirms each checkpoint that passes every check, with a key from
+scribe audit keygen, and publishes the confirmation at --endpoint.
 
 --no-values is for access keys with the auditor role, which cannot read values.
-Everything else is checked, using the hashes of the values.
+It skips values, indexes, subjects' statuses and queries.
 
 --follow INTERVAL repeats the audit until it is stopped. With --metrics ADDRESS
 it serves Prometheus metrics on this machine; scribe_audit_findings is nonzero
@@ -72,13 +83,14 @@ if there is a violation.
 
 The ledger is read from --endpoint, from its archive with --bucket URL, or with
 --data-dir DIR from the data directory of a stopped node or a copy of one.
-Temporary files in $TMPDIR need about 60 bytes per new entry.
+The catalog needs about 60 bytes per entry; without --state it is in $TMPDIR.
 
 Exit status: 0 if all checks pass, 5 for a violation, 1 if the audit could not
 be completed, 2 for a usage error.`,
 		Example: `  scribe checkpoint --key > ledger.key
   scribe audit --key ledger.key --state ledger.audit
   scribe audit --state ledger.audit --follow 1m --metrics 127.0.0.1:9101
+  scribe audit --state ledger.audit --cosign auditor.private --answers answers.log
   scribe audit --bucket s3://archive/ledger --key ledger.key --json
   scribe audit --data-dir /backup/scribe-data --key ledger.key`,
 		Args: cobra.NoArgs,
@@ -88,18 +100,24 @@ be completed, 2 for a usage error.`,
 	f.StringVar(&ac.flags.dir, "data-dir", "", "read the segments in data directory `DIR`, which no node may be using")
 	ac.flags.addFlags(cmd)
 	f.BoolVar(&ac.flags.all, "all", false, "with --state, also reread the entries that were audited before")
-	f.BoolVar(&ac.flags.noValues, "no-values", false, "check everything except the values, without requesting them")
+	f.BoolVar(&ac.flags.noValues, "no-values", false, "skip the values, and the checks that need them")
 	f.DurationVar(&ac.flags.follow, "follow", 0, "repeat the audit at this `INTERVAL` until stopped")
 	f.StringVar(&ac.flags.metrics, "metrics", "",
 		"with --follow, serve Prometheus metrics at this loopback `ADDRESS`, such as 127.0.0.1:9101")
+	f.StringArrayVar(&ac.flags.answers, "answers", nil, "check the kept answers in `PATH`, a file or a directory (repeatable)")
+	f.StringVar(&ac.flags.cosign, "cosign", "", "confirm each audited checkpoint with the private key in `FILE`")
+	cmd.AddCommand(ac.newKeygenCommand())
 	cmd.MarkFlagsMutuallyExclusive("bucket", "data-dir", "no-values")
 	cmd.RunE = ac.run
 	return cmd
 }
 
 func (ac *auditCmd) run(cmd *cobra.Command, _ []string) error {
-	if (ac.flags.bucket != "" || ac.flags.dir != "") && cmd.Flags().Changed("endpoint") {
+	if (ac.flags.bucket != "" || ac.flags.dir != "") && cmd.Flags().Changed("endpoint") && ac.flags.cosign == "" {
 		return &usageError{"--endpoint cannot be combined with --bucket or --data-dir, which read without a server"}
+	}
+	if ac.flags.cosign != "" && ac.flags.noValues {
+		return &usageError{"--cosign cannot be combined with --no-values, which skips checks"}
 	}
 	if ac.flags.follow < 0 || ac.flags.metrics != "" && ac.flags.follow == 0 {
 		return &usageError{"--follow must be a duration such as 1m, and --metrics requires --follow"}
@@ -123,10 +141,21 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	opts := audit.Options{Scratch: auditScratch, All: ac.flags.all, NoValues: ac.flags.noValues}
+	for _, path := range ac.flags.answers {
+		if _, err := os.Stat(path); err != nil && ac.flags.follow == 0 { // A client may create it later.
+			return fmt.Errorf("--answers: %w", err)
+		}
+	}
+	opts := audit.Options{Scratch: auditScratch, All: ac.flags.all, NoValues: ac.flags.noValues, Answers: ac.flags.answers}
 	var policy *witness.Policy
 	if opts.Keys, policy, err = loadTrust(ac.env, ac.exit, ac.flags.keys, ac.flags.policy); err != nil {
 		return err
+	}
+	if opts.Confirm = ac.flags.cosign != ""; opts.Confirm {
+		if ac.cosigner, err = ac.openCosigner(policy); err != nil {
+			return err
+		}
+		defer ac.cosigner.ledger.CloseIdleConnections()
 	}
 	opts.Policy = func(note string, keys []string) error {
 		err := ac.env.known.checkNotRetired(note, keys)

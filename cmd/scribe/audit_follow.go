@@ -8,6 +8,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,11 +20,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
-// findingsBackoff sets the minimum pause after an audit that had findings, as a multiple of that
-// audit's duration. The pause is needed because the next audit rereads the same data.
+// findingsBackoff sets the minimum pause after an audit that could not continue past a finding, as a
+// multiple of that audit's duration. The next audit rereads the same data.
 const findingsBackoff = 10
 
-// followLedger repeats the audit until ctx is done. Findings are reported every time and determine
+// followLedger repeats the audit until ctx is done. Findings are part of every report and determine
 // the exit status. If there were no findings, the result of the last audit determines the status.
 func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor *persistentAuditor) error {
 	m := newAuditMetrics()
@@ -37,7 +38,8 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 			fmt.Fprintf(ac.out.stdout, "metrics     http://%s/metrics\n", at)
 		}
 	}
-	found, shown := 0, ac.flags.sourceKeys
+	found, shown, isFirst := 0, ac.flags.sourceKeys, true
+	var skipped []string
 	last := errors.New("stopped before the first audit finished")
 	for {
 		began := time.Now()
@@ -51,18 +53,20 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 		}
 		last = err
 		pause := ac.flags.follow
+		if r != nil && !r.Clean() {
+			if found = max(found, len(r.Findings)); r.Audited < r.Checkpoint.Size {
+				pause = max(pause, findingsBackoff*time.Since(began))
+			}
+		}
 		switch {
 		case err != nil:
 			fmt.Fprintf(ac.env.stderr, "scribe: audit: %s%s\n", oneLine(err.Error()), ac.exit.hintFor(err))
-		case !r.Clean():
-			found += len(r.Findings)
-			pause = max(pause, findingsBackoff*time.Since(began))
-			fallthrough
-		case r.Entries > 0 || shown != "" || r.NewKeys != nil || r.FormerOrigin != "" || ac.out.json:
+		case isFirst || r.Entries+r.Newer+r.Answers.Checked > 0 || r.NewFindings() > 0 || r.Stopped != nil || !slices.Equal(r.Skipped, skipped) ||
+			r.NewKeys != nil || r.FormerOrigin != "" || ac.out.json:
 			if err := ac.out.printAuditReport(from.name(), known, shown, r); err != nil {
 				return err
 			}
-			shown = ""
+			shown, isFirst, skipped = "", false, r.Skipped
 		}
 		select {
 		case <-ctx.Done():
@@ -82,6 +86,8 @@ type auditMetrics struct {
 	registry                              *prometheus.Registry
 	findings, audited, checkpoint, behind prometheus.Gauge
 	last, unaccepted                      prometheus.Gauge
+	newer, pending, confirmed             prometheus.Gauge
+	newFindings, answers, skipped         prometheus.Counter
 	steps                                 *prometheus.CounterVec
 }
 
@@ -89,17 +95,27 @@ func newAuditMetrics() *auditMetrics {
 	gauge := func(name, help string) prometheus.Gauge {
 		return prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "scribe", Subsystem: "audit", Name: name, Help: help})
 	}
+	counter := func(name, help string) prometheus.Counter {
+		return prometheus.NewCounter(prometheus.CounterOpts{Namespace: "scribe", Subsystem: "audit", Name: name, Help: help})
+	}
 	m := &auditMetrics{registry: prometheus.NewRegistry(),
-		findings:   gauge("findings", "Violations found by the last audit that completed."),
-		audited:    gauge("entries", "Entries that have been audited successfully."),
-		checkpoint: gauge("checkpoint_entries", "Size of the latest signed checkpoint that the ledger has presented."),
-		behind:     gauge("behind", "1 if the ledger has fewer entries than it had before."),
-		unaccepted: gauge("unaccepted_change", "1 if the audit waits for the user to accept a new key or a loss of entries."),
-		last:       gauge("last_success_timestamp_seconds", "Time of the last audit that passed."),
+		findings:    gauge("findings", "Violations that the last audit found or knew."),
+		newFindings: counter("new_findings_total", "Violations that were not known before."),
+		answers:     counter("answers_checked_total", "Kept answers that were checked."),
+		skipped:     counter("answers_skipped_total", "Lines of answer logs that could not be checked."),
+		pending:     gauge("answers_pending", "Kept answers that wait for a later audit."),
+		newer:       gauge("newer_entries", "Entries that the last audit's checkpoint did not cover."),
+		confirmed:   gauge("confirmed_entries", "Size of the last checkpoint that this process has cosigned and published."),
+		audited:     gauge("entries", "Entries that have been audited successfully."),
+		checkpoint:  gauge("checkpoint_entries", "Size of the latest signed checkpoint that the ledger has presented."),
+		behind:      gauge("behind", "1 if the ledger has fewer entries than it had before."),
+		unaccepted:  gauge("unaccepted_change", "1 if the audit waits for the user to accept a new key or a loss of entries."),
+		last:        gauge("last_success_timestamp_seconds", "Time of the last audit that passed."),
 		steps: prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "scribe", Subsystem: "audit", Name: "steps_total",
 			Help: "Audits by result: ok, findings, or failed if the audit could not be completed."}, []string{"result"}),
 	}
-	m.registry.MustRegister(m.findings, m.audited, m.checkpoint, m.behind, m.unaccepted, m.last, m.steps)
+	m.registry.MustRegister(m.findings, m.audited, m.checkpoint, m.behind, m.unaccepted, m.last, m.steps,
+		m.newFindings, m.answers, m.skipped, m.pending, m.newer, m.confirmed)
 	for _, result := range []string{"ok", "findings", "failed"} {
 		m.steps.WithLabelValues(result)
 	}
@@ -117,7 +133,16 @@ func (m *auditMetrics) recordAudit(r *audit.Report, err error, audited uint64) {
 	}
 	if !r.Behind {
 		m.unaccepted.Set(0)
+	}
+	if !r.Behind || !r.Clean() {
 		m.findings.Set(float64(len(r.Findings)))
+	}
+	m.newFindings.Add(float64(r.NewFindings()))
+	m.answers.Add(float64(r.Answers.Checked))
+	m.skipped.Add(float64(r.Answers.Unreadable + r.Answers.Unsigned + r.Answers.Lost))
+	m.pending.Set(float64(r.Answers.Pending))
+	if m.newer.Set(float64(r.Newer + r.Uncovered)); r.ConfirmedBy != "" {
+		m.confirmed.Set(float64(r.Checkpoint.Size))
 	}
 	m.behind.Set(0)
 	if r.Checkpoint.Origin != "" && !r.Behind {

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
@@ -33,6 +35,13 @@ type auditJSON struct {
 	Findings   []findingJSON `json:"findings"`
 	Checkpoint string        `json:"checkpoint,omitempty"`
 	Known      string        `json:"known_checkpoint,omitempty"` // set if it contradicts Checkpoint
+
+	Audited     uint64             `json:"audited"`
+	AuditedTime string             `json:"audited_time,omitempty"`
+	Newer       uint64             `json:"newer,omitempty"`
+	Skipped     []string           `json:"skipped,omitempty"`
+	Answers     audit.AnswerCounts `json:"answers,omitzero"`
+	ConfirmedBy string             `json:"confirmed_by,omitempty"`
 }
 
 type findingJSON struct {
@@ -43,7 +52,16 @@ type findingJSON struct {
 	Seq     *uint64    `json:"seq,omitempty"`
 	Last    *uint64    `json:"last_seq,omitempty"`
 	*humanize.JSONKey
-	Problem string `json:"problem"`
+	Problem string     `json:"problem"`
+	Known   bool       `json:"known,omitempty"`
+	Fork    *[2]string `json:"fork,omitempty"`
+}
+
+func formatAuditedTime(r *audit.Report) string {
+	if r.AuditedTime == nil {
+		return ""
+	}
+	return time.UnixMicro(*r.AuditedTime).UTC().Format("2006-01-02T15:04:05.000000Z")
 }
 
 func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) error {
@@ -51,7 +69,8 @@ func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) 
 		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records,
 		Filters: r.Filters, Extracts: r.Extracts, Indexes: r.Indexes, Uncovered: r.Uncovered, Behind: r.Behind,
 		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues,
-		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys, Former: r.FormerOrigin}
+		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys, Former: r.FormerOrigin, Audited: r.Audited,
+		AuditedTime: formatAuditedTime(r), Newer: r.Newer, Skipped: r.Skipped, Answers: r.Answers, ConfirmedBy: r.ConfirmedBy}
 	if r.Stopped != nil {
 		out.Stopped = r.Stopped.Error()
 	}
@@ -61,12 +80,12 @@ func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) 
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		j := findingJSON{Kind: f.Kind, Segment: f.Segment, File: f.File, Offset: f.Offset, Seq: f.Seq,
-			Last: f.Last, Problem: f.Problem}
+			Last: f.Last, Problem: f.Problem, Known: f.Known, Fork: f.Fork}
 		if f.Key != nil {
 			key := humanize.KeyJSON(string(f.Key))
 			j.JSONKey = &key
 		}
-		if f.Kind == audit.KindHistory {
+		if f.Kind == audit.KindHistory && known != r.Note {
 			out.Known = known
 		}
 		out.Findings = append(out.Findings, j)
@@ -113,14 +132,12 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	if r.Indexes > 0 {
 		out.Printf("indexes     %d compared with their documents\n", r.Indexes)
 	}
-	if r.Uncovered > 0 {
-		out.Printf("not signed  %d newer entries are in the segments; no stored checkpoint covers them\n", r.Uncovered)
-	}
+	printCoverage(out, r)
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		printFinding(out, f)
-		if f.Kind == audit.KindHistory {
-			out.Printf("  seen before:\n%s  now:\n%s", indentNote(known), indentNote(r.Note))
+		if notes := cmp.Or(f.Fork, &[2]string{known, r.Note}); f.Kind == audit.KindHistory {
+			out.Printf("  seen before:\n%s  now:\n%s", indentNote(notes[0]), indentNote(notes[1]))
 		}
 	}
 	if r.More {
@@ -129,20 +146,49 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	switch {
 	case r.Stopped != nil:
 		out.Printf("stopped     %s\n", humanize.Line(oneLine(r.Stopped.Error())))
-	case !r.Clean() || r.Behind:
+	case !r.Clean():
+		out.Printf("violations  %d new, %d known\n", r.NewFindings(), len(r.Findings)-r.NewFindings())
+	case r.Behind:
 	case r.NoValues:
 		out.Printf("result      the records hold; values were not checked\n")
-	case r.Uncovered > 0:
+	case r.Uncovered+r.Newer > 0:
 		out.Printf("result      the first %d entries hold; the others were not audited\n", r.Checkpoint.Size)
+	case len(r.Skipped) > 0 || r.Answers.Pending > 0:
+		out.Printf("result      the entries hold; some kept answers were not checked\n")
 	default:
 		out.Printf("result      all holds\n")
 	}
 	return out.Err
 }
 
+// printCoverage prints how far an audit reaches, and what it has left out.
+func printCoverage(out *humanize.Printer, r *audit.Report) {
+	if r.Answers != (audit.AnswerCounts{}) {
+		out.Printf("answers     %d kept answers compared with the entries, %d pending\n", r.Answers.Checked, r.Answers.Pending)
+	}
+	if r.Audited > 0 {
+		out.Printf("covered     up to entry %d, written at %s\n", r.Audited-1, cmp.Or(formatAuditedTime(r), "an unknown time"))
+	}
+	if r.Uncovered > 0 {
+		out.Printf("not signed  %d newer entries are in the segments; no stored checkpoint covers them\n", r.Uncovered)
+	}
+	if r.Newer > 0 {
+		out.Printf("not audited at least %d newer entries, which the checkpoint does not cover\n", r.Newer)
+	}
+	for _, what := range r.Skipped {
+		out.Printf("skipped     %s\n", humanize.Line(what))
+	}
+	if r.ConfirmedBy != "" {
+		out.Printf("confirmed   by %s\n", r.ConfirmedBy)
+	}
+}
+
 // printFinding prints a violation and its location, from the outermost part to the innermost.
 func printFinding(out *humanize.Printer, f *audit.Finding) {
 	out.Printf("DOES NOT HOLD  %s: %s\n", f.Kind, humanize.Line(f.Problem))
+	if f.Known {
+		out.Printf("  known    from an earlier audit\n")
+	}
 	if f.Segment != "" {
 		out.Printf("  segment  %s\n", f.Segment)
 	}
@@ -150,13 +196,13 @@ func printFinding(out *humanize.Printer, f *audit.Finding) {
 		out.Printf("  in       %s\n", humanize.Key(f.File))
 	}
 	switch {
-	case f.Offset != nil && f.Seq != nil:
+	case f.Offset != nil && f.Seq != nil && f.Kind != audit.KindAnswer:
 		out.Printf("  block    at offset %d\n", *f.Offset)
 	case f.Offset != nil:
 		out.Printf("  offset   %d\n", *f.Offset)
 	}
 	switch {
-	case f.Last != nil:
+	case f.Last != nil && f.Seq != nil:
 		out.Printf("  entries  %d to %d\n", *f.Seq, *f.Last)
 	case f.Seq != nil:
 		out.Printf("  entry    %d\n", *f.Seq)

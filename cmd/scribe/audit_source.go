@@ -51,7 +51,7 @@ func openAuditSource(env *environment, conn *connector, exit *exitPolicy, o *aud
 		return nil, err
 	}
 	r, err := conn.resolveTarget()
-	return &serverSource{auditfeed.Server{Client: c, NoValues: o.noValues,
+	return &serverSource{auditfeed.Server{Client: c, NoValues: o.noValues, Published: o.policy != "",
 		Endpoints: cmp.Or(strings.Join(r.endpoints, ","), client.DefaultEndpoint)}}, err
 }
 
@@ -130,18 +130,15 @@ func (s *serverSource) auditStep(ctx context.Context, a *audit.Auditor) (*audit.
 		err = fmt.Errorf("%w: use an access key with the reader role, or skip the values with --no-values", err)
 	case err != nil && r.Checkpoint.Size > 0 && !s.NoValues && s.isPrefixRestricted(ctx):
 		err = fmt.Errorf("an audit requires an access key that covers the whole ledger: %w", err)
-	case err == nil && r.Clean():
-		err = s.checkSigning(ctx, r.Checkpoint.Size)
+	case err == nil && r.Clean() && !s.IsCurrent() && s.hasEntryFrom(ctx, r.Checkpoint.Size):
+		r.Newer, err = max(r.Newer, 1), s.checkSigning(ctx, r.Checkpoint.Size)
 	}
 	return r, err
 }
 
-// checkSigning returns an error if the ledger has entries after the audited ones and cannot sign
-// them. Audits would otherwise keep succeeding without ever reaching those entries.
+// checkSigning returns an error if the ledger cannot sign the entries after the audited ones.
+// Audits would otherwise keep succeeding without ever reaching those entries.
 func (s *serverSource) checkSigning(ctx context.Context, audited uint64) error {
-	if !s.hasEntryFrom(ctx, audited) {
-		return nil
-	}
 	if _, err := s.Client.Document(ctx, "/checkpoint?current=1"); client.IsCode(err, client.CodeNoSigner) {
 		return fmt.Errorf("the first %d entries pass the audit, but later ones cannot be audited: %w", audited, err)
 	}

@@ -14,14 +14,16 @@ import (
 // newer one, and a fork between two audits is detected.
 type persistentAuditor struct {
 	*audit.Auditor
-	flags *auditFlags
-	opts  audit.Options
-	saved []byte // the state that this audit last read or wrote
+	flags    *auditFlags
+	cosigner cosigner
+	opts     audit.Options
+	saved    []byte // the state that this audit last read or wrote
 }
 
 func (ac *auditCmd) newPersistentAuditor(state *audit.State, opts audit.Options) *persistentAuditor {
-	k := &persistentAuditor{flags: &ac.flags, opts: opts}
+	k := &persistentAuditor{flags: &ac.flags, cosigner: ac.cosigner, opts: opts}
 	if ac.flags.state != "" {
+		k.opts.Catalog, k.opts.Lies = ac.flags.state+".catalog", ac.flags.state+".lies"
 		k.opts.Save = func(s *audit.State) error {
 			k.saved = s.Encode()
 			return trust.Store(ac.flags.state, k.saved)
@@ -48,8 +50,9 @@ func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (kn
 	}
 	known = k.State().Pin.Note
 	r, err = auditOnce(ctx, from, k.Auditor)
-	if err == nil && r.Clean() && !r.Behind {
+	if err == nil && r.Audited > 0 && !r.Behind {
 		k.opts.All = false // do not reread everything after a reload
+		err = k.cosigner.confirm(ctx, r)
 	}
 	return known, r, err
 }

@@ -81,17 +81,14 @@ func TestAudit(t *testing.T) {
 	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "is lagging") {
 		t.Errorf("lagging node: exit %d, %q", code, stderr)
 	}
-	before, err := os.ReadFile(state)
-	if err != nil {
-		t.Fatal(err)
-	}
 	l.size, l.salt = 12, "!"
 	code, out, _ := c.run("audit", "--state", state)
 	if code != exitCorrupt || !strings.Contains(out, "DOES NOT HOLD  history") || strings.Count(out, "— ledger.test") != 2 {
 		t.Errorf("different history: exit %d, %q", code, out)
 	}
-	if after, _ := os.ReadFile(state); string(after) != string(before) {
-		t.Error("the state was updated to a different history")
+	l.salt = ""
+	if code, out, _ := c.run("audit", "--state", state, "--all"); code != exitCorrupt || !strings.Contains(out, "0 new, 1 known") || !strings.Contains(out, "up to entry 11") {
+		t.Errorf("the first history after a fork: exit %d, %q", code, out)
 	}
 	if err := os.WriteFile(state, []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
@@ -126,6 +123,8 @@ func TestAuditUsage(t *testing.T) {
 		{"--metrics", "127.0.0.1:0"},
 		{"--follow", "1m", "--metrics", "0.0.0.0:0"},
 		{"--follow", "-1s"},
+		{"--cosign", "a", "--no-values"},
+		{"keygen", "a"},
 	} {
 		if code, _, stderr := c.run(append([]string{"audit"}, args...)...); code != exitUsage {
 			t.Errorf("%v: exit %d, %q", args, code, stderr)

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -93,14 +94,22 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 		}
 	}
 	if problem != "" {
-		return reject(KindHistory, problem+"; keep both checkpoints as evidence")
+		f := Finding{Kind: KindHistory, File: s.Name(), Problem: problem + "; keep both checkpoints as evidence"}
+		if _, err := sign.Open(was.Note, endorsedKeys(keys, nil)...); err == nil && was.Origin == c.Origin && 0 < was.Size && was.Size <= c.Size {
+			if root, _, err := p.proveRoot(ctx, was.Size); err == nil && root != was.Root {
+				f.Subject, f.Fork = c.Origin, &[2]string{was.Note, note}
+			}
+		}
+		r.add(f)
+		return nil, nil
 	}
 	if !slices.Equal(keys.Permanent(), a.state.Keys.Permanent()) {
 		r.NewKeys = keys.Permanent()
 	}
 	a.state.Keys, a.state.Pin = keys, pin
 	a.state.Checkpoint, a.state.Source = sign.Signed{Checkpoint: c, Note: note}, s.Name()
-	return p, a.saveState()
+	r.isAccepted = true
+	return p, cmp.Or(a.saveState(), a.catalog.open(ctx, p, a.opts.All))
 }
 
 // isFeed reports whether s is a server, which can prove sizes beyond its checkpoint.

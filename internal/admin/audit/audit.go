@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // Options configures an Auditor.
@@ -23,8 +24,17 @@ type Options struct {
 	Policy func(note string, keys []string) error
 	// Save, if set, is called with the state whenever it changes.
 	Save func(*State) error
-	// Scratch creates a temporary file that is deleted when closed.
+	// Scratch creates a temporary file that is deleted when closed. The default keeps it in memory.
 	Scratch func() (Scratch, error)
+	// Catalog, if set, is a folder that keeps the keys and hashes of verified entries for later audits.
+	// Steps that share it must not overlap.
+	Catalog string
+	// Answers are the files and directories with kept answers to check. False ones are appended to the
+	// file Lies, if that is set.
+	Answers []string
+	Lies    string
+	// Confirm starts again at entry 0 unless the state records that every check has covered every entry.
+	Confirm bool
 	// BatchEntries is the number of Feed entries read between saves of the state. The default is
 	// 65,536.
 	BatchEntries uint64
@@ -48,29 +58,34 @@ var (
 
 // Auditor audits one ledger, one step at a time.
 type Auditor struct {
-	opts  Options
-	state State
-	runs  runStore // entries read from a Feed
+	opts    Options
+	state   State
+	catalog catalog
 
-	statuses statusHistory
-	catalog  catalog // empty unless the ledger has extract records
+	reported  []Finding // by earlier steps
+	undamaged *State    // the state before the last step over a Copy continued past corruption
 }
 
 // New returns an Auditor that resumes from state, or starts from scratch if state is nil.
 func New(state *State, opts Options) *Auditor {
-	a := &Auditor{opts: opts, statuses: make(statusHistory), catalog: catalog{newScratch: opts.Scratch}}
+	if opts.Scratch == nil {
+		opts.Scratch = func() (Scratch, error) { return vfs.NewMem().Create("scratch") }
+	}
+	a := &Auditor{opts: opts, catalog: catalog{dir: opts.Catalog, noValues: opts.NoValues, newScratch: opts.Scratch}}
 	if state != nil {
 		a.state = *state
 	}
 	a.state.Keys = a.state.Keys.WithGiven(opts.Keys)
-	if opts.All || a.state.NoValues && !opts.NoValues {
+	a.reported = a.state.findings
+	if opts.All || a.state.NoValues && !opts.NoValues || opts.Confirm && !a.state.isComplete {
 		a.state.restart()
+		a.state.answers, a.state.isComplete = nil, a.state.isComplete || opts.Confirm
 	}
 	return a
 }
 
 // Close removes the auditor's temporary files.
-func (a *Auditor) Close() error { return errors.Join(a.runs.close(), a.catalog.truncate(0)) }
+func (a *Auditor) Close() error { return a.catalog.close() }
 
 // State returns a copy of the current state.
 func (a *Auditor) State() *State {
@@ -79,10 +94,10 @@ func (a *Auditor) State() *State {
 }
 
 // saveProgress records the entries up to p's frontier as audited. They must be a proven prefix of
-// p's checkpoint.
-func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor, times *timeCheck, rows *rowTally) error {
+// p's checkpoint. The state keeps the findings of r, because no later step reads those entries.
+func (a *Auditor) saveProgress(r *Report, p *treeCursor, sorted []tlog.Descriptor, times *timeCheck, rows *rowTally) error {
 	a.state.nextExtract = earliest(a.state.nextExtract, rows.extract)
-	a.state.indexes, *rows = a.state.indexes.with(rows, p.frontier.Size(), a.statuses), rows.empty()
+	a.state.indexes, *rows = a.state.indexes.with(rows, p.frontier.Size()), rows.empty()
 	a.state.LastTime = nil
 	if times.last != nil && times.next == p.frontier.Size() {
 		a.state.LastTime = new(*times.last)
@@ -90,7 +105,8 @@ func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor, times *t
 	edge := p.frontier
 	a.state.Edge, a.state.Sorted = &edge, sorted
 	a.state.NoValues = a.opts.NoValues
-	return a.saveState()
+	a.state.keepFindings(r.Findings, Finding.isDamage)
+	return a.saveFindings(r)
 }
 
 func (a *Auditor) saveState() error {

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -56,8 +57,9 @@ func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, e
 		return nil, err
 	}
 	for n := 1; ; n++ {
+		reported := a.reported
 		r, err := a.Copy(ctx, b)
-		if err = errors.Join(err, b.Close()); err != nil || r.Clean() || n == maxPublications {
+		if err = errors.Join(err, b.Close()); err != nil || !hasDamage(r.Findings) || n == maxPublications {
 			return r, err
 		}
 		was := b.published.Version
@@ -67,6 +69,7 @@ func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, e
 		if b.published.Version == was || slices.ContainsFunc(r.Findings, b.stillApplies) {
 			return r, b.Close()
 		}
+		a.state, a.reported = *cmp.Or(a.undamaged, &a.state), reported
 	}
 }
 
@@ -75,7 +78,7 @@ func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, e
 // longer lists.
 func (b *Bucket) stillApplies(f Finding) bool {
 	_, listed := b.objects[f.File]
-	return f.Kind != KindTree && (f.Kind != KindFile || listed)
+	return !f.Known && f.isDamage() && f.Kind != KindTree && (f.Kind != KindFile || listed)
 }
 
 // Close releases the resources used for reading.

@@ -2,22 +2,26 @@ package audit
 
 import (
 	"bytes"
-	"errors"
-	"io"
+	"cmp"
 	"math"
 	"slices"
 	"sort"
 
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A catalog holds audited entries in temporary segments, for lookups by key and by seq. An entry keeps
-// its leaf hash, but loses its value. All extract records share the catalog, also across steps.
+// A catalog holds verified entries in sorted tables, for lookups by key and by seq. It is a cache: a
+// catalogLoader reads whatever is missing again.
 type catalog struct {
+	dir        string // if it is empty, the tables are temporary files
+	noValues   bool
 	newScratch func() (Scratch, error)
-	memory     int // size at which the entries of a Feed become a table; the default is runBytes
+	memory     int // overrides unsortedBytes
 
+	isOpen bool
 	tables []catalogTable // ascending and disjoint
 	cache  *sstable.BlockCache
 }
@@ -25,58 +29,20 @@ type catalog struct {
 type catalogTable struct {
 	span
 	*sstable.Table
-	file Scratch
+	file       Scratch
+	ledgerRoot merkle.Hash // of the entries up to last
 }
 
-// scratchSource implements segfile.Source.
-type scratchSource struct{ *io.SectionReader }
-
-func (scratchSource) Name() string { return "a temporary file of the audit" }
-
-// addTable adds the entries of a missing span. fill must pass them to add in segment order, with their
-// leaf hashes, and must fail unless they are the audited ones.
-func (c *catalog) addTable(at span, fill func(add func(sstable.Entry)) error) error {
-	file, err := c.newScratch()
-	if err != nil {
-		return err
+// catalogEntry returns a copy of the part of e that a catalog holds. Only a subject's status keeps its value.
+func catalogEntry(e *sstable.Entry, leaf merkle.Hash) *sstable.Entry {
+	own := &sstable.Entry{Record: tlog.Record{Op: e.Op, Seq: e.Seq, Time: e.Time, Key: slices.Clone(e.Key), Principal: e.Principal}, Leaf: leaf}
+	if e.Op == tlog.OpSegment { // it cannot be empty
+		own.Value = new(tlog.Descriptor).Append(nil)
+	} else if e.Principal == system.ErasurePrincipal && len(e.Value) <= maxStatusBytes {
+		own.Value = slices.Clone(e.Value)
 	}
-	t, err := c.writeTable(file, at, fill)
-	if err != nil {
-		return errors.Join(err, file.Close())
-	}
-	c.tables = slices.Insert(c.tables, c.search(at.first), catalogTable{at, t, file})
-	return nil
-}
-
-func (c *catalog) writeTable(file Scratch, at span, fill func(add func(sstable.Entry)) error) (*sstable.Table, error) {
-	meta, err := c.newScratch()
-	if err != nil {
-		return nil, err
-	}
-	defer meta.Close()
-	out := &sequentialWriter{to: file}
-	w, err := sstable.NewWriter(out, at.first, at.last, sstable.WriterOptions{Scratch: meta})
-	if err != nil {
-		return nil, err
-	}
-	descriptor := new(tlog.Descriptor).Append(nil)
-	if err := fill(func(e sstable.Entry) {
-		e = sstable.Entry{Record: tlog.Record{Op: e.Op, Seq: e.Seq, Time: e.Time, Key: e.Key, Principal: e.Principal}, Leaf: e.Leaf}
-		if e.Op == tlog.OpSegment { // it cannot be empty
-			e.Value, e.ValueSize = descriptor, uint64(len(descriptor))
-		}
-		e.Sum()
-		_ = w.Add(&e) // Finish returns the first error
-	}); err != nil {
-		return nil, err
-	}
-	if _, err := w.Finish(); err != nil {
-		return nil, err
-	}
-	if c.cache == nil {
-		c.cache = sstable.NewBlockCache(2 * cacheBytes)
-	}
-	return sstable.Open(scratchSource{io.NewSectionReader(file, 0, out.at)}, sstable.Options{ResidentBytes: -1, Cache: c.cache})
+	own.ValueSize = uint64(len(own.Value))
+	return own
 }
 
 // search returns the position of the first table that ends at or after seq.
@@ -111,46 +77,51 @@ func (c *catalog) entry(seq uint64) (sstable.Entry, error) {
 	return *it.Entry(), it.Err()
 }
 
-// isNewest reports whether e is the newest version of its key among the first size entries.
-func (c *catalog) isNewest(e *sstable.Entry, size uint64) (bool, error) {
-	opts := sstable.GetOptions{Hash: sstable.HashKey(e.Key)}
-	for _, t := range c.overlapping(e.Seq+1, size) {
-		if newest, found, err := t.Get(e.Key, size-1, opts); err != nil || found && newest.Seq > e.Seq {
-			return false, err
+// newest returns the newest version of key with a seq in [from, end).
+func (c *catalog) newest(key []byte, from, end uint64) (sstable.Entry, bool, error) {
+	opts := sstable.GetOptions{Hash: sstable.HashKey(key)}
+	for _, t := range slices.Backward(c.overlapping(from, end)) {
+		if e, found, err := t.Get(key, end-1, opts); err != nil || found {
+			return e, found && e.Seq >= from, err
 		}
 	}
-	return true, nil
+	return sstable.Entry{}, false, nil
 }
 
-// dropSmallTail closes the newest small tables that at least as many entries follow in a ledger of size
-// entries. They are then read again with those entries, so frequent steps do not accumulate tables.
-func (c *catalog) dropSmallTail(size uint64) error {
-	keep := len(c.tables)
-	for keep > 0 && c.tables[keep-1].Info().Entries < min(bucketEntries, size-c.tables[keep-1].last) {
-		keep--
+// visitNewest passes the newest version below size of each key in spans to visit, until it returns false.
+func (c *catalog) visitNewest(spans []sstable.KeySpan, size uint64, reverse bool, visit func(*sstable.Entry) bool) (err error) {
+	pick := slices.MinFunc[[]*sstable.Iter]
+	if spans = slices.Clone(spans); reverse {
+		pick = slices.MaxFunc
+		slices.Reverse(spans)
 	}
-	return c.truncate(keep)
-}
-
-// dropIfLarge empties c if its files are too large to keep for the next step.
-func (c *catalog) dropIfLarge() error {
-	var total uint64
-	for _, t := range c.tables {
-		total += t.Info().Bytes
+	advance := func(it *sstable.Iter) (hasEnded bool) {
+		hasEnded, err = !it.Next(), cmp.Or(err, it.Err())
+		return hasEnded
 	}
-	if total <= defaultMaxFileBytes {
-		return nil
+	for _, keys := range spans {
+		var open []*sstable.Iter // newest first, which wins a tie
+		for _, t := range slices.Backward(c.overlapping(0, size)) {
+			open = append(open, t.Iter(sstable.IterOptions{Lower: keys.Start, Upper: keys.End, Reverse: reverse, Until: size, AllDeletes: true, KeysOnly: true}))
+		}
+		for open = slices.DeleteFunc(open, advance); len(open) > 0 && err == nil; {
+			e := *pick(open, func(a, b *sstable.Iter) int { return bytes.Compare(a.Entry().Key, b.Entry().Key) }).Entry()
+			if !visit(&e) {
+				return nil
+			}
+			open = slices.DeleteFunc(open, func(it *sstable.Iter) bool { return bytes.Equal(it.Entry().Key, e.Key) && advance(it) })
+		}
 	}
-	return c.truncate(0)
-}
-
-// truncate closes all tables but the first keep.
-func (c *catalog) truncate(keep int) (err error) {
-	for _, t := range c.tables[keep:] {
-		err = errors.Join(err, t.file.Close())
-	}
-	c.tables = slices.Delete(c.tables, keep, len(c.tables))
 	return err
+}
+
+// openStreams returns all entries of the tables that overlap a span.
+func (c *catalog) openStreams(at span) (from []stream) {
+	for _, t := range c.overlapping(at.first, at.last+1) {
+		from = append(from, &keyStream{it: t.ByOrdinal(sstable.ScanOptions{Leaves: true, NoFill: true, Reuse: true}),
+			accept: func(*tlog.Record) bool { return true }})
+	}
+	return from
 }
 
 // A keyStream yields the puts and deletes of a table that are in a span of keys.
@@ -175,7 +146,7 @@ func (s *keyStream) next() (*item, error) {
 	}
 	for s.it.Next() && (s.keys.End == nil || bytes.Compare(s.it.Entry().Key, s.keys.End) < 0) {
 		if s.record = s.it.Entry().Record; s.accept(&s.record) {
-			s.item = item{sortKey{s.record.Op, s.record.Seq, s.record.Key}, s.it.Entry().Leaf}
+			s.item = item{sortKey{s.record.Op, s.record.Seq, s.record.Key}, s.it.Entry().Leaf, s.it.Entry()}
 			return &s.item, nil
 		}
 	}

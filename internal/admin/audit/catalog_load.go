@@ -6,26 +6,52 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A recordFeed is a Feed that can omit values whatever the audit's options are.
-type recordFeed interface {
-	// Records is like Feed.Entries with Options.NoValues.
-	Records(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error]
+// unsortedBytes limits the memory of an entryRun.
+const unsortedBytes = 32 << 20
+
+// An entryRun holds consecutive entries of a Feed until they are verified and become a table.
+type entryRun struct {
+	memoryRun
+	entries []*sstable.Entry
+	size    int
+}
+
+// add appends an entry, and reports whether the run is full.
+func (r *entryRun) add(c *catalog, e *sstable.Entry, leaf merkle.Hash) bool {
+	const entryBytes = 256 // in memory, without the key and the principal
+	r.entries, r.leaves = append(r.entries, catalogEntry(e, leaf)), append(r.leaves, leaf)
+	r.size += entryBytes + len(e.Key) + len(e.Principal)
+	return len(r.leaves) == bucketEntries || r.size >= cmp.Or(c.memory, unsortedBytes)
+}
+
+// addRun adds the end of a verified run that c lacks. root is the ledger's root after the run.
+func (c *catalog) addRun(r *entryRun, root merkle.Hash) error {
+	first, last := r.entries[0].Seq, r.entries[len(r.entries)-1].Seq
+	at, ok := c.firstMissing(first, last+1)
+	if !ok || at.last != last {
+		return nil
+	}
+	return c.addTable(at, func(add func(*sstable.Entry)) (merkle.Hash, error) {
+		for _, e := range slices.SortedFunc(slices.Values(r.entries[at.first-first:]), compareEntries) {
+			add(e)
+		}
+		return root, nil
+	})
 }
 
 // A catalogLoader reads audited entries again, and verifies them against the audited checkpoint.
 type catalogLoader struct {
 	*catalog
-	source   Source // a Feed or a Copy
-	to       tlog.Checkpoint
-	noValues bool
-	leaf     leafHasher
+	source Source // a Feed or a Copy
+	to     tlog.Checkpoint
+	leaf   leafHasher
 }
 
 // load adds the missing entries in [from, end). If the source has changed, the error is a *Finding.
@@ -36,44 +62,35 @@ func (l *catalogLoader) load(ctx context.Context, from, end uint64) (err error) 
 		} else {
 			err = l.loadFromCopy(ctx, l.source.(Copy), at)
 		}
+		if err == nil {
+			err = l.compact(ctx)
+		}
 	}
 	return err
 }
 
 // loadFromFeed adds as many of the first entries of at as it can sort in memory.
 func (l *catalogLoader) loadFromFeed(ctx context.Context, feed Feed, at span) error {
-	const entryBytes = 256 // in memory, without the key and the principal
-	read, hasValues := feed.Entries, !l.noValues
-	if f, ok := feed.(recordFeed); ok {
-		read, hasValues = f.Records, false
-	}
-	var entries []*sstable.Entry
-	run, free := new(memoryRun), cmp.Or(l.memory, runBytes)
-	for e, err := range read(ctx, at.first, at.last+1) {
+	run := new(entryRun)
+	for e, err := range feed.Entries(ctx, at.first, min(at.last+1, at.first+bucketEntries)) {
 		if err != nil {
 			return err
 		}
-		if hasValues {
+		if !l.noValues {
 			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
 		}
-		own := &sstable.Entry{Record: e.Record, Leaf: l.leaf.hashRecord(&e.Record)}
-		own.Key, own.ContentType = slices.Clone(e.Key), ""
-		entries, run.leaves = append(entries, own), append(run.leaves, own.Leaf)
-		if free -= entryBytes + len(e.Key) + len(e.Principal); free <= 0 || uint64(len(entries)) > at.last-at.first {
+		if run.add(l.catalog, e, l.leaf.hashRecord(&e.Record)) || uint64(len(run.leaves)) > at.last-at.first {
 			break
 		}
 	}
-	if len(entries) == 0 {
+	if len(run.leaves) == 0 {
 		return fmt.Errorf("%s did not return entry %d", feed.Name(), at.first)
 	}
-	at.last = at.first + uint64(len(entries)) - 1
-	slices.SortFunc(entries, compareEntries)
-	return l.addTable(at, func(add func(sstable.Entry)) error {
-		for _, e := range entries {
-			add(*e)
-		}
-		return l.verify(ctx, at, run)
-	})
+	root, err := l.verify(ctx, span{at.first, at.first + uint64(len(run.leaves)) - 1}, run)
+	if err != nil {
+		return err
+	}
+	return l.addRun(run, root)
 }
 
 // compareEntries compares distinct entries in segment order.
@@ -98,27 +115,27 @@ func (l *catalogLoader) loadFromCopy(ctx context.Context, c Copy, at span) (err 
 	if err := leaves.startSegment(at.first, at.last-at.first+1); err != nil {
 		return err
 	}
-	return l.addTable(at, func(add func(sstable.Entry)) error {
+	return l.addTable(at, func(add func(*sstable.Entry)) (root merkle.Hash, _ error) {
 		it := t.ByOrdinal(sstable.ScanOptions{NoFill: true, Reuse: true, LeaveLarge: true})
 		for ctx.Err() == nil && it.Next() {
 			if e := *it.Entry(); at.contains(span{e.Seq, e.Seq}) {
 				e.Sum()
 				e.Leaf = l.leaf.hashRecord(&e.Record)
 				if err := leaves.addLeaf(e.Seq, &e.Leaf); err != nil {
-					return err
+					return root, err
 				}
-				add(e)
+				add(catalogEntry(&e, e.Leaf))
 			}
 		}
 		if err := cmp.Or(ctx.Err(), it.Err()); err != nil {
-			return err
+			return root, err
 		}
 		return l.verify(ctx, at, leaves)
 	})
 }
 
-// verify returns a *Finding unless run has the signed leaves of at.
-func (l *catalogLoader) verify(ctx context.Context, at span, run leafRun) error {
+// verify returns the ledger's root after at, or a *Finding unless run has the signed leaves of at.
+func (l *catalogLoader) verify(ctx context.Context, at span, run leafRun) (root merkle.Hash, _ error) {
 	p, isSigned := treeCursor{tree: l.source, to: l.to}, false
 	err := p.jumpTo(ctx, at.first)
 	if err == nil {
@@ -129,11 +146,11 @@ func (l *catalogLoader) verify(ctx context.Context, at span, run leafRun) error 
 	}
 	switch {
 	case isUnproven(err):
-		return new(badProofFinding(l.source))
+		return root, new(badProofFinding(l.source))
 	case err != nil || isSigned:
-		return err
+		return p.frontier.Root(), err
 	}
-	return &Finding{Kind: KindEntry, File: l.source.Name(), Seq: &at.first, Last: &at.last,
-		Problem: "when these entries were re-read to check extracts, at least one was not what the log has signed; " +
+	return root, &Finding{Kind: KindEntry, File: l.source.Name(), Seq: &at.first, Last: &at.last,
+		Problem: "when these entries were read again, at least one was not what the log has signed; " +
 			"audit all entries to identify it"}
 }

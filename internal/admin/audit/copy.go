@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,6 +68,7 @@ type copyAudit struct {
 // Copy audits the entries of c from the previous step up to c's checkpoint. Verification failures
 // are findings in the report; an error means that the audit could not be performed.
 func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
+	a.undamaged = nil
 	return a.runStep(ctx, c, func() (*Report, error) { return a.copyPass(ctx, c) })
 }
 
@@ -113,7 +115,7 @@ func (s *copyAudit) run(ctx context.Context) error {
 		if len(reads[i]) == 0 {
 			continue
 		}
-		if err := s.auditSegment(ctx, g, reads[i]); isCorruption(err) {
+		if err := s.auditAndCatalog(ctx, g, reads[i]); isCorruption(err) {
 			s.r.add(corruptionFinding(g, err, nil))
 			s.broken = append(s.broken, g.span())
 		} else if err != nil {
@@ -123,7 +125,7 @@ func (s *copyAudit) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.p.proofMissing && s.r.Clean() {
+	if s.p.proofMissing && !hasDamage(s.r.Findings) {
 		s.r.add(badProofFinding(s.copy))
 	}
 	if err := s.checkSpanningRecords(ctx, segments); err != nil {
@@ -197,10 +199,16 @@ func (s *copyAudit) spansToCompute(g Segment) (spans []span) {
 	return spans
 }
 
-// saveIfVerified saves the state if everything read so far has been verified.
+// saveIfVerified saves the state if everything read so far has been verified. It moves past corruption
+// only at the end of the checkpoint.
 func (s *copyAudit) saveIfVerified() error {
-	if !s.r.Clean() || s.p.proofMissing || len(s.broken) > 0 || len(s.records) > 0 || s.p.frontier.Size() <= s.r.Before || s.p.provenSize != s.p.frontier.Size() {
+	if hasDamage(s.r.Findings) && s.p.frontier.Size() == s.p.to.Size && !s.p.ended {
+		s.a.undamaged = cmp.Or(s.a.undamaged, s.a.State())
+	} else if hasDamage(s.r.Findings) || len(s.broken) > 0 {
 		return nil
 	}
-	return s.a.saveProgress(s.p, s.unrecordedRoots(), &s.leaves.times, &s.rows)
+	if s.p.proofMissing || len(s.records) > 0 || s.p.frontier.Size() <= s.r.Before || s.p.provenSize != s.p.frontier.Size() {
+		return nil
+	}
+	return s.a.saveProgress(s.r, s.p, s.unrecordedRoots(), &s.leaves.times, &s.rows)
 }

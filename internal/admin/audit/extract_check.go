@@ -36,7 +36,7 @@ func (c *extractCheck) findProblem(ctx context.Context) (string, error) {
 		}
 	}
 	if c.Kind == stateproof.ExtractQuery {
-		return c.findQueryProblem(ctx)
+		return c.findQueryProblem(ctx, c.compareResults)
 	}
 	var tree tlog.Frontier
 	for _, keys := range c.Scope.Spans(c.Span) {
@@ -88,10 +88,11 @@ func (c *extractCheck) openCandidates(t catalogTable, keys sstable.KeySpan) (str
 			return byKey, nil
 		}
 		if e := it.Entry(); c.IsCandidate(&e.Record) {
-			items = append(items, item{sortKey{e.Op, e.Seq, slices.Clone(e.Key)}, e.Leaf})
+			items = append(items, item{sortKey{e.Op, e.Seq, slices.Clone(e.Key)}, e.Leaf, nil})
 		}
 	}
-	return &memoryStream{sortedItems(items)}, it.Err()
+	slices.SortFunc(items, func(a, b item) int { return cmp.Or(bytes.Compare(a.key, b.key), cmp.Compare(b.seq, a.seq)) })
+	return &memoryStream{items}, it.Err()
 }
 
 // visitMerged passes the items of all streams to visit in segment order, until it returns false.

@@ -12,8 +12,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// findQueryProblem is findProblem for the statements that only a query makes.
-func (c *extractCheck) findQueryProblem(ctx context.Context) (string, error) {
+// findQueryProblem is findProblem for the statements that only a query makes. compare gets the true
+// results, or Count+1 of them.
+func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs []uint64) (string, error)) (string, error) {
 	x := c.findIndex()
 	if x == nil {
 		return fmt.Sprintf("names a definition that index %.80q did not have", c.Index), nil
@@ -41,7 +42,11 @@ func (c *extractCheck) findQueryProblem(ctx context.Context) (string, error) {
 			uncovered = append(uncovered, supplement.Place(x.ID, rows))
 		}
 	}
-	if problem, err := c.compareResults(ctx, x.Definition, selected); problem != "" || err != nil || !isFirstPage {
+	seqs, err := c.findDocuments(ctx, x.Definition, selected, c.Count+1)
+	if err != nil {
+		return "", err
+	}
+	if problem, err := compare(seqs); problem != "" || err != nil || !isFirstPage {
 		return problem, err
 	}
 	return c.compareUncovered(ctx, x.Definition, uncovered)
@@ -70,10 +75,9 @@ func (c *extractCheck) findSupplement(x *auditedIndex) index.Supplement {
 	return index.Supplement{}
 }
 
-func (c *extractCheck) compareResults(ctx context.Context, d *index.Definition, rows []index.Span) (string, error) {
-	seqs, err := c.findDocuments(ctx, d, rows, c.Count+1)
-	if err != nil || uint64(len(seqs)) > c.Count {
-		return fmt.Sprintf("states %d results, but its query has more", c.Count), err
+func (c *extractCheck) compareResults(seqs []uint64) (string, error) {
+	if uint64(len(seqs)) > c.Count {
+		return fmt.Sprintf("states %d results, but its query has more", c.Count), nil
 	}
 	var tree tlog.Frontier
 	for _, seq := range seqs {
@@ -144,5 +148,6 @@ func (c *extractCheck) isResult(seq uint64) (bool, error) {
 	if c.History {
 		return true, nil
 	}
-	return c.entries.isNewest(&e, c.Size)
+	_, isSuperseded, err := c.entries.newest(e.Key, seq+1, c.Size)
+	return !isSuperseded && err == nil, err
 }

@@ -3,102 +3,69 @@ package audit
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/sstable"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// runStep runs the passes over the entries of source, and then checks the extract records among them.
-// Queries are recomputed from rows, so the indexes must have been checked first.
-func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Report, error)) (*Report, error) {
-	r, err := a.withIndexes(source, pass)
-	if err != nil || !r.Clean() || r.Behind || a.state.nextExtract == nil {
-		return r, err
-	}
-	err = a.checkExtracts(ctx, source, r)
-	if f, ok := errors.AsType[*Finding](err); ok {
-		r.add(*f)
-		r.More, err = true, nil
-	}
-	return r.finishWithError(errors.Join(err, a.catalog.dropIfLarge()))
-}
-
-// checkExtracts checks the extract records from the state's nextExtract on. That never moves past a
-// false record, so each later step reports it again.
-func (a *Auditor) checkExtracts(ctx context.Context, source Source, r *Report) error {
-	from, end := *a.state.nextExtract, r.Checkpoint.Size
-	if err := a.loadCatalog(ctx, source, r.Checkpoint, from); err != nil {
-		return err
-	}
-	for _, t := range a.catalog.overlapping(from, end) {
-		err := visitExtracts(ctx, t, from, func(seq uint64, x *stateproof.Extract) error {
-			if x.Kind == stateproof.ExtractQuery && a.opts.NoValues {
-				a.state.NoValues = true // The definition is a value, so the next audit with values starts again.
-				return nil
+// checkExtracts checks the extract records and the subjects' statuses from the state's nextExtract on.
+func (a *Auditor) checkExtracts(ctx context.Context, l *catalogLoader, r *Report) error {
+	for a.state.nextExtract != nil {
+		entries, end, err := l.readStatements(ctx, *a.state.nextExtract)
+		for i := 0; i < len(entries) && err == nil; i++ {
+			if x := stateproof.ParseExtract(&entries[i].Record); x != nil {
+				err = a.checkExtract(ctx, l, &extractCheck{x, entries[i].Seq, l.catalog, a.state.indexes}, r)
+			} else if a.opts.NoValues {
+				a.state.NoValues = true // The next audit with values starts again.
+			} else {
+				err = l.checkStatus(ctx, &entries[i], r)
 			}
-			if r.More = len(r.Findings) == maxReported; r.More {
-				return nil
-			}
-			r.Extracts++
-			problem, err := (&extractCheck{x, seq, &a.catalog, a.state.indexes}).findProblem(ctx)
-			if err == nil && problem != "" {
-				r.add(Finding{Kind: KindExtract, File: source.Name(), Seq: &seq,
-					Problem: "the extract record " + problem + ": proofs and evidence files that use it may be false"})
-			}
-			return err
-		})
-		if err == nil && r.Clean() {
-			if a.state.nextExtract = nil; t.last+1 < end {
-				a.state.nextExtract = new(t.last + 1)
-			}
-			err = a.saveState()
 		}
-		if err != nil || r.More {
+		if err != nil {
+			return err
+		}
+		if a.state.nextExtract = nil; end < l.to.Size {
+			a.state.nextExtract = &end
+		}
+		if err := cmp.Or(a.saveFindings(r), ctx.Err()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// loadCatalog loads the entries from seq from on, and the earlier ones that their extracts cover.
-func (a *Auditor) loadCatalog(ctx context.Context, source Source, to tlog.Checkpoint, from uint64) error {
-	l := &catalogLoader{catalog: &a.catalog, source: source, to: to, noValues: a.opts.NoValues}
-	if err := l.dropSmallTail(to.Size); err != nil {
+func (a *Auditor) checkExtract(ctx context.Context, l *catalogLoader, c *extractCheck, r *Report) error {
+	if c.Kind == stateproof.ExtractQuery && !a.canCheckQueries() {
+		a.state.NoValues = a.opts.NoValues
+		return nil
+	}
+	if err := l.load(ctx, max(c.First, 1)-1, c.seq); err != nil { // a period states the time of the previous entry
 		return err
 	}
-	// Continue the last table if it is near, rather than leave a gap for another small table.
-	first := from
-	if n := len(l.tables); n > 0 && l.tables[n-1].last+bucketEntries >= from {
-		first = min(from, l.tables[n-1].last+1)
+	r.Extracts++
+	problem, err := c.findProblem(ctx)
+	if err == nil && problem != "" {
+		r.addBounded(Finding{Kind: KindExtract, File: l.source.Name(), Seq: new(c.seq),
+			Problem: "the extract record " + problem + ": proofs and evidence files that use it may be false"})
 	}
-	if err := l.load(ctx, first, to.Size); err != nil {
-		return err
-	}
-	for _, t := range l.overlapping(from, to.Size) {
-		if err := visitExtracts(ctx, t, from, func(_ uint64, x *stateproof.Extract) error {
-			if x.Kind != stateproof.ExtractQuery || !l.noValues {
-				first = min(first, max(x.First, 1)-1) // a period states the time of the previous entry
-			}
-			return nil
-		}); err != nil {
-			return err
-		}
-	}
-	return l.load(ctx, first, from)
+	return err
 }
 
-// visitExtracts calls visit for the extract records of t from seq from on, in order.
-func visitExtracts(ctx context.Context, t catalogTable, from uint64, visit func(uint64, *stateproof.Extract) error) error {
-	keys := sstable.KeySpan(stateproof.PrefixSpan(stateproof.ExtractPrefix))
-	it := t.BySeq(sstable.SeqOptions{From: from, KeysOnly: true, Only: &sstable.Selection{Spans: []sstable.KeySpan{keys}}})
-	for ctx.Err() == nil && it.Next() {
-		if x := stateproof.ParseExtract(&it.Entry().Record); x != nil {
-			if err := visit(it.Entry().Seq, x); err != nil {
-				return err
-			}
-		}
+// readStatements returns the entries in [from, end) with the key of an extract record or a status. It
+// chooses end so that they fit in memory.
+func (l *catalogLoader) readStatements(ctx context.Context, from uint64) (entries []sstable.Entry, end uint64, _ error) {
+	if err := l.load(ctx, from, l.to.Size); err != nil {
+		return nil, 0, err
 	}
-	return cmp.Or(ctx.Err(), it.Err())
+	t := l.tables[l.search(from)]
+	it := t.BySeq(sstable.SeqOptions{From: from, Only: &sstable.Selection{Spans: []sstable.KeySpan{
+		sstable.KeySpan(stateproof.PrefixSpan(stateproof.ExtractPrefix)), sstable.KeySpan(stateproof.PrefixSpan(system.StatusPrefix))}}})
+	for it.Next() {
+		if len(entries) == maxSortedVersions {
+			return entries, it.Entry().Seq, nil
+		}
+		entries = append(entries, *catalogEntry(it.Entry(), it.Entry().Leaf))
+	}
+	return entries, t.last + 1, it.Err()
 }

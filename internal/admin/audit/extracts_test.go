@@ -133,10 +133,10 @@ func TestExtractRecords(t *testing.T) {
 	requireFalseExtracts(t, "server", feed.runAudit(feed.auditor(nil, Options{BatchEntries: 50})), all, want)
 	requireFalseExtracts(t, "server without values", feed.runAudit(feed.auditor(nil, Options{NoValues: true})), 4+4, want[:4])
 	requireFalseExtracts(t, "resumed server", feed.runAudit(feed.auditor(follower.State(), Options{})), len(forged), want)
-	for range 2 { // a finding persists
-		requireFalseExtracts(t, "followed server", feed.runAudit(follower), len(forged), want)
+	for _, checked := range []int{len(forged), 0} { // a finding persists
+		requireFalseExtracts(t, "followed server", feed.runAudit(follower), checked, want)
 		r, archiveState = l.audit(archiveState, Options{})
-		requireFalseExtracts(t, "resumed archive", r, len(forged), want)
+		requireFalseExtracts(t, "resumed archive", r, checked, want)
 	}
 	d, err := OpenDirectory(l.directory(slices.Max(want)+1), "d")
 	testkit.NoError(t, err)
@@ -171,12 +171,12 @@ func TestExtractsNeedTheAuditedEntries(t *testing.T) {
 	hidden := l.Put("a/1", nil)
 	feed := l.feed(nil)
 	a := feed.auditor(nil, Options{})
-	if requireClean(t, feed.runAudit(a)); feed.read != len(feed.entries) || a.catalog.cache != nil {
+	if requireClean(t, feed.runAudit(a)); feed.read != len(feed.entries) {
 		t.Fatalf("read %d of %d entries without extracts", feed.read, len(feed.entries))
 	}
 	want := l.recordExtracts(feed.selecting(extract{Kind: stateproof.ExtractVersions, Scope: []string{"a/"}, Size: hidden + 1}))
 	feed = l.feed(nil)
-	feed.failAt = hidden
+	a, feed.failAt = feed.auditor(a.State(), Options{}), hidden // without the catalog
 	if _, err := a.Feed(t.Context(), feed); !errors.Is(err, errBroken) {
 		t.Fatalf("the interrupted audit returned %v", err)
 	}
@@ -209,7 +209,7 @@ func TestExtractsShareTheirReads(t *testing.T) {
 		requireFalseExtracts(t, "server", feed.runAudit(a), 2, nil)
 		read += feed.read
 	}
-	if tables := len(a.catalog.tables); read > 3*len(feed.entries) || tables > steps/4 {
+	if tables := len(a.catalog.tables); read != len(feed.entries) || tables > steps/4 {
 		t.Errorf("read %d entries of %d into %d tables", read, len(feed.entries), tables)
 	}
 }

@@ -233,8 +233,8 @@ func TestFaults(t *testing.T) {
 			if f.Segment != whole.ID || f.File == "" || f.Kind == KindEntry && f.Last == nil && (f.Seq == nil || f.Offset == nil || f.Key == nil) {
 				t.Errorf("the finding has no location: %+v", f)
 			}
-			if saved.Audited() > 0 {
-				t.Errorf("%d entries were marked as audited", saved.Audited())
+			if saved.Audited() > 0 && !hasDamage(saved.findings) {
+				t.Errorf("%d entries were marked as audited without the finding", saved.Audited())
 			}
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -31,7 +30,6 @@ type feedAudit struct {
 	r       *Report
 	records []segmentRecord
 	filters []segmentRecord // filter records
-	leaves  []merkle.Hash
 	leaf    leafHasher
 	times   timeCheck
 	rows    rowTally
@@ -45,22 +43,25 @@ const defaultBatchEntries = 1 << 16
 // Feed audits the entries of feed from the previous step up to its checkpoint. Verification
 // failures are findings in the report; an error means that the audit could not be completed.
 func (a *Auditor) Feed(ctx context.Context, feed Feed) (*Report, error) {
-	return a.runStep(ctx, feed, func() (*Report, error) { return a.feedPass(ctx, feed) })
+	passes := 0
+	return a.runStep(ctx, feed, func() (*Report, error) {
+		passes++
+		return a.feedPass(ctx, feed, passes == 1)
+	})
 }
 
-func (a *Auditor) feedPass(ctx context.Context, feed Feed) (*Report, error) {
+func (a *Auditor) feedPass(ctx context.Context, feed Feed, isFirst bool) (*Report, error) {
 	r := &Report{}
 	p, err := a.acceptCheckpoint(ctx, feed, true, r)
 	if p == nil || err != nil {
 		return r, err
 	}
-	a.runs.newScratch = a.opts.Scratch
+	if f, ok := feed.(searchableFeed); ok && isFirst && r.Before == 0 && !a.opts.NoValues {
+		a.state.indexes = previewIndexes(ctx, f, p)
+	}
 	s := &feedAudit{a: a, feed: feed, p: p, r: r, total: p.to.Size - p.frontier.Size(), times: a.startTimeCheck(p.to.Size),
 		rows: a.startRowTally(p.to.Size)}
-	if err = s.run(ctx); err != nil || !r.Clean() {
-		err = errors.Join(err, a.runs.close()) // the runs may contain unverified entries
-	}
-	return r.finishWithError(err)
+	return r, s.run(ctx)
 }
 
 func (s *feedAudit) run(ctx context.Context) error {
@@ -69,16 +70,17 @@ func (s *feedAudit) run(ctx context.Context) error {
 		return err
 	}
 	for p.provenSize = p.frontier.Size(); p.frontier.Size() < p.to.Size && !p.ended && !s.r.More; {
-		if err := s.auditBatch(ctx, min(p.frontier.Size()+cmp.Or(a.opts.BatchEntries, defaultBatchEntries), p.to.Size)); err != nil {
+		to := min(p.frontier.Size()+cmp.Or(a.opts.BatchEntries, defaultBatchEntries), p.to.Size)
+		if err := s.auditBatch(ctx, to); err != nil {
 			return err
 		}
-		if s.r.Clean() && !p.proofMissing {
-			if err := a.saveProgress(p, nil, &s.times, &s.rows); err != nil {
+		if !p.proofMissing && !p.ended && p.frontier.Size() == to {
+			if err := cmp.Or(a.saveProgress(s.r, p, nil, &s.times, &s.rows), a.catalog.compact(ctx)); err != nil {
 				return err
 			}
 		}
 	}
-	if p.proofMissing && s.r.Clean() {
+	if p.proofMissing && !hasDamage(s.r.Findings) {
 		s.r.add(badProofFinding(s.feed))
 	}
 	return a.checkComplete(s.r)
@@ -87,7 +89,7 @@ func (s *feedAudit) run(ctx context.Context) error {
 // auditBatch audits the entries before seq to.
 func (s *feedAudit) auditBatch(ctx context.Context, to uint64) error {
 	s.records, s.filters = s.records[:0], s.filters[:0]
-	if err := s.readEntries(ctx, s.p, to, true); err != nil {
+	if err := s.readEntries(ctx, to); err != nil {
 		return err
 	}
 	for _, group := range groupAdjacent(s.records) {
@@ -97,49 +99,41 @@ func (s *feedAudit) auditBatch(ctx context.Context, to uint64) error {
 	}
 	// Filter records are checked one by one, because a batch can have those of the whole ledger.
 	for i := range s.filters {
-		if err := errors.Join(s.a.runs.dropOldest(), s.checkRecords(ctx, s.filters[i:i+1])); err != nil {
+		if err := s.checkRecords(ctx, s.filters[i:i+1]); err != nil {
 			return err
 		}
-	}
-	return s.a.runs.dropOldest()
-}
-
-// readEntries reads the entries from p's frontier up to seq to, and advances p over them.
-func (s *feedAudit) readEntries(ctx context.Context, p *treeCursor, to uint64, fresh bool) error {
-	first := p.frontier.Size()
-	s.leaves = s.leaves[:0]
-	for e, err := range s.feed.Entries(ctx, first, to) {
-		if err != nil {
-			return err
-		}
-		if want := first + uint64(len(s.leaves)); e.Seq != want {
-			return fmt.Errorf("%s returned entry %d instead of entry %d", s.feed.Name(), e.Seq, want)
-		}
-		if !s.a.opts.NoValues {
-			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
-		}
-		leaf := s.leaf.hashRecord(&e.Record)
-		if err := s.a.runs.add(e.Op, e.Seq, e.Key, leaf); err != nil {
-			return err
-		}
-		if fresh {
-			s.recordEntry(e)
-		}
-		if s.leaves = append(s.leaves, leaf); len(s.leaves) == bucketEntries || e.Seq+1 == to {
-			if err := s.verifyLeaves(ctx, p, first); err != nil {
-				return err
-			}
-			first += uint64(len(s.leaves))
-			s.leaves = s.leaves[:0]
-		}
-	}
-	if first != to {
-		return fmt.Errorf("%s has a checkpoint of %d entries, but returned %d", s.feed.Name(), s.p.to.Size, first+uint64(len(s.leaves)))
 	}
 	return nil
 }
 
-// recordEntry updates the statistics for an entry read for the first time, and collects it if it is
+// readEntries reads the entries from the frontier up to seq to, and advances the frontier over them.
+func (s *feedAudit) readEntries(ctx context.Context, to uint64) error {
+	next, run := s.p.frontier.Size(), new(entryRun)
+	for e, err := range s.feed.Entries(ctx, next, to) {
+		if err != nil {
+			return err
+		}
+		if e.Seq != next {
+			return fmt.Errorf("%s returned entry %d instead of entry %d", s.feed.Name(), e.Seq, next)
+		}
+		if !s.a.opts.NoValues {
+			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
+		}
+		s.recordEntry(e)
+		if next++; run.add(&s.a.catalog, e, s.leaf.hashRecord(&e.Record)) || next == to {
+			if err := s.verifyRun(ctx, run); err != nil || s.p.frontier.Size() != next {
+				return err
+			}
+			run = new(entryRun)
+		}
+	}
+	if next != to {
+		return fmt.Errorf("%s has a checkpoint of %d entries, but returned %d", s.feed.Name(), s.p.to.Size, next)
+	}
+	return nil
+}
+
+// recordEntry updates the statistics for an entry, and collects it if it is
 // a segment entry or a filter record.
 func (s *feedAudit) recordEntry(e *sstable.Entry) {
 	s.times.add(e.Seq, e.Time)
@@ -161,16 +155,15 @@ func (s *feedAudit) recordEntry(e *sstable.Entry) {
 	switch {
 	case err == nil:
 		s.records = append(s.records, r)
-	case len(s.r.Findings) < maxReported:
-		s.r.add(Finding{Kind: KindSegment, File: s.feed.Name(), Seq: &e.Seq, Key: e.Key, Problem: err.Error()})
-	default:
-		s.r.More = true
+	case len(s.times.found) < maxReported: // It is reported only if the ledger has signed it.
+		s.times.found = append(s.times.found, Finding{Kind: KindSegment, Seq: new(e.Seq), Key: slices.Clone(e.Key), Problem: err.Error()})
 	}
 }
 
-// verifyLeaves verifies the buffered leaves against the signed ledger.
-func (s *feedAudit) verifyLeaves(ctx context.Context, p *treeCursor, first uint64) error {
-	u, err := p.extendRun(ctx, first, &memoryRun{leaves: s.leaves})
+// verifyRun verifies a run against the signed ledger, and adds it to the catalog if it matches.
+func (s *feedAudit) verifyRun(ctx context.Context, run *entryRun) error {
+	p := s.p
+	u, err := p.extendRun(ctx, run.entries[0].Seq, run)
 	if err != nil {
 		return err
 	}
@@ -190,39 +183,33 @@ func (s *feedAudit) verifyLeaves(ctx context.Context, p *treeCursor, first uint6
 		}
 		s.r.add(f)
 	}
-	return nil
+	if !u.isEmpty() || p.proofMissing {
+		s.records, s.filters = nil, nil // They may be modified too.
+		return nil
+	}
+	return s.a.catalog.addRun(run, p.frontier.Root())
 }
 
 // checkRecords recomputes the root of each segment in group from the segment's sorted entries, and
 // compares it with the root that the ledger recorded. It reads entries from the feed again if the
-// auditor's runStore no longer has them. A filter record must be alone in its group.
+// catalog lacks them. A filter record must be alone in its group.
 func (s *feedAudit) checkRecords(ctx context.Context, group []segmentRecord) error {
-	if !s.r.Clean() || s.p.proofMissing {
-		return nil // a root is meaningless unless its entries have been verified
-	}
 	all, spans := group[0].span(), make([]span, len(group))
 	for i := range group {
 		spans[i] = group[i].span()
 		all = span{min(all.first, spans[i].first), max(all.last, spans[i].last)}
 	}
-	from, missing := s.a.runs.openStreams(all)
-	for ; missing != nil; from, missing = s.a.runs.openStreams(all) {
-		p := &treeCursor{tree: s.feed, to: s.p.to}
-		err := p.jumpTo(ctx, missing.first)
-		if err == nil {
-			err = s.readEntries(ctx, p, missing.last+1, false)
-		}
-		if s.p.proofMissing = p.proofMissing || isUnproven(err); s.p.proofMissing {
-			return nil
-		}
-		if err != nil || !s.r.Clean() {
-			return err
-		}
+	l := &catalogLoader{catalog: &s.a.catalog, source: s.feed, to: s.p.to}
+	if _, isMissing := l.firstMissing(all.first, all.last+1); isMissing && (hasDamage(s.r.Findings) || hasDamage(s.a.state.findings)) {
+		return nil // a root is meaningless unless its entries have been verified
+	}
+	if err := l.load(ctx, all.first, all.last+1); err != nil {
+		return err
 	}
 	f, err := newForest(spans)
 	if err == nil {
 		f.computeFilters(map[span]bool{all: group[0].filter != nil})
-		err = mergeStreams(ctx, from, all, f, func(uint64, *merkle.Hash) error { return nil })
+		err = mergeStreams(ctx, l.openStreams(all), all, f, func(uint64, *merkle.Hash) error { return nil })
 	}
 	if err != nil {
 		return err

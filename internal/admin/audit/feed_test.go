@@ -133,7 +133,7 @@ func TestFeed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f.t, f.read = t, 0
 			a := f.auditor(nil, Options{BatchEntries: 400})
-			a.runs.memory = 20 << 10
+			a.catalog.memory = 20 << 10
 			records := uint64(0)
 			for f.size = 1; f.size <= uint64(len(f.entries)); f.size += 83 {
 				r := f.runAudit(a)

@@ -68,7 +68,10 @@ func TestFilterRecords(t *testing.T) {
 			feed, reports := l.feed(nil), map[string]*Report{}
 			reports["archive"], _ = l.audit(nil, Options{})
 			reports["resumed archive"], _ = l.audit(archiveState, Options{})
-			reports["server"] = feed.runAudit(feed.auditor(nil, Options{BatchEntries: 700}))
+			reports["server"] = feed.runAudit(feed.auditor(nil, Options{BatchEntries: 700, Confirm: true}))
+			if reports["server"].Confirmable == c.isForged {
+				t.Errorf("confirmable: %t", c.isForged)
+			}
 			reports["server without values"] = feed.runAudit(feed.auditor(nil, Options{NoValues: true}))
 			reports["resumed server"] = feed.runAudit(feed.auditor(feedAuditor.State(), Options{}))
 			d, err := OpenDirectory(l.directory(seq+1), "d")

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -22,20 +23,24 @@ const (
 	KindInvariant  Kind = "invariant"  // the log has signed entries that break one of its rules
 	KindIndex      Kind = "index"      // the rows of an index do not match its documents
 	KindExtract    Kind = "extract"    // an extract record does not match the entries
+	KindAnswer     Kind = "answer"     // a signed answer does not match the entries
 	KindFile       Kind = "file"       // a file or object is corrupt
 	KindTree       Kind = "tree"       // stored ledger tree hashes do not match the entries
 )
 
 // Finding is a verification failure and its location, as far as it is known.
 type Finding struct {
-	Kind    Kind
-	Segment string  // segment ID, if applicable
-	File    string  // file, object or server
-	Offset  *uint64 // file offset of the entry's block or of the corruption
-	Seq     *uint64 // the entry
-	Last    *uint64 // if set, the entry is somewhere in [Seq, Last]
-	Key     []byte  // the entry's key, if known
-	Problem string
+	Kind    Kind       `json:"kind"`
+	Segment string     `json:"segment,omitempty"`  // segment ID, if applicable
+	File    string     `json:"file,omitempty"`     // file, object or server
+	Offset  *uint64    `json:"offset,omitempty"`   // file offset of the entry's block or of the corruption
+	Seq     *uint64    `json:"seq,omitempty"`      // the entry
+	Last    *uint64    `json:"last_seq,omitempty"` // if set, the entry is somewhere in [Seq, Last]
+	Key     []byte     `json:"key,omitempty"`      // the entry's key, if known
+	Problem string     `json:"problem"`
+	Subject string     `json:"subject,omitempty"` // identifies the violation, if its location does not
+	Fork    *[2]string `json:"fork,omitempty"`    // the pinned checkpoint, and one that contradicts it
+	Known   bool       `json:"-"`                 // an earlier step has reported it
 }
 
 // Error implements error.
@@ -51,7 +56,7 @@ func (f *Finding) Error() string {
 		}
 		b.WriteString(", ")
 	}
-	if f.Last != nil {
+	if f.Last != nil && f.Seq != nil {
 		fmt.Fprintf(&b, "entries %d to %d, ", *f.Seq, *f.Last)
 	} else if f.Seq != nil {
 		fmt.Fprintf(&b, "entry %d, ", *f.Seq)
@@ -81,20 +86,36 @@ type Report struct {
 	Extracts   uint64 // extract records that were recomputed
 	Indexes    int    // indexes whose rows were compared with their documents
 	Uncovered  uint64 // entries not yet covered by a signed checkpoint
+	Newer      uint64 // the least number of entries that a server had after the checkpoint
+	Answers    AnswerCounts
 
-	Findings []Finding
-	More     bool  // the audit was incomplete, so there may be more findings
-	Stopped  error // the error that ended the step after it had findings
+	Audited     uint64   // entries audited in this step and earlier ones
+	AuditedTime *int64   // time of the last one, if it is known
+	Skipped     []string // describes what was not checked
+	// Confirmable indicates that every check has covered every entry of the checkpoint, without a
+	// finding. It requires Options.Confirm.
+	Confirmable bool
+	ConfirmedBy string // the auditor key, if the caller has published a confirmation
+	isAccepted  bool   // the checkpoint has passed its checks
+
+	Findings []Finding // including those of earlier steps
+	More     bool      // the audit was incomplete, so there may be more findings
+	Stopped  error     // the error that ended the step after it had findings
 }
 
 // Clean reports whether there are no findings.
 func (r *Report) Clean() bool { return len(r.Findings) == 0 }
 
+// NewFindings returns the number of findings that no earlier step has reported.
+func (r *Report) NewFindings() int {
+	return len(slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Known }))
+}
+
 // CorruptionReport returns the report for a source that could not be opened because it is corrupt.
 // It returns nil for any other error.
 func CorruptionReport(err error) *Report {
 	var damage *vfs.CorruptError
-	if !errors.As(err, &damage) {
+	if !errors.As(err, &damage) || isCatalogCorruption(err) {
 		return nil
 	}
 	at := uint64(max(damage.Offset, 0))
@@ -122,6 +143,17 @@ func badProofFinding(s Source) Finding {
 }
 
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
+
+// addBounded is like add for findings whose number the ledger controls.
+func (r *Report) addBounded(f Finding) {
+	if len(r.Findings) < maxReported {
+		r.add(f)
+	} else {
+		r.More = true
+	}
+}
+
+func (r *Report) skip(what string) { r.Skipped = append(r.Skipped, what) }
 
 // segmentRecord is a parsed segment entry, in which the ledger describes one of its segments, or
 // a filter record.

@@ -1,14 +1,12 @@
 package audit
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
-	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -71,41 +69,4 @@ func TestForestIsBounded(t *testing.T) {
 	if f, err := newForest(slices.Repeat(spans[:1], 100)); err != nil || len(f.levels) != 1 {
 		t.Errorf("one segment that is recorded often: %v", err)
 	}
-}
-
-// TestRuns checks that each entry of a span is yielded once, in segment order, whether its run is
-// in memory or spilled.
-func TestRuns(t *testing.T) {
-	r := &runStore{newScratch: scratchIn(t), memory: 3000, maxFileBytes: 12_000}
-	keys := []string{"a", "b", "", "bb", "a"}
-	for seq := range uint64(500) {
-		testkit.NoError(t, r.add(2, seq, []byte(keys[seq%5]), merkle.LeafHash([]byte{byte(seq), byte(seq >> 8)})))
-	}
-	testkit.NoError(t, r.dropOldest())
-	_, missing := r.openStreams(span{0, 499})
-	if missing == nil || missing.first != 0 || missing.last < 50 || missing.last > 450 {
-		t.Fatalf("%v is missing", missing)
-	}
-	for _, want := range []span{{missing.last + 1, 499}, {400, 450}, {499, 499}} {
-		from, missing := r.openStreams(want)
-		if missing != nil {
-			t.Fatalf("of %v %v is missing", want, missing)
-		}
-		var seqs []uint64
-		f, err := newForest([]span{want})
-		testkit.NoError(t, err)
-		testkit.NoError(t, mergeStreams(t.Context(), from, want, f, func(seq uint64, leaf *merkle.Hash) error {
-			seqs = append(seqs, seq)
-			if *leaf != merkle.LeafHash([]byte{byte(seq), byte(seq >> 8)}) {
-				t.Errorf("entry %d has another leaf", seq)
-			}
-			return nil
-		}))
-		if !slices.IsSortedFunc(seqs, func(a, b uint64) int {
-			return cmp.Or(cmp.Compare(keys[a%5], keys[b%5]), cmp.Compare(b, a))
-		}) || uint64(len(seqs)) != want.last-want.first+1 {
-			t.Errorf("%v gives %v", want, seqs)
-		}
-	}
-	testkit.NoError(t, r.close())
 }

@@ -1,8 +1,16 @@
 package audit
 
 import (
+	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"iter"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/sstable"
 )
 
 // maxIndexPasses limits the passes of one step. Three suffice unless indexes change meanwhile: one
@@ -20,7 +28,7 @@ func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Rep
 		}
 		s := a.state.indexes
 		switch {
-		case err != nil || !r.Clean() || r.Behind || r.NoValues || s == nil:
+		case err != nil || !a.hasVerifiedAll(r) || r.NoValues || s == nil:
 			return r, err
 		case s.Invalid != nil && s.FromStart:
 			r.add(Finding{Kind: KindIndex, File: source.Name(), Seq: s.Invalid, Problem: "the entry has a key that is " +
@@ -35,11 +43,38 @@ func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Rep
 		}
 		newKeys = r.NewKeys
 		a.state.restart()
-		clear(a.statuses)
-		if err := a.runs.close(); err != nil {
-			return r, err
+	}
+}
+
+// A searchableFeed is a Feed that can find system entries without reading the others.
+type searchableFeed interface {
+	SystemEntries(ctx context.Context, prefix string, limit uint64) iter.Seq2[*sstable.Entry, error]
+}
+
+// previewIndexes returns the state with which one pass from entry 0 can check the indexes, or nil. Each
+// entry is proven here, and the pass notices an omitted one.
+func previewIndexes(ctx context.Context, feed searchableFeed, p *treeCursor) *indexState {
+	const maxChanges = 1000
+	declarations := string(index.DeclarationKey(0))
+	t, seqs := rowTally{to: p.to.Size}, []uint64(nil)
+	for prefix, limit := range map[string]uint64{system.DefinitionPrefix: maxChanges, declarations[:len(declarations)-5]: maxChanges, erasure.StoreKey: 1} {
+		for e, err := range feed.SystemEntries(ctx, prefix, limit) {
+			if err != nil || e.Seq >= p.to.Size {
+				break
+			}
+			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
+			if isSigned, _ := p.isSignedLeaf(ctx, e.Seq, new(new(leafHasher).hashRecord(&e.Record))); !isSigned {
+				return nil
+			}
+			t.add(e)
+			seqs = append(seqs, e.Seq)
 		}
 	}
+	s := (*indexState)(nil).with(&t, 0).restarted()
+	if s != nil {
+		s.Previewed, s.FromStart = seqs, false
+	}
+	return s
 }
 
 // report adds a finding for each index whose rows do not match its documents, and for a status that
@@ -47,8 +82,7 @@ func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Rep
 // never claimed to be complete.
 func (s *indexState) report(r *Report, file string) {
 	if s.Reversal != nil {
-		r.add(Finding{Kind: KindInvariant, File: file, Seq: s.Reversal,
-			Problem: "this status of a subject undoes an erasure, or erases despite a legal hold"})
+		r.add(reversalFinding(file, *s.Reversal))
 	}
 	for i := range s.Indexes {
 		x := &s.Indexes[i]
@@ -65,7 +99,7 @@ func (s *indexState) report(r *Report, file string) {
 
 // report adds a finding unless the rows that were declared complete at the seq ready are balanced.
 func (b *rowBalance) report(r *Report, file, subject string, ready uint64) {
-	f := Finding{Kind: KindIndex, File: file, Seq: b.onlyDocument()}
+	f := Finding{Kind: KindIndex, File: file, Seq: b.onlyDocument(), Subject: fmt.Sprint(subject, " at ", ready)}
 	switch {
 	case b.Rows > 0:
 		f.Problem = fmt.Sprintf("lacks rows that its documents need (%d), so queries omit documents", b.Rows)

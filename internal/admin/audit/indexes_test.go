@@ -1,7 +1,9 @@
 package audit
 
 import (
+	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -150,6 +152,38 @@ func TestWrongRowsAreFound(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// previewFeed is a searchableFeed that omits one entry from its searches.
+type previewFeed struct {
+	*memoryFeed
+	omitted uint64
+}
+
+func (f previewFeed) SystemEntries(_ context.Context, prefix string, _ uint64) iter.Seq2[*sstable.Entry, error] {
+	return func(yield func(*sstable.Entry, error) bool) {
+		for _, e := range f.entries {
+			if strings.HasPrefix(string(e.Key), prefix) && e.Seq != f.omitted && !yield(&e, nil) {
+				return
+			}
+		}
+	}
+}
+
+func TestPreviewSavesAPassAndHidesNothing(t *testing.T) {
+	l := newLedger(t)
+	l.putDocuments()
+	l.addIndex("tags")
+	testkit.NoError(t, l.Node.DropIndex(t.Context(), "", "by-tags"))
+	l.addIndex("owner")
+	l.putDocuments()
+	for _, e := range l.feed(nil).entries {
+		f := previewFeed{l.feed(nil), e.Seq}
+		r, err := f.auditor(nil, Options{BatchEntries: 50}).Feed(t.Context(), f)
+		if _, isChange := parseIndexChange(&e); err != nil || !r.Clean() || r.Indexes != 2 || !isChange && f.read != len(f.entries) {
+			t.Errorf("without entry %d: read %d of %d entries: %+v, %v", e.Seq, f.read, len(f.entries), r, err)
+		}
 	}
 }
 

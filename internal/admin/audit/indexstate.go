@@ -20,6 +20,8 @@ type indexState struct {
 	// FromStart indicates that no change can have been missed. An earlier version of the auditor
 	// may have skipped some changes.
 	FromStart bool `json:"from_start"`
+	// Previewed lists the entries that were applied in advance, until the audit has reached Next.
+	Previewed []uint64 `json:"previewed,omitempty"`
 	// Outdated indicates that an index was added, rebuilt or dropped, or the key store was recorded,
 	// after the balances were started.
 	Outdated bool    `json:"outdated,omitempty"`
@@ -32,7 +34,7 @@ type indexState struct {
 	KeyStore *uint64 `json:"key_store,omitempty"` // the seq of the entry that records it
 	// Fence is the seq of a fence that neither an index nor the key store accounts for yet.
 	Fence *uint64 `json:"fence,omitempty"`
-	// Reversal is the seq of a status that undoes an erasure or ignores a hold.
+	// Reversal is the seq of a status that undoes an erasure or ignores a hold. Only earlier versions set it.
 	Reversal *uint64 `json:"reversal,omitempty"`
 }
 
@@ -123,8 +125,8 @@ func (s *indexState) restarted() *indexState {
 }
 
 // with returns the state after the entries of t, which must have been verified. Those entries end
-// at seq audited. Their subject statuses are added to known.
-func (s *indexState) with(t *rowTally, audited uint64, known statusHistory) *indexState {
+// at seq audited.
+func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 	switch {
 	case s != nil:
 		s = s.clone()
@@ -144,7 +146,8 @@ func (s *indexState) with(t *rowTally, audited uint64, known statusHistory) *ind
 	}
 	slices.SortFunc(t.changes, func(a, b indexChange) int { return cmp.Compare(a.seq, b.seq) })
 	for _, c := range t.changes {
-		if (c.seq >= s.Next || c.supplement.Exists) && !s.apply(c) {
+		isOmitted := s.Previewed != nil && c.seq < s.Next && !slices.Contains(s.Previewed, c.seq)
+		if isOmitted || (c.seq >= s.Next || c.supplement.Exists) && !s.apply(c) {
 			s.Invalid = cmp.Or(s.Invalid, &c.seq)
 		}
 		s.Next = max(s.Next, c.seq+1)
@@ -153,11 +156,13 @@ func (s *indexState) with(t *rowTally, audited uint64, known statusHistory) *ind
 		s.Invalid = cmp.Or(s.Invalid, &t.lastRow)
 	}
 	s.applyStatuses(t.statuses)
-	s.Reversal = cmp.Or(s.Reversal, known.add(t.statuses))
 	if s.Fence = earliest(s.Fence, t.fence); s.KeyStore != nil || len(s.Indexes) > 0 {
 		s.Fence = nil
 	} else if s.Fence != nil && *s.Fence+1 < audited { // The key store's entry directly follows its fence.
 		s.Invalid = cmp.Or(s.Invalid, s.Fence)
+	}
+	if s.Previewed != nil && audited >= s.Next {
+		s.Previewed, s.FromStart = nil, s.Invalid == nil
 	}
 	return s
 }

@@ -12,7 +12,8 @@ import (
 // item is an entry reduced to its sort key and leaf hash.
 type item struct {
 	sortKey
-	leaf merkle.Hash
+	leaf  merkle.Hash
+	entry *sstable.Entry // only from a keyStream
 }
 
 // stream yields items in segment order.
@@ -126,8 +127,19 @@ func (s *tableStream) next() (*item, error) {
 	own := *e
 	own.ValueHash = merkle.Hash{} // do not trust the stored hash of a large value
 	own.Sum()
-	s.item = item{sortKey{e.Op, e.Seq, e.Key}, own.LeafHash()}
+	s.item = item{sortKey{e.Op, e.Seq, e.Key}, own.LeafHash(), nil}
 	return &s.item, nil
 }
 
 func (s *tableStream) close() error { return s.file.Close() }
+
+type memoryStream struct{ items []item }
+
+func (s *memoryStream) next() (x *item, _ error) {
+	if len(s.items) > 0 {
+		x, s.items = &s.items[0], s.items[1:]
+	}
+	return x, nil
+}
+
+func (s *memoryStream) close() error { return nil }

@@ -57,6 +57,9 @@ func (s *copyAudit) unrecordedRoots() (out []tlog.Descriptor) {
 // checkSpanningRecords checks the segments whose entries span several files. This happens when the
 // ledger has recorded a compaction but the copy still has its input files.
 func (s *copyAudit) checkSpanningRecords(ctx context.Context, segments []Segment) error {
+	if s.p.proofMissing {
+		return nil
+	}
 	for _, r := range s.records {
 		if r.filter != nil {
 			s.filtered[r.span()] = true

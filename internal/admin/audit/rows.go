@@ -66,7 +66,7 @@ type rowTally struct {
 	lastRow  uint64  // the seq of such an entry
 	fence    *uint64 // the seq of the first fence
 	invalid  *uint64 // the seq of an entry that does not belong under system.Root
-	extract  *uint64 // the seq of the first extract record
+	extract  *uint64 // the seq of the first extract record or status
 	buffer   []byte
 
 	hasSupplements bool // a row of a supplement was added
@@ -110,7 +110,7 @@ func (t *rowTally) add(e *sstable.Entry) {
 	case t.noValues:
 	case system.IsRecord(&e.Record) && e.Principal == system.ErasurePrincipal:
 		if change, ok := parseStatusChange(e); ok {
-			t.statuses = append(t.statuses, change)
+			t.statuses, t.extract = append(t.statuses, change), earliest(t.extract, new(e.Seq))
 		} else {
 			t.invalid = new(e.Seq)
 		}

@@ -1,16 +1,45 @@
 package audit
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
+var errUnverified = errors.New("the entries are not verified")
+
+// auditAndCatalog runs auditSegment, and adds the new entries to a catalog that later audits can use.
+func (s *copyAudit) auditAndCatalog(ctx context.Context, g Segment, spans []span) error {
+	c, end := &s.a.catalog, min(g.Last+1, s.p.to.Size)
+	at, isMissing := c.firstMissing(g.First, end)
+	if c.dir == "" || !isMissing || at.last+1 != end {
+		return s.auditSegment(ctx, g, spans, nil)
+	}
+	err := c.addTable(at, func(add func(*sstable.Entry)) (merkle.Hash, error) {
+		err := s.auditSegment(ctx, g, spans, func(e *sstable.Entry) {
+			if at.contains(span{e.Seq, e.Seq}) {
+				add(e)
+			}
+		})
+		if hasDamage(s.r.Findings) || s.p.proofMissing || s.p.provenSize != end {
+			err = cmp.Or(err, errUnverified)
+		}
+		return s.p.frontier.Root(), err
+	})
+	if err == errUnverified {
+		return nil
+	}
+	return err
+}
+
 // auditSegment reads one segment, advances the ledger tree over it and computes the roots of spans.
-func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span) error {
+func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span, keep func(*sstable.Entry)) error {
 	src, file, err := s.copy.Open(ctx, g)
 	var t *sstable.Table
 	if err == nil {
@@ -30,7 +59,7 @@ func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span) e
 	if err := s.leaves.startSegment(g.First, g.Last-g.First+1); err != nil {
 		return err
 	}
-	found, err := walkSegment(ctx, t, f, &s.leaves, &s.rows, func(entries int) {
+	found, err := walkSegment(ctx, t, f, &s.leaves, &s.rows, keep, func(entries int) {
 		s.done += uint64(entries)
 		s.a.reportProgress(s.done, s.total)
 	})
@@ -102,7 +131,9 @@ func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, 
 			s.records = append(s.records, r)
 		}
 	}
-	s.checkRecords(x.g.File)
+	if !s.p.proofMissing { // Otherwise the ledger may not have signed them.
+		s.checkRecords(x.g.File)
+	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
@@ -27,12 +28,22 @@ type State struct {
 	Sorted []tlog.Descriptor
 
 	indexes *indexState
-	// nextExtract, if set, is the seq from which the audited entries have unchecked extract records.
+	// nextExtract, if set, is the seq from which the audited entries have unchecked extract records or statuses.
 	nextExtract *uint64
+
+	findings []Finding
+	answers  map[string]logMark
+	// isComplete indicates that no earlier version of the auditor, which has fewer checks, has audited any
+	// entry. Those versions reject a state that has it, so only Options.Confirm sets it.
+	isComplete bool
 }
 
-// restart discards the progress, so that the next step starts at entry 0.
+// restart discards the progress, so that the next step starts at entry 0. That step finds any
+// remaining corruption again.
 func (s *State) restart() {
+	if hasDamage(s.findings) { // The definitions may come from modified entries.
+		s.indexes, s.findings = nil, slices.DeleteFunc(slices.Clone(s.findings), Finding.isDamage)
+	}
 	s.Edge, s.Sorted, s.LastTime, s.NoValues, s.indexes = nil, nil, nil, false, s.indexes.restarted()
 	s.nextExtract = nil
 }
@@ -54,7 +65,10 @@ type progressText struct {
 	Sorted     []sortedText `json:"sorted,omitempty"`
 	Indexes    *indexState  `json:"indexes,omitempty"`
 
-	NextExtract *uint64 `json:"next_extract,omitempty"`
+	NextExtract *uint64            `json:"next_extract,omitempty"`
+	Findings    []Finding          `json:"findings,omitempty"`
+	Answers     map[string]logMark `json:"answers,omitempty"`
+	Complete    bool               `json:"complete,omitempty"`
 }
 
 type sortedText struct {
@@ -81,7 +95,8 @@ func (s *State) currentFrontier() tlog.Frontier {
 func (s *State) Encode() []byte {
 	edge := s.currentFrontier()
 	t := progressText{LastTime: s.LastTime, Checkpoint: s.Checkpoint.Note, Source: s.Source, NoValues: s.NoValues,
-		Edge: base64.StdEncoding.EncodeToString(edge.Marshal()), Indexes: s.indexes, NextExtract: s.nextExtract}
+		Edge: base64.StdEncoding.EncodeToString(edge.Marshal()), Indexes: s.indexes, NextExtract: s.nextExtract,
+		Findings: s.findings, Answers: s.answers, Complete: s.isComplete}
 	for i := range s.Sorted {
 		t.Sorted = append(t.Sorted, sortedText{s.Sorted[i].ID(), s.Sorted[i].Root.String()})
 	}
@@ -116,6 +131,9 @@ func StateOf(shared trust.State) (*State, error) {
 	}
 	var t progressText
 	if err := trust.DecodeStrictly(shared.Audit, &t); err != nil {
+		if json.Unmarshal(shared.Audit, &t) == nil { // It only has unknown fields.
+			return wrong("audit", fmt.Errorf("%w; upgrade to check this", err))
+		}
 		return wrong("audit", err)
 	}
 	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
@@ -127,6 +145,7 @@ func StateOf(shared trust.State) (*State, error) {
 	}
 	s.Checkpoint = sign.Signed{Checkpoint: c, Note: t.Checkpoint}
 	s.Source, s.NoValues, s.LastTime = t.Source, t.NoValues, t.LastTime
+	s.findings, s.answers, s.isComplete = t.Findings, t.Answers, t.Complete
 	edge, err := base64.StdEncoding.Strict().DecodeString(t.Edge)
 	if err != nil {
 		return wrong("frontier", err)

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"cmp"
+	"context"
 	"regexp"
 	"slices"
 
@@ -10,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxKnownStatuses limits a statusHistory to about 30 MiB.
-const maxKnownStatuses = 400_000
+// maxStatusBytes exceeds the size of a well-formed status.
+const maxStatusBytes = 128
 
 var keyStoreValue = regexp.MustCompile(`^\{"key_store":"[0-9a-f]{32}"\}$`)
 
@@ -19,8 +20,6 @@ var keyStoreValue = regexp.MustCompile(`^\{"key_store":"[0-9a-f]{32}"\}$`)
 type statusChange struct {
 	seq     uint64
 	isStore bool
-	subject erasure.SubjectID
-	status  erasure.Status
 }
 
 func parseStatusChange(e *sstable.Entry) (c statusChange, ok bool) {
@@ -30,9 +29,8 @@ func parseStatusChange(e *sstable.Entry) (c statusChange, ok bool) {
 	if c.isStore = string(e.Key) == erasure.StoreKey; c.isStore {
 		return c, keyStoreValue.Match(e.Value)
 	}
-	var err error
-	c.subject, ok = erasure.ParseStatusKey(e.Key)
-	c.status, err = erasure.ParseStatus(e.Value)
+	_, ok = erasure.ParseStatusKey(e.Key)
+	_, err := erasure.ParseStatus(e.Value)
 	return c, ok && err == nil
 }
 
@@ -49,28 +47,23 @@ func (s *indexState) applyStatuses(changes []statusChange) {
 	}
 }
 
-// A statusHistory holds the newest status that an Auditor has read of each subject. It is too large
-// for the State, so versions that different runs have read are not compared.
-type statusHistory map[erasure.SubjectID]knownStatus
-
-type knownStatus struct {
-	erasure.Status
-	seq uint64
+// checkStatus compares an entry of the catalog with its previous version, if both are statuses. The
+// indexState accounts for malformed ones.
+func (l *catalogLoader) checkStatus(ctx context.Context, e *sstable.Entry, r *Report) error {
+	status, malformed := erasure.ParseStatus(e.Value)
+	if malformed != nil {
+		return nil
+	}
+	if err := l.load(ctx, 0, e.Seq); err != nil {
+		return err
+	}
+	previous, _, err := l.newest(e.Key, 0, e.Seq)
+	if old, _ := erasure.ParseStatus(previous.Value); err == nil && !status.CanFollow(old) {
+		r.addBounded(reversalFinding(l.source.Name(), e.Seq))
+	}
+	return err
 }
 
-// add adds sorted changes, and returns the seq of the first that cannot follow its predecessor.
-func (h statusHistory) add(changes []statusChange) (invalid *uint64) {
-	for _, c := range changes {
-		old, isKnown := h[c.subject]
-		if c.isStore || isKnown && c.seq <= old.seq {
-			continue
-		}
-		if !c.status.CanFollow(old.Status) {
-			invalid = cmp.Or(invalid, &c.seq)
-		}
-		if isKnown || len(h) < maxKnownStatuses {
-			h[c.subject] = knownStatus{c.status, c.seq}
-		}
-	}
-	return invalid
+func reversalFinding(file string, seq uint64) Finding {
+	return Finding{Kind: KindInvariant, File: file, Seq: &seq, Problem: "this status of a subject undoes an erasure, or erases despite a legal hold"}
 }

@@ -54,6 +54,9 @@ func TestStatusRules(t *testing.T) {
 		})
 		for _, batch := range []uint64{1, 100} {
 			a := f.auditor(nil, Options{BatchEntries: batch})
+			f.size = first + 3 // The next status is read by another auditor.
+			f.runAudit(a)
+			a, f.size = f.auditor(a.State(), Options{BatchEntries: batch}), 0
 			for range 2 { // A finding persists in the state.
 				got := f.runAudit(a).Findings
 				if c.kind == "" && len(got) > 0 || c.kind != "" && (len(got) != 1 || got[0].Kind != c.kind || *got[0].Seq != first+c.at) {

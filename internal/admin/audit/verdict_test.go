@@ -133,33 +133,23 @@ func TestReadAgainNeedsProof(t *testing.T) {
 	wantKind(t, f.runAudit(f.auditor(a.State(), Options{})), KindTree)
 }
 
-// TestFindingOutlastsError checks that a disconnect does not discard a finding, and that a later
-// audit of the correct entries is clean.
+// TestFindingOutlastsError checks that a disconnect does not discard a finding, that later audits
+// continue after it, and that an audit of all entries clears it after a repair.
 func TestFindingOutlastsError(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
 	a := f.auditor(nil, Options{BatchEntries: 256})
-	a.runs.memory = 4 << 10
+	a.catalog.memory = 4 << 10
 	f.modify, f.failAt = editing(7), 1000
 	r := f.runAudit(a)
 	if wantKind(t, r, KindEntry); !errors.Is(r.Stopped, errBroken) {
 		t.Errorf("%+v", r)
 	}
 	f.modify, f.failAt = nil, 0
-	requireClean(t, f.runAudit(a))
-}
-
-// TestMergeBeyondScratch checks that a segment larger than the scratch limit is re-read only once.
-func TestMergeBeyondScratch(t *testing.T) {
-	f := mergedLedger(t).feed(nil)
-	a := f.auditor(nil, Options{BatchEntries: 256})
-	a.runs.memory, a.runs.maxFileBytes = 4<<10, 8<<10
-	f.modify = func(e sstable.Entry) sstable.Entry {
-		if f.read > 3*len(f.entries) {
-			t.Fatalf("%d entries were read", f.read)
-		}
-		return e
+	r = f.runAudit(f.auditor(a.State(), Options{}))
+	if len(r.Findings) != 1 || !r.Findings[0].Known || r.Before != 768 || r.Audited != r.Checkpoint.Size || len(r.Skipped) != 1 {
+		t.Errorf("%+v", r)
 	}
-	requireClean(t, f.runAudit(a))
+	requireClean(t, f.runAudit(f.auditor(a.State(), Options{All: true})))
 }
 
 // TestOlderValues checks that audited values are re-read if All is set or the previous audit had no

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"runtime"
 	"sync"
@@ -40,13 +39,16 @@ type chunkWalker struct {
 	found walkResult
 	rows  rowTally
 	order orderCheck
+
+	keep func(*sstable.Entry) // may be nil
+	kept []*sstable.Entry
 }
 
 // walkSegment verifies a segment file in parallel and adds its entries to f, leaves and rows.
 // Corruption is reported in the result; an error comes from the source or the context. progress
-// receives the number of additional entries read.
+// receives the number of additional entries read. keep, if set, receives each catalogEntry in order.
 func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSorter, rows *rowTally,
-	progress func(entries int)) (found walkResult, err error) {
+	keep func(*sstable.Entry), progress func(entries int)) (found walkResult, err error) {
 	v, err := t.Verification()
 	if err != nil {
 		return found, err
@@ -58,7 +60,7 @@ func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSo
 	// more than the processors, since some wait for their turn
 	idle := make(chan *chunkWalker, 2*runtime.GOMAXPROCS(0))
 	for range cap(idle) {
-		idle <- &chunkWalker{rows: rows.empty()}
+		idle <- &chunkWalker{rows: rows.empty(), keep: keep}
 	}
 	var last orderCheck
 	taken, joined := closedChan(), closedChan()
@@ -140,7 +142,7 @@ func closedChan() chan struct{} {
 	return c
 }
 
-func isCorruption(err error) bool { return errors.As(err, new(*vfs.CorruptError)) }
+func isCorruption(err error) bool { return CorruptionReport(err) != nil }
 
 func (w *walkResult) add(o *walkResult) {
 	w.entries, w.valueBytes = w.entries+o.entries, w.valueBytes+o.valueBytes
@@ -150,11 +152,14 @@ func (w *walkResult) add(o *walkResult) {
 // readChunk verifies chunk n and collects its leaves.
 func (w *chunkWalker) readChunk(ctx context.Context, t *sstable.Table, f *forest, v *sstable.Verification, n int) error {
 	w.reset()
+	w.kept = w.kept[:0]
 	w.found, w.rows, w.order, w.times = walkResult{}, w.rows.empty(), orderCheck{}, w.times[:0]
 	var wrong, unread error
 	err := v.Piece(ctx, n, func(e *sstable.Entry) merkle.Hash {
 		leaf := w.leaf.hashRecord(&e.Record)
-		w.add(e.Seq, leaf)
+		if w.add(e.Seq, leaf); w.keep != nil {
+			w.kept = append(w.kept, catalogEntry(e, leaf))
+		}
 		w.addKey(f, &sortKey{e.Op, e.Seq, e.Key})
 		w.times = append(w.times, e.Time)
 		unread = cmp.Or(unread, w.rows.addStored(t, e))
@@ -190,6 +195,9 @@ func (w *chunkWalker) commitLeaves(leaves *seqSorter, last *orderCheck, segment 
 		if err := leaves.addEntry(seq, &w.leaves[i], w.times[i]); err != nil {
 			return err
 		}
+	}
+	for _, e := range w.kept {
+		w.keep(e)
 	}
 	w.assignPositions()
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"math/rand/v2"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -16,6 +17,11 @@ type Server struct {
 	Client    *client.Client
 	Endpoints string // names the server in reports
 	NoValues  bool   // read records from entry bundles
+	// Published selects the published checkpoint, because a current one may lack cosignatures.
+	Published bool
+
+	size      uint64
+	isCurrent bool
 }
 
 // ErrNoValues ends an audit. The audit does not fall back to skipping values, because a server
@@ -27,9 +33,30 @@ func (s *Server) Name() string { return s.Endpoints }
 
 // Checkpoint implements audit.Source. The client does not verify the checkpoint.
 func (s *Server) Checkpoint(ctx context.Context) (string, error) {
+	s.size, s.isCurrent = 0, false
 	c, err := s.Client.Checkpoint(ctx)
-	return c.Note, err
+	if err != nil {
+		return "", err
+	}
+	// The seq is random, so that no cache has the response.
+	beyond := client.EntriesOptions{From: 1<<52 + rand.Uint64N(1<<52), Limit: 1, KeysOnly: true, BeyondEnd: func(size uint64) { s.size = size }}
+	for range s.Client.Entries(ctx, beyond) { // After an error, the size stays unknown.
+	}
+	if c.Size != s.size && !s.Published { // If this fails, c still covers the earlier entries.
+		note, err := s.Client.Document(ctx, "/checkpoint?current=1")
+		if current, _, invalid := tlog.ParseCheckpoint(string(note)); err == nil && invalid == nil && current.Size > c.Size {
+			c = client.SignedCheckpoint{Checkpoint: current, Note: string(note)}
+		}
+	}
+	s.isCurrent = c.Size >= s.size && s.size > 0
+	return c.Note, nil
 }
+
+// LedgerSize returns the size that the server stated during the last call of Checkpoint, or 0.
+func (s *Server) LedgerSize() uint64 { return s.size }
+
+// IsCurrent reports whether the last checkpoint covers all that was committed when it was requested.
+func (s *Server) IsCurrent() bool { return s.isCurrent }
 
 // KeyChanges implements audit.Source.
 func (s *Server) KeyChanges(ctx context.Context) ([]string, error) {
@@ -43,14 +70,20 @@ func (s *Server) Consistency(ctx context.Context, from, to uint64) (merkle.Hash,
 
 // Entries implements audit.Feed.
 func (s *Server) Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
-	if s.NoValues {
-		return s.Records(ctx, from, to)
+	if s.NoValues || from >= to {
+		return s.records(ctx, from, to)
 	}
+	return s.list(ctx, client.EntriesOptions{From: from, Limit: to - from, Stored: true})
+}
+
+// SystemEntries returns the first system entries whose keys have a prefix.
+func (s *Server) SystemEntries(ctx context.Context, prefix string, limit uint64) iter.Seq2[*sstable.Entry, error] {
+	return s.list(ctx, client.EntriesOptions{Prefix: prefix, Limit: limit, IndexRows: true, Stored: true})
+}
+
+func (s *Server) list(ctx context.Context, o client.EntriesOptions) iter.Seq2[*sstable.Entry, error] {
 	return func(yield func(*sstable.Entry, error) bool) {
-		if from >= to {
-			return
-		}
-		for e, err := range s.Client.Entries(ctx, client.EntriesOptions{From: from, Limit: to - from, Stored: true}) {
+		for e, err := range s.Client.Entries(ctx, o) {
 			if err == nil && !e.HasValue && e.Size > 0 {
 				err = ErrNoValues
 			}
@@ -75,8 +108,8 @@ func (s *Server) Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstabl
 	}
 }
 
-// Records returns entries with value hashes instead of values.
-func (s *Server) Records(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
+// records returns entries with value hashes instead of values.
+func (s *Server) records(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
 	return func(yield func(*sstable.Entry, error) bool) {
 		for next := from; next < to; {
 			index := next / merkle.TileWidth

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/witness"
+)
+
+func (ac *auditCmd) newKeygenCommand() *cobra.Command {
+	var to string
+	cmd := &cobra.Command{
+		Use:   "keygen NAME --to FILE",
+		Short: "Make the key with which an auditor confirms what it has checked",
+		Long: `Keygen writes a private key for scribe audit --cosign to a new file, and prints
+the public key. Give the public key to those who rely on the audit.`,
+		Example: `  scribe audit keygen example.com --to auditor.private > auditor.key`,
+		Args:    cobra.ExactArgs(1),
+	}
+	cmd.Flags().StringVar(&to, "to", "", "write the private key to `FILE`, which must not exist")
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		key, err := witness.NewAuditor(args[0], rand.Reader)
+		if err != nil {
+			return &usageError{err.Error()}
+		} else if to == "" {
+			return &usageError{"--to FILE is required, for the private key"}
+		}
+		ac.exit.started = true
+		file, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintln(file, key.Secret())
+		if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+			return errors.Join(err, os.Remove(to))
+		} else if ac.out.json {
+			return json.NewEncoder(ac.out.stdout).Encode(map[string]string{"auditor": key.Verifier()})
+		}
+		_, err = fmt.Fprintln(ac.out.stdout, key.Verifier())
+		return err
+	}
+	return cmd
+}
+
+// A cosigner publishes an auditor's confirmations.
+type cosigner struct {
+	key    *witness.Auditor
+	ledger *client.Client
+}
+
+func (ac *auditCmd) openCosigner(policy *witness.Policy) (c cosigner, _ error) {
+	if _, err := witness.ParseAuditor(ac.flags.cosign); err == nil {
+		return c, &usageError{"--cosign expects the path of a key file, but got a private key"}
+	}
+	secret, err := os.ReadFile(ac.flags.cosign)
+	if err == nil {
+		c.key, err = witness.ParseAuditor(string(secret))
+	}
+	if err != nil {
+		return c, fmt.Errorf("--cosign: %w", err)
+	} else if policy != nil && policy.HasKey(c.key.Verifier()) {
+		return c, &usageError{"the key of --cosign is a witness's in --policy; make another with scribe audit keygen"}
+	}
+	c.ledger, err = ac.conn.newClient(client.Options{})
+	return c, err
+}
+
+// confirm cosigns and publishes the checkpoint of r, if c has a key and the audit allows it.
+func (c cosigner) confirm(ctx context.Context, r *audit.Report) error {
+	if c.key == nil || !r.Confirmable {
+		return nil
+	}
+	note, err := c.key.Cosign(r.Note, time.Now())
+	if err == nil {
+		err = c.ledger.PublishAudit(ctx, c.key.Verifier(), note)
+	}
+	if err != nil {
+		return fmt.Errorf("the first %d entries pass the audit, but publishing the confirmation failed: %w", r.Checkpoint.Size, err)
+	}
+	r.ConfirmedBy = c.key.Verifier()
+	return nil
+}

@@ -1,0 +1,205 @@
+package audit
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// catalogName is the file name in errors about a corrupt table. Those are never findings.
+const catalogName = "the audit's catalog"
+
+const tableSuffix = ".table"
+
+// catalogSource implements segfile.Source.
+type catalogSource struct{ *io.SectionReader }
+
+func (catalogSource) Name() string { return catalogName }
+
+func isCatalogCorruption(err error) bool {
+	damage, ok := errors.AsType[*vfs.CorruptError](err)
+	return ok && damage.File == catalogName
+}
+
+// pathOf returns the path of a table's file. The name binds the contents to the ledger's history, so
+// the folder needs no manifest.
+func (c *catalog) pathOf(t catalogTable) string {
+	tag := sha256.Sum256(fmt.Append(nil, t.ledgerRoot, t.Info().Root, c.noValues))
+	return filepath.Join(c.dir, fmt.Sprintf("%s.%x%s", t.span, tag[:16], tableSuffix))
+}
+
+// open adopts the stored tables that belong to the history of p's checkpoint, and removes the others.
+func (c *catalog) open(ctx context.Context, p *treeCursor, discard bool) error {
+	if c.isOpen || c.dir == "" {
+		return nil
+	}
+	if err := errors.Join(c.close(), os.MkdirAll(c.dir, 0o700)); err != nil {
+		return err
+	}
+	files, err := os.ReadDir(c.dir)
+	for _, f := range files {
+		path := filepath.Join(c.dir, f.Name())
+		if !strings.HasSuffix(path, tableSuffix) {
+			continue
+		}
+		id, _, _ := strings.Cut(f.Name(), ".")
+		if first, last, err := tlog.ParseSegmentID(id); err == nil && !discard && last < p.to.Size && len(c.overlapping(first, last+1)) == 0 {
+			root, _, err := p.proveRoot(ctx, last+1)
+			if err != nil && !isUnproven(err) {
+				return err
+			} else if err == nil && c.adoptFile(path, catalogTable{span: span{first, last}, ledgerRoot: root}) == nil {
+				continue
+			}
+		}
+		_ = os.Remove(path) // The next audit tries again.
+	}
+	c.isOpen = err == nil
+	return err
+}
+
+func (c *catalog) adoptFile(path string, t catalogTable) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	size, err := file.Seek(0, io.SeekEnd)
+	if t.file = file; err == nil {
+		t.Table, err = c.openTable(file, size)
+	}
+	if err != nil || c.pathOf(t) != path {
+		return errors.Join(cmp.Or(err, corruptionf(catalogName, "%s belongs to another history", path)), file.Close())
+	}
+	c.insert(t)
+	return nil
+}
+
+func (c *catalog) openTable(file Scratch, size int64) (*sstable.Table, error) {
+	if c.cache == nil {
+		c.cache = sstable.NewBlockCache(2 * cacheBytes)
+	}
+	return sstable.Open(catalogSource{io.NewSectionReader(file, 0, size)}, sstable.Options{ResidentBytes: -1, Cache: c.cache})
+}
+
+// insert adds t in place of the tables that it overlaps.
+func (c *catalog) insert(t catalogTable) {
+	c.remove(t.first, t.last+1)
+	c.tables = slices.Insert(c.tables, c.search(t.first), t)
+}
+
+// remove deletes the tables that have entries in [from, end). If a file remains, open deals with it.
+func (c *catalog) remove(from, end uint64) {
+	i, old := c.search(from), c.overlapping(from, end)
+	for _, t := range old {
+		if _ = t.file.Close(); c.dir != "" {
+			_ = os.Remove(c.pathOf(t))
+		}
+	}
+	c.tables = slices.Delete(c.tables, i, i+len(old))
+}
+
+func (c *catalog) close() (err error) {
+	for _, t := range c.tables {
+		err = errors.Join(err, t.file.Close())
+	}
+	c.tables = nil
+	return err
+}
+
+// A tableFiller passes the results of catalogEntry to add, in segment order. It must fail unless they are
+// the signed entries, and returns the ledger's root after the last one.
+type tableFiller func(add func(*sstable.Entry)) (merkle.Hash, error)
+
+// addTable adds the entries of a span. The file is not synced, because a torn one is rebuilt.
+func (c *catalog) addTable(at span, fill tableFiller) (err error) {
+	t, partial := catalogTable{span: at}, filepath.Join(c.dir, "partial"+tableSuffix)
+	if c.dir == "" {
+		t.file, err = c.newScratch()
+	} else if err = os.MkdirAll(c.dir, 0o700); err == nil {
+		t.file, err = os.OpenFile(partial, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+		defer os.Remove(partial)
+	}
+	if err != nil {
+		return err
+	}
+	if err = c.writeTable(&t, fill); err == nil && c.dir == "" {
+		c.insert(t)
+		return nil
+	}
+	if err = cmp.Or(err, t.file.Close()); err != nil { // Windows cannot rename an open file.
+		return err
+	}
+	return cmp.Or(os.Rename(partial, c.pathOf(t)), c.adoptFile(c.pathOf(t), t))
+}
+
+func (c *catalog) writeTable(t *catalogTable, fill tableFiller) error {
+	meta, err := c.newScratch()
+	if err != nil {
+		return err
+	}
+	defer meta.Close()
+	w, err := sstable.NewWriter(io.NewOffsetWriter(t.file, 0), t.first, t.last, sstable.WriterOptions{Scratch: meta})
+	if err != nil {
+		return err
+	}
+	if t.ledgerRoot, err = fill(func(e *sstable.Entry) {
+		own := *e
+		own.ValueHash = e.Leaf // It must be set, but is not stored.
+		if e.ValueSize == 0 {
+			own.ValueHash = emptyHash
+		}
+		_ = w.Add(&own) // Finish returns the first error
+	}); err != nil {
+		return err
+	}
+	info, err := w.Finish()
+	if err == nil {
+		t.Table, err = c.openTable(t.file, int64(info.Bytes))
+	}
+	return err
+}
+
+var emptyHash = sha256.Sum256(nil)
+
+// compact merges adjacent tables, so that their number and the rewrites of an entry are logarithmic. A
+// result is at most fanout times as large as what follows it, so recent segments are in small tables.
+func (c *catalog) compact(ctx context.Context) error {
+	const fanout, smallEntries = 4, 4096
+	for i := 0; i < len(c.tables); i++ {
+		var n int
+		var total, largest uint64
+		for j, t := range c.tables[i:] {
+			total, largest = total+t.Info().Entries, max(largest, t.Info().Entries)
+			if c.tables[i].first+total != t.last+1 || total > max(smallEntries, fanout*(c.tables[len(c.tables)-1].last-t.last)) {
+				break
+			} else if total >= 2*largest {
+				n = j + 1
+			}
+		}
+		if n < fanout {
+			continue
+		}
+		last := c.tables[i+n-1]
+		at := span{c.tables[i].first, last.last}
+		if err := c.addTable(at, func(add func(*sstable.Entry)) (merkle.Hash, error) {
+			return last.ledgerRoot, visitMerged(ctx, c.openStreams(at), func(x *item) (bool, error) {
+				add(x.entry)
+				return true, nil
+			})
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

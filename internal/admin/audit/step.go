@@ -1,0 +1,95 @@
+package audit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"os"
+	"slices"
+)
+
+// runStep runs the passes over the entries of source, and then the checks that need the catalog.
+func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Report, error)) (*Report, error) {
+	paths := a.opts.Answers
+	if _, err := os.Stat(a.opts.Lies); err == nil && !slices.ContainsFunc(a.state.findings, Finding.isSigned) {
+		paths = append([]string{a.opts.Lies}, paths...) // An accepted loss has reset the state.
+	}
+	// A current checkpoint covers the answers that were kept before it was requested.
+	logs, missing, logErr := openAnswerLogs(paths)
+	defer logs.close()
+	attempt := func() (*Report, error) {
+		r, err := a.withIndexes(source, pass)
+		if s, ok := source.(liveSource); ok && r.isAccepted {
+			r.Newer = max(s.LedgerSize(), r.Checkpoint.Size) - r.Checkpoint.Size
+		}
+		if err == nil && r.isAccepted {
+			err = a.checkWithCatalog(ctx, source, logs, r)
+		}
+		if slices.ContainsFunc(r.Findings, Finding.isSigned) {
+			err = errors.Join(err, a.saveFindings(r))
+		}
+		return r, cmp.Or(err, r.Stopped)
+	}
+	r, err := attempt()
+	if isCatalogCorruption(err) {
+		a.catalog.remove(0, math.MaxUint64)
+		first := r
+		if r, err = attempt(); r.Before > first.Before {
+			r.Entries, r.Before = r.Entries+r.Before-first.Before, first.Before
+		}
+	}
+	if f, ok := errors.AsType[*Finding](err); ok {
+		r.add(*f)
+		r.More, r.Stopped, err = true, nil, nil
+	}
+	for _, name := range missing {
+		r.skip("the answer log " + name + ", which does not exist")
+	}
+	a.addKnownFindings(r)
+	r.Audited, r.AuditedTime = a.state.Audited(), a.state.LastTime
+	r, err = r.finishWithError(cmp.Or(err, logErr))
+	r.Confirmable = err == nil && r.isAccepted && r.Clean() && a.state.isComplete && !r.NoValues
+	return r, err
+}
+
+// A liveSource is a Source that knows how far its checkpoint lags.
+type liveSource interface {
+	// LedgerSize returns the least number of entries that the ledger had when Checkpoint was last called.
+	LedgerSize() uint64
+	// IsCurrent reports whether the checkpoint covers everything that was committed by then.
+	IsCurrent() bool
+}
+
+// checkWithCatalog checks extracts, statuses and kept answers. Queries are recomputed from rows, so the
+// indexes must have been checked first.
+func (a *Auditor) checkWithCatalog(ctx context.Context, source Source, logs answerLogs, r *Report) error {
+	if a.opts.NoValues {
+		r.skip("values, indexes, subjects' statuses, and the extracts and answers of queries")
+	}
+	if !a.hasVerifiedAll(r) {
+		r.skip("indexes, subjects' statuses, extracts, kept answers, and the segments of entries that are not verified")
+		return nil
+	}
+	if !a.opts.NoValues && !a.canCheckQueries() {
+		r.skip("indexes, and the extracts and answers of queries")
+	}
+	l := &catalogLoader{catalog: &a.catalog, source: source, to: r.Checkpoint}
+	if err := a.checkExtracts(ctx, l, r); err != nil {
+		return err
+	}
+	if err := a.checkAnswers(ctx, l, logs, r); err != nil {
+		return err
+	}
+	return l.compact(ctx)
+}
+
+// hasVerifiedAll reports whether all entries of r's checkpoint were read, and were the signed ones.
+func (a *Auditor) hasVerifiedAll(r *Report) bool {
+	return r.isAccepted && r.Stopped == nil && a.state.Audited() == r.Checkpoint.Size && !hasDamage(r.Findings) && !hasDamage(a.state.findings)
+}
+
+// canCheckQueries reports whether the definitions of all indexes are known.
+func (a *Auditor) canCheckQueries() bool {
+	return !a.opts.NoValues && (a.state.indexes == nil || a.state.indexes.Invalid == nil)
+}

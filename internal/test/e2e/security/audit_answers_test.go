@@ -1,0 +1,153 @@
+package security
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// TestAuditOfKeptAnswers asks random questions while a ledger changes. An audit must confirm the ledger
+// with the honest answers, and report exactly the falsified ones.
+func TestAuditOfKeptAnswers(t *testing.T) {
+	t.Parallel()
+	file, verifier := e2e.Keygen(t, "example.com/ledger")
+	secret, _ := os.ReadFile(file)
+	key, err := sign.ParseKey(string(secret))
+	testkit.NoError(t, err)
+	n := e2e.Start(t, e2e.Options{Env: []string{"SCRIBE_SIGNING_KEY_FILE=" + file}})
+	keys, logs, rnd := e2e.Protect(t, n), t.TempDir(), rand.New(rand.NewPCG(1, 2))
+	tenant := keys.Add("tenant", "--role", "reader", "--prefix", "d/a/", "--prefix", "d/c/")
+	state, log := filepath.Join(keys.Dir, "state"), filepath.Join(logs, "answers")
+	keys.MustRun("audit", "keygen", "test", "--to", keys.File("auditor"))
+	run := func(status int, wanted ...string) {
+		t.Helper()
+		code, out, stderr := e2e.Run(t, nil, "scribe", "audit", "--endpoint", n.URL(""), "--key-from", keys.File("alice"), "--key", verifier,
+			"--state", state, "--answers", logs, "--cosign", keys.File("auditor"))
+		if code != status || strings.Contains(out, "confirmed ") != (status == 0) ||
+			slices.ContainsFunc(wanted, func(text string) bool { return !strings.Contains(out+stderr, text) }) {
+			t.Fatalf("exit %d, want %d and %q\n%.3000s%s", code, status, wanted, out, stderr)
+		}
+	}
+	signed := func(s stateproof.Statement) []byte {
+		signatures, err := sign.Answer(s.Append(nil), key)
+		testkit.NoError(t, err)
+		return s.KeptLine(signatures)
+	}
+	var last *e2e.Forgery
+	var honest, lies []byte
+	member := &e2e.DishonestMember{Node: n, Key: key, Lie: func(f *e2e.Forgery) { last = f }}
+	times, web := []int64{0}, &http.Client{Transport: member}
+	for round := range 6 {
+		for range 40 {
+			k := fmt.Sprintf("d/%c/%d", 'a'+rnd.IntN(3), rnd.IntN(8))
+			if n.Put(k, e2e.Pick(rnd, `{"tag":"a"}`, `{"tag":"b"}`, `{"tag":["a","c"]}`, `{}`, "text")); rnd.IntN(5) == 0 {
+				n.Del(k)
+			}
+			times = append(times, time.Now().UnixMicro())
+		}
+		keys.MustRun("index", "add", fmt.Sprint("by-tag", round/3), "--prefix", "d/", "--field", "tag")
+		count := 0
+		for range 150 {
+			q := randomQuestion(rnd, n.Status().TreeSize, e2e.Pick(rnd, times...), fmt.Sprint("by-tag", round/3))
+			for caller, more := e2e.Pick(rnd, tenant, keys.Secret("alice")), true; more; more, q.Cursor = len(last.Cursor) > 0, last.Cursor {
+				last = nil
+				resp, err := (&e2e.Process{T: t, Addr: n.Addr}).Try(web, "POST", "/v1/proof/answer", (&stateproof.AnswerRequest{Question: q}).Append(nil),
+					"Content-Type", stateproof.AnswerMediaType, "Authorization", "Bearer "+caller)
+				if testkit.NoError(t, err); last == nil {
+					t.Fatalf("%+v: %s", q, resp.Body)
+				}
+				honest, count = append(honest, signed(last.Statement)...), count+1
+				lies = append(lies, signed(e2e.Pick(rnd, falsify(last.Statement)...))...)
+			}
+		}
+		testkit.NoError(t, os.WriteFile(log, honest, 0o600))
+		if round%3 == 2 { // Rotate the log, and drop the index before its answers are checked.
+			testkit.NoError(t, os.Rename(log, fmt.Sprint(log, round)))
+			honest = nil
+			n.Do("DELETE", fmt.Sprint("/v1/admin/indexes/by-tag", round/3), nil)
+		}
+		n.Seal()
+		run(0, fmt.Sprintf(" %d kept answers", count), "all holds")
+	}
+	last.Checkpoint.Size += 1000
+	testkit.NoError(t, os.WriteFile(log, slices.Concat(lies[:99], signed(last.Statement), last.KeptLine(last.Signatures), lies[:99]), 0o600))
+	run(0, "1 pending", "2 unreadable, 1 not signed", "some kept answers were not checked")
+	testkit.NoError(t, os.WriteFile(log, []byte(`{"format":"scribe-answer-v2"}`), 0o600))
+	run(1, "upgrade to check this")
+
+	testkit.NoError(t, os.Remove(log))
+	confirmed := n.Status().TreeSize
+	old, current := n.Put("d/a/x", "1").Seq, n.Put("d/a/x", "2").Seq
+	for result, problem := range map[uint64]string{0: fmt.Sprint("omits entry ", current), old + 1: fmt.Sprint("superseded by entry ", current)} {
+		member.Lie = func(f *e2e.Forgery) { f.Show(result) }
+		_, _ = e2e.VerifyingClient(t, n.URL(""), verifier, client.Options{Key: tenant, HTTPClient: web, AnswerLog: log}).Get(t.Context(), "d/a/x", client.GetOptions{})
+		run(5, problem, "1 new")
+	}
+	testkit.NoError(t, cmp.Or(os.Remove(log), os.Remove(state+".lies")))
+	run(5, "0 new, 2 known", fmt.Sprint("up to entry ", n.Put("later", "").Seq))
+	testkit.NoError(t, os.WriteFile(log, lies, 0o600))
+	run(5, "There may be more")
+	kept, _ := os.ReadFile(state + ".lies")
+	for line := range bytes.Lines(lies) {
+		if s, _, _ := stateproof.ParseKeptAnswer(line); !bytes.Contains(kept, line) {
+			t.Fatalf("not reported: %+v to %+v", s, s.Question)
+		}
+	}
+	if body := n.Get("/v1/audits").Body; !bytes.Contains(body, fmt.Append(nil, `"tree_size":`, confirmed, ",")) {
+		t.Errorf("want a confirmation of %d entries: %s", confirmed, body)
+	}
+}
+
+func randomQuestion(rnd *rand.Rand, size uint64, micros int64, indexName string) *stateproof.Question {
+	key := func() []byte { return fmt.Append(nil, e2e.Pick(rnd, "d/a/", "d/c/"), rnd.IntN(9)) }
+	q := &stateproof.Question{Kind: stateproof.AskKeys + stateproof.QuestionKind(rnd.IntN(5)), Limit: e2e.Pick[uint64](rnd, 2, 7, 1000),
+		AsOf: e2e.Pick(rnd, 0, 1+rnd.Uint64N(size)), Key: key(), First: e2e.Pick(rnd, 0, rnd.Uint64N(size)),
+		Keys: []stateproof.KeyAt{{Key: string(key())}, {Key: string(key()), Before: rnd.Uint64N(size)}}, Time: micros,
+		Span: stateproof.Span{Start: e2e.Pick(rnd, nil, key()), End: e2e.Pick(rnd, nil, key())}, Index: indexName, Eq: e2e.Pick(rnd, nil, []string{"a"})}
+	if q.ByTime = q.AsOf == 0 && rnd.IntN(3) == 0; q.Kind == stateproof.AskRange || q.Kind == stateproof.AskQuery {
+		q.Reverse, q.Superseded = rnd.IntN(2) == 0, rnd.IntN(2) == 0
+	}
+	return q
+}
+
+// falsify returns false variants of a true statement.
+func falsify(truth stateproof.Statement) (lies []stateproof.Statement) {
+	var s stateproof.Statement
+	add := func(applies bool, edit func()) {
+		if s = truth; applies {
+			s.Results, s.Leaves = slices.Clone(s.Results), slices.Clone(s.Leaves)
+			edit()
+			lies = append(lies, s)
+		}
+	}
+	n, kind := len(truth.Leaves), truth.Question.Kind
+	isList, isQuery := kind != stateproof.AskKeys, kind == stateproof.AskQuery
+	add(true, func() { s.Checkpoint.Root[0]++ })
+	add(true, func() { s.Size++ })
+	add(truth.Size > 0, func() { s.Size, s.Time = s.Size-1, s.Time+time.Hour.Microseconds() })
+	add(n > 0, func() { s.Leaves[n-1][0]++ })
+	add(n > 0 && !isList, func() { s.Results, s.Leaves = make([]uint64, len(s.Results)), nil })
+	add(n > 1 && isList, func() { s.Results, s.Leaves = s.Results[1:], s.Leaves[1:] })
+	add(n > 0 && isList && (isQuery || !truth.More), func() { s.Results, s.Leaves = s.Results[:n-1], s.Leaves[:n-1] })
+	add(n > 0, func() { s.Results, s.Leaves = append(s.Results, slices.Max(s.Results)), append(s.Leaves, s.Leaves[0]) })
+	add(n > 1 && isList, func() { slices.Reverse(s.Results); slices.Reverse(s.Leaves) })
+	add(truth.More, func() { s.More, s.Cursor = false, nil })
+	add(isQuery, func() { s.Definition = bytes.Replace(s.Definition, []byte("text"), []byte("time"), 1) })
+	add(isQuery, func() { s.Supplement += 2 })
+	add(isQuery && len(truth.Question.Cursor) == 0, func() { s.Uncovered++ })
+	return lies
+}
