@@ -40,7 +40,7 @@ func measureIncremental(ctx context.Context, bin string, entries int) error {
 		})
 	}
 	check := func(_ any, failure error) { err = cmp.Or(err, failure) }
-	c, _ := client.New([]string{node.URL()}, client.Options{Timeout: time.Hour}) // The options are valid.
+	c, _ := client.New([]string{node.URL()}, client.Options{}) // The options are valid.
 	if err != nil {
 		return err
 	}

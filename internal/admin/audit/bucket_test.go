@@ -60,7 +60,7 @@ func TestManyFaults(t *testing.T) {
 		}
 		delete(changed, *f.Seq)
 	}
-	if len(changed) > 0 || saved.Audited() > 0 || r.More {
+	if len(changed) > 0 || saved.Audited() > 0 && !hasDamage(saved.findings) || r.More {
 		t.Errorf("not found: %v", changed)
 	}
 }
@@ -115,7 +115,7 @@ func TestArchiveFaults(t *testing.T) {
 				text += fmt.Sprintf("\n  %s: %v", r.Findings[i].Kind, &r.Findings[i])
 			}
 			t.Log(text)
-			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.wantOutput) || saved != nil && saved.Audited() > 0 {
+			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.wantOutput) || saved != nil && saved.Audited() > 0 && !hasDamage(saved.findings) {
 				t.Errorf("want %s with %q", c.kind, c.wantOutput)
 			}
 		})

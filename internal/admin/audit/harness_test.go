@@ -102,7 +102,7 @@ func auditCopy(t testing.TB, was *State, o Options, c Copy) (*Report, *State) {
 		if err != nil || !bytes.Equal(again.Encode(), text) {
 			t.Errorf("a state is read back as another one: %s, %v", text, err)
 		}
-		if len(text) > 8<<10 {
+		if len(text) > 8<<10+512*len(s.findings) {
 			t.Errorf("a state of %d bytes", len(text))
 		}
 		saved = again

@@ -90,7 +90,7 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 	run(1, "upgrade to check this")
 
 	testkit.NoError(t, os.Remove(log))
-	confirmed := n.Status().TreeSize
+	confirmed, _, _ := bytes.Cut(n.Get("/v1/audits").Body, []byte("]"))
 	old, current := n.Put("d/a/x", "1").Seq, n.Put("d/a/x", "2").Seq
 	for result, problem := range map[uint64]string{0: fmt.Sprint("omits entry ", current), old + 1: fmt.Sprint("superseded by entry ", current)} {
 		member.Lie = func(f *e2e.Forgery) { f.Show(result) }
@@ -107,8 +107,8 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 			t.Fatalf("not reported: %+v to %+v", s, s.Question)
 		}
 	}
-	if body := n.Get("/v1/audits").Body; !bytes.Contains(body, fmt.Append(nil, `"tree_size":`, confirmed, ",")) {
-		t.Errorf("want a confirmation of %d entries: %s", confirmed, body)
+	if body := n.Get("/v1/audits").Body; !bytes.HasPrefix(body, confirmed) || !bytes.Contains(body, []byte("auditor/test")) {
+		t.Errorf("the confirmation %s became %s", confirmed, body)
 	}
 }
 
