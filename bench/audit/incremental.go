@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -40,12 +41,13 @@ func measureIncremental(ctx context.Context, bin string, entries int) error {
 		})
 	}
 	check := func(_ any, failure error) { err = cmp.Or(err, failure) }
-	c, _ := client.New([]string{node.URL()}, client.Options{}) // The options are valid.
+	c, _ := client.New([]string{node.URL()}, client.Options{AttemptTimeout: time.Hour}) // The options are valid.
 	if err != nil {
 		return err
 	}
 	check(c.AddIndex(ctx, client.IndexDefinition{Name: "by-customer", Prefix: "shop/", Fields: []client.IndexField{{Path: "customer"}}}))
 	check(c.AwaitIndex(ctx, "by-customer", nil))
+	check(nil, node.Settle())
 	check(c.Tier(ctx, true))
 	if err = cmp.Or(err, os.WriteFile(log, nil, 0o600)); err != nil {
 		return err
@@ -82,23 +84,31 @@ func measureAudit(ctx context.Context, name, bin, dir string, node *localnode.Pr
 	}
 	server := httptest.NewServer(proxy)
 	defer server.Close()
-	megabytes := func(metric string) float64 {
+	metric := func(name, label string) (sum float64) {
 		text, _ := node.Get("/metrics") // The audit fails too.
-		return measure.ParseFields(string(text))[metric] / 1e6
+		for series, value := range measure.ParseFields(string(text)) {
+			if strings.HasPrefix(series, name) && strings.Contains(series, label) {
+				sum += value
+			}
+		}
+		return sum
 	}
+	// A segment that the node fetches back is not among its range reads.
+	evicted := func() float64 { return metric("scribe_ledger_tier_bytes", "cold") / 1e6 }
+	read := func() float64 { return metric("scribe_tier_read_bytes_total", "")/1e6 - evicted() }
 	cmd := exec.CommandContext(ctx, filepath.Join(bin, "scribe"), "audit", "--endpoint", server.URL, "--state", dir+"/state", "--answers", dir+"/answers")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	before, peak := megabytes("scribe_tier_read_bytes_total"), 0.0
+	size, before, peak := evicted(), read(), 0.0
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	for mib := 1.0; mib > 0; time.Sleep(10 * time.Millisecond) { // A process that has exited has no memory.
-		mib, _ = measure.MemoryMiB(cmd.Process.Pid, "VmHWM")
+		mib, _ = measure.MemoryMiB(cmd.Process.Pid, measure.PeakResident)
 		peak = max(peak, mib)
 	}
 	err := cmd.Wait()
-	fmt.Printf("%s audit: %.1f MB from the node, which read %.1f MB of its %.1f MB in the store; %.0f MiB, %.1f CPU seconds\n\n", name,
-		float64(received.Load())/1e6, megabytes("scribe_tier_read_bytes_total")-before, megabytes(`scribe_ledger_tier_bytes{tier="cold"}`),
+	fmt.Printf("%s audit: %.1f MB from the node, which read %.1f MB of its %.1f MB of evicted segments; %.0f MiB, %.1f CPU seconds\n\n", name,
+		float64(received.Load())/1e6, read()-before, size,
 		peak, (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
 	return err
 }

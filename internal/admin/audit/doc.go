@@ -23,19 +23,19 @@
 //   - Every new extract record states its true selection. Proofs for tenants and evidence files
 //     depend on this.
 //   - Every status of a subject is well-formed. No status undoes an erasure or ignores a legal
-//     hold. This is checked only where the same Auditor has read both the status and its previous
-//     version. Encrypted values are audited as ciphertext.
+//     hold. Encrypted values are audited as ciphertext.
+//   - Every kept answer that was checked has exactly the results of its question.
 //   - When auditing files, every byte is correct: checksums, indexes, filters and the stored hashes
 //     used for proofs.
 //
 // A Finding locates a problem as precisely as the available proofs allow: segment, file, block,
-// entry and key.
+// entry and key. The state keeps the findings among audited entries, and each report repeats them.
 //
 // # Algorithm
 //
 // Segment files yield entries in key order and a server yields them in seq order, but the audit
 // needs both the ledger tree and the segment trees. Leaves from files are therefore bucket-sorted
-// by seq (seqSorter), and leaves from a server are merge-sorted by key (runStore). One pass in key
+// by seq (seqSorter), and leaves from a server are merge-sorted by key (catalog). One pass in key
 // order computes the roots of all segments that the entries have ever belonged to (forest). If the
 // ledger root differs, consistency proofs against the signed root locate each modified entry
 // (treeCursor).
@@ -44,18 +44,16 @@
 // pairing the two (rowBalance). The sums require all index definitions to be known from entry 0 on,
 // so the audit starts again when it finds that an index was added or dropped.
 //
-// Extract records are checked last. The entries that they cover are read once more, verified against
-// the same root, and stored without values in temporary segments (catalog). Each record then costs
-// lookups in proportion to its own selection.
+// Extract records, statuses and kept answers are checked last, against the catalog. It holds the
+// verified entries without their values, so each check costs lookups in proportion to its selection.
 //
 // # Resource usage
 //
 // Memory use is about 100 MiB regardless of the ledger's size, plus 2 bytes per entry for each key
 // filter within the segment being read. Temporary files take 42 bytes per entry of the segment file
-// being read, or about 60 bytes per entry from a server, up to 4 GiB plus the entries of a
-// compaction being checked. The state is a few kilobytes. It is saved after each segment or every
-// 65,536 entries, and an interrupted audit resumes from there. Extract records add about 100 MiB of
-// memory, 50 bytes per result of the query being checked, and the files of the catalog.
+// being read. The state is a few kilobytes. It is saved after each segment or every 65,536 entries,
+// and an interrupted audit resumes from there. The catalog adds about 100 MiB of memory, 50 bytes per
+// result of the query being checked, and about 60 bytes per entry in files.
 //
 // An Auditor is not safe for concurrent use. It starts goroutines for reading and hashing, and
 // waits for them before a call returns. The caller supplies the source and temporary files, and
