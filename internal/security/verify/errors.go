@@ -3,7 +3,6 @@ package verify
 import (
 	"fmt"
 	"regexp"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -43,17 +42,16 @@ type LaterFormatError string
 
 func (e LaterFormatError) Error() string { return "unknown format " + string(e) }
 
-// formatName matches the name of any version of a file format, and laterPortable the start of a portable
+// laterFormat matches the name of a later version of a file format, and laterPortable the start of a portable
 // proof of a later version.
 var (
-	formatName    = regexp.MustCompile(`^scribe-[a-z-]{1,40}-v[1-9][0-9]{0,8}$`)
+	laterFormat   = regexp.MustCompile(`^scribe-[a-z-]{1,40}-v([2-9]|[1-9][0-9]{1,8})$`)
 	laterPortable = regexp.MustCompile(`^c2sp\.org/tlog-proof@v([1-9][0-9]{1,8}|[2-9])\b`)
 )
 
 // formatError returns the error for a file whose format is not the expected one.
 func formatError(format, expected string) error {
-	known := []string{evidence.Format, evidence.ExtractFormat, evidence.IndexFormat, evidence.IndexExtractFormat, evidence.ReceiptFormat}
-	if formatName.MatchString(format) && !slices.Contains(known, format) {
+	if laterFormat.MatchString(format) && format != evidence.ExtractFormat && format != evidence.IndexExtractFormat {
 		return LaterFormatError(format)
 	}
 	return invalidProof("document", "the file has the format %.40q, but %s", format, expected)

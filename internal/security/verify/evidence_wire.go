@@ -3,6 +3,7 @@ package verify
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -72,6 +73,11 @@ type wireEvidenceRecord struct {
 func decodeEvidence(document string) (*wireEvidence, error) {
 	var w wireEvidence
 	err := decodeExact(document, &w)
+	if err != nil && w.Format == nil { // A field of a later version can precede the format.
+		var head struct{ Format *string }
+		_ = json.Unmarshal([]byte(document), &head) // If this fails too, err is the result.
+		w.Format = head.Format
+	}
 	switch {
 	case w.Format != nil && *w.Format != evidence.Format && *w.Format != evidence.ExtractFormat:
 		return nil, formatError(*w.Format, "this version of Scribe reads only "+evidence.Format+" and "+evidence.IndexFormat+", and their version 2")

@@ -156,7 +156,7 @@ func TestEvidenceIsComparedWithAVerifiedRead(t *testing.T) {
 
 func TestLaterVersionsAreNotViolations(t *testing.T) {
 	_, evidenceErr := client.CheckEvidence([]byte(`{"claim":7,"format":"scribe-evidence-v100"}`))
-	_, otherErr := client.CheckEvidence([]byte(`{"format":"scribe-statement-v1"}`))
+	_, otherErr := client.CheckEvidence([]byte(`{"format":"scribe-erasure-receipt-v2"}`))
 	_, portableErr := client.CheckPortable("c2sp.org/tlog-proof@v2\n")
 	for _, err := range []error{evidenceErr, otherErr, portableErr} {
 		if !errors.Is(err, client.ErrClientTooOld) || !strings.Contains(err.Error(), "upgrade to check this") {

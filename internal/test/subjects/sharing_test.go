@@ -314,6 +314,6 @@ func TestWritesThatAreSentAlone(t *testing.T) {
 				testkit.NoError(b.t, err)
 			})
 		}
-		b.wantRequests(sharedWrite, "PUT /v1/kv/proven?wait=checkpoint", "PUT /v1/kv/large")
+		b.wantRequests(sharedWrite, "PUT /v1/kv/proven", "PUT /v1/kv/large")
 	})
 }

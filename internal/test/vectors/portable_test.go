@@ -44,7 +44,7 @@ func portableVectors(s *suite) {
 		{"wrong hash", hash, b64(otherHash[:]), wrongRoot},
 		{"missing hash", hash + "\n", "", "got 4 hashes"},
 		{"extra hash", "\n\n", "\n" + hash + "\n\n", "got 6 hashes"},
-		{"another version of the format", "@v1", "@v2", "does not begin"},
+		{"another version of the format", "@v1", "@v2", "format"},
 		{"no extra line", "extra " + e.base64() + "\n", "", "has no record"},
 		{"no index line", "index 3\n", "", "expected an index line"},
 		{"index with a leading zero", "index 3", "index 03", "expected an index line"},
@@ -55,7 +55,7 @@ func portableVectors(s *suite) {
 		{"hash of 3 bytes", hash, "AAAA", "invalid hash"},
 		{"hash without padding", hash, strings.TrimRight(hash, "="), "invalid hash"},
 	} {
-		s.reject(c.name, nil, replaceOnce(text, c.old, c.new), c.reason)
+		s.reject(c.name, nil, replaceOnce(text, c.old, c.new), c.reason).TooOld = c.new == "@v2"
 	}
 	for _, n := range []int{31, 33} {
 		sibling := make([]byte, n)
