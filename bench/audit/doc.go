@@ -19,7 +19,7 @@
 // audit reports exactly their locations. The reported memory is the process's peak, excluding
 // mapped files.
 //
-// -incremental BIN instead fills a node, adds an index, and evicts all segments to a directory store. It
+// -incremental BIN instead fills a node, adds an index, and evicts all segments to its object store. It
 // counts the bytes of a full audit, and of another after 1,000 writes, 1,000 queries with signed answers
 // and 10 evidence files of 100 records.
 package main

@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -33,7 +32,7 @@ func measureIncremental(ctx context.Context, bin string, entries int) error {
 	defer os.RemoveAll(dir)
 	var nodes localnode.Group
 	defer nodes.Stop()
-	node, log := &localnode.Process{Dir: dir + "/node", Env: []string{"SCRIBE_TIER_DIR=" + dir + "/store"}}, dir+"/answers"
+	node, log := &localnode.Process{Dir: dir + "/node"}, dir+"/answers"
 	err = nodes.StartNodes(ctx, filepath.Join(bin, "scribe-node"), node)
 	for i := 0; i < entries && err == nil; i += 5000 {
 		err = node.PutBatch(i, min(i+5000, entries), func(i int) (_, _ []byte) {
@@ -84,18 +83,13 @@ func measureAudit(ctx context.Context, name, bin, dir string, node *localnode.Pr
 	}
 	server := httptest.NewServer(proxy)
 	defer server.Close()
-	metric := func(name, label string) (sum float64) {
-		text, _ := node.Get("/metrics") // The audit fails too.
-		for series, value := range measure.ParseFields(string(text)) {
-			if strings.HasPrefix(series, name) && strings.Contains(series, label) {
-				sum += value
-			}
-		}
-		return sum
+	megabytes := func(metric string) float64 {
+		text, _ := node.Get("/metrics/prometheus") // The audit fails too.
+		return measure.ParseFields(string(text))[metric] / 1e6
 	}
 	// A segment that the node fetches back is not among its range reads.
-	evicted := func() float64 { return metric("scribe_ledger_tier_bytes", "cold") / 1e6 }
-	read := func() float64 { return metric("scribe_tier_read_bytes_total", "")/1e6 - evicted() }
+	evicted := func() float64 { return megabytes(`scribe_ledger_tier_bytes{tier="cold"}`) }
+	read := func() float64 { return megabytes("scribe_tier_read_bytes_total")  - evicted() }
 	cmd := exec.CommandContext(ctx, filepath.Join(bin, "scribe"), "audit", "--endpoint", server.URL, "--state", dir+"/state", "--answers", dir+"/answers")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	size, before, peak := evicted(), read(), 0.0

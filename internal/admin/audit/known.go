@@ -52,7 +52,7 @@ func (a *Auditor) addKnownFindings(r *Report) {
 		return slices.ContainsFunc(r.Findings, f.isAbout)
 	}), r.Findings...)
 	for i, f := range r.Findings {
-		r.Findings[i].Known = slices.ContainsFunc(a.reported, func(o Finding) bool { return f.Problem == o.Problem && f.isAbout(o) })
+		r.Findings[i].Known = slices.ContainsFunc(a.reported, func(o Finding) bool { return (f.Problem == o.Problem || f.Fork != nil) && f.isAbout(o) })
 	}
 	a.reported, r.More = r.Findings, r.More || len(a.state.findings) >= maxReported
 }
