@@ -250,7 +250,8 @@ class ProvenReads(Reads):
             earlier, _ = await self._prover.prove_size(wanted.from_time - datetime.resolution)
             from_seq = max(from_seq, earlier)
         limit, values = listing.first_page_size, not listing.keys_only
-        question = Question(changes=(prefix, from_seq), limit=limit, values=values)
+        keys = KeyRange.of(prefix, "", "")
+        question = Question(changes=(keys, from_seq), limit=limit, values=values)
         while answer := await self._prover.answers.ask(question, position=after):
             require(question.size in (None, answer.shown.size), "the proof covers too few entries")
             page = Selected(answer.results, answer.proven, answer.shown)
@@ -259,7 +260,7 @@ class ProvenReads(Reads):
             if not answer.has_more:
                 return
             from_seq, after = answer.results[-1].seq + 1, None
-            question = replace(question, as_of=answer.shown.size - 1, changes=(prefix, from_seq))
+            question = replace(question, as_of=answer.shown.size - 1, changes=(keys, from_seq))
         size, pin = await self._prover.prove_size(None)
         feed = Feed(self._prover, pin, prefix, from_seq, listing)
         async for entry in super().entries(prefix, from_seq, after, listing):
