@@ -51,8 +51,13 @@ var (
 
 // formatError returns the error for a file whose format is not the expected one.
 func formatError(format, expected string) error {
-	if laterFormat.MatchString(format) && format != evidence.ExtractFormat && format != evidence.IndexExtractFormat {
+	if isLaterFormat(format) {
 		return LaterFormatError(format)
 	}
 	return invalidProof("document", "the file has the format %.40q, but %s", format, expected)
+}
+
+// isLaterFormat reports whether format names a version that only a later release can read.
+func isLaterFormat(format string) bool {
+	return laterFormat.MatchString(format) && format != evidence.ExtractFormat && format != evidence.IndexExtractFormat
 }

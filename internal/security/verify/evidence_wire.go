@@ -74,9 +74,10 @@ func decodeEvidence(document string) (*wireEvidence, error) {
 	var w wireEvidence
 	err := decodeExact(document, &w)
 	if err != nil && w.Format == nil { // A field of a later version can precede the format.
-		var head struct{ Format *string }
-		_ = json.Unmarshal([]byte(document), &head) // If this fails too, err is the result.
-		w.Format = head.Format
+		var head struct{ Format string }
+		if json.Unmarshal([]byte(document), &head) == nil && isLaterFormat(head.Format) {
+			return nil, LaterFormatError(head.Format)
+		}
 	}
 	switch {
 	case w.Format != nil && *w.Format != evidence.Format && *w.Format != evidence.ExtractFormat:

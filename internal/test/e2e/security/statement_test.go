@@ -74,11 +74,11 @@ func TestEvidenceCommands(t *testing.T) {
 	t.Parallel()
 	s, dir := e2e.Start(t, e2e.Options{}), t.TempDir()
 	wantText(t, s.CLI(1, "evidence", "--prefix", "", "-o", "a.json"), "the ledger has no entries")
-	s.Put("c/41/a", "secret")
+	s.Put("c/41/a", "neighborsvalue")
 	s.Put("c/42/a", "one")
 	second := s.Put("c/42/a", "two")
 	s.Put("c/42/b", "</script>")
-	s.Put("c/43/a", "secret")
+	s.Put("c/43/a", "neighborsvalue")
 	last := s.Del("c/42/b")
 	key, fingerprint := s.VerifierKeys()[0], s.CLI(0, "checkpoint", "--fingerprint")
 
@@ -119,7 +119,7 @@ func TestEvidenceCommands(t *testing.T) {
 		forged := e2e.SaveText(t, filepath.Join(dir, name), strings.Replace(text, change[1], change[2], 1))
 		s.CLI(5, "verify", "--proof", forged, "--key", key)
 		s.CLI(5, "verify", "--proof", forged)
-		if strings.Contains(text, "secret") {
+		if strings.Contains(text, "neighborsvalue") {
 			t.Errorf("%s has the value of a neighbor", change[0])
 		}
 	}
