@@ -90,7 +90,8 @@ be completed, 2 for a usage error.`,
 		Example: `  scribe checkpoint --key > ledger.key
   scribe audit --key ledger.key --state ledger.audit
   scribe audit --state ledger.audit --follow 1m --metrics 127.0.0.1:9101
-  scribe audit --state ledger.audit --cosign auditor.private --answers answers.log
+  scribe audit keygen example.com --to auditor.private > auditor.key
+  scribe audit --state ledger.audit --cosign auditor.private
   scribe audit --bucket s3://archive/ledger --key ledger.key --json
   scribe audit --data-dir /backup/scribe-data --key ledger.key`,
 		Args: cobra.NoArgs,
@@ -157,6 +158,7 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 		}
 		defer ac.cosigner.ledger.CloseIdleConnections()
 	}
+	opts.NoticeRepair = ac.flags.follow > 0 && !opts.Confirm // Only its operator lets an auditor cosign again.
 	opts.Policy = func(note string, keys []string) error {
 		err := ac.env.known.checkNotRetired(note, keys)
 		if err == nil && policy != nil {

@@ -35,6 +35,9 @@ type Options struct {
 	Lies    string
 	// Confirm starts again at entry 0 unless the state records that every check has covered every entry.
 	Confirm bool
+	// NoticeRepair acts like All when a Feed returns the signed entries in place of all modified ones. It
+	// does so only once, because the members behind one endpoint can differ.
+	NoticeRepair bool
 	// BatchEntries is the number of Feed entries read between saves of the state. The default is
 	// 65,536.
 	BatchEntries uint64

@@ -56,6 +56,10 @@ func (a *Auditor) feedPass(ctx context.Context, feed Feed, isFirst bool) (*Repor
 	if p == nil || err != nil {
 		return r, err
 	}
+	if a.opts.NoticeRepair && a.state.isRepaired(ctx, &catalogLoader{catalog: &a.catalog, source: feed, to: p.to}) {
+		a.state.restart()
+		a.opts.NoticeRepair, r.Before, p.frontier = false, 0, tlog.Frontier{}
+	}
 	if f, ok := feed.(searchableFeed); ok && isFirst && r.Before == 0 && !a.opts.NoValues {
 		a.state.indexes = previewIndexes(ctx, f, p)
 	}

@@ -1,6 +1,8 @@
 package audit
 
 import (
+	"cmp"
+	"context"
 	"slices"
 )
 
@@ -38,6 +40,13 @@ func (s *State) keepFindings(found []Finding, isOfClass func(Finding) bool) {
 			s.findings = append(s.findings, f)
 		}
 	}
+}
+
+// isRepaired reports whether s knows of corruption, and l can now verify all entries that it affected.
+func (s *State) isRepaired(ctx context.Context, l *catalogLoader) bool {
+	return hasDamage(s.findings) && !slices.ContainsFunc(s.findings, func(f Finding) bool {
+		return f.isDamage() && (f.Seq == nil || l.load(ctx, *f.Seq, *cmp.Or(f.Last, f.Seq)+1) != nil)
+	})
 }
 
 // saveFindings saves the state with the signed violations of r.

@@ -150,6 +150,10 @@ func TestFindingOutlastsError(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	requireClean(t, f.runAudit(f.auditor(a.State(), Options{All: true})))
+	a, f.modify = f.auditor(a.State(), Options{NoticeRepair: true}), editing(7)
+	wantKind(t, f.runAudit(a), KindEntry)
+	f.modify = nil
+	requireClean(t, f.runAudit(a))
 }
 
 // TestOlderValues checks that audited values are re-read if All is set or the previous audit had no
