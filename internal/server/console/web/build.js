@@ -36,6 +36,7 @@ const UNUSED = [
   "proven.writes",
   "proven.signedtime",
   "proven.audits",
+  "verify.policy",
 ];
 const omitUnused = {
   name: "omit-unused",

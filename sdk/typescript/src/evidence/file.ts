@@ -3,7 +3,7 @@
 import { type Data, checkData, toBytes } from "../base/bytes.js";
 import { serializable } from "../base/serialize.js";
 import { sha256 } from "../base/sha256.js";
-import { VerificationError, check, checkArgument, tooOldFor } from "../errors.js";
+import { VerificationError, check, tooOldFor } from "../errors.js";
 import { checkOptions } from "../options.js";
 import { findConfirmation, parseAuditor } from "../verify/audit.js";
 import { MAX_EVIDENCE_BYTES, namedKeyOf } from "../verify/document.js";
@@ -11,13 +11,13 @@ import { verifyEvidence } from "../verify/evidence.js";
 import { parseProof } from "../verify/inclusion.js";
 import { keysForFile } from "../verify/keychain.js";
 import { type VerifierKeys, parseVerifiers } from "../verify/note.js";
+import { OPEN, embedDocument } from "./embed.js";
 import { type Evidence, toEvidence, toIndexClaim, toRangeClaim } from "./evidence.js";
-import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
+import { PAGE_HASHES } from "./hashes.js";
+import { PAGE_TEMPLATE } from "./template.js";
 
-const OPEN = '<script type="application/json" id="evidence">';
 const CLOSE = "</script>";
 const LOOKS = /(<script type="application\/json" id="looks">)[^<]*/;
-const ESCAPE = "\\u003c";
 /** The position that a page claims to have in `PAGE_HASHES`, counted from 1. */
 const PAGE_VERSION = /<meta name="scribe-page" content="(\d{1,4})"/;
 /** The lookbehind keeps the search linear. */
@@ -44,7 +44,7 @@ export async function checkEvidence(
 
 /** Returns the HTML form: one page that verifies and shows the evidence without a network. */
 export function evidenceHtml(evidence: Evidence): string {
-  return embedDocument(evidence.json);
+  return embedDocument(PAGE_TEMPLATE, evidence.json);
 }
 
 /** Returns the verifier key that an evidence file names. A forged file names the forger's key. */
@@ -75,20 +75,6 @@ function extractDocument(file: Data): string {
     "the page around the evidence was altered; use the original file",
   );
   return json;
-}
-
-/** Returns the page for a document. */
-function embedDocument(json: string): string {
-  const bytes = toBytes(json);
-  let size = PAGE_TEMPLATE.length + bytes.length;
-  for (let i = 0; i < bytes.length; i++) if (bytes[i] === 0x3c) size += ESCAPE.length - 1;
-  checkArgument(
-    size <= MAX_EVIDENCE_BYTES,
-    "the page would be larger than 256 MiB; use the JSON form",
-  );
-  const at = PAGE_TEMPLATE.indexOf(OPEN) + OPEN.length;
-  const escaped = json.trim().replaceAll("<", ESCAPE);
-  return PAGE_TEMPLATE.slice(0, at) + escaped + PAGE_TEMPLATE.slice(at);
 }
 
 /** Is stricter than `decodeFile`, because every character of a value counts. */

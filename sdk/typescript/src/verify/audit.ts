@@ -4,9 +4,9 @@ import { type Data, decodeFile } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
 import { formatNanos } from "../base/time.js";
 import { check, checkArgument } from "../errors.js";
+import { COSIGNATURE_KEY, isCosignature } from "./cosignature.js";
 import { verifyIncluded } from "./merkle.js";
 import { type Checkpoint, originOf, parseCheckpoint, publicKeyOf, splitNote } from "./note.js";
-import { COSIGNATURE_KEY, isCosignature } from "./policy.js";
 import { ByteReader, type LedgerRecord, parseRecord } from "./record.js";
 
 const PREFIX = "auditor/";

@@ -1,14 +1,12 @@
-// Witness policies and cosignatures, as specified by C2SP tlog-policy and tlog-cosignature.
+// Witness policies, as specified by C2SP tlog-policy.
 
-import { type ByteString, type Data, decodeFile, fromByteString, toBytes } from "../base/bytes.js";
-import { verifyEd25519 } from "../base/ed25519.js";
+import { type ByteString, type Data, decodeFile } from "../base/bytes.js";
 import { check, checkArgument } from "../errors.js";
+import { COSIGNATURE_KEY, isCosignature } from "./cosignature.js";
 import { type Checkpoint, isSigned, publicKeyOf, splitNote } from "./note.js";
-import { ByteReader } from "./record.js";
 
 const MAX_POLICY_BYTES = 256 << 10;
 const MAX_NAMES = 128;
-export const COSIGNATURE_KEY = "\x04";
 
 interface Witness {
   name: string;
@@ -118,12 +116,4 @@ export async function findShortfall(
       : member.members.filter(hasSigned).length >= member.threshold;
   if (hasSigned(quorum)) return undefined;
   return `it has no cosignature of ${[...missing].map(({ name }) => name).join(", ")}`;
-}
-
-export async function isCosignature(key: ByteString, bytes: ByteString, body: string) {
-  const reader = new ByteReader(bytes);
-  const [seconds, signature] = [reader.uint64(), reader.bytes(64)];
-  if (reader.remaining !== 0 || seconds === 0n || seconds > 1n << 62n) return false;
-  const message = toBytes(`cosignature/v1\ntime ${seconds}\n${body}`);
-  return verifyEd25519(fromByteString(signature), message, fromByteString(key));
 }

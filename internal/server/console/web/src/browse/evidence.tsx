@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Evidence } from "scribe-ledger";
+import { embedDocument } from "../../../../../../sdk/typescript/src/evidence/embed.js";
 import { Button, Checkbox, Dialog, Field, Notice, useAction } from "../ui/index.js";
 import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
 import { useLedger } from "../verify/ledger.js";
@@ -153,8 +154,10 @@ function useTotals(hasValues: boolean) {
 }
 
 async function withPage(evidence: Evidence): Promise<Made> {
-  const { evidenceHtml } = await import("../verify/template.js");
-  return { evidence, toHtml: () => evidenceHtml(evidence) };
+  // Importing evidenceHtml on demand would split the SDK into chunks that compress worse.
+  const { PAGE_TEMPLATE } =
+    await import("../../../../../../sdk/typescript/src/evidence/template.js");
+  return { evidence, toHtml: () => embedDocument(PAGE_TEMPLATE, evidence.json) };
 }
 
 function SaveDialog(props: Made & { subject: string; onClose(): void }) {

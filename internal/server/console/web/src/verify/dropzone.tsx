@@ -62,6 +62,18 @@ export function DropZone({ pin, file, setFile }: Props) {
       description="The file stays in this browser, and its own script never runs."
       actions={file && <Button onClick={() => setFile()}>Clear</Button>}
     >
+      <Field
+        label="Auditor key"
+        hint="Optional, for evidence. Get it from the auditor, not from the file's issuer."
+      >
+        <input
+          class="mono"
+          autocomplete="off"
+          spellcheck={false}
+          value={auditor}
+          onInput={(event) => setAuditor(event.currentTarget.value)}
+        />
+      </Field>
       <div ref={zone} class={`dropzone ${isOver ? "over" : ""}`}>
         <Icon name="file" />
         <p>
@@ -84,18 +96,6 @@ export function DropZone({ pin, file, setFile }: Props) {
           }}
         />
       </div>
-      <Field
-        label="Auditor key"
-        hint="Optional, for evidence. Get it from the auditor, not from the file's issuer."
-      >
-        <input
-          class="mono"
-          autocomplete="off"
-          spellcheck={false}
-          value={auditor}
-          onInput={(event) => setAuditor(event.currentTarget.value)}
-        />
-      </Field>
       {error instanceof Error && (
         <Notice
           tone="danger"

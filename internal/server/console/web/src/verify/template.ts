@@ -1,4 +1,4 @@
 // The functions of the SDK that need the template of the evidence page. Import them only from here:
 // build.js keeps them out of the SDK's chunk.
 
-export { checkEvidence, evidenceHtml, evidenceKey } from "scribe-ledger";
+export { checkEvidence, evidenceKey } from "scribe-ledger";
