@@ -10,6 +10,7 @@ from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import httpx
 import pytest
@@ -298,3 +299,22 @@ def test_gateway_needs_consent(node: Node, proxy: Proxy, own: str, secret: str |
         assert names(client.range(own)) == "123"
         with pytest.raises(scribe.UnprovableError, match="only some prefixes"):
             list(client.range(""))
+
+
+def test_old_stale_answer_is_repeated(tenant: Client, proxy: Proxy, own: str) -> None:
+    with patch("scribe_ledger._answers.is_recent", side_effect=[False, True]):
+        assert tenant.get(own + "1", stale=True)
+    assert [call.target for call in proxy.calls[1:]] == [ANSWER + "?consistency=stale", ANSWER]
+
+
+@pytest.mark.parametrize("is_signed", [False, True])
+def test_lists_agree_with_plain_ones(node: Node, admin: Client, own: str, is_signed: bool) -> None:
+    def describe(client: Client) -> object:
+        listed = *client.range(own, filter="n > 0", keys_only=True), *client.query("tags", eq="m")
+        return [(entry.subject, entry.batch) for entry in listed]
+
+    admin.put(own + "4", json={"n": 1}, subject="eve")
+    with Client(
+        node.url, verify=node.verifier_key, access_key=ADMIN, signed_answers=is_signed
+    ) as c:
+        assert describe(c) == describe(admin)

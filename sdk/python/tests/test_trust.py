@@ -257,3 +257,30 @@ def test_saved_responses(ledger: Client, scribe_node: Node) -> None:
 def test_file_name_is_not_a_proof(node: Node) -> None:
     with pytest.raises(scribe.VerificationError, match="pass a file as a pathlib"):
         scribe.check_proof("contract.tlog-proof", node.verifier_key)
+
+
+@pytest.mark.parametrize("route", ["/kv/", "/answer", "/state", "/latest/", "/verify/", "current="])
+def test_calls_outlast_rotations(scribe_node: Node, route: str) -> None:
+    def delay(call: Call) -> Reply:
+        reply = call.forward()
+        if routes and routes[0] in call.target:
+            routes.pop(0)
+            run_scribe(node, "signing", "rotate", "--overlap", "0s")
+        return reply
+
+    node, routes, key = scribe_node, [route, "/key/changes"], scribe_node.verifier_key
+    with Client(node.url) as plain:
+        seq = plain.put("a", "1").seq
+    run_scribe(node, "signing", "rotate", "--overlap", "0s")
+    if route == "/kv/":  # The signer is trusted, until the client asks about the second one.
+        key = fetch(node, "/checkpoint/key").decode()
+        run_scribe(node, "signing", "rotate", "--overlap", "1h")
+    with Proxy(node.url) as p, Client(p.url, verify=key, signed_answers=route == "/answer") as c:
+        p.handle, p.has_state_proofs = delay, route == "/state"
+        if route == "/kv/":
+            assert c.put("a", "2", prove=True).proven
+        elif route == "current=":
+            assert list(c.entries())
+        else:
+            assert c.get("a", seq=seq if route == "/verify/" else None)
+    assert not routes

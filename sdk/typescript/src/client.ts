@@ -66,6 +66,7 @@ import { type Auditable, type Audited, addConfirmation, checkAudited } from "./p
 import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
 import { Prover } from "./proven/prover.js";
 import { ProvenReader } from "./proven/reader.js";
+import { repeatIfRetired } from "./proven/retired.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
 import { PlainReader, type Reader, type Target } from "./reader.js";
 import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from "./subjects.js";
@@ -358,12 +359,12 @@ export class Client extends Closable {
    * it again. Without `verify`, the receipt is checked against the key that the server names.
    */
   async erase(subject: Subject, options: CallOptions = {}): Promise<ErasureReceipt> {
-    return this.#subjects.erase(subject, toContext(options));
+    return repeatIfRetired(() => this.#subjects.erase(subject, toContext(options)));
   }
 
   /** Returns the receipt of an earlier erasure, which does not have the subject's name. */
   async erasureReceipt(subjectId: string, options: CallOptions = {}): Promise<ErasureReceipt> {
-    return this.#subjects.fetchReceipt(subjectId, toContext(options));
+    return repeatIfRetired(() => this.#subjects.fetchReceipt(subjectId, toContext(options)));
   }
 
   /** Places a legal hold, which blocks erasure. The result is not verified. */
@@ -418,9 +419,11 @@ export class Client extends Closable {
     const auditor = options.auditor === undefined ? "" : parseAuditor(options.auditor);
     checkArgument(ms > 0, "auditTimeoutMs must be positive");
     checkArgument(!(auditor && options.neighbors), "set only one of auditor and neighbors");
-    let file: Evidence = await ("index" in options
-      ? requestIndexEvidence(this.#transport, this.#prover, this.#reader, options)
-      : requestEvidence(this.#transport, this.#prover, options));
+    let file = await repeatIfRetired<Evidence>(() =>
+      "index" in options
+        ? requestIndexEvidence(this.#transport, this.#prover, this.#reader, options)
+        : requestEvidence(this.#transport, this.#prover, options),
+    );
     file = await addKeyChain(this.#transport, file, context);
     if (auditor) file = await addConfirmation(this.#transport, file, auditor, ms, context);
     return serializable(file);

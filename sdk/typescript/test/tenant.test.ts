@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import {
   Client,
   ConditionFailedError,
@@ -24,6 +25,7 @@ const connect = (name: string, fetch?: Fetch, options?: ClientOptions) =>
   new Client(ledger.url, { verify: ledger.key, accessKey: keyOf(name), fetch, ...options });
 const keysOf = async (list: AsyncIterable<Entry>) =>
   (await collect(list)).map(({ key }) => key).join(" ");
+const rotate = () => ledger.scribe(..."signing rotate --overlap 0s --key-from admin".split(" "));
 
 const ANSWER = "/v1/proof/answer";
 
@@ -192,6 +194,16 @@ test("a read outlasts members that cannot sign", async () => {
       : fetch(url, init);
   const get = (name: string) => connect(name, balancer, { attempts: 1 }).get("a/1");
   expect((await get("tenant"))?.signed).toBe(true);
+  refusals = 32;
+  const down = vi.fn<Fetch>().mockRejectedValue(new Error("down"));
+  const partial = new Client([ledger.url, ledger.url + "/down"], {
+    verify: ledger.key,
+    accessKey: keyOf("tenant"),
+    attempts: 1,
+    fetch: (url, init) => (url.endsWith("/down" + ANSWER) ? down : balancer)(url, init),
+  });
+  expect((await partial.get("a/1"))?.signed).toBe(true);
+  expect(down).toHaveBeenCalledOnce();
   refusals = Infinity;
   await expect(get("tenant")).rejects.toThrow(UnprovableError);
   const add = "key add near --to near --prefix a/ --neighbor-proofs --role reader --key-from admin";
@@ -281,10 +293,57 @@ test("a receipt outlasts a rotation of the signing key", async () => {
     const response = await fetch(url, init);
     if (init.method !== "PUT" || !rotates) return response;
     rotates = false;
-    await ledger.scribe(..."signing rotate --overlap 0s --key-from admin".split(" "));
+    await rotate();
     await client.put("a/r/2", "", { ifAbsent: true, prove: true });
     return response;
   });
   const { seq } = await client.put("a/r/1", "", { ifAbsent: true, prove: true });
   expect(await client.get("a/r/1")).toMatchObject({ seq, signed: true });
+});
+
+test("a write is proven if its own receipt reveals that its signer is retired", async () => {
+  await rotate(); // A receipt now has a key chain, which makes the client ask for key changes.
+  const verify = await ledger.scribe("checkpoint", "--key", "--key-from", "admin");
+  const delay: Fetch = (url, init) =>
+    fetch(url, init).finally(() => (init.method === "PUT" ? rotate() : undefined));
+  const receipt = await connect("tenant", delay, { verify }).put("a/r/3", "", { prove: true });
+  expect(receipt.proof).toBeDefined();
+});
+
+test.each<[string, string, (client: Client) => Promise<unknown>]>([
+  ["admin", ANSWER, (client) => collect(client.watch({ from: 0, limit: 1 }))],
+  ["tenant", "/v1/proof/access", (client) => client.get("a/1")],
+  ["tenant", "/verify/", (client) => client.prove("a/2", early.seq)],
+  ["tenant", "/v1/proof/evidence", (client) => client.evidence({ prefix: "c/" })],
+  ["admin", "/v1/proof/state", (client) => client.get("a/1")],
+  ["admin", "/checkpoint?", (client) => client.checkpoint()],
+])("the %s asks %s again after a rotation", async (name, route, read) => {
+  const routes = [route, "/key/changes"];
+  const delay: Fetch = async (url, init) => {
+    const response = await fetch(url, init);
+    if (url.includes(routes[0]) && routes.shift()) await rotate();
+    return response;
+  };
+  const client = connect(name, delay, { signedAnswers: route === ANSWER });
+  await rotate();
+  expect(await read(client)).toBeTruthy();
+  expect(routes).toEqual([]);
+});
+
+test("a stale read with a maximum age asks again on an idle ledger", async () => {
+  const { time } = await tenant.put("a/idle", "");
+  await setTimeout(50);
+  vi.setSystemTime(Date.parse(time ?? "") + 600_025);
+  const [client, requests] = counting("tenant", fetch, { maxAgeMs: 600_000 });
+  await client.get("a/idle", { stale: true });
+  expect(requests().filter((path) => path === ANSWER)).toHaveLength(2);
+});
+
+test("verified lists agree with plain ones", async () => {
+  await tenant.putJson("a/s", { n: 1 }, { subject: "listed" });
+  const list = (c: Client) => collect(c.history("a/s", { filter: "n > 0", keysOnly: true }));
+  for (const client of [new Client(ledger.url, { accessKey: keyOf("tenant") }), tenant]) {
+    expect.soft(await list(client)).toMatchObject([{ subject: undefined }]);
+    await expect(collect(client.history("b/1"))).rejects.toThrow(ForbiddenError);
+  }
 });

@@ -12,6 +12,7 @@ from ._credentials import Credentials
 from ._errors import ServerError, require
 from ._proofs.inclusion import check_portable
 from ._proofs.prefixes import Prefixes
+from ._retired import repeat_if_retired
 from ._trust import Trust
 from ._wire import parsing
 
@@ -37,6 +38,7 @@ class Access:
             self._proven = proven = *now, limit
         return proven[2]
 
+    @repeat_if_retired
     async def _fetch(self) -> Limit:
         try:
             with reading(StaleRead(None)):

@@ -4,7 +4,7 @@ import time
 
 from ._access import Access
 from ._answer_log import AnswerLog
-from ._consistency import current_stale_read
+from ._consistency import current_stale_read, reading
 from ._errors import (
     CannotSignError,
     ProofDeniedError,
@@ -26,6 +26,7 @@ from ._proofs.binary import Question
 from ._proofs.prefixes import check_scope, has_key
 from ._proofs.stateproof import View
 from ._records import is_recent
+from ._retired import repeat_if_retired
 from ._state_prover import HeldView
 from ._trust import MAX_PROOF_BYTES, Trust
 from ._wire import Request, position_header
@@ -47,6 +48,7 @@ class Answers:
     async def are_used(self) -> bool:
         return bool((await self._access.prove()).prefixes) or self._has_consent
 
+    @repeat_if_retired
     async def ask(
         self, question: Question, least: int = 0, position: str | None = None, consent: bool = False
     ) -> SignedAnswer | None:
@@ -59,7 +61,7 @@ class Answers:
             return None
         asked = encode_question(question, max(known, least), bool(current_stale_read()))
         try:
-            shown = await self.fetch([], asked, position)
+            shown = await self._exchange([], asked, position)
         except CannotSignError:
             if not has_json:
                 raise
@@ -80,6 +82,9 @@ class Answers:
             )
         max_age = self._max_age if end != shown.size == size else None
         if max_age and not is_recent(answer.micros, max_age):
+            if current_stale_read():  # It has the time of its newest entry, which can be old.
+                with reading(None):
+                    return await self.ask(question, least, position, consent)
             raise StaleError("the answer is not within max_age; check the clocks, or raise max_age")
         return answer
 
@@ -104,10 +109,12 @@ class Answers:
             await self.log.keep(statement, answer.shown.signatures)
         return True
 
-    async def fetch(
-        self, included: list[int], asked: bytes = b"", position: str | None = None
-    ) -> Included:
-        """Prove the entries with some ascending seqs. Only a question needs a member that signs."""
+    @repeat_if_retired
+    async def fetch(self, included: list[int]) -> Included:
+        """Prove the entries with some ascending seqs. This needs no member that signs."""
+        return await self._exchange(included, b"", None)
+
+    async def _exchange(self, included: list[int], asked: bytes, position: str | None) -> Included:
         headers, sent = position_header(position) | {"Content-Type": MEDIA_TYPE}, self._view.get()
         for held in sent, sent._replace(view=View()):  # The first view may become invalid.
             body = encode_request(held.size, held.view, included, asked)

@@ -59,6 +59,7 @@ from ._results import (
     SubjectStatus,
     TransactionResult,
 )
+from ._retired import repeat_if_retired
 from ._route import Route
 from ._stale_reads import StaleReads
 from ._statefile import StateFile
@@ -331,7 +332,7 @@ class AsyncClient:
                 raise ValueError("with index, pass only eq, from_, to, history, values and as_of")
             search, as_of = to_search(index, eq, from_, to, history), as_of_time or as_of
             check_as_of(as_of)
-            file = await request_index_evidence(
+            file = await repeat_if_retired(request_index_evidence)(
                 self._transport, self._prover, search, values, as_of, form
             )
         elif (eq, from_, to, as_of) != ((), None, None, None):
@@ -340,7 +341,9 @@ class AsyncClient:
             prefix, start, end = (decode_key(to_bytes(k, "a key")) for k in (prefix, start, end))
             times = from_time, to_time, as_of_time
             asked = EvidenceClaim(prefix, start, end, history, values, *times)
-            file = await request_evidence(self._transport, self._prover, asked, form)
+            file = await repeat_if_retired(request_evidence)(
+                self._transport, self._prover, asked, form
+            )
         file = await add_key_chain(self._transport, file)
         return await add_confirmation(self._transport, file, key, seconds) if key else file
 

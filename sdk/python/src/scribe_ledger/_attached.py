@@ -5,12 +5,13 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from ._errors import StaleError, require
+from ._errors import require
 from ._operations import Operation, has_condition
 from ._proofs.answer import Included, SignedAnswer, parse_response, parse_write_question
 from ._proofs.record import Record
 from ._proofs.stateproof import ShownState, View
 from ._prover import Prover
+from ._retired import RetiredSignerError
 from ._wire import Params, parsing
 
 
@@ -34,7 +35,7 @@ class Attached:
     async def receive(self, fields: dict[str, Any]) -> None:
         with parsing("receipt"):
             answer, state = (b64decode(fields.get(name, "")) for name in ("answer", "state"))
-        with suppress(StaleError):  # The signing key was rotated meanwhile, so ask again.
+        with suppress(RetiredSignerError):  # The caller asks for what is missing.
             if answer:
                 response = parse_response(answer)
                 await self._prover.states.view.accept(response.proof, self.sent)
@@ -53,8 +54,9 @@ class Attached:
         if shown and shown.question and await prover.answers.are_used():
             answer = SignedAnswer(shown, parse_write_question(shown.question, first), first)
             is_whole = set(keys) <= answer.newest.keys()
-            if is_whole and await prover.answers.accept(answer, shown.question):
-                return list(map(answer.find_newest, keys)), True
+            with suppress(RetiredSignerError):
+                if is_whole and await prover.answers.accept(answer, shown.question):
+                    return list(map(answer.find_newest, keys)), True
         found = await prover.prove_keys(keys, first - 1)
         versions = found[0] if found else [await prover.prove_version(k, first - 1) for k in keys]
         return [v.record for v in versions], any(v.proven.signed for v in versions)

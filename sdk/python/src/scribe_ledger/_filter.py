@@ -40,7 +40,7 @@ def compile_selector(transport: Transport, listing: Listing) -> Callable[[Entry]
         # Nothing proves that a value whose key is missing does not match.
         if matches and not entry.key_missing and not matches(entry.value or b""):
             return None
-        return replace(entry, value=None) if listing.keys_only else entry
+        return replace(entry, value=None, subject=None, _salt=None) if listing.keys_only else entry
 
     return select
 

@@ -25,6 +25,7 @@ from ._proofs.stateproof import ShownEntries
 from ._prover import Prover
 from ._reads import Entries, Listing
 from ._results import Entry, IndexCoverage, Proven
+from ._retired import repeat_if_retired
 from ._values import read_value
 from ._wire import Params
 
@@ -78,6 +79,7 @@ class ProofRequest:
 class QueryPage(Page):
     answer: Answer
     rows: Rows
+    state: ShownEntries | None
 
 
 @dataclass(slots=True)
@@ -103,7 +105,7 @@ async def prove_query(prover: Prover, question: Question, on_coverage: OnCoverag
         new = [record for record in page.results if record.seq not in returned]
         for row in _open_results(page.shown, new, question.values):
             returned.add(row[0].seq)
-            yield await _to_result(prover, *row, first.proven, question.values)
+            yield await _to_result(prover, *row, first.proven, question.values, page.shown)
         if not page.has_more or not first.shown.size:
             return
         rest = replace(question, as_of=first.shown.size - 1, cursor=page.cursor)
@@ -138,7 +140,7 @@ async def _prove_rows(prover: Prover, question: Question, on_coverage: OnCoverag
         by_seq = {row[0].seq: row for row in page.rows}
         for row in proof.matches[:: -1 if reverse else 1]:
             if row.seq not in returned:
-                yield await _to_result(prover, *by_seq[row.seq], proven, request.values)
+                yield await _to_result(prover, *by_seq[row.seq], proven, request.values, page.state)
             if row.has_siblings:
                 returned.add(row.seq)
         if (edge := getattr(proof.covered, far)) == getattr(first.span, far):
@@ -179,6 +181,7 @@ async def prove_current(
     return page, proven
 
 
+@repeat_if_retired
 async def fetch_document(prover: Prover, request: ProofRequest, at_least: int) -> DocumentPage:
     params = request.params(at_least)
     body = await prover.trust.fetch(request.path, params=params, limit=MAX_EVIDENCE_BYTES)
@@ -186,7 +189,7 @@ async def fetch_document(prover: Prover, request: ProofRequest, at_least: int) -
     require(not proof.extract, "the proof is in another format than requested")
     checkpoint = proof.head.checkpoint
     await prover.trust.accept(checkpoint)
-    return DocumentPage(checkpoint, proof.as_of, [], proof, proof.rows, proof, body)
+    return DocumentPage(checkpoint, proof.as_of, [], proof, proof.rows, None, proof, body)
 
 
 async def _fetch_page(prover: Prover, request: ProofRequest, at_least: int) -> QueryPage:
@@ -196,7 +199,7 @@ async def _fetch_page(prover: Prover, request: ProofRequest, at_least: int) -> Q
         answer = check_state_query(state, request.search, request.size_in(state.size))
         rows = _open_results(state, answer.results, request.values)
         if not request.values or sum(value is None for _, value, _ in rows) <= _MAX_OMITTED_VALUES:
-            return QueryPage(state.checkpoint, state.size, [], answer, rows)
+            return QueryPage(state.checkpoint, state.size, [], answer, rows, state)
     return await fetch_document(prover, request, at_least)
 
 
@@ -215,8 +218,10 @@ async def _to_result(
     claim: SubjectClaim,
     proven: Proven,
     values: bool,
+    state: ShownEntries | None,
 ) -> Entry:
+    batch = state.proof.find_batch(record.seq) if state else None
     if not values or value is not None or claim.erased:
-        return record.to_entry(value, proven, claim)
-    entry = await read_value(prover, prover.reads, record, proven)
+        return record.to_entry(value, proven, claim, batch=batch)
+    entry = replace(await read_value(prover, prover.reads, record, proven), batch=batch)
     return entry if record.plain_type else replace(entry, content_type="")

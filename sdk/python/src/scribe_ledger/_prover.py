@@ -31,6 +31,7 @@ from ._proofs.versions import HistoryPage, LatestPage, check_history, check_late
 from ._reads import Listing, Reads, take
 from ._records import MAX_RUN, Records, is_recent
 from ._results import Checkpoint, Proven
+from ._retired import repeat_if_retired
 from ._state_prover import StateProver
 from ._subjects import Subjects
 from ._transport import Transport
@@ -76,6 +77,7 @@ class Prover:
         self.reads = Reads(transport)
         self.max_age = max_age
 
+    @repeat_if_retired
     async def prove_included(self, key: bytes, seq: int) -> tuple[Record, Proven]:
         record, checkpoint = check_inclusion(await self.trust.fetch("/verify/", key, {"seq": seq}))
         check_requested(record, key, seq)
@@ -124,6 +126,7 @@ class Prover:
         return Newest(next(iter(records), None), None, proven)
 
     async def _prove_latest(self, key: bytes, with_value: bool) -> Newest:
+        @repeat_if_retired
         async def fetch(at_least: int) -> LatestPage:
             since = self.trust.size
             params: Params = {"as_of": at_least or None, "since": since or None, "tail": True}
@@ -149,6 +152,7 @@ class Prover:
     ) -> Pages:
         """Yield the versions up to as_of, newest first. The only page is empty if there is none."""
 
+        @repeat_if_retired
         async def fetch(at_least: int, until: AsOf = as_of) -> HistoryPage:
             params = as_of_param(until) | {"as_of": at_least or None, "limit": page_size}
             body = await self.trust.fetch("/v1/proof/history/", key, params)
@@ -195,6 +199,7 @@ class Prover:
         params: Params = {"start": keys.start, "end": keys.end, "as_of_seq": as_of}
         params |= {"limit": page_size, "compact": True}
 
+        @repeat_if_retired
         async def fetch(at_least: int, after: RangePage | None = None) -> RangePage:
             more: Params = {"cursor": after.cursor} if after else {"as_of": at_least or None}
             body = await self.trust.fetch("/v1/proof/range", params=params | more)

@@ -15,6 +15,7 @@ from ._proofs.note import MAX_NOTE_BYTES, parse_checkpoint
 from ._prover import Prover
 from ._reads import Entries
 from ._results import Checkpoint
+from ._retired import repeat_if_retired
 from ._transport import Transport
 from ._trust import Trust
 from ._wire import Request
@@ -62,6 +63,7 @@ class StaleReads:
                 await self._pin_signed_time(prover.trust, read.max_staleness)
         return read
 
+    @repeat_if_retired
     async def _pin_signed_time(self, trust: Trust, bound: float) -> None:
         """Pin a checkpoint with a time within the bound, if the ledger signs times."""
         began, is_required = time.time(), self._has_seen_time

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from ._errors import ProofDeniedError, ServerError, too_old
 from ._proofs.binary import MEDIA_TYPE, Proof, Question, encode
 from ._proofs.stateproof import ShownEntries, ShownState, View
+from ._retired import repeat_if_retired
 from ._trust import MAX_PROOF_BYTES, Trust, link_sizes
 from ._wire import Params, Request, build_target
 
@@ -90,6 +91,7 @@ class StateProver:
         self.view.keep(state := ShownState(proof, sent.view), sent)
         return state
 
+    @repeat_if_retired
     async def _exchange(self, build: Callable[[Held], Request]) -> ShownState | None:
         sent = self.view.get()
         try:

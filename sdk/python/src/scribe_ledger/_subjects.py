@@ -9,6 +9,7 @@ from ._errors import ServerError, UnprovableError, VerificationError, require
 from ._proofs.erasure import check_erased, check_receipt
 from ._proofs.record import Record
 from ._results import ErasureReceipt, SubjectStatus
+from ._retired import repeat_if_retired
 from ._transport import Transport
 from ._trust import Trust
 from ._wire import Request, parse_uint, parsing
@@ -31,6 +32,7 @@ class Subjects:
     ) -> SubjectStatus:
         return _parse_status(await self._post(action, name, subject_id, tenant))
 
+    @repeat_if_retired
     async def erase(
         self, name: str | None, subject_id: str | None, tenant: str | None, known_size: int
     ) -> ErasureReceipt:
@@ -49,6 +51,7 @@ class Subjects:
         require(is_new, "the receipt is not that of this erasure")
         return receipt
 
+    @repeat_if_retired
     async def fetch_receipt(self, subject_id: str) -> ErasureReceipt:
         target = f"/v1/proof/erasure/{_check_id(subject_id)}"
         if self._trust:

@@ -16,7 +16,7 @@ from ._errors import (
     RollbackError,
     ScribeError,
     ServerError,
-    StaleError,
+    UnavailableError,
     UnprovableError,
     VerificationError,
     require,
@@ -30,6 +30,7 @@ from ._proofs.origin import descends, is_across_restore
 from ._proofs.policy import Policy
 from ._proofs.state import State
 from ._results import Checkpoint
+from ._retired import ROTATION_ATTEMPTS, RetiredSignerError, repeat_if_retired
 from ._statefile import StateFile
 from ._transport import Transport, backoff
 from ._wire import Params, Request, Response, build_target, parsing
@@ -106,6 +107,7 @@ class Trust:
                 raise too_old() from error
             raise
 
+    @repeat_if_retired
     async def fetch_current(self, at_least: int = 0) -> Checkpoint:
         """Accept a checkpoint of all committed entries, and return the pin."""
         for attempt in range(_CHECKPOINT_ATTEMPTS):
@@ -139,17 +141,20 @@ class Trust:
         """Check that a trusted key has signed another note about an accepted checkpoint."""
         if self._is_signed(note):
             return
-        if self.keys.has_signed(note):
-            raise StaleError("the response is signed by a key that has been retired; try again")
-        await self._check_signature(note)
+        if not self.keys.has_signed(note) and signers_of(note.note):
+            self._check_not_replaced(note, await self._find_signer(note))
+        try:
+            self.keys.check(note, datetime.now(timezone.utc))
+        except VerificationError as error:
+            if not self.keys.has_signed(note):
+                raise
+            raise RetiredSignerError("the response's signer has been retired; try again") from error
 
     async def check_signed_prefix(self, prefix: Checkpoint, under: Checkpoint) -> None:
         """Check that a trusted key has signed a note about a prefix of an accepted checkpoint."""
         is_within = prefix.origin == under.origin and prefix.size <= under.size
         require(is_within, "the signed time is not within the checkpoint")
-        if not self._is_signed(prefix):
-            await self._follow_key_changes()
-            self.keys.check(prefix, datetime.now(timezone.utc))
+        await self.check_note(prefix)
         await self.check_same_tree(under, prefix, {})
 
     async def accept_loss(self) -> range:
@@ -212,13 +217,16 @@ class Trust:
         signers = {signer for signer in signers_of(seen.note) if signer.name == seen.origin}
         if not self._is_signed(seen):
             if signers:
-                self._check_not_replaced(seen, await self._follow_key_changes())
-                await self._check_not_overtaken(seen)
+                self._check_not_replaced(seen, await self._find_signer(seen))
         elif self.keys.may_be_outdated(seen) and signers != self._refreshed_for:
             with suppress(ScribeError):  # A server can equally omit a change.
                 await self._follow_key_changes()
                 self._refreshed_for = signers
-        self.keys.check(seen, datetime.now(timezone.utc))
+        try:
+            self.keys.check(seen, datetime.now(timezone.utc))
+        except VerificationError:  # Even a signer that was trusted above may be retired by now.
+            await self._check_not_overtaken(seen)
+            raise
 
     def _check_not_replaced(self, seen: Checkpoint, changes: list[Change]) -> None:
         """Distinguish a key that an honest ledger can have from one that is simply not trusted."""
@@ -236,24 +244,43 @@ class Trust:
             )
 
     async def _check_not_overtaken(self, seen: Checkpoint) -> None:
-        """Raise StaleError if a retired key has signed a prefix of a trusted checkpoint."""
-        if self._is_signed(seen) or not self.keys.has_signed(seen):
+        """Raise an error if a retired key has signed a prefix of a trusted checkpoint."""
+        if not self.keys.has_signed(seen):
             return
         newer = self.pin
         if not newer or newer.size <= seen.size:  # The pin moves only after the keys have changed.
-            try:
-                note = await self.fetch("/checkpoint", params={"current": True})
-                newer = parse_checkpoint(note.decode(errors="surrogateescape"))
-            except ScribeError:
-                return
-            if not self._is_signed(newer):
-                return
-        if newer.origin == seen.origin and newer.size > seen.size:
+            newer = await self._fetch_trusted()
+        if newer and newer.origin == seen.origin and newer.size > seen.size:
             await self.check_same_tree(newer, seen, {})
-            raise StaleError(
+            raise RetiredSignerError(
                 f"the checkpoint of {seen.size} entries is signed by a key that has since been "
                 "retired; try again, or use another node"
             )
+
+    async def _fetch_trusted(self) -> Checkpoint | None:
+        """Return the current checkpoint, if a trusted key has signed it."""
+        for _ in range(ROTATION_ATTEMPTS):
+            try:
+                with reading(None):
+                    note = await self.fetch("/checkpoint", params={"current": True})
+                    current = parse_checkpoint(note.decode(errors="surrogateescape"))
+                    if not self._is_signed(current):
+                        await self._follow_key_changes()
+            except UnavailableError:
+                raise
+            except ScribeError:
+                break
+            if self._is_signed(current):
+                return current
+        return None
+
+    async def _find_signer(self, note: Checkpoint) -> list[Change]:
+        """Follow the key changes up to a note's signer, which a lagging member may not know yet."""
+        changes = await self._follow_key_changes()
+        if not current_stale_read() or self.keys.has_signed(note):
+            return changes
+        with reading(None):
+            return await self._follow_key_changes()
 
     def _is_signed(self, checkpoint: Checkpoint) -> bool:
         try:

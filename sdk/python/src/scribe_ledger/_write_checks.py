@@ -16,7 +16,6 @@ from ._errors import (
     ConditionFailedError,
     NotFoundError,
     ServerError,
-    StaleError,
     VerificationError,
     require,
 )
@@ -27,6 +26,7 @@ from ._proofs.inclusion import check_portable
 from ._proofs.record import PUT, Record, compute_leaf
 from ._prover import Prover
 from ._results import Checkpoint, Proven, Receipt
+from ._retired import RetiredSignerError
 from ._streams import Spool
 from ._trust import link_sizes
 from ._wire import parse_uint
@@ -95,7 +95,7 @@ class WriteChecks:
             paths = link_sizes(attached.sent.size, checkpoint, claim.consistency)
             try:
                 await self.trust.accept(checkpoint, paths)
-            except StaleError:  # The signing key was rotated meanwhile.
+            except RetiredSignerError:
                 record, again = await self.prover.prove_included(op.key, claim.seq)
                 checkpoint = again.checkpoint
             await check_appended(self.prover, [appended], [record], checkpoint, attached.shown)

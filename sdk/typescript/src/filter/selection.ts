@@ -100,7 +100,9 @@ function compileSelection(options: ListOptions, { isLocal, onHint }: Filtering) 
       // Nothing proves that a value whose key is missing does not match.
       if (matches && !listed.missing && !(record.op === "put" && value && matches(value)))
         return undefined;
-      return new Entry(keysOnly ? { ...listed, value: undefined } : listed);
+      if (!keysOnly) return new Entry(listed);
+      const subject = listed.subject && { ...listed.subject, name: undefined };
+      return new Entry({ ...listed, value: undefined, subject });
     },
   };
 }

@@ -163,11 +163,12 @@ export class Transport {
     const { write, upload } = request;
     const { length } = this.endpoints;
     const failures = new Map<string, unknown>();
+    const again: number[] = []; // The endpoints that could not sign, and prolong the round.
     let [isUncertain, limitedMs, rounds, renewals] = [false, 0, this.attempts, 0];
     try {
       for (let attempt = 0, unsigned = 0, first = this.preferred; ; attempt++) {
         signal?.throwIfAborted();
-        const at = (first + attempt) % length;
+        const at = again.shift() ?? (first + attempt) % length;
         const presented = this.credentials.current();
         const exchange = new Exchange(this.endpoints[at], this.timeoutMs, signal);
         try {
@@ -196,9 +197,12 @@ export class Transport {
           failures.set(exchange.endpoint, error);
           if (upload && !upload.canRepeat()) throw unavailable(failures);
           if ((attempt + 1) % length > 0) continue;
-          const lacksSigner = [...failures.values()].every((e) => hasCode(e, "cannot_sign"));
-          if (lacksSigner && unsigned++ < MAX_UNSIGNED_ROUNDS) {
-            attempt -= length;
+          const isDeclined = (url: string) => hasCode(failures.get(url), "cannot_sign");
+          const keyless = this.endpoints.filter(isDeclined);
+          if (again.length === 0 && keyless.length > 0 && unsigned++ < MAX_UNSIGNED_ROUNDS)
+            again.push(...keyless.map((url) => this.endpoints.indexOf(url)));
+          if (again.length > 0) {
+            attempt--;
             continue;
           }
 
@@ -209,7 +213,8 @@ export class Transport {
             rounds = (limitedMs += askedMs) > this.timeoutMs ? 0 : rounds + 1;
           const round = (attempt + 1) / length;
           const isHopeless = [...failures.values()].every(isHandshakeFailure);
-          if (round >= rounds || isHopeless) throw lacksSigner ? error : unavailable(failures);
+          if (round >= rounds || isHopeless)
+            throw keyless.length > 0 ? failures.get(keyless[0]) : unavailable(failures);
           const waitMs = isLimited ? askedMs : Math.min(askedMs, MAX_BACKOFF_MS);
           await sleep(Math.max(waitMs, retryDelay(round)), signal);
         }

@@ -13,6 +13,7 @@ import { type Scope, covers } from "../verify/extract.js";
 import { parseProof, verifyPortable } from "../verify/inclusion.js";
 import { verifyValue } from "../verify/record.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
+import { repeatIfRetired } from "./retired.js";
 import type { Trust } from "./trust.js";
 
 /** What the client authenticates with. As on the server, a secret takes precedence. */
@@ -59,7 +60,7 @@ export class Access {
     const fetch = async () => {
       if (credential !== this.#credential) this.unlimitedAt = 0n;
       else if (!mayBeOutdated) return;
-      this.grant = credential ? await this.proveGrant(context) : undefined;
+      this.grant = credential ? await repeatIfRetired(() => this.proveGrant(context)) : undefined;
       this.#credential = credential;
     };
     if (mayBeOutdated || credential !== this.#credential)

@@ -20,6 +20,7 @@ import {
 import { type Shown, type View, addSegments, verifyShown } from "../verify/stateproof/view.js";
 import type { Access } from "./access.js";
 import { MAX_PAGE_BYTES, max, min } from "./records.js";
+import { repeatIfRetired } from "./retired.js";
 import type { Trust } from "./trust.js";
 
 /** What the client knows about the ledger. */
@@ -28,6 +29,7 @@ interface Knowledge {
   trust: Trust;
   access: Access;
   knownSize: bigint;
+  isRecent(time: bigint): boolean;
   checkTime(time: bigint): void;
 }
 
@@ -47,26 +49,32 @@ export class Answers {
     const { client } = this;
     const atLeast = min(max(client.knownSize, question.atLeast ?? 0n), question.asOf);
     const encoded = encodeQuestion({ ...question, atLeast }, !!context.stale);
-    const shown = await this.fetch([], encoded, context).catch((error: unknown) => {
-      const isStray = hasCode(error, "index_not_found") && question.kind !== "query";
-      check(!isStray, "the server withholds a proof");
-      throw error;
+    const answer = await repeatIfRetired(async () => {
+      const shown = await this.fetch([], encoded, context).catch((error: unknown) => {
+        const isStray = hasCode(error, "index_not_found") && question.kind !== "query";
+        check(!isStray, "the server withholds a proof");
+        throw error;
+      });
+      return this.verify(shown, question, encoded, context);
     });
-    const answer = await this.verify(shown, question, encoded, context);
-    const { checkpoint, size } = shown.proof;
+    const { checkpoint, size } = answer.proof;
     // A failover or an accepted loss lowers the known size.
     if (checkpoint.size < min(atLeast, client.knownSize)) {
       if (context.stale) return this.ask(question, linearizable(context));
       const sizes = `it shows ${checkpoint.size} entries, but ${atLeast} are known to exist`;
       throw new RollbackError(`the server is behind, or was rolled back: ${sizes}`);
     }
-    if (size !== question.asOf && size === checkpoint.size) client.checkTime(answer.time);
+    if (size === question.asOf || size !== checkpoint.size) return answer;
+    // A stale answer has the time of its newest entry, so it is old on an idle ledger.
+    if (context.stale && !client.isRecent(answer.time))
+      return this.ask(question, linearizable(context));
+    client.checkTime(answer.time);
     return answer;
   }
 
   /** Proves those of the puts and deletes with these seqs that the server shows. */
   include(seqs: bigint[], context: Context): Promise<Shown> {
-    return this.fetch([...new Set(seqs)].sort(compare), "", context);
+    return repeatIfRetired(() => this.fetch([...new Set(seqs)].sort(compare), "", context));
   }
 
   /** Verifies the entries that came with a receipt. `since` is the pin that the write has named. */

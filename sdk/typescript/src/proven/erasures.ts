@@ -41,8 +41,8 @@ export class Erasures {
   /** Returns the proven status of an erased subject. */
   async proveReceipt(subjectId: string, context: Context) {
     check(isSubjectId(subjectId), "the id of a subject is malformed");
-    const erasure = await verifyErasure(parseProof(await this.fetch(subjectId, context)));
-    await this.trust.accept(erasure.checkpoint, context);
+    const fetch = async () => verifyErasure(parseProof(await this.fetch(subjectId, context)));
+    const erasure = await this.trust.fetchAccepted(fetch, context);
     check(erasure.subjectId === subjectId, "the receipt is that of another subject");
     return erasure;
   }

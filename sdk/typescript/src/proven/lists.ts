@@ -133,9 +133,9 @@ async function* proveForward(prover: Prover, q: RangeQuestion, context: Context)
   const query = { start, end, limit, compact: true, as_of_seq: atMost && atMost - 1n };
   const fetch = async (claim: RangeClaim, atLeast?: bigint, cursor?: string) => {
     const path = withQuery("/v1/proof/range", { ...query, as_of: atLeast, cursor });
-    const page = verifyRange(await prover.transport.get(path, context, MAX_PAGE_BYTES), claim);
-    await prover.trust.accept(page.checkpoint, context);
-    return page;
+    const read = async () =>
+      verifyRange(await prover.transport.get(path, context, MAX_PAGE_BYTES), claim);
+    return prover.trust.fetchAccepted(read, context);
   };
   const fetchFirst = (atLeast?: bigint) => fetch({ start, end, atMost }, atLeast);
   const { proof, later, size } = await prover.proveCurrent(fetchFirst, atMost, context);

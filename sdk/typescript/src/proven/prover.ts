@@ -25,6 +25,7 @@ import { Erasures } from "./erasures.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { OwnWrites } from "./ownwrites.js";
 import { MAX_RUN, RecordReader, max, min } from "./records.js";
+import { repeatIfRetired } from "./retired.js";
 import { pinRecentTime } from "./signedtime.js";
 import { StateProver } from "./states.js";
 import { Trust } from "./trust.js";
@@ -100,7 +101,8 @@ export class Prover {
   async beginRead(context: Context): Promise<void> {
     const { stale } = context;
     await this.trust.load(context);
-    if (stale?.maxMs) stale.isProven ??= await pinRecentTime(this, stale.maxMs, context);
+    const maxMs = stale?.maxMs;
+    if (maxMs) stale.isProven ??= await repeatIfRetired(() => pinRecentTime(this, maxMs, context));
   }
 
   checkPrincipal(name: ByteString): void {
@@ -130,13 +132,10 @@ export class Prover {
 
   /** Returns the verified inclusion proof of a version, whose checkpoint has been accepted. */
   async fetchInclusion(key: ByteString, seq: bigint, context: Context): Promise<Included> {
-    const document = await this.transport.get(
-      withQuery(keyPath("/verify/", key), { seq }),
-      context,
-      MAX_PROOF_BYTES,
-    );
-    const included = verifyInclusion(document, key, seq);
-    await this.trust.accept(included.checkpoint, context);
+    const path = withQuery(keyPath("/verify/", key), { seq });
+    const fetch = async () =>
+      verifyInclusion(await this.transport.get(path, context, MAX_PROOF_BYTES), key, seq);
+    const included = await this.trust.fetchAccepted(fetch, context);
     this.rememberTime(included.record);
     return included;
   }

@@ -81,7 +81,7 @@ export async function* askQuery(prover: Prover, q: QueryQuestion, context: Conte
       returned.add(record.seq);
       const row = await page.state.withValue(record);
       const read = q.values && !row.value ? await readBack(prover, record, context) : row;
-      yield { ...read, record, signed: true };
+      yield { ...read, record, batch: row.batch, signed: true };
     }
     if (!page.query?.cursor || asOf === 0n) return;
     q = { ...q, time: undefined, asOf, cursor: page.query.cursor };
@@ -145,9 +145,8 @@ async function proveJsonPage(
   atLeast: bigint | undefined,
   context: Context,
 ): Promise<QueryProof> {
-  const proof = await fetchQuery(prover.transport, request, atLeast, context);
-  await prover.trust.accept(proof.checkpoint, context);
-  return proof;
+  const fetch = () => fetchQuery(prover.transport, request, atLeast, context);
+  return prover.trust.fetchAccepted(fetch, context);
 }
 
 export function queryPath(

@@ -231,7 +231,9 @@ export class ProvenReader implements Reader {
       for await (const listed of list)
         yield { proven: "current", checkpoint: this.prover.trust.pin, ...listed };
     } catch (error) {
-      throw proofFailure(error);
+      // A signed answer is denied only if the plain list is.
+      const isDenied = error instanceof ForbiddenError && this.prover.access.usesAnswers;
+      throw isDenied ? error : proofFailure(error);
     }
   }
 }

@@ -16,6 +16,7 @@ import type { State } from "../verify/stateproof/state.js";
 import { type View, verifyState } from "../verify/stateproof/view.js";
 import type { Prover } from "./prover.js";
 import { MAX_PAGE_BYTES, min } from "./records.js";
+import { repeatIfRetired } from "./retired.js";
 
 /** With these statuses, the JSON routes give the result, or a better reason. */
 const DECLINED = [400, 403, 409, 413, 414, 431];
@@ -82,7 +83,11 @@ export class StateProver {
     return { encoded, parameter, accept };
   }
 
-  private async send(request: Request, offer: Offer, context: Context, maxBytes: number) {
+  private send(request: Request, offer: Offer, context: Context, maxBytes: number) {
+    return repeatIfRetired(() => this.sendOnce(request, offer, context, maxBytes));
+  }
+
+  private async sendOnce(request: Request, offer: Offer, context: Context, maxBytes: number) {
     const { transport, access } = this.prover;
     if (access.grant) return undefined;
     let body;

@@ -12,8 +12,8 @@ import {
   LostTailError,
   ProtocolError,
   ScribeError,
-  StaleError,
   TrustStoreError,
+  UnavailableError,
   UnwitnessedError,
   check,
   hasCode,
@@ -53,6 +53,7 @@ import {
   verifyAcrossOrigins,
   verifySameTree,
 } from "./lineage.js";
+import { ROTATION_ATTEMPTS, RetiredSignerError, repeatIfRetired } from "./retired.js";
 import type { TrustStore } from "./store.js";
 
 /** The client and its store can each have a lost pin. */
@@ -115,6 +116,15 @@ export class Trust {
     if (shortfall) await this.awaitCosigned(seen, shortfall, context);
   }
 
+  /** Returns a proof whose checkpoint has been accepted. After a rotation, it fetches another. */
+  fetchAccepted<T extends { checkpoint: Checkpoint }>(fetch: () => Promise<T>, context: Context) {
+    return repeatIfRetired(async () => {
+      const proof = await fetch();
+      await this.accept(proof.checkpoint, context);
+      return proof;
+    });
+  }
+
   /** Accepts the checkpoint of a response to a request that has named the pin's size `since`. */
   acceptProof(p: { checkpoint: Checkpoint; consistency: Hash[] }, since: bigint, context: Context) {
     const hint = p.consistency.length > 0 ? { since, proof: p.consistency } : undefined;
@@ -165,8 +175,8 @@ export class Trust {
   /** Accepts a checkpoint of everything that is committed, and returns the pin. */
   async refresh(context: Context): Promise<Checkpoint> {
     const earlier = this.pin;
-    const seen = await this.fetchCheckpoint(CURRENT, context);
-    await this.accept(seen, context);
+    const fetch = async () => ({ checkpoint: await this.fetchCheckpoint(CURRENT, context) });
+    const { checkpoint: seen } = await this.fetchAccepted(fetch, context);
     // A ledger that was rolled back can present a checkpoint that has already been accepted.
     if (earlier?.origin === seen.origin && seen.size < earlier.size) {
       await verifySameTree(this.transport, earlier, seen, context);
@@ -225,10 +235,12 @@ export class Trust {
   /** Verifies the signature of another note than a checkpoint, and follows key changes if needed. */
   async verifyStatement(signed: Checkpoint, name: string, context: Context): Promise<void> {
     if (await isSigned(signed, this.keysFor(signed))) return;
-    await this.mutex.run(() => this.followChanges(context), context.signal);
+    await this.mutex.run(() => this.findSigner(signed, context), context.signal);
     if (await isSigned(signed, this.keysFor(signed))) return;
     check(await isSigned(signed, knownKeys(this.keys)), `no trusted key signed the ${name}`);
-    throw new StaleError(`the ${name} is signed by a key that has since been retired; try again`);
+    throw new RetiredSignerError(
+      `the ${name} is signed by a key that has since been retired; try again`,
+    );
   }
 
   private async verifySignature(seen: Checkpoint, context: Context): Promise<void> {
@@ -238,7 +250,7 @@ export class Trust {
     let changes: string[] = [];
     if (signers && (!isTrusted || (signers !== this.askedFor && mayBeOutdated(this.keys, seen)))) {
       try {
-        changes = await this.followChanges(context);
+        changes = await this.findSigner(seen, context);
         this.askedFor = signers;
       } catch (error) {
         // A trusted signature stands without the changes, which a server could equally omit.
@@ -246,7 +258,9 @@ export class Trust {
       }
     }
     verifyNotEnded(this.keys, seen);
-    if (signers && !isTrusted && !(await isSigned(seen, valid()))) {
+    if (isTrusted && this.keys === before) return;
+    // The changes may also have retired a signer that was trusted.
+    if (signers && !(await isSigned(seen, valid()))) {
       if (valid().some((key) => key.startsWith(seen.origin + "/"))) throw formerOrigin(seen);
       if (await isReplacedIn(this.keys, changes, seen.origin)) {
         throw new InconclusiveError(
@@ -255,23 +269,41 @@ export class Trust {
       }
       await this.verifyNotOvertaken(seen, context);
     }
-    if (!isTrusted || this.keys !== before) await verifySigned(seen, valid());
+    await verifySigned(seen, valid());
   }
 
-  /** Throws a `StaleError` if a retired key has signed a prefix of a trusted checkpoint. */
+  /** Throws an error if a retired key has signed a prefix of a trusted checkpoint. */
   private async verifyNotOvertaken(seen: Checkpoint, context: Context): Promise<void> {
     if (!(await isSigned(seen, knownKeys(this.keys)))) return;
     let newer = this.pin;
     // The pin moves only after the keys have changed.
-    if (!newer || newer.size <= seen.size) {
-      newer = await this.fetchCheckpoint(CURRENT, context).catch(() => undefined);
-      if (!newer || !(await isSigned(newer, this.keysFor(newer)))) return;
-    }
-    if (newer.origin !== seen.origin || newer.size <= seen.size) return;
+    if (!newer || newer.size <= seen.size) newer = await this.fetchTrusted(linearizable(context));
+    if (newer?.origin !== seen.origin || newer.size <= seen.size) return;
     await verifySameTree(this.transport, newer, seen, context);
-    throw new StaleError(
+    throw new RetiredSignerError(
       `the checkpoint of ${seen.size} entries is signed by a key that has since been retired; try again, or use another node`,
     );
+  }
+
+  /** Returns the current checkpoint, if a trusted key has signed it. The caller holds the mutex. */
+  private async fetchTrusted(context: Context): Promise<Checkpoint | undefined> {
+    try {
+      for (let attempt = 0; attempt < ROTATION_ATTEMPTS; attempt++) {
+        const current = await this.fetchCheckpoint(CURRENT, context);
+        if (!(await isSigned(current, this.keysFor(current)))) await this.followChanges(context);
+        if (await isSigned(current, this.keysFor(current))) return current;
+      }
+    } catch (error) {
+      if (error instanceof UnavailableError || !(error instanceof ScribeError)) throw error;
+    }
+    return undefined;
+  }
+
+  /** Follows the key changes up to a note's signer, which a member that lags may not know yet. */
+  private async findSigner(signed: Checkpoint, context: Context): Promise<string[]> {
+    const changes = await this.followChanges(context);
+    const mayLag = context.stale && !(await isSigned(signed, knownKeys(this.keys)));
+    return mayLag ? this.followChanges(linearizable(context)) : changes;
   }
 
   private async followChanges(context: Context): Promise<string[]> {

@@ -15,6 +15,7 @@ import type { Answer } from "./answers.js";
 import { proveSize } from "./changes.js";
 import { type Prover, failProof } from "./prover.js";
 import { MAX_PAGE_BYTES } from "./records.js";
+import { repeatIfRetired } from "./retired.js";
 
 /** The most keys in a request for a proof, and the most bytes that they have together. */
 const MAX_KEYS = 1000;
@@ -132,13 +133,9 @@ export async function* proveJsonVersions(
           limit,
           as_of: atLeast,
         });
-    const page = verifyHistory(
-      await prover.transport.get(path, context, MAX_PAGE_BYTES),
-      key,
-      wanted,
-    );
-    await prover.trust.accept(page.checkpoint, context);
-    return page;
+    const read = async () =>
+      verifyHistory(await prover.transport.get(path, context, MAX_PAGE_BYTES), key, wanted);
+    return prover.trust.fetchAccepted(read, context);
   };
   const checkNotLost = prover.own.expect(key, selector);
   const { proof, later, size } = await prover.proveCurrent(
@@ -189,7 +186,11 @@ async function proveLatest(
     prover.rememberTime(latest.last);
     return latest;
   };
-  const { proof, later } = await prover.proveCurrent(fetch, undefined, context);
+  const { proof, later } = await prover.proveCurrent(
+    (atLeast) => repeatIfRetired(() => fetch(atLeast)),
+    undefined,
+    context,
+  );
   const newer = later.findLast((record) => isVersionOf(record, key));
   checkNotLost(newer ?? proof.record);
   return newer ? { record: newer } : proof;

@@ -3,7 +3,6 @@ import { hashValue, sha256 } from "../base/sha256.js";
 import {
   InconclusiveError,
   OutcomeUnknownError,
-  StaleError,
   VerificationError,
   check,
   isRejection,
@@ -22,6 +21,7 @@ import { isJustified, proveConditions } from "./conditions.js";
 import type { PendingWrite } from "./ownwrites.js";
 import { type Prover, proofFailure } from "./prover.js";
 import { max, min } from "./records.js";
+import { ignoreIfRetired } from "./retired.js";
 import type { Offer } from "./states.js";
 import { selectAll } from "./versions.js";
 
@@ -246,11 +246,6 @@ async function provePreceding(
   records ??= (await selectAll(prover, keys, wanted, context)).selections.map((s) => s.record);
   keys.forEach((key, i) => prover.own.expect(key, wanted)(records[i]));
   return new Map(keys.map((key, i) => [key, records[i]]));
-}
-
-/** Treats a proof as missing if a rotation has retired its signer while it was in flight. */
-function ignoreIfRetired(error: unknown): undefined {
-  if (!(error instanceof StaleError)) throw error;
 }
 
 async function digestOfOne({ value }: Operation): Promise<Digest> {
