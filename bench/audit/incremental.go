@@ -89,7 +89,7 @@ func measureAudit(ctx context.Context, name, bin, dir string, node *localnode.Pr
 	}
 	// A segment that the node fetches back is not among its range reads.
 	evicted := func() float64 { return megabytes(`scribe_ledger_tier_bytes{tier="cold"}`) }
-	read := func() float64 { return megabytes("scribe_tier_read_bytes_total")  - evicted() }
+	read := func() float64 { return megabytes("scribe_tier_read_bytes_total") - evicted() }
 	cmd := exec.CommandContext(ctx, filepath.Join(bin, "scribe"), "audit", "--endpoint", server.URL, "--state", dir+"/state", "--answers", dir+"/answers")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	size, before, peak := evicted(), read(), 0.0
