@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Evidence } from "scribe-ledger";
+// eslint-disable-next-line no-restricted-imports -- evidenceHtml without its template; see below
 import { embedDocument } from "../../../../../../sdk/typescript/src/evidence/embed.js";
 import { Button, Checkbox, Dialog, Field, Notice, useAction } from "../ui/index.js";
 import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
