@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -49,6 +50,9 @@ func (ap *accessProver) path(ctx context.Context) (*accessPath, error) {
 		}
 		if err := c.shared.do(ctx, "access", func() error {
 			key, err := c.fetchOwnKey(ctx)
+			if errors.Is(err, errRetiredSigner) {
+				key, err = c.fetchOwnKey(ctx)
+			}
 			if err != nil {
 				return proofRequestError("proving the access key", err)
 			}

@@ -155,6 +155,9 @@ func (c *Client) proveClaim(ctx context.Context, claim Claim, consistency Consis
 func (c *Client) acceptEvidence(ctx context.Context, e *Evidence) error {
 	earlier := c.Pin()
 	_, err := c.Accept(ctx, e.proof.Ledger.Checkpoint)
+	if errors.Is(err, errRetiredSigner) {
+		err = c.proveAgain(ctx, e)
+	}
 	if errors.As(err, new(*UnwitnessedError)) {
 		err = c.proveCosigned(ctx, e, err)
 	}

@@ -191,7 +191,7 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 	if err := wc.c.acceptEvidence(ctx, e); err != nil {
 		return err
 	}
-	if e.proof != p { // A cosigned proof replaced the receipt's.
+	if e.proof != p { // A newer proof replaced the receipt's.
 		if out.Proof, err = e.Portable(); err != nil {
 			return err
 		}

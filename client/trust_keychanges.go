@@ -91,6 +91,9 @@ func (c *Client) checkNotOvertaken(ctx context.Context, text string, seen tlog.C
 		if err == nil {
 			newer, _, err = tlog.ParseCheckpoint(note)
 		}
+		if err == nil && openSigned(note, newer, c.verifiersOf(newer.Origin)) != nil {
+			_ = c.followKeys(ctx) // The key may have been rotated again.
+		}
 		if err != nil || openSigned(note, newer, c.verifiersOf(newer.Origin)) != nil {
 			return nil
 		}

@@ -102,3 +102,27 @@ func TestCheckpointFromBeforeRotationIsBehind(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckpointRevealsThatItsSignerIsRetired(t *testing.T) {
+	a, b, d := ledgerKey(t, 1), ledgerKey(t, 2), ledgerKey(t, 3)
+	f, c, _ := signedFake(t, Options{})
+	f.signer.keys = []*sign.Key{a, b}
+	delayed := f.checkpoint(uint64(len(f.leaves)))
+	p, err := c.FetchProof(t.Context(), f.all[0].Key, new(uint64))
+	if err != nil {
+		t.Fatal(err)
+	}
+	e, err := p.Check(Claim{Key: p.Key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.grow("rotation", 1)
+	f.signer.keys = []*sign.Key{d}
+	f.signer.changes = []string{change(t, 1, []sign.Public{public(d, time.Time{})}, a, d)}
+	if _, err := c.Accept(t.Context(), delayed); !errors.Is(err, errRetiredSigner) {
+		t.Error(err)
+	}
+	if err := c.acceptEvidence(t.Context(), e); err != nil || e.Checkpoint.Size != uint64(len(f.leaves)) {
+		t.Errorf("the entry was not proven again: %v", err)
+	}
+}

@@ -137,7 +137,9 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 		}
 	}
 	if err == nil && c.refreshKeys(ctx, text) {
-		err = openSigned(text, seen, c.verifiersOf(seen.Origin))
+		if err = openSigned(text, seen, c.verifiersOf(seen.Origin)); err != nil {
+			err = cmp.Or(c.checkNotOvertaken(ctx, text, seen), err)
+		}
 	}
 	if err == nil {
 		err = c.checkPolicy(text, seen)

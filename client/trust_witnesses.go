@@ -92,10 +92,15 @@ const (
 // before its witnesses have responded. If no checkpoint is published in time, it returns unmet, the
 // policy's error.
 func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) error {
-	seq := e.Record.Seq
-	if err := c.awaitPublished(ctx, seq+1, unmet); err != nil {
+	if err := c.awaitPublished(ctx, e.Record.Seq+1, unmet); err != nil {
 		return err
 	}
+	return c.proveAgain(ctx, e)
+}
+
+// proveAgain replaces e with a new proof of the same entry, and accepts its checkpoint.
+func (c *Client) proveAgain(ctx context.Context, e *Evidence) error {
+	seq := e.Record.Seq
 	p, err := c.FetchProof(ctx, e.proof.Key, &seq)
 	if err != nil {
 		return err
