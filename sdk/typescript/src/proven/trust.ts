@@ -73,6 +73,8 @@ export class Trust {
   /** Increases whenever the pin is replaced by one that is not proven to be consistent with it. */
   private era = 0;
   private keys: Keyring;
+  /** A checkpoint that a trusted key has signed after a rotation. It may be newer than the pin. */
+  private ahead?: Checkpoint;
   private readonly accepted = new RecentMap<string, true>(32);
   /** Held while the keys or the pin change. */
   private readonly mutex = new Mutex();
@@ -247,6 +249,8 @@ export class Trust {
     const valid = () => this.keysFor(seen);
     const [before, signers] = [this.keys, signersOf(seen.note).join()];
     const isTrusted = await isSigned(seen, valid());
+    // A rotation overtakes all responses in flight. Only the first one needs the key changes.
+    if (!isTrusted) await this.verifyNotOvertaken(seen, context);
     let changes: string[] = [];
     if (signers && (!isTrusted || (signers !== this.askedFor && mayBeOutdated(this.keys, seen)))) {
       try {
@@ -267,6 +271,9 @@ export class Trust {
           "no trusted key signed the checkpoint; the ledger reports that it was restored or has lost its signing key, so ask its operator for the current verifier key",
         );
       }
+      // The pin moves only after the keys have changed.
+      if (this.size <= seen.size && (await isSigned(seen, knownKeys(this.keys))))
+        this.ahead = await this.fetchTrusted({ signal: context.signal });
       await this.verifyNotOvertaken(seen, context);
     }
     await verifySigned(seen, valid());
@@ -274,11 +281,10 @@ export class Trust {
 
   /** Throws an error if a retired key has signed a prefix of a trusted checkpoint. */
   private async verifyNotOvertaken(seen: Checkpoint, context: Context): Promise<void> {
-    if (!(await isSigned(seen, knownKeys(this.keys)))) return;
-    let newer = this.pin;
-    // The pin moves only after the keys have changed.
-    if (!newer || newer.size <= seen.size) newer = await this.fetchTrusted(linearizable(context));
-    if (newer?.origin !== seen.origin || newer.size <= seen.size) return;
+    const newer = [this.pin, this.ahead].find(
+      (c) => c?.origin === seen.origin && c.size > seen.size,
+    );
+    if (!newer || !(await isSigned(seen, knownKeys(this.keys)))) return;
     await verifySameTree(this.transport, newer, seen, context);
     throw new RetiredSignerError(
       `the checkpoint of ${seen.size} entries is signed by a key that has since been retired; try again, or use another node`,

@@ -44,7 +44,7 @@ export async function withGiven(ring: Keyring, given: readonly string[]): Promis
 /** Applies key changes in order. It ignores those that no trusted key has signed. */
 export async function follow(ring: Keyring, notes: readonly string[]): Promise<Keyring> {
   for (const note of notes) {
-    const change = await parseChange(note);
+    const change = await parseKnown(ring, note);
     if (!change) continue;
     const permanent = ring.current.filter((trusted) => !trusted.until);
     const signers = (await filterSigners(note, permanent)).map((trusted) => trusted.key);
@@ -97,7 +97,7 @@ export function mayBeOutdated({ current }: Keyring, { origin, note }: Checkpoint
 /** Reports whether changes claim a restore or a lost key that no trusted key has endorsed. */
 export async function isReplacedIn(ring: Keyring, notes: readonly string[], origin: string) {
   for (const note of notes) {
-    const change = await parseChange(note);
+    const change = await parseKnown(ring, note);
     const isReplaced = change?.origin === origin && ["lost", "restored"].includes(change.reason);
     if (isReplaced && (await filterSigners(note, ring.current)).length === 0) return true;
   }
@@ -112,6 +112,11 @@ export function leadsTo(ring: Keyring, from: string, to: string): boolean {
     if (end.next === to) return true;
   }
   return false;
+}
+
+/** Is like `parseChange`, but does not verify a stored change again. */
+async function parseKnown(ring: Keyring, note: string): Promise<KeyChange | undefined> {
+  return ring.changes.find((change) => change.note === note) ?? parseChange(note);
 }
 
 /** Returns the keys after a rotation, which a key that it retires must have signed. */
