@@ -201,6 +201,8 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.page(w, f.all[min(number(q, "from"), uint64(len(f.all))):], q, "keys_only")
 	case path == streamPath:
 		f.stream(w, r)
+	case path == "/v1/proof/answer" && f.signer.declines:
+		f.problem(w, 409, "cannot_sign", nil)
 	case path == "/v1/watch": // Ends after the existing entries, like a node that stops.
 		w.Header().Set("X-Scribe-From", q.Get("from"))
 		for _, e := range f.all[min(number(q, "from"), uint64(len(f.all))):] {

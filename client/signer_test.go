@@ -18,7 +18,8 @@ type signer struct {
 	keys          []*sign.Key // if empty, checkpoints are unsigned
 	shown         string      // the response of /checkpoint; empty means the newest size
 	changes       []string
-	consistencies int // requests
+	consistencies int  // requests
+	declines      bool // to sign answers
 }
 
 func ledgerKey(t testing.TB, seed byte) *sign.Key {

@@ -113,7 +113,8 @@ func (w *watch) run(ctx context.Context) error {
 			order = c.nextRound(ctx, w.newCall(), order)
 		}
 		err := w.followNode(ctx, order.endpointAt(attempt))
-		if err == nil || w.callbackErr != nil || errors.Is(err, ErrWatchedLostTail) || isVerdict(err) || errors.Is(err, ErrUnprovable) {
+		if err == nil || w.callbackErr != nil || errors.Is(err, ErrWatchedLostTail) || isVerdict(err) ||
+			errors.Is(err, ErrUnprovable) && !IsCode(err, CodeCannotSign) { // A member that signs may return.
 			return err
 		}
 		w.failures++

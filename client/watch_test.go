@@ -125,3 +125,16 @@ func TestWatch(t *testing.T) {
 		})
 	}
 }
+
+func TestWatchOutlastsMissingSigner(t *testing.T) {
+	f, c, _ := signedFake(t, Options{Rounds: 1})
+	f.signer.declines = true
+	c.access.known.Store(&accessPath{prefixes: []string{"a"}, usesAnswers: true})
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	for _, err := range c.Watch(ctx, WatchOptions{From: new(uint64), Interrupted: cancel}) {
+		if !IsCode(context.Cause(ctx), CodeCannotSign) {
+			t.Errorf("the watch ended with %v", err)
+		}
+	}
+}

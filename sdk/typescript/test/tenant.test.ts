@@ -204,6 +204,9 @@ test("a read outlasts members that cannot sign", async () => {
   });
   expect((await partial.get("a/1"))?.signed).toBe(true);
   expect(down).toHaveBeenCalledOnce();
+  refusals = 33;
+  const watcher = connect("tenant", balancer, { attempts: 1 });
+  expect(await keysOf(watcher.watch({ from: 0, limit: 1 }))).toBe("a/1");
   refusals = Infinity;
   await expect(get("tenant")).rejects.toThrow(UnprovableError);
   const add = "key add near --to near --prefix a/ --neighbor-proofs --role reader --key-from admin";
