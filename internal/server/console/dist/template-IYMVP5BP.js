@@ -1,1 +1,0 @@
-import{a}from"./chunk-2QJ5SUQR.js";export{a as PAGE_TEMPLATE};
