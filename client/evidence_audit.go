@@ -37,6 +37,9 @@ func (f *EvidenceFile) ConfirmedBy(auditorKey string) (Audited, error) {
 	return out, err
 }
 
+// HasConfirmation reports whether the file claims a confirmation. Only [EvidenceFile.ConfirmedBy] checks it.
+func (f *EvidenceFile) HasConfirmation() bool { return f.auditNote != "" }
+
 // addConfirmation waits until an auditor has confirmed f, and adds the confirmation to it.
 func (c *Client) addConfirmation(ctx context.Context, f *EvidenceFile, auditorKey string) error {
 	if f.HasNeighbors {

@@ -167,14 +167,8 @@ func documentOf(data []byte) (string, error) {
 	if !found {
 		return "", invalidProof("document", "the file is not evidence in the JSON or the HTML form")
 	}
-	page := head + documentOpen + documentClose + strings.TrimRight(tail, space) + "\n"
-	if before, looks, ok := strings.Cut(page, looksOpen); ok {
-		_, after, _ := strings.Cut(looks, "<")
-		page = before + looksOpen + "<" + after
-	}
-	sum := sha256.Sum256([]byte(page))
 	known := strings.Fields(knownPages)
-	if !strings.Contains(document, "<") && slices.Contains(known, hex.EncodeToString(sum[:])) {
+	if !strings.Contains(document, "<") && slices.Contains(known, templateHash(head, strings.TrimRight(tail, space)+"\n")) {
 		return document, nil
 	}
 	if version := pageVersion.FindStringSubmatch(head); version != nil {
@@ -183,6 +177,17 @@ func documentOf(data []byte) (string, error) {
 		}
 	}
 	return "", invalidProof("page", "the page was altered, or was saved again by a browser; use the original file")
+}
+
+// templateHash identifies the text around a page's document, apart from its looks.
+func templateHash(head, tail string) string {
+	page := head + documentOpen + documentClose + tail
+	if before, looks, ok := strings.Cut(page, looksOpen); ok {
+		_, after, _ := strings.Cut(looks, "<")
+		page = before + looksOpen + "<" + after
+	}
+	sum := sha256.Sum256([]byte(page))
+	return hex.EncodeToString(sum[:])
 }
 
 // JSON returns the file in the JSON form.

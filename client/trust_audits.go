@@ -78,7 +78,10 @@ func openConfirmation(key *cosig.Key, note string) (Audited, error) {
 // PublishAudit gives the ledger a checkpoint that the auditor with that public key has cosigned. It appends no
 // entry. The client's access key must be able to read all values.
 func (c *Client) PublishAudit(ctx context.Context, auditorKey, note string) error {
-	_, err := c.postAudit(ctx, auditsPath, map[string]any{"auditor": auditorKey, "checkpoint": note})
+	a, err := c.postAudit(ctx, auditsPath, map[string]any{"auditor": auditorKey, "checkpoint": note})
+	if err == nil && a.status != http.StatusNoContent {
+		return &ProtocolError{Path: auditsPath, Problem: fmt.Sprintf("status %d instead of 204", a.status)}
+	}
 	return err
 }
 

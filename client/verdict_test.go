@@ -2,7 +2,6 @@ package client
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -87,8 +86,7 @@ func TestPageForOlderVerifiers(t *testing.T) {
 		page, _ := f.HTML()
 		head, rest, _ := strings.Cut(string(page), documentOpen)
 		_, tail, _ := strings.Cut(rest, documentClose)
-		sum := fmt.Sprintf("%x", sha256.Sum256([]byte(head+documentOpen+documentClose+tail)))
-		if got := slices.Index(known, sum) + 1; got != c.version {
+		if got := slices.Index(known, templateHash(head, tail)) + 1; got != c.version {
 			t.Errorf("%s: %s: template %d, want %d", c.kind, v.Name, got, c.version)
 		}
 	}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"time"
 
@@ -41,12 +42,21 @@ func (h proofHandler) proveAnswer(c *call) error {
 		return err
 	}
 	opts := ledger.AnswerOptions{AnswerRequest: r, Lagging: c.read.localOnly || c.read.age.Measured, Bytes: h.opt.MaxPageBytes / 2}
+	return h.sendAnswer(c, opts, began)
+}
+
+// errIndexChanged indicates that an answer would name an index that its checkpoint no longer has.
+var errIndexChanged = errors.New("the index changed during the query")
+
+// sendAnswer builds and sends the answer to an accepted request.
+func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.Time) error {
+	q := cmp.Or(opts.Question, new(stateproof.Question))
 	if q.Kind == stateproof.AskQuery {
 		if err := h.prepareQuery(c, &opts); err != nil {
 			return err
 		}
 	}
-	isScan := q.Kind > stateproof.AskKeys || len(q.Keys)+int(stateproof.CountSeqs(r.Included)) > maxPointKeys
+	isScan := q.Kind > stateproof.AskKeys || len(q.Keys)+int(stateproof.CountSeqs(opts.Included)) > maxPointKeys
 	opts.Progress = c.proofProgress(isScan)
 	defer c.usage.expansion.release()
 	a, err := c.buildAnswer(opts, began, func(seq uint64) (sign.Signed, error) {
@@ -56,7 +66,10 @@ func (h proofHandler) proveAnswer(c *call) error {
 		}
 		return signed, err
 	})
-	if err != nil {
+	if errors.Is(err, errIndexChanged) {
+		c.turn.end()
+		return h.sendAnswer(c, opts, began)
+	} else if err != nil {
 		return err
 	}
 	return c.sendProof(stateproof.AnswerMediaType, a.Append)
@@ -104,6 +117,9 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions) error {
 		page := ledger.QueryExtractOptions{Limit: int(q.Limit), Bytes: opts.Bytes, Query: ledger.IndexQuery{Index: x.Definition, Span: rows,
 			Supplement: x.Supplement, Reach: reach.Results, Size: h.backend.NextSeq(), AsOf: size - 1, History: q.Superseded, Reverse: q.Reverse,
 			Prefixes: c.auth.scope(), KeysOnly: true, MaxWork: maxQueryWork, Yield: c.turn.yield}}
+		if now := h.backend.Indexes().Find(q.Index); now == nil || now.ID != x.ID || now.Supplement != x.Supplement {
+			return page, errIndexChanged
+		}
 		if !x.Supplement.Exists || len(q.Cursor) > 0 {
 			return page, nil
 		}

@@ -109,6 +109,9 @@ func (h proofHandler) proveAudit(c *call) error {
 		return badRequest(fmt.Sprintf("seqs must have 1 to %d items", stateproof.MaxLimit))
 	}
 	node, err := c.extractor()
+	if err == nil {
+		err = c.requireLevel(h.backend, ledger.LevelAudits, "an auditor's confirmation")
+	}
 	if err != nil {
 		return err
 	}

@@ -72,6 +72,10 @@ func (b *answerProver) chooseState(cover Cover) (signed sign.Signed, err error) 
 	} else if q.AsOf == 0 && b.Question != nil && !b.Lagging {
 		need, err = b.sizeWithChanges(next)
 	}
+	if err == nil && b.Index != nil { // An audit of the checkpoint must know the index.
+		keys := []stateproof.KeyAt{{Key: string(index.DefinitionKey(b.Index.Name))}, {Key: string(index.DeclarationKey(b.Index.ID))}}
+		need, err = b.sizeWithVersions(keys, max(need, b.publishedSize()), next)
+	}
 	if err != nil {
 		return signed, err
 	}
@@ -84,10 +88,20 @@ func (b *answerProver) chooseState(cover Cover) (signed sign.Signed, err error) 
 	if signed, err = l.prover.checkpointOverChain(nil, min(next, max(1, need, q.AtLeast)), cover); err != nil {
 		return signed, err
 	}
+	if q.ByTime && next <= asOf && asOf < signed.Size { // The entries that arrived meanwhile can precede the time.
+		asOf, err = l.SeqAtTime(q.Time)
+	}
 	b.Proof.Checkpoint, b.Proof.Size = signed.Note, min(asOf, signed.Size)
 	b.Statement = stateproof.Statement{Checkpoint: signed.Checkpoint, Size: b.Proof.Size, Question: b.Question}
 	b.Statement.Scope = b.Scope
-	return signed, nil
+	return signed, err
+}
+
+func (b *answerProver) publishedSize() uint64 {
+	if s := b.ledger.Signing(); s != nil {
+		return s.Shown.Size
+	}
+	return 0
 }
 
 // maxExaminedChanges limits the search for the last change that a checkpoint must cover.
@@ -95,10 +109,8 @@ const maxExaminedChanges = 64
 
 // sizeWithChanges returns a size from which a checkpoint gives the same answer as the first next entries.
 // Other callers' writes therefore never make a read wait for a signature.
-func (b *answerProver) sizeWithChanges(next uint64) (size uint64, _ error) {
-	if s := b.ledger.Signing(); s != nil {
-		size = s.Shown.Size
-	}
+func (b *answerProver) sizeWithChanges(next uint64) (uint64, error) {
+	size := b.publishedSize()
 	if size == 0 || size >= next {
 		return next, nil
 	}
@@ -109,7 +121,7 @@ func (b *answerProver) sizeWithChanges(next uint64) (size uint64, _ error) {
 	case q.Kind == stateproof.AskQuery:
 		span = stateproof.PrefixSpan(b.Index.Prefix)
 	case q.Kind == stateproof.AskKeys:
-		return b.sizeWithVersions(size, next)
+		return b.sizeWithVersions(q.Keys, size, next)
 	}
 	it, err := b.ledger.Entries(EntriesOptions{From: size, End: next, Only: selectionOf(b.Scope, span), KeysOnly: true})
 	if err != nil {
@@ -125,13 +137,13 @@ func (b *answerProver) sizeWithChanges(next uint64) (size uint64, _ error) {
 }
 
 // sizeWithVersions is sizeWithChanges for keys, given the size of the published checkpoint.
-func (b *answerProver) sizeWithVersions(size, next uint64) (uint64, error) {
+func (b *answerProver) sizeWithVersions(keys []stateproof.KeyAt, size, next uint64) (uint64, error) {
 	v, err := b.ledger.acquire()
 	if err != nil {
 		return 0, err
 	}
 	defer v.release()
-	for _, k := range b.Question.Keys {
+	for _, k := range keys {
 		if k.Before > 0 {
 			continue
 		}

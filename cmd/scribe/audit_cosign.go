@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/witness"
 )
 
@@ -63,7 +64,7 @@ func (ac *auditCmd) openCosigner(policy *witness.Policy) (c cosigner, _ error) {
 	}
 	secret, err := os.ReadFile(ac.flags.cosign)
 	if err == nil {
-		c.key, err = witness.ParseAuditor(string(secret))
+		c.key, err = witness.ParseAuditor(plaintext.Decode(secret))
 	}
 	if err != nil {
 		return c, fmt.Errorf("--cosign: %w", err)

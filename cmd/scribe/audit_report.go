@@ -154,7 +154,7 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	case r.Uncovered+r.Newer > 0:
 		out.Printf("result      the first %d entries hold; the others were not audited\n", r.Checkpoint.Size)
 	case len(r.Skipped) > 0 || r.Answers.Pending > 0:
-		out.Printf("result      the entries hold; some kept answers were not checked\n")
+		out.Printf("result      what was checked holds; the rest is skipped or pending\n")
 	default:
 		out.Printf("result      all holds\n")
 	}

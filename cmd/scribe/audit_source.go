@@ -130,8 +130,12 @@ func (s *serverSource) auditStep(ctx context.Context, a *audit.Auditor) (*audit.
 		err = fmt.Errorf("%w: use an access key with the reader role, or skip the values with --no-values", err)
 	case err != nil && r.Checkpoint.Size > 0 && !s.NoValues && s.isPrefixRestricted(ctx):
 		err = fmt.Errorf("an audit requires an access key that covers the whole ledger: %w", err)
-	case err == nil && r.Clean() && !s.IsCurrent() && s.hasEntryFrom(ctx, r.Checkpoint.Size):
-		r.Newer, err = max(r.Newer, 1), s.checkSigning(ctx, r.Checkpoint.Size)
+	case err == nil && r.Clean() && !s.IsCurrent():
+		if hasMore, unknown := s.hasEntryFrom(ctx, r.Checkpoint.Size); hasMore {
+			r.Newer, err = max(r.Newer, 1), s.checkSigning(ctx, r.Checkpoint.Size)
+		} else if unknown != nil {
+			r.Skipped = append(r.Skipped, "any entries after the checkpoint: "+unknown.Error())
+		}
 	}
 	return r, err
 }
@@ -145,11 +149,11 @@ func (s *serverSource) checkSigning(ctx context.Context, audited uint64) error {
 	return nil
 }
 
-func (s *serverSource) hasEntryFrom(ctx context.Context, seq uint64) bool {
+func (s *serverSource) hasEntryFrom(ctx context.Context, seq uint64) (bool, error) {
 	for _, err := range s.Client.Entries(ctx, client.EntriesOptions{From: seq, Limit: 1, KeysOnly: true, Stored: true}) {
-		return err == nil
+		return err == nil, err
 	}
-	return false
+	return false, nil
 }
 
 // isPrefixRestricted reports whether the access key has prefixes. For such a key, lists silently
@@ -165,7 +169,7 @@ func (s *serverSource) isPrefixRestricted(ctx context.Context) bool {
 func (s *serverSource) awaitSigned(ctx context.Context) {
 	for range 30 {
 		c, _ := s.Client.Checkpoint(ctx) // has size 0 if there is no checkpoint yet
-		if !s.hasEntryFrom(ctx, c.Size) {
+		if hasMore, _ := s.hasEntryFrom(ctx, c.Size); !hasMore {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
@@ -83,7 +82,7 @@ func readAuditState(name string) (*audit.State, error) {
 	}
 	s, err := audit.StateOf(shared)
 	if err != nil {
-		return nil, fmt.Errorf("state file %s: %w; restore it, or remove it to start over", name, err)
+		return nil, trust.FileError(name, err, "start over")
 	}
 	return s, nil
 }

@@ -124,6 +124,8 @@ func TestAuditUsage(t *testing.T) {
 		{"--follow", "1m", "--metrics", "0.0.0.0:0"},
 		{"--follow", "-1s"},
 		{"--cosign", "a", "--no-values"},
+		{"--cosign", "a"},
+		{"--cosign", ""},
 		{"keygen", "a"},
 	} {
 		if code, _, stderr := c.run(append([]string{"audit"}, args...)...); code != exitUsage {

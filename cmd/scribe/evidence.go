@@ -99,6 +99,9 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 	if ec.opts.Auditor, err = ec.trust.env.loadAuditorKey(ec.trust.cmd, ec.opts.Auditor); err != nil {
 		return err
 	}
+	if ec.opts.Auditor != "" {
+		fmt.Fprintln(ec.out.stderr, "scribe: waiting for the auditor's next confirmation")
+	}
 	f, err := ec.fetch(ctx, c, ec.opts)
 	if err != nil {
 		return err

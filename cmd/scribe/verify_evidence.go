@@ -114,6 +114,9 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 	}); err != nil {
 		return err
 	}
+	if auditor == "" && r.file.HasConfirmation() {
+		defer fmt.Fprintln(vc.out.stderr, "scribe: the file claims a confirmation; to check it, pass your auditor's public key with --auditor")
+	}
 	if err := vc.printVerdict(&r); err != nil || auditor == "" || r.audited.Entries {
 		return err
 	}

@@ -126,7 +126,7 @@ func decodeNote(b []byte, v any) error {
 		return malformedNoteError(err)
 	}
 	if which.Format != format {
-		return fmt.Errorf("%w %d, this binary supports %d", ErrFormat, which.Format, format)
+		return fmt.Errorf("%w %d, this binary supports %d; upgrade to check this", ErrFormat, which.Format, format)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()

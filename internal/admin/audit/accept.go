@@ -95,7 +95,7 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 	}
 	if problem != "" {
 		f := Finding{Kind: KindHistory, File: s.Name(), Problem: problem + "; keep both checkpoints as evidence"}
-		if _, err := sign.Open(was.Note, endorsedKeys(keys, nil)...); err == nil && was.Origin == c.Origin && 0 < was.Size && was.Size <= c.Size {
+		if _, err := sign.Open(was.Note, allKeys(keys, nil)...); err == nil && was.Origin == c.Origin && 0 < was.Size && was.Size <= c.Size {
 			if root, _, err := p.proveRoot(ctx, was.Size); err == nil && root != was.Root {
 				f.Subject, f.Fork = c.Origin, &[2]string{was.Note, note}
 			}

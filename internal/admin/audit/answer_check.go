@@ -8,14 +8,10 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
-
-// maxApplyMicros bounds the time from an entry's timestamp until a current read sees the entry.
-const maxApplyMicros = 60_000_000
 
 // An answerCheck recomputes one signed answer, as docs/reference/format/answer.md defines it.
 type answerCheck struct {
@@ -101,7 +97,7 @@ func (c *answerCheck) checkSize() error {
 			return err
 		case seq < c.Size && e.Time > q.Time:
 			return c.rejectEntry("includes entry %d, which is after the requested time", seq)
-		case seq == c.Size && e.Time <= min(q.Time, c.Time-maxApplyMicros): // A member chooses the state before the checkpoint.
+		case seq == c.Size && e.Time <= q.Time:
 			return c.rejectEntry("omits entry %d, which is not after the requested time", seq)
 		}
 	}
@@ -163,18 +159,6 @@ func (c *answerCheck) asExtract() *extractCheck {
 		x.Start, x.End = x.End, x.Start
 	}
 	return &extractCheck{x, c.audited, c.entries, c.indexes}
-}
-
-// mayUseLaterIndex reports whether the index or supplement of a query can have become ready after the
-// audited entries. The answer's checkpoint need not cover that change.
-func (c *answerCheck) mayUseLaterIndex() bool {
-	d, _, err := index.ParseDefinition(c.Definition)
-	if err != nil || c.indexes.position(d.ID) < 0 {
-		return err == nil
-	}
-	x := &c.indexes.Indexes[c.indexes.position(d.ID)]
-	isDeclared := slices.ContainsFunc(x.Supplements, func(s auditedSupplement) bool { return uint64(s.Clear)+1 >= c.Supplement })
-	return x.Dropped == nil && (x.Ready == nil || c.Supplement > 0 && !isDeclared)
 }
 
 // visitListed passes the entries of a range, a history or a list of changes to visit, until it returns false.

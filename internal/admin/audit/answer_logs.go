@@ -3,6 +3,7 @@ package audit
 import (
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"golang.org/x/text/encoding/unicode"
 )
 
 const (
@@ -74,26 +77,61 @@ func (l answerLog) markAt(offset int64) logMark {
 	return logMark{offset, fmt.Sprintf("%.16x", sha256.Sum256(b[:n]))}
 }
 
+type lineVisitor func(line []byte, offset int64) (isSettled bool, err error)
+
 // readFrom calls visit for each line after a mark. It returns the mark before the first line that is
 // incomplete, or that visit does not report as settled.
-func (l answerLog) readFrom(mark logMark, visit func(line []byte, offset int64) (isSettled bool, err error)) (logMark, error) {
+func (l answerLog) readFrom(mark logMark, visit lineVisitor) (logMark, error) {
 	if mark.Offset < 0 || mark.Offset > l.size || l.markAt(mark.Offset) != mark {
 		mark.Offset = 0
 	}
-	at := mark.Offset
-	lines := bufio.NewReaderSize(io.NewSectionReader(l, at, l.size-at), int(min(l.size-at+1, maxAnswerBytes)))
-	for {
+	if mark.Offset == l.size {
+		return l.markAt(l.size), nil
+	}
+	text, err := l.decode()
+	if text == nil && err == nil {
+		settled, _, err := readLines(io.NewSectionReader(l, mark.Offset, l.size-mark.Offset), mark.Offset, min(l.size-mark.Offset+1, maxAnswerBytes), visit)
+		return l.markAt(settled), err
+	}
+	var settled, end int64
+	if err == nil {
+		settled, end, err = readLines(text, 0, maxAnswerBytes, visit)
+	}
+	if err != nil {
+		return mark, fmt.Errorf("answer log %s: %w", l.Name(), err)
+	} else if settled < end { // Only its end is a position in an encoded log.
+		return l.markAt(0), nil
+	}
+	return l.markAt(l.size), nil
+}
+
+// decode returns the text of a log in gzip or UTF-16, and otherwise nil.
+func (l answerLog) decode() (io.Reader, error) {
+	r := bufio.NewReader(io.NewSectionReader(l, 0, l.size))
+	switch head, _ := r.Peek(2); string(head) {
+	case "\x1f\x8b":
+		return gzip.NewReader(r)
+	case "\xff\xfe", "\xfe\xff":
+		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(r), nil
+	}
+	return nil, nil
+}
+
+// readLines visits the lines of r, which starts at an offset. It returns the offsets of the first line
+// that is not settled, and of the end.
+func readLines(r io.Reader, at, maxLine int64, visit lineVisitor) (settled, end int64, _ error) {
+	lines := bufio.NewReaderSize(r, int(maxLine))
+	for settled = at; ; {
 		line, readErr := lines.ReadSlice('\n')
 		if readErr != nil && readErr != io.EOF && readErr != bufio.ErrBufferFull {
-			return mark, readErr
+			return settled, at, readErr
 		}
-		isSettled, err := visit(bytes.TrimSpace(line), at)
-		if err != nil || readErr == io.EOF {
-			return l.markAt(mark.Offset), err
+		isSettled, err := visit(bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff"))), at)
+		if isSettled && settled == at && readErr != io.EOF {
+			settled += int64(len(line))
 		}
-		if isSettled && mark.Offset == at {
-			mark.Offset += int64(len(line))
+		if at += int64(len(line)); err != nil || readErr == io.EOF {
+			return settled, at, err
 		}
-		at += int64(len(line))
 	}
 }

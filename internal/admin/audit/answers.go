@@ -29,11 +29,11 @@ type AnswerCounts struct {
 // answerAudit is the state of one step's check of kept answers.
 type answerAudit struct {
 	*catalogLoader
-	a     *Auditor
-	r     *Report
-	keys  []string
-	roots map[uint64]merkle.Hash // proven, by size
-	later error                  // about the first line of a later format
+	a       *Auditor
+	r       *Report
+	keys    []string
+	roots   map[uint64]merkle.Hash // proven, by size
+	stopped error                  // about the first line that prevents a verdict
 }
 
 // checkAnswers checks the lines of logs that no earlier step has settled.
@@ -45,8 +45,9 @@ func (a *Auditor) checkAnswers(ctx context.Context, l *catalogLoader, logs answe
 	if err != nil {
 		return err
 	}
-	s := &answerAudit{catalogLoader: l, a: a, r: r, keys: endorsedKeys(a.state.Keys, changes), roots: make(map[uint64]merkle.Hash)}
+	s := &answerAudit{catalogLoader: l, a: a, r: r, keys: allKeys(a.state.Keys, changes), roots: make(map[uint64]merkle.Hash)}
 	marks := make(map[string]logMark)
+	var firstSkipped string
 	for _, log := range logs {
 		id := log.markAt(markBytes).Hash
 		mark, err := log.readFrom(a.state.answers[id], func(line []byte, offset int64) (bool, error) {
@@ -63,25 +64,22 @@ func (a *Auditor) checkAnswers(ctx context.Context, l *catalogLoader, logs answe
 		} else if len(marks) < maxLogMarks {
 			marks[id] = mark
 		}
-	}
-	if n := r.Answers; n.Unreadable+n.Unsigned+n.Lost > 0 {
-		r.skip(fmt.Sprintf("lines of answer logs: %d unreadable, %d not signed by this ledger, %d about lost entries", n.Unreadable, n.Unsigned, n.Lost))
-	}
-	a.state.answers = marks
-	return cmp.Or(a.saveFindings(r), s.later)
-}
-
-// endorsedKeys returns the trusted keys, and the earlier and later ones that they have endorsed.
-func endorsedKeys(trusted trust.Keys, changes []string) []string {
-	keys := append(trusted.Known(), trusted.Follow(sign.InOrder(changes)...).Lineage()...)
-	keys = append(keys, sign.VerifiersOf(trusted.Current)...)
-	for _, text := range slices.Backward(changes) {
-		change, signed, err := sign.ParseChange(text)
-		if err == nil && slices.ContainsFunc(signed, func(k string) bool { return slices.Contains(keys, k) }) {
-			keys = append(keys, sign.VerifiersOf(change.Keys)...)
+		if n := r.Answers; n.Unreadable+n.Unsigned+n.Lost > 0 {
+			firstSkipped = cmp.Or(firstSkipped, log.Name())
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(keys)))
+	if n := r.Answers; firstSkipped != "" {
+		r.skip(fmt.Sprintf("lines of answer logs: %d unreadable, %d not signed by this ledger, %d about lost entries (the first is in %q)",
+			n.Unreadable, n.Unsigned, n.Lost, firstSkipped))
+	}
+	a.state.answers = marks
+	return cmp.Or(a.saveFindings(r), s.stopped)
+}
+
+// allKeys returns the keys that were ever trusted, and those that changes list. The changes need no
+// endorsement, because a further key can only make the ledger answerable for more statements.
+func allKeys(trusted trust.Keys, changes []string) []string {
+	return trust.Keys{Given: append(trusted.Known(), sign.VerifiersOf(trusted.Current)...), Changes: changes}.Known()
 }
 
 // checkLine counts a line. If it is a false answer, checkLine completes and reports f.
@@ -91,12 +89,17 @@ func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) err
 	switch {
 	case len(line) == 0:
 	case errors.Is(err, stateproof.ErrLaterVersion):
-		s.later = cmp.Or(s.later, fmt.Errorf("%s at offset %d: %w", f.File, *f.Offset, err))
+		s.stopped = cmp.Or(s.stopped, fmt.Errorf("%s at offset %d: %w", f.File, *f.Offset, err))
 		counts.Pending++
 	case err != nil:
 		counts.Unreadable++
-	case sign.CheckAnswer(answer.Append(nil), signatures, answer.Checkpoint.Origin, s.keys...) != nil:
-		counts.Unsigned++
+	case !s.isSigned(answer, signatures):
+		if f.File != s.a.opts.Lies {
+			counts.Unsigned++
+			break
+		}
+		s.stopped = cmp.Or(s.stopped, fmt.Errorf("%s has a false answer by a key that the source does not list; add that key with --key", f.File))
+		counts.Pending++
 	default:
 		c := &answerCheck{Statement: answer, entries: s.catalog, indexes: s.a.state.indexes, audited: s.to.Size, lie: &f}
 		count, err := s.checkAnswer(ctx, c)
@@ -107,6 +110,12 @@ func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) err
 		return s.reportLie(f, line)
 	}
 	return nil
+}
+
+// isSigned tries one key at a time, so that an invalid key from the source cannot hide a signature.
+func (s *answerAudit) isSigned(answer *stateproof.Statement, signatures string) bool {
+	text := answer.Append(nil)
+	return slices.ContainsFunc(s.keys, func(key string) bool { return sign.CheckAnswer(text, signatures, answer.Checkpoint.Origin, key) == nil })
 }
 
 // checkAnswer runs c if the audited entries can decide it. It returns the count to increment.
@@ -120,7 +129,6 @@ func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck) (*uint64,
 		return undecided, nil
 	}
 	root, err := s.rootAt(ctx, at.Size)
-	live, isLive := s.source.(liveSource)
 	switch {
 	case err != nil, root != at.Root && !isOwn:
 		return undecided, err
@@ -129,8 +137,6 @@ func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck) (*uint64,
 		return &counts.Checked, nil
 	case isQuery && !s.a.canCheckQueries():
 		return &counts.Pending, nil
-	case isQuery && c.mayUseLaterIndex() && !(isOwn && isLive && live.IsCurrent()):
-		return undecided, nil
 	}
 	if err := s.load(ctx, 0, s.to.Size); err != nil {
 		return undecided, err

@@ -78,7 +78,9 @@ func New(state *State, opts Options) *Auditor {
 	if state != nil {
 		a.state = *state
 	}
-	a.state.Keys = a.state.Keys.WithGiven(opts.Keys)
+	if keys := a.state.Keys.WithGiven(opts.Keys); !keys.Equal(a.state.Keys) {
+		a.state.Keys, a.state.answers = keys, nil // A new key may have signed skipped answers.
+	}
 	a.reported = a.state.findings
 	if opts.All || a.state.NoValues && !opts.NoValues || opts.Confirm && !a.state.isComplete {
 		a.state.restart()

@@ -132,7 +132,7 @@ func StateOf(shared trust.State) (*State, error) {
 	var t progressText
 	if err := trust.DecodeStrictly(shared.Audit, &t); err != nil {
 		if json.Unmarshal(shared.Audit, &t) == nil { // It only has unknown fields.
-			return wrong("audit", fmt.Errorf("%w; upgrade to check this", err))
+			return wrong("audit", fmt.Errorf("%w; %w", err, trust.ErrLaterVersion))
 		}
 		return wrong("audit", err)
 	}

@@ -57,8 +57,6 @@ func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Repo
 type liveSource interface {
 	// LedgerSize returns the least number of entries that the ledger had when Checkpoint was last called.
 	LedgerSize() uint64
-	// IsCurrent reports whether the checkpoint covers everything that was committed by then.
-	IsCurrent() bool
 }
 
 // checkWithCatalog checks extracts, statuses and kept answers. Queries are recomputed from rows, so the

@@ -65,7 +65,11 @@ func (s *Server) KeyChanges(ctx context.Context) ([]string, error) {
 
 // Consistency implements audit.Tree.
 func (s *Server) Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error) {
-	return s.Client.ConsistencyProof(ctx, from, to)
+	root, proof, err := s.Client.ConsistencyProof(ctx, from, to)
+	if client.Refused(err) { // A response that cannot be parsed, such as a proxy's page, says nothing about the ledger.
+		err = &client.ProtocolError{Path: "/v1/proof/consistency", Problem: err.Error()}
+	}
+	return root, proof, err
 }
 
 // Entries implements audit.Feed.

@@ -31,9 +31,20 @@ func load(files vfs.FS, name string) (State, error) {
 	}
 	s, err := Parse(b)
 	if err != nil {
-		return s, fmt.Errorf("state file %s: %w; restore it, or remove it to trust the ledger's current state", name, err)
+		return s, FileError(name, err, "trust the ledger's current state")
 	}
 	return s, nil
+}
+
+// ErrLaterVersion indicates a state that only a later version can read.
+var ErrLaterVersion = errors.New("upgrade to check this")
+
+// FileError explains an unusable state file. Unless it is only too new, the message has the effect of removing it.
+func FileError(name string, err error, removal string) error {
+	if errors.Is(err, ErrLaterVersion) {
+		return fmt.Errorf("state file %s: %w", name, err)
+	}
+	return fmt.Errorf("state file %s: %w; restore it, or remove it to %s", name, err, removal)
 }
 
 // Store atomically and durably replaces a file with data. The caller must hold its lock.

@@ -100,7 +100,10 @@ func parse(b []byte) (State, error) {
 	case auditFormat:
 		t, err = convertAuditFormat([]byte(text))
 	default:
-		err = fmt.Errorf("format %d is unknown to this version, which supports up to %d; upgrade to check this", head.Format, format)
+		err = fmt.Errorf("format %d is unknown to this version, which supports up to %d", head.Format, format)
+		if head.Format > format {
+			err = fmt.Errorf("%w; %w", err, ErrLaterVersion)
+		}
 	}
 	if err != nil {
 		return State{}, err

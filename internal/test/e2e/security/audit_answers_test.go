@@ -3,15 +3,23 @@ package security
 import (
 	"bytes"
 	"cmp"
+	"compress/gzip"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -85,7 +93,7 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 	}
 	last.Checkpoint.Size += 1000
 	testkit.NoError(t, os.WriteFile(log, slices.Concat(lies[:99], signed(last.Statement), last.KeptLine(last.Signatures), lies[:99]), 0o600))
-	run(0, "1 pending", "2 unreadable, 1 not signed", "some kept answers were not checked")
+	run(0, "1 pending", "2 unreadable, 1 not signed", "skipped or pending")
 	testkit.NoError(t, os.WriteFile(log, []byte(`{"format":"scribe-answer-v2"}`), 0o600))
 	run(1, "upgrade to check this")
 
@@ -110,6 +118,49 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 	if body := n.Get("/v1/audits").Body; !bytes.HasPrefix(body, confirmed) || !bytes.Contains(body, []byte("auditor/test")) {
 		t.Errorf("the confirmation %s became %s", confirmed, body)
 	}
+
+	// The lies stay provable to someone who knows only a later key, in each form of a log.
+	keys.MustRun("signing", "rotate", "--overlap", "0s")
+	verifier = strings.TrimSpace(string(n.Get("/checkpoint/key").Body))
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
+	_, err = w.Write(kept)
+	testkit.NoError(t, cmp.Or(err, w.Close()))
+	wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(kept)
+	for _, text := range [][]byte{kept, compressed.Bytes(), wide} {
+		state += "x"
+		testkit.NoError(t, os.WriteFile(log, text, 0o600))
+		run(5, "There may be more")
+	}
+}
+
+// TestAuditOfConcurrentAnswers checks that writes and index changes during a read cause no finding.
+func TestAuditOfConcurrentAnswers(t *testing.T) {
+	t.Parallel()
+	n, log := e2e.Start(t, e2e.Options{}), filepath.Join(t.TempDir(), "answers")
+	n.Put("d/0", `{"tag":"a"}`)
+	c := e2e.VerifyingClient(t, n.URL(""), strings.TrimSpace(string(n.Get("/checkpoint/key").Body)), client.Options{SignedAnswers: true, AnswerLog: log})
+	ctx, stop := context.WithCancel(t.Context())
+	var callers sync.WaitGroup
+	for range 4 {
+		callers.Go(func() {
+			for ctx.Err() == nil { // Calls fail while there is no index, and at the end.
+				_, _ = c.Put(ctx, "d/0", []byte(`{"tag":"a"}`), client.PutOptions{})
+				_, _ = c.Get(ctx, "d/0", client.GetOptions{Version: client.AsOfTime(time.Now().Add(time.Second))})
+				_, _ = c.Put(ctx, "d/1", []byte(`{"tag":"a"}`), client.PutOptions{})
+				for range c.Query(ctx, "by-tag", client.QueryOptions{}) {
+				}
+			}
+		})
+	}
+	for range 6 {
+		n.CLI(0, "index", "add", "by-tag", "--prefix", "d/", "--field", "tag")
+		n.Do("DELETE", "/v1/admin/indexes/by-tag", nil)
+	}
+	stop()
+	callers.Wait()
+	out := n.CLI(0, "audit", "--answers", log)
+	wantText(t, out, "kept answers", "all holds")
 }
 
 func randomQuestion(rnd *rand.Rand, size uint64, micros int64, indexName string) *stateproof.Question {
@@ -138,7 +189,7 @@ func falsify(truth stateproof.Statement) (lies []stateproof.Statement) {
 	isList, isQuery := kind != stateproof.AskKeys, kind == stateproof.AskQuery
 	add(true, func() { s.Checkpoint.Root[0]++ })
 	add(true, func() { s.Size++ })
-	add(truth.Size > 0, func() { s.Size, s.Time = s.Size-1, s.Time+time.Hour.Microseconds() })
+	add(truth.Size > 0, func() { s.Size-- })
 	add(n > 0, func() { s.Leaves[n-1][0]++ })
 	add(n > 0 && !isList, func() { s.Results, s.Leaves = make([]uint64, len(s.Results)), nil })
 	add(n > 1 && isList, func() { s.Results, s.Leaves = s.Results[1:], s.Leaves[1:] })
@@ -150,4 +201,28 @@ func falsify(truth stateproof.Statement) (lies []stateproof.Statement) {
 	add(isQuery, func() { s.Supplement += 2 })
 	add(isQuery && len(truth.Question.Cursor) == 0, func() { s.Uncovered++ })
 	return lies
+}
+
+// TestAuditBehindFaultyProxy checks that a proxy's maintenance page is neither a finding nor a success.
+func TestAuditBehindFaultyProxy(t *testing.T) {
+	t.Parallel()
+	n, dir := e2e.Start(t, e2e.Options{}), t.TempDir()
+	n.Put("a", "")
+	args := []string{"audit", "--state", filepath.Join(dir, "state"), "--cosign", filepath.Join(dir, "key")}
+	n.CLI(0, "audit", "keygen", "test", "--to", args[4])
+	n.CLI(0, args...)
+	for target, status := range map[string]int{"/v1/proof/consistency": 1, "/v1/audits": 1, "keys_only": 0} {
+		n.Put("a", "")
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.Contains(r.RequestURI, target) {
+				fmt.Fprint(w, "<h1>Maintenance</h1>")
+				return
+			}
+			httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.Addr}).ServeHTTP(w, r)
+		}))
+		if code, out, stderr := e2e.Run(t, nil, "scribe", append(args, "--endpoint", proxy.URL)...); code != status || strings.Contains(out, "all holds") {
+			t.Errorf("%s: exit %d, want %d\n%s%s", target, code, status, out, stderr)
+		}
+		proxy.Close()
+	}
 }
