@@ -183,7 +183,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	c.versions, c.ranges, c.writes = keyProver{c: c}, rangeProver{c}, writeChecker{c}
 	c.access.c, c.answers.c, c.states.c = c, c, c
 	for _, s := range []*writeSharer{&c.sharing.writes, &c.sharing.batches, &c.sharing.proven} {
-		s.isTentative, s.gathers = writeResult.isRejection, s != &c.sharing.writes
+		s.isTentative, s.gathers, s.isSerial = writeResult.isRejection, s != &c.sharing.writes, s == &c.sharing.proven
 	}
 	c.opts.NoSharing = opts.NoSharing || hasCallHeader(opts.Header)
 	c.needsSignature = c.verifiesReads

@@ -63,6 +63,8 @@ type sharer[In, Out any] struct {
 	// gathers makes calls share a request even while few are in flight, if the last one was shared.
 	// It suits calls that arrive in bursts, whose first calls would otherwise delay all others.
 	gathers bool
+	// isSerial allows only one request at a time during a burst. It suits requests that each cost a signed checkpoint.
+	isSerial bool
 
 	usual atomic.Int64 // the smoothed duration of successful requests
 
@@ -163,7 +165,7 @@ func (s *sharer[In, Out]) patience(r *sharedRequest[In, Out]) time.Duration {
 func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sharedSender[In, Out]) (*sharedRequest[In, Out], int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.inFlight < maxUnsharedRequests && s.next == nil && !s.isBursty || ctx.Err() != nil {
+	if s.hasRoom() && s.next == nil && !s.isBursty || ctx.Err() != nil {
 		s.inFlight++
 		return nil, 0
 	}
@@ -173,7 +175,7 @@ func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sha
 		s.next = &sharedRequest[In, Out]{deadline: deadline, cancel: cancel,
 			start: make(chan struct{}), alone: make(chan struct{}), overdue: make(chan struct{}), done: make(chan struct{})}
 		wait := min(max(2*time.Duration(s.usual.Load()), minShareWait), maxShareWait)
-		if s.inFlight < maxUnsharedRequests {
+		if s.hasRoom() {
 			wait = gatherWait
 		}
 		go s.run(shared, s.next, wait, send)
@@ -190,6 +192,11 @@ func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sha
 		s.startNext()
 	}
 	return r, len(r.calls) - 1
+}
+
+// hasRoom reports whether another request may start. The caller must hold mu.
+func (s *sharer[In, Out]) hasRoom() bool {
+	return s.inFlight == 0 || s.inFlight < maxUnsharedRequests && !(s.isSerial && s.isBursty)
 }
 
 // startNext lets the next request start. The caller must hold mu.
@@ -238,7 +245,7 @@ func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], wa
 func (s *sharer[In, Out]) finish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.inFlight--; s.next != nil && s.inFlight < maxUnsharedRequests {
+	if s.inFlight--; s.next != nil && s.hasRoom() {
 		s.startNext()
 	}
 }
