@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
@@ -93,16 +94,19 @@ func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) err
 		counts.Pending++
 	case err != nil:
 		counts.Unreadable++
-	case !s.isSigned(answer, signatures):
-		if f.File != s.a.opts.Lies {
-			counts.Unsigned++
-			break
-		}
-		s.stopped = cmp.Or(s.stopped, fmt.Errorf("%s has a false answer by a key that the source does not list; add that key with --key", f.File))
-		counts.Pending++
 	default:
+		isSigned, unknownKey := s.checkSigner(answer, signatures)
+		if !isSigned && unknownKey == "" {
+			counts.Unsigned++
+			return nil
+		}
 		c := &answerCheck{Statement: answer, entries: s.catalog, indexes: s.a.state.indexes, audited: s.to.Size, lie: &f}
-		count, err := s.checkAnswer(ctx, c)
+		count, err := s.checkAnswer(ctx, c, isSigned)
+		if err == nil && f.Problem != "" && !isSigned {
+			s.stopped = cmp.Or(s.stopped, fmt.Errorf("%s at offset %d: %s, but its key %.100q is unknown; if that was a key of the ledger, add it with --key, "+
+				"and otherwise remove the line", f.File, *f.Offset, f.Problem, unknownKey))
+			count, f.Problem = &counts.Pending, ""
+		}
 		if *count++; err != nil || f.Problem == "" {
 			return err
 		}
@@ -112,18 +116,34 @@ func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) err
 	return nil
 }
 
-// isSigned tries one key at a time, so that an invalid key from the source cannot hide a signature.
-func (s *answerAudit) isSigned(answer *stateproof.Statement, signatures string) bool {
+// checkSigner reports whether a known key has signed an answer. Otherwise it returns the ID of an unknown signer, if
+// any. That can be the ledger's first key, which no change lists, so such an answer must be true as well.
+func (s *answerAudit) checkSigner(answer *stateproof.Statement, signatures string) (isSigned bool, unknownKey string) {
 	text := answer.Append(nil)
-	return slices.ContainsFunc(s.keys, func(key string) bool { return sign.CheckAnswer(text, signatures, answer.Checkpoint.Origin, key) == nil })
+	for _, key := range s.keys { // one at a time, so that an invalid key from the source cannot hide a signature
+		if sign.CheckAnswer(text, signatures, answer.Checkpoint.Origin, key) == nil {
+			return true, ""
+		}
+	}
+	checkpoint, _ := answer.Checkpoint.Text() // An invalid one has no signers.
+	ids, _ := trust.Signers(checkpoint + "\n" + signatures)
+	trusted := allKeys(s.a.state.Keys, nil)
+	for _, id := range ids {
+		if !slices.ContainsFunc(trusted, func(key string) bool { return strings.HasPrefix(key, id+"+") }) {
+			return false, id
+		}
+	}
+	return false, ""
 }
 
 // checkAnswer runs c if the audited entries can decide it. It returns the count to increment.
-func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck) (*uint64, error) {
+func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned bool) (*uint64, error) {
 	counts, at, isQuery := &s.r.Answers, c.Checkpoint, c.Question.Kind == stateproof.AskQuery
 	isOwn, undecided := at.Origin == s.to.Origin, &counts.Lost
 	if isOwn || sign.Descends(s.to.Origin, at.Origin) {
 		undecided = &counts.Pending
+	} else if !isSigned {
+		undecided = &counts.Unsigned
 	}
 	if at.Size > s.to.Size {
 		return undecided, nil
@@ -132,6 +152,8 @@ func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck) (*uint64,
 	switch {
 	case err != nil, root != at.Root && !isOwn:
 		return undecided, err
+	case root != at.Root && !isSigned:
+		return &counts.Unsigned, nil
 	case root != at.Root:
 		c.reject("has a checkpoint of %d entries with root %s, but the audited history has root %s", at.Size, at.Root, root)
 		return &counts.Checked, nil

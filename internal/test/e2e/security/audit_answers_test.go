@@ -119,17 +119,19 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 		t.Errorf("the confirmation %s became %s", confirmed, body)
 	}
 
-	// The lies stay provable to someone who knows only a later key, in each form of a log.
+	// Someone who knows only a later key gets no verdict until the earlier one is added, for each form of a log.
 	keys.MustRun("signing", "rotate", "--overlap", "0s")
-	verifier = strings.TrimSpace(string(n.Get("/checkpoint/key").Body))
+	earlier, later := verifier, strings.TrimSpace(string(n.Get("/checkpoint/key").Body))
 	var compressed bytes.Buffer
 	w := gzip.NewWriter(&compressed)
 	_, err = w.Write(kept)
 	testkit.NoError(t, cmp.Or(err, w.Close()))
 	wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(kept)
 	for _, text := range [][]byte{kept, compressed.Bytes(), wide} {
-		state += "x"
+		state, verifier = state+"x", later
 		testkit.NoError(t, os.WriteFile(log, text, 0o600))
+		run(1, "add it with --key")
+		verifier = earlier
 		run(5, "There may be more")
 	}
 }
