@@ -256,7 +256,7 @@ def test_vector(kind: str, vector: Fields) -> None:
     arguments = vector["proof"], vector["keys"], vector["request"]
     if vector.get("reject"):
         kind_of_error: type[Exception] = scribe.VerificationError
-        if vector.get("too_old") or vector["name"].endswith(("version of the format", "format 3")):
+        if vector.get("too_old") or vector["name"].endswith("format 3"):
             kind_of_error = scribe.ClientTooOldError
         elif vector.get("inconclusive"):
             kind_of_error = scribe.InconclusiveError
