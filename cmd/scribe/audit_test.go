@@ -115,6 +115,19 @@ func TestAuditKey(t *testing.T) {
 	}
 }
 
+func TestAuditRejectsWitnessKey(t *testing.T) {
+	l, c := newAuditCLI(t)
+	t.Chdir(t.TempDir())
+	key := strings.TrimSpace(c.mustRun("audit", "keygen", "test", "--to", "private"))
+	if err := os.WriteFile("policy", []byte("witness own "+key+"\nquorum own\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, _, stderr := c.run("audit", "--state", "state", "--cosign", "private", "--policy", "policy", "--key", l.key.Verifier())
+	if code != exitUsage || !strings.Contains(stderr, "is a witness's") {
+		t.Errorf("exit %d, %q", code, stderr)
+	}
+}
+
 func TestAuditUsage(t *testing.T) {
 	_, c := newAuditCLI(t)
 	for _, args := range [][]string{

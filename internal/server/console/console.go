@@ -57,7 +57,7 @@ var files = sync.OnceValue(func() map[string]*file {
 func newFile(name string, body []byte) *file {
 	var gzipped bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&gzipped, gzip.BestCompression) // The level is valid.
-	_, _ = w.Write(body) // writing to a buffer cannot fail
+	_, _ = w.Write(body)                                        // writing to a buffer cannot fail
 	_ = w.Close()
 	return &file{
 		contentType: contentTypes[path.Ext(name)],
