@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,6 +74,9 @@ const (
 	MinPeriod = time.Second
 	MaxPeriod = 3 * time.Second
 )
+
+// FormerRetention is how long a former owner's objects are kept after a takeover.
+const FormerRetention = 7 * 24 * time.Hour
 
 // RetryPause is how long a check that has failed stays current.
 const RetryPause = 250 * time.Millisecond
@@ -186,6 +190,16 @@ func (k *Keeper) CheckDelete(ctx context.Context) error {
 func (k *Keeper) Keeps(written time.Time) bool {
 	s := k.State()
 	return s.Err != nil || s.Record.keeps(written)
+}
+
+// KeptUntil returns the time until which an object is kept for a former owner, or the zero time if it
+// is not. written is the object's time by the store's clock; the zero time stands for the oldest object.
+func (k *Keeper) KeptUntil(written time.Time) time.Time {
+	s := k.State()
+	if !s.Record.keeps(written) {
+		return time.Time{}
+	}
+	return cmp.Or(s.Record.Since, s.at).Add(FormerRetention)
 }
 
 // HeldSession returns the session with which this cluster last held the store, or 0.
