@@ -101,26 +101,6 @@ func (n *Node) admitKeyStore(ctx context.Context) (hasFormer bool, err error) {
 	return isRestored && n.owners.isFirstStart.Load(), n.subjects.CheckMaster(ctx)
 }
 
-// checkKeyWrite implements subject.Options.CheckWrite.
-func (s *storeOwners) checkKeyWrite(ctx context.Context) error {
-	if s.keys == nil {
-		return nil
-	}
-	if last := s.keys.State(); last.Err == nil && last.Record.Cluster == "" {
-		// A new leader must write the record first, or it would take this key for a former owner's.
-		return ownership.Await(ctx, s.keys.Check)
-	}
-	return ownership.Await(ctx, s.keys.CheckRecent)
-}
-
-// checkKeyDestroy implements subject.Options.CheckDestroy.
-func (s *storeOwners) checkKeyDestroy(ctx context.Context) error {
-	if s.keys == nil {
-		return nil
-	}
-	return ownership.Await(ctx, s.keys.CheckDelete)
-}
-
 // OwnStep checks the owner record of each store for which a check is due. On the leader, that also
 // acquires or renews the record.
 func (n *Node) OwnStep() (worked bool, err error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -29,6 +30,26 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 		CheckLoss: func(ctx context.Context, isWholeStore bool) error { return n.checkLoss(ctx, checker, isWholeStore) },
 		Index:     subject.IndexOptions{History: subjectLedger{n}, FS: n.opts.FS, Dir: path.Join(n.opts.Dir, "cache")}})
 	checker.keys, lo.OnSubjectChange = n.subjects, n.subjects.Forget
+}
+
+// checkKeyWrite implements subject.Options.CheckWrite.
+func (s *storeOwners) checkKeyWrite(ctx context.Context) error {
+	if s.keys == nil {
+		return nil
+	}
+	if last := s.keys.State(); last.Err == nil && last.Record.Cluster == "" {
+		// A new leader must write the record first, or it would take this key for a former owner's.
+		return ownership.Await(ctx, s.keys.Check)
+	}
+	return ownership.Await(ctx, s.keys.CheckRecent)
+}
+
+// checkKeyDestroy implements subject.Options.CheckDestroy.
+func (s *storeOwners) checkKeyDestroy(ctx context.Context) error {
+	if s.keys == nil {
+		return nil
+	}
+	return ownership.Await(ctx, s.keys.CheckDelete)
 }
 
 // checkLoss implements subject.Options.CheckLoss. One member's wrong settings must not make the
