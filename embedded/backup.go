@@ -101,10 +101,8 @@ func Restore(ctx context.Context, source, dir string, opts RestoreOptions) (info
 		return info, err
 	}
 	info = BackupInfo{Entries: r.Checkpoint.Size, Root: r.Checkpoint.Root.String(), SubjectKeys: r.Keys.Keys}
-	for _, problem := range []string{r.Keys.Problem(), r.Warning} {
-		if problem != "" {
-			info.Warnings = append(info.Warnings, problem)
-		}
+	if problem := r.Keys.Problem(); problem != "" {
+		info.Warnings = []string{problem}
 	}
 	return info, nil
 }

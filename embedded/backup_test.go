@@ -13,7 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/fsck"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -213,65 +212,25 @@ func TestBackupChangesOwner(t *testing.T) {
 	s.restore("ada", "bob", "zoe")
 }
 
-// A copy has the cluster id of its original, and may extend its history.
-func TestCopyRemovesNothingFromBackup(t *testing.T) {
+// A copy has the cluster id of its original, so only its history can disqualify it.
+func TestOnlyACurrentCopyContinuesTheBackup(t *testing.T) {
 	s := newBackupSite(t)
 	s.write("ada", "bob")
 	s.backUp(BackupOptions{})
 	testkit.NoError(t, s.Close())
-	staging := &backupSite{t: t, dir: t.TempDir(), dest: s.dest}
-	testkit.NoError(t, os.CopyFS(staging.dir, os.DirFS(s.dir)))
-	testkit.NoError(t, os.Chmod(filepath.Join(staging.dir, "signing-key"), 0o600))
-	staging.Client = mustOpen(t, staging.dir, WithMasterKeyFile(s.master))
-	staging.write("eve")
-	staging.wantBackupError(BackupOptions{}, "may be a copy of its disks")
-	staging.erase("ada")
-	staging.wantBackupError(BackupOptions{}, "may be a copy of its disks")
-	s.restore("ada", "bob")
+	moved := &backupSite{t: t, dir: t.TempDir(), dest: s.dest}
+	testkit.NoError(t, os.CopyFS(moved.dir, os.DirFS(s.dir)))
+	testkit.NoError(t, os.Chmod(filepath.Join(moved.dir, "signing-key"), 0o600))
+	moved.Client = mustOpen(t, moved.dir, WithMasterKeyFile(s.master))
+	moved.write("eve")
+	moved.erase("ada")
+	moved.backUp(BackupOptions{})
+	s.wantKeyFiles(s.keysDir(), 2)
 
 	s.Client = mustOpen(t, s.dir, WithMasterKeyFile(s.master))
 	s.erase("bob")
-	s.backUp(BackupOptions{})
-	s.wantKeyFiles(s.keysDir(), 1)
-}
-
-// An image that even has the network adapters of its original differs only in the boot id, as after a reboot.
-func TestImageRemovesNothingFromBackup(t *testing.T) {
-	s := newBackupSite(t)
-	s.write("ada", "bob")
-	proven := s.backUp(BackupOptions{})
-	store, err := openFolder(t.Context(), s.dest, false)
-	testkit.NoError(t, err)
-	was, err := ownership.Read(t.Context(), store)
-	testkit.NoError(t, err)
-	next := was
-	next.Marks = []ownership.Mark{"of another boot"}
-	_, err = ownership.Write(t.Context(), store, was, next)
-	testkit.NoError(t, err)
-
-	s.write("eve")
-	s.backUp(BackupOptions{})
-	s.wantBackupError(BackupOptions{SubjectKeysDir: t.TempDir()}, "may not move its subject keys")
-	s.erase("ada")
-	s.wantBackupError(BackupOptions{}, "may not add an erasure")
-	s.wantBackupError(BackupOptions{NoSubjectKeys: true}, "may not add an erasure")
-	s.restore("ada", "bob", "eve")
-
-	warnings := func() string {
-		info, err := Restore(t.Context(), s.dest, t.TempDir(), RestoreOptions{})
-		testkit.NoError(t, err)
-		return strings.Join(info.Warnings, "\n")
-	}
-	if got, want := warnings(), fmt.Sprintf("from seq %d on", proven.Entries); !strings.Contains(got, want) {
-		t.Errorf("the restore of an unproven cluster's entries warns %q, want %q", got, want)
-	}
-	s.backUp(BackupOptions{TakeOver: true})
-	if got := warnings(); got != "" {
-		t.Errorf("the restore after a takeover warns %q", got)
-	}
-	s.erase("bob")
-	s.backUp(BackupOptions{})
-	s.wantKeyFiles(s.keysDir(), 1)
+	s.wantBackupError(BackupOptions{}, "TakeOver")
+	s.restore("bob", "eve")
 }
 
 // A backup proves all its writes even if others are in flight, and its segments can be extended.

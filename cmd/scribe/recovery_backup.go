@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -110,8 +111,9 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 		CopiedBytes int64             `json:"copied_bytes"`
 		PrunedBytes int64             `json:"pruned_bytes"`
 		SubjectKeys *backup.KeyResult `json:"subject_keys,omitempty"`
+		KeptUntil   time.Time         `json:"kept_until,omitzero"`
 	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes, PrunedBytes: r.PrunedBytes,
-		SubjectKeys: r.Keys}
+		SubjectKeys: r.Keys, KeptUntil: r.KeptUntil}
 	if !out.Signed {
 		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed; see signing.problem in /health")
 	}
@@ -194,9 +196,6 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 		Dir         string `json:"dir"`
 		SubjectKeys int    `json:"subject_keys,omitempty"`
 	}{backupOf(store, from.Published), opts.Dir, from.Keys.Keys}
-	if from.Warning != "" {
-		fmt.Fprintf(rc.env.stderr, "scribe: restore: %s\n", from.Warning)
-	}
 	var lost error
 	if problem := from.Keys.Problem(); from.Keys.Lost > 0 {
 		lost = &statusError{exitCorrupt, "the ledger is restored, but " + problem}

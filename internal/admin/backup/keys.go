@@ -47,7 +47,6 @@ type keyBackup struct {
 	was, next keybackup.Record
 	copy      *subject.Copy // nil if the keys are declined, or after openErr
 	openErr   error         // matters only if the ledger has subjects
-	isProven  bool          // see claim
 	result    KeyResult
 }
 
@@ -142,9 +141,6 @@ func (k *keyBackup) add(ctx context.Context, objects iter.Seq2[subject.Object, e
 		return err
 	}
 	for o, err := range objects {
-		if err == nil && !k.isProven {
-			err = k.rejectRemoval(ctx, o)
-		}
 		if err == nil && len(batch) == keysPerBatch {
 			err = flush()
 		}
@@ -154,23 +150,6 @@ func (k *keyBackup) add(ctx context.Context, objects iter.Seq2[subject.Object, e
 		batch = append(batch, o)
 	}
 	return flush()
-}
-
-// rejectRemoval returns an error if o would make a key or a keyring of the backup obsolete.
-func (k *keyBackup) rejectRemoval(ctx context.Context, o subject.Object) error {
-	supersedes, err := k.copy.IsSupersededBy(ctx, o)
-	switch {
-	case err != nil || !supersedes:
-		return err
-	case o.IsKeyring():
-		return k.unprovenError("replace its keyring")
-	}
-	return k.unprovenError("remove erased subject keys from it")
-}
-
-func (k *keyBackup) unprovenError(action string) error {
-	return &HistoryError{fmt.Errorf("%s cannot tell this cluster from a copy of its owner, as happens after a reboot, a failover or a downgrade, "+
-		"so this backup may not %s", k.backup.Name(), action)}
 }
 
 // readKeys yields the objects in the keys files of a snapshot.

@@ -1,11 +1,9 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,12 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
-)
-
-// These limits keep an owner record small.
-const (
-	maxMembers = 32
-	maxMarks   = 64 // also of the homes
 )
 
 // A HistoryError reports a problem that Options.TakeOver overrides.
@@ -72,17 +64,7 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 			return err
 		}
 	}
-	// A new place for the keys has no record, so only the backup's own one proves anything.
-	if t.keys.isProven = claims[0].isProven; !t.keys.isProven {
-		claims[0].next.UnprovenFrom = cmp.Or(claims[0].was.UnprovenFrom, t.publishedSize())
-	}
-	if !t.keys.isProven && from.Erased > t.publishedSize() { // a restore would carry it out, even if the keys are declined
-		return t.keys.unprovenError("add an erasure")
-	}
 	if hasKeys {
-		if was := &t.keys.was; !t.keys.isProven && was.Format != 0 && was.Place != t.keys.next.Place {
-			return t.keys.unprovenError("move its subject keys")
-		}
 		if err := t.keys.checkDeletion(ctx); err != nil {
 			return err
 		}
@@ -100,7 +82,6 @@ type claim struct {
 	store      objstore.Store
 	was, next  ownership.Record
 	isInferred bool // the store has no record, and was describes the cluster of its publication
-	isProven   bool // the cluster is no copy of the owner, so it may remove keys
 }
 
 // readClaim returns an error if store has another use than a backup's.
@@ -177,13 +158,6 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 	if isOther {
 		c.next.Previous = was.Cluster
 	}
-	c.isProven = takeOver || len(was.Marks) == 0 || haveCommonMark(from.Marks, was.Marks)
-	archive := fmt.Sprintf("%.300s", from.Archive)
-	c.recordMember(from, archive, isOther || takeOver, takeOver)
-	formerArchive, hadArchive := was.Archives[from.NodeID]
-	if others := slices.Sorted(maps.Values(was.Archives)); !hadArchive && !c.isProven && len(others) > 0 && !slices.Contains(others, archive) {
-		formerArchive, hadArchive = others[0], true
-	}
 	switch {
 	case was.Cluster != "" && was.Ledger != from.LedgerID:
 		return fmt.Errorf("%s is the backup location of ledger %.64s, and not of ledger %.64s; use another location", name, was.Ledger, from.LedgerID)
@@ -193,68 +167,13 @@ func (c *claim) decide(from *sourceInfo, takeOver bool) error {
 		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this is cluster %.64s", name, was.Cluster, from.Cluster)}
 	case isOther && from.NotOwner != "", from.IsReader && !was.IsReader: // a reader may have a backup of its own
 		return &HistoryError{fmt.Errorf("%s belongs to cluster %.64s, and this cluster is not the only owner of its stores: %.500s", name, was.Cluster, from.NotOwner)}
-	case !isOther && hadArchive && formerArchive != archive:
-		return &HistoryError{fmt.Errorf("%s belongs to a cluster with the archive %s, so this one may be a copy of its disks", name, formerArchive)}
-	case !isOther && !c.isProven && c.isElsewhere(from):
-		return &HistoryError{fmt.Errorf("%s belongs to a cluster on another machine or in another directory, so this one may be a copy of its disks%.500s",
-			name, strings.TrimSuffix("; "+from.NotOwner, "; "))}
-	case was.KeepsFormer && !slices.Contains(from.Replaced, was.Previous): // only earlier versions set it
-		return &HistoryError{fmt.Errorf("%s was taken from cluster %.64s without an operator's command", name, was.Previous)}
 	}
 	return nil
 }
 
-// isElsewhere reports whether the cluster of from runs in none of the owner's places. Earlier versions
-// record and report only the place of the member that takes the backup.
-func (c *claim) isElsewhere(from *sourceInfo) bool {
-	if len(c.was.Homes) > 0 && len(from.Homes) > 0 {
-		return !haveCommonMark(from.Homes, c.was.Homes)
-	}
-	former := c.was.Places[from.NodeID]
-	return former != "" && from.Place != "" && former != from.Place
-}
-
-func haveCommonMark(a, b []ownership.Mark) bool {
-	return slices.ContainsFunc(a, func(m ownership.Mark) bool { return slices.Contains(b, m) })
-}
-
-// withMarks returns the newest maxMarks of marks followed by added.
-func withMarks(marks, added []ownership.Mark) []ownership.Mark {
-	marks = slices.DeleteFunc(slices.Clone(marks), func(m ownership.Mark) bool { return slices.Contains(added, m) })
-	marks = append(marks, added...)
-	return marks[max(0, len(marks)-maxMarks):]
-}
-
-// recordMember adds to the next record what later backups are compared with.
-func (c *claim) recordMember(from *sourceInfo, archive string, forgetMembers, forgetMarks bool) {
-	was, next := &c.was, &c.next
-	next.Archives, next.Places = map[uint64]string{}, map[uint64]ownership.Mark{}
-	if !forgetMembers && max(len(was.Archives), len(was.Places)) < maxMembers {
-		maps.Copy(next.Archives, was.Archives)
-		maps.Copy(next.Places, was.Places)
-	}
-	if from.IsArchiveShared {
-		next.Archives[from.NodeID] = archive
-	}
-	if from.Place != "" {
-		next.Places[from.NodeID] = from.Place
-	}
-	if !forgetMembers {
-		next.Homes = was.Homes
-	}
-	if next.Homes = withMarks(next.Homes, from.Homes); !forgetMarks {
-		next.Marks = was.Marks
-	}
-	if c.isProven {
-		next.Marks = withMarks(next.Marks, from.Marks)
-	}
-}
-
 // write stores the record if it has changed.
 func (c *claim) write(ctx context.Context) error {
-	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.KeepsFormer == c.next.KeepsFormer && c.was.IsReader == c.next.IsReader &&
-		maps.Equal(c.was.Archives, c.next.Archives) && maps.Equal(c.was.Places, c.next.Places) &&
-		slices.Equal(c.was.Marks, c.next.Marks) && slices.Equal(c.was.Homes, c.next.Homes) && c.was.UnprovenFrom == c.next.UnprovenFrom {
+	if !c.isInferred && c.was.Cluster == c.next.Cluster && c.was.IsReader == c.next.IsReader {
 		return nil
 	}
 	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {

@@ -13,7 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -40,8 +39,7 @@ type RestoreOptions struct {
 // Restored describes a completed restore.
 type Restored struct {
 	*archive.Published
-	Keys    keybackup.Staged
-	Warning string // about the origin of the entries; usually empty
+	Keys keybackup.Staged
 }
 
 // Restore creates the data directory of a single-node cluster from an archive's latest publication.
@@ -60,7 +58,6 @@ func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (*R
 	if err != nil {
 		return nil, err
 	}
-	r.Warning = ownership.DescribeUnproven(ctx, store, p.State.TreeSize)
 	assignObjects(p.State, nil)
 	// The node is never stepped, so it signs nothing. Its first real start determines the ledger's
 	// signing key.

@@ -92,14 +92,15 @@ func (s *Snapshot) keyObjects(ctx context.Context, r client.BackupRequest) iter.
 				return
 			}
 		}
-		if err := eachErasure(s.ledger, func(_ uint64, o subject.Object) bool { return has.Contains(o.Name) || yield(o, nil) }); err != nil {
+		if err := eachTombstone(s.ledger, func(o subject.Object) bool { return has.Contains(o.Name) || yield(o, nil) }); err != nil {
 			yield(subject.Object{}, err)
 		}
 	}
 }
 
-// eachErasure passes the seq of each erased subject's status, and its tombstone, to yield.
-func eachErasure(l *ledger.Ledger, yield func(uint64, subject.Object) bool) error {
+// eachTombstone passes a tombstone for each completed erasure to yield. The keys of a pending one stay
+// in the backup, as they do in the key store: a former owner may need them.
+func eachTombstone(l *ledger.Ledger, yield func(subject.Object) bool) error {
 	statuses, err := l.Scan(ledger.ScanOptions{Prefix: []byte(system.StatusPrefix), AsOf: l.NextSeq() - 1})
 	if err != nil {
 		return err
@@ -111,7 +112,7 @@ func eachErasure(l *ledger.Ledger, yield func(uint64, subject.Object) bool) erro
 			continue // erasure.StoreKey
 		}
 		status, err := erasure.ParseStatus(statuses.Entry().Value)
-		if err != nil || status.Erased > 0 && !yield(statuses.Entry().Seq, subject.Tombstone(id, status.Erased)) {
+		if err != nil || status.Destroyed > 0 && !yield(subject.Tombstone(id, status.Destroyed)) {
 			return err
 		}
 	}

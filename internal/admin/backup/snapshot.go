@@ -4,17 +4,19 @@ import (
 	"archive/tar"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -42,19 +44,14 @@ type sourceInfo struct {
 	// Archive and KeyStore are the names of the node's stores.
 	Archive  string `json:"archive,omitempty"`
 	KeyStore string `json:"key_store,omitempty"`
-	// The next seven fields are as in node.Stores.
-	NodeID          uint64           `json:"node_id,omitempty"`
-	IsArchiveShared bool             `json:"archive_shared,omitempty"`
-	NotOwner        string           `json:"not_owner,omitempty"`
-	IsReader        bool             `json:"may_be_copy,omitempty"`
-	Place           ownership.Mark   `json:"place,omitempty"`
-	Marks           []ownership.Mark `json:"marks,omitempty"`
-	Homes           []ownership.Mark `json:"homes,omitempty"`
+	// The next three fields are as in node.Stores.
+	NotOwner  string    `json:"not_owner,omitempty"`
+	IsReader  bool      `json:"may_be_copy,omitempty"`
+	KeptUntil time.Time `json:"kept_until,omitzero"`
+	Marks     []string  `json:"marks,omitempty"` // see marksOf
 	// Replaced lists the clusters that Cluster has succeeded by failovers.
 	Replaced []string `json:"replaced,omitempty"`
-	// Erased is the size of the ledger after the newest change of an erased subject, or 0.
-	Erased  uint64 `json:"erased,omitempty"`
-	HasKeys bool   `json:"has_keys,omitempty"` // the snapshot has the subject keys
+	HasKeys  bool     `json:"has_keys,omitempty"` // the snapshot has the subject keys
 }
 
 // Open seals pending client writes and returns a snapshot of everything the node had applied. It
@@ -68,16 +65,9 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(), canSplit: n.FeatureLevel() >= identity.LevelStores}
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
-		IsReader: stores.IsReader, NodeID: stores.NodeID, IsArchiveShared: stores.IsArchiveShared,
-		Place: stores.Place, Marks: stores.Marks, Homes: stores.Homes, Replaced: n.ReplacedClusters()}
+		IsReader: stores.IsReader, KeptUntil: stores.KeptUntil, Marks: marksOf(stores), Replaced: n.ReplacedClusters()}
 	if s.state.TreeSize > 0 {
 		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
-	}
-	if err == nil && keybackup.HasSubjects(s.state) {
-		err = eachErasure(s.ledger, func(seq uint64, _ subject.Object) bool {
-			s.info.Erased = max(s.info.Erased, seq+1)
-			return true
-		})
 	}
 	if err == nil {
 		s.state, err = tier.WithKeyChanges(s.ledger, s.state)
@@ -87,6 +77,16 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// marksOf returns the digest of the cluster's shared store. The scribe backup of release 835182a
+// removes erased keys only if it has recorded that digest, or none.
+func marksOf(s node.Stores) []string {
+	if s.Shared == "" || s.IsReader {
+		return nil
+	}
+	sum := sha256.Sum256([]byte("store\n" + s.Shared + "\n"))
+	return []string{hex.EncodeToString(sum[:12])}
 }
 
 // Close releases the segment files.

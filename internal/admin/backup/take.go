@@ -56,6 +56,8 @@ type Result struct {
 	Bytes              int64 // their total size
 	PrunedBytes        int64
 	Keys               *KeyResult // nil if the ledger has no subjects
+	// KeptUntil is the end of the wait in which the backup keeps a former owner's data, or zero.
+	KeptUntil time.Time
 }
 
 // backupRun is the state of one call to Take.
@@ -128,6 +130,11 @@ func (t *backupRun) removeObsolete(ctx context.Context) error {
 			return err
 		}
 	}
+	if until := t.result.KeptUntil; !until.IsZero() {
+		t.Warn(fmt.Sprintf("until %s, older segments and subject keys are kept for the former owner of this cluster's stores; "+
+			"the first backup after that removes the erased keys and prunes", until.UTC().Format(time.RFC3339)))
+		return nil
+	}
 	if t.PruneAfter <= 0 {
 		return nil
 	}
@@ -167,6 +174,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	t.result.KeptUntil = from.KeptUntil
 	hasKeys := keybackup.HasSubjects(p.State) && !t.keys.Decline
 	if err := t.checkRewind(ctx, p); err != nil {
 		return err

@@ -9,7 +9,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -76,9 +75,6 @@ func (p *Process) stageKeys(opts *node.Options) error {
 		}
 		if problem := staged.Problem(); problem != "" {
 			p.opts.Logger.Warn(problem)
-		}
-		if warning := ownership.DescribeUnproven(ctx, opts.Tier.Store, opts.Restore.State.TreeSize); warning != "" {
-			p.opts.Logger.Warn(warning)
 		}
 		return err
 	})

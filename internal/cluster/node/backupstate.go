@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -21,6 +20,8 @@ const (
 	// capturesPerSeal attempts.
 	maxCaptures     = 24
 	capturesPerSeal = 4
+	// ownerCheckTimeout limits how long a store that hangs delays a backup.
+	ownerCheckTimeout = 2 * time.Second
 )
 
 // HoldForBackup returns a state with every put and delete that this node has applied. The caller
@@ -77,16 +78,13 @@ func (n *Node) captureState(ctx context.Context) (*ledger.Held, error) {
 // Stores names a node's stores, so that a backup is not written into one of them.
 type Stores struct {
 	Archive, KeyStore string // empty if the node has none
-	NodeID            uint64
-	IsArchiveShared   bool // the archive is outside the data directory
-	// NotOwner is the reason why this cluster is not proven to be their only owner, or "". IsReader
+	Shared            string // the key store if it is outside the data directory, or else such an archive
+	// NotOwner is the reason why this cluster is not known to be their owner, or "". IsReader
 	// indicates that one of them has another owner, which may be a copy of this cluster.
 	NotOwner string
 	IsReader bool
-	// Place, Marks and Homes tell this cluster from its copies. See ownership.Host. Marks and Homes
-	// include those of every member that responds.
-	Place        ownership.Mark
-	Marks, Homes []ownership.Mark
+	// KeptUntil is the time until which one of them keeps a former owner's objects, or zero.
+	KeptUntil time.Time
 }
 
 // DescribeStores returns the node's stores. It waits while their owner is undecided.
@@ -94,27 +92,25 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 	if t := n.opts.Tier; t != nil && !t.Backup {
 		s.Archive = t.Store.Name()
 	}
-	s.NodeID, s.IsArchiveShared = n.opts.NodeID, n.owners.archive != nil
 	if k := n.opts.KeyStore; k != nil {
 		s.KeyStore = k.Objects.Name()
 	}
+	if k := cmp.Or(n.owners.keys, n.owners.archive); k != nil {
+		s.Shared = k.StoreName()
+	}
 	for _, k := range n.owners.all {
-		if err := ownership.Await(ctx, k.Check); err != nil {
-			owner := k.State().Record.Cluster
-			s.NotOwner = err.Error()
-			s.IsReader = s.IsReader || owner != "" && (owner != n.ClusterID() || errors.As(err, new(*ownership.Error)))
-		} else if k.State().Record.KeepsFormer && s.NotOwner == "" { // as after a void failover
-			s.NotOwner = fmt.Sprintf("the %s %s keeps the data of a former owner; %s", k.Kind().Noun(), k.StoreName(), ownership.DiscardAdvice)
+		_ = ownership.Await(ctx, func(ctx context.Context) error { // State has the newest result
+			ctx, cancel := context.WithTimeout(ctx, ownerCheckTimeout)
+			defer cancel()
+			return k.Check(ctx)
+		})
+		if state := k.State(); state.Err != nil {
+			owner := state.Record.Cluster
+			s.NotOwner = state.Err.Error()
+			s.IsReader = s.IsReader || owner != "" && (owner != n.ClusterID() || errors.As(state.Err, new(*ownership.Error)))
+		} else if until := k.KeptUntil(time.Time{}); until.After(s.KeptUntil) {
+			s.KeptUntil = until
 		}
-	}
-	// Whoever erases in a shared key store is the owner, whatever has become of the archive.
-	ownedStore := ""
-	if k := cmp.Or(n.owners.keys, n.owners.archive); k != nil && s.NotOwner == "" {
-		ownedStore = k.StoreName()
-	}
-	s.Place, s.Marks, s.Homes = n.owners.host.PlaceMark(), n.owners.host.Marks(ownedStore), n.owners.host.Homes()
-	for _, member := range n.queries.describeMembers(ctx, n.opts.NodeID) {
-		s.Marks, s.Homes = append(s.Marks, member.Marks...), append(s.Homes, member.Homes...)
 	}
 	return s
 }

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 )
 
 const (
@@ -16,10 +14,8 @@ const (
 	describeTimeout = time.Second
 )
 
-// A description is what a member reports about its machine.
+// A description is what a member reports about its features.
 type description struct {
-	Marks []ownership.Mark `json:"marks,omitempty"`
-	Homes []ownership.Mark `json:"homes,omitempty"`
 	// Tenants indicates support for tenants, append-only access keys and extracts.
 	Tenants bool `json:"tenants,omitempty"`
 	Adds    bool `json:"adds,omitempty"` // support for command.Add
@@ -31,7 +27,7 @@ type description struct {
 
 // describe returns the result of a describeQuery.
 func (n *Node) describe() []byte {
-	b, _ := json.Marshal(description{Marks: n.owners.host.Marks(""), Homes: n.owners.host.Homes(), Tenants: true, Adds: true}) // cannot fail
+	b, _ := json.Marshal(description{Tenants: true, Adds: true}) // cannot fail
 	return b
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
@@ -11,7 +12,7 @@ import (
 
 // A restored ledger can continue in its backup, which then is its archive. No backup updates the subject
 // keys there any more, so no erasure would reach them. They are deleted once the key store has them and
-// an operator has given up the former owner.
+// nothing is kept for the former owner any more.
 
 // errStrayKeys wraps the reason why an archive still has subject keys.
 var errStrayKeys = errors.New("the archive was a backup, and no erasure reaches the subject keys of that backup")
@@ -25,6 +26,9 @@ func (n *Node) removeBackupKeys(ctx context.Context) (isDone bool, _ error) {
 	}
 	if state := owner.State(); state.Err != nil || state.Record.Cluster != n.ClusterID() {
 		return false, nil // they are the owner's concern
+	}
+	if !owner.KeptUntil(time.Time{}).IsZero() {
+		return false, nil
 	}
 	archive := n.opts.Tier.Store
 	record, err := keybackup.ReadRecord(ctx, archive)

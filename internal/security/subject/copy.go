@@ -167,21 +167,6 @@ func (c *Copy) CheckKeyring(ctx context.Context) error {
 	return c.replace(ctx, c.keyring)
 }
 
-// IsSupersededBy reports whether o is a tombstone that c lacks, or another keyring than c's intact one.
-func (c *Copy) IsSupersededBy(ctx context.Context, o Object) (bool, error) {
-	if id, isTombstone, ok := parseObject(o.Name); ok {
-		return isTombstone && !c.IsErased(id), nil
-	}
-	if !o.IsKeyring() || !slices.Contains(c.keyrings, o.Name) {
-		return o.IsKeyring() && c.HasKeyring(), nil
-	}
-	content, err := c.store.getWhole(ctx, o.Name)
-	if IsLost(err) {
-		return false, nil
-	}
-	return o.Name != slices.Max(c.keyrings) || !bytes.Equal(content, o.Content), err
-}
-
 // Erasable returns the number of keys that Commit would remove.
 func (c *Copy) Erasable() int { return len(c.erasedIn(c)) }
 

@@ -1,8 +1,6 @@
 package storage
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,8 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
-	"github.com/scribe-ledger/scribe/tier/objstore"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // TestBackupKeysBesideALockedBucket backs up to a bucket that cannot delete, and restores three nodes
@@ -98,35 +94,6 @@ func TestRehearsalCannotUseProductionsStores(t *testing.T) {
 	s.Get("/v1/kv/ada").WantBody("of ada")
 }
 
-// TestAnyMemberIsToldFromACopy backs up three nodes without a shared store through different members.
-// It changes the owner record as a reboot, or a copy to other machines, would change the members.
-func TestAnyMemberIsToldFromACopy(t *testing.T) {
-	t.Parallel()
-	c, dir := e2e.FormCluster(t, e2e.ClusterOptions{}), t.TempDir()
-	change := func(field string, edit func([]any) []any) {
-		var record map[string]any
-		store, err := objstore.NewDir(vfs.OS{}, dir, objstore.DirOptions{})
-		testkit.NoError(t, err)
-		b, was, err := objstore.ReadAll(t.Context(), store, objstore.OwnerName, 1<<20)
-		testkit.NoError(t, errors.Join(err, json.Unmarshal(b, &record)))
-		values, _ := record[field].([]any)
-		record[field] = edit(values)
-		b, err = json.Marshal(record)
-		testkit.NoError(t, err)
-		_, err = store.Replace(t.Context(), objstore.OwnerName, objstore.BytesBody(b), was.ETag, objstore.PutOptions{})
-		testkit.NoError(t, err)
-	}
-	c.Nodes[0].Put("a", "1")
-	c.Nodes[0].CLI(0, "backup", dir)
-	change("marks", func([]any) []any { return []any{"of another boot"} })
-	c.Nodes[0].Put("b", "2")
-	c.Nodes[1].CLI(0, "backup", dir)
-	change("homes", func([]any) []any { return []any{"of another machine"} })
-	if out := c.Nodes[2].CLI(1, "backup", dir); !strings.Contains(out, "may be a copy of its disks") {
-		t.Errorf("a backup through a member of a copy: %s", out)
-	}
-}
-
 // TestBackupThatBecomesAnArchiveKeepsNoKeys continues a ledger in its backup, which has lost ledger.json.
 func TestBackupThatBecomesAnArchiveKeepsNoKeys(t *testing.T) {
 	t.Parallel()
@@ -139,22 +106,22 @@ func TestBackupThatBecomesAnArchiveKeepsNoKeys(t *testing.T) {
 
 	r := e2e.Start(t, e2e.Options{Env: append(env, "SCRIBE_TIER_DIR="+place), Args: []string{"--restore-from", place}})
 	r.Get("/v1/kv/ada").WantBody("of ada")
-	await := func(isReported bool, keys int) {
+	await := func(keys int) {
 		t.Helper()
 		e2e.Eventually(t, func() string {
 			files, _ := filepath.Glob(filepath.Join(place, "subject-keys/subjects/*/*/*"))
-			if health := string(r.Get("/health").Body); strings.Contains(health, "the archive was a backup") != isReported || len(files) != keys {
+			if health := string(r.Get("/health").Body); strings.Contains(health, "the archive was a backup") || len(files) != keys {
 				return fmt.Sprint(files, health)
 			}
 			return ""
 		})
 	}
 	awaitTierProblem(r, "scribe store take")
-	await(false, 1)
+	await(1)
 	r.CLI(0, "store", "take", "--yes")
-	await(true, 1)
+	await(1)
 	r.CLI(0, "store", "take", "--discard-former", "--yes")
-	await(false, 0)
+	await(0)
 }
 
 // TestRestoredNodeSurvivesPruning stops a restored node that cannot fetch its segments, and prunes their
