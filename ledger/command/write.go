@@ -60,7 +60,8 @@ type Write struct {
 
 	// Tenant owns the subjects that the ops name. It may be empty.
 	Tenant string
-	// CannotInherit rejects the write if a put would inherit a subject.
+	// CannotInherit indicates that the client predates inheritance. If a put would inherit a subject,
+	// the node stores it unencrypted or rejects the write.
 	CannotInherit bool
 	// UnlessErased rejects the write if a put names a subject that was ever erased.
 	UnlessErased bool

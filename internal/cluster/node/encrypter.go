@@ -27,6 +27,8 @@ type encrypter struct {
 	keys    *subject.Keys // nil without a key store
 	barrier func(context.Context) error
 	status  *atomic.Pointer[raft.Status]
+
+	isStrict bool // see Options.StrictInheritance
 }
 
 func hasSubject(ops []ledger.WriteOp) bool {

@@ -131,6 +131,9 @@ func (e *encrypter) plan(ctx context.Context, cmds []*ledger.Command) (*subjectP
 		if writes = append(writes, w); i+1 == len(cmds) || len(cmd.Ops) > 1 && w.isRejected() {
 			break
 		}
+		if cmd.CannotInherit {
+			cmd = w.cmd // which may have opted out
+		}
 		for j := range cmd.Ops {
 			if op := &cmd.Ops[j]; op.IsPut() && !op.CanInherit() {
 				if chosen == nil {
@@ -168,8 +171,7 @@ func (p *subjectPlan) apply(ctx context.Context, w *plannedWrite) error {
 		return &ledger.AddError{OpIndex: sources[i].index, Balance: command.Balance{Failure: command.HasSubject}}
 	}
 	if w.cmd.CannotInherit {
-		return &ledger.SubjectError{OpIndex: sources[0].index, Reason: "this client cannot check the receipt of a write that inherits it " +
-			"(upgrade the client, or send X-Scribe-Inherit-Subject: 1)"}
+		return p.optOut(w, sources)
 	}
 	if p.keys == nil {
 		return &ledger.SubjectError{OpIndex: sources[0].index, Reason: "this node has no key store"}
@@ -187,6 +189,23 @@ func (p *subjectPlan) apply(ctx context.Context, w *plannedWrite) error {
 		}
 	}
 	w.cmd, w.inherits = &cmd, true
+	return nil
+}
+
+// optOut leaves the puts of sources unencrypted, as a client that predates inheritance expects. It
+// rejects the write instead if one of them is under a tenant's prefix, or if inheritance is strict.
+func (p *subjectPlan) optOut(w *plannedWrite, sources []subjectSource) error {
+	cmd, table := *w.cmd, p.ledger.Access()
+	cmd.Ops = slices.Clone(cmd.Ops)
+	for _, s := range sources {
+		op := &cmd.Ops[s.index]
+		if p.isStrict || table.HasTenants() && table.TenantOf(op.Key) != "" {
+			return &ledger.SubjectError{OpIndex: s.index, Reason: "this client cannot check the receipt of a write that inherits it " +
+				"(upgrade the client, or send X-Scribe-Inherit-Subject: 1)"}
+		}
+		op.NoSubject = true
+	}
+	w.cmd = &cmd
 	return nil
 }
 

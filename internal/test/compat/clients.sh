@@ -61,9 +61,8 @@ run_typescript() { (cd sdk/typescript && node_modules/.bin/vitest run "$@") || s
 case ${release##*/} in
 c9f35d4)
   run_go ./internal/test/e2e
-  # One test of each replaces a value that has a subject with plaintext, which the node now rejects.
-  run_python tests/test_{erasure,indexes}.py -k 'not test_writer_overwrites'
-  run_typescript test/{erasure,indexes}.test.ts -t '^(?!.*reads back values that it has overwritten)'
+  run_python tests/test_{erasure,indexes}.py
+  run_typescript test/{erasure,indexes}.test.ts
   ;;
 835182a)
   run_go ./internal/test/e2e/sdk
