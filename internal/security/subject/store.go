@@ -19,6 +19,8 @@ type store struct {
 	retry    objstore.Retry
 	breaker  *objstore.Breaker
 	watchdog watchdog.Watchdog
+	// Reads and writes are tracked apart, because a store can reject only one of them.
+	reads, writes lastFailure
 
 	checkWrite, checkDestroy func(context.Context) error
 }
@@ -33,14 +35,15 @@ func (s *store) wrapError(err error) error {
 // do is request for a change of the store.
 func (s *store) do(ctx context.Context, call func(context.Context) error) error {
 	_, err := request(ctx, s, writeTimeout, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
-	return err
+	return s.writes.record(err)
 }
 
 func (s *store) get(ctx context.Context, object string) ([]byte, error) {
-	return request(ctx, s, readTimeout, func(ctx context.Context) ([]byte, error) {
+	content, err := request(ctx, s, readTimeout, func(ctx context.Context) ([]byte, error) {
 		content, _, err := objstore.ReadAll(ctx, s.objects, object, maxObjectBytes)
 		return content, err
 	})
+	return content, s.reads.record(err)
 }
 
 // permitWrite enforces Options.CheckWrite.
@@ -85,7 +88,7 @@ func (s *store) list(ctx context.Context, prefix string) iter.Seq2[string, error
 			page, err := request(ctx, s, timeout, func(ctx context.Context) (objstore.Page, error) {
 				return s.objects.List(ctx, prefix, after, 0)
 			})
-			if err != nil {
+			if s.reads.record(err) != nil {
 				yield("", err)
 				return
 			}
