@@ -19,6 +19,8 @@ type tierHealthJSON struct {
 	Problem string            `json:"problem,omitempty"`
 	Code    nodeapi.Condition `json:"code,omitempty"`
 	Runbook string            `json:"runbook,omitempty"`
+	// Lag is the age of the oldest write that the archive lacks. Only the leader reports it.
+	Lag float64 `json:"archive_lag_seconds,omitempty"`
 }
 
 // tierHealthOf converts the tier status to JSON. It returns nil if the node has no cold tier. An
@@ -27,7 +29,7 @@ func tierHealthOf(s nodeapi.TierStatus) *tierHealthJSON {
 	if s.Store == "" {
 		return nil
 	}
-	return &tierHealthJSON{s.Store, s.Usable, s.Problem, s.Code, runbook.ForTier(s.Code).LinkFor(s.Problem)}
+	return &tierHealthJSON{s.Store, s.Usable, s.Problem, s.Code, runbook.ForTier(s.Code).LinkFor(s.Problem), s.Lag.Seconds()}
 }
 
 // tierStatusJSON is the response to GET /v1/admin/tier.

@@ -3086,6 +3086,16 @@ components:
         code: {$ref: '#/components/schemas/Condition'}
         writes_rejected: {type: boolean}
         runbook: {type: string}
+        conditions:
+          type: array
+          description: One entry for each code that applies
+          items:
+            type: object
+            required: [code, problem, runbook]
+            properties:
+              code: {$ref: '#/components/schemas/Condition'}
+              problem: {type: string}
+              runbook: {type: string}
         tier: {$ref: '#/components/schemas/TierHealth'}
         signing: {$ref: '#/components/schemas/Signing'}
         damaged: {type: array, items: {$ref: '#/components/schemas/Damage'}}
@@ -3108,6 +3118,7 @@ components:
         problem: {type: string}
         code: {$ref: '#/components/schemas/Condition'}
         runbook: {type: string}
+        archive_lag_seconds: {type: number, minimum: 0, description: Age of the oldest write that the archive lacks; only on the leader}
     Signing:
       type: object
       required: [origin, has_key, signed, published]

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
@@ -41,6 +42,9 @@ type healthJSON struct {
 	// WritesRejected is set if the node serves reads but rejects writes.
 	WritesRejected bool `json:"writes_rejected,omitempty"`
 
+	// Conditions has one entry for each code that applies. Detail repeats the most urgent one.
+	Conditions []conditionJSON `json:"conditions,omitempty"`
+
 	Tier    *tierHealthJSON   `json:"tier,omitempty"`
 	Signing *signingJSON      `json:"signing,omitempty"`
 	Clock   *clockJSON        `json:"clock,omitempty"`
@@ -52,8 +56,11 @@ type healthJSON struct {
 	Cluster     *certificateJSON `json:"cluster_certificate,omitempty"` // presented to other members
 }
 
-func (h *healthJSON) set(status string, code condition.Code, detail string) {
-	h.Status, h.Code, h.Detail = status, cmp.Or(code, condition.Other), detail
+// conditionJSON describes the first problem with a code.
+type conditionJSON struct {
+	Code    condition.Code `json:"code"`
+	Problem string         `json:"problem"`
+	Runbook string         `json:"runbook"`
 }
 
 // clockJSON is present while the clocks and the ledger's time disagree.
@@ -131,6 +138,11 @@ func (h healthHandler) getHealth(c *call) error {
 		return c.resp.encodeJSON(status, body.publicHealthJSON)
 	}
 	body.Runbook = runbook.For(body.Code).LinkFor(body.Detail)
+	for _, p := range n.problems() {
+		if !slices.ContainsFunc(body.Conditions, func(c conditionJSON) bool { return c.Code == p.Code }) {
+			body.Conditions = append(body.Conditions, conditionJSON{p.Code, p.Message, runbook.For(p.Code).Link()})
+		}
+	}
 	for _, d := range s.Damaged {
 		body.Damaged = append(body.Damaged,
 			corruptCopyJSON{d.Segment, d.What, d.Problem, d.Code, runbook.ForCopy(d.What, d.Code).Link()})
@@ -195,57 +207,61 @@ func (n *nodeConditions) health() (status int, body healthJSON) {
 	if s.ClusterID == "" && len(s.Members) == 1 {
 		body.RaftAddr = s.Members[0].RaftAddr
 	}
+	problems := n.problems()
+	first := slices.IndexFunc(problems, func(p condition.Report) bool { return !p.Code.IsInformational() })
 	switch {
 	case s.Fault != "":
-		body.set("failed", s.FaultCode, s.Fault)
-		return http.StatusServiceUnavailable, body
+		status, body.Status, first = http.StatusServiceUnavailable, "failed", 0
 	case !s.Ready:
-		switch {
-		case s.Warning != "":
-			body.set("not_ready", s.WarningCode, s.Warning)
-		case s.Leader == 0:
-			body.set("not_ready", condition.NoLeader, "this node knows of no leader")
-		default:
-			body.set("not_ready", condition.CatchingUp, "this node has not caught up with its leader yet")
-		}
-		return http.StatusServiceUnavailable, body
-	case s.WritesFault != "":
-		body.set("degraded", s.WritesFaultCode, "writes are refused: "+s.WritesFault)
-		body.WritesRejected = true
+		status, body.Status, first = http.StatusServiceUnavailable, "not_ready", 0
+	case first >= 0:
+		status, body.Status, body.WritesRejected = http.StatusOK, "degraded", s.WritesFault != ""
 	default:
-		if p := n.firstFault(); p.Message != "" {
-			body.set("degraded", p.Code, p.Message)
-		}
+		return http.StatusOK, body
 	}
-	return http.StatusOK, body
+	body.Code, body.Detail = problems[first].Code, problems[first].Message
+	return status, body
 }
 
-// firstFault returns the first condition that makes data unreadable or keeps a configured feature
-// from working, or the zero Report. Causes come before their effects.
-func (n *nodeConditions) firstFault() condition.Report {
-	problems := []condition.Report{
-		{Code: n.node.WarningCode, Message: n.node.Warning},
-		{Code: condition.AuditGap, Message: n.access.Audit},
-		{Code: condition.NotSigned, Message: n.signing.Warning},
-		{Code: condition.ClockSkew, Message: n.clock.Warning()},
-		{Code: condition.FewKeyHolders, Message: n.signing.Holders.Problem},
-		{Code: cmp.Or(n.tier.Code, condition.StoreUnavailable), Message: n.tier.Problem},
-	}
-	for _, d := range n.node.Damaged {
-		problems = append(problems, condition.Report{Code: cmp.Or(d.Code, condition.Corrupt),
-			Message: d.What + " of segment " + d.Segment + ": " + d.Problem})
-	}
-	if !n.signing.AwaitsUpgrade {
-		problems = append(problems, condition.Report{Code: condition.NotSigned, Message: n.signing.Problem})
-	}
-	for _, c := range []Certificate{n.access.Client, n.access.Cluster} {
-		problems = append(problems, condition.Report{Code: c.Code, Message: c.Problem})
-	}
-	problems = append(problems, condition.Report{Code: condition.KeyStoreAtRisk, Message: n.node.KeyStoreRisk})
-	for _, p := range problems {
-		if p.Message != "" && !p.Code.IsInformational() {
-			return p
+// problems returns everything that is wrong with the node. It is the source of the status, of the
+// conditions in /health and of the metric scribe_health_condition. The reason why the node does not
+// serve comes first, and causes come before their effects.
+func (n *nodeConditions) problems() []condition.Report {
+	var out []condition.Report
+	add := func(code condition.Code, message string) {
+		if message != "" {
+			out = append(out, condition.Report{Code: cmp.Or(code, condition.Other), Message: message})
 		}
 	}
-	return condition.Report{}
+	s := &n.node
+	if add(s.FaultCode, s.Fault); s.Fault == "" && !s.Ready {
+		add(s.WarningCode, s.Warning)
+		if isMember := s.Term > 0; s.Leader == 0 && (isMember || s.Warning == "") {
+			add(condition.NoLeader, "this node knows of no leader")
+		} else if s.Warning == "" {
+			add(condition.CatchingUp, "this node has not caught up with its leader yet")
+		}
+	}
+	if s.WritesFault != "" {
+		add(s.WritesFaultCode, "writes are refused: "+s.WritesFault)
+	}
+	add(s.WarningCode, s.Warning)
+	add(condition.AuditGap, n.access.Audit)
+	add(condition.NotSigned, n.signing.Warning)
+	add(condition.ClockSkew, n.clock.Warning())
+	add(condition.FewKeyHolders, n.signing.Holders.Problem)
+	add(cmp.Or(n.tier.Code, condition.StoreUnavailable), n.tier.Problem)
+	for _, d := range s.Damaged {
+		add(cmp.Or(d.Code, condition.Corrupt), d.What+" of segment "+d.Segment+": "+d.Problem)
+	}
+	if !n.signing.AwaitsUpgrade {
+		add(condition.NotSigned, n.signing.Problem)
+	}
+	add(n.access.Client.Code, n.access.Client.Problem)
+	add(n.access.Cluster.Code, n.access.Cluster.Problem)
+	add(condition.KeyStoreAtRisk, s.KeyStoreRisk)
+	for _, p := range s.Problems {
+		add(p.Code, p.Message)
+	}
+	return out
 }

@@ -26,7 +26,9 @@ func TestEveryProblemHasRunbookLink(t *testing.T) {
 	old := Certificate{Expires: time.Now(), Problem: "p"}
 	api := New(Options{Backend: Always(m), Access: func() Access { return Access{Open: "p", Client: old, Cluster: old} }})
 	got := strings.Join(regexp.MustCompile(`#[a-z-]+`).FindAllString(doRequest(api, "GET /health", "").body, -1), "")
-	if got != "#a-full-disk#the-store-is-away#checkpoints-are-not-signed#checkpoints-are-not-signed#a-wrong-clock#a-damaged-disk"+
+	if got != "#a-full-disk"+ // then the conditions, and then the sections
+		"#a-full-disk#a-wrong-clock#the-store-is-away#a-damaged-disk#checkpoints-are-not-signed#any-other-fault"+
+		"#the-store-is-away#checkpoints-are-not-signed#checkpoints-are-not-signed#a-wrong-clock#a-damaged-disk"+
 		"#a-port-is-open#a-certificate-expires#a-certificate-expires" {
 		t.Error(got)
 	}
@@ -80,4 +82,27 @@ func TestStatusFollowsConditions(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestNoConditionMasksAnother(t *testing.T) {
+	m := newModel()
+	api := New(Options{Backend: Always(m)})
+	expect := func(codes []condition.Code, value string) {
+		t.Helper()
+		health, metrics := doRequest(api, "GET /health", "").body, doRequest(api, "GET /metrics/prometheus", "").body
+		for _, code := range codes {
+			if isListed := strings.Contains(health, `{"code":"`+string(code)+`"`); isListed != (value == "1") {
+				t.Errorf("%s is listed: %t", code, isListed)
+			}
+			if series := `scribe_health_condition{code="` + string(code) + `"} ` + value + "\n"; !strings.Contains(metrics, series) {
+				t.Errorf("the metrics lack %s", series)
+			}
+		}
+	}
+	expect(condition.All, "0")
+	m.status.Fault, m.status.FaultCode = "p", "unlisted"
+	for _, code := range condition.All {
+		m.status.Problems = append(m.status.Problems, condition.Report{Code: code, Message: "p"})
+	}
+	expect(append([]condition.Code{"unlisted"}, condition.All...), "1")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
 )
 
@@ -183,8 +184,8 @@ func (h healthHandler) getMetricsText(c *call) error {
 // the node's own metrics, they are also available while the process bootstraps, joins or rebuilds a
 // node.
 type healthMetrics struct {
-	api                                          *API
-	problem, damaged, hasLeader, leading, member *prometheus.Desc
+	api                                                     *API
+	condition, problem, damaged, hasLeader, leading, member *prometheus.Desc
 }
 
 func newHealthMetrics(a *API) *healthMetrics {
@@ -192,8 +193,9 @@ func newHealthMetrics(a *API) *healthMetrics {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	return &healthMetrics{
-		api:     a,
-		problem: desc("scribe_health_problem", "1 while /health reports a problem with this part.", "part"),
+		api:       a,
+		condition: desc("scribe_health_condition", "1 while /health lists a condition with this code.", "code"),
+		problem:   desc("scribe_health_problem", "1 while /health reports a problem with this part.", "part"),
 		damaged: desc("scribe_health_damaged_copies",
 			"Segment files and objects that /health lists as corrupt and not yet repaired."),
 		hasLeader: desc("scribe_health_has_leader", "1 while this node knows of a leader. Not exported by an archive reader."),
@@ -205,7 +207,7 @@ func newHealthMetrics(a *API) *healthMetrics {
 
 // Describe implements prometheus.Collector.
 func (m *healthMetrics) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.problem, m.damaged, m.hasLeader, m.leading, m.member} {
+	for _, d := range []*prometheus.Desc{m.condition, m.problem, m.damaged, m.hasLeader, m.leading, m.member} {
 		ch <- d
 	}
 }
@@ -219,15 +221,23 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 		}
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	backend := m.api.opt.Backend()
-	s := backend.Status()
+	n := readConditions(m.api.opt.Backend(), &m.api.opt)
+	s, isPresent := &n.node, make(map[condition.Code]bool)
+	for _, code := range condition.All {
+		isPresent[code] = false
+	}
+	for _, p := range n.problems() {
+		isPresent[p.Code] = true
+	}
+	for code, set := range isPresent {
+		flag(m.condition, set, string(code))
+	}
 	flag(m.problem, s.Fault != "" || !s.Ready, "serving")
-	flag(m.problem, backend.TierStatus().Problem != "", "tier")
-	signing := backend.SigningStatus()
-	flag(m.problem, signing.Problem != "", "signing")
-	flag(m.problem, signing.Holders.Problem != "", "key_holders")
-	flag(m.problem, backend.Clock().Warning() != "", "clock")
-	flag(m.problem, m.api.opt.Access().Audit != "", "audit_file")
+	flag(m.problem, n.tier.Problem != "", "tier")
+	flag(m.problem, n.signing.Problem != "", "signing")
+	flag(m.problem, n.signing.Holders.Problem != "", "key_holders")
+	flag(m.problem, n.clock.Warning() != "", "clock")
+	flag(m.problem, n.access.Audit != "", "audit_file")
 	damaged := 0.0
 	for _, d := range s.Damaged {
 		if d.What != "upload" { // uploads also fail while the object store is unreachable

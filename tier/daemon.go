@@ -75,6 +75,7 @@ type Daemon struct {
 	verdicts map[manifest.Range]verdict
 
 	archive     archiveState
+	lag         lagState
 	revocations revocations
 	sweep       sweepState
 

@@ -54,6 +54,8 @@ func newMetrics(t *Daemon) *metrics {
 	})
 	gauge("scribe_tier_published_entries", "Entries in the newest published archive state known to this node.",
 		func(st *nodeapi.TierStatus) float64 { return float64(st.Published) })
+	gauge("scribe_tier_archive_lag_seconds", "Age of the oldest write that the archive lacks. 0 except on the leader.",
+		func(st *nodeapi.TierStatus) float64 { return st.Lag.Seconds() })
 	m.set.GaugeFunc("scribe_tier_held_bytes", "Bytes of unreferenced objects that the leader's last sweep kept for absent members.",
 		func() float64 {
 			t.mu.Lock()

@@ -28,7 +28,8 @@ type Options struct {
 	Claimed func()
 
 	// MinAge is the minimum age of a segment's newest entry before the segment is uploaded or
-	// evicted. The default is 0.
+	// evicted. Younger segments are uploaded when the archive would otherwise lag by more than
+	// MinAge. The default is 0.
 	MinAge time.Duration
 	// MaxLocalBytes limits the size of local segment files. Above it, files that have objects are
 	// evicted, least read first. The default is no limit.

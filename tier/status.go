@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,19 +17,12 @@ func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 	out := nodeapi.TierStatus{Store: t.opts.Store.Name()}
 	now := t.host.Now()
 	t.mu.Lock()
-	problem := t.currentProblem()
-	held := t.sweep.held.report()
 	out.Report, out.Usable = t.access.report, t.access.usable
-	out.Code, out.Problem = problem.Code, problem.Message
 	out.Published, out.PublishedAt = t.archive.published.size, t.archive.published.at
+	out.Lag = t.archiveLag(now)
 	t.mu.Unlock()
-	if err := t.opts.Ranges.Failing(); err != nil && out.Problem == "" {
-		out.Code = condition.Of(err, condition.StoreUnavailable)
-		out.Problem = "read: " + nodeapi.Line(err.Error())
-	}
-	if out.Problem == "" { // a hold delays nothing else
-		out.Code, out.Problem = held.Code, nodeapi.Line(held.Message)
-	}
+	problem := cmp.Or(t.Problems()...)
+	out.Code, out.Problem = problem.Code, problem.Message
 	if rebuilding {
 		return out
 	}
@@ -51,6 +45,22 @@ func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 	return out
 }
 
+// Problems returns every problem of the cold tier, causes first. t may be nil.
+func (t *Daemon) Problems() []condition.Report {
+	if t == nil {
+		return nil
+	}
+	var read condition.Report
+	if err := t.opts.Ranges.Failing(); err != nil {
+		read = condition.Report{Code: condition.Of(err, condition.StoreUnavailable), Message: "read: " + nodeapi.Line(err.Error())}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	held := t.sweep.held.report() // last, because a hold delays nothing else
+	held.Message = nodeapi.Line(held.Message)
+	return condition.Present(append(t.workProblems(), read, t.lagProblem(t.host.Now()), held)...)
+}
+
 // recordResult records a task's outcome for Status. A nil error means success. The caller must hold
 // mu.
 func (t *Daemon) recordResult(job job, err error) {
@@ -63,18 +73,20 @@ func (t *Daemon) recordResult(job job, err error) {
 	t.metrics.errors[job].Inc()
 }
 
-// currentProblem returns why the daemon is not making progress, or the zero Report. The caller must
-// hold mu.
-func (t *Daemon) currentProblem() condition.Report {
+// currentProblem returns the first of workProblems, or the zero Report. The caller must hold mu.
+func (t *Daemon) currentProblem() condition.Report { return cmp.Or(t.workProblems()...) }
+
+// workProblems returns why the daemon is not making progress. The caller must hold mu.
+func (t *Daemon) workProblems() (out []condition.Report) {
 	switch {
 	case t.access.readOnly && t.opts.Backup:
-		return condition.Report{Code: condition.StoreIsBackup, Message: t.access.problem}
+		return []condition.Report{{Code: condition.StoreIsBackup, Message: t.access.problem}}
 	case t.access.readOnly:
-		return condition.Report{Code: condition.StoreIsPrivate, Message: t.access.problem}
+		return []condition.Report{{Code: condition.StoreIsPrivate, Message: t.access.problem}}
 	case !t.access.usable && t.access.problem != "":
-		return condition.Report{Code: condition.StoreUnavailable, Message: t.access.problem}
+		return []condition.Report{{Code: condition.StoreUnavailable, Message: t.access.problem}}
 	case !t.access.usable: // The store has not been checked yet.
-		return condition.Report{}
+		return nil
 	}
 	for _, job := range [...]job{jobUpload, jobEvict, jobPublish, jobFetch, jobCheckOwner, jobSweep} {
 		if job == jobPublish && !t.IsLeader() {
@@ -82,10 +94,10 @@ func (t *Daemon) currentProblem() condition.Report {
 		}
 		if p := t.problemOf(job); p.Code != "" {
 			p.Message = job.String() + ": " + p.Message
-			return p
+			out = append(out, p)
 		}
 	}
-	return condition.Report{}
+	return out
 }
 
 // problemOf returns why a job is failing, or the zero Report. For per-segment failures it returns

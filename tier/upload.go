@@ -35,9 +35,11 @@ type upload struct {
 	failure
 }
 
-// isDue reports whether a segment is old enough to upload or a request is waiting for it.
+// isDue reports whether a segment is old enough to upload, or a request or the archive is waiting
+// for it.
 func (t *Daemon) isDue(g *manifest.Segment, now time.Time) bool {
-	return t.host.Overdue(now, g.LastSeq, g.LastTime, t.opts.MinAge) >= 0 || g.LastSeq < t.requestedThrough()
+	return t.host.Overdue(now, g.LastSeq, g.LastTime, t.opts.MinAge) >= 0 || g.LastSeq < t.requestedThrough() ||
+		t.isCatchingUp()
 }
 
 // nextUpload returns the upload with the fewest failures, so that one that always fails does not
@@ -83,7 +85,7 @@ func (t *Daemon) nextUpload(now time.Time) *task {
 const compactionWait = time.Hour
 
 // overdueCompactions returns the segments that this node has seen waiting for a compaction for at
-// least compactionWait.
+// least compactionWait, or for which the archive cannot wait.
 func (t *Daemon) overdueCompactions(now time.Time) (late []manifest.Segment) {
 	compacting := make(map[string]time.Time)
 	for _, g := range t.host.Ledger().UntieredInMerges() {
@@ -93,7 +95,7 @@ func (t *Daemon) overdueCompactions(now time.Time) (late []manifest.Segment) {
 			since = now
 		}
 		compacting[id] = since
-		if now.Sub(since) >= compactionWait {
+		if now.Sub(since) >= compactionWait || t.isCatchingUp() {
 			late = append(late, g)
 		}
 	}

@@ -56,6 +56,7 @@ func (t *Daemon) Wait() time.Duration {
 // Step starts the next task and reports whether there was one. In manual mode the task completes
 // before Step returns.
 func (t *Daemon) Step() (worked bool) {
+	t.findUnpublishedWrite()
 	t.mu.Lock()
 	w := t.nextTask(t.host.Now())
 	if w != nil {
@@ -91,6 +92,7 @@ func (t *Daemon) nextTask(now time.Time) *task {
 		t.publishRevocations(now)
 	}
 	t.advanceRequests(now)
+	t.limitLag(now)
 	if t.opts.Backup {
 		return t.nextBackup(now)
 	}

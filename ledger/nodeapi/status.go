@@ -50,6 +50,9 @@ type Status struct {
 	FreeBytes, ReserveBytes uint64
 	// the archive and the key store, if other clusters can reach them
 	Stores []StoreOwner
+	// every problem of the node's components and its cold tier; Warning and TierStatus.Problem have
+	// only the first of each
+	Problems []condition.Report
 }
 
 // StoreOwner describes who owns one of a node's stores.

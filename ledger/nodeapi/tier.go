@@ -34,6 +34,8 @@ type TierStatus struct {
 
 	Published   uint64    // tree size of the newest archive publication known to this node
 	PublishedAt time.Time // when it was published or discovered; zero if none is known
+	// Lag is the age of the oldest write that the archive lacks. Only the leader reports it.
+	Lag time.Duration
 }
 
 // A TierError reports why the cold tier is unavailable. It matches objstore.ErrUnavailable.

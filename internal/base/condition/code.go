@@ -2,6 +2,7 @@ package condition
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -45,6 +46,7 @@ const (
 	StoreIsBackup    Code = "store_is_backup"  // the ledger was restored from it and only reads it
 	StoreIsPrivate   Code = "store_is_private" // the other members cannot reach it
 	SweepHeld        Code = "sweep_held"       // unreferenced objects are kept for absent members
+	ArchiveOverdue   Code = "archive_overdue"  // it lacks a write that is older than tier.policy.min_age
 )
 
 // Conditions of the key store, which holds the keys of subjects.
@@ -71,6 +73,18 @@ const IndexStalled Code = "index_stalled"
 // Other is a problem that has no code of its own.
 const Other Code = "other"
 
+// All lists every Code. Each has a series in the metric scribe_health_condition, and a test checks
+// that an alert rule selects it.
+var All = []Code{
+	Starting, CatchingUp, NoLeader, Rejected, RestoreNeeded, Outdated, OtherLedger, NameConflict,
+	DiskFull, DiskError, Corrupt, TooManyOpenFiles, ClockSkew,
+	Fenced, FailoverPending, FailoverSwitch, FailoverVoid, LeaseExpired,
+	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue,
+	ErasurePending, KeyStoreUnavailable, KeyStoreNotShared, KeyStoreAtRisk, SubjectKeysMissing,
+	NotSigned, FewKeyHolders, CertificateExpiring, CertificateExpired, AuditGap,
+	IndexStalled, Other,
+}
+
 // IsInformational reports whether a node with this condition is still "ok": its data is readable,
 // and its configured features work. Every other condition makes a serving node "degraded".
 func (c Code) IsInformational() bool {
@@ -87,6 +101,11 @@ func (c Code) IsInformational() bool {
 type Report struct {
 	Code    Code
 	Message string
+}
+
+// Present removes the reports without a message, and returns the others.
+func Present(reports ...Report) []Report {
+	return slices.DeleteFunc(reports, func(r Report) bool { return r.Message == "" })
 }
 
 // Of returns the code for the cause of err, or fallback if the cause has no code. An error type can

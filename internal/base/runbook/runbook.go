@@ -83,7 +83,7 @@ func For(code condition.Code) Heading {
 		return WrongClock
 	case condition.Fenced, condition.FailoverPending, condition.FailoverSwitch, condition.FailoverVoid, condition.LeaseExpired:
 		return Failover
-	case condition.StoreUnavailable, condition.StoreIsPrivate:
+	case condition.StoreUnavailable, condition.StoreIsPrivate, condition.ArchiveOverdue:
 		return StoreAway
 	case condition.SweepHeld:
 		return SweepHeld

@@ -141,23 +141,22 @@ func (a *admission) writesFault() condition.Report {
 	return a.spaceFault()
 }
 
-// warning describes an operation that keeps failing but does not cause rejections yet. It returns
-// the zero Report if there is no such operation.
-func (a *admission) warning() condition.Report {
+// warnings describes the operations that keep failing but do not cause rejections yet.
+func (a *admission) warnings() (out []condition.Report) {
 	if a.descriptors.exhausted.Load() {
-		return condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()}
+		out = append(out, condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()})
 	}
 	if _, err := a.ledger.Installed(); err != nil {
-		return condition.Report{Code: condition.Of(err, condition.DiskError),
-			Message: "segments cannot be written, so the log is growing; retrying: " + err.Error()}
+		out = append(out, condition.Report{Code: condition.Of(err, condition.DiskError),
+			Message: "segments cannot be written, so the log is growing; retrying: " + err.Error()})
 	}
 	if d := a.disk.describeLowDisk(); d != "" && a.status.Load().Role != raft.Leader {
-		return diskFull("the disk is full: " + d + "; this node will fetch the missing entries once it has space")
+		out = append(out, diskFull("the disk is full: "+d+"; this node will fetch the missing entries once it has space"))
 	}
 	if a.disk.logFull.Load() {
-		return diskFull("no space for the next log file; writes are refused once the current one is full")
+		out = append(out, diskFull("no space for the next log file; writes are refused once the current one is full"))
 	}
-	return condition.Report{}
+	return out
 }
 
 func diskFull(message string) condition.Report {

@@ -175,47 +175,52 @@ func (e *eraser) search(ctx context.Context) error {
 	return nil
 }
 
-// warning returns the reason why values with a subject cannot be read, written or erased, if there is
-// one. A node that is not ready has a more urgent reason to report.
-func (e *eraser) warning(isReady bool) condition.Report {
-	if failure := e.taskFailure(); failure.Code != "" || !isReady {
-		return failure
+// warnings returns the reasons why values with a subject cannot be read, written or erased. A node that
+// is not ready has a more urgent reason to report, and gets only those of taskFailures.
+func (e *eraser) warnings(isReady bool) []condition.Report {
+	out := e.taskFailures()
+	if !isReady {
+		return out
 	}
 	if e.keys == nil {
-		return e.holders.warning()
+		return append(out, e.holders.warning())
 	}
 	if err := e.keys.Failing(); err != nil {
-		return condition.Report{Code: condition.KeyStoreUnavailable, Message: "cannot use " + err.Error()}
+		out = append(out, condition.Report{Code: condition.KeyStoreUnavailable, Message: "cannot use " + err.Error()})
 	}
 	if problem := e.keys.KnownMissing().Problem(); problem != "" {
-		return condition.Report{Code: condition.SubjectKeysMissing, Message: problem}
+		out = append(out, condition.Report{Code: condition.SubjectKeysMissing, Message: problem})
 	}
 	if cause := e.strayFailure.Load(); cause != nil && e.isLeader() {
-		return condition.Report{Code: condition.ErasurePending, Message: (*cause).Error()}
+		out = append(out, condition.Report{Code: condition.ErasurePending, Message: (*cause).Error()})
 	}
 	// Other conditions already report an unreadable ledger.
 	if cause := e.searchFailure.Load(); cause != nil && errors.As(*cause, new(*subject.StoreError)) {
-		return condition.Report{Code: condition.KeyStoreUnavailable, Message: fmt.Sprintf("cannot search for missing keys in %v", *cause)}
+		out = append(out, condition.Report{Code: condition.KeyStoreUnavailable, Message: fmt.Sprintf("cannot search for missing keys in %v", *cause)})
 	}
-	return e.holders.warning()
+	out = append(out, e.holders.warning())
+	if err := e.keys.RecentFailure(); err != nil {
+		out = append(out, condition.Report{Code: condition.KeyStoreUnavailable, Message: "a request has failed in " + err.Error()})
+	}
+	return out
 }
 
-// taskFailure returns the reason why this node cannot open, sweep or erase from the store, if any.
-func (e *eraser) taskFailure() condition.Report {
+// taskFailures returns the reasons why this node cannot open, sweep or erase from the store.
+func (e *eraser) taskFailures() (out []condition.Report) {
 	pending, cause := len(e.ledger.Erasure().Pending), e.resumeFailure.Load()
 	if e.keys == nil {
 		cause = &nodeapi.ErrNoErasure
 	}
 	if pending > 0 && cause != nil && e.isLeader() {
-		return condition.Report{Code: condition.ErasurePending,
-			Message: fmt.Sprintf("the keys of %d erased subjects are not destroyed yet: %v", pending, *cause)}
+		out = append(out, condition.Report{Code: condition.ErasurePending,
+			Message: fmt.Sprintf("the keys of %d erased subjects are not destroyed yet: %v", pending, *cause)})
 	}
 	if cause := e.masterFailure.Load(); cause != nil {
-		return condition.Report{Code: condition.KeyStoreUnavailable, Message: fmt.Sprintf("cannot open %v", *cause)}
+		out = append(out, condition.Report{Code: condition.KeyStoreUnavailable, Message: fmt.Sprintf("cannot open %v", *cause)})
 	}
 	if cause := e.sweepFailure.Load(); cause != nil && e.isLeader() {
-		return condition.Report{Code: condition.KeyStoreUnavailable,
-			Message: fmt.Sprintf("the ledger's erasures cannot be compared with the key store: %v", *cause)}
+		out = append(out, condition.Report{Code: condition.KeyStoreUnavailable,
+			Message: fmt.Sprintf("the ledger's erasures cannot be compared with the key store: %v", *cause)})
 	}
-	return condition.Report{}
+	return out
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -94,23 +94,8 @@ func (n *Node) awaitLeaderless(ctx context.Context) {
 // hasWritesFrom reports whether the ledger may have an entry at or after seq that is not just the
 // record of a segment. It does not read the object store.
 func (n *Node) hasWritesFrom(seq uint64) bool {
-	if seq >= n.ledger.NextSeq() {
-		return false
-	}
-	if slices.ContainsFunc(n.ledger.Placements(), func(p ledger.Placed) bool { return p.Cold && p.LastSeq >= seq }) {
-		return true
-	}
-	it, err := n.ledger.Entries(ledger.EntriesOptions{From: seq, KeysOnly: true})
-	if err != nil {
-		return true
-	}
-	defer it.Close()
-	for it.Next() {
-		if it.Entry().Op != tlog.OpSegment {
-			return true
-		}
-	}
-	return it.Err() != nil
+	_, found := tier.FindWrite(n.ledger, seq)
+	return found
 }
 
 // reportUnpublished logs the entries that the archive lacks, if any. cause may be nil.

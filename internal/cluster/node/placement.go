@@ -42,7 +42,7 @@ func (p *leaderPlacement) tickRegions(now instant) {
 		return
 	}
 	healthy := p.lifecycle.caughtUp.Load() &&
-		p.health.fault().Code+p.admission.writesFault().Code+p.admission.warning().Code == ""
+		p.health.fault().Code+p.admission.writesFault().Code == "" && len(p.admission.warnings()) == 0
 	self := regions.Self{Healthy: healthy, Heard: p.detector.Contacts()}
 	if size, at := p.signer.LastSigned(); !at.IsZero() {
 		self.Checkpoint = regions.Checkpoint{Seen: true, Size: size, Age: p.opts.Now().Sub(at)}

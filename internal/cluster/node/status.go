@@ -83,7 +83,11 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
 	otherLedger, _ := r.failover.OtherLedger()
-	warning := cmp.Or(otherLedger, r.admission.warning(), r.owners.warning(r.ledger.Erasure().Revision > 0), r.keyRestorer.warning(), r.eraser.warning(out.Ready), r.backfiller.warning())
+	warnings := slices.Concat([]condition.Report{otherLedger}, r.admission.warnings(),
+		[]condition.Report{r.owners.warning(r.ledger.Erasure().Revision > 0), r.keyRestorer.warning()},
+		r.eraser.warnings(out.Ready), []condition.Report{r.backfiller.warning()})
+	warning := cmp.Or(warnings...)
+	out.Problems = condition.Present(append(warnings, r.tier.Problems()...)...)
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
 	out.WarningCode, out.Warning = warning.Code, warning.Message

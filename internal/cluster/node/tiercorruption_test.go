@@ -88,6 +88,7 @@ func TestTierReadsBack(t *testing.T) {
 	c.onRequest = nil
 	c.now = c.now.Add(time.Hour)
 	c.until("the object", c.allUploaded)
+	c.until("the publication", func() bool { return lead.TierStatus().Published > 0 })
 	c.checkOneEach()
 	if st := lead.TierStatus(); st.Problem != "" {
 		t.Fatalf("%+v", st)

@@ -324,7 +324,7 @@ func storeFields(c *S3) []field {
 func policyFields(c *Policy) []field {
 	return []field{
 		{key: "tier.policy.min_age", to: durationValue{&c.MinAge, 0, century},
-			help: "age at which a segment is uploaded"},
+			help: "age by which a sealed write is in the archive, and from which its segment may be evicted"},
 		{key: "tier.policy.max_local_bytes", to: sizeValue{&c.MaxLocalBytes, 0, unbounded},
 			help: "target for the total size of local segments; above it, the node evicts uploaded segments, " +
 				"starting with the least read; 0 disables eviction"},

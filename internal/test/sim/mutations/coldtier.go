@@ -142,7 +142,7 @@ func coldTierMutations() []Mutation {
 			Tests: []string{"./tier", "./internal/cluster/node"}, SkipSim: notQueried},
 		{Bug: 76, Name: "sweep-error-not-reported",
 			What: "the status omits failures to delete unreferenced objects",
-			Edits: []Edit{{File: "tier/status.go", In: "func (t *Daemon) currentProblem(",
+			Edits: []Edit{{File: "tier/status.go", In: "func (t *Daemon) workProblems(",
 				Old: "jobCheckOwner, jobSweep} {", New: "jobCheckOwner} {"}},
 			Tests: []string{"./tier", "./internal/cluster/node"}, SkipSim: notQueried},
 		{Bug: 77, Name: "missing-is-swept",
