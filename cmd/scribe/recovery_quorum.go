@@ -48,7 +48,12 @@ it on every member's directory with the same list.
 
 With --from-copy, it recovers a single-node ledger whose directory was restored
 from a copy. The node cannot detect this itself, and would sign checkpoints that
-contradict those it signed after the copy was made.
+contradict those it signed after the copy was made. Also add it to any rehearsal
+on a copy.
+
+Checkpoints get a new origin and signing key. The former key endorses them, so
+verifying clients continue, or report the entries that they saw and that are
+lost. With --from-copy there is no endorsement, and clients need the new key.
 
 The ledger keeps its entries, root and archive. The cluster gets a new ID, so
 members that were left behind are rejected and can no longer publish. Recover
@@ -64,7 +69,7 @@ root.`,
 		},
 	}
 	cmd.Flags().StringVar(&rc.members, "members", "", "keep the members, at these Raft addresses: `ID=HOST:PORT,...`")
-	cmd.Flags().BoolVar(&rc.fromCopy, "from-copy", false, "the only member's directory was restored from a copy")
+	cmd.Flags().BoolVar(&rc.fromCopy, "from-copy", false, "the directory is a copy; do not endorse the new origin")
 	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask for confirmation")
 	cmd.RunE = rc.run
 	return cmd

@@ -176,6 +176,13 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 	if plan.IsEmpty() {
 		return rc.out.printResult(plan, "The members have already returned and have their votes. There is nothing to do.")
 	}
+	if len(plan.Return) > 0 {
+		fmt.Fprintf(rc.env.stderr, "Each returning member sets aside up to %s of the former cluster, which it saves for scribe reconcile.\n",
+			humanize.Count(int(plan.SetAside), "entry", "entries"))
+	}
+	if len(ids)+len(plan.Skipped) > 0 {
+		fmt.Fprintln(rc.env.stderr, "The members that do not return may have entries that the ledger lacks; their number is unknown.")
+	}
 	if err := rc.prompt.confirmChange(rc.yes, describeFailback(plan)); err != nil {
 		return err
 	}

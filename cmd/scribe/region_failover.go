@@ -169,6 +169,7 @@ func (rc *regionFailoverCmd) printTable(p client.FailoverPlan) error {
 		"The new cluster continues the log of node %d. At least %d entries are kept; its last "+
 		"signed checkpoint covers %d.\n", p.Head, p.TreeSize, head.SignedSize)
 	fmt.Fprintf(w, "It lacks %d log entries that are known to be committed, and any writes that reached no survivor.\n", head.Behind)
+	fmt.Fprintln(w, "Only the lost members know how many those are; scribe reconcile lists them when they return.")
 	fmt.Fprintf(w, "To be fenced: %s.\n", lostNames(p.Lost))
 	for _, warning := range p.Warnings {
 		fmt.Fprintf(w, "Forced: %s.\n", humanize.Line(warning))

@@ -17,6 +17,8 @@ type Plan struct {
 	Demote  []uint64 `json:"demote"`  // temporary voters promoted by the failover
 	Leaders []uint64 `json:"leaders"` // the lost voters, one of which becomes leader; may be empty
 	Voters  int      `json:"voters"`  // number of voters at the end
+	// SetAside is the most entries that a member in Return has beyond the history shared with the ledger.
+	SetAside uint64 `json:"set_aside"`
 	// Skipped explains why members do not return, if the plan does not depend on them.
 	Skipped []string `json:"skipped,omitempty"`
 
@@ -53,7 +55,7 @@ func (s *Survey) Plan(lost []*Lost) (*Plan, error) {
 			p.Skipped = append(p.Skipped, fmt.Sprintf("node %d does not return: %v", l.NodeID, err))
 			continue
 		case !isBack:
-			p.Return = append(p.Return, l.NodeID)
+			p.Return, p.SetAside = append(p.Return, l.NodeID), max(p.SetAside, l.Tail.Size-l.Tail.From)
 		}
 		if p.lost = append(p.lost, l); l.Voter {
 			first = min(first, at)

@@ -95,3 +95,13 @@ func TestPlanAfterTwoFailovers(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanCountsTheEntriesSetAside(t *testing.T) {
+	s, lost := failedOverCluster()
+	longer := *lost[0].Tail.TailHeader
+	longer.From, longer.Size = 10, 17
+	lost[0].Tail.TailHeader = &longer
+	if p, err := s.Plan(lost); err != nil || p.SetAside != 7 {
+		t.Errorf("got %+v, %v", p, err)
+	}
+}

@@ -11,11 +11,14 @@ package identity
 //	4  member regions
 //	5  signing keys on every voter, and additions to proofs
 //	6  the sessions that own stores, whole backups, and lost subject keys
-//	7  auditors' confirmations
+//	7  auditors' confirmations, and recoveries that endorse their new origin
 const Level = 7
 
 // LevelAudits is the feature level that adds auditors' confirmations.
 const LevelAudits = 7
+
+// LevelEndorsement is the feature level that adds Recovered.Endorsement.
+const LevelEndorsement = 7
 
 // LevelStores is the feature level that adds the ownership of stores.
 const LevelStores = 6

@@ -22,6 +22,26 @@ type Recovered struct {
 	// Entry must be appended to the log before the node participates in the cluster. It is nil once
 	// appended, or if none is needed.
 	Entry *MembersEntry `json:"entry,omitempty"`
+	// Endorsement is nil unless the former signing key may endorse this cluster's new origin.
+	Endorsement *Endorsement `json:"endorsement,omitempty"`
+}
+
+// An Endorsement records that a recovery has replaced a cluster, rather than copied it.
+type Endorsement struct {
+	// Clusters lists the replaced clusters. There are several if recoveries followed each other,
+	// because the signing key may still be that of an earlier one.
+	Clusters []string `json:"clusters"`
+	// Index is that of the MembersEntry, which follows the former cluster's last entry. It is 0 if the
+	// members only changed their addresses, which loses no committed entry.
+	Index uint64 `json:"index,omitempty"`
+}
+
+// Endorsement returns the endorsement of the recovery that created this cluster, or nil.
+func (r *Record) Endorsement() *Endorsement {
+	if r.Recovered == nil {
+		return nil
+	}
+	return r.Recovered.Endorsement
 }
 
 // A MovedMember is a member whose address a recovery has set.

@@ -47,6 +47,7 @@ type applier struct {
 	responses  *responseBuffer
 	signer     *signer.Daemon
 	failover   *failover.Agent
+	recovered  *recoveredEnd
 	lifecycle  *lifecycle
 	clock      *clusterClock
 	health     *health
@@ -234,6 +235,7 @@ func (a *applier) applyRuns(entries []raft.Entry) (left []raft.Entry, maintenanc
 		run := entries
 		if i := slices.IndexFunc(entries, isMembersEntry); i == 0 {
 			a.ledger.SetMembers(entries[0].Data)
+			a.recovered.observeMembers(entries[0].Index)
 			run = entries[:1]
 		} else if i > 0 {
 			run = entries[:i]

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -169,7 +170,8 @@ func (n *Node) createComponents() {
 		failover: n.failover, lifecycle: n.lifecycle, clock: n.clock, health: n.health,
 		queue: n.queue, submitter: n.submitter, reads: n.reads, writer: n.writer,
 		installer: n.installer, backfiller: n.backfiller, subjects: n.subjects, inbox: n.inbox, fail: n.fail,
-		wakeup: make(chan struct{}, 1),
+		recovered: &recoveredEnd{endorsement: n.identity.record.Endorsement(), ledger: n.Ledger},
+		wakeup:    make(chan struct{}, 1),
 	}
 	n.loop = n.newRaftLoop()
 }
@@ -367,6 +369,9 @@ func (n *Node) openSigner() {
 		AppliedTerm: n.applied.term.Load,
 		Published: func(ctx context.Context) (tlog.Checkpoint, error) {
 			return readPublishedCheckpoint(ctx, o, n.LedgerID())
+		},
+		RecoveredEnd: func(former string) (uint64, merkle.Hash, bool) {
+			return n.applier.recovered.find(former)
 		},
 		Reading:     n.clock.reading,
 		Incarnation: func() uint64 { return n.raft.incarnation },

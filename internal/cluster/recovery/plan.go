@@ -25,8 +25,9 @@ type Plan struct {
 	Lost  []raft.Member
 	Notes []string
 
-	entry *identity.MembersEntry
-	moved []identity.MovedMember
+	entry       *identity.MembersEntry
+	moved       []identity.MovedMember
+	endorsement *identity.Endorsement
 }
 
 // makePlan plans a survivor's recovery without I/O. members must be sorted. If members includes
@@ -55,6 +56,35 @@ func makePlan(s *Survivor, members []bootstrap.InitialMember, fresh raft.Cluster
 
 const originNote = "checkpoints get a new origin and signing key, unless a node that has the ledger's key " +
 	"is first started with --last-checkpoint set to the newest checkpoint ever served"
+
+// planOrigin decides whether the ledger's signing key may endorse the new origin. Clients that
+// follow an endorsement leave the former origin permanently, so the recovered directory must be the
+// only continuation of its cluster.
+func (p *Plan) planOrigin(s *Survivor) {
+	var obstacle string
+	switch {
+	case s.fromCopy || s.isKnownCopy:
+		obstacle = "the directory is a copy"
+		p.Notes = append(p.Notes, "the entries written since the copy was made are missing; this directory cannot tell how many")
+	case s.Identity.Fenced != nil:
+		obstacle = "a failover has already replaced this cluster"
+	case s.Identity.Level() < identity.LevelEndorsement:
+		obstacle = fmt.Sprintf("the cluster is below feature level %d", identity.LevelEndorsement)
+	}
+	if obstacle != "" {
+		p.Notes = append(p.Notes, originNote, "verifying clients need the new key: the ledger's key does not endorse it, because "+obstacle)
+		return
+	}
+	p.endorsement = &identity.Endorsement{Clusters: []string{s.Identity.ClusterID}}
+	if before := s.Identity.Endorsement(); before != nil {
+		p.endorsement.Clusters = slices.Concat(before.Clusters, p.endorsement.Clusters)
+	}
+	if p.entry != nil {
+		p.endorsement.Index = p.entry.Index
+	}
+	p.Notes = append(p.Notes, originNote, "verifying clients follow the new origin if a node has the ledger's key at its first start; "+
+		"if this is a rehearsal, or the former cluster may run again, add --from-copy")
+}
 
 func refusedError(format string, args ...any) error {
 	return &identity.RefusedError{Reason: "the ledger cannot be recovered: " + fmt.Sprintf(format, args...)}
@@ -98,11 +128,11 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 			"unknown outcome may take effect", s.Commit))
 	}
 	if len(p.Lost) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("the other members may have had entries after entry %d of term %d, and those entries are lost; if "+
-			"another member's directory survives, recover the member whose log ends in the higher term, "+
+		p.Notes = append(p.Notes, fmt.Sprintf("the other members may have had entries after entry %d of term %d, and those entries are lost; this "+
+			"directory cannot tell how many; if another member's directory survives, recover the member whose log ends in the higher term, "+
 			"or at the higher index in the same term", s.Last, s.LastTerm))
 	}
-	p.Notes = append(p.Notes, originNote)
+	p.planOrigin(s)
 	return p, nil
 }
 
@@ -112,7 +142,8 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 // has been recovered.
 func planMove(s *Survivor, members []bootstrap.InitialMember) (*Plan, error) {
 	p := &Plan{ClusterID: recoveredCluster(s.Identity.ClusterID, members).String(), Members: members}
-	if s.Identity.Recovered != nil && slices.Equal(s.Identity.Listed(), members) && s.hasAddresses(members) {
+	revokes := s.fromCopy && s.Identity.Endorsement() != nil
+	if s.Identity.Recovered != nil && slices.Equal(s.Identity.Listed(), members) && s.hasAddresses(members) && !revokes {
 		p.Nothing, p.ClusterID = true, s.Identity.ClusterID
 		return p, nil
 	}
@@ -143,7 +174,8 @@ func planMove(s *Survivor, members []bootstrap.InitialMember) (*Plan, error) {
 		p.Notes = append(p.Notes, fmt.Sprintf("the list omits %s, which is still a member: remove it once the others have a leader", idList(p.Lost)))
 	}
 	p.Notes = append(p.Notes, "run this with the same list on each member's directory: the cluster id is derived from "+
-		"the list and must be the same everywhere", originNote)
+		"the list and must be the same everywhere")
+	p.planOrigin(s)
 	return p, nil
 }
 

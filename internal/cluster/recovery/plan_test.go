@@ -95,3 +95,27 @@ func TestMovedWithoutAMajority(t *testing.T) {
 		}
 	}
 }
+
+func TestEndorsement(t *testing.T) {
+	list := []bootstrap.InitialMember{{NodeID: 1, RaftAddr: "x:1"}, {NodeID: 2, RaftAddr: "y:1"}}
+	for obstacle, change := range map[string]func(*Survivor){
+		"":                      func(*Survivor) {},
+		"is a copy":             func(s *Survivor) { s.fromCopy = true },
+		"directory is a copy":   func(s *Survivor) { s.isKnownCopy = true },
+		"has already replaced":  func(s *Survivor) { s.Identity.Fenced = new(identity.Failover) },
+		"below feature level 7": func(s *Survivor) { s.Identity.Format-- },
+	} {
+		for index, members := range map[uint64][]bootstrap.InitialMember{10: nil, 0: list} {
+			s := survivor(t)
+			s.Identity.Format = identity.FormatOf(identity.LevelEndorsement)
+			change(s)
+			p, err := makePlan(s, members, fresh)
+			if err != nil || (p.endorsement == nil) != (obstacle != "") || !strings.Contains(p.Notes[len(p.Notes)-1], obstacle) {
+				t.Fatalf("%q: %+v, %v", obstacle, p, err)
+			}
+			if e := p.endorsement; e != nil && (e.Index != index || !slices.Equal(e.Clusters, []string{before})) {
+				t.Errorf("got %+v, want index %d", e, index)
+			}
+		}
+	}
+}

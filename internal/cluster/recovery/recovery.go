@@ -22,7 +22,8 @@ type Options struct {
 	// node remains.
 	Members []bootstrap.InitialMember
 	// FromCopy indicates that the directory was restored from an old copy. Then even a cluster's
-	// only member is recovered, because it may have signed entries that the copy lacks.
+	// only member is recovered, because it may have signed entries that the copy lacks. The former
+	// signing key never endorses the new origin of a copy.
 	FromCopy bool
 }
 
@@ -62,7 +63,8 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	}
 	id := r.Survivor.Identity
 	r.id = &id
-	r.Survivor.fromCopy = opts.FromCopy
+	at, _ := identity.ReadLocation(opts.FS, opts.Dir) // the node reports an invalid file when it starts
+	r.Survivor.fromCopy, r.Survivor.isKnownCopy = opts.FromCopy, at != nil && at.IsCopyIn(id.ClusterID)
 	r.Plan, err = makePlan(r.Survivor, bootstrap.NewPlan(opts.Members, merkle.Hash{}).Members, identity.NewClusterID(identity.SystemRand()))
 	if f := id.Fenced; f != nil && err == nil {
 		r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf("this node is fenced, and a recovery lifts the fence: the ledger continued as cluster "+
@@ -97,6 +99,7 @@ func (r *Recovery) Do() error {
 // commitIdentity writes the new identity.
 func (r *Recovery) commitIdentity() error {
 	next := r.id.Recover(r.Plan.ClusterID, r.Plan.moved, r.Plan.entry)
+	next.Recovered.Endorsement = r.Plan.endorsement
 	if err := next.Write(r.opts.FS, r.opts.Dir); err != nil {
 		return fmt.Errorf("write identity: %w", err)
 	}

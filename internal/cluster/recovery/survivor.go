@@ -39,6 +39,8 @@ type Survivor struct {
 	live      *liveRecords  // the log's current records
 	fileBytes int64         // size of the last log file
 	fromCopy  bool          // see Options.FromCopy
+	// isKnownCopy indicates that the node has found its original running.
+	isKnownCopy bool
 }
 
 // loadSurvivor reads a directory without changing it. If it cannot be recovered, the error is

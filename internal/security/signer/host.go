@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -20,6 +21,9 @@ type Host struct {
 	NodeID              uint64
 	ClusterID, LedgerID string
 	Failover            Failover // the failover that created this cluster, or zero
+	// RecoveredEnd returns the size and root at which a recovery has ended the cluster former. It
+	// reports false if that cluster's key must not endorse this cluster's.
+	RecoveredEnd func(former string) (size uint64, root merkle.Hash, ok bool)
 
 	Now        func() time.Time // measures durations
 	TimeOfDay  func() time.Time // cluster time, used for key expiry

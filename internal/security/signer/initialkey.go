@@ -73,7 +73,9 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	waited := now.Sub(b.since)
 	// a silent member may be busy checking the origin against the archive and the witnesses
 	other = other || silent && state != nil
-	if silent && waited < silentMemberTimeout || other && waited < keyHolderTimeout {
+	// a follower with the former key generates the new one after keyHolderTimeout
+	awaitsEndorser := len(st.Members.Members) > 1 && d.needsOtherEndorser(state) && waited < keyHolderTimeout+silentMemberTimeout
+	if silent && waited < silentMemberTimeout || other && waited < keyHolderTimeout || awaitsEndorser {
 		return d.pollForKeys(st, now)
 	}
 	if !d.opts.mayHold(d.host.NodeID) {
@@ -83,10 +85,12 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	return d.makeKey(state, now)
 }
 
-// makeKeyForLeader generates the key on a follower if Options.Holders excludes the leader. It first
-// gives a member that already has a suitable key time to propose it.
+// makeKeyForLeader generates the key on a follower if Options.Holders excludes the leader, or if
+// the follower can endorse it after a recovery. It first gives a member that already has a suitable
+// key time to propose it.
 func (d *Daemon) makeKeyForLeader(state *sign.State, st *raft.Status, now time.Time) bool {
-	if d.opts.mayHold(st.Leader) || !d.opts.mayHold(d.host.NodeID) {
+	canEndorse := !d.hasFailedOver(state) && len(d.formerKeys(state)) > 0
+	if d.opts.mayHold(st.Leader) && !canEndorse || !d.opts.mayHold(d.host.NodeID) {
 		return false
 	}
 	b, wait := &d.initialKey, silentMemberTimeout
@@ -180,8 +184,8 @@ func (d *Daemon) initialKeyChange(state *sign.State) (*sign.Change, *sign.Key, e
 		if state != nil {
 			c.Former.Size = state.Newest.Size
 		}
-		if d.isSuccessor(state) {
-			c.Former.Size, c.Former.Root = d.host.Failover.Size, d.host.Failover.Root
+		if size, root, ok := d.formerEnd(state); ok {
+			c.Former.Size, c.Former.Root = size, root
 		}
 		switch key, err := d.keyToKeepOrigin(state, before); {
 		case err != nil:

@@ -29,7 +29,7 @@ type originCheck struct {
 // if it needs a new origin. It returns an error if the tree or the archive cannot be read.
 func (d *Daemon) keyToKeepOrigin(state *sign.State, origin string) (*sign.Key, error) {
 	v, now := &d.initialKey.originCheck, d.host.Now()
-	if d.isSuccessor(state) {
+	if d.hasFailedOver(state) {
 		return nil, nil // the lost region may still be signing; ignore settings left from a restore
 	}
 	if d.opts.LastCheckpoint == "" || !v.at.IsZero() && (v.err == nil || now.Sub(v.at) < proposeRetryInterval) {

@@ -133,3 +133,43 @@ func TestSuccessionTwiceWithAWitness(t *testing.T) {
 	ap.AwaitSigned()
 	ap.CLI(0, verify...)
 }
+
+// TestSuccessionAfterARecovery recovers a member that lacks the last entry. Its clients have only
+// the ledger's first key, which was rotated since.
+func TestSuccessionAfterARecovery(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 3})
+	survivor, other, dir := c.Nodes[0], c.Nodes[1], t.TempDir()
+	other.Put("kept", "1")
+	key := other.VerifierKeys()[0]
+	check := func(p *e2e.Peer, state string, code int, want string) {
+		t.Helper()
+		p.AwaitSigned()
+		for _, args := range [][]string{{"verify", "kept"}, {"audit"}} {
+			args = append(args, "--key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.URL(""))
+			if got, out, errs := e2e.Run(t, nil, "scribe", args...); got != code || !strings.Contains(out+errs, want) {
+				t.Errorf("scribe %s with the %s state: exit status %d, want %d and %q\n%s%s", args[0], state, got, code, want, out, errs)
+			}
+		}
+	}
+	check(other, "early", 0, "")
+	c.Leader(c.Nodes...).Transfer(other)
+	other.CLI(0, "signing", "rotate", "--overlap", "0s")
+	end := c.AwaitAgreement(c.Nodes...).TreeSize
+	survivor.AwaitHealthWith(`"has_key":true`)
+	survivor.Stop()
+	other.Put("lost", "2")
+	check(other, "late", 0, "")
+	other.Kill()
+	c.Nodes[2].Kill()
+
+	c.Recover(survivor, "--yes")
+	survivor.Start()
+	c.AwaitReady(survivor)
+	survivor.Put("new", "3")
+	survivor.Put("new", "4")
+	check(survivor, "early", 0, "")
+	check(survivor, "late", 1, fmt.Sprintf("entries %d to %d", end, end))
+	survivor.CLI(0, "trust", "accept-loss", "--key", key, "--state", filepath.Join(dir, "late.verify"))
+	survivor.CLI(0, "verify", "new", "--key", key, "--state", filepath.Join(dir, "late.verify"))
+}
