@@ -41,6 +41,7 @@ type BackupInfo struct {
 // acknowledged before the call. The ledger keeps accepting writes. The backup is the one that scribe
 // backup takes: incremental, verified, and with the subject keys, which need the master key file. Each
 // call removes the keys that were erased since the last one. A protected ledger requires the admin role.
+// If keys cannot be copied, Backup still stores the entries, and returns their number with the error.
 func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptions) (info BackupInfo, err error) {
 	defer wrapError(&err, "back up")
 	if opts.NoSubjectKeys && opts.SubjectKeysDir != "" {
@@ -56,18 +57,18 @@ func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptio
 	}
 	r, err := backup.Take(ctx, store, backup.Options{Client: c, Keys: keys, TakeOver: opts.TakeOver,
 		Recheck: opts.Recheck, PruneAfter: opts.PruneAfter, Warn: func(text string) { info.Warnings = append(info.Warnings, text) }})
+	if r != nil {
+		if info.Entries, info.Root = r.Checkpoint.Size, r.Checkpoint.Root.String(); r.Keys != nil {
+			info.SubjectKeys = r.Keys.Keys
+		}
+	}
 	switch {
 	case errors.As(err, new(*backup.HistoryError)):
 		return info, fmt.Errorf("%w; if this ledger should be the backup's only owner, set BackupOptions.TakeOver", err)
 	case errors.Is(err, backup.ErrNoDeletion):
 		return info, fmt.Errorf("%w; set BackupOptions.SubjectKeysDir or NoSubjectKeys", err)
-	case err != nil:
-		return info, err
 	}
-	if info.Entries, info.Root = r.Checkpoint.Size, r.Checkpoint.Root.String(); r.Keys != nil {
-		info.SubjectKeys = r.Keys.Keys
-	}
-	return info, nil
+	return info, err
 }
 
 // RestoreOptions configures [Restore].

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -142,14 +143,70 @@ func TestBackupFollowsSubjectKeys(t *testing.T) {
 	own := keyFiles(t, filepath.Join(s.dir, "subject-keys"))
 	testkit.NoError(t, errors.Join(os.Rename(own[0], own[0]+".gone"), os.Remove(keyFiles(t, s.keysDir())[1])))
 	s.wantFinding(fsck.KindSubjectKeys)
-	s.wantBackupError(BackupOptions{}, "missing from the key store")
-	s.wantKeyFiles(s.keysDir(), 1)
+	s.wantBackupError(BackupOptions{}, "the key of each value, but the key store needs attention")
+	s.wantKeyFiles(s.keysDir(), 2)
 	testkit.NoError(t, os.Rename(own[0]+".gone", own[0]))
 	s.backUp(BackupOptions{})
 	testkit.NoError(t, os.WriteFile(keyFiles(t, s.keysDir())[0], []byte("rotten"), 0o600))
 	s.wantFinding(fsck.KindSubjectKeys)
 	s.backUp(BackupOptions{Recheck: true})
 	s.restore("bob", "eve")
+}
+
+func TestBackupSavesEntriesWithoutKeys(t *testing.T) {
+	for name, c := range map[string]struct {
+		spoil func(store, key string) error
+		lacks string
+		keys  int // in the backup
+	}{
+		"missing key":  {func(_, key string) error { return os.Remove(key) }, "lacks 1 subject key,", 2},
+		"corrupt key":  {func(_, key string) error { return os.WriteFile(key, []byte("rotten"), 0o600) }, "lacks 1 subject key,", 2},
+		"no key store": {func(store, _ string) error { return os.RemoveAll(store) }, "lacks 2 subject keys,", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newBackupSite(t)
+			store, saved := filepath.Join(s.dir, "subject-keys"), t.TempDir()
+			s.write("ada", "zoe")
+			s.backUp(BackupOptions{})
+			s.erase("zoe")
+			earlier := keyFiles(t, store)
+			s.write("bob", "eve")
+			added := slices.DeleteFunc(keyFiles(t, store), func(name string) bool { return slices.Contains(earlier, name) })
+			testkit.NoError(t, errors.Join(os.CopyFS(saved, os.DirFS(store)), c.spoil(store, added[0])))
+			put(t, s.Client, "payment", "of payment")
+
+			info, err := Backup(t.Context(), s.Client, s.dest, BackupOptions{})
+			wantError(t, err, fmt.Sprintf("has all %d entries and its earlier keys, but %s", info.Entries, c.lacks))
+			s.wantKeyFiles(s.keysDir(), c.keys)
+			s.wantFinding(fsck.KindSubjectKeys)
+			s.restore("payment", "ada")
+			warnings := func() []string {
+				info, err := Restore(t.Context(), s.dest, t.TempDir(), RestoreOptions{})
+				testkit.NoError(t, err)
+				return info.Warnings
+			}
+			if got := warnings(); len(got) != 1 || !strings.Contains(got[0], "may lack the keys") {
+				t.Errorf("the restore of an incomplete backup warns %q", got)
+			}
+
+			testkit.NoError(t, errors.Join(os.RemoveAll(store), os.CopyFS(store, os.DirFS(saved))))
+			s.backUp(BackupOptions{})
+			if got := warnings(); got != nil {
+				t.Errorf("the restore of the completed backup warns %q", got)
+			}
+		})
+	}
+}
+
+func TestBackupSavesEntriesWithoutThePlaceOfItsKeys(t *testing.T) {
+	s, place := newBackupSite(t), filepath.Join(t.TempDir(), "keys")
+	s.write("ada")
+	s.backUp(BackupOptions{SubjectKeysDir: place})
+	testkit.NoError(t, errors.Join(os.Rename(place, place+".away"), os.WriteFile(place, nil, 0o600)))
+	put(t, s.Client, "payment", "of payment")
+	s.wantBackupError(BackupOptions{}, "may lack newer subject keys")
+	testkit.NoError(t, errors.Join(os.Remove(place), os.Rename(place+".away", place)))
+	s.restore("ada", "payment")
 }
 
 func TestBackupFailsWithoutANeededKey(t *testing.T) {

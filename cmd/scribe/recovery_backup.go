@@ -61,7 +61,8 @@ with the admin role.
 
 The backup includes the keys of subjects, wrapped by the master key, and each run
 removes those that were erased. If DEST cannot delete objects, give the keys
-another place with --subject-keys-to, or decline them.
+another place with --subject-keys-to, or decline them. If keys cannot be copied,
+the entries are still backed up, and the exit status is 1.
 
 DEST belongs to one cluster, and passes to its successor after a failover. Any
 other cluster, such as a restored one, needs one run with --take-over.` + backupNote,
@@ -100,10 +101,10 @@ func (bc *backupCmd) run(ctx context.Context, c *client.Client, args []string) e
 func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts backup.Options) error {
 	var done func()
 	opts.Progress, done = bc.out.startProgress("backing up")
-	r, err := backup.Take(ctx, store, opts)
+	r, failure := backup.Take(ctx, store, opts)
 	done()
-	if err != nil {
-		return err
+	if r == nil {
+		return failure
 	}
 	out := struct {
 		backupJSON
@@ -118,19 +119,19 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed; see signing.problem in /health")
 	}
 	if bc.out.json {
-		return json.NewEncoder(bc.out.stdout).Encode(out)
+		return cmp.Or(json.NewEncoder(bc.out.stdout).Encode(out), failure)
 	}
 	p := out.printSummary(bc.out.stdout)
 	p.Printf("copied    %s, %s\n", humanize.Count(r.Copied, "segment", "segments"), humanize.Size(uint64(r.Bytes)))
 	if k := r.Keys; k != nil && k.Declined {
 		p.Printf("keys      declined: this backup restores no value that has a subject\n")
-	} else if k != nil {
+	} else if k != nil && k.Store != "" {
 		p.Printf("keys      %d in %s; %d copied, %d removed as erased\n", k.Keys, humanize.Key(k.Store), k.Copied, k.Removed)
 	}
 	if opts.PruneAfter > 0 {
 		p.Printf("pruned    %s\n", humanize.Size(uint64(out.PrunedBytes)))
 	}
-	return p.Err
+	return cmp.Or(p.Err, failure)
 }
 
 // restoreCmd implements scribe restore.

@@ -13,8 +13,9 @@
 //	windows/…     on request, each part of the idempotency window that the backup lacks
 //	segments/…    each segment that the backup lacks, under its object name
 //
-// If a segment or the subject keys cannot be read, the stream ends with a file named "error" that
-// contains the reason.
+// A file named "error" contains the reason why something cannot be read, and takes the place of a
+// segment or of keys-end. In the second case, another series of keys files follows. It has only the
+// names of the keys that values need.
 //
 // Invariants:
 //

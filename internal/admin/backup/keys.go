@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -35,6 +38,9 @@ type KeyResult struct {
 	Keys     int    `json:"keys"`
 	Copied   int    `json:"copied"`
 	Removed  int    `json:"removed"`
+	// Incomplete indicates that the backup may lack keys. Lacking is their number, if it is known.
+	Incomplete bool `json:"incomplete,omitempty"`
+	Lacking    int  `json:"lacking,omitempty"`
 }
 
 // ErrNoDeletion indicates that the place of the subject keys would keep erased ones.
@@ -45,9 +51,13 @@ type keyBackup struct {
 	KeyOptions
 	backup    objstore.Store
 	was, next keybackup.Record
-	copy      *subject.Copy // nil if the keys are declined, or after openErr
-	openErr   error         // matters only if the ledger has subjects
-	result    KeyResult
+	stored    keybackup.Record // what this run has last read or written
+	copy      *subject.Copy    // nil if the keys are declined, or if their place has failed
+	// failure is why the keys are not up to date. It matters only if the ledger has subjects.
+	failure    error
+	example    erasure.SubjectID // of result.Lacking
+	hasRetried bool              // a node has failed to send the keys before
+	result     KeyResult
 }
 
 // open finds and lists the keys of the existing backup. With recheck, it also reads them, and forgets
@@ -56,6 +66,7 @@ func (k *keyBackup) open(ctx context.Context, recheck bool) (err error) {
 	if k.was, err = keybackup.ReadRecord(ctx, k.backup); err != nil {
 		return err
 	}
+	k.stored = k.was
 	k.next = keybackup.Record{Place: k.was.Place, Declined: k.Decline, Former: k.was.Former}
 	if k.Decline {
 		return nil
@@ -64,8 +75,8 @@ func (k *keyBackup) open(ctx context.Context, recheck bool) (err error) {
 		k.next.Place = k.Place
 		k.next.Former = slices.DeleteFunc(append(slices.Clone(k.was.Former), k.was.Place), func(place string) bool { return place == k.Place })
 	}
-	k.copy, k.openErr = k.openCopy(ctx, k.next.Place)
-	if k.openErr != nil || !recheck || !k.copy.HasKeyring() {
+	k.copy, k.failure = k.openCopy(ctx, k.next.Place)
+	if k.result.Incomplete = k.failure != nil; k.failure != nil || !recheck || !k.copy.HasKeyring() {
 		return nil
 	}
 	for _, err := range k.copy.Objects(ctx) {
@@ -89,6 +100,19 @@ func (k *keyBackup) request(r *client.BackupRequest, all bool) {
 	if r.SubjectKeys = k.copy != nil; r.SubjectKeys && !all {
 		r.KeyDigests = k.copy.Digests()
 	}
+}
+
+// isMoving reports whether this run names a new place, which must work before the backup records it.
+func (k *keyBackup) isMoving() bool { return k.next.Place != k.was.Place }
+
+// leaveOut makes the next snapshot omit the keys if err is a failure of their place. It returns the
+// error that ends this snapshot.
+func (k *keyBackup) leaveOut(err error) error {
+	if k.isMoving() || !errors.Is(err, ErrNoDeletion) && !errors.As(err, new(*subject.StoreError)) {
+		return err
+	}
+	k.copy, k.failure, k.result.Incomplete, k.result.Lacking = nil, err, true, 0
+	return retryError{err}
 }
 
 // checkPlace returns an error unless the keys can be kept in their place.
@@ -123,13 +147,56 @@ func (t *backupRun) copyKeys(ctx context.Context, in receiver, from *sourceInfo)
 	if !from.HasKeys {
 		objects = readKeyStore(ctx, t.Client)
 	}
-	if err := t.keys.add(ctx, objects); err != nil {
+	k := &t.keys
+	k.failure, k.result.Incomplete, k.result.Lacking = nil, false, 0
+	err := k.add(ctx, objects)
+	switch {
+	case err == nil:
+		return k.copy.CheckKeyring(ctx)
+	case !errors.As(err, new(unsentError)):
+		return err
+	case k.isMoving() && k.was.Format != 0: // the new place would lack keys that the former one has
+		return err
+	case !k.hasRetried: // another member may be able to send them
+		k.hasRetried = true
 		return err
 	}
-	return t.keys.copy.CheckKeyring(ctx)
+	k.failure = err
+	if err := k.copy.CheckKeyring(ctx); err != nil && !errors.Is(err, subject.ErrInvalidBackup) {
+		return err
+	}
+	return k.countLacking(in)
 }
 
-// add stores the keys among objects.
+// countLacking compares the backup with the names of the keys that values need.
+func (k *keyBackup) countLacking(in receiver) error {
+	for o, err := range in.readKeys {
+		if errors.As(err, new(unsentError)) {
+			k.result.Incomplete, k.result.Lacking = true, 0
+		} else if err != nil {
+			return errors.Join(k.failure, err)
+		} else if id, isLacking := k.copy.Lacks(o); isLacking {
+			k.example, k.result.Incomplete, k.result.Lacking = id, true, k.result.Lacking+1
+		}
+	}
+	return nil
+}
+
+// incompleteError describes what a published backup lacks, or returns nil.
+func (k *keyBackup) incompleteError(entries uint64) error {
+	lacks := "the key of each value, but the key store needs attention"
+	switch n := k.result.Lacking; {
+	case k.failure == nil:
+		return nil
+	case n > 0:
+		lacks = fmt.Sprintf("its earlier keys, but lacks %s, such as one of subject %s", humanize.Count(n, "subject key", "subject keys"), k.example)
+	case k.result.Incomplete:
+		lacks = "its earlier keys, but may lack newer subject keys and keep erased ones"
+	}
+	return fmt.Errorf("the backup has all %d entries and %s: %w", entries, lacks, k.failure)
+}
+
+// add stores the keys among objects, including those that precede an error.
 func (k *keyBackup) add(ctx context.Context, objects iter.Seq2[subject.Object, error]) error {
 	var batch []subject.Object
 	flush := func() error {
@@ -141,15 +208,24 @@ func (k *keyBackup) add(ctx context.Context, objects iter.Seq2[subject.Object, e
 		return err
 	}
 	for o, err := range objects {
-		if err == nil && len(batch) == keysPerBatch {
-			err = flush()
-		}
-		if err != nil {
-			return err
+		if err != nil || len(batch) == keysPerBatch {
+			if err = cmp.Or(flush(), err); err != nil {
+				return err
+			}
 		}
 		batch = append(batch, o)
 	}
 	return flush()
+}
+
+// writeRecord states where the keys of a publication are, and whether it may lack some.
+func (k *keyBackup) writeRecord(ctx context.Context, entries uint64) error {
+	if k.next.IncompleteAt = 0; k.result.Incomplete {
+		k.next.IncompleteAt = entries
+	}
+	was := k.stored
+	k.stored = k.next
+	return k.next.Write(ctx, k.backup, was)
 }
 
 // readKeys yields the objects in the keys files of a snapshot.
@@ -200,6 +276,9 @@ func (k *keyBackup) finish(ctx context.Context, warn func(string)) error {
 			warn(fmt.Sprintf("%s still has the subject keys of an earlier backup, and erased ones are not removed from it while they are declined",
 				earlier.Store().Name()))
 		}
+		return nil
+	}
+	if k.copy == nil {
 		return nil
 	}
 	erased := k.copy.Erasable()

@@ -32,9 +32,6 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 	}
 	stores := []objstore.Store{t.store}
 	if hasKeys {
-		if t.keys.openErr != nil {
-			return t.keys.openErr
-		}
 		if err := t.keys.checkPlace(ctx); err != nil {
 			return err
 		}
@@ -66,7 +63,7 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 	}
 	if hasKeys {
 		if err := t.keys.checkDeletion(ctx); err != nil {
-			return err
+			return t.keys.leaveOut(err)
 		}
 	}
 	for i := range claims {

@@ -27,6 +27,9 @@ func (e retryError) Unwrap() error { return e.error }
 
 func retryf(format string, args ...any) error { return retryError{fmt.Errorf(format, args...)} }
 
+// An unsentError is the content of a file named "error". The snapshot continues after it.
+type unsentError struct{ error }
+
 // receiver reads the files of a snapshot. Its errors are retryErrors.
 type receiver struct{ files *tar.Reader }
 
@@ -51,7 +54,7 @@ func (r receiver) nextHeader(what string) (*tar.Header, error) {
 		return nil, interruptedError(err)
 	case h.Name == errorFile:
 		text, _ := io.ReadAll(io.LimitReader(r, maxSmallBytes)) // a partial reason is still useful
-		return nil, retryf("the node cannot send %s: %q", what, text)
+		return nil, retryError{unsentError{fmt.Errorf("the node cannot send %s: %q", what, text)}}
 	}
 	return h, nil
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,14 +105,27 @@ func isLost(err error) bool {
 	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrMismatch) || vfs.IsCorrupt(err)
 }
 
-// copySegments receives and uploads the segments that the store lacks.
+// copySegments receives and uploads the segments that the store lacks. If the node cannot read some, it
+// stores the others before it fails.
 func (t *backupRun) copySegments(ctx context.Context, in receiver, segments []manifest.Segment) error {
-	return eachSegment(segments, t.Progress, func(g *manifest.Segment) error {
+	var unsent error
+	var entries uint64
+	err := eachSegment(segments, t.Progress, func(g *manifest.Segment) error {
 		if _, ok := t.objects[objectName(g)]; ok {
 			return nil
 		}
-		return t.copySegment(ctx, in, g)
+		err := t.copySegment(ctx, in, g)
+		if !errors.As(err, new(unsentError)) {
+			return err
+		}
+		unsent, entries = cmp.Or(unsent, err), entries+g.LastSeq-g.FirstSeq+1
+		return nil
 	})
+	if err != nil || unsent == nil {
+		return errors.Join(unsent, err)
+	}
+	return fmt.Errorf("nothing new is published, because segments with %d entries are unreadable; the others are copied for the next run: %w",
+		entries, unsent)
 }
 
 // eachSegment calls work for each segment in order and reports to progress, which may be nil.

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,19 +25,37 @@ const (
 	keysInterval  = 5 * time.Second
 )
 
-// sendKeys sends the objects of the key store that the backup lacks. It reports false if it has sent
-// the file "error" instead.
-func (s *Snapshot) sendKeys(ctx context.Context, out sender, flush func() error, r client.BackupRequest) (bool, error) {
+// sendKeys sends the objects of the key store that the backup lacks. If it cannot send them all, it
+// continues with the names of the keys that the backup needs.
+func (s *Snapshot) sendKeys(ctx context.Context, out sender, flush func() error, r client.BackupRequest) error {
+	has := subject.ParseDigests(r.KeyDigests)
+	if s.keys == nil {
+		reason := []byte("it has no erasure.master_key_file")
+		return errors.Join(out.writeFile(errorFile, reason), out.writeFile(errorFile, reason))
+	}
+	isWhole, err := sendObjects(ctx, out, flush, has, s.keyObjects)
+	if err == nil && !isWhole {
+		_, err = sendObjects(ctx, out, flush, has, s.keys.NeededExcept)
+	}
+	return err
+}
+
+// sendObjects sends all objects that read yields. If read has yielded an error, it ends with the file
+// "error", and reports false.
+func sendObjects(ctx context.Context, out sender, flush func() error, has subject.Digests,
+	read func(context.Context, subject.Digests) iter.Seq2[subject.Object, error],
+) (isWhole bool, _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var reader errgroup.Group
 	defer func() { _ = reader.Wait() }() // its error is handled below, unless sending has failed
 	defer cancel()
 	objects := make(chan subject.Object)
-	reader.Go(func() error {
+	reader.Go(func() (failure error) {
 		defer close(objects)
-		for o, err := range s.keyObjects(ctx, r) {
+		for o, err := range read(ctx, has) {
 			if err != nil {
-				return err
+				failure = cmp.Or(failure, err)
+				continue
 			}
 			select {
 			case objects <- o:
@@ -44,7 +63,7 @@ func (s *Snapshot) sendKeys(ctx context.Context, out sender, flush func() error,
 				return ctx.Err()
 			}
 		}
-		return nil
+		return failure
 	})
 	ticker := time.NewTicker(keysInterval)
 	defer ticker.Stop()
@@ -70,25 +89,19 @@ func (s *Snapshot) sendKeys(ctx context.Context, out sender, flush func() error,
 }
 
 // keyObjects yields what the backup lacks of the key store, and then the tombstones that it lacks for
-// the ledger's erasures. A key store that was itself restored may not have those. It fails if the
-// key store lacks a key that a value needs.
-func (s *Snapshot) keyObjects(ctx context.Context, r client.BackupRequest) iter.Seq2[subject.Object, error] {
+// the ledger's erasures. A key store that was itself restored may not have those. It continues after
+// an error, such as a missing key that a value needs.
+func (s *Snapshot) keyObjects(ctx context.Context, has subject.Digests) iter.Seq2[subject.Object, error] {
 	return func(yield func(subject.Object, error) bool) {
-		if s.keys == nil {
-			yield(subject.Object{}, errors.New("it has no erasure.master_key_file"))
-			return
-		}
 		missing, err := s.keys.FindMissing(ctx, subject.Listing)
 		if err == nil && missing.Keys > 0 {
 			err = errors.New(missing.Problem())
 		}
-		if err != nil {
-			yield(subject.Object{}, err)
+		if err != nil && !yield(subject.Object{}, err) {
 			return
 		}
-		has := subject.ParseDigests(r.KeyDigests)
 		for o, err := range s.keys.BackupExcept(ctx, has) {
-			if !yield(o, err) || err != nil {
+			if !yield(o, err) {
 				return
 			}
 		}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"archive/tar"
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -119,14 +120,13 @@ func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error,
 	if err == nil {
 		err = s.sendHashes(out, leavesFile, 0, min(r.Entries, s.state.TreeSize)/merkle.TileWidth)
 	}
-	more := true
 	if err == nil && info.HasKeys {
-		more, err = s.sendKeys(ctx, out, flush, r)
+		err = s.sendKeys(ctx, out, flush, r)
 	}
-	if err == nil && more {
+	if err == nil {
 		err = sendWindow(out, parts, have)
 	}
-	if err == nil && more {
+	if err == nil {
 		err = s.sendSegments(ctx, out, have)
 	}
 	if err != nil {
@@ -156,19 +156,26 @@ func (s *Snapshot) sendHashes(out sender, name string, level int, from uint64) e
 
 // sendSegments sends the segments whose names are not in have, which is sorted.
 func (s *Snapshot) sendSegments(ctx context.Context, out sender, have []string) error {
+	var outage error // the other evicted segments would each wait for the store too
 	for i := range s.state.Segments {
-		name := objectName(&s.state.Segments[i])
-		if _, ok := slices.BinarySearch(have, name); ok {
+		g := &s.state.Segments[i]
+		if _, ok := slices.BinarySearch(have, objectName(g)); ok {
 			continue
 		}
-		r, size, err := s.held.ReadSegment(ctx, i)
+		var r io.ReadCloser
+		size, err := uint64(0), outage
+		if outage == nil || g.Tier != manifest.Cold {
+			r, size, err = s.held.ReadSegment(ctx, i)
+		}
+		if errors.Is(err, objstore.ErrUnavailable) {
+			outage = err
+		}
 		if err != nil {
-			return out.writeFile(errorFile, []byte(err.Error()))
+			err = out.writeFile(errorFile, []byte(err.Error()))
+		} else {
+			err = errors.Join(out.copyFile(objectName(g), r, size), r.Close())
 		}
-		if err = out.beginFile(name, size); err == nil {
-			_, err = io.Copy(out, r)
-		}
-		if err = errors.Join(err, r.Close()); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -187,9 +194,13 @@ func (s sender) beginFile(name string, size uint64) error {
 }
 
 func (s sender) writeFile(name string, data []byte) error {
-	if err := s.beginFile(name, uint64(len(data))); err != nil {
+	return s.copyFile(name, bytes.NewReader(data), uint64(len(data)))
+}
+
+func (s sender) copyFile(name string, r io.Reader, size uint64) error {
+	if err := s.beginFile(name, size); err != nil {
 		return err
 	}
-	_, err := s.Write(data)
+	_, err := io.Copy(s, r)
 	return err
 }

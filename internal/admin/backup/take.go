@@ -78,7 +78,8 @@ type backupRun struct {
 
 // Take updates the backup in store to include every write acknowledged before the call. After an
 // error, another call reuses the segments already copied. It returns ErrEmpty or an error from
-// archive.Read, archive.Publish or the node.
+// archive.Read, archive.Publish or the node. If it has published the entries, but the subject keys are
+// not up to date, it returns both a Result and an error.
 func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, error) {
 	t := &backupRun{Options: opts, store: store, keys: keyBackup{KeyOptions: opts.Keys, backup: store}}
 	if t.Scratch == nil {
@@ -96,10 +97,14 @@ func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, err
 	if err := t.publish(ctx); err != nil {
 		return nil, err
 	}
-	if err := t.removeObsolete(ctx); err != nil {
-		return nil, err
+	var incomplete error
+	if keybackup.HasSubjects(t.result.State) {
+		t.result.Keys, incomplete = &t.keys.result, t.keys.incompleteError(t.result.State.TreeSize)
 	}
-	return &t.result, nil
+	if err := t.removeObsolete(ctx); err != nil {
+		return nil, errors.Join(incomplete, err)
+	}
+	return &t.result, incomplete
 }
 
 // publish requests snapshots until it has published one.
@@ -124,8 +129,7 @@ func (t *backupRun) publish(ctx context.Context) error {
 
 // removeObsolete removes erased keys and prunes the backup.
 func (t *backupRun) removeObsolete(ctx context.Context) error {
-	if keybackup.HasSubjects(t.result.State) {
-		t.result.Keys = &t.keys.result
+	if t.result.Keys != nil {
 		if err := t.keys.finish(ctx, t.Warn); err != nil {
 			return err
 		}
@@ -175,7 +179,11 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 		return err
 	}
 	t.result.KeptUntil = from.KeptUntil
-	hasKeys := keybackup.HasSubjects(p.State) && !t.keys.Decline
+	hasSubjects := keybackup.HasSubjects(p.State)
+	hasKeys := hasSubjects && t.keys.copy != nil
+	if hasSubjects && !hasKeys && t.keys.isMoving() {
+		return t.keys.failure
+	}
 	if err := t.checkRewind(ctx, p); err != nil {
 		return err
 	}
@@ -187,7 +195,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	}
 	if hasKeys {
 		if err := t.copyKeys(ctx, in, &from); err != nil {
-			return err
+			return t.keys.leaveOut(err)
 		}
 	}
 	if err := t.copyWindow(ctx, in, p.State); err != nil {
@@ -199,8 +207,8 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	if err := t.verifyFound(ctx, p.State.Segments); err != nil {
 		return err
 	}
-	if keybackup.HasSubjects(p.State) {
-		if err := t.keys.next.Write(ctx, t.store, t.keys.was); err != nil {
+	if hasSubjects {
+		if err := t.keys.writeRecord(ctx, p.State.TreeSize); err != nil {
 			return err
 		}
 	}

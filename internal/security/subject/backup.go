@@ -1,6 +1,7 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,8 @@ var ErrInvalidBackup = errors.New("this is not a backup of the ledger's key stor
 const readBatch = 8 * maxRequests
 
 // Backup yields the objects of the key store, without erased keys. It includes every key that a
-// write had used before the call. A keyring precedes the keys that need it.
+// write had used before the call. A keyring precedes the keys that need it. A corrupt key is reported
+// after all intact ones.
 func (k *Keys) Backup(ctx context.Context) iter.Seq2[Object, error] {
 	return k.BackupExcept(ctx, Digests{})
 }
@@ -56,23 +58,46 @@ func (k *Keys) backUp(ctx context.Context, has Digests, yield func(Object) bool)
 	if err != nil || !yield(Object{ring, content}) {
 		return err
 	}
+	var corruption error
 	for o, err := range k.store.readAll(ctx, k.namesToBackUp(ctx, has)) {
 		if errors.Is(err, objstore.ErrNotFound) { // erased since it was listed
 			continue
 		}
 		if id, _, ok := parseObject(o.Name); ok && isCorrupt(err) {
-			if isNeeded, failure := k.isNeeded(id); !isNeeded && failure == nil { // recorded as lost
-				continue
+			if isNeeded, failure := k.isNeeded(id); isNeeded || failure != nil { // otherwise, it is recorded as lost
+				corruption = err
 			}
+			continue
 		}
 		if err != nil || !yield(o) {
 			return err
 		}
 	}
 	if newest, _, err := k.store.newestKeyring(ctx); err != nil || newest == ring {
-		return err
+		return cmp.Or(err, corruption)
 	}
 	return errors.New("the master key was rotated during the backup; repeat it")
+}
+
+// NeededExcept yields, without their contents, the keys that values need and that are not in has. It
+// sends no request to the key store.
+func (k *Keys) NeededExcept(ctx context.Context, has Digests) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		if err := k.withIndex(ctx, func(used iter.Seq2[erasure.KeyID, error]) error {
+			for id, err := range used {
+				name, isNeeded := keyObject(id), false
+				if err == nil && !has.Contains(name) {
+					isNeeded, err = k.isNeeded(id)
+				}
+				if err != nil || isNeeded && !yield(Object{Name: name}, nil) {
+					return err
+				}
+			}
+			return nil
+		}); err != nil {
+			yield(Object{}, err)
+		}
+	}
 }
 
 // namesToBackUp yields the names of the keys that are not erased, and of each subject's newest

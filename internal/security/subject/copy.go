@@ -72,6 +72,12 @@ func (c *Copy) Has(id erasure.KeyID) bool {
 	return ok
 }
 
+// Lacks reports whether o is a key that c does not have, and returns its subject.
+func (c *Copy) Lacks(o Object) (erasure.SubjectID, bool) {
+	id, isTombstone, ok := parseObject(o.Name)
+	return id.Subject, ok && !isTombstone && !c.Has(id)
+}
+
 // IsErased reports whether c has a tombstone that covers a key.
 func (c *Copy) IsErased(id erasure.KeyID) bool { return id.Generation <= c.tombstones[id.Subject] }
 
@@ -151,8 +157,8 @@ func (c *Copy) replace(ctx context.Context, o Object) error {
 	return c.store.put(ctx, o.Name, o.Content)
 }
 
-// CheckKeyring returns an error unless c holds the keyring that Add received. It overwrites
-// a different or corrupt one of the same name.
+// CheckKeyring returns an error unless c holds the keyring that Add received. It overwrites a different
+// or corrupt one of the same name. It returns ErrInvalidBackup if Add has received none.
 func (c *Copy) CheckKeyring(ctx context.Context) error {
 	if c.keyring.Name == "" {
 		return fmt.Errorf("%w: it has no keyring", ErrInvalidBackup)

@@ -33,6 +33,9 @@ type Record struct {
 	// Declined indicates that the newest backup was taken without its keys. Place may still hold
 	// those of an earlier one.
 	Declined bool `json:"declined,omitempty"`
+	// IncompleteAt is the number of entries of the newest backup if that may lack keys, or 0. Release
+	// 835182a does not clear it, so it does not apply to a backup with more entries.
+	IncompleteAt uint64 `json:"incomplete_at,omitempty"`
 	// Former lists the earlier values of Place that may still hold keys.
 	Former []string `json:"former_places,omitempty"`
 }
@@ -66,7 +69,8 @@ func ReadRecord(ctx context.Context, backup objstore.Store) (r Record, _ error) 
 
 // Write stores r in a backup, unless it equals the record was, which the backup has.
 func (r Record) Write(ctx context.Context, backup objstore.Store, was Record) error {
-	if r.Format = format; was.Format == format && r.Place == was.Place && r.Declined == was.Declined && slices.Equal(r.Former, was.Former) {
+	if r.Format = format; was.Format == format && r.Place == was.Place && r.Declined == was.Declined && r.IncompleteAt == was.IncompleteAt &&
+		slices.Equal(r.Former, was.Former) {
 		return nil
 	}
 	b, err := json.MarshalIndent(r, "", "  ")

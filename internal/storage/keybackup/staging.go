@@ -47,6 +47,9 @@ func (s Staged) Problem() string {
 	switch {
 	case s.Lost > 0:
 		return fmt.Sprintf("%d of the backup's subject keys are corrupt; their values are readable only if the key store still has the keys", s.Lost)
+	case s.IsIncomplete && s.Keys > 0:
+		return "the restore may lack the keys of some subjects; those values need the ledger's key store, or scribe subject restore, " +
+			"and the node's /health reports them"
 	case s.IsIncomplete:
 		return "the ledger has subjects, but the restore lacks their keys; those values need the ledger's key store, or scribe subject restore"
 	}
@@ -64,14 +67,15 @@ func Stage(ctx context.Context, backup objstore.Store, p *archive.Published, fro
 	if from.Place == None {
 		return Staged{IsIncomplete: true}, nil
 	}
-	record := Record{Format: format, Place: from.Place}
-	if from.Place == "" {
-		if record, err = ReadRecord(ctx, backup); err != nil {
-			return s, err
-		}
-		// A cluster that continued in its backup has published without keys since.
-		record.Declined = record.Declined || p.Owner.Cluster != ""
+	record, err := ReadRecord(ctx, backup)
+	if from.Place != "" { // even if the record is corrupt
+		record = Record{Format: format, Place: from.Place, IncompleteAt: record.IncompleteAt}
+	} else if err != nil {
+		return s, err
 	}
+	isArchive := p.Owner.Cluster != "" // it publishes without keys, even if it once was a backup
+	record.Declined = record.Declined || isArchive && from.Place == ""
+	mayLack := record.IncompleteAt >= p.State.TreeSize
 	var keys *subject.Copy
 	store, err := from.Open.Store(backup, record.Place)
 	if err == nil {
@@ -80,9 +84,9 @@ func Stage(ctx context.Context, backup objstore.Store, p *archive.Published, fro
 	switch {
 	case err == nil && keys.HasKeyring():
 		s, err = writeStaged(ctx, keys, fsys, dir)
-		s.IsIncomplete = record.Declined
+		s.IsIncomplete = record.Declined || isArchive || mayLack
 		return s, err
-	case !record.IsComplete() && (err == nil || record.Place != ""):
+	case !record.IsComplete() && (err == nil || record.Place != ""), err == nil && mayLack && from.Place == "":
 		return Staged{IsIncomplete: true}, nil
 	case err == nil:
 		err = fmt.Errorf("%s has no keyring", store.Name())

@@ -137,7 +137,7 @@ var layers = []map[string]string{
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
-		"internal/admin/backup": `archive client erasure identity keybackup ledger manifest merkle node objstore
+		"internal/admin/backup": `archive client erasure humanize identity keybackup ledger manifest merkle node objstore
 			ownership segfile sign subject system tier tlog vfs`,
 		"internal/admin/bulk":     "access client datafile erasure history tlog",
 		"internal/admin/failback": "client identity merkle raft recovery",
