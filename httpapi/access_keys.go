@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 )
 
 // defaultOverlap is how long previous secrets stay valid after a rotation, by default.
@@ -99,11 +98,8 @@ func (h keysHandler) addKey(c *call) error {
 		if err := c.requireLevel(h.backend, access.LevelTenants, "tenant or append_only"); err != nil {
 			return err
 		}
-		if !h.supportsTenants(c) {
-			return badRequest("a member runs a version without tenants and append-only access keys; upgrade all members first")
-		}
 	}
-	k.Extracts = len(k.Prefixes) > 0 && h.supportsTenants(c)
+	k.Extracts = len(k.Prefixes) > 0 && featureLevel(h.backend) >= access.LevelTenants
 	secret, hash, err := req.resolveSecret()
 	if err != nil {
 		return err
@@ -125,17 +121,6 @@ func (h keysHandler) addKey(c *call) error {
 	return sendKey(c, http.StatusCreated, &k, secret, time.Time{})
 }
 
-// supportsTenants reports whether the cluster has tenants, append-only access keys and extracts.
-func (h keysHandler) supportsTenants(c *call) bool {
-	node, ok := h.backend.(capability.TenantSurveyor)
-	if !ok || featureLevel(h.backend) < access.LevelTenants {
-		return false
-	}
-	wait, cancel := c.req.waitContext()
-	defer cancel()
-	return !node.HasMemberWithoutTenants(wait)
-}
-
 // rotateKey serves POST /v1/admin/keys/<name>/rotate.
 func (h keysHandler) rotateKey(c *call) error {
 	name, err := parseKeyName(c)
@@ -152,7 +137,7 @@ func (h keysHandler) rotateKey(c *call) error {
 	}
 	until := c.auth.clusterTime().Add(req.overlap).UTC().Truncate(time.Second)
 	known := c.auth.keys.Key(name) // nil if this node lags
-	hasExtracts := (known == nil || len(known.Prefixes) > 0) && h.supportsTenants(c)
+	hasExtracts := (known == nil || len(known.Prefixes) > 0) && featureLevel(h.backend) >= access.LevelTenants
 	var k access.Key
 	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		held := keys.Key(name)

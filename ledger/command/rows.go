@@ -65,8 +65,7 @@ func RowTotalsOf(data []byte) Rows {
 	return c.Rows.Totals()
 }
 
-// ExceedsOrdinaryLimits reports whether the rows together exceed the limits of ordinary rows. Early
-// builds of level 6 cannot apply a command with such rows.
+// ExceedsOrdinaryLimits reports whether the rows together exceed the limits of ordinary rows.
 func (r *Rows) ExceedsOrdinaryLimits() bool { return r.Count > MaxRows || r.Bytes > MaxRowBytes }
 
 const (

@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -197,7 +196,7 @@ func TestChainWithTooManyRows(t *testing.T) {
 	}
 }
 
-func TestSupplementAllowanceNeedsUpgradedMembers(t *testing.T) {
+func TestSupplementsMayExceedTheLimitsOfOrdinaryRows(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
 	if err := n.AddIndex(t.Context(), "", define(t, "grid", "", "x", "absent")); err != nil {
 		t.Fatal(err)
@@ -209,11 +208,8 @@ func TestSupplementAllowanceNeedsUpgradedMembers(t *testing.T) {
 	}
 	batch := put(strings.Repeat("k", 900), `{"x":[`+strings.Join(values, ",")+`]}`)
 	batch.Ops = slices.Repeat(batch.Ops, 170)
-	for isMixed, want := range map[bool]error{true: command.ErrTooManyRows, false: nil} {
-		n.submitter.hasOlderMember = func(context.Context) bool { return isMixed }
-		if _, err := n.Write(t.Context(), batch); !errors.Is(err, want) {
-			t.Errorf("with an older member (%v): %v", isMixed, err)
-		}
+	if _, err := n.Write(t.Context(), batch); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -162,7 +162,7 @@ func (c *keyStoreChecker) askMember(ctx context.Context, p *subject.Probe, m raf
 // serveQuery responds to another member's query.
 func (n *Node) serveQuery(ctx context.Context, query string) []byte {
 	if query == describeQuery {
-		return n.describe()
+		return []byte(description)
 	}
 	if query == filtersQuery {
 		return n.filterRoots()

@@ -106,8 +106,6 @@ type Node struct {
 	eraser      *eraser
 	keyRestorer *keyRestorer
 	cleaner     *logCleaner
-
-	tenantSurvey tenantSurvey
 }
 
 // Ledger returns the applied state, for reading.

@@ -61,12 +61,10 @@ func (n *Node) createComponents() {
 	// Client requests.
 	n.queue = &proposalQueue{opts: &n.opts, raft: n.raft}
 	n.submitter = &submitter{
-		adds:   addSurvey{describeMembers: func(ctx context.Context) []description { return n.queries.describeMembers(ctx, n.opts.NodeID) }},
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
-		encrypter:      &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier, status: &n.status, isStrict: n.opts.StrictInheritance},
-		hasOlderMember: func(ctx context.Context) bool { return n.queries.hasOlderMember(ctx, n.opts.NodeID) },
-		initialLevel:   &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
+		encrypter:    &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier, status: &n.status, isStrict: n.opts.StrictInheritance},
+		initialLevel: &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
 	}
 	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter, countWaiting: n.CountWaitingWrites}
 	n.filterRecorder = &filterRecorder{

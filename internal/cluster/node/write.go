@@ -80,9 +80,6 @@ type submitter struct {
 	inbox      *inbox
 	status     *atomic.Pointer[raft.Status]
 	barrier    func(context.Context) error // see Node.Barrier
-	// hasOlderMember reports whether a member runs a build that may limit all rows like ordinary ones.
-	hasOlderMember func(context.Context) bool
-	adds           addSurvey
 
 	encrypter    *encrypter
 	initialLevel *initialLevel
@@ -290,9 +287,6 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 	if err != nil {
 		return nil, err
 	}
-	if rows.ExceedsOrdinaryLimits() && s.hasOlderMember(ctx) {
-		return nil, command.ErrTooManyRows
-	}
 	done, ok := s.donePool.Get().(chan outcome)
 	if !ok {
 		done = make(chan outcome, 1)
@@ -302,16 +296,16 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 
 // admitAdds returns an error unless the cluster can apply an add.
 func (s *submitter) admitAdds(ctx context.Context) error {
-	if s.adds.hasPassed.Load() {
+	if s.status.Load().Members.Level >= command.LevelAdd {
 		return nil
 	}
-	if err := s.barrier(ctx); err != nil { // a survey means nothing before this node has contact with the others
+	if err := s.barrier(ctx); err != nil { // this node may not have received the level yet
 		return err
 	}
 	if s.status.Load().Members.Level < command.LevelAdd {
 		return fmt.Errorf("%w: they require feature level %d; see scribe upgrade", command.ErrAddUnsupported, command.LevelAdd)
 	}
-	return s.adds.check(ctx)
+	return nil
 }
 
 // lookupError converts an error from the lookups for a write.

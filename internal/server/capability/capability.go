@@ -22,7 +22,6 @@ type Member interface {
 	StaleReadChecker
 	SubjectKeyHolder
 	SubjectQualifier
-	TenantSurveyor
 	WriteCounter
 }
 
@@ -36,7 +35,6 @@ type (
 	LevelReporter      interface{ FeatureLevel() uint16 }
 	StaleReadChecker   interface{ CheckStaleReads() error }
 	SubjectKeyHolder   interface{ Subjects() *subject.Keys }
-	TenantSurveyor     interface{ HasMemberWithoutTenants(context.Context) bool }
 	WriteCounter       interface{ CountWaitingWrites(entries uint64) }
 
 	AuditRecorder interface {

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -13,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
@@ -45,7 +45,12 @@ type backend struct {
 	server *server
 }
 
-func (b backend) HasMemberWithoutTenants(context.Context) bool { return b.server.hasOlderMember.Load() }
+func (b backend) FeatureLevel() uint16 {
+	if b.server.hasOlderMember.Load() {
+		return access.LevelTenants - 1
+	}
+	return b.Backend.FeatureLevel()
+}
 
 // A namedStore has a name of its own, by which a backup tells stores apart.
 type namedStore struct {

@@ -243,6 +243,7 @@ func TestAccessKeyFromBeforeExtractsIsNotDowngraded(t *testing.T) {
 			}
 			return w.RoundTrip(r)
 		}), w.trust.originKey)
+		w.server.hasOlderMember.Store(false)
 		for _, isOlder = range []bool{false, true, false} {
 			v, err := c.Get(w.ctx, "t/a0", client.GetOptions{})
 			if isOlder && (!errors.Is(err, client.ErrUnprovable) || !strings.Contains(err.Error(), "upgrade")) || !isOlder && (err != nil || !v.Proven.Signed) {
