@@ -96,8 +96,21 @@ type StoreOwner struct {
 	Cluster string `json:"cluster,omitempty"` // the owner's ID, if the store has a readable owner
 	Owned   bool   `json:"owned"`             // the node may change the store
 	Problem string `json:"problem,omitempty"` // why it may not
-	// KeepsFormer indicates that objects that a former owner may need are not deleted.
-	KeepsFormer bool `json:"keeps_former,omitempty"`
+	// IsReader indicates that the cause is another owner or history, and not a failure or a wait.
+	IsReader bool `json:"reader,omitempty"`
+	// KeepsFormer indicates that objects that a former owner may need are not deleted before KeptUntil.
+	KeepsFormer bool      `json:"keeps_former,omitempty"`
+	KeptUntil   time.Time `json:"kept_until,omitzero"`
+	// SurplusEntries is the number of entries that the archive has and the node's ledger lacks. The
+	// first of them has the seq SurplusFrom.
+	SurplusEntries uint64 `json:"surplus_entries,omitempty"`
+	SurplusFrom    uint64 `json:"surplus_from,omitempty"`
+}
+
+// InspectStores returns the owners of the node's stores. Unlike [Client.Status], it compares the
+// archive with the ledger first, so SurplusEntries is what [Client.TakeStores] would drop now.
+func (c *Client) InspectStores(ctx context.Context) ([]StoreOwner, error) {
+	return c.requestStores(ctx, &call{method: http.MethodGet, target: "/v1/admin/stores"})
 }
 
 // TakeStores makes the cluster the owner of its archive and its key store, even if their owner is
@@ -109,9 +122,13 @@ func (c *Client) TakeStores(ctx context.Context, discardFormer bool) ([]StoreOwn
 	if discardFormer {
 		target += "?discard_former=1"
 	}
+	return c.requestStores(ctx, &call{method: http.MethodPost, target: target})
+}
+
+func (c *Client) requestStores(ctx context.Context, request *call) ([]StoreOwner, error) {
 	var out struct {
 		Stores []StoreOwner `json:"stores"`
 	}
-	err := c.doJSON(ctx, &call{method: http.MethodPost, target: target}, &out)
+	err := c.doJSON(ctx, request, &out)
 	return out.Stores, err
 }

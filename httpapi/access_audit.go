@@ -64,6 +64,7 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/admin/signing/rotate":  AuditAdmin,
 		"POST /v1/admin/indexes":         AuditAdmin,
 		"DELETE /v1/admin/indexes/:name": AuditAdmin,
+		"GET /v1/admin/stores":           AuditAdmin,
 		"GET /v1/admin/failback":         AuditAdmin,
 		"GET /v1/admin/tail/:cluster":    AuditAdmin,
 		"GET /v1/admin/reconcile":        AuditAdmin,

@@ -108,6 +108,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/admin/keystore/restore", "{}", "admin"},
 	{"POST /v1/admin/keystore/rotate", "{}", "admin"},
 	{"POST /v1/admin/keystore/sweep", "{}", "admin"},
+	{"GET /v1/admin/stores", "", "admin"},
 	{"POST /v1/admin/stores/take", "", "admin"},
 	{"POST /v1/admin/keystore/loss", "{}", "admin"},
 	{"GET /v1/openapi.yaml", "", anyKey},

@@ -40,6 +40,7 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/admin/keystore/backup":    {access.Administer},
 		"POST /v1/admin/keystore/restore":  {access.Administer},
 		"POST /v1/admin/keystore/rotate":   {access.Administer},
+		"GET /v1/admin/stores":             {access.Administer},
 		"POST /v1/admin/stores/take":       {access.Administer},
 		"POST /v1/admin/keystore/sweep":    {access.Administer},
 		"POST /v1/admin/keystore/loss":     {access.Administer},

@@ -200,15 +200,25 @@ func (h adminHandler) takeStores(c *call) error {
 	if err != nil {
 		return err
 	}
+	return serveStores(c, h.backend, func(b StoreTaker) ([]nodeapi.StoreOwner, error) { return b.TakeStores(c.req.Context(), discardFormer) })
+}
+
+// inspectStores serves GET /v1/admin/stores.
+func (h adminHandler) inspectStores(c *call) error {
+	return serveStores(c, h.backend, func(b StoreInspector) ([]nodeapi.StoreOwner, error) { return b.InspectStores(c.req.Context()) })
+}
+
+// serveStores responds with the result of run, if backend implements the optional interface B.
+func serveStores[B any](c *call, backend Backend, run func(B) ([]nodeapi.StoreOwner, error)) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	taker, ok := h.backend.(StoreTaker)
+	b, ok := backend.(B)
 	if !ok {
 		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and cannot own a store; ask a member of the cluster"}
 	}
-	stores, err := taker.TakeStores(c.req.Context(), discardFormer)
+	stores, err := run(b)
 	if err != nil {
 		return storeProblem(err)
 	}

@@ -211,6 +211,7 @@ func (a *API) registerRoutes() {
 		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runCompaction)})
 	a.addRoute("/v1/admin/tier", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runTiering)})
 	monitor("/v1/admin/tier", classAdmin, admin(adminHandler.getTierStatus))
+	get("/v1/admin/stores", classAdmin, admin(adminHandler.inspectStores))
 	a.addRoute("/v1/admin/stores/take", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.takeStores)})
 	a.addRoute("/v1/admin/scrub",
 		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runScrub), repairs: true})

@@ -87,6 +87,12 @@ type WholeSnapshot interface {
 	SendFor(ctx context.Context, w io.Writer, flush func() error, r nodeapi.BackupRequest) error
 }
 
+// StoreInspector is implemented by a StoreTaker that can report what a takeover would drop.
+type StoreInspector interface {
+	// InspectStores returns the owner of each store, after comparing the archive with the ledger.
+	InspectStores(ctx context.Context) ([]nodeapi.StoreOwner, error)
+}
+
 // StoreTaker is implemented by a Backend whose cluster can own stores.
 type StoreTaker interface {
 	// TakeStores makes the cluster the owner of its archive and key store. With discardFormer, what

@@ -1001,6 +1001,16 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Tiered'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/stores:
+    get:
+      operationId: inspectStores
+      summary: Show who owns the stores, and the archive's entries that this ledger lacks
+      responses:
+        '200':
+          description: The archive was compared with the ledger.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/StoreOwners'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/stores/take:
     post:
       operationId: takeStores
@@ -1012,12 +1022,7 @@ paths:
         '200':
           description: This cluster owns the stores.
           content:
-            application/json:
-              schema:
-                type: object
-                required: [stores]
-                properties:
-                  stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
+            application/json: {schema: {$ref: '#/components/schemas/StoreOwners'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/scrub:
     post:
@@ -2663,6 +2668,11 @@ components:
         segments: {type: array, items: {$ref: '#/components/schemas/SegmentID'}}
         merged: {type: integer, format: int64, minimum: 0}
         left: {type: integer, format: int64, minimum: 0}
+    StoreOwners:
+      type: object
+      required: [stores]
+      properties:
+        stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
     StoreOwner:
       type: object
       required: [kind, store, owned]
@@ -2673,6 +2683,10 @@ components:
         owned: {type: boolean, description: This node may change the store.}
         problem: {type: string, description: Why it may not.}
         keeps_former: {type: boolean, description: Objects that a former owner may need are not deleted.}
+        kept_until: {type: string, format: date-time, description: When that wait ends.}
+        reader: {type: boolean, description: The store has another owner or history.}
+        surplus_entries: {type: integer, format: int64, minimum: 0, description: How many entries the archive has that this ledger lacks.}
+        surplus_from: {type: integer, format: int64, minimum: 0, description: The seq of the first of them.}
     Tiered:
       type: object
       required: [uploaded, uploaded_bytes, evicted, evicted_bytes, published, waiting]

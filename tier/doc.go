@@ -39,7 +39,7 @@
 //     listed in the on-disk manifest (ledger.Evict).
 //   - A segment's object is deleted only when every member's log records its replacement, and every
 //     member that a failover left behind has returned. An object that predates a takeover is
-//     deleted only after an operator has discarded the former owner (retention.go, handover.go).
+//     kept for ownership.FormerRetention (retention.go, handover.go).
 //   - A failing segment or object does not delay the others (backoff.go, scrubunreadable.go).
 //
 // # What the caller must not do

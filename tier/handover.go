@@ -55,11 +55,46 @@ func (t *Daemon) CheckHandover(ctx context.Context, tree archive.HashReader, dis
 		return err
 	}
 	err = archive.CheckContinues(ctx, t.opts.Store, t.history(tree))
-	if conflict, ok := errors.AsType[*archive.ConflictError](err); ok {
-		return &ownership.Error{Message: fmt.Sprintf("another cluster has published %d entries in %s, which this cluster cannot "+
-			"continue; to drop what only that cluster has published, add --discard-former", conflict.Size, conflict.Store)}
+	if !errors.As(err, new(*archive.ConflictError)) {
+		return err
 	}
-	return err
+	surplus, err := t.FindSurplus(ctx, tree)
+	if err != nil {
+		return err
+	}
+	if surplus.Entries == 0 {
+		return &ownership.Error{Message: fmt.Sprintf("another cluster has published other segments of this ledger's entries in %s; "+
+			"to replace them, which drops no entry, add --discard-former", t.opts.Store.Name())}
+	}
+	return &ownership.Error{Message: t.describeSurplus(surplus) + "; nothing was changed; run scribe doctor to keep them, " +
+		"or add --discard-former to drop them"}
+}
+
+// A Surplus is the end of the newest publication that a ledger lacks.
+type Surplus struct{ FirstSeq, Entries uint64 }
+
+// FindSurplus compares the newest publication with this cluster's ledger, whose tree is given.
+func (t *Daemon) FindSurplus(ctx context.Context, tree archive.HashReader) (Surplus, error) {
+	now, err := t.readLatest(ctx)
+	if err != nil {
+		return Surplus{}, err
+	}
+	shared, err := archive.CountShared(ctx, t.opts.Store, now, tree)
+	if err != nil || shared == now.TreeSize {
+		return Surplus{}, err
+	}
+	return Surplus{FirstSeq: shared, Entries: now.TreeSize - shared}, nil
+}
+
+// Fence reports whether the archive has another owner or history, and returns its last known surplus.
+func (t *Daemon) Fence() (_ Surplus, isFenced bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.access.surplus, t.fencedOwner != ""
+}
+
+func (t *Daemon) describeSurplus(s Surplus) string {
+	return fmt.Sprintf("the archive %s has %d entries that this ledger lacks, from seq %d on", t.opts.Store.Name(), s.Entries, s.FirstSeq)
 }
 
 // CompleteHandover makes this cluster the archive's publisher, once it owns the store. With discard,

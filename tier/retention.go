@@ -7,7 +7,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -15,7 +14,6 @@ import (
 type hold struct {
 	lagging []uint64 // members that do not know of the replacement
 	lost    []uint64 // members that a failover left behind
-	former  bool     // a former owner of the store
 }
 
 // holdFor returns the members that may still need an unreferenced object. The sweep deletes a
@@ -39,11 +37,11 @@ func holdFor(st *raft.Status, recordedAt uint64, lost []uint64) hold {
 	return h
 }
 
-func (h hold) isEmpty() bool { return len(h.lagging)+len(h.lost) == 0 && !h.former }
+func (h hold) isEmpty() bool { return len(h.lagging)+len(h.lost) == 0 }
 
 func (h hold) merged(o hold) hold {
 	union := func(a, b []uint64) []uint64 { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
-	return hold{union(h.lagging, o.lagging), union(h.lost, o.lost), h.former || o.former}
+	return hold{union(h.lagging, o.lagging), union(h.lost, o.lost)}
 }
 
 // heldObjects describes the objects that one sweep kept because of a hold.
@@ -63,9 +61,6 @@ func (h heldObjects) report() condition.Report {
 	if len(h.lost) > 0 {
 		reasons = append(reasons, fmt.Sprintf("for members that a failover left behind (%s): run scribe region failback, or, "+
 			"only if they are permanently lost, join new nodes with the same ids", humanize.Nodes(h.lost)))
-	}
-	if h.former {
-		reasons = append(reasons, "for the cluster that owned the store before: "+ownership.DiscardAdvice)
 	}
 	if len(reasons) == 0 {
 		return condition.Report{}

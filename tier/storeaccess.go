@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -14,9 +15,10 @@ import (
 // preflight, and this cluster must own the archive. Until then nothing is uploaded or evicted.
 type storeAccess struct {
 	usable   bool
-	report   string // preflight report; empty before the first
-	problem  string // why the store is not usable
-	readOnly bool   // by configuration; see readOnlyReason
+	report   string  // preflight report; empty before the first
+	problem  string  // why the store is not usable
+	surplus  Surplus // of an archive that this cluster does not own
+	readOnly bool    // by configuration; see readOnlyReason
 	backoff
 }
 
@@ -45,6 +47,12 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 			problem = objstore.Describe(err)
 		}
 	}
+	var surplus Surplus
+	if isForeign(err) && !ownership.IsWaiting(err) {
+		if surplus, _ = t.FindSurplus(ctx, t.host.Ledger()); surplus.Entries > 0 { // else err is the whole report
+			err = fmt.Errorf("%s: %w", t.describeSurplus(surplus), err)
+		}
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	o, now := &t.access, t.host.Now()
@@ -53,6 +61,7 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 	}
 	if isForeign(err) {
 		t.fence(jobOpen, err)
+		o.surplus = surplus
 		return
 	}
 	if problem == "" {

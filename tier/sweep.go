@@ -126,14 +126,13 @@ func (t *Daemon) isHeld(o objstore.Object) bool {
 		record = t.noteRecorded(replacement)
 	}
 	h := holdFor(st, record.index, lost)
-	h.former = t.isFormerOwners(o)
 	if len(h.lagging) > 0 {
 		record.heldAt = now
 	}
 	if sum := &t.sweep.holding; !h.isEmpty() {
 		*sum = heldObjects{sum.merged(h), sum.objects + 1, sum.bytes + o.Size}
 	}
-	return !h.isEmpty() || now.Sub(record.heldAt) < t.opts.DeleteAfter
+	return !h.isEmpty() || t.isFormerOwners(o) || now.Sub(record.heldAt) < t.opts.DeleteAfter
 }
 
 // isFormerOwners reports whether an object predates a takeover whose former owner may still need it.

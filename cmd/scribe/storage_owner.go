@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -37,10 +39,10 @@ it while the owner runs.`,
 		Long: `Take hands the stores that the queried node is configured with over to its
 cluster. The former owner can then only read them, and its data stays intact.
 
-With --discard-former, what only the former owner needs is given up: its
-segments are deleted in time, erasures destroy its subject keys, and its
-publications that contradict this ledger are dropped. Use it only once the
-former owner is permanently stopped. It needs the admin role.`,
+Its segments and subject keys are kept for seven days. --discard-former ends that
+wait, and drops the archive's entries that this ledger lacks, after it has said
+how many there are. Use it only once the former owner is permanently stopped.
+The command needs the admin role.`,
 		Example: `  scribe store take --yes
   scribe store take --discard-former --yes`,
 		Args: cobra.NoArgs,
@@ -63,6 +65,16 @@ func (sc *storeCmd) take(ctx context.Context, c *client.Client, _ []string) erro
 	action := "takes the archive and the key store from their owner, which can then no longer write to them"
 	if sc.discardFormer {
 		action += ", and permanently gives up the data that only that owner needs"
+		stores, err := c.InspectStores(ctx)
+		if err != nil {
+			return fmt.Errorf("count the entries that would be dropped: %w", err)
+		}
+		for _, s := range stores {
+			if s.SurplusEntries > 0 {
+				fmt.Fprintf(sc.out.stderr, "scribe: this drops %s from %s, which this ledger lacks (from seq %d on); to keep them, run scribe doctor instead\n",
+					humanize.Count(int(s.SurplusEntries), "acknowledged entry", "acknowledged entries"), oneLine(s.Store), s.SurplusFrom)
+			}
+		}
 	}
 	if err := sc.prompt.confirmChange(sc.yes, action); err != nil {
 		return err
@@ -87,8 +99,10 @@ func (sc *storeCmd) print(stores []client.StoreOwner) error {
 		switch {
 		case !s.Owned:
 			p.Printf("  owner   %s\n  problem %s\n", humanize.Key(cmp.Or(s.Cluster, "unknown")), oneLine(s.Problem))
-		case s.KeepsFormer:
-			p.Printf("  owner   this cluster, which keeps the former owner's data until scribe store take --discard-former\n")
+		case !s.KeptUntil.IsZero():
+			p.Printf("  owner   this cluster, which keeps the former owner's data until %s\n", s.KeptUntil.Format(time.RFC3339))
+		case s.KeepsFormer: // a node of an earlier version
+			p.Printf("  owner   this cluster, which keeps the former owner's data\n")
 		default:
 			p.Printf("  owner   this cluster\n")
 		}

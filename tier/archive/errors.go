@@ -55,7 +55,7 @@ func (e *ConflictError) Error() string {
 	}
 	return fmt.Sprintf("%s/%s: the published first %d entries%s differ from this ledger's%s: the two have "+
 		"diverged, which happens if members of the old cluster keep running after a restore or a failover; "+
-		"stop the unwanted cluster, and run scribe store take --discard-former on the other; after a failover, see docs/runbook.md#a-fail-over",
+		"run scribe doctor, or see docs/operations/ownership.md",
 		e.Store, e.Object, e.Size, root(e.Published), root(e.Own))
 }
 

@@ -113,6 +113,9 @@ func shortOfSpace(free, reserve uint64) string {
 
 // reportNode adds a node's message, with the advice for its heading.
 func (d *diagnosis) reportNode(u Urgency, h runbook.Heading, n *Node, message string) {
+	if d.reportOwner(u, h, n, message) {
+		return
+	}
 	problem, steps := d.adviceFor(h, n.Health.NodeID, n.URL)
 	d.addFinding(u, h, problem, n.name()+": "+message, steps...)
 }
@@ -188,8 +191,7 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		return "ports are open to anyone who can reach them", []Step{{"Follow docs/operations/security.md, which starts with", "scribe certs ca"}}
 	case runbook.KeyStore: // a restart would drop the keys that the node still has
 		return "values with a subject may be unavailable, and erasures may be incomplete",
-			[]Step{{"Restore access to the key store, or give this cluster its own if another one owns it. " +
-				"If you changed the master key file, have the node reload it", "systemctl kill -s HUP scribe"}}
+			[]Step{{"Restore access to the key store. If you changed the master key file, have the node reload it", "systemctl kill -s HUP scribe"}}
 	case runbook.KeyStoreSettings:
 		return "the key store of subjects is not shared by all members, or would be lost with a disk",
 			[]Step{{"Save the keys, if there are any", "scribe subject backup keys.ndjson" + at},

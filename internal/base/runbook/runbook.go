@@ -19,6 +19,7 @@ const (
 	DamagedDisk      Heading = "A damaged disk"
 	StoreAway        Heading = "The store is away"
 	SweepHeld        Heading = "The sweep is held"
+	OtherOwner       Heading = "Another cluster owns a store"
 	KeyStore         Heading = "The key store cannot be used"
 	KeyStoreSettings Heading = "The key store is in the wrong place"
 	KeysMissing      Heading = "Subject keys are missing"

@@ -134,7 +134,7 @@ func (c *cluster) addMachine(id uint64) *machine {
 	m := &machine{id: id, fsys: vfs.NewMem(), suspended: make(map[string]bool), opts: Options{Dir: "data", NodeID: id, RaftAddr: raftAddr(id), HTTPAddr: httpAddr(id), Manual: true,
 		WAL:    wal.Options{FileBytes: 64 << 10},
 		Ledger: ledger.Options{SealBytes: 16 << 10, BlockCacheBytes: 1 << 20}}}
-	m.opts.Location.Host, m.opts.Location.Boot = raftAddr(id), fmt.Sprintf("%p", m)
+	m.opts.Location.Host = fmt.Sprintf("host-%d:/data:1", id)
 	m.opts.Now = func() time.Time { return c.now }
 	c.nodes = append(c.nodes, m)
 	return m

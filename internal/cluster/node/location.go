@@ -15,14 +15,10 @@ type LocationOptions struct {
 	ClusterName string
 	FormerName  string   // see identity.Start
 	Host        string   // see identity.Location
-	Boot        string   // see ownership.Machine
-	Adapters    []string // see ownership.Host
 	Seeds       []string // the configured seeds and DNS names
 	// InstanceAt returns the instance of the member that responds at a raft address, or 0. Open
 	// calls it only for a directory that has moved. By default no member responds.
 	InstanceAt func(addr string) uint64
-	// IsOnDataDisk is as in ownership.Host. By default no store is.
-	IsOnDataDisk func(store string) bool
 }
 
 // locationKeeper owns the LOCATION file. It is used by Open, and then only by the log cleaner.

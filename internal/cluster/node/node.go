@@ -175,6 +175,7 @@ const retirePoll = 2 * time.Millisecond
 func (n *Node) Retire(ctx context.Context) (quorumRemains bool) {
 	n.Drain()
 	quorumRemains = n.hasQuorumWithoutSelf()
+	defer func() { n.owners.isLast.Store(!quorumRemains) }()
 	timeout := time.Duration(noLeaderTimeouts*2*n.opts.ElectionTicks) * n.opts.Heartbeat
 	if st := n.status.Load(); st.Role == raft.Leader && !st.Members.SoleVoter(st.ID) && n.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, timeout)

@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier"
 )
 
 // storeOwners holds this member's keepers for the stores that other clusters can reach. It is safe
@@ -23,31 +24,32 @@ type storeOwners struct {
 	host          *ownership.Host
 	archive, keys *ownership.Keeper // nil without such a store
 	all           []*ownership.Keeper
+	tier          *tier.Daemon // nil without an archive
 
 	ctx    context.Context // canceled when the node stops
 	cancel context.CancelFunc
 	// isFirstStart is set if the ledger was created or restored by this process.
 	isFirstStart atomic.Bool
+	// isLast is set if this node is stopping, and no quorum of voters remains.
+	isLast atomic.Bool
 }
 
 // openOwners creates the keepers. It runs after the tier daemon is created.
 func (n *Node) openOwners() {
-	o, s := &n.opts, &storeOwners{}
+	o, s := &n.opts, &storeOwners{tier: n.tier}
 	n.owners = s
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.host = &ownership.Host{
 		LedgerID: n.LedgerID(), ClusterID: n.ClusterID(), NodeID: o.NodeID, Instance: n.Instance(), Sessions: o.Sessions,
-		Machine: ownership.Machine{Place: o.Location.Host, Boot: o.Location.Boot}, Adapters: o.Location.Adapters,
-		FS: o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, IsManual: o.Manual, Role: n.ownerRole,
+		Place: o.Location.Host, FS: o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, IsManual: o.Manual, Role: n.ownerRole,
 		Members: func() (instances []uint64) {
 			for _, m := range n.status.Load().Members.Members {
 				instances = append(instances, m.Instance)
 			}
 			return instances
 		},
-		IsOnDataDisk: func(store string) bool { return o.Location.IsOnDataDisk != nil && o.Location.IsOnDataDisk(store) },
-		Root:         func() (uint64, merkle.Hash) { return n.ledger.Root() },
-		RootAt:       func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
+		Root:   func() (uint64, merkle.Hash) { return n.ledger.Root() },
+		RootAt: func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
 		HasReplaced: func(cluster string) bool {
 			f := n.identity.record.Failover
 			return f != nil && f.Cluster == n.ClusterID() && n.identity.descendsFrom(cluster)
@@ -126,7 +128,7 @@ func (n *Node) startKeepers() {
 	for _, k := range n.owners.all {
 		n.lifecycle.goroutines.Go(func() {
 			n.lifecycle.runSteps(func() (bool, error) { return n.stepKeeper(k) }, nil,
-				func() time.Duration { return max(k.Wait(), time.Millisecond) })
+				func() time.Duration { return min(max(k.Wait(), time.Millisecond), ownership.MinPeriod) }) // the role may change
 		})
 	}
 }
@@ -134,7 +136,7 @@ func (n *Node) startKeepers() {
 // release records a clean stop in the stores.
 func (s *storeOwners) release() {
 	for _, k := range s.all {
-		if err := k.Release(context.Background()); err != nil {
+		if err := k.Release(context.Background(), s.isLast.Load()); err != nil {
 			s.host.Logger.Warn("cannot record the stop in the store", "store", k.StoreName(), "error", err)
 		}
 	}
@@ -145,7 +147,13 @@ func (s *storeOwners) status() (out []nodeapi.StoreOwner) {
 	for _, k := range s.all {
 		state := k.State()
 		o := nodeapi.StoreOwner{Kind: string(k.Kind()), Store: k.StoreName(), Cluster: state.Record.Cluster,
-			Owned: state.Err == nil, KeepsFormer: state.Record.KeepsFormer}
+			Owned: state.Err == nil, KeepsFormer: state.Record.KeepsFormer, KeptUntil: k.KeptUntil(time.Time{}).UTC()}
+		if k == s.archive {
+			surplus, isFenced := s.tier.Fence()
+			o.IsReader, o.SurplusFrom, o.SurplusEntries = isFenced, surplus.FirstSeq, surplus.Entries
+		} else if rejected, ok := errors.AsType[*ownership.Error](state.Err); ok {
+			o.IsReader = !rejected.IsWaiting
+		}
 		if state.Err != nil {
 			o.Problem = nodeapi.Line(state.Err.Error())
 		}
@@ -154,19 +162,21 @@ func (s *storeOwners) status() (out []nodeapi.StoreOwner) {
 	return out
 }
 
-// warning reports a key store that this cluster cannot change. The tier daemon reports the archive.
-func (s *storeOwners) warning(hasSubjects bool) condition.Report {
-	if s.keys == nil {
-		return condition.Report{}
+// warnings reports a key store that this cluster cannot change, and each store whose record cannot be
+// read or renewed. The tier daemon reports an archive with another owner.
+func (s *storeOwners) warnings() (out []condition.Report) {
+	for _, k := range s.all {
+		code, err := condition.StoreUnavailable, k.State().Err
+		if k == s.keys {
+			code = condition.KeyStoreUnavailable
+		}
+		if rejected, ok := errors.AsType[*ownership.Error](err); ok && rejected.IsProblem() && k == s.keys {
+			out = append(out, condition.Report{Code: code, Message: rejected.Message})
+		} else if ownership.IsStoreFailure(err) {
+			out = append(out, condition.Report{Code: code, Message: nodeapi.Line(fmt.Sprintf("cannot use the %s: %v", k.Kind().Noun(), err))})
+		}
 	}
-	if rejected, ok := errors.AsType[*ownership.Error](s.keys.State().Err); ok && rejected.IsProblem() {
-		return condition.Report{Code: condition.KeyStoreUnavailable, Message: rejected.Message}
-	}
-	if state := s.keys.State(); state.Err == nil && state.Record.KeepsFormer && hasSubjects {
-		return condition.Report{Code: condition.KeyStoreUnavailable, Message: "erasures cannot destroy keys, because the key store " +
-			"was taken over from a cluster that may still need them; " + ownership.DiscardAdvice}
-	}
-	return condition.Report{}
+	return out
 }
 
 // collectors returns the metrics of the stores.

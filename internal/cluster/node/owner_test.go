@@ -2,12 +2,12 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -65,8 +65,8 @@ func (c *tierCluster) restoreBeside() *tierCluster {
 	return next
 }
 
-// copyBeside returns a cluster that runs on copies of c's disks and cannot reach c. Its machines are
-// images, which keep their host names.
+// copyBeside returns a cluster that runs on copies of c's disks and cannot reach c. Its machines have
+// other host names.
 func (c *tierCluster) copyBeside() *tierCluster {
 	next := newTierCluster(c.t, len(c.nodes), evictAndSweep, compactPairs)
 	next.store, next.serial, next.now, next.seed = c.store, c.serial+50_000, c.now, 1000
@@ -74,6 +74,7 @@ func (c *tierCluster) copyBeside() *tierCluster {
 		m.fsys = c.nodes[i].fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 		m.opts.Tier.Store = &nodeStore{c.store, next, m}
 		m.opts.Tier.Ranges = objstore.NewRanges(c.store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1})
+		m.opts.Location.Host = "copy-of-" + m.opts.Location.Host
 		next.open(m)
 	}
 	return next
@@ -152,7 +153,7 @@ func TestSecondClusterOutlivesItsObjects(t *testing.T) {
 // returns the archive to it.
 func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
 	forEachSecondCluster(t, func(t *testing.T, production, second *tierCluster) {
-		objects := production.objects()
+		objects, shared := production.objects(), production.leader().ledger.NextSeq()
 		second.writeMore()
 		second.writeMore()
 		second.publishAll()
@@ -161,7 +162,10 @@ func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
 		second.writeMore()
 		second.publishAll()
 		production.now = production.now.Add(time.Minute)
-		second.until("the hold is reported", func() bool { return second.leader().TierStatus().Code == condition.SweepHeld })
+		second.tick(100) // several sweeps
+		if s := second.leader().Status(); s.Stores[0].KeptUntil.IsZero() || s.Warning != "" || second.leader().TierStatus().Problem != "" {
+			t.Fatalf("the wait is unknown, or counts as a problem: %+v", s)
+		}
 		for _, name := range objects {
 			if !slices.Contains(production.objects(), name) {
 				t.Fatalf("%s was deleted", name)
@@ -170,9 +174,13 @@ func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
 
 		production.writeMore()
 		production.checkAll()
+		surplus := production.latest().TreeSize - shared
+		if stores, err := production.leader().InspectStores(t.Context()); err != nil || stores[0].SurplusEntries != surplus {
+			t.Fatalf("want a surplus of %d entries: %+v, %v", surplus, stores, err)
+		}
 		var conflict *nodeapi.ChangeError
 		if _, err := production.leader().TakeStores(t.Context(), false); !errors.As(err, &conflict) ||
-			!strings.Contains(conflict.Reason, "--discard-former") {
+			!strings.Contains(conflict.Reason, "--discard-former") || !strings.Contains(conflict.Reason, fmt.Sprint(" ", surplus, " entries")) {
 			t.Fatalf("a handover that drops publications needs no flag: %v", err)
 		}
 		production.takeStores(true)
@@ -192,7 +200,7 @@ func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
 	})
 }
 
-// Elections, crashes and reboots that an image cannot imitate are no takeovers.
+// Elections, crashes and reboots are no takeovers.
 func TestOwnershipSurvivesRestarts(t *testing.T) {
 	c := newProduction(t)
 	for name, event := range map[string]func(){
@@ -200,25 +208,42 @@ func TestOwnershipSurvivesRestarts(t *testing.T) {
 			id := c.leader().opts.NodeID
 			c.kill(id)
 			c.tick(30)
-			c.member(id).opts.Location.Boot += "again"
 			c.restart(id)
 		},
-		"all processes are killed": c.restartAll,
-		"all machines reboot, with the stores on their disk": func() {
+		"all machines lose power": c.restartAll,
+		"all processes stop": func() {
 			for _, m := range c.nodes {
 				if err := m.node.Close(); err != nil {
 					t.Fatal(err)
 				}
-				m.opts.Location.Boot += "again"
-				m.opts.Location.IsOnDataDisk = func(string) bool { return true }
 			}
 			c.restartAll()
 		},
 	} {
 		event()
-		c.tick(30)
+		c.tick(80) // an election and a lease
 		if r := c.record(); r.KeepsFormer || r.Stopped || !c.onAllNodes(func(n *Node) bool { return n.TierStatus().Usable }) {
 			t.Fatalf("%s: the record is %+v\n%s", name, r, c)
 		}
 	}
+}
+
+// A cluster that has moved sweeps its older objects a week later, without a command.
+func TestWaitAfterAMoveEnds(t *testing.T) {
+	c := newProduction(t)
+	before := c.objects()
+	for _, m := range c.nodes {
+		m.opts.Location.Host = "new-" + m.opts.Location.Host
+	}
+	c.restartAll()
+	c.writeMore()
+	c.writeMore()
+	c.publishAll()
+	c.now = c.now.Add(ownership.FormerRetention - time.Hour)
+	if c.tick(100); !slices.Contains(c.objects(), before[0]) {
+		t.Fatal("an object was swept during the wait")
+	}
+	c.now = c.now.Add(time.Hour)
+	c.until("the older objects are swept", func() bool { return len(c.objects()) == len(c.leader().ledger.Recorded()) })
+	c.checkAll()
 }

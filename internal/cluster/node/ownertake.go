@@ -19,10 +19,26 @@ import (
 // after any of them. In manual mode, it may be called only on the leader.
 func (n *Node) TakeStores(ctx context.Context, discardFormer bool) ([]nodeapi.StoreOwner, error) {
 	err := n.takeStores(ctx, discardFormer)
-	if errors.As(err, new(*ownership.Error)) || errors.As(err, new(*archive.ForeignError)) || errors.Is(err, ownership.ErrUnprepared) {
-		err = &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
+	return n.owners.status(), asConflict(err)
+}
+
+// InspectStores returns the owner of each store, and the entries that TakeStores would drop now. It
+// returns the same errors.
+func (n *Node) InspectStores(ctx context.Context) ([]nodeapi.StoreOwner, error) {
+	stores := n.owners.status()
+	if n.owners.archive == nil {
+		return stores, nil
 	}
-	return n.owners.status(), err
+	surplus, err := n.tier.FindSurplus(ctx, currentTree{ctx, n})
+	stores[0].SurplusFrom, stores[0].SurplusEntries = surplus.FirstSeq, surplus.Entries // the archive comes first
+	return stores, asConflict(err)
+}
+
+func asConflict(err error) error {
+	if errors.As(err, new(*ownership.Error)) || errors.As(err, new(*archive.ForeignError)) || errors.Is(err, ownership.ErrUnprepared) {
+		return &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
+	}
+	return err
 }
 
 func (n *Node) takeStores(ctx context.Context, discardFormer bool) error {

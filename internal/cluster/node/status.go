@@ -83,8 +83,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
 	otherLedger, _ := r.failover.OtherLedger()
-	warnings := slices.Concat([]condition.Report{otherLedger}, r.admission.warnings(),
-		[]condition.Report{r.owners.warning(r.ledger.Erasure().Revision > 0), r.keyRestorer.warning()},
+	warnings := slices.Concat([]condition.Report{otherLedger}, r.admission.warnings(), r.owners.warnings(), []condition.Report{r.keyRestorer.warning()},
 		r.eraser.warnings(out.Ready), []condition.Report{r.backfiller.warning()})
 	warning := cmp.Or(warnings...)
 	out.Problems = condition.Present(append(warnings, r.tier.Problems()...)...)

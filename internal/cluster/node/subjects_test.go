@@ -42,7 +42,6 @@ func newObjects() *objstore.Mem { return objstore.NewMem(objstore.MemOptions{}) 
 func openWithKeys(t *testing.T, fsys vfs.FS, keys *subject.Store) *Node {
 	opts := testOptions(fsys)
 	opts.KeyStore, opts.Heartbeat = keys, time.Millisecond
-	opts.Location.Boot = "one machine" // a restart is no takeover of the key store
 	return openNode(t, opts)
 }
 

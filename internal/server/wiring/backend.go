@@ -33,6 +33,7 @@ var (
 		httpapi.Replica
 		httpapi.Snapshots
 		httpapi.StateProver
+		httpapi.StoreInspector
 		httpapi.StoreTaker
 		httpapi.TreeRecorder
 	} = Backend{}

@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,16 +31,12 @@ func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, e
 	case r.Kind == Backup:
 		return r, &Error{Message: fmt.Sprintf("the archive %s is the backup location of cluster %.64s, so this cluster only reads it; %s",
 			k.StoreName(), r.Cluster, TakeAdvice)}
-	case k.isOwn(&r) && role == Leading && k.host.Now().Sub(k.wroteAt) >= k.opts.Period/2:
+	case k.isOwn(&r) && k.isRenewalDue(k.State()):
 		return k.write(ctx, r, r)
 	case k.isOwn(&r):
 		return r, nil
 	case role == Isolated:
 		return r, k.waitingError()
-	case k.hasRunIn(&r, role):
-		next := r
-		next.Session = k.host.Session
-		return k.write(ctx, r, next)
 	}
 	return k.contest(ctx, r, role)
 }
@@ -59,21 +56,6 @@ func (k *Keeper) otherUseError(r *Record) error {
 func (k *Keeper) isOwn(r *Record) bool {
 	return r.Kind == k.opts.Kind && r.Cluster == k.host.ClusterID && k.host.Sessions.Has(r.Session)
 }
-
-// hasRunIn reports whether an earlier process on this data directory took part in the record's
-// session, which proves that this cluster is the owner and not its copy. A follower that did not
-// write the record first gives the other members time to send it the session.
-func (k *Keeper) hasRunIn(r *Record, role Role) bool {
-	isThisMachine := func(was Machine) bool {
-		return k.isThisBoot(was) ||
-			was.Place != "" && was.Place == k.host.Machine.Place && k.host.IsOnDataDisk(k.StoreName()) && k.checkPosition(r) == nil
-	}
-	hasWaited := role == Leading || !k.waitingSince.IsZero() && k.host.Now().Sub(k.waitingSince) >= k.opts.Period
-	return r.Cluster == k.host.ClusterID &&
-		(r.Node == k.host.NodeID && isThisMachine(r.Machine) || hasWaited && k.watch.Session == r.Session && isThisMachine(k.watch.Machine))
-}
-
-func (k *Keeper) isThisBoot(m Machine) bool { return m.Boot != "" && m.Boot == k.host.Machine.Boot }
 
 // checkPosition returns an error unless this ledger contains everything that the record's writer
 // had. A copy lacks what its original wrote after the copy was made.
@@ -113,7 +95,8 @@ func (k *Keeper) create(ctx context.Context, none Record, role Role) (Record, er
 	return k.write(ctx, none, k.takenFrom(&none, hasFormer))
 }
 
-// contest handles a record of this ledger that another cluster, or a copy of this one, has written.
+// contest handles a record of this ledger with an unknown session. Its writer is another cluster, a
+// copy of this one, or this one before all its members stopped.
 func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, error) {
 	isCopy := r.Cluster == k.host.ClusterID
 	if isCopy && role == Following && !k.watch.mayBeReader() {
@@ -127,8 +110,10 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	}
 	isVoid, hasReplaced := k.host.IsVoid(r.Cluster), k.host.HasReplaced(r.Cluster)
 	// A member that ran beside the owner is no copy, so its failover is real unless it was removed.
+	// After a restart, only its directory remembers that, and so would an exact image.
+	ranBeside := k.host.Sessions.Has(r.Session)
 	isSuccessor := hasReplaced && (r.Members == nil || slices.Contains(r.Members, k.host.Instance)) &&
-		(k.host.Sessions.Has(r.Session) || k.watch.Session == r.Session && k.isThisBoot(k.watch.Machine))
+		(ranBeside || k.watch.Session == r.Session && k.watch.Place == k.host.Place)
 	isExpired := k.watch.observe(&r)
 	switch {
 	case isVoid:
@@ -148,7 +133,12 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	if role != Leading || !isExpired && !isSuccessor && !isVoid {
 		return r, k.waitingError()
 	}
-	next := k.takenFrom(&r, !isSuccessor)
+	if isCopy && k.host.isAt(cmp.Or(k.watch.Place, r.Place)) { // a restart or a reboot
+		next := r
+		next.Session = k.host.Session
+		return k.write(ctx, r, next)
+	}
+	next := k.takenFrom(&r, !isSuccessor || !ranBeside)
 	now, err := k.write(ctx, r, next)
 	if err == nil {
 		k.host.Logger.Warn("took over a store", "kind", k.opts.Kind, "store", k.StoreName(), "previous", r.Cluster,

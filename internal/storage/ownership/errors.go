@@ -35,8 +35,13 @@ var ErrUnprepared = errors.New("the store is not prepared")
 const TakeAdvice = "give this cluster a store of its own, or, if it should own this one, run scribe store take " +
 	"(docs/operations/ownership.md)"
 
-// DiscardAdvice is the remedy for a store that keeps a former owner's objects.
-const DiscardAdvice = "if that cluster is permanently stopped, or is this one before a reboot or a move, run scribe store take --discard-former"
+// A storeError is a failed request for the record. It decides nothing about the owner.
+type storeError struct{ error }
+
+func (e storeError) Unwrap() error { return e.error }
+
+// IsStoreFailure reports whether err indicates that the record could not be read or written.
+func IsStoreFailure(err error) bool { return errors.As(err, new(storeError)) }
 
 // Await repeats a check while it reports a normal wait. It uses the system clock.
 func Await(ctx context.Context, check func(context.Context) error) error {

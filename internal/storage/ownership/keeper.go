@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,9 +31,8 @@ const (
 type Host struct {
 	LedgerID, ClusterID string
 	NodeID, Instance    uint64
-	Machine             Machine
-	Adapters            []string // the permanent addresses of the machine's network adapters
-	Session             Session  // this member's own; it must be in Sessions
+	Place               string  // the host name, and the path and inode number of Dir, joined by colons
+	Session             Session // this member's own; it must be in Sessions
 	Sessions            *Sessions
 	FS                  vfs.FS
 	Dir                 string // the data directory
@@ -44,15 +44,18 @@ type Host struct {
 	Role func() Role
 	// Members returns the instances of the cluster's members.
 	Members func() []uint64
-	// IsOnDataDisk reports whether the named store is a folder in the data directory's file system.
-	// It is called only after that store has responded.
-	IsOnDataDisk func(store string) bool
 	// Root returns the ledger's size and root. RootAt returns merkle.ErrRange beyond that size.
 	Root   func() (uint64, merkle.Hash)
 	RootAt func(size uint64) (merkle.Hash, error)
 	// HasReplaced reports whether a failover made this cluster the successor of another. IsVoid
 	// reports whether members that this cluster had removed created another cluster.
 	HasReplaced, IsVoid func(cluster string) bool
+}
+
+// isAt reports whether a place has this member's host name and path.
+func (h *Host) isAt(place string) bool {
+	withoutInode := func(p string) string { return p[:max(strings.LastIndex(p, ":"), 0)] }
+	return place == h.Place || withoutInode(place) != "" && withoutInode(place) == withoutInode(h.Place)
 }
 
 // Options configures a Keeper.
@@ -72,7 +75,7 @@ type Options struct {
 // The limits of Options.Period.
 const (
 	MinPeriod = time.Second
-	MaxPeriod = 3 * time.Second
+	MaxPeriod = 6 * time.Second
 )
 
 // FormerRetention is how long a former owner's objects are kept after a takeover.
@@ -88,6 +91,8 @@ const (
 	releaseTimeout = time.Second
 	// maxAttempts limits how often a check starts again after another writer came first.
 	maxAttempts = 4
+	// followerPeriods is the number of periods between the routine checks of the owner's followers.
+	followerPeriods = 10
 	// trimEvery is the number of writes after which the record's old versions are deleted.
 	trimEvery = 16
 )
@@ -99,22 +104,24 @@ type Keeper struct {
 	state       atomic.Pointer[State] // never nil
 	heldSession atomic.Uint64         // of held
 
-	turn chan struct{} // holds a token during a check, which guards the fields below
-	// held is the newest record that gave the store to this cluster. wroteAt is when this member last
-	// wrote it.
-	held         Record
-	wroteAt      time.Time
-	watch        ownerWatch
-	waitingSince time.Time // zero unless the last check ended in a wait
-	contestedAt  time.Time // when this member first followed a leader without knowing the session
-	isRetained   bool      // the record's old versions cannot be deleted
+	turn                          chan struct{} // holds a token during a check, which guards the fields below
+	held                          Record        // the newest record that gave the store to this cluster
+	wroteAt                       time.Time     // when this member began its last write of the record
+	watch                         ownerWatch
+	waitingSince                  time.Time // zero unless the last check ended in a wait
+	contestedAt                   time.Time // when this member first followed a leader without knowing the session
+	hasTestedStore, isConditional bool      // see renewUnread
+	isRetained                    bool      // the record's old versions cannot be deleted
 }
 
 // State is the result of a check.
 type State struct {
-	Record Record // zero if the store has none, or could not be read
+	Record Record // zero if the store has none; the last known one if it could not be read
 	Err    error  // nil if this member may change the store
-	at     time.Time
+
+	at          time.Time // when the check ended
+	confirmedAt time.Time // when the last successful check began
+	wroteAt     time.Time // see Keeper
 }
 
 // NewKeeper returns a Keeper without accessing the store.
@@ -137,16 +144,33 @@ func (k *Keeper) State() *State { return k.state.Load() }
 // lease is how long another cluster must see the record unchanged. It allows two lost renewals.
 func (k *Keeper) lease() time.Duration { return 3*k.opts.Period + time.Second }
 
-// Wait returns the time until Step has work.
-func (k *Keeper) Wait() time.Duration {
-	s, pause := k.State(), k.opts.Period
-	switch {
-	case s.at.IsZero():
-		return 0
-	case IsWaiting(s.Err), s.Err == nil && s.Record.Cluster == "":
-		pause = RetryPause
+// isConfirmed reports whether s lets this member change the store without another check. That
+// outlasts a failed renewal, but ends before the lease does.
+func (k *Keeper) isConfirmed(s *State) bool {
+	since := s.confirmedAt
+	if k.host.Role() == Leading && s.Record.Node == k.host.NodeID && !s.wroteAt.IsZero() {
+		since = s.wroteAt
 	}
-	return max(0, pause-k.host.Now().Sub(s.at))
+	return s.Err == nil && k.host.Now().Sub(since) < k.lease()-k.opts.Period/2
+}
+
+func (k *Keeper) isRenewalDue(s *State) bool {
+	return k.host.Role() == Leading && k.host.Now().Sub(s.wroteAt) >= k.opts.Period
+}
+
+// Wait returns the time until Step has work, unless this member's role changes.
+func (k *Keeper) Wait() time.Duration {
+	s, now := k.State(), k.host.Now()
+	wait := func(since time.Time, pause time.Duration) time.Duration { return max(0, pause-now.Sub(since)) }
+	switch {
+	case IsWaiting(s.Err), s.Err == nil && s.Record.Cluster == "":
+		return wait(s.at, RetryPause)
+	case s.Err != nil:
+		return wait(s.at, k.opts.Period)
+	case k.host.Role() == Leading:
+		return max(wait(s.wroteAt, k.opts.Period), wait(s.at, RetryPause))
+	}
+	return wait(s.at, followerPeriods*k.opts.Period)
 }
 
 // Step checks the store if a check is due, and reports whether it was.
@@ -154,8 +178,33 @@ func (k *Keeper) Step(ctx context.Context) (worked bool) {
 	if k.Wait() > 0 {
 		return false
 	}
-	_ = k.Check(ctx) // State has the result
+	_ = k.inTurn(ctx, func(ctx context.Context) (Record, error) { // State has the result
+		if r, ok := k.renewUnread(ctx); ok {
+			return r, nil
+		}
+		return k.readAndAct(ctx, k.decide)
+	})
 	return true
+}
+
+// renewUnread renews the record without reading it first, which halves an idle leader's requests,
+// and reports whether that succeeded. It is safe only if the store enforces the write's condition,
+// so the first call tests that with a wrong one.
+func (k *Keeper) renewUnread(ctx context.Context) (Record, bool) {
+	s := k.State()
+	was := s.Record
+	// The end of a former owner's retention is judged by the time of a record that was read.
+	if !k.isRenewalDue(s) || !k.isConfirmed(s) || was.etag == "" || was.KeepsFormer || k.hasTestedStore && !k.isConditional {
+		return was, false
+	}
+	if !k.hasTestedStore {
+		was.etag = `"0"`
+	}
+	now, err := k.write(ctx, was, was)
+	if isChanged := errors.Is(err, objstore.ErrChanged); !k.hasTestedStore && (err == nil || isChanged) {
+		k.hasTestedStore, k.isConditional = true, isChanged
+	}
+	return now, err == nil
 }
 
 // Check reads the record, and acquires or renews it if that is due. It returns nil if this member
@@ -167,7 +216,7 @@ func (k *Keeper) Check(ctx context.Context) error {
 // CheckRecent is like Check, but uses the result of an earlier check while that is current.
 func (k *Keeper) CheckRecent(ctx context.Context) error {
 	s := k.State()
-	if age := k.host.Now().Sub(s.at); age < RetryPause || s.Err == nil && age < 2*k.opts.Period {
+	if k.isConfirmed(s) || s.Err != nil && k.host.Now().Sub(s.at) < RetryPause {
 		return s.Err
 	}
 	return k.Check(ctx)
@@ -178,9 +227,9 @@ func (k *Keeper) CheckDelete(ctx context.Context) error {
 	if err := k.Check(ctx); err != nil {
 		return err
 	}
-	if k.State().Record.KeepsFormer {
-		return &Error{Message: fmt.Sprintf("the %s %s was taken over from a cluster that may still need its contents; %s",
-			k.opts.Kind.Noun(), k.StoreName(), DiscardAdvice)}
+	if until := k.KeptUntil(time.Time{}); !until.IsZero() {
+		return &Error{Message: fmt.Sprintf("the %s %s keeps the contents that a former owner may need until %s (docs/operations/ownership.md)",
+			k.opts.Kind.Noun(), k.StoreName(), until.UTC().Format(time.RFC3339))}
 	}
 	return nil
 }
@@ -223,28 +272,45 @@ func (k *Keeper) Take(ctx context.Context, discardFormer bool) error {
 	})
 }
 
-// Release records that this member has stopped, if it was the last to write the record. No other
-// method may be called afterwards.
-func (k *Keeper) Release(ctx context.Context) error {
-	r := k.State().Record
-	if k.wroteAt.IsZero() || !k.isOwn(&r) || r.Node != k.host.NodeID {
+// Release records this member's root when it stops, so that no copy with fewer entries continues the
+// history. If isLast is set, no quorum remains, and the lease ends. No other method may be called
+// afterwards.
+func (k *Keeper) Release(ctx context.Context, isLast bool) error {
+	if !k.isOwn(&k.State().Record) {
 		return nil
 	}
 	ctx, cancel := k.limit(ctx, releaseTimeout)
 	defer cancel()
-	next := k.stamped(r)
-	if next.Stopped = true; len(next.Members) == 1 {
-		next.LeaseMillis = 0
-	}
-	if _, err := Write(ctx, k.opts.Store, r, next); !errors.Is(err, objstore.ErrChanged) {
-		return err
-	}
-	return nil // another member has succeeded this one
+	_, err := k.readAndAct(ctx, func(ctx context.Context, r Record, readErr error) (Record, error) {
+		next := k.stamped(r)
+		// A member that is cut off cannot tell whether the others continue, so it believes the record.
+		endsLease := len(r.Members) == 1 && r.Members[0] == k.host.Instance ||
+			isLast && k.host.Role() != Following && (r.Node == k.host.NodeID || r.Stopped)
+		if readErr != nil || !k.isOwn(&r) || !endsLease && next.Size <= r.Size && r.Node != k.host.NodeID {
+			return r, nil
+		}
+		if next.Size < r.Size {
+			next.Size, next.Root = r.Size, r.Root
+		}
+		if next.Stopped, next.Members, next.LeaseMillis = true, r.Members, r.LeaseMillis; endsLease {
+			next.LeaseMillis = 0
+		}
+		return Write(ctx, k.opts.Store, r, next)
+	})
+	return err
 }
 
-// update reads the record, passes it to act, and publishes the result. readErr is nil, ErrNoRecord
-// or a *vfs.CorruptError. act returns the record that the store then holds.
-func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Record, readErr error) (Record, error)) error {
+// An action receives the result of Read, whose error is nil, ErrNoRecord or a *vfs.CorruptError. It
+// returns the record that the store then holds.
+type action = func(ctx context.Context, r Record, readErr error) (Record, error)
+
+// update calls readAndAct in this Keeper's turn.
+func (k *Keeper) update(ctx context.Context, act action) error {
+	return k.inTurn(ctx, func(ctx context.Context) (Record, error) { return k.readAndAct(ctx, act) })
+}
+
+// inTurn runs a check while no other one runs, and publishes its result.
+func (k *Keeper) inTurn(ctx context.Context, check func(context.Context) (Record, error)) error {
 	select {
 	case k.turn <- struct{}{}:
 		defer func() { <-k.turn }()
@@ -256,22 +322,33 @@ func (k *Keeper) update(ctx context.Context, act func(ctx context.Context, r Rec
 	if k.watch.loadErr != nil {
 		k.watch.load()
 	}
-	var s State
-	for range maxAttempts {
-		k.watch.readAt = k.host.Now()
-		s.Record, s.Err = Read(limited, k.opts.Store)
-		if s.Err == nil || errors.Is(s.Err, ErrNoRecord) || vfs.IsCorrupt(s.Err) {
-			s.Record, s.Err = act(limited, s.Record, s.Err)
+	was, began := k.State(), k.host.Now()
+	r, err := check(limited)
+	s := State{Record: r, Err: err, at: k.host.Now(), confirmedAt: began, wroteAt: k.wroteAt}
+	if IsStoreFailure(err) {
+		if s.Record, s.confirmedAt = was.Record, was.confirmedAt; k.isConfirmed(was) {
+			s.Err = nil
 		}
-		if !errors.Is(s.Err, objstore.ErrChanged) {
+	}
+	if ctx.Err() == nil || err == nil {
+		k.publish(&s)
+	}
+	return err
+}
+
+// readAndAct reads the record and passes it to act. It starts again if another writer came first, and
+// once after a failed request.
+func (k *Keeper) readAndAct(ctx context.Context, act action) (r Record, err error) {
+	for attempt := range maxAttempts {
+		k.watch.readAt = k.host.Now()
+		if r, err = Read(ctx, k.opts.Store); err == nil || errors.Is(err, ErrNoRecord) || vfs.IsCorrupt(err) {
+			r, err = act(ctx, r, err)
+		}
+		if !errors.Is(err, objstore.ErrChanged) && (attempt > 0 || !IsStoreFailure(err) || ctx.Err() != nil) {
 			break
 		}
 	}
-	if ctx.Err() == nil || s.Err == nil {
-		s.at = k.host.Now()
-		k.publish(&s)
-	}
-	return s.Err
+	return r, err
 }
 
 // limit returns ctx with a timeout, unless the host is manual.
@@ -311,11 +388,13 @@ func (k *Keeper) publish(s *State) {
 func (k *Keeper) stamped(r Record) Record {
 	size, root := k.host.Root()
 	r.Kind, r.Ledger, r.Cluster = k.opts.Kind, k.host.LedgerID, k.host.ClusterID
-	r.Node, r.Machine, r.Stopped = k.host.NodeID, k.host.Machine, false
+	r.Node, r.Place, r.Stopped = k.host.NodeID, k.host.Place, false
 	r.Members = k.host.Members()
 	r.LeaseMillis, r.Size, r.Root = k.lease().Milliseconds(), size, root.String()
 	if r.KeepsFormer && r.Since.IsZero() {
 		r.Since = r.modified.UTC()
+	} else if r.modified.Sub(r.Since) >= FormerRetention {
+		r.KeepsFormer, r.Since = false, time.Time{}
 	}
 	return r
 }

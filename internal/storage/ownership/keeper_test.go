@@ -35,13 +35,12 @@ func (w *world) clock() time.Time { return w.now }
 // A member is the leader of a cluster. Its ledger is a string with one byte for each entry.
 type member struct {
 	cluster, ledgerID, entries string
-	machine                    Machine
+	place                      string
 	kind                       Kind
 	disk                       *vfs.Mem
 	isOutOfFiles               *bool // while it is true, no file can be opened
 	sessions                   *Sessions
 	replaced                   string // the cluster that it has replaced in a failover
-	hasLocalStore              bool
 	instance                   uint64
 	others                     []uint64 // the instances of the other members
 	*Keeper
@@ -68,7 +67,7 @@ func (w *world) start(m member) *member {
 		}
 		return vfs.Decision{}
 	})
-	m.Keeper = NewKeeper(&Host{LedgerID: cmp.Or(m.ledgerID, "ledger"), ClusterID: m.cluster, NodeID: 1, Machine: m.machine,
+	m.Keeper = NewKeeper(&Host{LedgerID: cmp.Or(m.ledgerID, "ledger"), ClusterID: m.cluster, NodeID: 1, Place: m.place,
 		Session: w.sessions, Sessions: m.sessions, FS: fsys, Dir: "data", Now: w.clock, Logger: slog.New(slog.DiscardHandler),
 		Role: func() Role { return Leading }, Instance: m.instance,
 		Members: func() []uint64 { return append([]uint64{m.instance}, m.others...) }, RootAt: rootAt,
@@ -77,9 +76,15 @@ func (w *world) start(m member) *member {
 			return uint64(len(m.entries)), root
 		},
 		HasReplaced: func(c string) bool { return c == m.replaced }, IsVoid: func(string) bool { return false },
-		IsOnDataDisk: func(string) bool { return m.hasLocalStore },
 	}, Options{Store: w.store, Kind: cmp.Or(m.kind, Keys), Admit: func(context.Context) (bool, error) { return false, nil }})
 	return &m
+}
+
+// startFollower starts a follower of leader.
+func (w *world) startFollower(leader *member, place string) *member {
+	m := w.start(member{cluster: leader.cluster, entries: leader.entries, place: place, sessions: leader.sessions})
+	m.host.Role = func() Role { return Following }
+	return m
 }
 
 // run lets the members work for three leases.
@@ -105,23 +110,26 @@ func (w *world) verdict(m *member) string {
 	return "deletes"
 }
 
-var production = member{cluster: "a", entries: "xyz", machine: Machine{Place: "host", Boot: "first"}}
+var production = member{cluster: "a", entries: "xyz", place: "host:/data:1"}
 
 func TestWhoMayChangeTheStore(t *testing.T) {
-	rebooted, elsewhere := Machine{Place: "host", Boot: "second"}, Machine{Place: "other", Boot: "other"}
+	here, elsewhere := production.place, "other:/data:1"
 	for name, c := range map[string]struct {
 		member
 		// What the member may do after production has been running, has crashed, or has stopped.
 		running, crashed, stopped string
 	}{
-		"restore":        {member{cluster: "b", entries: "x"}, "reads", "writes", "writes"},
-		"copy":           {member{cluster: "a", entries: "xyz", machine: elsewhere}, "reads", "writes", "writes"},
-		"older copy":     {member{cluster: "a", entries: "xy", machine: elsewhere}, "reads", "reads", "reads"},
-		"diverged image": {member{cluster: "a", entries: "xyq", machine: rebooted}, "reads", "reads", "reads"},
-		"image":          {member{cluster: "a", entries: "xyz", machine: rebooted}, "reads", "writes", "writes"},
-		"failed over":    {member{cluster: "b", replaced: "a"}, "reads", "writes", "writes"},
-		"another ledger": {member{cluster: "b", ledgerID: "other"}, "reads", "reads", "reads"},
-		"another use":    {member{cluster: "a", entries: "xyz", machine: production.machine, kind: Archive}, "reads", "reads", "reads"},
+		"restore":              {member{cluster: "b", entries: "x"}, "reads", "writes", "writes"},
+		"copy":                 {member{cluster: "a", entries: "xyz", place: elsewhere}, "reads", "writes", "writes"},
+		"copy at another path": {member{cluster: "a", entries: "xyz", place: "host:/copy:1"}, "reads", "writes", "writes"},
+		"older copy":           {member{cluster: "a", entries: "xy", place: elsewhere}, "reads", "reads", "reads"},
+		"older image":          {member{cluster: "a", entries: "xy", place: here}, "reads", "reads", "reads"},
+		"diverged image":       {member{cluster: "a", entries: "xyq", place: here}, "reads", "reads", "reads"},
+		"reboot or image":      {member{cluster: "a", entries: "xyz", place: here}, "reads", "deletes", "deletes"},
+		"new inode":            {member{cluster: "a", entries: "xyz", place: "host:/data:2"}, "reads", "deletes", "deletes"},
+		"failed over":          {member{cluster: "b", replaced: "a"}, "reads", "writes", "writes"},
+		"another ledger":       {member{cluster: "b", ledgerID: "other"}, "reads", "reads", "reads"},
+		"another use":          {member{cluster: "a", entries: "xyz", place: here, kind: Archive}, "reads", "reads", "reads"},
 	} {
 		for state, want := range map[string]string{"running": c.running, "crashed": c.crashed, "stopped": c.stopped} {
 			w := newWorld(t)
@@ -132,7 +140,7 @@ func TestWhoMayChangeTheStore(t *testing.T) {
 			case "running":
 				w.run(first, second)
 			case "stopped":
-				if err := first.Release(t.Context()); err != nil {
+				if err := first.Release(t.Context(), true); err != nil {
 					t.Fatal(err)
 				}
 				fallthrough
@@ -176,7 +184,7 @@ func TestRehearsalNeedsACommand(t *testing.T) {
 	w := newWorld(t)
 	first, rehearsal := w.start(production), w.start(member{cluster: "b"})
 	w.run(first, rehearsal)
-	if err := first.Release(t.Context()); err != nil {
+	if err := first.Release(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	rehearsal = w.start(member{cluster: "b", disk: rehearsal.disk})
@@ -201,9 +209,9 @@ func TestUnreadableMarkIsReadAgain(t *testing.T) {
 	for _, c := range []struct {
 		*member
 		want string
-	}{{rehearsal, "reads"}, {owner, "writes"}} {
+	}{{rehearsal, "reads"}, {owner, "deletes"}} {
 		isOutOfFiles := true
-		c.machine.Boot, c.sessions, c.isOutOfFiles = "second", nil, &isOutOfFiles
+		c.sessions, c.isOutOfFiles = nil, &isOutOfFiles
 		rebooted := w.start(*c.member)
 		if w.run(rebooted); w.verdict(rebooted) != "reads" {
 			t.Errorf("without its mark, cluster %s %s", c.cluster, w.verdict(rebooted))
@@ -219,16 +227,21 @@ func TestUnreadableMarkIsReadAgain(t *testing.T) {
 }
 
 func TestSuccessorsNeedNoLease(t *testing.T) {
-	w := newWorld(t)
-	first := w.start(production)
-	w.run(first)
-	restarted := w.start(production)
-	if got := w.verdict(restarted); got != "deletes" {
-		t.Errorf("after a crash of the process, it %s", got)
-	}
-	survivor := w.start(member{cluster: "b", replaced: "a", sessions: restarted.sessions})
-	if got := w.verdict(survivor); got != "deletes" || w.verdict(restarted) != "reads" {
-		t.Errorf("after a failover, it %s and the former cluster %s", got, w.verdict(restarted))
+	for _, c := range []struct {
+		hasRestarted bool
+		place, want  string
+	}{{false, "replica", "deletes"}, {true, "replica", "writes"}, {true, "copy of the replica", "waits"}} {
+		w := newWorld(t)
+		first := w.start(production)
+		replica := w.startFollower(first, "replica")
+		w.run(first, replica)
+		survivor := member{cluster: "b", replaced: "a", place: c.place, disk: replica.disk}
+		if !c.hasRestarted {
+			survivor.sessions = first.sessions
+		}
+		if got := w.verdict(w.start(survivor)); got != c.want || (w.verdict(first) == "reads") == (got == "waits") {
+			t.Errorf("%+v: it %s and the former cluster %s", c, got, w.verdict(first))
+		}
 	}
 }
 
@@ -258,30 +271,128 @@ func TestFailoverByARemovedMember(t *testing.T) {
 
 // The member that wrote the record does not return.
 func TestAnyFormerMemberResumes(t *testing.T) {
-	for name, c := range map[string]struct {
-		isStopped, hasLocalStore bool
-		now                      Machine
-		want                     string
-	}{
-		"killed":                  {false, false, Machine{Place: "second", Boot: "boot"}, "deletes"},
-		"rebooted, or an image":   {true, false, Machine{Place: "second", Boot: "next"}, "writes"},
-		"rebooted, local store":   {true, true, Machine{Place: "second", Boot: "next"}, "deletes"},
-		"power cut":               {false, false, Machine{Place: "second", Boot: "next"}, "writes"},
-		"power cut, local store":  {false, true, Machine{Place: "second", Boot: "next"}, "deletes"},
-		"copied disk":             {true, false, Machine{Place: "other", Boot: "next"}, "writes"},
-		"copied beside the store": {true, true, Machine{Place: "other", Boot: "next"}, "writes"},
-	} {
+	for place, want := range map[string]string{"second:/data:1": "deletes", "other:/data:1": "writes", production.place: "writes"} {
 		w := newWorld(t)
 		leader := w.start(production)
-		w.run(leader)
-		follower := w.start(member{cluster: "a", entries: "xyz", machine: Machine{Place: "second", Boot: "boot"}, sessions: leader.sessions})
-		follower.host.Role = func() Role { return Following }
-		if w.run(leader, follower); c.isStopped && leader.Release(t.Context()) != nil {
-			t.Fatal("cannot release the store")
+		follower := w.startFollower(leader, "second:/data:1")
+		w.run(leader, follower)
+		restarted := w.start(member{cluster: "a", entries: "xyz", place: place, disk: follower.disk})
+		if w.run(restarted); w.verdict(restarted) != want {
+			t.Errorf("at %s, it %s, want that it %s", place, w.verdict(restarted), want)
 		}
-		restarted := w.start(member{cluster: "a", entries: "xyz", machine: c.now, disk: follower.disk, hasLocalStore: c.hasLocalStore})
-		if w.run(restarted); w.verdict(restarted) != c.want {
-			t.Errorf("%s: it %s, want that it %s", name, w.verdict(restarted), c.want)
+	}
+}
+
+func TestWaitEndsByItself(t *testing.T) {
+	w := newWorld(t)
+	w.run(w.start(production))
+	moved := w.start(member{cluster: "a", entries: "xyz", place: "other:/data:1"})
+	w.run(moved)
+	until := moved.KeptUntil(time.Time{})
+	if left := until.Sub(w.now); left > FormerRetention || left < FormerRetention-time.Minute || !moved.KeptUntil(w.now).IsZero() {
+		t.Fatalf("older objects are kept for %v, and new ones until %v", left, moved.KeptUntil(w.now))
+	}
+	w.now, moved.sessions = until.Add(-time.Minute), nil
+	rebooted := w.start(*moved)
+	if w.run(rebooted); w.verdict(rebooted) != "writes" || !rebooted.KeptUntil(time.Time{}).Equal(until) {
+		t.Errorf("a reboot has changed the wait to %v", rebooted.KeptUntil(time.Time{}))
+	}
+	w.now = until
+	if w.run(rebooted); w.verdict(rebooted) != "deletes" {
+		t.Errorf("after the wait, it %s", w.verdict(rebooted))
+	}
+}
+
+// The last member to stop need not be the one that has renewed the lease.
+func TestStopRecordsTheRoot(t *testing.T) {
+	w := newWorld(t)
+	leader := w.start(member{cluster: "a", entries: "xyz", others: []uint64{2, 3}})
+	follower := w.startFollower(leader, "second")
+	w.run(leader, follower)
+	follower.entries, follower.host.NodeID = "xyzw", 2
+	follower.host.Role = func() Role { return Isolated }
+	for _, m := range []*member{leader, follower} {
+		if err := m.Release(t.Context(), m == follower); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := w.verdict(w.start(member{cluster: "a", entries: "xyz"})); got != "reads" {
+		t.Errorf("a copy from before the last write %s", got)
+	}
+	if got := w.verdict(w.start(member{cluster: "a", entries: "xyzw", place: "second", disk: follower.disk})); got != "deletes" {
+		t.Errorf("immediately after its restart, the cluster %s", got)
+	}
+}
+
+// A faultyStore counts requests, and can refuse writes or ignore their conditions.
+type faultyStore struct {
+	objstore.Store
+	requests                         int
+	refusesWrites, ignoresConditions bool
+}
+
+func (s *faultyStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+	s.requests++
+	return s.Store.Get(ctx, key, off, n)
+}
+
+func (s *faultyStore) Replace(ctx context.Context, key string, body objstore.Body, ifMatch string, o objstore.PutOptions) (objstore.Object, error) {
+	if s.requests++; s.refusesWrites {
+		return objstore.Object{}, objstore.ErrAccessDenied
+	}
+	if s.ignoresConditions {
+		ifMatch = ""
+	}
+	return s.Store.Replace(ctx, key, body, ifMatch, o)
+}
+
+func TestFailedRenewals(t *testing.T) {
+	w := newWorld(t)
+	m, store := w.start(production), &faultyStore{Store: w.store}
+	m.opts.Store = store
+	w.run(m)
+	renewedAt := m.State().wroteAt
+	for store.refusesWrites = true; m.CheckRecent(t.Context()) == nil && w.now.Sub(renewedAt) < time.Minute; w.now = w.now.Add(RetryPause) {
+		m.Step(t.Context())
+	}
+	if held := w.now.Sub(renewedAt); held < 2*m.opts.Period || held >= m.lease() || !IsStoreFailure(m.State().Err) {
+		t.Errorf("it may write for %v of a lease of %v, and then reports %v", held, m.lease(), m.State().Err)
+	}
+	store.refusesWrites = false
+	if w.run(m); m.State().Err != nil {
+		t.Error(m.State().Err)
+	}
+}
+
+func TestIdleRequests(t *testing.T) {
+	w := newWorld(t)
+	store, leader := &faultyStore{Store: w.store}, w.start(production)
+	members := []*member{leader, w.startFollower(leader, "second"), w.startFollower(leader, "third")}
+	for _, m := range members {
+		m.opts.Store, m.opts.Period = store, MaxPeriod
+	}
+	w.run(members...)
+	store.requests = 0
+	for end := w.now.Add(time.Hour); w.now.Before(end); {
+		w.run(members...)
+	}
+	// A renewal every 6 seconds, and a read by each follower every minute.
+	if store.requests > 600+2*60 || leader.lease() > 20*time.Second {
+		t.Errorf("%d requests in an hour, with a lease of %v", store.requests, leader.lease())
+	}
+}
+
+func TestRenewalNoticesAHandover(t *testing.T) {
+	for _, ignoresConditions := range []bool{false, true} {
+		w := newWorld(t)
+		first, second := w.start(production), w.start(member{cluster: "b"})
+		first.opts.Store = &faultyStore{Store: w.store, ignoresConditions: ignoresConditions}
+		w.run(first)
+		if err := second.Take(t.Context(), false); err != nil {
+			t.Fatal(err)
+		}
+		if w.run(first); first.State().Err == nil || w.verdict(second) != "writes" {
+			t.Errorf("ignored conditions %t: the former owner has overwritten the record", ignoresConditions)
 		}
 	}
 }

@@ -59,28 +59,17 @@ type Record struct {
 	// IsReader indicates that the owner of a backup location did not own its archive or key store at
 	// its last backup.
 	IsReader bool `json:"reader,omitempty"`
-	// Archives names the archive of each member that has backed up to a backup location. A copy of a
-	// member's disk has its ids, but must have another archive to own one.
-	Archives map[uint64]string `json:"archives,omitempty"`
-	// Places has the PlaceMark of each such member.
-	Places map[uint64]Mark `json:"places,omitempty"`
-	// Marks are those of the members that were proven to be the owner, oldest first.
-	Marks []Mark `json:"marks,omitempty"`
-	// Homes are those of all members at each backup, oldest first. They supersede Places.
-	Homes []Mark `json:"homes,omitempty"`
-	// UnprovenFrom is the first seq that only a cluster without one of Marks has backed up, or 0.
-	UnprovenFrom uint64 `json:"unproven_from,omitempty"`
 
 	// The remaining fields describe a running owner, so a backup location has none of them.
 
 	Session Session `json:"session,omitempty,string"`
 	// LeaseMillis is how long the record must stay unchanged before the owner counts as absent.
 	LeaseMillis int64 `json:"lease_ms,omitempty"`
-	// Node and Machine identify the member that wrote the record. Stopped indicates that it did so
+	// Node and Place identify the member that wrote the record. Stopped indicates that it did so
 	// as its last action.
-	Node uint64 `json:"node_id,omitempty"`
-	Machine
-	Stopped bool `json:"stopped,omitempty"`
+	Node    uint64 `json:"node_id,omitempty"`
+	Place   string `json:"place,omitempty"`
+	Stopped bool   `json:"stopped,omitempty"`
 	// Members are the instances of the owner's members. Only they can succeed it in a failover.
 	Members []uint64 `json:"members,omitempty"`
 	// Size and Root are that member's position in the ledger.
@@ -105,7 +94,7 @@ func Read(ctx context.Context, s objstore.Store) (Record, error) {
 	case err == nil:
 		err = json.Unmarshal(b, &r)
 	case !errors.Is(err, objstore.ErrMismatch) && !errors.Is(err, objstore.ErrTooLarge):
-		return r, fmt.Errorf("read the owner of %s: %w", s.Name(), err)
+		return r, storeError{fmt.Errorf("read the owner of %s: %w", s.Name(), err)}
 	}
 	if err == nil && r.Format > format {
 		return Record{}, fmt.Errorf("%s/%s has format %d, but this binary supports %d; upgrade it", s.Name(), objstore.OwnerName, r.Format, format)
@@ -134,7 +123,7 @@ func Write(ctx context.Context, s objstore.Store, was, next Record) (Record, err
 		err = objstore.ErrChanged
 	}
 	if err != nil {
-		return Record{}, fmt.Errorf("write the owner of %s: %w", s.Name(), err)
+		return Record{}, storeError{fmt.Errorf("write the owner of %s: %w", s.Name(), err)}
 	}
 	next.etag, next.modified = o.ETag, time.Time{}
 	return next, nil
@@ -148,15 +137,4 @@ func (r *Record) lease() time.Duration {
 // belong to a former owner. That owner may have finished an upload just after the takeover.
 func (r *Record) keeps(written time.Time) bool {
 	return r.KeepsFormer && (r.Since.IsZero() || !written.After(r.Since.Add(r.lease())))
-}
-
-// DescribeUnproven returns a warning if a copy of the owner may have added some of a backup's first
-// size entries, and otherwise "". An unreadable record must not block a restore, so it is ignored.
-func DescribeUnproven(ctx context.Context, store objstore.Store, size uint64) string {
-	r, err := Read(ctx, store)
-	if err != nil || r.UnprovenFrom == 0 || r.UnprovenFrom >= size {
-		return ""
-	}
-	return fmt.Sprintf("the entries from seq %d on were backed up by the owner after a reboot, or by an exact image of its machine; "+
-		"if such an image has run the backup job, review them", r.UnprovenFrom)
 }

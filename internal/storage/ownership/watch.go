@@ -22,10 +22,9 @@ type mark struct {
 	// IsReader indicates that another owner has been seen running. The result is permanent: otherwise
 	// a rehearsal would take production's stores while production restarts.
 	IsReader bool `json:"reader,omitempty"`
-	// Session last held the store for this member's cluster, while the member ran on Machine. A copy
-	// of the directory has the session too, so the session counts only on that machine.
+	// Session last held the store for this member's cluster, while the directory was at Place.
 	Session Session `json:"session,omitempty,string"`
-	Machine
+	Place   string  `json:"place,omitempty"`
 }
 
 // An ownerWatch observes a store's record, and remembers the result across restarts.
@@ -82,7 +81,7 @@ func (w *ownerWatch) observe(r *Record) (isExpired bool) {
 
 // hold notes that a session of this cluster holds the store.
 func (w *ownerWatch) hold(session Session) {
-	w.last, w.mark = Record{}, mark{Store: w.Store, Session: session, Machine: w.host.Machine}
+	w.last, w.mark = Record{}, mark{Store: w.Store, Session: session, Place: w.host.Place}
 	w.save()
 }
 

@@ -81,7 +81,7 @@ func (w *world) start(s *server) {
 	opts, api := wiring.NodeOptions(s.disk, c), wiring.APIOptions(c)
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
 	opts.Seed, opts.BackfillEntries = w.rand.Uint64(), w.config.backfillEntries
-	opts.Location.Host, opts.Location.Boot = s.name, s.name // a restart is no takeover
+	opts.Location.Host = s.name
 	opts.Signing, err = wiring.PrepareSigning(s.disk, c, logger)
 	w.must(err)
 	if len(w.config.subjects) > 0 {

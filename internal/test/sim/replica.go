@@ -29,7 +29,6 @@ type replica struct {
 	lifeDisk      *vfs.Mem           // the process ends if a power cut or the operator replaces this disk
 	bootstrapping *bootstrapState    // set for an initial member until the cluster starts
 	incarnation   uint32             // incremented at each process exit
-	boot          uint32             // the first incarnation since the last power cut
 	endedAt       time.Duration      // time of the last exit
 
 	wiped        bool           // its disk was replaced, so the cluster rejects it
@@ -107,7 +106,7 @@ func (r *replica) options() node.Options {
 	if r.id%3 == 0 {
 		o.Ledger.BlockCacheBytes = -1
 	}
-	o.Location = node.LocationOptions{Host: fmt.Sprint("host-", r.index), Boot: fmt.Sprint(r.index, "/", r.boot)}
+	o.Location = node.LocationOptions{Host: fmt.Sprint("host-", r.index)}
 	o.Region = p.regionOf(r.id)
 	o.AwaitDescriptor = r.disk.awaitDescriptor
 	if r.w.isTracing() {
@@ -385,7 +384,6 @@ func (r *replica) handlePowerCut() bool {
 func (r *replica) crash(keep vfs.Keep) {
 	r.disk.crash(keep)
 	r.stop()
-	r.boot = r.incarnation
 }
 
 // stop stops the process. Writes made during shutdown are discarded if the disk has crashed.

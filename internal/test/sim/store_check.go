@@ -18,9 +18,9 @@ const (
 	storeRest  = 2 * time.Second  // simulated time for the nodes to work after a jump
 )
 
-// awaitOwnership waits until every member owns the store, which must need no command. A cluster
-// whose machines have lost power together cannot be told from a copy of itself, so it keeps its
-// former objects until the operator discards them.
+// awaitOwnership waits until every member owns the store, which must need no command. A member with
+// a new disk cannot tell that it continues its own cluster, so it may keep the former objects for a
+// week. The operator ends that wait.
 func (w *World) awaitOwnership() {
 	if w.bucket == nil || !w.await(w.now+healTime, "own its store", w.ownsStore) {
 		return

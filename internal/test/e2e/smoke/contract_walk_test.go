@@ -266,7 +266,7 @@ func (c *contract) walkOperations(self uint64) {
 		c.send(200, "POST /v1/admin/"+task)
 	}
 	c.send(400, `POST /v1/admin/backup {"entries":-1}`)
-	for _, path := range strings.Fields(`/v1/admin/tier /v1/manifest /v1/segments /cluster/status /cluster/members /cluster/leader /health
+	for _, path := range strings.Fields(`/v1/admin/tier /v1/admin/stores /v1/manifest /v1/segments /cluster/status /cluster/members /cluster/leader /health
 		/livez /readyz /metrics /metrics/prometheus /checkpoint/key /v1/openapi.yaml /v1/whoami /cluster/diagnosis /`) {
 		c.send(200, "GET "+path)
 	}

@@ -13,8 +13,8 @@ func ownershipMutations() []Mutation {
 		mutation(125, "copy-is-owner", "a copy of the disks counts as the owner, because it has the owner's cluster ID",
 			Edit{File: decide, In: "func (k *Keeper) isOwn(", Old: " && k.host.Sessions.Has(r.Session)", New: ""}),
 		mutation(126, "former-objects-swept", "a takeover sweeps the objects of an owner that is only cut off",
-			Edit{File: "tier/sweep.go", In: "func (t *Daemon) isHeld(", Old: "h.former = t.isFormerOwners(o)", New: ""}),
+			Edit{File: "tier/sweep.go", In: "func (t *Daemon) isHeld(", Old: " || t.isFormerOwners(o)", New: ""}),
 		mutation(126, "former-keys-destroyed", "a takeover destroys the subject keys of an owner that is only cut off",
-			Edit{File: "internal/storage/ownership/keeper.go", In: "func (k *Keeper) CheckDelete(", Old: "k.State().Record.KeepsFormer", New: "false"}),
+			Edit{File: "internal/storage/ownership/keeper.go", In: "func (k *Keeper) KeptUntil(", Old: "!s.Record.keeps(written)", New: "true"}),
 	}
 }

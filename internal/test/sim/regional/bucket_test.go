@@ -37,18 +37,25 @@ func newBucket(w *world) *bucket {
 }
 
 // copyArchive returns a new bucket with a copy of the archive, as scribe tier copy makes it.
-func (b *bucket) copyArchive() *bucket {
+func (b *bucket) copyArchive() *bucket { return b.copyWith(archive.CopyOptions{}) }
+
+func (b *bucket) copyWith(opts archive.CopyOptions) *bucket {
 	to := newBucket(b.w)
-	_, err := archive.Copy(context.Background(), b.mem, to.mem, archive.CopyOptions{Parallel: 1,
-		Scratch: func() (archive.Scratch, error) { return new(scratch), nil }})
+	opts.Parallel, opts.Scratch = 1, func() (archive.Scratch, error) { return new(scratch), nil }
+	_, err := archive.Copy(context.Background(), b.mem, to.mem, opts)
 	b.w.must(err)
 	return to
 }
 
-func (b *bucket) isPublished() bool {
-	latest, _ := archive.ReadLatest(context.Background(), b.mem) // zero if nothing is published
-	return latest.TreeSize > 0
+// latest returns the newest publication, or the zero value. b may be nil.
+func (b *bucket) latest() (latest archive.Latest) {
+	if b != nil {
+		latest, _ = archive.ReadLatest(context.Background(), b.mem)
+	}
+	return latest
 }
+
+func (b *bucket) isPublished() bool { return b.latest().TreeSize > 0 }
 
 type scratch struct{ bytes.Buffer }
 
@@ -127,6 +134,7 @@ func (u *uplink) Replace(ctx context.Context, key string, body objstore.Body, if
 		return objstore.Object{}, err
 	}
 	u.checkWriter(key)
+	defer u.watchLatest(key)()
 	return u.Store.Replace(ctx, key, body, ifMatch, o)
 }
 
@@ -135,6 +143,7 @@ func (u *uplink) Delete(ctx context.Context, key string) error {
 		return err
 	}
 	u.checkWriter(key)
+	defer u.watchLatest(key)()
 	switch w := u.b.w; {
 	case u.b == w.supervisor.keys && u.p.isStaging && !isScratch(key):
 		w.failf("%v deletes %s from production's key store", u.p, key)
@@ -146,6 +155,23 @@ func (u *uplink) Delete(ctx context.Context, key string) error {
 		u.checkUnreferenced(key)
 	}
 	return u.Store.Delete(ctx, key)
+}
+
+// watchLatest returns a function that checks that a change of an object has dropped no published entry
+// that the writer lacks.
+func (u *uplink) watchLatest(key string) (check func()) {
+	if key != objstore.LatestName || u.b.w.staging.isDiscarding {
+		return func() {}
+	}
+	was := u.b.latest()
+	return func() {
+		if u.b.latest().TreeSize >= was.TreeSize {
+			return
+		}
+		if root, err := u.p.Ledger().RootAt(was.TreeSize); err != nil || root != was.Root {
+			u.b.w.failf("%v drops published entries that it lacks from %s", u.p, u.b.name)
+		}
+	}
 }
 
 // isScratch reports whether an object only tests the store.

@@ -25,7 +25,8 @@
 // In TestOperator, the seed selects the members, whether there is a lease (regions.fence_after), and
 // one or two incidents (incidents_test.go). The operator clones and wipes disks, reuses node IDs,
 // changes the members on both sides of a partition, fails over once or twice, and restores. After
-// each incident it reconciles, fails back and replaces members (settle_test.go). Meanwhile clients
+// each incident it reconciles, fails back and replaces members (settle_test.go), and follows scribe
+// doctor blindly until the cluster owns its stores (doctor_test.go). Meanwhile clients
 // write and retry through every machine, a watcher follows the ledger, and segments are uploaded,
 // evicted, compacted and swept. Nodes start and reopen through package lifecycle. The invariants are:
 //
@@ -34,7 +35,7 @@
 //   - An acknowledged write is readable once and whole, or was reported by scribe reconcile, or is
 //     newer than the source of a restore (writes_test.go).
 //   - Only members change the store, and they never delete an object that the archive references or
-//     that a member still needs (bucket_test.go).
+//     that a member still needs. No advised command drops a published entry (bucket_test.go).
 //   - A second environment made from production (staging_test.go) changes the stores only if
 //     production has been absent, and never deletes an object or a key that production needs.
 //     Production decrypts every value that it has not erased (subjects_test.go).

@@ -1,7 +1,6 @@
 package regional
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -259,17 +258,22 @@ func (o *operator) move(p *process) *process {
 }
 
 // loseAllDisks replaces every disk, starts a machine with its usual settings, and then restores the
-// ledger from the archive or from an older backup. Only the writes that the source lacks may be lost.
+// ledger from the archive or from an older backup. Only the writes that the source lacks may be lost,
+// or, if the archive has survived, those that the archive lacks.
 func (o *operator) loseAllDisks() {
 	var latest archive.Latest
 	o.runUntil("a publication", func() bool {
-		latest, _ = archive.ReadLatest(context.Background(), o.bucket.mem)
+		latest = o.bucket.latest()
 		return latest.TreeSize > 0
 	})
 	source, how := o.bucket, restored
 	if o.rand.IntN(2) == 0 {
 		source, how = source.copyArchive(), restoredBackup
 		o.runFor(o.upTo(4 * time.Second))
+	}
+	// A second environment might publish in the archive before the operator restores it.
+	if now := o.bucket.latest(); how == restoredBackup && !o.staging.isPlanned && now.TreeSize > latest.TreeSize && o.rand.IntN(3) > 0 {
+		latest, how = now, restoredNewer
 	}
 	for x, seq := range o.load.checkLedger(o.mostAdvanced()) {
 		if seq >= latest.TreeSize {
@@ -285,6 +289,10 @@ func (o *operator) loseAllDisks() {
 	o.staging.wasAbsent.Store(true)
 	o.startWiped(first)
 	o.runFor(o.upTo(time.Second))
+	if how == restoredNewer {
+		o.restoreOlderBackup(first, source)
+		return
+	}
 	if o.bucket = source; how == restoredBackup && o.isLastIncident && o.rand.IntN(3) > 0 {
 		source.readOnly, o.bucket, how = true, nil, restoredReadOnly // the other members have no store
 	}

@@ -44,6 +44,8 @@ const (
 	restored            event = "archive restored"
 	restoredBackup      event = "backup restored as the new archive"
 	restoredReadOnly    event = "backup restored for members without a store"
+	restoredNewer       event = "newer archive restored instead of a backup"
+	leftArchive         event = "archive left to its newer entries"
 	moved               event = "member moved"
 	interrupted         event = "restart during a command"
 	joinedInPartition   event = "join during a partition"
@@ -77,7 +79,7 @@ const (
 
 func allEvents() []event {
 	return []event{uploaded, evicted, compacted, swept, restarted, cloned, reusedID, reusedIDInPartition, wipedOne, wipedAll, restored,
-		restoredBackup, restoredReadOnly, moved, interrupted, joinedInPartition,
+		restoredBackup, restoredReadOnly, restoredNewer, leftArchive, moved, interrupted, joinedInPartition,
 		removedInPartition, keptQuorum, failedOver, failedOverTwice, failedOverRemoved, failedBack, reconciled, reported, retried, watchEnded,
 		stoppedAll, crashedAll, cutFromStores, stagedSettings, stagedRestore, stagedBackup, stagedDisks, stagedRecovery, stagingUploaded,
 		stagingSwept, stagingErasure, keptStores, handedOver, discardedFormer, erased, decrypted}

@@ -2,18 +2,15 @@ package regional
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
 // settle ends an incident as the runbook says, and checks the ledger.
@@ -35,55 +32,6 @@ func (o *operator) settle() {
 	since := o.now
 	o.runUntil("a write", func() bool { return o.load.lastAck[o.cluster] > since })
 	o.load.checkLedger(o.mostAdvanced())
-}
-
-// resumeOwnership waits until the surviving cluster owns its stores and publishes. That needs a
-// command only if a second environment has run while production was absent, or if a lost region has
-// published entries that the cluster lacks.
-func (o *operator) resumeOwnership() {
-	readLatest := func() (latest archive.Latest) {
-		if o.bucket != nil {
-			latest, _ = archive.ReadLatest(context.Background(), o.bucket.mem) // zero if nothing is published
-		}
-		return latest
-	}
-	was := readLatest()
-	root, err := o.awaitLeader().Ledger().RootAt(was.TreeSize)
-	hasDiverged := len(o.failovers) > 0 && was.TreeSize > 0 && (err != nil || root != was.Root)
-	switch hasStaging := len(o.staging.machines) > 0; {
-	case len(o.awaitLeader().Status().Stores) == 0:
-	case hasDiverged, hasStaging && o.staging.wasAbsent.Load():
-		o.takeStores()
-		was = readLatest()
-	case hasStaging:
-		o.count(keptStores)
-	}
-	o.failovers = nil
-	o.runUntil("the surviving cluster to own its stores and publish", func() bool {
-		if o.now%o.heartbeat != 0 || o.leader() == nil {
-			return false
-		}
-		now := readLatest()
-		return !slices.ContainsFunc(o.members(), (*process).lacksStore) &&
-			(o.bucket == nil || now.Manifest != was.Manifest && now.Owner.Allows(o.cluster))
-	})
-}
-
-func (p *process) lacksStore() bool {
-	return slices.ContainsFunc(p.Status().Stores, func(s nodeapi.StoreOwner) bool { return !s.Owned })
-}
-
-// takeStores runs scribe store take, and adds --discard-former if the command asks for it.
-func (o *operator) takeStores() {
-	leader := o.awaitLeader()
-	_, err := leader.TakeStores(context.Background(), false)
-	if o.logf("%v takes the stores: %v", leader, err); isRejection(err) && strings.Contains(err.Error(), "--discard-former") {
-		o.count(discardedFormer)
-		_, err = leader.TakeStores(context.Background(), true)
-	}
-	o.must(err)
-	o.count(handedOver)
-	leader.woken = true
 }
 
 // expectedSurvivor returns the cluster that must continue the ledger once the network has healed:

@@ -1,7 +1,6 @@
 package regional
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -32,6 +31,10 @@ type staging struct {
 	machines  []*process
 	isPlanned bool          // it exists, or will during the current incident
 	createdAt time.Duration // zero until then
+	// isExact indicates that the machines have production's host names and paths. They would be
+	// production itself in its absence, so they run only beside it.
+	isExact      bool
+	isDiscarding bool // the operator is dropping its publications
 
 	// wasAbsent indicates that production has not been alive with access to its stores throughout the
 	// incident. Only then may staging change them.
@@ -57,6 +60,16 @@ func (w *world) observeProduction() {
 	})
 	if isDisplaced || w.now-s.ledAt > maxLeaderGap {
 		s.wasAbsent.Store(true)
+	}
+	if s.isExact && s.wasAbsent.Load() {
+		s.switchOff()
+	}
+}
+
+func (s *staging) switchOff() {
+	crash(s.machines...)
+	for _, p := range s.machines {
+		p.retired = true
 	}
 }
 
@@ -109,24 +122,20 @@ func (o *operator) stageBackup(side int) {
 		return
 	}
 	p := o.newStagingMachine(1, o.home, side)
-	p.origin, p.restore, p.bucket = stagedBackup, true, o.bucket.copyArchive()
-	p.bucket.readOnly = true
-	if p.tryStart() == nil {
-		o.must(p.Ledger().FetchAll(context.Background(), 1, nil))
-		stop(p)
-		p.restore, p.bucket = false, o.bucket
-	}
+	p.origin = stagedBackup
+	_ = o.restoreBackup(p, o.bucket.copyArchive()) // useStaging tries again
 }
 
 // stageDisks starts images of production's machines, with the same addresses in another network.
 // With a route to production, they would be the copies of cloneDisks.
 func (o *operator) stageDisks(int) {
-	isWhole, keepsHost := o.rand.IntN(2) == 0, o.rand.IntN(2) == 0
+	isWhole := o.rand.IntN(2) == 0
+	o.staging.isExact = o.rand.IntN(2) == 0
 	for _, p := range o.all {
 		if !p.retired && !p.isCopy && (isWhole || p.region == o.home) {
 			image := o.copyToStaging(p, noRoute)
 			image.origin, image.raftAddr, image.httpAddr = stagedDisks, p.raftAddr, p.httpAddr
-			if keepsHost {
+			if o.staging.isExact {
 				image.host = p.host
 			}
 		}
@@ -217,10 +226,7 @@ func (o *operator) awaitStaging() {
 // removeStaging switches the second environment off permanently.
 func (o *operator) removeStaging() {
 	s := &o.staging
-	crash(s.machines...)
-	for _, p := range s.machines {
-		p.retired = true
-	}
-	s.machines, s.isPlanned, s.createdAt = nil, false, 0
+	s.switchOff()
+	s.machines, s.isPlanned, s.isExact, s.createdAt = nil, false, false, 0
 	s.wasAbsent.Store(false)
 }

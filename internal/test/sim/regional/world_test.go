@@ -55,7 +55,6 @@ type process struct {
 	side               int // machines on different sides of a partition cannot communicate
 	port               *port
 	host               string
-	boots              int // how often it has lost power
 	settings
 	id     uint64
 	region string
@@ -228,7 +227,6 @@ func crash(nodes ...*process) {
 	for _, p := range nodes {
 		if p.Node != nil {
 			p.disk = p.disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-			p.boots++
 			p.isPowerless.Store(true)
 			stop(p)
 		}

@@ -142,10 +142,9 @@ func (l *workload) checkReceipt(p *process, n *node.Node, r ledger.Receipt, bega
 	}
 }
 
-// checkLedger reads a machine's whole ledger, which must have all that its cluster has committed.
-// Every write is in it at most once and with all its parts. An acknowledged write that is not must
-// have been reported. checkLedger returns the seq of each write.
-func (l *workload) checkLedger(p *process) map[*write]uint64 {
+// readWrites reads a machine's whole ledger, and returns the seq of each write. Every write must be in
+// it at most once and with all its parts.
+func (l *workload) readWrites(p *process) map[*write]uint64 {
 	it, err := p.Ledger().Entries(ledger.EntriesOptions{})
 	l.w.must(err)
 	defer it.Close()
@@ -160,10 +159,19 @@ func (l *workload) checkLedger(p *process) map[*write]uint64 {
 		l.w.must(fmt.Errorf("%v cannot read its ledger: %w", p, it.Err()))
 	}
 	for number, x := range l.writes {
-		switch n := parts[x]; {
-		case n != 0 && n != len(x.cmd.Ops):
+		if n := parts[x]; n != 0 && n != len(x.cmd.Ops) {
 			l.w.must(fmt.Errorf("write %d has %d parts, but %v has %d entries of it", number, len(x.cmd.Ops), p, n))
-		case n == 0 && x.ackedBy != nil && x.excusedAt == 0:
+		}
+	}
+	return seqs
+}
+
+// checkLedger is like readWrites, for a machine that has all that its cluster has committed. An
+// acknowledged write that it lacks must have been reported.
+func (l *workload) checkLedger(p *process) map[*write]uint64 {
+	seqs := l.readWrites(p)
+	for number, x := range l.writes {
+		if _, has := seqs[x]; !has && x.ackedBy != nil && x.excusedAt == 0 {
 			l.w.must(fmt.Errorf("write %d, acknowledged by %v at %v, is missing on %v and was not reported", number, x.ackedBy, x.ackedAt, p))
 		}
 	}

@@ -1,0 +1,46 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
+)
+
+// reportOwner reports a node's message about a store that its cluster only reads, and reports whether
+// the message is about such a store. No step discards an entry: while the archive has entries that the
+// ledger lacks, the steps leave that archive as it is.
+func (d *diagnosis) reportOwner(u Urgency, h runbook.Heading, n *Node, message string) bool {
+	kind := map[runbook.Heading]string{runbook.StoreAway: "archive", runbook.KeyStore: "keys"}[h]
+	if n.Status == nil || !slices.ContainsFunc(n.Status.Stores, func(s client.StoreOwner) bool { return s.Kind == kind && s.IsReader }) {
+		return false
+	}
+	evidence := n.name() + ": " + message
+	for _, other := range d.nodes {
+		if other.Status == nil {
+			continue
+		}
+		if at := slices.IndexFunc(other.Status.Stores, func(s client.StoreOwner) bool { return s.SurplusEntries > 0 }); at >= 0 {
+			d.addFinding(u, runbook.OtherOwner, "the archive has entries that this ledger lacks", evidence, keepSurplus(other.Status.Stores[at])...)
+			return true
+		}
+	}
+	d.addFinding(u, runbook.OtherOwner, "another cluster owns a store, so this one only reads it", evidence,
+		Step{"Only if this cluster should be the owner, and is no rehearsal: take the stores, which discards nothing",
+			"scribe store take --endpoint " + shellQuote(n.URL)})
+	return true
+}
+
+// keepSurplus returns the ways to continue without losing the entries that only an archive has.
+func keepSurplus(s client.StoreOwner) []Step {
+	archive := shellQuote(s.Store)
+	return []Step{
+		{fmt.Sprintf("Read the %d entries that only the archive has", s.SurplusEntries),
+			fmt.Sprintf("scribe entries --from %d --bucket %s", s.SurplusFrom, archive)},
+		{fmt.Sprintf("If their cluster is lost and you need them: save this cluster's own writes with scribe entries --from %d, stop it, "+
+			"keep its data directories, and restore into empty ones", s.SurplusFrom), "scribe-node --restore-from " + archive},
+		{"Otherwise give this cluster an archive of its own: copy the segments, set tier.dir or tier.s3 to the copy, and restart each node",
+			"scribe tier copy " + archive + " NEW_STORE --segments-only"},
+	}
+}
