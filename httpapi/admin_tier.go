@@ -209,7 +209,7 @@ func (h adminHandler) inspectStores(c *call) error {
 }
 
 // serveStores responds with the result of run, if backend implements the optional interface B.
-func serveStores[B any](c *call, backend Backend, run func(B) ([]nodeapi.StoreOwner, error)) error {
+func serveStores[B any](c *call, backend any, run func(B) ([]nodeapi.StoreOwner, error)) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
