@@ -310,11 +310,17 @@ $(BIN)/release/%:
 	$(COMPAT)/extract.sh $* $@
 
 # The commit of the previous release.
-OLDER ?= 44033c1
+OLDER ?= $(RELEASE)
 
 .PHONY: upgrade
 upgrade: $(BIN)/older/$(OLDER)/scribe-node ## upgrade the previous release node by node and back under load; UPGRADE=-quiet also checks pauses
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
+
+OUTAGE ?= 5m
+
+.PHONY: routine
+routine: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## upgrade, cut the power, move, replace a node, lose S3 for OUTAGE (5m) and fill the disk, with no repair; ROUTINE takes flags
+	$(GO) test $(E2E)/routine -tags upgrade -count 1 -timeout 30m -v -older $(abspath $(<D)) -outage $(OUTAGE) $(ROUTINE)
 
 $(BIN)/older/%/scribe-node:
 	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \

@@ -153,7 +153,7 @@ func TestSecondClusterOutlivesItsObjects(t *testing.T) {
 // returns the archive to it.
 func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
 	forEachSecondCluster(t, func(t *testing.T, production, second *tierCluster) {
-		objects, shared := production.objects(), production.leader().ledger.NextSeq()
+		objects := production.objects()
 		second.writeMore()
 		second.writeMore()
 		second.publishAll()
@@ -174,7 +174,13 @@ func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
 
 		production.writeMore()
 		production.checkAll()
-		surplus := production.latest().TreeSize - shared
+		surplus := production.latest().TreeSize
+		for size := uint64(1); ; size, surplus = size+1, surplus-1 {
+			own, _ := production.leader().ledger.RootAt(size) // zero beyond its end
+			if other, _ := second.leader().ledger.RootAt(size); own != other {
+				break
+			}
+		}
 		if stores, err := production.leader().InspectStores(t.Context()); err != nil || stores[0].SurplusEntries != surplus {
 			t.Fatalf("want a surplus of %d entries: %+v, %v", surplus, stores, err)
 		}
