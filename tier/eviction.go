@@ -14,10 +14,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
+// recoveryTimeout limits one request for the uploads that a full disk needs. Another request follows.
+const recoveryTimeout = time.Minute
+
 // planEvictions chooses files to evict. over is the number of bytes to free. Files are ordered
 // least read first, and then oldest first. A file whose eviction failed is skipped during its
 // backoff and then ordered last.
-func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, now time.Time) {
+func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, minAge time.Duration, now time.Time) {
 	t.excessBytes = over
 	failures := make(map[string]*failure) // drops files that are no longer evictable
 	for _, p := range t.evictableSegments(placed) {
@@ -26,7 +29,7 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, now time.Tim
 		if s != nil {
 			failures[e.id], e.failures = s, s.failures
 		}
-		if t.host.Overdue(now, p.LastSeq, p.LastTime, t.opts.MinAge) >= 0 && (s == nil || !now.Before(s.until)) {
+		if t.host.Overdue(now, p.LastSeq, p.LastTime, minAge) >= 0 && (s == nil || !now.Before(s.until)) {
 			t.evictions = append(t.evictions, e)
 		}
 	}
@@ -34,6 +37,21 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, now time.Tim
 	slices.SortFunc(t.evictions, func(a, b placement) int {
 		return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(a.reads, b.reads), cmp.Compare(a.firstSeq, b.firstSeq))
 	})
+}
+
+// planRecovery plans a round on a full disk, which lacks missing bytes. It evicts files of any age. If
+// too few have an object, it asks the leader to upload the others.
+func (t *Daemon) planRecovery(placed []ledger.Placed, missing uint64, now time.Time) {
+	t.planEvictions(placed, missing+spareBytes, 0, now)
+	for _, e := range t.evictions {
+		missing = subClamped(missing, e.bytes)
+	}
+	canUpload := !t.opts.Private && slices.ContainsFunc(placed, func(p ledger.Placed) bool { return !p.Object.Exists() && !t.isPinned(&p) })
+	if missing > 0 && canUpload && len(t.requests) == 0 {
+		r := t.newRequest(false)
+		r.deadline = now.Add(recoveryTimeout)
+		t.requests = append(t.requests, r)
+	}
 }
 
 // planRequestedEvictions checks archive ownership and then lists all files that r should evict.
@@ -120,6 +138,10 @@ func (t *Daemon) evictFile(ctx context.Context, p placement, r *request) {
 	}
 	defer done()
 	err := t.host.Ledger().Evict(ctx, p.id)
+	// An eviction writes the manifest and a metadata tail before it frees anything.
+	if vfs.IsNoSpace(err) && t.host.ReleaseSpace() {
+		err = t.host.Ledger().Evict(ctx, p.id)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if errors.Is(err, ledger.ErrNoSegment) || errors.Is(err, ledger.ErrNoObject) { // compacted concurrently

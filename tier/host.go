@@ -42,6 +42,10 @@ type Host struct {
 	AppliedIndex, AppliedTerm func() uint64
 	// FreeBytes returns the free disk space in excess of the reserve for the log and flushes.
 	FreeBytes func() uint64
+	// MissingBytes returns the space that must be freed before the disk stops counting as full.
+	// ReleaseSpace deletes the log's preallocated files, and reports whether there were any.
+	MissingBytes func() uint64
+	ReleaseSpace func() bool
 	// NumberedNames reports whether all members support numbered object names
 	// (objstore.SegmentNameN).
 	NumberedNames func() bool

@@ -39,11 +39,13 @@ func (t *Daemon) planMoves(now time.Time) {
 		}
 	}
 	limit := uint64(max(0, t.opts.MaxLocalBytes))
-	switch {
+	switch missing := t.host.MissingBytes(); {
+	case missing > 0:
+		t.planRecovery(placed, missing, now)
 	case t.opts.Region != nil:
 		t.planRegionMoves(placed, now)
 	case limit > 0 && local > limit:
-		t.planEvictions(placed, local-limit, now)
+		t.planEvictions(placed, local-limit, t.opts.MinAge, now)
 	default:
 		available := ^uint64(0)
 		if limit > 0 {

@@ -205,8 +205,14 @@ func (l *Log) Surplus() (bytes int64) {
 
 // RemoveSurplus removes all spares except the one needed for the next log file and returns the
 // number of bytes freed. It may run concurrently with all other methods.
-func (l *Log) RemoveSurplus() (bytes int64) {
-	for _, sp := range l.spares.surplusSpares(l.opts.FileBytes, true) {
+func (l *Log) RemoveSurplus() (bytes int64) { return l.removeSpares(l.opts.FileBytes) }
+
+// RemoveSpares is like RemoveSurplus, but also removes the spare for the next log file.
+func (l *Log) RemoveSpares() (bytes int64) { return l.removeSpares(math.MaxInt64) }
+
+// removeSpares removes all spares except one of at least size bytes.
+func (l *Log) removeSpares(size int64) (bytes int64) {
+	for _, sp := range l.spares.surplusSpares(size, true) {
 		if err := l.opts.FS.Remove(sp.path); err != nil { // the next Open finds the file
 			l.opts.Logger.Warn("failed to remove spare log file", "file", sp.path, "error", err)
 			continue

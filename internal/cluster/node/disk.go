@@ -45,6 +45,7 @@ type diskSpace struct {
 	free    atomic.Int64
 	reserve atomic.Int64
 	low     atomic.Bool
+	missing atomic.Int64 // bytes to free before the disk is no longer low
 	written atomic.Int64 // bytes appended to the log since the last refresh
 
 	// Owned by the log cleaner, and by Open before that starts.
@@ -122,6 +123,7 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	s.free.Store(free)
 	s.reserve.Store(need)
 	s.known.Store(true)
+	s.missing.Store(max(0, need+hysteresis-free))
 	low := free < need+hysteresis
 	if s.low.Swap(low) == low {
 		return

@@ -271,6 +271,8 @@ func (n *Node) openTier() {
 		AppliedIndex:   n.applied.index.Load,
 		AppliedTerm:    n.applied.term.Load,
 		FreeBytes:      n.space.spareBytes,
+		MissingBytes:   func() uint64 { return uint64(n.space.missing.Load()) },
+		ReleaseSpace:   func() bool { return n.log.RemoveSpares() > 0 },
 		NumberedNames:  func() bool { return n.status.Load().Members.Level >= levelSegmentNames },
 		RestoredFrom:   n.identity.isRestoredFrom,
 		MayTakeOver: func(l *archive.Latest) bool {

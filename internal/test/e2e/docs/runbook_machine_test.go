@@ -18,7 +18,8 @@ import (
 
 func TestRunbookFullDisk(t *testing.T) {
 	disk := e2e.MountSmallDisk(t, "64m")
-	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: append(e2e.SharedDirStore(t), "SCRIBE_STORAGE_DISK_RESERVE_BYTES=20MiB", "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
+	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: append(e2e.SharedDirStore(t), "SCRIBE_STORAGE_DISK_RESERVE_BYTES=20MiB", "SCRIBE_STORAGE_KEEP_LOG_BYTES=0",
+		"SCRIBE_TIER_POLICY_INTERVAL=1h")}) // a round would end the incident before the operator arrives
 	full := c.Nodes[0]
 	full.Dir = disk.Outside("data")
 	c.StartAll()
