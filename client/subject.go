@@ -32,6 +32,10 @@ type SubjectStatus struct {
 	ErasedThrough    uint32 `json:"erased_through"`
 	DestroyedThrough uint32 `json:"destroyed_through"`
 	Hold             bool   `json:"hold"`
+	// PendingReason and DestroyAt are as in an [ErasureReceipt]. DescribeSubject sets them only if the
+	// time is known, and Subjects never does.
+	PendingReason string    `json:"pending_reason,omitempty"`
+	DestroyAt     time.Time `json:"destroy_at,omitzero"`
 	// LiveKeys is the number of keys that are not erased. Only DescribeSubject sets it.
 	LiveKeys int `json:"live_keys,omitempty"`
 	// Seq and Time are those of the entry that holds the status. Only Subjects sets them.
@@ -39,7 +43,7 @@ type SubjectStatus struct {
 	Time time.Time `json:"time,omitzero"`
 }
 
-// ErrNoReceipt indicates that the server reports a completed erasure, but cannot sign a receipt at
+// ErrNoReceipt indicates that the server reports an erasure, but cannot sign a receipt at
 // the moment. [Client.ErasureReceipt] returns one later.
 var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a receipt at the moment")
 
@@ -49,8 +53,8 @@ var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a 
 // again.
 //
 // The receipt is verified as by [Client.ErasureReceipt]. It must be for this subject, and newer
-// than every entry that the client knew of. It must also be complete, unless a later erasure of the
-// subject is pending.
+// than every entry that the client knew of. If it is not Complete, the values are erased, and the
+// cluster destroys the keys later: at DestroyAt, or when its key store responds again.
 func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) {
 	var w struct {
 		SubjectStatus
@@ -70,11 +74,14 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 		err = invalidProof("subject", "the receipt is for another subject")
 	case r.Record.Seq < min(known, c.own.knownSize()): // A failover voids what the client knew.
 		err = invalidProof("status", "the receipt is for an earlier erasure, in entry %d", r.Record.Seq)
-	case !r.Complete && r.ErasedThrough <= w.DestroyedThrough: // Otherwise a concurrent erasure is pending.
+	case !r.Complete && r.ErasedThrough <= w.DestroyedThrough: // Otherwise this or a concurrent erasure is pending.
 		err = invalidProof("status", "the receipt does not state that the keys were destroyed")
 	}
 	if err != nil {
 		return nil, &OutcomeUnknownError{Err: fmt.Errorf("verifying the receipt: %w", err)}
+	}
+	if !r.Complete {
+		r.PendingReason, r.DestroyAt = sanitizeText(w.PendingReason), w.DestroyAt
 	}
 	c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
 	return r, nil

@@ -30,6 +30,10 @@ type ErasureReceipt struct {
 	Record      tlog.Record
 	Checkpoint  SignedCheckpoint
 	VerifierKey string // the key with which the checkpoint was verified; see [Fingerprint]
+	// PendingReason states why the keys are not destroyed yet, and DestroyAt when they will be, if that
+	// is known. Only [Client.Erase] sets them. They are the server's claim, and not part of the receipt.
+	PendingReason string
+	DestroyAt     time.Time
 
 	document string
 }

@@ -1243,6 +1243,10 @@ paths:
           description: The keys are destroyed. The status has a `receipt`, unless no member can sign.
           content:
             application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
+        '202':
+          description: The values are erased, and the keys will be destroyed later. Otherwise as for 200.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/subjects/hold:
     post:
@@ -1281,6 +1285,10 @@ paths:
         content:
           application/json: {schema: {$ref: '#/components/schemas/SubjectReplay'}}
       responses:
+        '202':
+          description: The new status. The keys will be destroyed later.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
         '200':
           description: The new status.
           content:
@@ -2312,6 +2320,8 @@ components:
         erased_through: {type: integer, format: int64, minimum: 0, description: The last generation of keys whose erasure was ordered.}
         destroyed_through: {type: integer, format: int64, minimum: 0, description: The last generation whose keys were destroyed.}
         hold: {type: boolean}
+        pending_reason: {type: string, description: Why the keys are not destroyed yet.}
+        destroy_at: {type: string, format: date-time, description: 'When they will be destroyed, if that is known.'}
         live_keys: {type: integer, format: int64, minimum: 0}
         namesakes:
           type: object
@@ -2331,6 +2341,7 @@ components:
                   seq: {type: integer, format: int64, minimum: 0, description: The first of them.}
                   key: {type: string}
         receipt: {$ref: '#/components/schemas/ErasureReceipt'}
+        pending_receipt: {$ref: '#/components/schemas/ErasureReceipt'}
         seq: {type: integer, format: int64, minimum: 0}
         time: {$ref: '#/components/schemas/Time'}
     SubjectStatuses:

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -19,6 +21,43 @@ import (
 type statusJSON struct {
 	SubjectID erasure.SubjectID `json:"subject_id"`
 	erasure.Status
+}
+
+// pendingJSON states why the keys of an erasure are not destroyed yet, and when they will be if that is known.
+type pendingJSON struct {
+	PendingReason string    `json:"pending_reason,omitempty"`
+	DestroyAt     time.Time `json:"destroy_at,omitzero"`
+}
+
+// An erasureJSON is the response to an erasure or a replay.
+type erasureJSON struct {
+	statusJSON
+	pendingJSON
+	Receipt        *erasureReceipt `json:"receipt,omitempty"`
+	PendingReceipt *erasureReceipt `json:"pending_receipt,omitempty"` // see rejectsPendingReceipt
+}
+
+// newErasureJSON returns the response for the result of an erasure, or its error.
+func newErasureJSON(id erasure.SubjectID, status erasure.Status, err error) (erasureJSON, error) {
+	out := erasureJSON{statusJSON: statusJSON{id, status}}
+	if pending, ok := errors.AsType[*subject.PendingError](err); ok {
+		out.pendingJSON, err = newPendingJSON(pending), nil
+	}
+	return out, err
+}
+
+func newPendingJSON(e *subject.PendingError) pendingJSON {
+	reason := e.Error()
+	if store, ok := errors.AsType[*subject.StoreError](e); ok {
+		reason = subjectProblem(store).detail // without the store's location
+	}
+	return pendingJSON{reason, e.Until.UTC().Truncate(time.Second)}
+}
+
+// rejectsPendingReceipt reports whether a client may take a "receipt" that is not complete for a false
+// proof. Older Python and TypeScript clients do, whereas they report an absent receipt as temporary.
+func rejectsPendingReceipt(userAgent string) bool {
+	return strings.HasPrefix(userAgent, "scribe-ledger-python/") || strings.HasPrefix(userAgent, "scribe-ledger-typescript/")
 }
 
 // writableKeys returns the subject keys for an administrative request.
@@ -59,6 +98,9 @@ func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) e
 	if err != nil {
 		return err
 	}
+	if e, ok := out.(erasureJSON); ok && e.PendingReason != "" {
+		return c.resp.encodeJSON(http.StatusAccepted, out)
+	}
 	return c.resp.encodeJSON(http.StatusOK, out)
 }
 
@@ -90,15 +132,20 @@ func (h subjectHandler) describeSubject(c *call) error {
 		if r.wantsNamesakes && (err == nil || errors.Is(err, subject.ErrUnknown)) {
 			namesakes, err = h.findNamesakes(ctx, c, keys, r)
 		}
+		var pending pendingJSON
+		if !d.KeptUntil.IsZero() {
+			pending = newPendingJSON(&subject.PendingError{Until: d.KeptUntil})
+		}
 		return struct {
 			statusJSON
+			pendingJSON
 			LiveKeys  int             `json:"live_keys"`
 			Namesakes *namesakeReport `json:"namesakes,omitempty"`
-		}{statusJSON{r.id, d.Status}, d.LiveKeys, namesakes}, err
+		}{statusJSON{r.id, d.Status}, pending, d.LiveKeys, namesakes}, err
 	})
 }
 
-// eraseSubject serves POST /v1/admin/subjects/erase. The erasure is complete even if no member can
+// eraseSubject serves POST /v1/admin/subjects/erase. The erasure succeeds even if no member can
 // sign its receipt.
 func (h subjectHandler) eraseSubject(c *call) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
@@ -106,6 +153,7 @@ func (h subjectHandler) eraseSubject(c *call) error {
 			return nil, err
 		}
 		status, err := keys.Erase(ctx, r.id)
+		out, err := newErasureJSON(r.id, status, err)
 		if err != nil {
 			return nil, h.explainIncomplete(r.id, err)
 		}
@@ -116,10 +164,12 @@ func (h subjectHandler) eraseSubject(c *call) error {
 		} else if r.name != "" {
 			receipt.Subject, receipt.Salt = r.name, r.salt[:]
 		}
-		return struct {
-			statusJSON
-			Receipt *erasureReceipt `json:"receipt,omitempty"`
-		}{statusJSON{r.id, status}, receipt}, nil
+		if out.PendingReason != "" && rejectsPendingReceipt(c.req.Header.Get("User-Agent")) {
+			out.PendingReceipt = receipt
+		} else {
+			out.Receipt = receipt
+		}
+		return out, nil
 	})
 }
 
@@ -161,7 +211,7 @@ func (h subjectHandler) replaySubject(c *call) error {
 			return nil, err
 		}
 		status, err := keys.Replay(ctx, r.id, r.status)
-		return statusJSON{r.id, status}, explainUnused(err)
+		return newErasureJSON(r.id, status, explainUnused(err))
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -41,6 +42,21 @@ func (l *Ledger) selectStatus(id erasure.SubjectID, sel Selector) (erasure.Statu
 		return status, fmt.Errorf("ledger: entry %d: %w", e.Seq, err)
 	}
 	return status, nil
+}
+
+// ErasedAt returns the time of the status that first erased a key, or the zero time if none has.
+func (l *Ledger) ErasedAt(key erasure.KeyID) (at time.Time, _ error) {
+	for sel := (Selector{}); ; {
+		e, err := l.findVersion(erasure.StatusKey(key.Subject), sel, false)
+		if e == nil || err != nil {
+			l.corruption.report(err)
+			return at, err
+		}
+		if status, err := erasure.ParseStatus(e.Value); err != nil || !status.IsErased(key) {
+			return at, err
+		}
+		at, sel = time.UnixMicro(e.Time), Selector{Kind: AsOfSeq, Seq: e.Seq - 1}
+	}
 }
 
 // HasLossMarker reports whether the ledger has the entry of a marker. See erasure.Loss.

@@ -116,6 +116,8 @@ func describeErasure(s client.SubjectStatus) string {
 	switch {
 	case s.ErasedThrough == 0:
 		return "never"
+	case s.PendingReason != "":
+		return fmt.Sprintf("through generation %d; %s", s.ErasedThrough, describePending(s.PendingReason, s.DestroyAt))
 	case s.DestroyedThrough < s.ErasedThrough:
 		return fmt.Sprintf("through generation %d, but the keys are not destroyed yet", s.ErasedThrough)
 	}

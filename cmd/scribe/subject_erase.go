@@ -55,6 +55,10 @@ those under the subject's keys, and the fields that indexes keep in clear. A lat
 write for SUBJECT gets a new key. Erase also reports the values under a tenant's
 prefixes that belong to another subject of the same name.
 
+The values are unreadable immediately. While the key store is down, and for up to
+seven days after a takeover of it, the cluster destroys the keys later. Erase then
+succeeds, and says when.
+
 --output FILE saves the receipt, which anyone can check with scribe verify
 --proof. With --key, the command succeeds only if that key has signed the receipt.
 
@@ -147,7 +151,7 @@ func countValues(ctx context.Context, c *client.Client, subjectID string) (strin
 	values, keys, bound, example := 0, make(map[string]bool), "", ""
 	for e, err := range c.Entries(scan, client.EntriesOptions{KeysOnly: true, Filter: &client.Filter{SubjectID: subjectID}}) {
 		switch {
-		case err != nil && scan.Err() != nil && ctx.Err() == nil:
+		case err != nil && ctx.Err() == nil && (scan.Err() != nil || client.IsCode(err, client.CodeColdUnavailable)):
 			bound = "at least "
 		case err != nil:
 			return "", err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
@@ -60,7 +61,7 @@ func saveReceipt(r *client.ErasureReceipt, name string) error {
 // printErasure prints what a receipt states, and a conclusion that starts with verdict. signed
 // indicates that a trusted key has signed the receipt. The reports may be nil.
 func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict string, plaintext *plaintextReport, namesakes *namesakeReport) error {
-	time, fingerprint := r.Time().Format(humanize.TimeLayout), client.Fingerprint(r.VerifierKey)
+	recordedAt, fingerprint := r.Time().Format(humanize.TimeLayout), client.Fingerprint(r.VerifierKey)
 	if pr.json {
 		return json.NewEncoder(pr.stdout).Encode(struct {
 			Verified      bool             `json:"verified"`
@@ -69,6 +70,8 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			SubjectID     string           `json:"subject_id"`
 			ErasedThrough uint32           `json:"erased_through"`
 			Complete      bool             `json:"complete"`
+			PendingReason string           `json:"pending_reason,omitempty"`
+			DestroyAt     time.Time        `json:"destroy_at,omitzero"`
 			Hold          bool             `json:"hold"`
 			Seq           uint64           `json:"seq"`
 			Time          string           `json:"time"`
@@ -77,15 +80,15 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			Receipt       json.RawMessage  `json:"receipt"`
 			Plaintext     *plaintextReport `json:"plaintext,omitempty"`
 			Namesakes     *namesakeReport  `json:"namesakes,omitempty"`
-		}{true, signed, r.Subject, r.SubjectID, r.ErasedThrough, r.Complete, r.Hold, r.Record.Seq, time, r.Checkpoint.Origin,
-			fingerprint, bytes.TrimSpace(r.JSON()), plaintext, namesakes})
+		}{true, signed, r.Subject, r.SubjectID, r.ErasedThrough, r.Complete, r.PendingReason, r.DestroyAt, r.Hold, r.Record.Seq,
+			recordedAt, r.Checkpoint.Origin, fingerprint, bytes.TrimSpace(r.JSON()), plaintext, namesakes})
 	}
 	p := humanize.Printer{W: pr.stdout}
 	if r.Subject != "" {
 		p.Printf("subject      %s\n", humanize.Key(r.Subject))
 	}
 	p.Printf("id           %s\n", r.SubjectID)
-	p.Printf("recorded     entry %d, %s\n", r.Record.Seq, time)
+	p.Printf("recorded     entry %d, %s\n", r.Record.Seq, recordedAt)
 	if r.Hold {
 		p.Printf("hold         a legal hold prevents further erasure\n")
 	}
@@ -96,6 +99,9 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 		state = "are to be destroyed, but not yet that this is complete"
 	}
 	p.Printf("%s: the ledger records that the subject's keys through generation %d %s\n", verdict, r.ErasedThrough, state)
+	if r.PendingReason != "" {
+		p.Printf("pending: the values can no longer be read, and %s\n", describePending(r.PendingReason, r.DestroyAt))
+	}
 	if plaintext != nil {
 		plaintext.print(&p, r.SubjectID)
 	}
@@ -103,6 +109,15 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 		namesakes.print(&p)
 	}
 	return p.Err
+}
+
+// describePending states when the keys of a pending erasure will be destroyed. at may be zero.
+func describePending(reason string, at time.Time) string {
+	when := "when the key store can be used again"
+	if !at.IsZero() {
+		when = "at " + at.Format(time.RFC3339)
+	}
+	return fmt.Sprintf("the keys will be destroyed %s (%s)", when, humanize.Line(reason))
 }
 
 // errEncryptedValue explains why a file cannot confirm an expected value.

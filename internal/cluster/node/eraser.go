@@ -19,10 +19,7 @@ const (
 	// pause doubles up to maxEraserPause.
 	eraserTicks    = 10
 	maxEraserPause = 30 * time.Second
-	// resumeTimeout limits one attempt to complete the pending erasures. The next attempt continues
-	// where it stopped.
-	resumeTimeout = time.Minute
-	sweepInterval = 24 * time.Hour
+	sweepInterval  = 24 * time.Hour
 	// The pause between searches for missing keys is searchPauseFactor times as long as the last
 	// search, at least minSearchPause and at most sweepInterval.
 	searchPauseFactor = 1000
@@ -40,6 +37,7 @@ type eraser struct {
 	lifecycle *lifecycle
 	keys      *subject.Keys // nil without a key store
 	holders   *keyStoreHolders
+	owners    *storeOwners
 	// removeBackupKeys is Node.removeBackupKeys.
 	removeBackupKeys func(context.Context) (isDone bool, _ error)
 	restored         <-chan struct{} // see keyRestorer.settled; the tasks would report the keys as missing
@@ -47,8 +45,9 @@ type eraser struct {
 	resumeFailure, sweepFailure, masterFailure, searchFailure, strayFailure atomic.Pointer[error] // of the last attempt, or nil
 
 	// Owned by the goroutine that sweeps.
-	sweptTerm uint64
-	sweptAt   time.Time
+	sweptTerm    uint64
+	sweptAt      time.Time
+	sweptAsOwner bool
 	// sweepTerm is the term of the last attempt to sweep.
 	sweepTerm atomic.Uint64
 
@@ -113,6 +112,9 @@ func (e *eraser) sleep(pause, interval time.Duration) bool {
 func (e *eraser) isLeader() bool { return e.status.Load().Role == raft.Leader }
 
 func (e *eraser) checkMaster(ctx context.Context) error {
+	if err := e.keys.Refresh(ctx); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	return e.keys.CheckMaster(ctx)
@@ -129,16 +131,14 @@ func (e *eraser) resume(ctx context.Context) error {
 	if !e.isLeader() || len(e.ledger.Erasure().Pending) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
-	defer cancel()
 	return e.keys.Resume(ctx)
 }
 
 // sweep sweeps the key store once in each term, and then daily. A restore or a failover starts a
-// new term, so each is followed by a sweep.
+// new term, so each is followed by a sweep. So is becoming the store's owner.
 func (e *eraser) sweep(ctx context.Context) error {
-	term := e.status.Load().Term
-	if !e.isLeader() || term == e.sweptTerm && e.opts.Now().Sub(e.sweptAt) < sweepInterval {
+	term, isOwner := e.status.Load().Term, e.owners.ownsKeyStore()
+	if !e.isLeader() || term == e.sweptTerm && (e.sweptAsOwner || !isOwner) && e.opts.Now().Sub(e.sweptAt) < sweepInterval {
 		return nil
 	}
 	r, err := e.keys.Sweep(ctx)
@@ -147,19 +147,28 @@ func (e *eraser) sweep(ctx context.Context) error {
 		e.opts.Logger.Warn("the ledger and the key store disagreed about erasures, as they do after a restore or a failover",
 			"subjects_destroyed_again", r.Destroyed, "erasures_recorded", r.Recorded, "not_recorded_because_of_holds", r.Held)
 	}
+	if r.Withdrawn > 0 {
+		e.opts.Logger.Warn("another copy of this ledger ordered erasures while it owned the key store; their keys are intact, "+
+			"and this ledger does not erase them unless you repeat the erasures", "subjects", r.Withdrawn)
+	}
 	if err == nil {
-		e.sweptTerm, e.sweptAt = term, e.opts.Now()
+		e.sweptTerm, e.sweptAt, e.sweptAsOwner = term, e.opts.Now(), isOwner
 	}
 	return err
 }
 
 // search looks for missing keys once in each term, and then periodically. It follows the sweep, which
-// records the erasures that a restored ledger lacks. On every member, it rechecks known missing keys.
+// records the erasures that a restored ledger lacks. On every member, it rechecks known missing keys
+// and keeps the key index current.
 func (e *eraser) search(ctx context.Context) error {
 	isIncomplete, err := e.keys.RecheckMissing(ctx)
 	e.mustSearch = e.mustSearch || isIncomplete
 	term, began := e.status.Load().Term, time.Now()
 	isDue := e.isLeader() && term == e.sweepTerm.Load() && (term != e.searchedTerm || began.After(e.searchAt))
+	if !e.isLeader() && began.After(e.searchAt) && e.ledger.Erasure().Revision > 0 {
+		_ = e.keys.UpdateIndex(ctx) // other conditions report an unreadable ledger
+		e.searchAt = nextSearch(began)
+	}
 	if err != nil || !isDue && !e.mustSearch {
 		return err
 	}
@@ -170,9 +179,13 @@ func (e *eraser) search(ctx context.Context) error {
 	if missing.Keys > 0 {
 		e.opts.Logger.Error(missing.Problem())
 	}
-	pause := min(max(searchPauseFactor*min(time.Since(began), time.Hour), minSearchPause), sweepInterval)
-	e.searchedTerm, e.searchAt, e.mustSearch = term, time.Now().Add(pause), false
+	e.searchedTerm, e.searchAt, e.mustSearch = term, nextSearch(began), false
 	return nil
+}
+
+// nextSearch returns the time of the search after one that ran from began until now.
+func nextSearch(began time.Time) time.Time {
+	return time.Now().Add(min(max(searchPauseFactor*min(time.Since(began), time.Hour), minSearchPause), sweepInterval))
 }
 
 // warnings returns the reasons why values with a subject cannot be read, written or erased. A node that

@@ -3,11 +3,11 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -24,32 +24,16 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 		return
 	}
 	checker := &keyStoreChecker{opts: &n.opts, status: &n.status, queries: n.queries}
-	n.subjects = subject.New(subject.Options{Ledger: subjectLedger{n}, Store: *n.opts.KeyStore,
+	var owner subject.Owner
+	if n.owners.keys != nil {
+		owner = keyStoreOwner{n, n.owners.keys}
+	}
+	n.subjects = subject.New(subject.Options{Ledger: subjectLedger{n}, Owner: owner, Store: *n.opts.KeyStore,
 		CheckStore: checker.checkStore, CheckRotation: checker.checkRotation,
 		CheckWrite: n.owners.checkKeyWrite, CheckDestroy: n.owners.checkKeyDestroy,
 		CheckLoss: func(ctx context.Context, isWholeStore bool) error { return n.checkLoss(ctx, checker, isWholeStore) },
 		Index:     subject.IndexOptions{History: subjectLedger{n}, FS: n.opts.FS, Dir: path.Join(n.opts.Dir, "cache")}})
 	checker.keys, lo.OnSubjectChange = n.subjects, n.subjects.Forget
-}
-
-// checkKeyWrite implements subject.Options.CheckWrite.
-func (s *storeOwners) checkKeyWrite(ctx context.Context) error {
-	if s.keys == nil {
-		return nil
-	}
-	if last := s.keys.State(); last.Err == nil && last.Record.Cluster == "" {
-		// A new leader must write the record first, or it would take this key for a former owner's.
-		return ownership.Await(ctx, s.keys.Check)
-	}
-	return ownership.Await(ctx, s.keys.CheckRecent)
-}
-
-// checkKeyDestroy implements subject.Options.CheckDestroy.
-func (s *storeOwners) checkKeyDestroy(ctx context.Context) error {
-	if s.keys == nil {
-		return nil
-	}
-	return ownership.Await(ctx, s.keys.CheckDelete)
 }
 
 // checkLoss implements subject.Options.CheckLoss. One member's wrong settings must not make the
@@ -111,8 +95,14 @@ func (l subjectLedger) ChangeErasure(ctx context.Context, c erasure.Change) erro
 		return err
 	}
 	for {
-		if _, err := l.ledger.CheckErasureChange(&c); err != nil {
+		next, err := l.ledger.CheckErasureChange(&c)
+		if err != nil {
 			return err
+		}
+		// The change applies only to the revision that was checked, so no member exceeds the limit.
+		if len(next.Pending) > erasure.MaxPendingBefore && l.status.Load().Members.Level < erasure.LevelManyPending {
+			return fmt.Errorf("%w; scribe upgrade confirm raises the limit from %d to %d",
+				erasure.ErrTooManyPending, erasure.MaxPendingBefore, erasure.MaxPending)
 		}
 		result, err := l.submitter.submit(ctx, newProposal(command.EncodeErasure(&c)))
 		if err != nil {

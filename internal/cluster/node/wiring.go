@@ -112,7 +112,8 @@ func (n *Node) createComponents() {
 	n.opts.MembershipPolicy.KeyStore = n.keyStoreHolders.holding
 	n.eraser = &eraser{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, lifecycle: n.lifecycle,
-		keys: n.subjects, holders: n.keyStoreHolders, restored: n.keyRestorer.settled, removeBackupKeys: n.removeBackupKeys,
+		keys: n.subjects, holders: n.keyStoreHolders, owners: n.owners, restored: n.keyRestorer.settled,
+		removeBackupKeys: n.removeBackupKeys,
 	}
 
 	// The view of the cluster.

@@ -69,10 +69,11 @@ func TestStateTracksPendingErasures(t *testing.T) {
 		return err
 	}
 	apply(Change{Store: StoreID{9}})
-	for i := range MaxPending {
-		if err := apply(Change{Subject: SubjectID{byte(i), byte(i >> 8)}, Status: Status{Erased: 1}}); err != nil {
-			t.Fatal(err)
-		}
+	for i := range MaxPending - 1 {
+		s.Pending = append(s.Pending, SubjectID{byte(i), byte(i >> 8)})
+	}
+	if err := apply(Change{Subject: SubjectID{15: 2}, Status: Status{Erased: 1}}); err != nil || len(s.Encode()) > 1<<20 {
+		t.Fatalf("the last erasure that fits: %v, with a setting of %d bytes", err, len(s.Encode()))
 	}
 	if err := apply(Change{Subject: SubjectID{15: 1}, Status: Status{Erased: 1}}); !errors.Is(err, ErrTooManyPending) {
 		t.Errorf("one more erasure: %v", err)

@@ -13,14 +13,19 @@ import (
 // Setting is the name of the manifest setting that holds the State at the seal point.
 const Setting = "erasure"
 
-// MaxPending limits the erasures that are ordered but not complete.
-const MaxPending = 1024
+// MaxPending limits the erasures that are ordered but not complete, so that the Setting stays below
+// 1 MiB. Members below LevelManyPending accept only MaxPendingBefore, which a proposer must enforce.
+const (
+	MaxPending       = 48000
+	MaxPendingBefore = 1024
+	LevelManyPending = 7
+)
 
 var (
 	// ErrStale indicates that a Change was derived from an earlier revision.
 	ErrStale = errors.New("another change of a subject came first")
 	// ErrTooManyPending indicates that a Change would exceed MaxPending.
-	ErrTooManyPending = fmt.Errorf("%d erasures are waiting for the key store; restore access to it first", MaxPending)
+	ErrTooManyPending = errors.New("too many erasures are waiting for their keys to be destroyed")
 )
 
 // A StoreID identifies a key store and its backups. It is random.

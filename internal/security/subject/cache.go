@@ -1,6 +1,8 @@
 package subject
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -12,19 +14,17 @@ import (
 const (
 	// cacheBytes limits the heap of the cached keys. It holds about 90,000 subjects.
 	cacheBytes = 24 << 20
-	// cacheTTL limits how long a key stays in use after the store has lost it, and how long an erased
-	// key stays in the memory of a member that is cut off.
+	// cacheTTL is the time between refreshes. While the store responds, it limits how long a key stays
+	// in use after the store has lost it, and how long an idle key stays in memory.
 	cacheTTL = 5 * time.Minute
 
 	subjectOverhead = 160 // of the cache's node and table, and of a cachedSubject
 	keyOverhead     = 96
 )
 
-// A cachedSubject is immutable.
-type cachedSubject struct {
-	keys     []*Key // nearly always one
-	writable *Key   // one of keys that a barrier has cleared for writes, or nil
-}
+// A cachedSubject is immutable. It nearly always has one key. Each key is durable in the store, and
+// either has encrypted a value or was cleared for writes by a barrier.
+type cachedSubject []*Key
 
 // A cache holds the keys of recently used subjects. It may hold erased keys, so its users must check
 // the subject's status.
@@ -36,44 +36,88 @@ func newCache() *cache {
 	return &cache{otter.Must(&otter.Options[erasure.SubjectID, cachedSubject]{
 		MaximumWeight: cacheBytes,
 		Weigher: func(_ erasure.SubjectID, s cachedSubject) uint32 {
-			return uint32(subjectOverhead + len(s.keys)*(keyOverhead+len(s.keys[0].Name)))
+			return uint32(subjectOverhead + len(s)*(keyOverhead+len(s[0].Name)))
 		},
-		ExpiryCalculator: otter.ExpiryCreating[erasure.SubjectID, cachedSubject](cacheTTL),
 	})}
 }
 
 // key returns a cached key, or nil.
 func (c *cache) key(id erasure.KeyID) *Key {
 	s, _ := c.subjects.GetIfPresent(id.Subject)
-	for _, k := range s.keys {
+	for _, k := range s {
 		if k.ID == id {
-			return k
+			return k.markUsed()
 		}
 	}
 	return nil
 }
 
-// writable returns the key for a subject's writes, or nil.
-func (c *cache) writable(id erasure.SubjectID) *Key {
-	s, _ := c.subjects.GetIfPresent(id)
-	return s.writable
+// newest returns the subject's key that was cached last, or nil.
+func (c *cache) newest(id erasure.SubjectID) *Key {
+	if s, ok := c.subjects.GetIfPresent(id); ok {
+		return s[len(s)-1].markUsed()
+	}
+	return nil
 }
 
-func (c *cache) add(k *Key, isWritable bool) {
+func (k *Key) markUsed() *Key {
+	if k.isIdle.Load() { // spares a write to memory that all requests share
+		k.isIdle.Store(false)
+	}
+	return k
+}
+
+func (c *cache) add(k *Key) {
 	c.subjects.Compute(k.ID.Subject, func(s cachedSubject, _ bool) (cachedSubject, otter.ComputeOp) {
-		s.keys = append(slices.DeleteFunc(slices.Clone(s.keys), func(old *Key) bool { return old.ID == k.ID }), k)
-		if isWritable {
-			s.writable = k
+		return append(slices.DeleteFunc(slices.Clone(s), func(old *Key) bool { return old.ID == k.ID }), k), otter.WriteOp
+	})
+}
+
+// Refresh drops the cached keys that are idle or that the store has lost, at most once in cacheTTL.
+// Nothing else expires a key, so keys stay usable while the store does not respond. It also runs
+// Options.CheckStore ahead of the first write. Calls must not overlap.
+func (k *Keys) Refresh(ctx context.Context) error {
+	if k.ledger.Erasure().Revision == 0 || time.Now().Before(k.refreshAt) {
+		return nil
+	}
+	if !k.refreshAt.IsZero() {
+		if err := k.refreshCache(ctx); err != nil {
+			return err
 		}
-		return s, otter.WriteOp
+	}
+	k.refreshAt = time.Now().Add(cacheTTL)
+	_ = k.checkStore(ctx) // a write repeats a check that has failed, and reports the error
+	return nil
+}
+
+func (k *Keys) refreshCache(ctx context.Context) error {
+	if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
+		if k.isLost.Load() {
+			k.cache.subjects.InvalidateAll()
+		}
+		return err
+	}
+	return forEach(ctx, k.cache.subjects.Values(), func(ctx context.Context, s cachedSubject) error {
+		mustDrop := !slices.ContainsFunc(s, func(key *Key) bool { return !key.isIdle.Load() })
+		for i := 0; i < len(s) && !mustDrop; i++ {
+			_, err := k.readKey(ctx, s[i].ID)
+			if mustDrop = errors.As(err, new(*MissingKeyError)); err != nil && !mustDrop {
+				return err
+			}
+			s[i].isIdle.Store(true)
+		}
+		if mustDrop {
+			k.cache.subjects.Invalidate(s[0].ID.Subject)
+		}
+		return nil
 	})
 }
 
 // remember caches a key unless it is erased, and reports whether it did. It reads the subject's
 // status after it has cached the key. If an erasure runs concurrently, either that read sees the
 // erasure, or the erasure's call to Forget drops the key.
-func (k *Keys) remember(key *Key, isWritable bool) (bool, error) {
-	k.cache.add(key, isWritable)
+func (k *Keys) remember(key *Key) (bool, error) {
+	k.cache.add(key)
 	live, err := k.unlessErased(key)
 	if live == nil {
 		k.Forget(key.ID.Subject)
@@ -101,17 +145,22 @@ func (k *Keys) unlessErased(key *Key) (*Key, error) {
 
 // Forget drops a subject's keys from the cache. A node calls it after it has applied a change of the
 // subject's status.
-func (k *Keys) Forget(id erasure.SubjectID) { k.cache.subjects.Invalidate(id) }
+func (k *Keys) Forget(id erasure.SubjectID) {
+	k.cache.subjects.Invalidate(id)
+	k.postponed.Delete(id)
+}
 
 // ForgetAll empties the cache. A node calls it after it has installed a snapshot, which skips the
 // individual changes.
-func (k *Keys) ForgetAll() { k.cache.subjects.InvalidateAll() }
+func (k *Keys) ForgetAll() {
+	k.cache.subjects.InvalidateAll()
+	k.postponed.Clear()
+}
 
-// Close empties the cache and stops its goroutine. k may be nil.
+// Close empties the cache. k may be nil.
 func (k *Keys) Close() {
 	if k != nil {
 		k.ForgetAll()
-		k.cache.subjects.StopAllGoroutines()
 	}
 }
 

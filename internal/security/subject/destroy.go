@@ -23,10 +23,15 @@ type deniedError struct{ error }
 func (e deniedError) Unwrap() error { return e.error }
 
 func (s *store) newDestroyer(ctx context.Context) destroyer {
+	return s.newCheckedDestroyer(ctx, func() error { return s.wrapError(s.checkDestroy(ctx)) })
+}
+
+// newCheckedDestroyer returns a destroyer that enforces check in place of Options.CheckDestroy.
+func (s *store) newCheckedDestroyer(ctx context.Context, check func() error) destroyer {
 	return destroyer{s, sync.OnceValue(func() error {
 		err := s.permitWrite(ctx) // a deletion must not succeed if its tombstone cannot follow
 		if err == nil {
-			err = s.wrapError(s.checkDestroy(ctx))
+			err = check()
 		}
 		if err != nil {
 			return deniedError{err}

@@ -7,7 +7,8 @@
 // gives each request a [Reader], and carries out erasures.
 //
 // An erasure has three steps. The ledger records the order, the keys are deleted from the store, and
-// the ledger records the completion. [Keys.Resume] repeats the last two after a crash.
+// the ledger records the completion. [Keys.Resume] repeats the last two after a crash or an outage of
+// the store, and once the store no longer keeps the keys for a former [Owner].
 //
 // # Invariants
 //
@@ -17,8 +18,9 @@
 //   - Only keys of generations that the ledger has erased are deleted. A delayed deletion cannot
 //     reach a newer key.
 //   - A cached key decrypts only for a request that has passed a read barrier. Other requests read
-//     the key from the store. Once an erasure is complete, therefore, no new request returns the
-//     erased values, even on a member that is cut off. This guarantee does not depend on a clock.
+//     the key from the store, and obey the order that marks a key which is erased but kept. Once an
+//     erasure is complete or has written its orders, therefore, no new request returns the erased
+//     values, even on a member that is cut off. This guarantee does not depend on a clock.
 //   - Only a Status in the ledger makes a value erased. A key that is merely absent is an error.
 //     [Keys.FindMissing] searches for such keys, and [Keys.RecordLoss] gives them up.
 //   - Every request to the store has a deadline.

@@ -1,9 +1,11 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -11,10 +13,15 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
+// completeTimeout limits one attempt of Resume to complete one erasure.
+const completeTimeout = time.Minute
+
 // A Description is what the ledger and the key store know about a subject.
 type Description struct {
 	erasure.Status
 	LiveKeys int // keys that are not erased
+	// KeptUntil is when the keys of a pending erasure will be destroyed, if the store keeps them.
+	KeptUntil time.Time
 }
 
 // Describe returns the current description of a subject, or ErrUnknown.
@@ -26,10 +33,16 @@ func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Descriptio
 		return d, err
 	}
 	v, err := k.knownInventory(ctx, id, d.Status)
-	if err == nil {
-		d.LiveKeys = len(slices.DeleteFunc(slices.DeleteFunc(v.keys, d.IsErased), k.ledger.Erasure().IsOfLostStore))
+	if err != nil {
+		return d, err
 	}
-	return d, err
+	if d.IsPending() && v.failure == nil {
+		if kept, err := k.findKept(ctx, v, d.Erased); err == nil { // the status is useful without the time
+			d.KeptUntil = kept.until
+		}
+	}
+	d.LiveKeys = len(slices.DeleteFunc(slices.DeleteFunc(v.keys, d.IsErased), k.ledger.Erasure().IsOfLostStore))
+	return d, nil
 }
 
 // FindErased reports for each name whether its subject was ever erased.
@@ -55,12 +68,26 @@ func (k *Keys) FindErased(ctx context.Context, names []string) ([]bool, error) {
 	return erased, group.Wait()
 }
 
-// knownInventory is like tracedInventory, but accepts any ID that may be from a lost key store.
+// knownInventory is like tracedInventory, but accepts any ID that may be from a lost key store, and
+// works while the store fails.
 func (k *Keys) knownInventory(ctx context.Context, id erasure.SubjectID, s erasure.Status) (*inventory, error) {
-	if k.ledger.Erasure().LostThrough > 0 {
-		return k.store.inventory(ctx, id)
+	return k.findInventory(ctx, id, s, k.ledger.Erasure().LostThrough == 0)
+}
+
+// findInventory lists a subject's objects, or turns to the ledger if the store fails. With needsTrace,
+// it lists them with tracedInventory.
+func (k *Keys) findInventory(ctx context.Context, id erasure.SubjectID, s erasure.Status, needsTrace bool) (v *inventory, err error) {
+	limited, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	if needsTrace {
+		v, err = k.tracedInventory(limited, id, s)
+	} else {
+		v, err = k.store.inventory(limited, id)
 	}
-	return k.tracedInventory(ctx, id, s)
+	if errors.As(err, new(*StoreError)) && ctx.Err() == nil {
+		return k.inventoryFromLedger(ctx, id, s, err)
+	}
+	return v, err
 }
 
 // tracedInventory returns ErrUnknown for a subject that has left no trace in the ledger or the
@@ -80,38 +107,50 @@ func (k *Keys) tracedInventory(ctx context.Context, id erasure.SubjectID, s eras
 }
 
 // Erase erases every value that was written for a subject before the call, and returns once the
-// completion is recorded. If it returns ErrHold or ErrUnknown, it has changed nothing. After
-// another error, the erasure may have been ordered, and then Resume completes it.
+// completion is recorded. If it returns ErrHold or ErrUnknown, it has changed nothing. With a
+// *PendingError, the erasure has taken effect. After another error, it may have. Resume completes it.
 //
 // Each call erases one more generation, even if that generation has no key. The store may have lost
 // the key, and a restore must not bring it back.
 func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
-	if err := k.store.permitWrite(ctx); err != nil {
-		return erasure.Status{}, err
+	limited, cancel := withHalfTime(ctx)
+	defer cancel()
+	denial := k.store.permitWrite(limited)
+	if denial != nil && k.owner.IsRejection(denial) {
+		return erasure.Status{}, denial
 	}
-	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
+	var failure error
+	status, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		v, err := k.knownInventory(ctx, id, s)
-		if err == nil {
-			s.Erased = v.liveGeneration(s, k.ledger.Erasure())
+		if err != nil {
+			return s, err
 		}
-		return s, err
-	}); err != nil {
+		if s.Erased, failure = v.liveGeneration(s, k.ledger.Erasure()), v.failure; v.isPartial {
+			s.Erased += unseenGenerations
+		}
+		return s, nil
+	})
+	if err != nil {
 		return erasure.Status{}, err
 	}
-	return k.complete(ctx, id)
+	if cause := cmp.Or(failure, denial); cause != nil {
+		return status, &PendingError{Cause: cause}
+	}
+	limited, cancel = withHalfTime(ctx)
+	defer cancel()
+	if status, err = k.complete(limited, id); errors.As(err, new(*StoreError)) && isOutage(err) {
+		return status, &PendingError{Cause: err}
+	}
+	return status, err
 }
 
 // Replay advances a subject's status to the status other, which another copy of the ledger has
 // recorded. It never releases a hold, and returns ErrHold if a hold prevents the erasure. It
-// returns ErrUnknown if neither the ledger nor the store has had a subject.
+// returns ErrUnknown if neither the ledger nor the store has had a subject, and a *PendingError
+// if the store keeps the keys.
 func (k *Keys) Replay(ctx context.Context, id erasure.SubjectID, other erasure.Status) (erasure.Status, error) {
-	if k.ledger.Erasure().Revision == 0 { // the ledger may be older than the store
-		if _, err := k.readKeyring(ctx); errors.Is(err, errNoKeyring) {
-			return erasure.Status{}, ErrUnknown
-		}
-		if err := k.adoptStore(ctx); err != nil {
-			return erasure.Status{}, err
-		}
+	if err := k.adoptSurvivingStore(ctx); err != nil {
+		return erasure.Status{}, err
 	}
 	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		if other.Erased > s.Erased {
@@ -127,9 +166,21 @@ func (k *Keys) Replay(ctx context.Context, id erasure.SubjectID, other erasure.S
 	return k.complete(ctx, id)
 }
 
+// adoptSurvivingStore records the store in a ledger that is older than its first subject. It returns
+// ErrUnknown if the store has had no subject either.
+func (k *Keys) adoptSurvivingStore(ctx context.Context) error {
+	if k.ledger.Erasure().Revision > 0 {
+		return nil
+	}
+	if _, err := k.readKeyring(ctx); errors.Is(err, errNoKeyring) {
+		return ErrUnknown
+	}
+	return k.adoptStore(ctx)
+}
+
 // permitErasure returns an error if an erasure must change the store, and this cluster may not.
 func (k *Keys) permitErasure(ctx context.Context, id erasure.SubjectID, through uint32) error {
-	if v, err := k.store.inventory(ctx, id); err != nil || v.destroyed >= through {
+	if v, err := k.store.inventory(ctx, id); err != nil || max(v.destroyed, v.ordered()) >= through {
 		return err
 	}
 	return k.store.permitWrite(ctx)
@@ -146,17 +197,31 @@ func (k *Keys) SetHold(ctx context.Context, id erasure.SubjectID, hold bool) (er
 	})
 }
 
-// Resume completes the erasures that are pending.
+// Resume completes the erasures that are pending, except those whose keys the store keeps.
 func (k *Keys) Resume(ctx context.Context) error {
 	for _, id := range k.ledger.Erasure().Pending {
-		if _, err := k.complete(ctx, id); err != nil {
+		if k.isPostponed(id) {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, completeTimeout)
+		_, err := k.complete(limited, id)
+		if cancel(); unlessPending(err) != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// complete destroys a subject's erased keys and records their destruction in the ledger.
+// unlessPending returns err, or nil if that is a *PendingError.
+func unlessPending(err error) error {
+	if errors.As(err, new(*PendingError)) {
+		return nil
+	}
+	return err
+}
+
+// complete destroys a subject's erased keys and records their destruction in the ledger. It returns a
+// *PendingError if the store keeps any of them.
 func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
 	ordered, err := k.status(id)
 	if err != nil || ordered.Erased == 0 {
@@ -171,7 +236,13 @@ func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Stat
 			return ordered, k.store.wrapError(err)
 		}
 	}
-	if err := k.store.newDestroyer(ctx).destroy(ctx, id, ordered.Erased); err != nil {
+	d := k.store.newCheckedDestroyer(ctx, func() error {
+		if err := k.owner.Check(ctx); err != nil {
+			return k.store.wrapError(err)
+		}
+		return k.postponeIfKept(ctx, id, ordered)
+	})
+	if err := d.destroy(ctx, id, ordered.Erased); err != nil {
 		return ordered, err
 	}
 	if err := k.checkStore(ctx); err != nil { // other members may have copies of the store

@@ -3,6 +3,7 @@ package subject
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
@@ -32,6 +33,22 @@ func (e *StoreError) Error() string { return fmt.Sprintf("the key store %s: %v",
 
 func (e *StoreError) Unwrap() error { return e.Err }
 
+// A PendingError indicates that an erasure has taken effect, and that the leader will destroy its keys
+// later. Either Until or Cause is set.
+type PendingError struct {
+	Until time.Time // when the store stops keeping the keys for its former owner
+	Cause error     // why the store cannot be changed now
+}
+
+func (e *PendingError) Error() string {
+	if e.Cause == nil {
+		return "the key store keeps its older keys for seven days after a takeover"
+	}
+	return "cannot use " + e.Cause.Error()
+}
+
+func (e *PendingError) Unwrap() error { return e.Cause }
+
 // A MismatchError indicates that a member's key store or master key differs from another member's.
 type MismatchError struct{ reason string }
 
@@ -43,8 +60,8 @@ const lossRemedy = "only if no copy exists, run scribe subject record-loss"
 // records no erasure of it.
 type MissingKeyError struct {
 	Key erasure.KeyID
-	// IsDestroyed indicates that the store has the tombstone of an erasure. This copy of the ledger
-	// is then older than that erasure.
+	// IsDestroyed indicates that the store has the tombstone or the order of an erasure. This copy of
+	// the ledger is then older than that erasure.
 	IsDestroyed bool
 	IsLost      bool  // the ledger records the loss of the key
 	Corruption  error // nil unless the store has an object for the key
@@ -56,7 +73,7 @@ func (e *MissingKeyError) Error() string {
 	case e.IsLost:
 		return fmt.Sprintf("a key of subject %s is recorded as lost, so its values cannot be read", e.Key.Subject)
 	case e.IsDestroyed:
-		return fmt.Sprintf("the key of subject %s was destroyed, but this copy of the ledger does not record the erasure yet", e.Key.Subject)
+		return fmt.Sprintf("the key of subject %s was erased, but this copy of the ledger does not record the erasure yet", e.Key.Subject)
 	case e.Corruption != nil:
 		return fmt.Sprintf("a key of subject %s is corrupt (%v); %s", e.Key.Subject, e.Corruption, remedy)
 	}

@@ -37,6 +37,7 @@ type Key struct {
 	Name   string // of the subject
 	secret secret
 	liveAt atomic.Uint64 // an erasure revision at which the key was not erased, or 0
+	isIdle atomic.Bool   // no request has used the key since the last call of Refresh
 }
 
 // String keeps the secret and the name out of logs.

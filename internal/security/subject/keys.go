@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -54,9 +55,11 @@ type Options struct {
 	// called for each new object, except probes. It may be nil.
 	CheckWrite func(ctx context.Context) error
 	// CheckDestroy returns an error unless this cluster may delete objects from the store, write
-	// tombstones or rotate the master key. It is called once for each erasure, rotation or restored
-	// batch that needs it. It may be nil.
+	// tombstones or rotate the master key. It is called once for each rotation or restored batch that
+	// needs it. It may be nil.
 	CheckDestroy func(ctx context.Context) error
+	// Owner decides when erasures destroy keys. If it is nil, CheckDestroy does.
+	Owner Owner
 	// CheckLoss returns an error unless a loss may be recorded now. It may be nil.
 	CheckLoss func(ctx context.Context, isWholeStore bool) error
 	// Index is required by FindMissing and RecordLoss.
@@ -68,6 +71,7 @@ type Options struct {
 type Keys struct {
 	ledger    Ledger
 	store     store
+	owner     Owner
 	master    func() *MasterKeys
 	isArchive bool
 
@@ -79,14 +83,20 @@ type Keys struct {
 
 	ring     atomic.Pointer[loadedKeyring] // nil until the first use
 	loading  semaphore                     // held while ring is loaded
+	isLost   atomic.Bool                   // the store responded to the last load, but without that keyring
 	cache    *cache
 	choosing singleflight.Group // of the keys for writes, by subject
 	// cutOffUntil is set when a read barrier fails. Until that time, in Unix nanoseconds, readers
 	// do not wait for another barrier.
 	cutOffUntil atomic.Int64
+	refreshAt   time.Time // owned by the caller of Refresh
+
+	postponed sync.Map    // the keptKeys.deadline of pending erasures, by erasure.SubjectID
+	hasSwept  atomic.Bool // the store is known to have this cluster's object under sweptPrefix
 }
 
-// A loadedKeyring is read again after cacheTTL, so that every member notices a rotation.
+// A loadedKeyring is read again after cacheTTL, so that every member notices a rotation. On a member,
+// CheckMaster does that, and requests keep using the keyring unless the store has lost it.
 type loadedKeyring struct {
 	*keyring
 	master  *MasterKeys // that opened it
@@ -103,10 +113,14 @@ func New(o Options) *Keys {
 	if o.CheckLoss == nil {
 		o.CheckLoss = func(context.Context, bool) error { return nil }
 	}
-	return &Keys{ledger: o.Ledger, master: o.Master, isArchive: o.IsArchive, cache: newCache(),
+	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, isArchive: o.IsArchive, cache: newCache(),
 		store:      store{objects: o.Objects, retry: o.Retry, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
 		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss,
 		loading: make(semaphore, 1), index: keyIndex{o.Index, make(semaphore, 1)}}
+	if k.owner == nil {
+		k.owner = soleOwner{&k.store}
+	}
+	return k
 }
 
 // A semaphore is a lock for which a caller waits only as long as its context allows.
@@ -134,7 +148,7 @@ var (
 // keyring returns the keyring of the ledger's key store.
 func (k *Keys) keyring(ctx context.Context) (*keyring, error) {
 	old := k.ring.Load()
-	if old == nil || time.Now().After(old.expires) || old.store != k.ledger.Erasure().Store {
+	if old == nil || old.store != k.ledger.Erasure().Store || (k.isArchive || k.isLost.Load()) && time.Now().After(old.expires) {
 		return k.reloadKeyring(ctx, old)
 	}
 	return old.keyring, nil
@@ -152,9 +166,13 @@ func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring,
 	master := k.master()
 	r, err := k.readKeyring(ctx)
 	if err != nil {
+		if isKeyringLost(err) || errors.Is(err, objstore.ErrNoBucket) {
+			k.isLost.Store(true)
+		}
 		return nil, err
 	}
-	if want := k.ledger.Erasure().Store; isSuccessor(r.store, want) {
+	want := k.ledger.Erasure().Store
+	if k.isLost.Store(r.store != want); isSuccessor(r.store, want) {
 		return nil, k.store.wrapError(errReplaced)
 	} else if r.store != want {
 		return nil, k.store.wrapError(errOtherStore)
@@ -241,7 +259,7 @@ func (k *Keys) Identify(ctx context.Context, name string) (id erasure.SubjectID,
 	if id, salt = r.identify(name); k.ledger.Erasure().LostThrough > 0 {
 		var status erasure.Status
 		if status, err = k.status(id); err == nil {
-			_, err = k.tracedInventory(ctx, id, status)
+			_, err = k.findInventory(ctx, id, status, true)
 		}
 	}
 	return id, salt, err

@@ -15,6 +15,7 @@ const (
 	keyringPrefix = "keyring/"
 	keysPrefix    = "subjects/"
 	probesPrefix  = "probes/"
+	sweptPrefix   = "swept/" // followed by the ID of a cluster that orders no longer bind
 )
 
 // subjectPrefix returns the prefix of a subject's objects. Two levels of directories keep the
@@ -32,6 +33,22 @@ func keyObject(id erasure.KeyID) string {
 // to and including a generation.
 func tombstoneObject(id erasure.SubjectID, generation uint32) string {
 	return fmt.Sprintf("%s%08x-erased", subjectPrefix(id), generation)
+}
+
+const orderSuffix = "-ordered"
+
+// orderObject names an order: an empty object that marks a subject's keys as erased, up to and
+// including a generation, while the store keeps some of them.
+func orderObject(id erasure.SubjectID, generation uint32) string {
+	return fmt.Sprintf("%s%08x%s", subjectPrefix(id), generation, orderSuffix)
+}
+
+// parseOrder reverses orderObject.
+func parseOrder(object string) (id erasure.KeyID, ok bool) {
+	if stem, isOrder := strings.CutSuffix(object, orderSuffix); isOrder {
+		id, _, ok = parseObject(stem + "-erased")
+	}
+	return id, ok
 }
 
 // parseObject reverses keyObject and tombstoneObject.
@@ -55,15 +72,30 @@ type inventory struct {
 	subject   erasure.SubjectID
 	keys      []erasure.KeyID // oldest generation first
 	destroyed uint32          // the generation of the newest tombstone
+	orders    []uint32        // their generations, oldest first
+
+	failure   error // why keys has those of the ledger's values, and not those in the store
+	isPartial bool  // after a failure: some entries could not be read
 }
 
 // add adds an object of the subject. Objects must be added in order.
-func (v *inventory) add(id erasure.KeyID, isTombstone bool) {
-	if isTombstone {
+func (v *inventory) add(id erasure.KeyID, isTombstone, isOrder bool) {
+	switch {
+	case isOrder:
+		v.orders = append(v.orders, id.Generation)
+	case isTombstone:
 		v.destroyed = id.Generation
-	} else {
+	default:
 		v.keys = append(v.keys, id)
 	}
+}
+
+// ordered returns the generation of the newest order, or 0.
+func (v *inventory) ordered() uint32 {
+	if len(v.orders) == 0 {
+		return 0
+	}
+	return v.orders[len(v.orders)-1]
 }
 
 // liveGeneration returns the generation under which the subject's values are now written.

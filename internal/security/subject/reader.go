@@ -86,7 +86,7 @@ func (r *Reader) Prefetch(ctx context.Context, ids []erasure.KeyID) {
 		if !requested[id] && !r.KnowsMissing(id) && r.Held(ctx, id) == nil && r.checkStatus(id) == nil {
 			requested[id] = true
 			group.Go(func() error {
-				keys[i], failures[i] = r.keys.readForValue(ctx, id)
+				keys[i], failures[i] = r.keys.readForValue(ctx, id, r.isCurrent)
 				return nil
 			})
 		}
@@ -107,7 +107,7 @@ func (r *Reader) Key(ctx context.Context, id erasure.KeyID) (*Key, error) {
 	}
 	missing := r.missing[id]
 	if missing == nil {
-		key, err := r.keys.readForValue(ctx, id)
+		key, err := r.keys.readForValue(ctx, id, r.isCurrent)
 		r.hold(key, err)
 		if missing = r.missing[id]; missing == nil {
 			return key, err
@@ -127,9 +127,14 @@ func (r *Reader) Key(ctx context.Context, id erasure.KeyID) (*Key, error) {
 	return nil, missing
 }
 
-// readForValue is like readKey, but also finds out why a key is absent.
-func (k *Keys) readForValue(ctx context.Context, id erasure.KeyID) (*Key, error) {
+// readForValue is like readKey, but also obeys orders, and finds out why a key is absent.
+func (k *Keys) readForValue(ctx context.Context, id erasure.KeyID, isCurrent bool) (*Key, error) {
 	key, err := k.readKey(ctx, id)
+	if err == nil {
+		if err := k.checkOrder(ctx, id, isCurrent); err != nil {
+			return nil, err
+		}
+	}
 	missing, ok := err.(*MissingKeyError)
 	if !ok || missing.IsLost || missing.Corruption != nil {
 		return key, err
@@ -142,7 +147,7 @@ func (k *Keys) readForValue(ctx context.Context, id erasure.KeyID) (*Key, error)
 		if err != nil {
 			return nil, err
 		}
-		missing.IsDestroyed = id.Generation <= v.destroyed
+		missing.IsDestroyed = id.Generation <= max(v.destroyed, v.ordered())
 	}
 	return nil, missing
 }
@@ -183,7 +188,7 @@ func (r *Reader) hold(key *Key, err error) {
 		return
 	}
 	if r.isCurrent {
-		r.keys.remember(key, false) // after an error, the key is read again
+		r.keys.remember(key) // after an error, the key is read again
 		return
 	}
 	if len(r.own) == maxOwnKeys {

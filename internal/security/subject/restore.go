@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -76,6 +77,12 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 	if isTombstone {
 		if _, err := k.store.get(ctx, o.Name); !errors.Is(err, objstore.ErrNotFound) {
 			return true, err
+		}
+		if until, _ := k.owner.KeptUntil(time.Time{}); !until.IsZero() { // a tombstone would bind the former owner
+			if _, err := k.Replay(ctx, id.Subject, erasure.Status{Erased: id.Generation}); !errors.Is(err, ErrHold) {
+				return true, unlessPending(err)
+			}
+			return false, nil
 		}
 		return true, d.putTombstone(ctx, id.Subject, id.Generation)
 	}

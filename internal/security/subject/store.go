@@ -2,6 +2,7 @@ package subject
 
 import (
 	"context"
+	"errors"
 	"iter"
 
 	"github.com/scribe-ledger/scribe/internal/base/watchdog"
@@ -48,6 +49,19 @@ func (s *store) get(ctx context.Context, object string) ([]byte, error) {
 
 // permitWrite enforces Options.CheckWrite.
 func (s *store) permitWrite(ctx context.Context) error { return s.wrapError(s.checkWrite(ctx)) }
+
+func (s *store) head(ctx context.Context, object string) (objstore.Object, error) {
+	return request(ctx, s, readTimeout, func(ctx context.Context) (objstore.Object, error) { return s.objects.Head(ctx, object) })
+}
+
+// has reports whether an object exists.
+func (s *store) has(ctx context.Context, object string) (bool, error) {
+	_, err := s.head(ctx, object)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
 
 // put durably creates an object. It fails with objstore.ErrChanged if the object exists with other
 // content.
@@ -114,8 +128,11 @@ func (s *store) inventories(ctx context.Context, prefix string) iter.Seq2[*inven
 				return
 			}
 			id, isTombstone, ok := parseObject(object)
-			if !ok {
-				continue
+			isOrder := !ok
+			if isOrder {
+				if id, ok = parseOrder(object); !ok {
+					continue
+				}
 			}
 			if v == nil || v.subject != id.Subject {
 				if v != nil && !yield(v, nil) {
@@ -123,7 +140,7 @@ func (s *store) inventories(ctx context.Context, prefix string) iter.Seq2[*inven
 				}
 				v = &inventory{subject: id.Subject}
 			}
-			v.add(id, isTombstone)
+			v.add(id, isTombstone, isOrder)
 		}
 		if v != nil {
 			yield(v, nil)

@@ -52,6 +52,9 @@ func (k *Keys) ReadName(ctx context.Context, id erasure.SubjectID) (string, erro
 	if _, err := k.currentKeyring(ctx); err != nil {
 		return "", err
 	}
+	if key, _ := k.unlessErased(k.cache.newest(id)); key != nil {
+		return key.Name, nil
+	}
 	v, err := k.store.inventory(ctx, id)
 	if err != nil {
 		return "", err

@@ -35,9 +35,6 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 	if err != nil {
 		return nil, 0, err
 	}
-	if err := k.checkStore(ctx); err != nil {
-		return nil, 0, k.store.wrapError(err)
-	}
 	keys = make([]*Key, len(names))
 	var missing []int
 	for i, name := range names {
@@ -48,6 +45,10 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 		} else if keys[i] == nil {
 			missing = append(missing, i)
 		}
+	}
+	// An outage says nothing against the keys that the store already has.
+	if err := k.checkStore(ctx); err != nil && (missing != nil || !isOutage(err)) {
+		return nil, 0, k.store.wrapError(err)
 	}
 	if missing == nil {
 		return keys, revision, nil
@@ -84,7 +85,7 @@ func (k *Keys) Placeholders(ctx context.Context, names []string) ([]*Key, error)
 // cachedForWrite returns the cached key for a subject's writes, or nil if there is none or it is erased.
 func (k *Keys) cachedForWrite(r *keyring, name string) (*Key, error) {
 	id, _ := r.identify(name)
-	return k.unlessErased(k.cache.writable(id))
+	return k.unlessErased(k.cache.newest(id))
 }
 
 // awaitForWrite returns a key for a subject's writes. Concurrent calls share one choice, so that
@@ -130,7 +131,7 @@ func (k *Keys) choose(ctx context.Context, name string) (*Key, error) {
 		return nil, err
 	}
 	key.losses = state.Losses
-	if isLive, err := k.remember(key, true); isLive || err != nil {
+	if isLive, err := k.remember(key); isLive || err != nil {
 		return key, err
 	}
 	if status, err := k.status(key.ID.Subject); err != nil || !status.IsErased(key.ID) {
@@ -155,6 +156,9 @@ func (k *Keys) readOrCreate(ctx context.Context, state *erasure.State, name stri
 		return nil, err
 	}
 	v, err := k.store.inventory(ctx, id)
+	if err == nil {
+		err = k.applyOrders(ctx, v, status)
+	}
 	if err != nil {
 		return nil, err
 	}

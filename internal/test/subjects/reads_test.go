@@ -149,7 +149,6 @@ func TestKeyStoreFaultsAreNotErasure(t *testing.T) {
 	c.isStoreDown.Store(true)
 	wantReadsFail(503, "key_store_unavailable")
 	c.want(503, "PUT /v1/kv/u/3 three", of("cid")).has("key_store_unavailable").hasHeader("Retry-After", "1")
-	c.admin(503, "erase", "ann")
 	c.isStoreDown.Store(false)
 	c.wantValue("u/1", "one", "ann")
 

@@ -179,7 +179,7 @@ func TestErasureNeedsTheKeyStore(t *testing.T) {
 
 	restored := restore()
 	restored.CLI(0, "put", "users/8", "Bo", "--subject", "bo")
-	wantOutput(restored, 1, "--discard-former", "erase", "ann", "--yes")
+	wantOutput(restored, 0, "the keys will be destroyed at", "erase", "ann", "--yes")
 	production = e2e.Start(t, settings)
 	wantOutput(production, 0, "Ann", "get", "users/7")
 	production.Stop()
