@@ -297,6 +297,24 @@ def test_missing_key_fails_only_its_entry(flags: list[str], tmp_path: Path, veri
                     client.get("u/1")
 
 
+def test_pending_erasure(flags: list[str], tmp_path: Path) -> None:
+    config = tmp_path / "scribe.toml"
+    config.write_text(f"[erasure]\ndir = '{tmp_path / 'keys'}'\n")
+    with (
+        run_node(*flags, "--config", str(config)) as node,
+        Client(node.url, verify=node.verifier_key) as client,
+    ):
+        client.put("u/1", "one", subject="alice")
+        subjects = tmp_path / "keys" / "subjects"
+        subjects.rename(tmp_path / "away")
+        subjects.symlink_to(subjects)  # A loop fails every request.
+        receipt = client.erase("alice")
+        assert (receipt.complete, receipt.destroy_at) == (False, None)
+        assert "key store" in (receipt.pending_reason or "")
+        with pytest.raises(ErasedError):
+            client.get("u/1")
+
+
 def test_subject_is_inherited_and_erasure_is_a_change(node: Node) -> None:
     with Client(node.url, verify=node.verifier_key) as client:
         client.batch([Put(f"heir/{name}", "0", subject="heir") for name in "abc"])

@@ -357,6 +357,7 @@ export class Client extends Closable {
   /**
    * Destroys the keys of a subject, so that nobody can read its values again. After a failure, call
    * it again. Without `verify`, the receipt is checked against the key that the server names.
+   * If it is not `complete`, the values are erased, and the cluster destroys the keys later.
    */
   async erase(subject: Subject, options: CallOptions = {}): Promise<ErasureReceipt> {
     return repeatIfRetired(() => this.#subjects.erase(subject, toContext(options)));

@@ -37,6 +37,10 @@ export interface ErasureReceipt extends SubjectStatus {
   subject?: string;
   /** Whether the destruction of the keys is recorded too, and not only the order. */
   complete: boolean;
+  /** Why the receipt that `erase` returns is not complete. It is not proven. */
+  pendingReason?: string;
+  /** When the keys will be destroyed, if that is known. It is not proven. */
+  destroyAt?: string;
   /** The seq of the entry that records the status. `time` is its time. */
   seq: bigint;
   time: string;
@@ -73,18 +77,24 @@ export class Subjects {
     await this.prover?.trust.load(context);
     const known = this.prover?.knownSize ?? 0n;
     const fields = await this.post("erase", subject, context);
-    const { subjectId } = parseStatus(fields);
-    if (!fields.has("receipt")) {
+    const { subjectId, destroyedThrough } = parseStatus(fields);
+    const name = fields.has("receipt") ? "receipt" : "pending_receipt";
+    if (!fields.has(name)) {
       throw new UnprovableError(
         `the server reports subject ${subjectId} as erased, but no member can sign a receipt; erase it again later`,
       );
     }
-    const receipt = await this.accept(formatJson(fields.object("receipt").members) + "\n", context);
+    const receipt = await this.accept(formatJson(fields.object(name).members) + "\n", context);
     const isRequested =
       typeof subject === "string" ? receipt.subject === subject : receipt.subjectId === subject.id;
     check(isRequested, "the receipt is that of another subject");
     // Every erasure adds a status, and an older one need not cover the newest values.
-    check(receipt.complete && receipt.seq >= known, "the receipt is not that of this erasure");
+    check(
+      receipt.destroyedThrough >= destroyedThrough && receipt.seq >= known,
+      "the receipt is not that of this erasure",
+    );
+    if (fields.has("pending_reason")) receipt.pendingReason = fields.string("pending_reason");
+    if (fields.has("destroy_at")) receipt.destroyAt = fields.string("destroy_at");
     return receipt;
   }
 

@@ -1,4 +1,4 @@
-import { rm } from "node:fs/promises";
+import { rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import {
   Client,
@@ -325,6 +325,26 @@ test("a missing key fails only its entry", async () => {
         await expect(c.get("u/1")).rejects.toThrow(code);
       }
     }
+  } finally {
+    await node.remove();
+  }
+});
+
+test("a pending erasure says when its keys will be destroyed", async () => {
+  const node = new Ledger().withErasure();
+  await node.start();
+  try {
+    const destroyAt = "2030-01-08T00:00:00Z";
+    const fetch = tampering(/erase$/, (body) => body.replace("{", `{"destroy_at":"${destroyAt}",`));
+    const client = new Client(node.url, { verify: node.key, fetch });
+    await client.put("u/1", "one", { subject: "alice" });
+    const subjects = join(node.dir, "data", "subject-keys", "subjects");
+    await rm(subjects, { recursive: true });
+    await symlink(subjects, subjects); // A loop fails every request.
+    const receipt = await client.erase("alice");
+    expect(receipt).toMatchObject({ complete: false, destroyAt });
+    expect(receipt.pendingReason).toContain("key store");
+    await expect(client.get("u/1")).rejects.toThrow(ErasedError);
   } finally {
     await node.remove();
   }

@@ -399,7 +399,8 @@ class AsyncClient:
         """Destroy the keys of a subject, so that nobody can read its values again.
 
         After a failure, call it again. Without `verify`, the receipt is checked against the key
-        that the server names. An admin passes `tenant` for a subject of that tenant.
+        that the server names. An admin passes `tenant` for a subject of that tenant. If the
+        receipt is not `complete`, the values are erased, and the cluster destroys the keys later.
         """
         known_size = self._prover.own.known_size if self._prover else 0
         receipt = await self._subjects.erase(subject, subject_id, tenant, known_size)

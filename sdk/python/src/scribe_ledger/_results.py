@@ -209,7 +209,8 @@ class ErasureReceipt(Serializable):
     """A verified receipt. It proves that entry `seq` recorded an erasure, not that no copy remains.
 
     Only the receipt that `erase` returns for a name proves the name `subject`. `json` is the
-    content of a receipt file.
+    content of a receipt file. If that receipt is not `complete`, `pending_reason` states why, and
+    `destroy_at` when the keys will be destroyed, if that is known. Neither is proven.
     """
 
     subject_id: str
@@ -221,6 +222,8 @@ class ErasureReceipt(Serializable):
     time: datetime
     checkpoint: Checkpoint
     json: str = field(repr=False, compare=False)
+    pending_reason: str | None = field(default=None, compare=False)
+    destroy_at: datetime | None = field(default=None, compare=False)
 
     @property
     def complete(self) -> bool:

@@ -2,9 +2,10 @@
 
 import json
 import re
+from dataclasses import replace
 from typing import Any
 
-from ._encoding import check_subject
+from ._encoding import check_subject, parse_time
 from ._errors import ServerError, UnprovableError, VerificationError, require
 from ._proofs.erasure import check_erased, check_receipt
 from ._proofs.record import Record
@@ -38,18 +39,21 @@ class Subjects:
     ) -> ErasureReceipt:
         fields = await self._post("erase", name, subject_id, tenant)
         status = _parse_status(fields)
-        if "receipt" not in fields:
+        document = fields.get("receipt", fields.get("pending_receipt"))
+        if document is None:
             raise UnprovableError(
                 f"the server reports subject {status.subject_id} as erased, but no member can sign "
                 "a receipt; erase it again later"
             )
-        receipt = await self._accept(json.dumps(fields["receipt"], indent=2) + "\n")
+        receipt = await self._accept(json.dumps(document, indent=2) + "\n")
         is_requested = receipt.subject == name if name else receipt.subject_id == subject_id
         require(is_requested, "the receipt is that of another subject")
         # Every erasure adds a status, and an older one need not cover the newest values.
-        is_new = receipt.complete and receipt.seq >= known_size
+        is_new = receipt.destroyed_through >= status.destroyed_through and receipt.seq >= known_size
         require(is_new, "the receipt is not that of this erasure")
-        return receipt
+        with parsing("status of a subject"):
+            destroy_at = parse_time(fields["destroy_at"]) if "destroy_at" in fields else None
+        return replace(receipt, pending_reason=fields.get("pending_reason"), destroy_at=destroy_at)
 
     @repeat_if_retired
     async def fetch_receipt(self, subject_id: str) -> ErasureReceipt:

@@ -11,6 +11,7 @@ import {
   Field,
   Loading,
   Notice,
+  Time,
   UserText,
   formatCount,
   useAction,
@@ -33,7 +34,7 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
   const post = <T,>(action: string) =>
     request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body: target });
   const { value, error, reload } = useLoad(
-    () => post<Status & { live_keys: number }>("describe"),
+    () => post<Status & { live_keys: number; destroy_at?: string }>("describe"),
     [],
   );
   const [action, setAction] = useState<"erase" | "hold" | "release">();
@@ -73,7 +74,20 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
           No value has this subject. Check the spelling: names are case-sensitive.
         </Notice>
       )}
-      {value.live_keys > 0 && value.destroyed_through > 0 && (
+      {value.erased_through > value.destroyed_through && (
+        <Notice tone="info">
+          The values are erased. Their keys will be destroyed{" "}
+          {value.destroy_at ? (
+            <>
+              at <Time value={value.destroy_at} />
+            </>
+          ) : (
+            "when the key store allows it"
+          )}
+          .
+        </Notice>
+      )}
+      {value.live_keys > 0 && value.erased_through > 0 && (
         <Notice tone="info">Values that were written after the last erasure are readable.</Notice>
       )}
       <div class="row">
