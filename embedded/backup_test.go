@@ -253,19 +253,22 @@ func TestBackupKeysInAnotherPlace(t *testing.T) {
 func TestBackupChangesOwner(t *testing.T) {
 	s := newBackupSite(t)
 	s.write("ada", "bob")
-	s.backUp(BackupOptions{})
+	shared := s.backUp(BackupOptions{}).Entries
 	r := s.restore("ada", "bob")
 	r.write("eve")
 	r.erase("ada")
 	r.wantBackupError(BackupOptions{}, "TakeOver")
 	r.wantKeyFiles(r.keysDir(), 2)
 	s.restore("ada", "bob")
-	r.backUp(BackupOptions{TakeOver: true})
+	taken := r.backUp(BackupOptions{TakeOver: true})
 	r.wantKeyFiles(r.keysDir(), 2)
 
 	s.write("zoe")
 	s.wantBackupError(BackupOptions{}, "TakeOver")
-	s.backUp(BackupOptions{TakeOver: true})
+	back := s.backUp(BackupOptions{TakeOver: true})
+	if want := fmt.Sprintf("deletes %d entries", taken.Entries-shared); taken.Warnings != nil || len(back.Warnings) != 1 || !strings.Contains(back.Warnings[0], want) {
+		t.Errorf("the take-overs warn %q and %q, want nothing and %q", taken.Warnings, back.Warnings, want)
+	}
 	s.restore("ada", "bob", "zoe")
 }
 

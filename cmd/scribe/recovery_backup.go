@@ -113,8 +113,9 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 		PrunedBytes int64             `json:"pruned_bytes"`
 		SubjectKeys *backup.KeyResult `json:"subject_keys,omitempty"`
 		KeptUntil   time.Time         `json:"kept_until,omitzero"`
+		Discarded   uint64            `json:"discarded_entries,omitempty"`
 	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes, PrunedBytes: r.PrunedBytes,
-		SubjectKeys: r.Keys, KeptUntil: r.KeptUntil}
+		SubjectKeys: r.Keys, KeptUntil: r.KeptUntil, Discarded: r.Discarded}
 	if !out.Signed {
 		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed; see signing.problem in /health")
 	}
@@ -132,86 +133,6 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 		p.Printf("pruned    %s\n", humanize.Size(uint64(out.PrunedBytes)))
 	}
 	return cmp.Or(p.Err, failure)
-}
-
-// restoreCmd implements scribe restore.
-type restoreCmd struct {
-	env  *environment
-	out  *printer
-	exit *exitPolicy
-
-	opts backup.RestoreOptions
-	keys keyPlaces
-}
-
-func newRestoreCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
-	rc := &restoreCmd{env: env, out: out, exit: exit, keys: keyPlaces{env: env}}
-	cmd := &cobra.Command{
-		Use:   "restore SOURCE DIR",
-		Short: "Create a data directory from a backup",
-		Long: `Restore creates DIR as the data directory of a single-node ledger, with
-everything that the backup or cold tier at SOURCE has published. Every segment
-is verified. No server is needed, SOURCE is only read, and the restored node
-does not depend on it. Other nodes can join afterwards.
-
-The ledger keeps its access keys, and continues with a new signing key and
-origin. On its first start with the master key, the node moves the backup's
-subject keys from DIR into its key store.` + backupNote,
-		Example: `  scribe backup ./backup
-  scribe restore ./backup ./restored`,
-		Args: cobra.ExactArgs(2),
-	}
-	rc.opts = backup.RestoreOptions{RaftAddr: "127.0.0.1:9001", HTTPAddr: "127.0.0.1:8001"}
-	cmd.Flags().Uint64Var(&rc.opts.NodeID, "node-id", 1, "ID of the node that will run on DIR")
-	rc.keys.addSourceFlags(cmd)
-	cmd.RunE = rc.run
-	return cmd
-}
-
-func (rc *restoreCmd) run(cmd *cobra.Command, args []string) error {
-	if rc.opts.NodeID == 0 || args[1] == "" {
-		return &usageError{"DIR must not be empty, and --node-id must be at least 1"}
-	}
-	rc.exit.started, rc.exit.offline = true, true
-	store, err := rc.env.openBucket(args[0])
-	if err != nil {
-		return err
-	}
-	rc.opts.FS, rc.opts.Dir, rc.opts.Keys = rc.env.fs, args[1], rc.keys.source()
-	err = cmp.Or(backupError(rc.restoreBackup(cmd.Context(), store, rc.opts)), vfs.KeepOwner(rc.opts.Dir))
-	return errors.Join(err, objopen.Close(store), rc.keys.close())
-}
-
-func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, opts backup.RestoreOptions) error {
-	var done func()
-	opts.Progress, done = rc.out.startProgress("restoring")
-	from, err := backup.Restore(ctx, store, opts)
-	done()
-	if errors.Is(err, archive.ErrNothingPublished) {
-		return fmt.Errorf("%s contains no completed backup; specify the DEST of scribe backup, or run that command again to complete it", store.Name())
-	} else if err != nil {
-		return err
-	}
-	out := struct {
-		backupJSON
-		Dir         string `json:"dir"`
-		SubjectKeys int    `json:"subject_keys,omitempty"`
-	}{backupOf(store, from.Published), opts.Dir, from.Keys.Keys}
-	var lost error
-	if problem := from.Keys.Problem(); from.Keys.Lost > 0 {
-		lost = &statusError{exitCorrupt, "the ledger is restored, but " + problem}
-	} else if problem != "" {
-		fmt.Fprintf(rc.env.stderr, "scribe: restore: %s\n", problem)
-	}
-	if rc.out.json {
-		return cmp.Or(json.NewEncoder(rc.out.stdout).Encode(out), lost)
-	}
-	p := out.printSummary(rc.out.stdout)
-	if from.Keys.Keys > 0 {
-		p.Printf("keys      %d, which the node moves into its key store; give it the master key\n", from.Keys.Keys)
-	}
-	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", humanize.Key(opts.Dir), opts.NodeID)
-	return cmp.Or(p.Err, lost)
 }
 
 // backupJSON describes the contents of a backup.

@@ -2,8 +2,10 @@ package backup
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -49,5 +51,16 @@ func TestWhoMayBackUp(t *testing.T) {
 				t.Errorf("with and after a takeover: %v", err)
 			}
 		})
+	}
+}
+
+// The digest is the one that release 835182a has recorded in backup locations.
+func TestMarkOfRelease(t *testing.T) {
+	stores := node.Stores{Shared: "s3://keys"}
+	if got := marksOf(stores); !slices.Equal(got, []string{"935e1fc50d04446615dbcacb"}) {
+		t.Errorf("the owner's marks are %q", got)
+	}
+	if stores.IsReader = true; marksOf(stores) != nil {
+		t.Error("a copy has the owner's mark")
 	}
 }

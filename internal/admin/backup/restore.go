@@ -32,6 +32,11 @@ type RestoreOptions struct {
 	RaftAddr, HTTPAddr string
 	Keys               keybackup.Source
 	WALFileBytes       int64 // the size of the first log files; 0 selects the default
+	// Archive and KeyStore, if set, are the ledger's own stores, which may have survived. Restore only
+	// reads them. It stages their erasures in place of the keys that those cover.
+	Archive, KeyStore objstore.Store
+	// OnStaged, if set, is called before the segments are downloaded.
+	OnStaged func(*Restored)
 	// Progress, if set, receives the number of bytes restored.
 	Progress func(done, total int64)
 }
@@ -40,6 +45,7 @@ type RestoreOptions struct {
 type Restored struct {
 	*archive.Published
 	Keys keybackup.Staged
+	Survivors
 }
 
 // Restore creates the data directory of a single-node cluster from an archive's latest publication.
@@ -89,8 +95,13 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 		return err
 	}
 	defer lock.Close()
+	r.Survivors = o.findSurvivors(ctx, store, r.Published)
+	o.Keys.Erased = r.erased
 	if r.Keys, err = keybackup.Stage(ctx, store, r.Published, o.Keys, o.FS, o.Dir); err != nil {
 		return err
+	}
+	if o.OnStaged != nil {
+		o.OnStaged(r)
 	}
 	err = eachSegment(r.State.Segments, o.Progress, func(g *manifest.Segment) error {
 		return new(objstore.Retry).Do(ctx, func(ctx context.Context) error { return o.stageSegment(ctx, store, g) })

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -45,6 +46,25 @@ func historyOf(p archive.Publication) archive.History {
 		h.Boundaries = append(h.Boundaries, g.FirstSeq)
 	}
 	return h
+}
+
+// announceRewind reports the number of the backup's entries that a take-over will discard.
+func (t *backupRun) announceRewind(ctx context.Context, p archive.Publication) error {
+	return t.retry.Do(ctx, func(ctx context.Context) error {
+		now, err := archive.ReadLatest(ctx, t.store)
+		if errors.Is(err, archive.ErrNothingPublished) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		shared, err := archive.CountShared(ctx, t.store, now, p.Tree)
+		if err == nil && now.TreeSize-shared > t.result.Discarded {
+			t.result.Discarded = now.TreeSize - shared
+			t.Warn(fmt.Sprintf("the take-over deletes %s from %s, from seq %d on, which this ledger lacks",
+				humanize.Count(int(t.result.Discarded), "entry", "entries"), t.store.Name(), shared))
+		}
+		return err
+	})
 }
 
 // rewind discards the publications that p does not continue, with the manifests and segments that only

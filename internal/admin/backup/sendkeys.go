@@ -105,15 +105,24 @@ func (s *Snapshot) keyObjects(ctx context.Context, has subject.Digests) iter.Seq
 				return
 			}
 		}
-		if err := eachTombstone(s.ledger, func(o subject.Object) bool { return has.Contains(o.Name) || yield(o, nil) }); err != nil {
+		// The keys of a pending erasure stay in the backup, as they do in the key store.
+		if err := eachStatus(s.ledger, func(id erasure.SubjectID, status erasure.Status) bool {
+			o := subject.Tombstone(id, status.Destroyed)
+			return status.Destroyed == 0 || has.Contains(o.Name) || yield(o, nil)
+		}); err != nil {
 			yield(subject.Object{}, err)
 		}
 	}
 }
 
-// eachTombstone passes a tombstone for each completed erasure to yield. The keys of a pending one stay
-// in the backup, as they do in the key store: a former owner may need them.
-func eachTombstone(l *ledger.Ledger, yield func(subject.Object) bool) error {
+// A scanner is a ledger or an archive.
+type scanner interface {
+	NextSeq() uint64
+	Scan(ledger.ScanOptions) (ledger.Iterator, error)
+}
+
+// eachStatus passes the status of each subject that has one to yield.
+func eachStatus(l scanner, yield func(erasure.SubjectID, erasure.Status) bool) error {
 	statuses, err := l.Scan(ledger.ScanOptions{Prefix: []byte(system.StatusPrefix), AsOf: l.NextSeq() - 1})
 	if err != nil {
 		return err
@@ -125,7 +134,7 @@ func eachTombstone(l *ledger.Ledger, yield func(subject.Object) bool) error {
 			continue // erasure.StoreKey
 		}
 		status, err := erasure.ParseStatus(statuses.Entry().Value)
-		if err != nil || status.Destroyed > 0 && !yield(subject.Tombstone(id, status.Destroyed)) {
+		if err != nil || !yield(id, status) {
 			return err
 		}
 	}

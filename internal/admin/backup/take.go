@@ -55,6 +55,7 @@ type Result struct {
 	Copied             int   // segments copied from the ledger
 	Bytes              int64 // their total size
 	PrunedBytes        int64
+	Discarded          uint64     // entries of another history, by Options.TakeOver
 	Keys               *KeyResult // nil if the ledger has no subjects
 	// KeptUntil is the end of the wait in which the backup keeps a former owner's data, or zero.
 	KeptUntil time.Time
@@ -186,6 +187,11 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	}
 	if err := t.checkRewind(ctx, p); err != nil {
 		return err
+	}
+	if t.TakeOver {
+		if err := t.announceRewind(ctx, p); err != nil {
+			return err
+		}
 	}
 	if err := t.claimStores(ctx, &from, hasKeys); err != nil {
 		return err

@@ -81,6 +81,22 @@ func (c *Copy) Lacks(o Object) (erasure.SubjectID, bool) {
 // IsErased reports whether c has a tombstone that covers a key.
 func (c *Copy) IsErased(id erasure.KeyID) bool { return id.Generation <= c.tombstones[id.Subject] }
 
+// Erasures yields the newest erased generation of each subject that has a tombstone.
+func (c *Copy) Erasures() iter.Seq2[erasure.SubjectID, uint32] { return maps.All(c.tombstones) }
+
+// AssumeErased makes c forget the keys up to the given generations, and act as if it had their
+// tombstones. It does not change the store. It returns the number of those keys.
+func (c *Copy) AssumeErased(generations map[erasure.SubjectID]uint32) int {
+	for id, generation := range generations {
+		if generation > c.tombstones[id] {
+			c.tombstones[id] = generation
+		}
+	}
+	before := c.Len()
+	maps.DeleteFunc(c.keys, func(id erasure.KeyID, _ struct{}) bool { return c.IsErased(id) })
+	return before - c.Len()
+}
+
 // CheckDeletion returns an error unless the store can permanently delete an object.
 func (c *Copy) CheckDeletion(ctx context.Context) error {
 	if locking, ok := c.store.objects.(objstore.Locking); ok {

@@ -25,6 +25,11 @@ func LoadStore(url string, environ []string, readFile func(name string) ([]byte,
 	return load([]string{"--read-only", "--bucket", url}, environ, readFile, (*loader).validateStore)
 }
 
+// LoadOwnStores is like LoadStore, but the tier is the one that the settings name, if any.
+func LoadOwnStores(environ []string, readFile func(name string) ([]byte, error)) (Config, error) {
+	return load(nil, environ, readFile, (*loader).checkErasure)
+}
+
 func load(args, environ []string, readFile func(string) ([]byte, error), validate func(*loader) error) (Config, error) {
 	c := Default()
 	l := newLoader(&c)

@@ -13,6 +13,7 @@ import (
 	"math"
 	"path"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -31,11 +32,15 @@ type Source struct {
 	// Place overrides the place that the backup records. It is a URL, None or empty.
 	Place string
 	Open  Opener
+	// Erased has the newest erased generation of subjects, as other stores than the backup know it.
+	Erased map[erasure.SubjectID]uint32
 }
 
 // Staged is the result of Stage.
 type Staged struct {
-	Keys int
+	Keys   int
+	Place  string // the URL from which they were read
+	Erased int    // keys that were left out as erased
 	// Lost counts the keys whose objects are corrupt. The other keys are restored without them.
 	Lost int
 	// IsIncomplete indicates that the ledger has subjects, and that the restore may lack their keys.
@@ -83,7 +88,9 @@ func Stage(ctx context.Context, backup objstore.Store, p *archive.Published, fro
 	}
 	switch {
 	case err == nil && keys.HasKeyring():
+		erased := keys.AssumeErased(from.Erased)
 		s, err = writeStaged(ctx, keys, fsys, dir)
+		s.Place, s.Erased = store.Name(), erased
 		s.IsIncomplete = record.Declined || isArchive || mayLack
 		return s, err
 	case !record.IsComplete() && (err == nil || record.Place != ""), err == nil && mayLack && from.Place == "":

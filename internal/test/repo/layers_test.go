@@ -138,7 +138,7 @@ var layers = []map[string]string{
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/backup": `archive client erasure humanize identity keybackup ledger manifest merkle node objstore
-			ownership segfile sign subject system tier tlog vfs`,
+			ownership readonly segfile sign subject system tier tlog vfs`,
 		"internal/admin/bulk":     "access client datafile erasure history tlog",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger

@@ -128,7 +128,9 @@ func TestBackupPage(t *testing.T) {
 		production[i].Kill()
 		d.prepare(fmt.Sprint("new", i+1), addr, "payments", "payments-2", i+1)
 	}
-	d.shell("new1", lines[0])
+	if out := d.shell("new1", "sed s/payments-2/payments/ scribe.toml > lost.toml", lines[0]); !strings.Contains(out, "leaving out 1 subject key") {
+		t.Errorf("the restore missed the erasure in the surviving key store:\n%s", out)
+	}
 	for i, addr := range members {
 		d.launch(fmt.Sprint("new", i+1), lines[min(i+1, 2)], i+1)
 		d.awaitReady(addr)

@@ -1,0 +1,95 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// survivorTimeout limits how long a restore waits for the first response of a store that may be lost.
+const survivorTimeout = 10 * time.Second
+
+// Survivors describes what the ledger's own archive and key store know beyond a backup.
+type Survivors struct {
+	NewerEntries uint64  // of the archive, which the backup lacks
+	HasKeyStore  bool    // the key store has survived
+	Problems     []error // one for each store that could not be examined
+
+	erased map[erasure.SubjectID]uint32 // the newest generation that either store has erased
+}
+
+// findSurvivors compares the publication p in backup with the stores in o.
+func (o *RestoreOptions) findSurvivors(ctx context.Context, backup objstore.Store, p *archive.Published) Survivors {
+	s := Survivors{erased: make(map[erasure.SubjectID]uint32)}
+	note := func(store objstore.Store, err error) {
+		if err != nil && !errors.Is(err, objstore.ErrNoBucket) && !errors.Is(err, archive.ErrNothingPublished) {
+			s.Problems = append(s.Problems, fmt.Errorf("%s may have newer entries or erasures, but cannot be read: %w", store.Name(), err))
+		}
+	}
+	if o.Archive != nil && absoluteName(o.Archive.Name()) != absoluteName(backup.Name()) {
+		note(o.Archive, s.examineArchive(ctx, o.Archive, backup, p))
+	}
+	if o.KeyStore != nil {
+		note(o.KeyStore, s.examineKeyStore(ctx, o.KeyStore, p.Identity.LedgerID))
+	}
+	return s
+}
+
+func (s *Survivors) examineArchive(ctx context.Context, store, backup objstore.Store, p *archive.Published) error {
+	limited, cancel := context.WithTimeout(ctx, survivorTimeout)
+	defer cancel()
+	if latest, err := archive.ReadLatest(limited, store); err != nil || latest.LedgerID != p.Identity.LedgerID {
+		return err
+	}
+	a, err := readonly.Open(ctx, store, readonly.Options{Interval: -1, Open: true})
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	shared, err := archive.CountShared(ctx, backup, archive.Latest{TreeSize: p.Checkpoint.Size, Root: p.Checkpoint.Root}, archiveTree{a})
+	if err != nil || shared == a.NextSeq() {
+		return err
+	}
+	s.NewerEntries = a.NextSeq() - shared
+	return eachStatus(a, func(id erasure.SubjectID, status erasure.Status) bool {
+		s.erased[id] = status.Erased
+		return true
+	})
+}
+
+// archiveTree implements archive.HashReader.
+type archiveTree struct{ *readonly.Archive }
+
+func (t archiveTree) RootAt(size uint64) (merkle.Hash, error) {
+	root, _, _, err := t.Consistency(size, size)
+	return root, err
+}
+
+func (s *Survivors) examineKeyStore(ctx context.Context, store objstore.Store, ledgerID string) error {
+	limited, cancel := context.WithTimeout(ctx, survivorTimeout)
+	defer cancel()
+	switch owner, err := ownership.Read(limited, store); {
+	case err == nil && owner.Ledger != ledgerID:
+		return nil
+	case err != nil && !errors.Is(err, ownership.ErrNoRecord): // a store of level 5 has none
+		return err
+	}
+	keys, err := subject.OpenCopy(ctx, store)
+	if err != nil {
+		return err
+	}
+	s.HasKeyStore = keys.HasKeyring()
+	for id, generation := range keys.Erasures() {
+		s.erased[id] = max(s.erased[id], generation)
+	}
+	return nil
+}
