@@ -100,9 +100,11 @@ func (s *Snapshot) keyObjects(ctx context.Context, has subject.Digests) iter.Seq
 		if err != nil && !yield(subject.Object{}, err) {
 			return
 		}
-		for o, err := range s.keys.BackupExcept(ctx, has) {
-			if !yield(o, err) {
-				return
+		if !errors.As(err, new(*subject.StoreError)) { // otherwise, this would wait for the store again
+			for o, err := range s.keys.BackupExcept(ctx, has) {
+				if !yield(o, err) {
+					return
+				}
 			}
 		}
 		// The keys of a pending erasure stay in the backup, as they do in the key store.

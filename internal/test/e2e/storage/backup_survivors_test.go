@@ -80,3 +80,36 @@ func TestBackupCopiesTheReadableSegments(t *testing.T) {
 		t.Errorf("the next backup copied %d segments, want only the one that was unreadable", r.Copied)
 	}
 }
+
+// TestBackupKeepsWhatTheKeyStoreKeeps moves a node, so that its key store keeps the older keys for seven
+// days. An operator ends that wait early.
+func TestBackupKeepsWhatTheKeyStoreKeeps(t *testing.T) {
+	t.Parallel()
+	master := e2e.NewMasterKeyFile(t).Env()
+	env, place := []string{master, "SCRIBE_ERASURE_DIR=" + t.TempDir()}, t.TempDir()
+	s := e2e.Start(t, e2e.Options{Env: env})
+	for _, name := range []string{"ada", "bob"} {
+		s.Put(name, "of "+name, "X-Scribe-Subject", name)
+	}
+	s.CLI(0, "backup", place)
+	s.Stop()
+	moved := filepath.Join(t.TempDir(), "moved")
+	testkit.NoError(t, os.Rename(s.Dir, moved))
+	s = e2e.Start(t, e2e.Options{Dir: moved, Env: env})
+	s.CLI(0, "erase", "ada", "--yes")
+	out := s.CLI(0, "backup", place, "--prune-after", "1ns", "--json")
+	if !strings.Contains(out, `"keys":2`) || !strings.Contains(out, `"kept_until"`) || !strings.Contains(out, `"pruned_bytes":0`) {
+		t.Errorf("a backup during the wait: %s", out)
+	}
+	r := e2e.Start(t, e2e.Options{Env: []string{master}, Args: []string{"--restore-from", place}})
+	r.Get("/v1/kv/bob").WantBody("of bob")
+	r.Get("/v1/kv/ada").WantStatus(410)
+
+	s.CLI(0, "store", "take", "--discard-former", "--yes")
+	e2e.Eventually(t, func() string {
+		if out := s.CLI(0, "backup", place, "--json"); !strings.Contains(out, `"keys":1`) || strings.Contains(out, `"kept_until"`) {
+			return "a backup after the wait: " + out
+		}
+		return ""
+	})
+}
