@@ -24,6 +24,7 @@ type Copy struct {
 	keyrings   []string
 	keys       map[erasure.KeyID]struct{}
 	tombstones map[erasure.SubjectID]uint32 // the newest generation
+	orders     map[erasure.SubjectID]uint32 // those beyond the tombstones; only a key store has any
 
 	// Add collects these, and Commit applies them.
 	keyring  Object
@@ -34,7 +35,7 @@ type Copy struct {
 func OpenCopy(ctx context.Context, objects objstore.Store) (*Copy, error) {
 	allow := func(context.Context) error { return nil }
 	c := &Copy{store: store{objects: objects, breaker: objstore.NewBreaker(), checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
-		tombstones: make(map[erasure.SubjectID]uint32), erasures: make(map[erasure.SubjectID]uint32)}
+		tombstones: make(map[erasure.SubjectID]uint32), orders: make(map[erasure.SubjectID]uint32), erasures: make(map[erasure.SubjectID]uint32)}
 	for name, err := range c.store.list(ctx, keyringPrefix) {
 		if err != nil {
 			return nil, err
@@ -52,6 +53,9 @@ func OpenCopy(ctx context.Context, objects objstore.Store) (*Copy, error) {
 		}
 		if v.destroyed > 0 {
 			c.tombstones[v.subject] = v.destroyed
+		}
+		if v.ordered() > v.destroyed {
+			c.orders[v.subject] = v.ordered()
 		}
 	}
 	return c, nil
@@ -81,8 +85,12 @@ func (c *Copy) Lacks(o Object) (erasure.SubjectID, bool) {
 // IsErased reports whether c has a tombstone that covers a key.
 func (c *Copy) IsErased(id erasure.KeyID) bool { return id.Generation <= c.tombstones[id.Subject] }
 
-// Erasures yields the newest erased generation of each subject that has a tombstone.
-func (c *Copy) Erasures() iter.Seq2[erasure.SubjectID, uint32] { return maps.All(c.tombstones) }
+// Erasures returns the newest erased generation of each subject, even if a key store still keeps its keys.
+func (c *Copy) Erasures() map[erasure.SubjectID]uint32 {
+	all := maps.Clone(c.tombstones)
+	maps.Copy(all, c.orders)
+	return all
+}
 
 // AssumeErased makes c forget the keys up to the given generations, and act as if it had their
 // tombstones. It does not change the store. It returns the number of those keys.

@@ -137,10 +137,8 @@ var layers = []map[string]string{
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
-		"internal/admin/backup": `archive client erasure humanize identity keybackup ledger manifest merkle node objstore
-			ownership readonly segfile sign subject system tier tlog vfs`,
-		"internal/admin/bulk":     "access client datafile erasure history tlog",
-		"internal/admin/failback": "client identity merkle raft recovery",
+		"internal/admin/bulk":      "access client datafile erasure history tlog",
+		"internal/admin/failback":  "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
@@ -150,6 +148,10 @@ var layers = []map[string]string{
 		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
+	},
+	{
+		"internal/admin/backup": `archive client erasure humanize identity keybackup ledger manifest merkle node objstore
+			ownership readonly segfile sign subject system tier tlog vfs`,
 	},
 	{
 		"internal/admin/doctor": `bootstrap certs client condition config diag fsck humanize

@@ -97,6 +97,7 @@ func TestBackupKeepsWhatTheKeyStoreKeeps(t *testing.T) {
 	testkit.NoError(t, os.Rename(s.Dir, moved))
 	s = e2e.Start(t, e2e.Options{Dir: moved, Env: env})
 	s.CLI(0, "erase", "ada", "--yes")
+	(&e2e.TestBucket{ReaderEnv: env}).WantExit(t, 0, "leaving out 1 subject key", "restore", place, t.TempDir())
 	out := s.CLI(0, "backup", place, "--prune-after", "1ns", "--json")
 	if !strings.Contains(out, `"keys":2`) || !strings.Contains(out, `"kept_until"`) || !strings.Contains(out, `"pruned_bytes":0`) {
 		t.Errorf("a backup during the wait: %s", out)
