@@ -28,6 +28,9 @@ type BackupRequest struct {
 	// bytes of the SHA-256 of each name.
 	SubjectKeys bool   `json:"subject_keys,omitempty"`
 	KeyDigests  []byte `json:"key_digests,omitempty"`
+	// Confirms indicates that the caller will use [Client.ConfirmBackup]. Otherwise the node counts
+	// the backup as completed once it has sent a whole snapshot.
+	Confirms bool `json:"confirms,omitempty"`
 }
 
 // SnapshotFor is like [Client.Snapshot], with all options of the request.
@@ -43,6 +46,13 @@ func (c *Client) SnapshotFor(ctx context.Context, r BackupRequest) (io.ReadClose
 	}
 	c.preferred.Store((c.preferred.Load() + 1) % uint32(len(c.endpoints)))
 	return a.unread, nil
+}
+
+// ConfirmBackup reports that a backup was completed, which resets the age of the last backup in
+// /health and the metrics.
+func (c *Client) ConfirmBackup(ctx context.Context) error {
+	_, err := c.do(ctx, &call{method: http.MethodPost, target: "/v1/admin/backup/complete", limit: maxSmallResponse})
+	return err
 }
 
 // attemptUnread is like attempt, for a call whose caller reads the body. AttemptTimeout limits the

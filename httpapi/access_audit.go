@@ -60,6 +60,7 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/admin/tier":            AuditAdmin,
 		"POST /v1/admin/stores/take":     AuditAdmin,
 		"POST /v1/admin/scrub":           AuditAdmin,
+		"POST /v1/admin/backup/complete": AuditAdmin,
 		"POST /v1/admin/backup":          AuditAdmin,
 		"POST /v1/admin/signing/rotate":  AuditAdmin,
 		"POST /v1/admin/indexes":         AuditAdmin,

@@ -96,6 +96,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/admin/tier", "", "maintainer operator admin"},
 	{"POST /v1/admin/scrub", "", "maintainer operator admin"},
 	{"POST /v1/admin/backup", "", "admin"},
+	{"POST /v1/admin/backup/complete", "", "admin"},
 	{"POST /v1/admin/indexes", "{}", "admin"},
 	{"DELETE /v1/admin/indexes/none", "", "admin"},
 	{"GET /v1/admin/subjects", "", "admin"},

@@ -73,6 +73,17 @@ func (h adminHandler) sendBackup(c *call) error {
 	return err
 }
 
+// confirmBackup serves POST /v1/admin/backup/complete.
+func (h adminHandler) confirmBackup(c *call) error {
+	node, ok := h.backend.(BackupRecorder)
+	if !ok {
+		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server reads from an archive and keeps no record of backups"}
+	}
+	node.RecordBackup()
+	c.resp.send(http.StatusNoContent, nil)
+	return nil
+}
+
 // recordKeyBackup records in the audit trail that a backup requests the subject keys.
 func (h subjectHandler) recordKeyBackup(c *call) error {
 	wait, cancel := c.req.waitContext()

@@ -216,6 +216,7 @@ func (a *API) registerRoutes() {
 	a.addRoute("/v1/admin/scrub",
 		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runScrub), repairs: true})
 	a.addRoute("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.sendBackup)})
+	a.addRoute("/v1/admin/backup/complete", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.confirmBackup)})
 	for _, method := range []string{http.MethodGet, http.MethodHead} {
 		a.addRoute("/v1/admin/tail/:cluster",
 			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.sendTail)),

@@ -72,6 +72,12 @@ type Snapshots interface {
 	OpenSnapshot(ctx context.Context) (Snapshot, error)
 }
 
+// BackupRecorder is implemented by a Backend that tracks the time of the last backup.
+type BackupRecorder interface {
+	// RecordBackup notes that a backup was completed just now.
+	RecordBackup()
+}
+
 // A Snapshot is a state of the ledger that is retained until Close. *backup.Snapshot implements it.
 type Snapshot interface {
 	// Send writes the data that is missing from a backup, given the backup's number of entries and

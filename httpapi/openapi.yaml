@@ -1047,6 +1047,13 @@ paths:
           content:
             application/x-tar: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/backup/complete:
+    post:
+      operationId: confirmBackup
+      summary: Report that a backup was completed
+      responses:
+        '204': {description: The time is recorded.}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/failback:
     get:
       operationId: failbackState
@@ -2780,6 +2787,7 @@ components:
         segments: {type: array, items: {type: string}}
         split_window: {type: boolean, description: Allows the idempotency window to be sent in parts}
         subject_keys: {type: boolean, description: Requests the subject keys}
+        confirms: {type: boolean, description: The backup counts only once the client reports its completion}
         key_digests: {type: string, format: byte, description: For each key store object that the backup has the first 8 bytes of the SHA-256 of its name}
     NewAccessKey:
       type: object
@@ -3125,6 +3133,13 @@ components:
         signing: {$ref: '#/components/schemas/Signing'}
         damaged: {type: array, items: {$ref: '#/components/schemas/Damage'}}
         clock: {$ref: '#/components/schemas/Clock'}
+        backup:
+          type: object
+          description: The last completed backup, if one is known
+          required: [completed_at, age_seconds]
+          properties:
+            completed_at: {type: string, format: date-time}
+            age_seconds: {type: number, minimum: 0}
         open: {type: string}
         open_runbook: {type: string}
         certificate: {$ref: '#/components/schemas/Certificate'}

@@ -49,6 +49,7 @@ type healthJSON struct {
 	Signing *signingJSON      `json:"signing,omitempty"`
 	Clock   *clockJSON        `json:"clock,omitempty"`
 	Damaged []corruptCopyJSON `json:"damaged,omitempty"`
+	Backup  *backupJSON       `json:"backup,omitempty"`
 
 	Open        string           `json:"open,omitempty"`
 	OpenRunbook string           `json:"open_runbook,omitempty"`
@@ -61,6 +62,12 @@ type conditionJSON struct {
 	Code    condition.Code `json:"code"`
 	Problem string         `json:"problem"`
 	Runbook string         `json:"runbook"`
+}
+
+// backupJSON describes the last completed backup.
+type backupJSON struct {
+	At  string  `json:"completed_at"`
+	Age float64 `json:"age_seconds"`
 }
 
 // clockJSON is present while the clocks and the ledger's time disagree.
@@ -150,6 +157,9 @@ func (h healthHandler) getHealth(c *call) error {
 	body.Tier, body.Signing = tierHealthOf(n.tier), signingOf(n.signing)
 	if problem := now.Warning(); problem != "" {
 		body.Clock = &clockJSON{problem, now.Offset().Seconds(), now.LedgerAhead().Seconds(), runbook.WrongClock.Link()}
+	}
+	if !s.LastBackup.IsZero() {
+		body.Backup = &backupJSON{s.LastBackup.Format(time.RFC3339), s.BackupAge.Seconds()}
 	}
 	body.Open, body.OpenRunbook = access.Open, runbook.OpenPort.LinkFor(access.Open)
 	body.Certificate, body.Cluster = certificateOf(access.Client), certificateOf(access.Cluster)

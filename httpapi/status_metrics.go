@@ -184,8 +184,8 @@ func (h healthHandler) getMetricsText(c *call) error {
 // the node's own metrics, they are also available while the process bootstraps, joins or rebuilds a
 // node.
 type healthMetrics struct {
-	api                                                     *API
-	condition, problem, damaged, hasLeader, leading, member *prometheus.Desc
+	api                                                                *API
+	condition, problem, damaged, hasLeader, leading, member, backupAge *prometheus.Desc
 }
 
 func newHealthMetrics(a *API) *healthMetrics {
@@ -202,12 +202,13 @@ func newHealthMetrics(a *API) *healthMetrics {
 		leading:   desc("scribe_health_leading", "1 while this node is the leader."),
 		member: desc("scribe_health_member_healthy",
 			"1 if the member is healthy, as in /cluster/members. Exported only by the leader.", "member"),
+		backupAge: desc("scribe_backup_age_seconds", "Time since the last backup was completed. Not exported before the first one."),
 	}
 }
 
 // Describe implements prometheus.Collector.
 func (m *healthMetrics) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.condition, m.problem, m.damaged, m.hasLeader, m.leading, m.member} {
+	for _, d := range []*prometheus.Desc{m.condition, m.problem, m.damaged, m.hasLeader, m.leading, m.member, m.backupAge} {
 		ch <- d
 	}
 }
@@ -245,6 +246,9 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	ch <- prometheus.MustNewConstMetric(m.damaged, prometheus.GaugeValue, damaged)
+	if !s.LastBackup.IsZero() {
+		ch <- prometheus.MustNewConstMetric(m.backupAge, prometheus.GaugeValue, s.BackupAge.Seconds())
+	}
 	if s.NodeID == 0 {
 		return // an archive reader is not a member
 	}

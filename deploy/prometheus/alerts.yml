@@ -58,6 +58,15 @@ groups:
           summary: "Members of {{ or $labels.cluster $labels.job }} have detected another ledger with the same name."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribetwoledgers
 
+      # Selects every code that no other rule selects from this metric, including those of later versions.
+      - alert: ScribeHealthProblem
+        expr: scribe_health_condition{code!~"store_unavailable|key_store_unavailable|archive_overdue"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.code }} in /health."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribehealthproblem
+
   - name: scribe-members
     rules:
       - alert: ScribeNodeDown
@@ -221,6 +230,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use the object store, or uploads are hours behind."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribestorefailing
+
+      - alert: ScribeStoreUnavailable
+        expr: scribe_health_condition{code=~"store_unavailable|key_store_unavailable"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests from {{ $labels.instance }} to a store are failing ({{ $labels.code }})."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribestoreunavailable
+
+      - alert: ScribeArchiveOverdue
+        expr: scribe_health_condition{code="archive_overdue"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ or $labels.cluster $labels.job }} lags by more than tier.policy.min_age."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribearchiveoverdue
+
+      # The threshold suits a daily backup.
+      - alert: ScribeBackupOverdue
+        expr: min by (job, namespace, cluster) (scribe_backup_age_seconds) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ or $labels.cluster $labels.job }} was completed {{ $value | humanizeDuration }} ago."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribebackupoverdue
 
   - name: scribe-trust
     rules:

@@ -87,6 +87,18 @@ tests:
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
 
+  - name: ScribeHealthProblem
+    interval: 1m
+    input_series:
+      - {series: 'scribe_health_condition{job="scribe", cluster="bad", instance="bad-1", code="erasure_pending"}', values: 0x44 1x15}
+      - {series: 'scribe_health_condition{job="scribe", cluster="brief", instance="brief-1", code="erasure_pending"}', values: 0x45 1x14}
+      - {series: 'scribe_health_condition{job="scribe", cluster="own-alert", instance="own-alert-1", code="archive_overdue"}', values: 1x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeHealthProblem", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+
   - name: ScribeNodeDown
     interval: 1m
     input_series:
@@ -290,6 +302,44 @@ tests:
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
           - {labels: '{cluster="bad-slow"}', value: 1}
+
+  - name: ScribeStoreUnavailable
+    interval: 1m
+    input_series:
+      - {series: 'scribe_health_condition{job="scribe", cluster="bad", instance="bad-1", code="store_unavailable"}', values: 0x59 1}
+      - {series: 'scribe_health_condition{job="scribe", cluster="bad-keys", instance="bad-keys-1", code="key_store_unavailable"}', values: 0x59 1}
+      - {series: 'scribe_health_condition{job="scribe", cluster="recovered", instance="recovered-1", code="store_unavailable"}', values: 1x59 0}
+      - {series: 'scribe_health_condition{job="scribe", cluster="private", instance="private-1", code="store_is_private"}', values: 1x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeStoreUnavailable", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+          - {labels: '{cluster="bad-keys"}', value: 1}
+
+  - name: ScribeArchiveOverdue
+    interval: 1m
+    input_series:
+      - {series: 'scribe_health_condition{job="scribe", cluster="bad", instance="bad-1", code="archive_overdue"}', values: 0x54 1x5}
+      - {series: 'scribe_health_condition{job="scribe", cluster="brief", instance="brief-1", code="archive_overdue"}', values: 0x55 1x4}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeArchiveOverdue", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+
+  - name: ScribeBackupOverdue
+    interval: 1m
+    input_series:
+      - {series: 'scribe_backup_age_seconds{job="scribe", cluster="bad", instance="bad-1"}', values: 90400+60x60}
+      - {series: 'scribe_backup_age_seconds{job="scribe", cluster="daily", instance="daily-1"}', values: 83000+60x60}
+      - {series: 'scribe_backup_age_seconds{job="scribe", cluster="one-uninformed", instance="one-uninformed-1"}', values: 200000+60x60}
+      - {series: 'scribe_backup_age_seconds{job="scribe", cluster="one-uninformed", instance="one-uninformed-2"}', values: 0+60x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeBackupOverdue", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
 
   - name: ScribeHistoryDisputed
     interval: 1m

@@ -1,6 +1,8 @@
 package nodeapi
 
 import (
+	"time"
+
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -53,6 +55,9 @@ type Status struct {
 	// every problem of the node's components and its cold tier; Warning and TierStatus.Problem have
 	// only the first of each
 	Problems []condition.Report
+	// when the last backup was completed, and how long ago; zero if none is known
+	LastBackup time.Time
+	BackupAge  time.Duration
 }
 
 // StoreOwner describes who owns one of a node's stores.

@@ -27,7 +27,7 @@ const (
 
 // sendKeys sends the objects of the key store that the backup lacks. If it cannot send them all, it
 // continues with the names of the keys that the backup needs.
-func (s *Snapshot) sendKeys(ctx context.Context, out sender, flush func() error, r client.BackupRequest) error {
+func (s *Snapshot) sendKeys(ctx context.Context, out *sender, flush func() error, r client.BackupRequest) error {
 	has := subject.ParseDigests(r.KeyDigests)
 	if s.keys == nil {
 		reason := []byte("it has no erasure.master_key_file")
@@ -42,7 +42,7 @@ func (s *Snapshot) sendKeys(ctx context.Context, out sender, flush func() error,
 
 // sendObjects sends all objects that read yields. If read has yielded an error, it ends with the file
 // "error", and reports false.
-func sendObjects(ctx context.Context, out sender, flush func() error, has subject.Digests,
+func sendObjects(ctx context.Context, out *sender, flush func() error, has subject.Digests,
 	read func(context.Context, subject.Digests) iter.Seq2[subject.Object, error],
 ) (isWhole bool, _ error) {
 	ctx, cancel := context.WithCancel(ctx)

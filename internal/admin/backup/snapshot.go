@@ -29,13 +29,14 @@ import (
 // Snapshot is a consistent view of a ledger for a node to send. It pins its segment files until
 // Close, even if they are compacted.
 type Snapshot struct {
-	ledger     *ledger.Ledger
-	held       *ledger.Held
-	state      *manifest.State
-	checkpoint string
-	keys       *subject.Keys // nil if the node has no key store
-	canSplit   bool          // every member could restore a split window
-	info       sourceInfo
+	ledger       *ledger.Ledger
+	held         *ledger.Held
+	state        *manifest.State
+	checkpoint   string
+	keys         *subject.Keys // nil if the node has no key store
+	canSplit     bool          // every member could restore a split window
+	info         sourceInfo
+	recordBackup func() // Node.RecordBackup
 }
 
 // sourceInfo is the content of a snapshot's first file. Earlier versions send only the identity.
@@ -63,7 +64,8 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(), canSplit: n.FeatureLevel() >= identity.LevelStores}
+	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(), canSplit: n.FeatureLevel() >= identity.LevelStores,
+		recordBackup: n.RecordBackup}
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
 		IsReader: stores.IsReader, KeptUntil: stores.KeptUntil, Marks: marksOf(stores), Replaced: n.ReplacedClusters()}
@@ -111,7 +113,7 @@ func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error,
 	if err != nil {
 		return err
 	}
-	out := sender{tar.NewWriter(w)}
+	out := newSender(w)
 	// A tar.Writer keeps its first error and writes nothing after it.
 	err = cmp.Or(out.writeFile(identityFile, id), out.writeFile(checkpointFile, []byte(s.checkpoint)), out.writeFile(manifestFile, state.Encode()))
 	if err == nil {
@@ -132,11 +134,15 @@ func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error,
 	if err != nil {
 		return err
 	}
-	return out.Close()
+	// Earlier clients do not confirm a backup, so a whole snapshot is the best evidence of one.
+	if err = cmp.Or(out.Close(), flush()); err == nil && !r.Confirms && !out.hasSentError && s.state.TreeSize > 0 {
+		s.recordBackup()
+	}
+	return err
 }
 
 // sendHashes sends the tiles of one level, starting at index from, as one file.
-func (s *Snapshot) sendHashes(out sender, name string, level int, from uint64) error {
+func (s *Snapshot) sendHashes(out *sender, name string, level int, from uint64) error {
 	size := s.state.TreeSize
 	hashes := size >> (level * merkle.TileHeight)
 	if err := out.beginFile(name, (hashes-from*merkle.TileWidth)*merkle.HashSize); err != nil {
@@ -155,7 +161,7 @@ func (s *Snapshot) sendHashes(out sender, name string, level int, from uint64) e
 }
 
 // sendSegments sends the segments whose names are not in have, which is sorted.
-func (s *Snapshot) sendSegments(ctx context.Context, out sender, have []string) error {
+func (s *Snapshot) sendSegments(ctx context.Context, out *sender, have []string) error {
 	var outage error // the other evicted segments would each wait for the store too
 	for i := range s.state.Segments {
 		g := &s.state.Segments[i]
@@ -187,17 +193,23 @@ func objectName(g *manifest.Segment) string {
 }
 
 // sender writes the files of a snapshot.
-type sender struct{ *tar.Writer }
+type sender struct {
+	*tar.Writer
+	hasSentError bool // the snapshot has the file "error"
+}
 
-func (s sender) beginFile(name string, size uint64) error {
+func newSender(w io.Writer) *sender { return &sender{Writer: tar.NewWriter(w)} }
+
+func (s *sender) beginFile(name string, size uint64) error {
+	s.hasSentError = s.hasSentError || name == errorFile
 	return s.WriteHeader(&tar.Header{Name: name, Size: int64(size), Mode: 0o600})
 }
 
-func (s sender) writeFile(name string, data []byte) error {
+func (s *sender) writeFile(name string, data []byte) error {
 	return s.copyFile(name, bytes.NewReader(data), uint64(len(data)))
 }
 
-func (s sender) copyFile(name string, r io.Reader, size uint64) error {
+func (s *sender) copyFile(name string, r io.Reader, size uint64) error {
 	if err := s.beginFile(name, size); err != nil {
 		return err
 	}

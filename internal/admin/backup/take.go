@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"time"
 
@@ -105,7 +106,18 @@ func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, err
 	if err := t.removeObsolete(ctx); err != nil {
 		return nil, errors.Join(incomplete, err)
 	}
+	if incomplete == nil {
+		t.confirm(ctx)
+	}
 	return &t.result, incomplete
+}
+
+// confirm reports the completed backup to the ledger. Earlier versions lack the route.
+func (t *backupRun) confirm(ctx context.Context) {
+	err := t.Client.ConfirmBackup(ctx)
+	if rejected, ok := errors.AsType[*client.Error](err); err != nil && (!ok || rejected.Status != http.StatusNotFound) {
+		t.Warn("the backup is complete, but the ledger could not record its time: " + err.Error())
+	}
 }
 
 // publish requests snapshots until it has published one.
@@ -243,7 +255,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 
 // request describes the existing backup.
 func (t *backupRun) request() client.BackupRequest {
-	r := client.BackupRequest{Entries: t.publishedSize(), Objects: slices.Collect(maps.Keys(t.objects)), SplitWindow: true}
+	r := client.BackupRequest{Entries: t.publishedSize(), Objects: slices.Collect(maps.Keys(t.objects)), SplitWindow: true, Confirms: true}
 	for name, has := range t.parts {
 		if has {
 			r.Objects = append(r.Objects, name)

@@ -19,7 +19,7 @@ import (
 // negative, that leaf is corrupted in transit.
 func receiveTree(t *testing.T, leaves []merkle.Hash, known, flip int) *tree {
 	var stream bytes.Buffer
-	out := sender{tar.NewWriter(&stream)}
+	out := newSender(&stream)
 	send := func(name string, hashes []merkle.Hash) {
 		var b []byte
 		for _, h := range hashes {
@@ -89,7 +89,7 @@ func FuzzReceive(f *testing.F) {
 	note, _ := (&tlog.Checkpoint{Origin: "test", Size: 1, Root: leaf}).Text()
 	state := manifest.State{TreeSize: 1, Segments: []manifest.Segment{{Entries: 1}}}
 	var seed bytes.Buffer
-	out := sender{tar.NewWriter(&seed)}
+	out := newSender(&seed)
 	if err := cmp.Or(out.writeFile(identityFile, []byte("{}")), out.writeFile(checkpointFile, []byte(note)), out.writeFile(manifestFile, state.Encode()),
 		out.writeFile(nodesFile, nil), out.writeFile(leavesFile, leaf[:])); err != nil {
 		f.Fatal(err)

@@ -19,7 +19,7 @@ import (
 const windowRequests = 16
 
 // sendWindow sends the parts of the idempotency window whose names are not in have, which is sorted.
-func sendWindow(out sender, parts [][]byte, have []string) error {
+func sendWindow(out *sender, parts [][]byte, have []string) error {
 	for _, part := range parts {
 		name := archive.WindowPart{SHA256: sha256.Sum256(part)}.Name()
 		if _, ok := slices.BinarySearch(have, name); !ok {

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"regexp"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -51,6 +54,40 @@ func TestFromMessage(t *testing.T) {
 	} {
 		if got := FromMessage(message); got != want {
 			t.Errorf("FromMessage(%q) = %q, want %q", message, got, want)
+		}
+	}
+}
+
+func TestAllListsEveryCode(t *testing.T) {
+	source, err := os.ReadFile("code.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var declared []Code
+	for _, match := range regexp.MustCompile(`Code = "(.*?)"`).FindAllSubmatch(source, -1) {
+		declared = append(declared, Code(match[1]))
+	}
+	if !slices.Equal(All, declared) {
+		t.Errorf("All is %v, but the codes are %v", All, declared)
+	}
+}
+
+// TestEveryCodeReachesOneAlert evaluates the selectors of the shipped rules.
+func TestEveryCodeReachesOneAlert(t *testing.T) {
+	rules, err := os.ReadFile("../../../deploy/prometheus/alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	selectors := regexp.MustCompile(`expr: scribe_health_condition\{code(=~?|!~)"(.*)"\} == 1\n`).FindAllStringSubmatch(string(rules), -1)
+	for _, code := range append([]Code{"of_a_later_version"}, All...) {
+		alerts := 0
+		for _, s := range selectors {
+			if regexp.MustCompile("^(?:"+s[2]+")$").MatchString(string(code)) != (s[1] == "!~") {
+				alerts++
+			}
+		}
+		if alerts != 1 {
+			t.Errorf("%d rules select %s", alerts, code)
 		}
 	}
 }

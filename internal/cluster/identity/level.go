@@ -11,7 +11,7 @@ package identity
 //	4  member regions
 //	5  signing keys on every voter, and additions to proofs
 //	6  the sessions that own stores, whole backups, and lost subject keys
-//	7  auditors' confirmations, and recoveries that endorse their new origin
+//	7  auditors' confirmations, recoveries that endorse their new origin, and the time of the last backup
 const Level = 7
 
 // LevelAudits is the feature level that adds auditors' confirmations.
@@ -19,6 +19,9 @@ const LevelAudits = 7
 
 // LevelEndorsement is the feature level that adds Recovered.Endorsement.
 const LevelEndorsement = 7
+
+// LevelBackupTime is the feature level that adds the file BackupTimeName.
+const LevelBackupTime = 7
 
 // LevelStores is the feature level that adds the ownership of stores.
 const LevelStores = 6

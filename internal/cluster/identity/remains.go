@@ -39,6 +39,9 @@ const (
 // store. The file holds no credentials, and is not written for a private store.
 const StoreName = "STORE"
 
+// BackupTimeName is the file with the time of the last backup.
+const BackupTimeName = "LAST_BACKUP"
+
 // HasKeys reports whether the directory is marked as belonging to a protected ledger.
 func HasKeys(fsys vfs.FS, dir string) bool {
 	_, err := fsys.Stat(path.Join(dir, KeysName))

@@ -164,6 +164,9 @@ func (n *Node) serveQuery(ctx context.Context, query string) []byte {
 	if query == describeQuery {
 		return []byte(description)
 	}
+	if query == backupTimeQuery {
+		return n.encodeBackupTime()
+	}
 	if query == filtersQuery {
 		return n.filterRoots()
 	}

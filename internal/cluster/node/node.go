@@ -104,6 +104,7 @@ type Node struct {
 	applier     *applier
 	backfiller  *backfiller
 	eraser      *eraser
+	backupTime  backupTime
 	keyRestorer *keyRestorer
 	cleaner     *logCleaner
 }

@@ -237,6 +237,8 @@ func (n *Node) startLoops() {
 	n.startKeepers()
 	n.keyRestorer.start(&n.opts, l, n.subjects)
 	n.eraser.start()
+	n.loadBackupTime()
+	l.startAfter(l.ready, n.shareBackupTime)
 	l.goroutines.Go(n.loop.run)
 	l.goroutines.Go(n.writer.run)
 	l.goroutines.Go(n.applier.run)

@@ -32,6 +32,7 @@ var (
 		httpapi.MemberQuerier
 		httpapi.Replica
 		httpapi.Snapshots
+		httpapi.BackupRecorder
 		httpapi.StateProver
 		httpapi.StoreInspector
 		httpapi.StoreTaker

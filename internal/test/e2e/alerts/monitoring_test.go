@@ -89,6 +89,7 @@ func TestMonitoringQueriesExistingMetrics(t *testing.T) {
 	}
 	c.AwaitReady(c.Nodes...)
 	c.Leader().Put("k", "v")
+	c.Leader().CLI(0, "backup", filepath.Join(t.TempDir(), "backup"))
 	secure := e2e.StartTLS(t, e2e.TLSOptions(certs, "node1"))
 	queries := dashboardQueries(t)
 	for _, r := range alertRules(t) {

@@ -107,3 +107,34 @@ func TestDrillStoreUnavailable(t *testing.T) {
 	p.Fill("one")
 	d.respond("ScribeStoreFailing", p, "no such bucket", func() { d.check(os.Rename(store+".away", store)) })
 }
+
+func TestDrillKeyStoreUnavailable(t *testing.T) {
+	t.Parallel()
+	keys := filepath.Join(t.TempDir(), "keys")
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SharedDirStore(t), "SCRIBE_ERASURE_DIR="+keys, e2e.NewMasterKeyFile(t).Env())})
+	p := c.Nodes[0]
+	p.CLI(0, "put", "users/1", "Ann", "--subject", "customer-1")
+	d := newDrill(t, c)
+	d.check(os.Rename(keys, keys+".away"))
+	d.respond("ScribeStoreUnavailable", p, "key_store_unavailable", func() { d.check(os.Rename(keys+".away", keys)) })
+}
+
+func TestDrillArchiveOverdue(t *testing.T) {
+	t.Parallel()
+	store := filepath.Join(t.TempDir(), "store")
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SharedDirStore(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=5s")})
+	d, p := newDrill(t, c), c.Nodes[0]
+	d.check(os.Rename(store, store+".away"))
+	p.Fill("one")
+	d.respond("ScribeArchiveOverdue", p, "archive_lag_seconds", func() { d.check(os.Rename(store+".away", store)) })
+}
+
+func TestDrillBackupOverdue(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SmallFiles()})
+	d, p, dest := newDrill(t, c), c.Leader(), filepath.Join(t.TempDir(), "backup")
+	p.Put("k", "v")
+	p.CLI(0, "backup", dest)
+	d.shell.Env = append(d.shell.Env, "DEST="+dest)
+	d.respond("ScribeBackupOverdue", p, "copied", nil)
+}

@@ -79,6 +79,17 @@ func TestDrillCertificate(t *testing.T) {
 	d.respond("ScribeCertificateExpiring", p, `"cluster_certificate":[^}]*"problem"`, nil)
 }
 
+func TestDrillHealthProblem(t *testing.T) {
+	t.Parallel()
+	certs := e2e.NewCA(t)
+	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1, Env: e2e.SmallFiles()})
+	p := c.Nodes[0]
+	p.Start(certify(p, certs, "13")...)
+	newDrill(t, c).respond("ScribeHealthProblem", p, `"conditions":\[\{"code":"certificate_expiring"`, func() {
+		e2e.IssueCert(t, certs, "node", "node1", "127.0.0.1", "--ledger", "payments", "--node-id", "1", "--overwrite")
+	})
+}
+
 func TestDrillAuditFile(t *testing.T) {
 	t.Parallel()
 	disk := e2e.MountSmallDisk(t, "1m")

@@ -265,6 +265,7 @@ func (c *contract) walkOperations(self uint64) {
 	for _, task := range []string{"compact?full=1", "stores/take?discard_former=1", "tier?evict=1", "scrub", `backup {"entries":1,"segments":[]}`} {
 		c.send(200, "POST /v1/admin/"+task)
 	}
+	c.send(204, "POST /v1/admin/backup/complete")
 	c.send(400, `POST /v1/admin/backup {"entries":-1}`)
 	for _, path := range strings.Fields(`/v1/admin/tier /v1/admin/stores /v1/manifest /v1/segments /cluster/status /cluster/members /cluster/leader /health
 		/livez /readyz /metrics /metrics/prometheus /checkpoint/key /v1/openapi.yaml /v1/whoami /cluster/diagnosis /`) {

@@ -1,0 +1,117 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+const (
+	// backupTimeQuery asks a member for the time of the last backup, in the format of the file.
+	backupTimeQuery = "backup-time"
+	// backupTimeTicks is the number of heartbeats between two rounds of queries, and the timeout of each.
+	backupTimeTicks = 50
+)
+
+// backupTime is the cluster time at which the last backup was completed. It is not in the log, because
+// recording it there would give each backup of an idle ledger something new to copy. Instead, every
+// member adopts the latest time that another one knows, and keeps it in a file.
+type backupTime struct {
+	micros atomic.Int64 // 0 if no backup is known
+
+	mu    sync.Mutex // held while micros or the file is changed
+	saved int64      // the time in the file
+}
+
+// RecordBackup notes that a backup was completed just now.
+func (n *Node) RecordBackup() { n.advanceBackupTime(n.clock.timeOfDay()) }
+
+// lastBackup returns the time and the age of the last backup, or zero values if none is known.
+func (n *Node) lastBackup() (at time.Time, age time.Duration) {
+	if micros := n.backupTime.micros.Load(); micros != 0 {
+		at = time.UnixMicro(micros).UTC()
+		age = max(n.clock.timeOfDay().Sub(at), 0)
+	}
+	return at, age
+}
+
+// advanceBackupTime adopts at if it is the latest time, and saves the result. A time in the future
+// comes from a wrong clock and would hide missed backups, so it is ignored, or replaced if it is this
+// node's.
+func (n *Node) advanceBackupTime(at time.Time) {
+	b, now := &n.backupTime, n.clock.timeOfDay()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	micros, limit := b.micros.Load(), now.Add(clock.Tolerance).UnixMicro()
+	if micros > limit {
+		micros = now.UnixMicro()
+	}
+	if at.UnixMicro() <= limit {
+		micros = max(micros, at.UnixMicro())
+	}
+	if b.micros.Store(micros); micros == b.saved || n.FeatureLevel() < identity.LevelBackupTime || n.Err() != nil {
+		return
+	}
+	if err := vfs.WriteFileAtomic(n.opts.FS, n.opts.Dir, identity.BackupTimeName, n.encodeBackupTime()); err != nil {
+		n.opts.Logger.Debug("cannot save the time of the last backup; will retry", "error", err)
+		return
+	}
+	b.saved = micros
+}
+
+// encodeBackupTime returns a line in RFC 3339 format, with the zero time if no backup is known.
+func (n *Node) encodeBackupTime() []byte {
+	at, _ := n.lastBackup()
+	return []byte(at.Format(time.RFC3339Nano) + "\n")
+}
+
+func parseBackupTime(line []byte) (time.Time, error) {
+	return time.Parse(time.RFC3339Nano, strings.TrimSpace(string(line)))
+}
+
+// loadBackupTime reads the file.
+func (n *Node) loadBackupTime() {
+	var at time.Time
+	line, err := vfs.ReadFile(n.opts.FS, path.Join(n.opts.Dir, identity.BackupTimeName), 64)
+	if err == nil {
+		at, err = parseBackupTime(line)
+	}
+	if err == nil {
+		b := &n.backupTime
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.saved = max(at.UnixMicro(), 0)
+		b.micros.Store(max(b.saved, b.micros.Load()))
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		n.opts.Logger.Warn("cannot read the time of the last backup", "error", err)
+	}
+}
+
+// shareBackupTime queries the other members until the node ends.
+func (n *Node) shareBackupTime(ctx context.Context) {
+	interval := backupTimeTicks * n.opts.Heartbeat
+	for running := true; running; running = n.lifecycle.sleep(interval) {
+		var latest time.Time
+		for _, id := range otherMembers(n.status.Load(), n.opts.NodeID) {
+			if level, _ := n.net.peerLevel(id); level < identity.LevelBackupTime {
+				continue
+			}
+			ctx, cancel := context.WithTimeout(ctx, interval)
+			line, _ := n.queries.sendQuery(ctx, id, backupTimeQuery) // a silent member is asked again
+			cancel()
+			if at, err := parseBackupTime(line); err == nil && at.After(latest) {
+				latest = at
+			}
+		}
+		n.advanceBackupTime(latest)
+	}
+}
