@@ -122,6 +122,11 @@ func (env *environment) openKeyStore(ctx context.Context, url string, archive ob
 	return wiring.NewKeyStore(c.Erasure, objects)
 }
 
+// loadOwnStores loads the settings of a node's archive and key store.
+func (env *environment) loadOwnStores() (config.Config, error) {
+	return config.LoadOwnStores(env.environ, os.ReadFile)
+}
+
 // openOrCreateBucket is like openBucket, but the store does not have to exist yet.
 func (env *environment) openOrCreateBucket(url string) (objstore.Store, error) {
 	c, err := config.LoadStore(url, env.environ, os.ReadFile)

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -79,7 +78,7 @@ func (rc *restoreCmd) warnf(format string, args ...any) {
 
 // openOwnStores opens the archive and the key store that the node settings name.
 func (rc *restoreCmd) openOwnStores() {
-	c, err := config.LoadOwnStores(rc.env.environ, os.ReadFile)
+	c, err := rc.env.loadOwnStores()
 	open := func(t config.Tier) objstore.Store {
 		store, failure := objopen.Store(t, objopen.Options{Existing: true})
 		if failure == nil {
