@@ -324,7 +324,7 @@ routine: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## upgrade, cut the 
 
 $(BIN)/older/%/scribe-node:
 	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \
-	  git archive $* | tar -x -C "$$src"; $(GO) build -C "$$src" -o $(abspath $@) ./cmd/scribe-node
+	  git archive $* | tar -x -C "$$src"; $(GO) build -C "$$src" -o $(abspath $(@D))/ ./cmd/scribe-node ./cmd/scribe
 
 .PHONY: alerts
 alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## test the alert rules, and make each fire and resolve on a real cluster; DRILL selects one (needs prometheus)

@@ -12,6 +12,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,7 +28,7 @@ import (
 // patience covers a lease and the longest pause between two attempts of the tier daemon.
 const patience = 2 * time.Minute
 
-// production is the cluster of docs/getting-started/production.md, with eviction. Its members share one
+// production starts with the previous release. It is the cluster of docs/getting-started/production.md, with eviction. Its members share one
 // small disk, and reach S3 through a proxy.
 type production struct {
 	t       *testing.T
@@ -39,6 +40,8 @@ type production struct {
 	env     []string // of nodes and commands
 	backup  string
 
+	endpoints  atomic.Pointer[[]string] // of the members
+	isUpgraded atomic.Bool              // until then, scribe is the previous release's too
 	isS3Down   atomic.Bool
 	s3Requests atomic.Int64
 }
@@ -50,7 +53,7 @@ type member struct {
 	entry             []string // the flags with which it enters the cluster
 }
 
-func startProduction(t *testing.T, binDir string) *production {
+func startProduction(t *testing.T) *production {
 	p := &production{t: t, files: e2e.NewCA(t), disk: e2e.MountSmallDisk(t, "400m"), addrs: e2e.FreePorts(t, 8)}
 	p.http = e2e.ClientTrusting(t, p.files, false)
 	s3 := s3test.Start(t)
@@ -64,7 +67,7 @@ func startProduction(t *testing.T, binDir string) *production {
 	p.mustRun("", "key", "new", p.file("admin.key"))
 	initial := fmt.Sprintf("1=%s,2=%s,3=%s", p.raftAddr(1), p.raftAddr(2), p.raftAddr(3))
 	for id := 1; id <= 3; id++ {
-		p.addMember(id, binDir, "--initial-cluster", initial)
+		p.addMember(id, *e2e.Older, "--initial-cluster", initial)
 	}
 	p.awaitHealth()
 	return p
@@ -95,6 +98,11 @@ func (p *production) addMember(id int, binDir string, entry ...string) {
 	e2e.IssueCert(p.t, p.files, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(id))
 	m := &member{id: id, host: name, dir: name, binDir: binDir, entry: entry}
 	p.members = append(p.members, m)
+	var urls []string
+	for _, m := range p.members {
+		urls = append(urls, p.url(m.id))
+	}
+	p.endpoints.Store(&urls)
 	p.start(m)
 }
 
@@ -113,16 +121,24 @@ func (p *production) start(m *member) {
 
 // run runs scribe with the named access key, or with none if the name is empty.
 func (p *production) run(key string, args ...string) (status int, out string) {
+	if p.isUpgraded.Load() {
+		return p.runIn(e2e.BinDir(), key, args...)
+	}
+	return p.runIn(*e2e.Older, key, args...)
+}
+
+func (p *production) runIn(binDir, key string, args ...string) (status int, out string) {
 	env := append(slices.Clip(p.env), "SCRIBE_CA_FILE="+p.file("ca.pem"))
 	if key != "" {
-		var urls []string
-		for _, m := range p.members {
-			urls = append(urls, p.url(m.id))
-		}
-		env = append(env, "SCRIBE_ENDPOINT="+strings.Join(urls, ","), "SCRIBE_KEY_FROM="+p.file(key+".key"))
+		env = append(env, "SCRIBE_ENDPOINT="+strings.Join(*p.endpoints.Load(), ","), "SCRIBE_KEY_FROM="+p.file(key+".key"))
 	}
-	status, out, stderr := e2e.Run(p.t, env, "scribe", args...)
-	return status, out + stderr
+	cmd := exec.Command(filepath.Join(binDir, "scribe"), args...)
+	cmd.Env = append(e2e.CleanEnv(), env...)
+	printed, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		return -1, err.Error()
+	}
+	return cmd.ProcessState.ExitCode(), string(printed)
 }
 
 func (p *production) mustRun(key string, args ...string) string {

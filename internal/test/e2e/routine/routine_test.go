@@ -20,7 +20,7 @@ func TestRoutineEvents(t *testing.T) {
 	if *e2e.Older == "" {
 		t.Fatal("set -older to the directory with the previous release's binaries")
 	}
-	shop := startTenant(startProduction(t, *e2e.Older))
+	shop := startTenant(startProduction(t))
 	events := []struct {
 		name    string
 		happen  func(*tenant)
@@ -92,6 +92,7 @@ func upgrade(n *tenant) {
 		n.start(m)
 		n.awaitHealth()
 	}
+	n.isUpgraded.Store(true)
 	e2e.Eventually(n.t, func() string { // the members report their levels
 		if status, out := n.run("admin", "upgrade", "confirm"); status != 0 {
 			return out

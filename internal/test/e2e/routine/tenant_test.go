@@ -8,17 +8,19 @@ import (
 	"fmt"
 	"math/big"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-// A tenant writes through a verifying client. Each stream repeats a write until it is acknowledged, and
-// then starts the next.
+// A tenant writes through a verifying client: the previous release's scribe until the cluster is
+// upgraded, and then package client. Each stream repeats a write until it is acknowledged.
 type tenant struct {
 	*production
 	client  *client.Client
@@ -28,10 +30,12 @@ type tenant struct {
 }
 
 type stream struct {
-	name    string
-	write   func(ctx context.Context, n int64) error
-	acked   atomic.Int64
-	failure atomic.Pointer[error] // the last one
+	name       string
+	write      func(ctx context.Context, n int64) error
+	command    func(n int64) []string // the same write, for scribe
+	isUpgraded bool
+	acked      atomic.Int64
+	failure    atomic.Pointer[error] // the last one
 }
 
 const balanceKey = "shop/balances/ann"
@@ -42,12 +46,14 @@ func (s *stream) key(n int64) string { return fmt.Sprintf("shop/%s/%08d", s.name
 
 func startTenant(p *production) *tenant {
 	p.mustRun("admin", "key", "add", "shop", "--tenant", "shop", "--manage-subjects", "--to", p.file("shop.key"))
+	verifier := p.mustRun("admin", "checkpoint", "--key")
+	testkit.NoError(p.t, os.WriteFile(p.file("ledger.key"), []byte(verifier), 0o600))
 	trust := p.http.Transport.(*http.Transport).TLSClientConfig.Clone()
 	c, err := client.New([]string{p.url(1), p.url(2), p.url(3), p.url(4)}, client.Options{TLS: trust, Key: p.secret("shop"),
-		Verifiers: strings.Fields(p.mustRun("admin", "checkpoint", "--key")), StateFile: p.file("shop.trust")})
+		Verifiers: strings.Fields(verifier), StateFile: p.file("shop.trust")})
 	testkit.NoError(p.t, err)
 	n := &tenant{production: p, client: c}
-	payments := &stream{name: "payments"}
+	payments := &stream{name: "payments", command: func(int64) []string { return []string{"add", balanceKey, "1"} }}
 	payments.write = func(ctx context.Context, i int64) error {
 		_, _, err := c.Add(ctx, balanceKey, big.NewInt(1), client.AddOptions{IdempotencyKey: payments.key(i), Prove: true})
 		return err
@@ -59,6 +65,12 @@ func startTenant(p *production) *tenant {
 
 func (n *tenant) newPuts(name, subject string) *stream {
 	s := &stream{name: name}
+	s.command = func(i int64) []string {
+		if subject == "" {
+			return []string{"put", s.key(i), string(valueOf(s.key(i)))}
+		}
+		return []string{"put", s.key(i), string(valueOf(s.key(i))), "--subject", subject}
+	}
 	s.write = func(ctx context.Context, i int64) error {
 		key := s.key(i)
 		_, err := n.client.Put(ctx, key, valueOf(key), client.PutOptions{IdempotencyKey: key, Subject: subject, Prove: true})
@@ -80,13 +92,21 @@ func (n *tenant) startStreams() {
 func (n *tenant) attempt(s *stream) {
 	ctx, cancel := context.WithTimeout(n.t.Context(), 10*time.Second)
 	defer cancel()
-	err := s.write(ctx, s.acked.Load())
+	i, isViolation := s.acked.Load(), false
+	var err error
+	if s.isUpgraded {
+		err = s.write(ctx, i)
+		isViolation = client.Refused(err)
+	} else if status, out := n.runIn(*e2e.Older, "shop", append(s.command(i), "--idempotency-key", s.key(i), "--key", n.file("ledger.key"))...); status != 0 {
+		err, isViolation = errors.New(out), status == 5
+	}
 	if err == nil {
 		s.acked.Add(1)
+		s.isUpgraded = n.isUpgraded.Load()
 		return
 	}
-	if s.failure.Store(&err); client.Refused(err) {
-		n.t.Errorf("the client rejects the response to %s: %v", s.key(s.acked.Load()), err)
+	if s.failure.Store(&err); isViolation {
+		n.t.Errorf("the client rejects the response to %s: %v", s.key(i), err)
 	}
 }
 
