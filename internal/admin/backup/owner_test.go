@@ -54,13 +54,13 @@ func TestWhoMayBackUp(t *testing.T) {
 	}
 }
 
-// The digest is the one that release 835182a has recorded in backup locations.
+// The digests are those that release 835182a has recorded in backup locations.
 func TestMarkOfRelease(t *testing.T) {
-	stores := node.Stores{Shared: "s3://keys"}
-	if got := marksOf(stores); !slices.Equal(got, []string{"935e1fc50d04446615dbcacb"}) {
+	stores := node.Stores{Shared: "s3://keys", Boot: "k:1:2"}
+	if got := marksOf("a", stores); !slices.Equal(got, []string{"1294a403e7c5903d1665cb37", "935e1fc50d04446615dbcacb"}) {
 		t.Errorf("the owner's marks are %q", got)
 	}
-	if stores.IsReader = true; marksOf(stores) != nil {
+	if stores.IsReader = true; marksOf("a", stores) != nil {
 		t.Error("a copy has the owner's mark")
 	}
 }

@@ -68,7 +68,7 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 		recordBackup: n.RecordBackup}
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
-		IsReader: stores.IsReader, KeptUntil: stores.KeptUntil, Marks: marksOf(stores), Replaced: n.ReplacedClusters()}
+		IsReader: stores.IsReader, KeptUntil: stores.KeptUntil, Marks: marksOf(n.ClusterID(), stores), Replaced: n.ReplacedClusters()}
 	if s.state.TreeSize > 0 {
 		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
 	}
@@ -82,14 +82,18 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	return s, nil
 }
 
-// marksOf returns the digest of the cluster's shared store. The scribe backup of release 835182a
-// removes erased keys only if it has recorded that digest, or none.
-func marksOf(s node.Stores) []string {
-	if s.Shared == "" || s.IsReader {
+// marksOf returns digests that identify a cluster. The scribe backup of release 835182a removes erased
+// keys only if it has recorded one of them, or none. That release's nodes gave it those of the boot and
+// of the shared store. The second no longer needs a store, so a later reboot changes nothing.
+func marksOf(cluster string, s node.Stores) (marks []string) {
+	if s.IsReader {
 		return nil
 	}
-	sum := sha256.Sum256([]byte("store\n" + s.Shared + "\n"))
-	return []string{hex.EncodeToString(sum[:12])}
+	for _, text := range []string{"boot\n" + cluster + "\n" + s.Boot, "store\n" + cmp.Or(s.Shared, cluster) + "\n"} {
+		sum := sha256.Sum256([]byte(text))
+		marks = append(marks, hex.EncodeToString(sum[:12]))
+	}
+	return marks
 }
 
 // Close releases the segment files.

@@ -1,6 +1,7 @@
 package wiring
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,5 +14,7 @@ import (
 func Locate(dir string) node.LocationOptions {
 	host, _ := os.Hostname() // if it is unknown, the inode remains
 	path, _ := filepath.Abs(dir)
-	return node.LocationOptions{Host: fmt.Sprintf("%s:%s:%d", host, path, inodeOf(dir))}
+	device, inode, _ := fileID(dir)
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it
+	return node.LocationOptions{Host: fmt.Sprintf("%s:%s:%d", host, path, inode), Boot: fmt.Sprintf("%s:%d:%d", bytes.TrimSpace(boot), device, inode)}
 }

@@ -264,8 +264,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"internal/server/wiring/keystore.go", // reads the master key file, which may be a pipe
 		"internal/server/admission/idle.go",  // a pipe that only wakes the network poller
 		// These identify the machine and the data directory's inode.
-		"internal/server/wiring/location.go", "internal/server/wiring/inode_unix.go",
-		"internal/server/wiring/boot_darwin.go", "internal/server/wiring/boot_other.go",
+		"internal/server/wiring/location.go", "internal/server/wiring/fileid_unix.go",
 	}
 	for _, f := range sourceFiles(t) {
 		if !f.isTest && !isUnder(f.name, exempt) {
