@@ -25,14 +25,15 @@ type failedRequest struct {
 
 // record notes the outcome of a request, and returns err.
 func (f *lastFailure) record(err error) error {
-	isStoreError := errors.As(err, new(*objstore.Error))
+	cause, isStoreError := errors.AsType[*objstore.Error](err)
 	switch {
+	case err == nil:
+		f.last.Store(nil)
 	case !isStoreError && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)):
 		// The caller gave up early.
-	case err == nil, errors.Is(err, objstore.ErrNotFound), errors.Is(err, objstore.ErrChanged),
-		errors.Is(err, objstore.ErrTooLarge), errors.Is(err, errRetains), vfs.IsCorrupt(err):
-		// The store has responded.
-		f.last.Store(nil)
+	case errors.Is(err, objstore.ErrNotFound) && !(isStoreError && (cause.Op == "list" || cause.Op == "put")),
+		errors.Is(err, objstore.ErrChanged), errors.Is(err, objstore.ErrTooLarge), errors.Is(err, errRetains), vfs.IsCorrupt(err):
+		// This concerns one object. If a list or a put finds nothing, the store's folder is gone.
 	default:
 		f.last.Store(&failedRequest{err, time.Now()})
 	}

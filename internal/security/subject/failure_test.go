@@ -43,3 +43,12 @@ func TestRejectedWriteIsReportedWhileReadsWork(t *testing.T) {
 		t.Errorf("after a successful write: %v", m.RecentFailure())
 	}
 }
+
+func TestMissingFolderIsReported(t *testing.T) {
+	var f lastFailure
+	gone := f.record(&objstore.Error{Op: "list", Err: objstore.ErrNotFound})
+	_ = f.record(&objstore.Error{Op: "get", Err: objstore.ErrNotFound})
+	if err := f.recent(time.Now()); err != gone {
+		t.Errorf("got %v, want %v", err, gone)
+	}
+}

@@ -116,6 +116,7 @@ func TestDrillKeyStoreUnavailable(t *testing.T) {
 	p.CLI(0, "put", "users/1", "Ann", "--subject", "customer-1")
 	d := newDrill(t, c)
 	d.check(os.Rename(keys, keys+".away"))
+	d.provoke = func() { p.Do("PUT", "/v1/erasable/users/2", []byte("Bo"), "X-Scribe-Subject", "customer-2") }
 	d.respond("ScribeStoreUnavailable", p, "key_store_unavailable", func() { d.check(os.Rename(keys+".away", keys)) })
 }
 
