@@ -54,7 +54,7 @@ type Status struct {
 	Stores []StoreOwner
 	// every problem of the node's components and its cold tier; Warning and TierStatus.Problem have
 	// only the first of each
-	Problems []Problem
+	Problems []ConditionReport
 	// when the last backup was completed, and how long ago; zero if none is known
 	LastBackup time.Time
 	BackupAge  time.Duration
@@ -63,8 +63,8 @@ type Status struct {
 // StoreOwner describes who owns one of a node's stores.
 type StoreOwner = client.StoreOwner
 
-// A Problem is a Condition with its message.
-type Problem = condition.Report
+// A ConditionReport is a Condition with its message.
+type ConditionReport = condition.Report
 
 // A Condition is the stable code of a problem that a node reports.
 type Condition = condition.Code
