@@ -67,6 +67,12 @@ func (d *diagnosis) checkSections() {
 		} else if !h.hasSameCause(h.Tier.Section) && !isFenced(n) { // a fenced node does not use the store
 			tell(Warning, runbook.ForTier(h.Tier.condition()), "", h.Tier.Problem)
 		}
+		for _, c := range h.Conditions { // the key store has no section, and another condition may hide it
+			heading := runbook.For(c.condition())
+			if h.Status == "degraded" && slices.Contains([]runbook.Heading{runbook.KeyStore, runbook.KeysMissing, runbook.KeyStoreSettings}, heading) {
+				tell(Warning, heading, "", c.Problem)
+			}
+		}
 		if h.condition() != condition.FewKeyHolders { // another condition hides it
 			tell(Warning, runbook.FewKeyHolders, "", h.Signing.Holders.Problem)
 		}

@@ -42,6 +42,7 @@ type Health struct {
 		Usable bool
 		Section
 	}
+	Conditions         []Section
 	Clock, Certificate Section
 	ClusterCertificate Section `json:"cluster_certificate"`
 	Signing            struct {

@@ -174,6 +174,9 @@ func TestAgesSurviveRestarts(t *testing.T) {
 		c.expectEntryTime(c.leader(), ahead)
 		clear(walls)
 		for range 6 {
+			if err := c.node(1).Close(); err != nil { // after a crash, uploads would wait for the store's lease
+				t.Fatal(err)
+			}
 			c.kill(1)
 			c.restart(1)
 			c.tick(20)

@@ -323,7 +323,7 @@ func TestTierDiverged(t *testing.T) {
 	other.restart(o.id)
 	other.tick(100)
 	st := o.node.TierStatus()
-	if st.Usable || !strings.Contains(st.Problem, "have diverged") || !strings.Contains(st.Problem, "runbook.md#a-fail-over") || st.Waiting == 0 {
+	if st.Usable || !strings.Contains(st.Problem, "have diverged") || !strings.Contains(st.Problem, "entries that this ledger lacks") || st.Waiting == 0 {
 		t.Fatalf("%+v", st)
 	}
 	if _, err := other.runRound(o.node, true); !errors.Is(err, objstore.ErrUnavailable) {

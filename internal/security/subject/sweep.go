@@ -37,7 +37,7 @@ func (k *Keys) Sweep(ctx context.Context) (result SweepResult, err error) {
 	}
 	_, notOwned := k.owner.KeptUntil(time.Time{})
 	isFinal := follows && notOwned == nil // no other cluster can add an order after the listing
-	var denied error                                // does not keep the ledger from recording the erasures of other subjects
+	var denied error                      // does not keep the ledger from recording the erasures of other subjects
 	for v, err := range k.store.inventories(ctx, keysPrefix) {
 		if err == nil {
 			err = unlessPending(k.sweepSubject(ctx, v, &result))

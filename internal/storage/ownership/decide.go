@@ -83,6 +83,8 @@ func (k *Keeper) create(ctx context.Context, none Record, role Role) (Record, er
 	switch {
 	case errors.Is(err, ErrUnprepared):
 		return none, nil
+	case err != nil && k.held.Cluster != "" && k.opts.Kind == Keys && !errors.As(err, new(*Error)): // as if its folder is gone
+		return none, storeError{err}
 	case err != nil:
 		return none, err
 	case role != Leading && hasFormer:
