@@ -115,7 +115,7 @@ func (rc *restoreCmd) reportSurvivors(r *backup.Restored) {
 		if rc.opts.NodeID != 1 {
 			command = append(command, "--node-id", fmt.Sprint(rc.opts.NodeID))
 		}
-		rc.warnf("the archive %s has %s that this backup lacks; to restore the archive instead, delete %s and run: %s", rc.opts.Archive.Name(),
+		rc.warnf("the archive %s has %s that this backup lacks; to restore the archive instead, keep these settings, delete %s and run: %s", rc.opts.Archive.Name(),
 			humanize.Count(int(r.NewerEntries), "newer entry", "newer entries"), rc.opts.Dir, strings.Join(command, " "))
 	}
 	if r.HasKeyStore {

@@ -96,7 +96,7 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	}
 	defer lock.Close()
 	r.Survivors = o.findSurvivors(ctx, store, r.Published)
-	o.Keys.Erased = r.erased
+	o.Keys.Erased, o.Keys.Survivor = r.erased, r.keyStore
 	if r.Keys, err = keybackup.Stage(ctx, store, r.Published, o.Keys, o.FS, o.Dir); err != nil {
 		return err
 	}

@@ -24,7 +24,8 @@ type Survivors struct {
 	HasKeyStore  bool    // the key store has survived
 	Problems     []error // one for each store that could not be examined
 
-	erased map[erasure.SubjectID]uint32 // the newest generation that either store has erased
+	keyStore *subject.Copy                // nil unless HasKeyStore
+	erased   map[erasure.SubjectID]uint32 // the newest generation that either store has erased
 }
 
 // findSurvivors compares the publication p in backup with the stores in o.
@@ -87,7 +88,9 @@ func (s *Survivors) examineKeyStore(ctx context.Context, store objstore.Store, l
 	if err != nil {
 		return err
 	}
-	s.HasKeyStore = keys.HasKeyring()
+	if s.HasKeyStore = keys.HasKeyring(); s.HasKeyStore {
+		s.keyStore = keys
+	}
 	for id, generation := range keys.Erasures() {
 		s.erased[id] = max(s.erased[id], generation)
 	}

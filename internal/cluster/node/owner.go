@@ -162,17 +162,24 @@ func (s *storeOwners) status() (out []nodeapi.StoreOwner) {
 	return out
 }
 
-// warnings reports a key store that this cluster cannot change, and each store whose record cannot be
-// read or renewed. The tier daemon reports an archive with another owner.
-func (s *storeOwners) warnings() (out []condition.Report) {
+// keyStoreWarning reports a key store that this cluster cannot change.
+func (s *storeOwners) keyStoreWarning() condition.Report {
+	if s.keys != nil {
+		if rejected, ok := errors.AsType[*ownership.Error](s.keys.State().Err); ok && rejected.IsProblem() {
+			return condition.Report{Code: condition.KeyStoreUnavailable, Message: rejected.Message}
+		}
+	}
+	return condition.Report{}
+}
+
+// failures reports each store whose record cannot be read or renewed.
+func (s *storeOwners) failures() (out []condition.Report) {
 	for _, k := range s.all {
-		code, err := condition.StoreUnavailable, k.State().Err
+		code := condition.StoreUnavailable
 		if k == s.keys {
 			code = condition.KeyStoreUnavailable
 		}
-		if rejected, ok := errors.AsType[*ownership.Error](err); ok && rejected.IsProblem() && k == s.keys {
-			out = append(out, condition.Report{Code: code, Message: rejected.Message})
-		} else if ownership.IsStoreFailure(err) {
+		if err := k.State().Err; ownership.IsStoreFailure(err) {
 			out = append(out, condition.Report{Code: code, Message: nodeapi.Line(fmt.Sprintf("cannot use the %s: %v", k.Kind().Noun(), err))})
 		}
 	}

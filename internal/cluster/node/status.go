@@ -84,10 +84,10 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
 	otherLedger, _ := r.failover.OtherLedger()
-	warnings := slices.Concat([]condition.Report{otherLedger}, r.admission.warnings(), r.owners.warnings(), []condition.Report{r.keyRestorer.warning()},
+	warnings := slices.Concat([]condition.Report{otherLedger}, r.admission.warnings(), []condition.Report{r.owners.keyStoreWarning(), r.keyRestorer.warning()},
 		r.eraser.warnings(out.Ready), []condition.Report{r.backfiller.warning()})
 	warning := cmp.Or(warnings...)
-	out.Problems = condition.Present(append(warnings, r.tier.Problems()...)...)
+	out.Problems = condition.Present(slices.Concat(warnings, r.tier.Problems(), r.owners.failures())...)
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
 	out.WarningCode, out.Warning = warning.Code, warning.Message

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -64,9 +65,10 @@ func TestUploadsPastFailures(t *testing.T) {
 	c.faults = nil
 	c.now = c.now.Add(2 * time.Minute)
 	c.until("objects", c.allUploaded)
-	if p := n.TierStatus().Problem; p != "" {
-		t.Errorf("the problem is still %q after recovery", p)
+	if s := n.TierStatus(); s.Code != "" && s.Code != condition.ArchiveOverdue {
+		t.Errorf("the problem is still %q after recovery", s.Problem)
 	}
+	c.until("the publication", func() bool { return n.TierStatus().Problem == "" })
 	c.checkAll()
 }
 

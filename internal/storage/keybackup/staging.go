@@ -34,6 +34,8 @@ type Source struct {
 	Open  Opener
 	// Erased has the newest erased generation of subjects, as other stores than the backup know it.
 	Erased map[erasure.SubjectID]uint32
+	// Survivor, if set, is the ledger's own key store. It replaces a backup or an archive without keys.
+	Survivor *subject.Copy
 }
 
 // Staged is the result of Stage.
@@ -85,6 +87,10 @@ func Stage(ctx context.Context, backup objstore.Store, p *archive.Published, fro
 	store, err := from.Open.Store(backup, record.Place)
 	if err == nil {
 		keys, err = subject.OpenCopy(ctx, store)
+	}
+	if from.Survivor != nil && from.Place == "" && (err != nil || !keys.HasKeyring() || record.Declined) {
+		keys, store, err = from.Survivor, from.Survivor.Store(), nil
+		record.Declined, isArchive, mayLack = false, false, false
 	}
 	switch {
 	case err == nil && keys.HasKeyring():

@@ -119,6 +119,7 @@ type State struct {
 	Record Record // zero if the store has none; the last known one if it could not be read
 	Err    error  // nil if this member may change the store
 
+	hasFailed   bool      // a request has failed, even if Err is still nil
 	at          time.Time // when the check ended
 	confirmedAt time.Time // when the last successful check began
 	wroteAt     time.Time // see Keeper
@@ -276,7 +277,7 @@ func (k *Keeper) Take(ctx context.Context, discardFormer bool) error {
 // history. If isLast is set, no quorum remains, and the lease ends. No other method may be called
 // afterwards.
 func (k *Keeper) Release(ctx context.Context, isLast bool) error {
-	if !k.isOwn(&k.State().Record) {
+	if s := k.State(); !k.isOwn(&s.Record) || s.hasFailed { // a store that hangs must not delay the stop
 		return nil
 	}
 	ctx, cancel := k.limit(ctx, releaseTimeout)
@@ -325,7 +326,7 @@ func (k *Keeper) inTurn(ctx context.Context, check func(context.Context) (Record
 	was, began := k.State(), k.host.Now()
 	r, err := check(limited)
 	s := State{Record: r, Err: err, at: k.host.Now(), confirmedAt: began, wroteAt: k.wroteAt}
-	if IsStoreFailure(err) {
+	if s.hasFailed = IsStoreFailure(err); s.hasFailed {
 		if s.Record, s.confirmedAt = was.Record, was.confirmedAt; k.isConfirmed(was) {
 			s.Err = nil
 		}

@@ -23,7 +23,7 @@ func TestUserFilesAreDecoded(t *testing.T) {
 		"cmd/scribe/app_environment.go", "internal/admin/bulk", "internal/admin/migrate",
 		// These read files that the programs or the kernel wrote.
 		"cmd/scribe-cluster/process.go", "cmd/scribe-demo", "cmd/scribe-node/recoverykey.go",
-		"internal/server/wiring/boot_other.go", "cmd/scribe/audit_tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
+		"internal/server/wiring/location.go", "cmd/scribe/audit_tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
 		"internal/admin/doctor/pack.go", "internal/admin/fsck", "internal/admin/inspect",
 		"internal/security/signer/sources.go",
 	}

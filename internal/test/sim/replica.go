@@ -68,7 +68,7 @@ func (w *World) addReplica(id uint64) *replica {
 	}
 	life := r.incarnation + 1
 	rate := 1 + w.plan.Skew*(2*w.rand.Float64()-1)
-	*r = replica{w: w, index: r.index, id: id, incarnation: life, boot: life, rate: rate, offset: w.upTo(time.Second), oldBinary: w.plan.Older > 0 && w.rand.IntN(w.plan.Older) == 0}
+	*r = replica{w: w, index: r.index, id: id, incarnation: life, rate: rate, offset: w.upTo(time.Second), oldBinary: w.plan.Older > 0 && w.rand.IntN(w.plan.Older) == 0}
 	// A node that only claims to be old would watch the owner record, but be sent no sessions.
 	r.oldBinary = r.oldBinary && w.bucket == nil
 	r.port.r = r

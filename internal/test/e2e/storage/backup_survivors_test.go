@@ -57,6 +57,11 @@ func TestRestoreNoticesSurvivingStores(t *testing.T) {
 	testkit.NoError(t, os.RemoveAll(dir))
 	place.RunJSON(t, strings.Fields(advice)...)
 	start(dir).Get("/v1/kv/payment").WantBody("paid")
+
+	// The archive has no keys, so they come from the surviving key store.
+	dir = t.TempDir()
+	e2e.WantOutput(t, []string{master, tier, keys}, 0, "restore "+strings.TrimPrefix(tier, "SCRIBE_TIER_DIR=")+" "+dir)
+	start(dir).Get("/v1/kv/payment").WantBody("paid")
 }
 
 // TestBackupCopiesTheReadableSegments backs up a node whose archive has lost an evicted segment.
