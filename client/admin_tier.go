@@ -107,10 +107,19 @@ type StoreOwner struct {
 	SurplusFrom    uint64 `json:"surplus_from,omitempty"`
 }
 
+// StoreInspection is the result of [Client.InspectStores].
+type StoreInspection struct {
+	Stores []StoreOwner `json:"stores"`
+	// ForeignErasures has the IDs of up to 10,000 subjects whose erasure another owner of the key store
+	// has ordered, and this ledger lacks. Taking the store withdraws them.
+	ForeignErasures []string `json:"foreign_erasures,omitempty"`
+}
+
 // InspectStores returns the owners of the node's stores. Unlike [Client.Status], it compares the
-// archive with the ledger first, so SurplusEntries is what [Client.TakeStores] would drop now.
-func (c *Client) InspectStores(ctx context.Context) ([]StoreOwner, error) {
-	return c.requestStores(ctx, &call{method: http.MethodGet, target: "/v1/admin/stores"})
+// stores with the ledger first, so the result is what [Client.TakeStores] would drop now.
+func (c *Client) InspectStores(ctx context.Context) (out StoreInspection, err error) {
+	err = c.doJSON(ctx, &call{method: http.MethodGet, target: "/v1/admin/stores"}, &out)
+	return out, err
 }
 
 // TakeStores makes the cluster the owner of its archive and its key store, even if their owner is
@@ -122,13 +131,7 @@ func (c *Client) TakeStores(ctx context.Context, discardFormer bool) ([]StoreOwn
 	if discardFormer {
 		target += "?discard_former=1"
 	}
-	return c.requestStores(ctx, &call{method: http.MethodPost, target: target})
-}
-
-func (c *Client) requestStores(ctx context.Context, request *call) ([]StoreOwner, error) {
-	var out struct {
-		Stores []StoreOwner `json:"stores"`
-	}
-	err := c.doJSON(ctx, request, &out)
+	var out StoreInspection
+	err := c.doJSON(ctx, &call{method: http.MethodPost, target: target}, &out)
 	return out.Stores, err
 }

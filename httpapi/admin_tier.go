@@ -200,16 +200,19 @@ func (h adminHandler) takeStores(c *call) error {
 	if err != nil {
 		return err
 	}
-	return serveStores(c, h.backend, func(b StoreTaker) ([]nodeapi.StoreOwner, error) { return b.TakeStores(c.req.Context(), discardFormer) })
+	return serveStores(c, h.backend, func(b StoreTaker) (out nodeapi.StoreInspection, err error) {
+		out.Stores, err = b.TakeStores(c.req.Context(), discardFormer)
+		return out, err
+	})
 }
 
 // inspectStores serves GET /v1/admin/stores.
 func (h adminHandler) inspectStores(c *call) error {
-	return serveStores(c, h.backend, func(b StoreInspector) ([]nodeapi.StoreOwner, error) { return b.InspectStores(c.req.Context()) })
+	return serveStores(c, h.backend, func(b StoreInspector) (nodeapi.StoreInspection, error) { return b.InspectStores(c.req.Context()) })
 }
 
 // serveStores responds with the result of run, if backend implements the optional interface B.
-func serveStores[B any](c *call, backend any, run func(B) ([]nodeapi.StoreOwner, error)) error {
+func serveStores[B any](c *call, backend any, run func(B) (nodeapi.StoreInspection, error)) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
@@ -218,11 +221,10 @@ func serveStores[B any](c *call, backend any, run func(B) ([]nodeapi.StoreOwner,
 		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and cannot own a store; ask a member of the cluster"}
 	}
-	stores, err := run(b)
+	out, err := run(b)
 	if err != nil {
 		return storeProblem(err)
 	}
-	return c.resp.encodeJSON(http.StatusOK, struct {
-		Stores []nodeapi.StoreOwner `json:"stores"`
-	}{append([]nodeapi.StoreOwner{}, stores...)})
+	out.Stores = append([]nodeapi.StoreOwner{}, out.Stores...) // never null
+	return c.resp.encodeJSON(http.StatusOK, out)
 }

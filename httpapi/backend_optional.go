@@ -95,8 +95,8 @@ type WholeSnapshot interface {
 
 // StoreInspector is implemented by a StoreTaker that can report what a takeover would drop.
 type StoreInspector interface {
-	// InspectStores returns the owner of each store, after comparing the archive with the ledger.
-	InspectStores(ctx context.Context) ([]nodeapi.StoreOwner, error)
+	// InspectStores returns the owner of each store, after comparing the stores with the ledger.
+	InspectStores(ctx context.Context) (nodeapi.StoreInspection, error)
 }
 
 // StoreTaker is implemented by a Backend whose cluster can own stores.

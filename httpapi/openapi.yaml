@@ -2691,6 +2691,8 @@ components:
       required: [stores]
       properties:
         stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
+        foreign_erasures: {type: array, items: {type: string}, maxItems: 10000,
+                           description: Ids of the subjects whose pending erasure by another owner this ledger lacks. Taking the key store withdraws them.}
     StoreOwner:
       type: object
       required: [kind, store, owned]

@@ -165,7 +165,8 @@ func backupError(err error) error {
 		return fmt.Errorf("%w; if the endpoint is correct, this server does not support backups: upgrade it, or "+
 			"copy its cold tier with scribe tier copy", err)
 	case errors.As(err, new(*backup.HistoryError)):
-		return fmt.Errorf("%w; if this cluster should be the only one that backs up there, run the command once with --take-over", err)
+		return fmt.Errorf("%w; back up to a new location, or, if this cluster should be the only one that backs up there, run the command "+
+			"once with --take-over; that deletes any entries that only the backup has, so first compare it with this ledger (scribe fsck --bucket)", err)
 	case errors.Is(err, backup.ErrNoDeletion):
 		return fmt.Errorf("%w; give the keys another place with --subject-keys-to, or decline them with --no-subject-keys", err)
 	case errors.Is(err, keybackup.ErrUnavailable):

@@ -65,17 +65,12 @@ func (sc *storeCmd) take(ctx context.Context, c *client.Client, _ []string) erro
 	action := "takes the archive and the key store from their owner, which can then no longer write to them"
 	if sc.discardFormer {
 		action += ", and permanently gives up the data that only that owner needs"
-		stores, err := c.InspectStores(ctx)
-		if err != nil {
-			return fmt.Errorf("count the entries that would be dropped: %w", err)
-		}
-		for _, s := range stores {
-			if s.SurplusEntries > 0 {
-				fmt.Fprintf(sc.out.stderr, "scribe: this drops %s from %s, which this ledger lacks (from seq %d on); to keep them, run scribe doctor instead\n",
-					humanize.Count(int(s.SurplusEntries), "acknowledged entry", "acknowledged entries"), oneLine(s.Store), s.SurplusFrom)
-			}
-		}
 	}
+	found, err := c.InspectStores(ctx)
+	if err != nil && (sc.discardFormer || !client.IsCode(err, client.CodeNoRoute)) { // an older node withdraws no erasure
+		return fmt.Errorf("find the entries and erasures that would be dropped: %w", err)
+	}
+	sc.printLosses(found)
 	if err := sc.prompt.confirmChange(sc.yes, action); err != nil {
 		return err
 	}
@@ -84,6 +79,23 @@ func (sc *storeCmd) take(ctx context.Context, c *client.Client, _ []string) erro
 		return err
 	}
 	return sc.print(stores)
+}
+
+// printLosses says what the takeover will drop.
+func (sc *storeCmd) printLosses(found client.StoreInspection) {
+	for _, s := range found.Stores {
+		if sc.discardFormer && s.SurplusEntries > 0 {
+			fmt.Fprintf(sc.out.stderr, "scribe: this drops %s from %s, which this ledger lacks (from seq %d on); to keep them, run scribe doctor instead\n",
+				humanize.Count(int(s.SurplusEntries), "acknowledged entry", "acknowledged entries"), oneLine(s.Store), s.SurplusFrom)
+		}
+	}
+	if n := len(found.ForeignErasures); n > 0 {
+		fmt.Fprintf(sc.out.stderr, "scribe: this withdraws %s that the key store's owner has ordered and this ledger lacks, so the values stay "+
+			"readable here; unless that was a rehearsal, repeat them afterwards:\n", humanize.Count(n, "erasure", "erasures"))
+	}
+	for _, id := range found.ForeignErasures {
+		fmt.Fprintf(sc.out.stderr, "  scribe erase --id %s\n", humanize.Key(id))
+	}
 }
 
 func (sc *storeCmd) print(stores []client.StoreOwner) error {

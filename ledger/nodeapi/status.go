@@ -60,6 +60,9 @@ type Status struct {
 	BackupAge  time.Duration
 }
 
+// StoreInspection describes what a node's stores have that its ledger lacks.
+type StoreInspection = client.StoreInspection
+
 // StoreOwner describes who owns one of a node's stores.
 type StoreOwner = client.StoreOwner
 

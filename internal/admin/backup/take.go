@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -151,6 +153,10 @@ func (t *backupRun) removeObsolete(ctx context.Context) error {
 		t.Warn(fmt.Sprintf("until %s, older segments and subject keys are kept for the former owner of this cluster's stores; "+
 			"the first backup after that removes the erased keys and prunes", until.UTC().Format(time.RFC3339)))
 		return nil
+	}
+	if s, err := erasure.DecodeState(t.result.State.Setting(erasure.Setting)); err == nil && len(s.Pending) > 0 {
+		t.Warn(fmt.Sprintf("%s pending, so those keys are kept; the first backup after their destruction removes them",
+			humanize.Count(len(s.Pending), "erasure is", "erasures are")))
 	}
 	if t.PruneAfter <= 0 {
 		return nil

@@ -27,7 +27,8 @@ func (d *diagnosis) reportOwner(u Urgency, h runbook.Heading, n *Node, message s
 		}
 	}
 	d.addFinding(u, runbook.OtherOwner, "another cluster owns a store, so this one only reads it", evidence,
-		Step{"Only if this cluster should be the owner, and is no rehearsal: take the stores, which discards nothing",
+		Step{"Only if this cluster should be the owner, and is no rehearsal: take the stores. That drops no entry, " +
+			"but withdraws the other cluster's pending erasures; the command lists them, and you must repeat the real ones",
 			"scribe store take --endpoint " + shellQuote(n.URL)})
 	return true
 }
@@ -36,9 +37,9 @@ func (d *diagnosis) reportOwner(u Urgency, h runbook.Heading, n *Node, message s
 func keepSurplus(s client.StoreOwner) []Step {
 	archive := shellQuote(s.Store)
 	return []Step{
-		{fmt.Sprintf("Read the %d entries that only the archive has", s.SurplusEntries),
+		{fmt.Sprintf("Read the %d entries that only the archive has. They may include erasures, whose values are still readable here", s.SurplusEntries),
 			fmt.Sprintf("scribe entries --from %d --bucket %s", s.SurplusFrom, archive)},
-		{fmt.Sprintf("If their cluster is lost and you need them: save this cluster's own writes with scribe entries --from %d, stop it, "+
+		{fmt.Sprintf("If their cluster is lost and you need them: save this cluster's own writes with scribe entries --from %d --json, stop it, "+
 			"keep its data directories, and restore into empty ones", s.SurplusFrom), "scribe-node --restore-from " + archive},
 		{"Otherwise give this cluster an archive of its own: copy the segments, set tier.dir or tier.s3 to the copy, and restart each node",
 			"scribe tier copy " + archive + " NEW_STORE --segments-only"},

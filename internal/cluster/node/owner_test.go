@@ -181,8 +181,8 @@ func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
 				break
 			}
 		}
-		if stores, err := production.leader().InspectStores(t.Context()); err != nil || stores[0].SurplusEntries != surplus {
-			t.Fatalf("want a surplus of %d entries: %+v, %v", surplus, stores, err)
+		if found, err := production.leader().InspectStores(t.Context()); err != nil || found.Stores[0].SurplusEntries != surplus {
+			t.Fatalf("want a surplus of %d entries: %+v, %v", surplus, found, err)
 		}
 		var conflict *nodeapi.ChangeError
 		if _, err := production.leader().TakeStores(t.Context(), false); !errors.As(err, &conflict) ||

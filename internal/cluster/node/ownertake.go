@@ -22,16 +22,28 @@ func (n *Node) TakeStores(ctx context.Context, discardFormer bool) ([]nodeapi.St
 	return n.owners.status(), asConflict(err)
 }
 
-// InspectStores returns the owner of each store, and the entries that TakeStores would drop now. It
-// returns the same errors.
-func (n *Node) InspectStores(ctx context.Context) ([]nodeapi.StoreOwner, error) {
-	stores := n.owners.status()
-	if n.owners.archive == nil {
-		return stores, nil
+// maxForeignErasures limits the subjects that InspectStores lists.
+const maxForeignErasures = 10_000
+
+// InspectStores returns the owner of each store, and the entries and erasures that TakeStores would
+// drop now. It returns the same errors.
+func (n *Node) InspectStores(ctx context.Context) (out nodeapi.StoreInspection, _ error) {
+	if out.Stores = n.owners.status(); n.owners.archive != nil {
+		surplus, err := n.tier.FindSurplus(ctx, currentTree{ctx, n})
+		if err != nil {
+			return out, asConflict(err)
+		}
+		out.Stores[0].SurplusFrom, out.Stores[0].SurplusEntries = surplus.FirstSeq, surplus.Entries // the archive comes first
 	}
-	surplus, err := n.tier.FindSurplus(ctx, currentTree{ctx, n})
-	stores[0].SurplusFrom, stores[0].SurplusEntries = surplus.FirstSeq, surplus.Entries // the archive comes first
-	return stores, asConflict(err)
+	if n.owners.keys == nil {
+		return out, nil
+	}
+	_ = n.owners.keys.Check(ctx) // a follower may not know of the takeover yet
+	ids, err := n.subjects.FindForeignOrders(ctx, maxForeignErasures)
+	for _, id := range ids {
+		out.ForeignErasures = append(out.ForeignErasures, id.String())
+	}
+	return out, err
 }
 
 func asConflict(err error) error {

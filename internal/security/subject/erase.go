@@ -138,7 +138,7 @@ func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status,
 	}
 	limited, cancel = withHalfTime(ctx)
 	defer cancel()
-	if status, err = k.complete(limited, id); errors.As(err, new(*StoreError)) && isOutage(err) {
+	if status, err = k.complete(limited, id); errors.As(err, new(*StoreError)) && (isOutage(err) || errors.Is(err, objstore.ErrAccessDenied)) {
 		return status, &PendingError{Cause: err}
 	}
 	return status, err

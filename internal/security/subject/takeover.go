@@ -130,6 +130,20 @@ func (k *Keys) postponeIfKept(ctx context.Context, id erasure.SubjectID, ordered
 	return &PendingError{Until: kept.until}
 }
 
+// checkAdoption returns an error if a cluster that has lost the store would encrypt with a key of its
+// successor. The store does not keep such a key.
+func (k *Keys) checkAdoption(ctx context.Context, key erasure.KeyID) error {
+	until, notOwned := k.owner.KeptUntil(time.Time{})
+	if until.IsZero() || !k.owner.IsRejection(notOwned) {
+		return nil
+	}
+	o, err := k.store.head(ctx, keyObject(key))
+	if until, _ = k.owner.KeptUntil(o.Modified); err == nil && until.IsZero() {
+		return k.store.wrapError(notOwned)
+	}
+	return err
+}
+
 // isPostponed reports whether a pending erasure is known to have no work yet. It sends no request.
 func (k *Keys) isPostponed(id erasure.SubjectID) bool {
 	deadline, ok := k.postponed.Load(id)
@@ -176,6 +190,31 @@ func (k *Keys) checkOrder(ctx context.Context, id erasure.KeyID, isCurrent bool)
 		return &MissingKeyError{Key: id, IsDestroyed: true}
 	}
 	return err
+}
+
+// FindForeignOrders returns up to limit subjects whose orders this cluster would withdraw as the store's
+// owner. It lists the whole store if that keeps keys.
+func (k *Keys) FindForeignOrders(ctx context.Context, limit int) (ids []erasure.SubjectID, _ error) {
+	if until, _ := k.owner.KeptUntil(time.Time{}); until.IsZero() {
+		return nil, nil
+	}
+	if follows, err := k.followsOrders(ctx); follows || err != nil {
+		return nil, err
+	}
+	for v, err := range k.store.inventories(ctx, keysPrefix) {
+		if err != nil || len(ids) == limit {
+			return ids, err
+		}
+		if v.ordered() <= v.destroyed {
+			continue
+		}
+		if s, err := k.status(v.subject); err != nil {
+			return nil, err
+		} else if v.ordered() > s.Erased {
+			ids = append(ids, v.subject)
+		}
+	}
+	return ids, nil
 }
 
 // withdrawOrders deletes the orders in v that the ledger does not record, and reports whether there

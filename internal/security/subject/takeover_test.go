@@ -88,6 +88,20 @@ func (m member) expectSweep(want SweepResult) {
 	}
 }
 
+// The new owner may destroy its own keys at any time.
+func TestFormerOwnerUsesOnlyKeptKeys(t *testing.T) {
+	l, s := newMemLedger(), newSite()
+	newMember(t, l, s).write("alice", "1")
+	former := newMember(t, l.clone(), s)
+	m, owner := s.takeOver(t, l, "rehearsal")
+	m.write("bob", "2")
+	former.owner = &fakeOwner{site: s, takenAt: owner.takenAt, err: errNotOwner}
+	former.expect(former.write("alice", "3"), "3")
+	if _, _, err := former.tryWrite("bob", "4"); !errors.Is(err, errNotOwner) {
+		t.Errorf("a write with the new owner's key: %v", err)
+	}
+}
+
 func TestErasureKeepsOnlyOlderKeysUntilTheWaitEnds(t *testing.T) {
 	for name, end := range map[string]func(*fakeOwner){
 		"the wait ends":    func(o *fakeOwner) { o.takenAt = time.Time{} },

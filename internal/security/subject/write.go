@@ -167,6 +167,9 @@ func (k *Keys) readOrCreate(ctx context.Context, state *erasure.State, name stri
 	if i < 0 {
 		return k.createKey(ctx, erasure.KeyID{Subject: id, Generation: generation}, name)
 	}
+	if err := k.checkAdoption(ctx, v.keys[i]); err != nil {
+		return nil, err
+	}
 	if err := k.store.sync(ctx, keyObject(v.keys[i])); err != nil { // its creator may have crashed
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // decide applies the rules of docs/reference/format/owner.md to the result of Read. It returns the
@@ -133,6 +134,13 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 		return r, err
 	}
 	if role != Leading || !isExpired && !isSuccessor && !isVoid {
+		return r, k.waitingError()
+	}
+	if k.watch.hasFailed && !isSuccessor && !isVoid && r.lease() > 0 { // the lease starts again once the store accepts writes
+		if _, err := Write(ctx, k.opts.Store, r.withWrongTag(), r); !errors.Is(err, objstore.ErrChanged) && err != nil {
+			return r, err
+		}
+		k.watch.last = Record{}
 		return r, k.waitingError()
 	}
 	if isCopy && k.host.isAt(cmp.Or(k.watch.Place, r.Place)) { // a restart or a reboot

@@ -166,6 +166,8 @@ func (k *Keeper) Wait() time.Duration {
 	switch {
 	case IsWaiting(s.Err), s.Err == nil && s.Record.Cluster == "":
 		return wait(s.at, RetryPause)
+	case s.Err != nil && s.hasFailed && k.host.Role() == Leading:
+		return wait(s.at, MinPeriod)
 	case s.Err != nil:
 		return wait(s.at, k.opts.Period)
 	case k.host.Role() == Leading:
@@ -199,7 +201,7 @@ func (k *Keeper) renewUnread(ctx context.Context) (Record, bool) {
 		return was, false
 	}
 	if !k.hasTestedStore {
-		was.etag = `"0"`
+		was = was.withWrongTag()
 	}
 	now, err := k.write(ctx, was, was)
 	if isChanged := errors.Is(err, objstore.ErrChanged); !k.hasTestedStore && (err == nil || isChanged) {
@@ -327,6 +329,7 @@ func (k *Keeper) inTurn(ctx context.Context, check func(context.Context) (Record
 	r, err := check(limited)
 	s := State{Record: r, Err: err, at: k.host.Now(), confirmedAt: began, wroteAt: k.wroteAt}
 	if s.hasFailed = IsStoreFailure(err); s.hasFailed {
+		k.watch.hasFailed = true
 		if s.Record, s.confirmedAt = was.Record, was.confirmedAt; k.isConfirmed(was) {
 			s.Err = nil
 		}

@@ -364,6 +364,24 @@ func TestFailedRenewals(t *testing.T) {
 	}
 }
 
+// The owner cannot renew its lease while the store refuses writes.
+func TestOutageEndsNoLease(t *testing.T) {
+	w := newWorld(t)
+	owner, store := w.start(production), &faultyStore{Store: w.store}
+	owner.opts.Store = store
+	w.run(owner)
+	rehearsal := w.start(member{cluster: "b"})
+	rehearsal.opts.Store, store.refusesWrites = store, true
+	w.run(owner, rehearsal)
+	store.refusesWrites = false
+	if got := w.verdict(rehearsal); got != "waits" {
+		t.Errorf("immediately after the outage, the rehearsal %s", got)
+	}
+	if w.run(rehearsal); w.verdict(rehearsal) != "writes" {
+		t.Errorf("a lease after the outage, without an owner, it %s", w.verdict(rehearsal))
+	}
+}
+
 func TestIdleRequests(t *testing.T) {
 	w := newWorld(t)
 	store, leader := &faultyStore{Store: w.store}, w.start(production)

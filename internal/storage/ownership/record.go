@@ -129,6 +129,12 @@ func Write(ctx context.Context, s objstore.Store, was, next Record) (Record, err
 	return next, nil
 }
 
+// withWrongTag returns a record that Write cannot replace, unless the store ignores conditions.
+func (r Record) withWrongTag() Record {
+	r.etag = `"0"`
+	return r
+}
+
 func (r *Record) lease() time.Duration {
 	return time.Duration(min(max(r.LeaseMillis, 0), maxLease.Milliseconds())) * time.Millisecond
 }

@@ -39,6 +39,8 @@ type ownerWatch struct {
 	// last is the last observed record of another owner, which was first seen at lastAt.
 	last   Record
 	lastAt time.Time
+	// hasFailed indicates that the store has failed since, so the owner may have been unable to renew it.
+	hasFailed bool
 }
 
 func newOwnerWatch(host *Host, opts Options) ownerWatch {
@@ -71,7 +73,7 @@ func (w *ownerWatch) mayBeReader() bool { return w.IsReader || w.loadErr != nil 
 func (w *ownerWatch) observe(r *Record) (isExpired bool) {
 	if isSame := r.Session == w.last.Session && r.Cluster == w.last.Cluster; !isSame || r.Version != w.last.Version {
 		w.IsReader = w.IsReader || isSame && !r.Stopped
-		w.last, w.lastAt = *r, w.host.Now()
+		w.last, w.lastAt, w.hasFailed = *r, w.host.Now(), false
 	}
 	if w.IsReader {
 		w.save()

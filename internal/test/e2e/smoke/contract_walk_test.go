@@ -240,7 +240,7 @@ func (c *contract) walkSubjects() string {
 	c.send(410, "GET /v1/kv/p/1")
 	c.send(200, `POST /v1/subjects/erased {"subjects":["ann","ben"]}`)
 	c.send(200, "GET /v1/watch?from=0&erasures=1&prefix=none/")
-	c.send(409, "PUT /v1/kv/p/1 again")
+	c.send(409, "PUT /v1/kv/p/1 again", "X-Scribe-Inherit-Subject", "1")
 	for _, header := range []string{"X-Scribe-Inherit-Subject", "X-Scribe-No-Subject"} {
 		c.send(201, "PUT /v1/kv/p/2 v", header, "1")
 		c.send(201, "PUT /p2 v", header, "1")

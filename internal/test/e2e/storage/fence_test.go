@@ -182,6 +182,7 @@ func TestErasureNeedsTheKeyStore(t *testing.T) {
 	wantOutput(restored, 0, "the keys will be destroyed at", "erase", "ann", "--yes")
 	production = e2e.Start(t, settings)
 	wantOutput(production, 0, "Ann", "get", "users/7")
+	wantOutput(production, 1, "withdraws 1 erasure", "store", "take")
 	production.Stop()
 
 	restored.CLI(0, "store", "take", "--discard-former", "--yes")

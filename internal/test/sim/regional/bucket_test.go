@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -24,11 +25,12 @@ import (
 
 // A bucket is an object store or a key store. A partition does not affect it.
 type bucket struct {
-	w        *world
-	name     string
-	mem      *objstore.Mem
-	readOnly bool              // it is a backup that a restored node reads
-	lastSeq  map[uint64]uint64 // of the newest uploaded segment, by its first seq
+	w         *world
+	name      string
+	mem       *objstore.Mem
+	readOnly  bool              // it is a backup that a restored node reads
+	byStaging sync.Map          // the names of the objects that the second environment has put
+	lastSeq   map[uint64]uint64 // of the newest uploaded segment, by its first seq
 }
 
 func newBucket(w *world) *bucket {
@@ -109,7 +111,9 @@ func (u *uplink) Put(ctx context.Context, key string, body objstore.Body, o objs
 	if err := u.reach("put", key); err != nil {
 		return objstore.Object{}, err
 	}
-	u.checkWriter(key)
+	if u.checkWriter(key); u.p.isStaging {
+		u.b.byStaging.Store(key, true)
+	}
 	if name, err := objstore.ParseSegmentName(key); err == nil {
 		u.countUpload(name.FirstSeq, name.LastSeq)
 	}
@@ -144,8 +148,9 @@ func (u *uplink) Delete(ctx context.Context, key string) error {
 	}
 	u.checkWriter(key)
 	defer u.watchLatest(key)()
+	_, isStagings := u.b.byStaging.Load(key)
 	switch w := u.b.w; {
-	case u.b == w.supervisor.keys && u.p.isStaging && !isScratch(key):
+	case u.b == w.supervisor.keys && u.p.isStaging && !isStagings:
 		w.failf("%v deletes %s from production's key store", u.p, key)
 	case strings.HasPrefix(key, objstore.SegmentPrefix) && u.p.isStaging:
 		w.supervisor.counts.add(stagingSwept)
