@@ -22,8 +22,8 @@ func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, e
 		return k.write(ctx, r, k.held)
 	case readErr != nil:
 		return r, &Error{Message: readErr.Error()}
-	case !k.isUsable(r.Kind):
-		return r, k.otherUseError(&r)
+	case k.checkUse(&r) != nil:
+		return r, k.checkUse(&r)
 	case r.Ledger != k.host.LedgerID:
 		if _, err := k.opts.Admit(ctx); k.opts.Kind == Archive && err != nil && !errors.Is(err, ErrUnprepared) {
 			return r, err // it offers a restore, since another ledger's archive cannot be taken
@@ -42,13 +42,12 @@ func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, e
 	return k.contest(ctx, r, role)
 }
 
-// isUsable reports whether a store with the given use can serve this Keeper. A restored ledger can
-// continue in its backup, after Take.
-func (k *Keeper) isUsable(kind Kind) bool {
-	return kind == k.opts.Kind || kind == Backup && k.opts.Kind == Archive
-}
-
-func (k *Keeper) otherUseError(r *Record) error {
+// checkUse returns an error if the store has another use. A restored ledger can continue in its backup,
+// after Take.
+func (k *Keeper) checkUse(r *Record) error {
+	if r.Kind == k.opts.Kind || r.Kind == Backup && k.opts.Kind == Archive {
+		return nil
+	}
 	return &Error{Message: fmt.Sprintf("%s is the %s of cluster %.64s; configure another location for the %s",
 		k.StoreName(), r.Kind.Noun(), r.Cluster, k.opts.Kind.Noun())}
 }
@@ -101,8 +100,12 @@ func (k *Keeper) create(ctx context.Context, none Record, role Role) (Record, er
 // contest handles a record of this ledger with an unknown session. Its writer is another cluster, a
 // copy of this one, or this one before all its members stopped.
 func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, error) {
+	if k.watch.loadErr != nil { // the file may make this member a reader
+		return r, &Error{Message: fmt.Sprintf("this node only reads the %s %s until it can read the file %s in its data directory: %v",
+			k.opts.Kind.Noun(), k.StoreName(), k.watch.file, k.watch.loadErr)}
+	}
 	isCopy := r.Cluster == k.host.ClusterID
-	if isCopy && role == Following && !k.watch.mayBeReader() {
+	if isCopy && role == Following && !k.watch.IsReader {
 		// A member that has just started or joined may not have received its cluster's session yet.
 		if k.contestedAt.IsZero() {
 			k.contestedAt = k.host.Now()
@@ -123,8 +126,8 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	case !isCopy && r.Previous == k.host.ClusterID:
 		return r, k.rejectedError(&r, "which took it over from this cluster")
 	case isSuccessor:
-	case k.watch.mayBeReader() && !(hasReplaced && isExpired):
-		return r, k.readerError(&r)
+	case k.watch.IsReader && !(hasReplaced && isExpired):
+		return r, k.rejectedError(&r, "which has been running beside this one")
 	case isCopy:
 		if err := k.checkPosition(&r); err != nil {
 			return r, err
@@ -144,12 +147,11 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 		return r, k.waitingError()
 	}
 	if isCopy && k.host.isAt(cmp.Or(k.watch.Place, r.Place)) { // a restart or a reboot
-		next := r
+		next := r // r must not get the session unless the write succeeds
 		next.Session = k.host.Session
 		return k.write(ctx, r, next)
 	}
-	next := k.takenFrom(&r, !isSuccessor || !ranBeside)
-	now, err := k.write(ctx, r, next)
+	now, err := k.write(ctx, r, k.takenFrom(&r, !isSuccessor || !ranBeside))
 	if err == nil {
 		k.host.Logger.Warn("took over a store", "kind", k.opts.Kind, "store", k.StoreName(), "previous", r.Cluster,
 			"keeps_former_objects", now.KeepsFormer)

@@ -58,26 +58,14 @@ func Await(ctx context.Context, check func(context.Context) error) error {
 	}
 }
 
-// describeOwner starts a message about a store that r does not give to this member.
-func (k *Keeper) describeOwner(r *Record) string {
-	store := fmt.Sprintf("the %s %s", k.opts.Kind.Noun(), k.opts.Store.Name())
-	if r.Cluster == k.host.ClusterID {
-		return fmt.Sprintf("%s belongs to another copy of this cluster (node %d at %.200q)", store, r.Node, r.Place)
-	}
-	return fmt.Sprintf("%s belongs to cluster %.64s", store, r.Cluster)
-}
-
+// rejectedError explains why the record r does not give the store to this member.
 func (k *Keeper) rejectedError(r *Record, why string) error {
-	return &Error{Message: fmt.Sprintf("%s, %s, so this cluster only reads it; %s", k.describeOwner(r), why, TakeAdvice)}
-}
-
-// readerError explains why the mark does not let this member succeed the owner in r.
-func (k *Keeper) readerError(r *Record) error {
-	if k.watch.loadErr == nil {
-		return k.rejectedError(r, "which has been running beside this one")
+	owner := fmt.Sprintf("cluster %.64s", r.Cluster)
+	if r.Cluster == k.host.ClusterID {
+		owner = fmt.Sprintf("another copy of this cluster (node %d at %.200q)", r.Node, r.Place)
 	}
-	return &Error{Message: fmt.Sprintf("this node only reads the %s %s until it can read the file %s in its data directory: %v",
-		k.opts.Kind.Noun(), k.opts.Store.Name(), k.watch.file, k.watch.loadErr)}
+	return &Error{Message: fmt.Sprintf("the %s %s belongs to %s, %s, so this cluster only reads it; %s",
+		k.opts.Kind.Noun(), k.StoreName(), owner, why, TakeAdvice)}
 }
 
 func (k *Keeper) waitingError() error {

@@ -104,14 +104,15 @@ type Keeper struct {
 	state       atomic.Pointer[State] // never nil
 	heldSession atomic.Uint64         // of held
 
-	turn                          chan struct{} // holds a token during a check, which guards the fields below
-	held                          Record        // the newest record that gave the store to this cluster
-	wroteAt                       time.Time     // when this member began its last write of the record
-	watch                         ownerWatch
-	waitingSince                  time.Time // zero unless the last check ended in a wait
-	contestedAt                   time.Time // when this member first followed a leader without knowing the session
-	hasTestedStore, isConditional bool      // see renewUnread
-	isRetained                    bool      // the record's old versions cannot be deleted
+	turn         chan struct{} // holds a token during a check, which guards the fields below
+	held         Record        // the newest record that gave the store to this cluster
+	wroteAt      time.Time     // when this member began its last write of the record
+	watch        ownerWatch
+	waitingSince time.Time // zero unless the last check ended in a wait
+	contestedAt  time.Time // when this member first followed a leader without knowing the session
+	isTested     bool      // see renewUnread
+	ignoresTags  bool      // the store has failed that test
+	isRetained   bool      // the record's old versions cannot be deleted
 }
 
 // State is the result of a check.
@@ -181,12 +182,7 @@ func (k *Keeper) Step(ctx context.Context) (worked bool) {
 	if k.Wait() > 0 {
 		return false
 	}
-	_ = k.inTurn(ctx, func(ctx context.Context) (Record, error) { // State has the result
-		if r, ok := k.renewUnread(ctx); ok {
-			return r, nil
-		}
-		return k.readAndAct(ctx, k.decide)
-	})
+	_ = k.update(ctx, k.decide, true) // State has the result
 	return true
 }
 
@@ -197,29 +193,26 @@ func (k *Keeper) renewUnread(ctx context.Context) (Record, bool) {
 	s := k.State()
 	was := s.Record
 	// The end of a former owner's retention is judged by the time of a record that was read.
-	if !k.isRenewalDue(s) || !k.isConfirmed(s) || was.etag == "" || was.KeepsFormer || k.hasTestedStore && !k.isConditional {
+	if !k.isRenewalDue(s) || !k.isConfirmed(s) || was.etag == "" || was.KeepsFormer || k.ignoresTags {
 		return was, false
 	}
-	if !k.hasTestedStore {
+	if !k.isTested {
 		was = was.withWrongTag()
 	}
 	now, err := k.write(ctx, was, was)
-	if isChanged := errors.Is(err, objstore.ErrChanged); !k.hasTestedStore && (err == nil || isChanged) {
-		k.hasTestedStore, k.isConditional = true, isChanged
+	if !k.isTested && (err == nil || errors.Is(err, objstore.ErrChanged)) {
+		k.isTested, k.ignoresTags = true, err == nil
 	}
 	return now, err == nil
 }
 
 // Check reads the record, and acquires or renews it if that is due. It returns nil if this member
 // may change the store. Otherwise it returns an *Error, an error of Options.Admit or of Read.
-func (k *Keeper) Check(ctx context.Context) error {
-	return k.update(ctx, k.decide)
-}
+func (k *Keeper) Check(ctx context.Context) error { return k.update(ctx, k.decide, false) }
 
 // CheckRecent is like Check, but uses the result of an earlier check while that is current.
 func (k *Keeper) CheckRecent(ctx context.Context) error {
-	s := k.State()
-	if k.isConfirmed(s) || s.Err != nil && k.host.Now().Sub(s.at) < RetryPause {
+	if s := k.State(); k.isConfirmed(s) || s.Err != nil && k.host.Now().Sub(s.at) < RetryPause {
 		return s.Err
 	}
 	return k.Check(ctx)
@@ -261,8 +254,8 @@ func (k *Keeper) HeldSession() Session { return Session(k.heldSession.Load()) }
 // former owners are no longer kept. It does not take a store that has another use.
 func (k *Keeper) Take(ctx context.Context, discardFormer bool) error {
 	return k.update(ctx, func(ctx context.Context, r Record, readErr error) (Record, error) {
-		if readErr == nil && !k.isUsable(r.Kind) {
-			return r, k.otherUseError(&r)
+		if err := k.checkUse(&r); readErr == nil && err != nil {
+			return r, err
 		}
 		next := r
 		if !k.isOwn(&r) {
@@ -272,7 +265,7 @@ func (k *Keeper) Take(ctx context.Context, discardFormer bool) error {
 			next.KeepsFormer, next.Since = false, time.Time{}
 		}
 		return k.write(ctx, r, next)
-	})
+	}, false)
 }
 
 // Release records this member's root when it stops, so that no copy with fewer entries continues the
@@ -307,13 +300,9 @@ func (k *Keeper) Release(ctx context.Context, isLast bool) error {
 // returns the record that the store then holds.
 type action = func(ctx context.Context, r Record, readErr error) (Record, error)
 
-// update calls readAndAct in this Keeper's turn.
-func (k *Keeper) update(ctx context.Context, act action) error {
-	return k.inTurn(ctx, func(ctx context.Context) (Record, error) { return k.readAndAct(ctx, act) })
-}
-
-// inTurn runs a check while no other one runs, and publishes its result.
-func (k *Keeper) inTurn(ctx context.Context, check func(context.Context) (Record, error)) error {
+// update runs act while no other check runs, and publishes the result. If mayRenewUnread is set, a
+// successful renewUnread replaces act.
+func (k *Keeper) update(ctx context.Context, act action, mayRenewUnread bool) (err error) {
 	select {
 	case k.turn <- struct{}{}:
 		defer func() { <-k.turn }()
@@ -326,7 +315,13 @@ func (k *Keeper) inTurn(ctx context.Context, check func(context.Context) (Record
 		k.watch.load()
 	}
 	was, began := k.State(), k.host.Now()
-	r, err := check(limited)
+	r, isRenewed := Record{}, false
+	if mayRenewUnread {
+		r, isRenewed = k.renewUnread(limited)
+	}
+	if !isRenewed {
+		r, err = k.readAndAct(limited, act)
+	}
 	s := State{Record: r, Err: err, at: k.host.Now(), confirmedAt: began, wroteAt: k.wroteAt}
 	if s.hasFailed = IsStoreFailure(err); s.hasFailed {
 		k.watch.hasFailed = true

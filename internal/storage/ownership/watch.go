@@ -33,7 +33,7 @@ type ownerWatch struct {
 	file string
 	mark
 	saved   mark  // the content of the file
-	loadErr error // why the file could not be read, unless something has superseded its content since
+	loadErr error // why the file could not be read, unless hold has superseded its content since
 
 	readAt time.Time // when the current read of the record began
 	// last is the last observed record of another owner, which was first seen at lastAt.
@@ -65,9 +65,6 @@ func (w *ownerWatch) load() {
 	}
 }
 
-// mayBeReader reports whether the mark makes this member a reader, or is unread and so may do so.
-func (w *ownerWatch) mayBeReader() bool { return w.IsReader || w.loadErr != nil }
-
 // observe notes another owner's record that has just been read, and reports whether it has been
 // unchanged for its lease.
 func (w *ownerWatch) observe(r *Record) (isExpired bool) {
@@ -83,13 +80,13 @@ func (w *ownerWatch) observe(r *Record) (isExpired bool) {
 
 // hold notes that a session of this cluster holds the store.
 func (w *ownerWatch) hold(session Session) {
-	w.last, w.mark = Record{}, mark{Store: w.Store, Session: session, Place: w.host.Place}
+	w.last, w.loadErr, w.mark = Record{}, nil, mark{Store: w.Store, Session: session, Place: w.host.Place}
 	w.save()
 }
 
 // save writes the mark if it has changed. After a failure, the next call tries again.
 func (w *ownerWatch) save() {
-	if w.loadErr = nil; w.mark == w.saved {
+	if w.mark == w.saved {
 		return
 	}
 	b, err := json.MarshalIndent(w.mark, "", "  ")

@@ -34,7 +34,7 @@ func TestUpgradeAndBack(t *testing.T) {
 	first := c.Nodes[0]
 	first.AwaitSigned()
 	level := first.Status().Level
-	awaitOutput(first, "run an older version", "upgrade")
+	awaitOutput(first, fmt.Sprint("feature level ", level), "upgrade")
 
 	f := c.StartTraffic("upgrade", writers, 300, c.Nodes...)
 	f.Mu.Lock()
