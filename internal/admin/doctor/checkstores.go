@@ -13,23 +13,22 @@ import (
 // ledger lacks, the steps leave that archive as it is.
 func (d *diagnosis) reportOwner(u Urgency, h runbook.Heading, n *Node, message string) bool {
 	kind := map[runbook.Heading]string{runbook.StoreAway: "archive", runbook.KeyStore: "keys"}[h]
-	if n.Status == nil || !slices.ContainsFunc(n.Status.Stores, func(s client.StoreOwner) bool { return s.Kind == kind && s.IsReader }) {
+	if d.best == nil {
+		return false
+	}
+	stores := d.best.Status.Stores // the other members may not have seen the leader's takeover yet
+	if !slices.ContainsFunc(stores, func(s client.StoreOwner) bool { return s.Kind == kind && s.IsReader }) {
 		return false
 	}
 	evidence := n.name() + ": " + message
-	for _, other := range d.nodes {
-		if other.Status == nil {
-			continue
-		}
-		if at := slices.IndexFunc(other.Status.Stores, func(s client.StoreOwner) bool { return s.SurplusEntries > 0 }); at >= 0 {
-			d.addFinding(u, runbook.OtherOwner, "the archive has entries that this ledger lacks", evidence, keepSurplus(other.Status.Stores[at])...)
-			return true
-		}
+	if at := slices.IndexFunc(stores, func(s client.StoreOwner) bool { return s.SurplusEntries > 0 }); at >= 0 {
+		d.addFinding(u, runbook.OtherOwner, "the archive has entries that this ledger lacks", evidence, keepSurplus(stores[at])...)
+		return true
 	}
 	d.addFinding(u, runbook.OtherOwner, "another cluster owns a store, so this one only reads it", evidence,
 		Step{"Only if this cluster should be the owner, and is no rehearsal: take the stores. That drops no entry, " +
 			"but withdraws the other cluster's pending erasures; the command lists them, and you must repeat the real ones",
-			"scribe store take --endpoint " + shellQuote(n.URL)})
+			"scribe store take --endpoint " + shellQuote(d.best.URL)})
 	return true
 }
 

@@ -21,7 +21,7 @@ func TestAdviceForStores(t *testing.T) {
 		"newer archive": {client.StoreOwner{IsReader: true, SurplusEntries: 700, SurplusFrom: 12}, true, "--restore-from s3://archive", "store take"},
 	} {
 		c.archive.Kind, c.archive.Store = "archive", "s3://archive"
-		n := Node{URL: "http://a:1", Status: &client.Status{Stores: []client.StoreOwner{c.archive, {Kind: "keys", IsReader: c.isKeyReader}}}}
+		n := Node{URL: "http://a:1", Status: &client.Status{ClusterID: "c", Stores: []client.StoreOwner{c.archive, {Kind: "keys", IsReader: c.isKeyReader}}}}
 		if err := json.Unmarshal([]byte(health), &n.Health); err != nil {
 			t.Fatal(err)
 		}

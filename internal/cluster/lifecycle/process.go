@@ -101,6 +101,10 @@ func (p *Process) Start(opts node.Options) error {
 	if err := p.open(true); err != nil {
 		return err
 	}
+	if o.Tier != nil { // the store is checked; a later open may find a compacted segment swept
+		checked := *o.Tier
+		checked.Moved, o.Tier = false, &checked
+	}
 	if err := p.store.remember(); err != nil {
 		p.opts.Logger.Warn("cannot record the object store's location; later starts must configure it", "error", err)
 	}

@@ -21,15 +21,17 @@ import (
 // runtime preempts a step, so a seed with subjects may need several attempts to reproduce.
 type subjectLoad struct {
 	*operator
-	secrets  []secret
+	secrets []secret
+	// ordered has the subjects that the second environment may have erased as the key store's owner.
+	ordered  map[string]bool
 	inFlight int
 	stopped  bool
 }
 
 // A secret is an acknowledged value of a subject that production never erases. The value is its key.
 type secret struct {
-	key     string
-	cluster string // a failover or a restore may lose the values of a former cluster
+	key, subject string
+	cluster      string // a failover or a restore may lose the values of a former cluster
 }
 
 const (
@@ -50,7 +52,7 @@ func (s *supervisor) keyStoreOf(p *process) *subject.Store {
 }
 
 func startSubjects(o *operator) *subjectLoad {
-	l := &subjectLoad{operator: o}
+	l := &subjectLoad{operator: o, ordered: map[string]bool{}}
 	l.repeat(func() *process { return pick(l.rand, l.running(func(p *process) bool { return !p.isCopy })) })
 	l.repeat(func() *process { return pick(l.rand, l.staging.machines) })
 	return l
@@ -79,13 +81,14 @@ func (l *subjectLoad) write(p *process, name string, done func(error)) {
 		return err
 	}, func(err error) {
 		if err == nil && !p.isStaging && name != erasedSubject {
-			l.secrets = append(l.secrets, secret{key, cluster})
+			l.secrets = append(l.secrets, secret{key, name, cluster})
 		}
 		done(err)
 	})
 }
 
 func (l *subjectLoad) erase(p *process, name string, done func(error)) {
+	wasAbsent := l.staging.wasAbsent.Load()
 	l.call(p, func(ctx context.Context, n *node.Node) error {
 		id, _, err := n.Subjects().Identify(ctx, name)
 		if err == nil {
@@ -93,6 +96,9 @@ func (l *subjectLoad) erase(p *process, name string, done func(error)) {
 		}
 		return err
 	}, func(err error) {
+		if p.isStaging && (wasAbsent || l.staging.wasAbsent.Load()) {
+			l.ordered[name] = true
+		}
 		switch l.logf("%v erases %s: %v", p, name, err); {
 		case p.isStaging && errors.As(err, new(*subject.StoreError)):
 			l.count(stagingErasure)
@@ -152,6 +158,10 @@ func (l *subjectLoad) check() {
 			envelope, _ := erasure.ParseEnvelope(e.ContentType) // otherwise it has no key
 			reader := p.Subjects().NewReader(true)
 			plain, err = reader.Decrypt(l.ctx, e.Key, &envelope, e.Value)
+		}
+		// A restore or a failover obeys the erasures of the key store's last owner, whichever that was.
+		if missing, ok := errors.AsType[*subject.MissingKeyError](err); ok && missing.IsDestroyed && l.ordered[s.subject] && p.ClusterID() != p.LedgerID() {
+			continue
 		}
 		if err != nil || string(plain.Value) != s.key {
 			l.must(fmt.Errorf("%v reads %q from %s: %v", p, plain.Value, s.key, err))
