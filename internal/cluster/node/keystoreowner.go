@@ -37,6 +37,8 @@ type keyStoreOwner struct {
 
 func (o keyStoreOwner) Check(ctx context.Context) error { return ownership.Await(ctx, o.keeper.Check) }
 
+func (o keyStoreOwner) Refresh(ctx context.Context) { _ = o.keeper.CheckRecent(ctx) } // KeptUntil has the result
+
 func (o keyStoreOwner) IsRejection(err error) bool {
 	rejected, ok := errors.AsType[*ownership.Error](err)
 	return ok && !rejected.IsWaiting

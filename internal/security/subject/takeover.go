@@ -19,6 +19,8 @@ import (
 type Owner interface {
 	// Check returns an error unless the store shows now that this cluster owns it.
 	Check(ctx context.Context) error
+	// Refresh checks the ownership once, unless the last check is recent.
+	Refresh(ctx context.Context)
 	// IsRejection reports whether an error of Options.CheckWrite shows that this cluster only reads.
 	IsRejection(err error) bool
 	// KeptUntil returns the time until which the store keeps an object that was written at the given
@@ -37,6 +39,7 @@ type Owner interface {
 type soleOwner struct{ *store }
 
 func (o soleOwner) Check(ctx context.Context) error         { return o.checkDestroy(ctx) }
+func (soleOwner) Refresh(context.Context)                   {}
 func (soleOwner) IsRejection(error) bool                    { return true }
 func (soleOwner) KeptUntil(time.Time) (time.Time, error)    { return time.Time{}, nil }
 func (soleOwner) Deadline(erasure.KeyID) (time.Time, error) { return time.Time{}, nil }
@@ -130,18 +133,18 @@ func (k *Keys) postponeIfKept(ctx context.Context, id erasure.SubjectID, ordered
 	return &PendingError{Until: kept.until}
 }
 
-// checkAdoption returns an error if a cluster that has lost the store would encrypt with a key of its
-// successor. The store does not keep such a key.
+// checkAdoption returns an error if a cluster that may have lost the store would encrypt with a key of
+// its successor. The store does not keep such a key.
 func (k *Keys) checkAdoption(ctx context.Context, key erasure.KeyID) error {
-	until, notOwned := k.owner.KeptUntil(time.Time{})
-	if until.IsZero() || !k.owner.IsRejection(notOwned) {
+	k.owner.Refresh(ctx)
+	if until, notOwned := k.owner.KeptUntil(time.Time{}); until.IsZero() || notOwned == nil {
 		return nil
 	}
 	o, err := k.store.head(ctx, keyObject(key))
-	if until, _ = k.owner.KeptUntil(o.Modified); err == nil && until.IsZero() {
-		return k.store.wrapError(notOwned)
+	if until, _ := k.owner.KeptUntil(o.Modified); err != nil || !until.IsZero() {
+		return err
 	}
-	return err
+	return k.store.permitWrite(ctx)
 }
 
 // isPostponed reports whether a pending erasure is known to have no work yet. It sends no request.

@@ -42,6 +42,7 @@ type fakeOwner struct {
 }
 
 func (o *fakeOwner) Check(context.Context) error               { return o.err }
+func (o *fakeOwner) Refresh(context.Context)                   {}
 func (o *fakeOwner) IsRejection(err error) bool                { return errors.Is(err, errNotOwner) }
 func (o *fakeOwner) Deadline(erasure.KeyID) (time.Time, error) { return o.erasedAt.Add(week), nil }
 func (o *fakeOwner) Now() time.Time                            { return o.now }
@@ -96,6 +97,7 @@ func TestFormerOwnerUsesOnlyKeptKeys(t *testing.T) {
 	m, owner := s.takeOver(t, l, "rehearsal")
 	m.write("bob", "2")
 	former.owner = &fakeOwner{site: s, takenAt: owner.takenAt, err: errNotOwner}
+	former.store.checkWrite = former.owner.Check
 	former.expect(former.write("alice", "3"), "3")
 	if _, _, err := former.tryWrite("bob", "4"); !errors.Is(err, errNotOwner) {
 		t.Errorf("a write with the new owner's key: %v", err)
@@ -175,13 +177,13 @@ func TestLedgerOlderThanItsFirstSubjectRecordsErasures(t *testing.T) {
 func TestFormerOwnerWithdrawsTheOrdersOfARehearsal(t *testing.T) {
 	for _, successor := range []string{"", "restored-last-year"} {
 		l, s := newMemLedger(), newSite()
-		production, owner := s.takeOver(t, l, successor)
+		production, _ := s.takeOver(t, l, successor)
 		v := production.write("alice", "1")
 		production.expectSweep(SweepResult{Live: 1})
 		rehearsal, _ := s.takeOver(t, l.clone(), "rehearsal")
 		rehearsal.eraseLater(v)
 
-		production, owner = s.takeOver(t, l, successor)
+		production, owner := s.takeOver(t, l, successor)
 		owner.err = errNotOwner
 		production.expectSweep(SweepResult{Live: 1})
 		production.expect(v, "1")

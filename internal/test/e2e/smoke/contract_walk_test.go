@@ -14,8 +14,12 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/witness"
 )
 
@@ -32,9 +36,9 @@ const (
 func TestContract(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			master := e2e.NewMasterKeyFile(t)
+			master, keyStore := e2e.NewMasterKeyFile(t), t.TempDir()
 			members := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: nodes, Env: append(e2e.SmallFiles(), "SCRIBE_TIER_DIR="+t.TempDir(),
-				master.Env(), "SCRIBE_ERASURE_DIR="+t.TempDir())})
+				master.Env(), "SCRIBE_ERASURE_DIR="+keyStore)})
 			at := members.Leader()
 			if nodes > 1 {
 				at = members.Except(at)[0]
@@ -52,6 +56,7 @@ func TestContract(t *testing.T) {
 				master.AddKey(p.Process)
 			}
 			c.walkKeyStore(erasedID)
+			c.walkPendingErasure(keyStore)
 			c.walkOperations(at.ID)
 			c.walkRotation(members.Nodes)
 			c.walkFailback()
@@ -259,6 +264,26 @@ func (c *contract) walkKeyStore(erasedID string) {
 	c.send(200, "POST /v1/admin/keystore/loss?dry_run=1&whole_store=1")
 	c.send(200, "POST /v1/admin/keystore/rotate")
 	c.send(200, `POST /v1/admin/subjects/replay {"subject_id":"`+erasedID+`","erased_through":1,"hold":false}`)
+}
+
+// walkPendingErasure erases a subject while the key store keeps its keys, as it does after a takeover.
+func (c *contract) walkPendingErasure(keyStore string) {
+	c.send(201, "PUT /v1/erasable/p/3 v", "X-Scribe-Subject", "cyd")
+	id := c.send(200, "GET /v1/kv/p/3").Header.Get("X-Scribe-Subject-Id")
+	store, err := objstore.NewDir(vfs.NewOS(), keyStore, objstore.DirOptions{})
+	testkit.NoError(c.t, err)
+	e2e.Eventually(c.t, func() string { // the leader renews the record meanwhile
+		r, err := ownership.Read(c.t.Context(), store)
+		if r.KeepsFormer = true; err == nil {
+			_, err = ownership.Write(c.t.Context(), store, r, r)
+		}
+		if err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	c.send(202, `POST /v1/admin/subjects/erase {"subject":"cyd"}`)
+	c.send(202, `POST /v1/admin/subjects/replay {"subject_id":"`+id+`","erased_through":1,"hold":false}`)
 }
 
 func (c *contract) walkOperations(self uint64) {
