@@ -192,8 +192,9 @@ func (k *Keeper) Step(ctx context.Context) (worked bool) {
 func (k *Keeper) renewUnread(ctx context.Context) (Record, bool) {
 	s := k.State()
 	was := s.Record
-	// The end of a former owner's retention is judged by the time of a record that was read.
-	if !k.isRenewalDue(s) || !k.isConfirmed(s) || was.etag == "" || was.KeepsFormer || k.ignoresTags {
+	// The start and the end of a former owner's retention are the times of records that were read.
+	mustRead := was.KeepsFormer && (was.Since.IsZero() || !k.host.Now().Before(was.Since.Add(FormerRetention-time.Hour)))
+	if !k.isRenewalDue(s) || !k.isConfirmed(s) || was.etag == "" || mustRead || k.ignoresTags {
 		return was, false
 	}
 	if !k.isTested {

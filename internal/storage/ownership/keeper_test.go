@@ -383,20 +383,26 @@ func TestOutageEndsNoLease(t *testing.T) {
 }
 
 func TestIdleRequests(t *testing.T) {
-	w := newWorld(t)
-	store, leader := &faultyStore{Store: w.store}, w.start(production)
-	members := []*member{leader, w.startFollower(leader, "second"), w.startFollower(leader, "third")}
-	for _, m := range members {
-		m.opts.Store, m.opts.Period = store, MaxPeriod
-	}
-	w.run(members...)
-	store.requests = 0
-	for end := w.now.Add(time.Hour); w.now.Before(end); {
-		w.run(members...)
-	}
-	// A renewal every 6 seconds, and a read by each follower every minute.
-	if store.requests > 600+2*60 || leader.lease() > 20*time.Second {
-		t.Errorf("%d requests in an hour, with a lease of %v", store.requests, leader.lease())
+	for _, isTakenOver := range []bool{false, true} {
+		w := newWorld(t)
+		if isTakenOver {
+			w.run(w.start(member{cluster: "former"}))
+		}
+		store, leader := &faultyStore{Store: w.store}, w.start(production)
+		members := []*member{leader, w.startFollower(leader, "second"), w.startFollower(leader, "third")}
+		for _, m := range members {
+			m.opts.Store, m.opts.Period = store, MaxPeriod
+		}
+		for range 2 { // the first hour includes the start
+			store.requests = 0
+			for end := w.now.Add(time.Hour); w.now.Before(end); {
+				w.run(members...)
+			}
+		}
+		// A renewal every 6 seconds, and a read by each follower every minute.
+		if store.requests > 600+2*60 || leader.lease() > 20*time.Second || leader.State().Record.KeepsFormer != isTakenOver {
+			t.Errorf("taken over %t: %d requests in an hour, with a lease of %v", isTakenOver, store.requests, leader.lease())
+		}
 	}
 }
 
