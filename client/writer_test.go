@@ -110,6 +110,7 @@ func TestWriterOutcomeStaysUnknown(t *testing.T) {
 func TestWriterContinuesAfterRejections(t *testing.T) {
 	f, c := newFake(t)
 	w, ctx := c.NewWriter(nil), t.Context()
+	w.FlushInterval = -1 // the test reads the buffer
 	if err := w.Write(ctx, BatchOp{Op: OpPut, Key: "a", Value: make([]byte, MaxWriterValueBytes+1)}); err == nil {
 		t.Error("a value that no stream takes is added")
 	}
