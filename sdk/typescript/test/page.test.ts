@@ -357,7 +357,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
   });
 
   test("shows the reason for a rejection, and nothing of the file", async () => {
-    await open(evidence.json.replace("1200", "1300"));
+    await open(evidence.json.replace(/(cents\W+)1200/, "$11300"));
     expect(await page.innerText("#verdict")).toMatch(/Rejected[^]*value of entry 1 differs/);
     expect(await page.locator("table, dl").count()).toBe(0);
     await page.evaluate(axe.source);
