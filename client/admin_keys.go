@@ -35,6 +35,8 @@ type AccessKey struct {
 	Tenant string `json:"tenant,omitempty"`
 	// AppendOnly limits a writer to keys that were never written. Other writes fail with CodeForbidden.
 	AppendOnly bool `json:"append_only,omitempty"`
+	// AllowAdds lets an AppendOnly access key also add to balances. It requires feature level 7.
+	AllowAdds bool `json:"allow_adds,omitempty"`
 	// ManageSubjects allows the access key to list, describe, hold, release and erase Tenant's subjects.
 	ManageSubjects bool `json:"manage_subjects,omitempty"`
 	// NeedsRotation is set by Keys for an access key with Prefixes that is older than extracts. Until it

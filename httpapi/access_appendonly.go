@@ -24,8 +24,13 @@ func notAppended(index int, reason string) error {
 
 func (az *authorization) isAppendOnly() bool { return az.principal != nil && az.principal.AppendOnly }
 
+// isAllowedAdd reports whether op is an add with which an append-only caller may change a balance.
+func (az *authorization) isAllowedAdd(op *ledger.WriteOp) bool {
+	return op.Add != nil && az.principal.AllowAdds
+}
+
 // restrictOps calls restrictOp for the ops of one command. Their conditions do not see each other, so
-// it also rejects a repeated key.
+// it also rejects a repeated key, except in an allowed add.
 func (az *authorization) restrictOps(ops []ledger.WriteOp) error {
 	if !az.isAppendOnly() {
 		return nil
@@ -35,7 +40,7 @@ func (az *authorization) restrictOps(ops []ledger.WriteOp) error {
 		if err := az.restrictOp(&ops[i], i); err != nil {
 			return err
 		}
-		if seen[string(ops[i].Key)] {
+		if seen[string(ops[i].Key)] && !az.isAllowedAdd(&ops[i]) {
 			return notAppended(i, "the batch writes this key twice")
 		}
 		seen[string(ops[i].Key)] = true
@@ -43,10 +48,10 @@ func (az *authorization) restrictOps(ops []ledger.WriteOp) error {
 	return nil
 }
 
-// restrictOp ensures that an op of an append-only caller can only create its key.
+// restrictOp ensures that an op of an append-only caller can only create its key, or add to it.
 func (az *authorization) restrictOp(op *ledger.WriteOp, index int) error {
 	switch {
-	case !az.isAppendOnly():
+	case !az.isAppendOnly(), az.isAllowedAdd(op):
 		return nil
 	case !op.IsPut():
 		return notAppended(index, "cannot delete")
@@ -64,7 +69,7 @@ func (c *call) explainAppendOnly(cmd *ledger.Command, err error) error {
 		return err
 	}
 	failed, ok := errors.AsType[*ledger.PreconditionError](err)
-	if !ok || failed.IsCheck {
+	if !ok || failed.IsCheck || c.auth.isAllowedAdd(&cmd.Ops[failed.OpIndex]) {
 		return err
 	}
 	op := &cmd.Ops[failed.OpIndex]

@@ -115,6 +115,7 @@ type callerJSON struct {
 	NeighborProofs bool        `json:"neighbor_proofs,omitempty"`
 	Tenant         string      `json:"tenant,omitempty"`
 	AppendOnly     bool        `json:"append_only,omitempty"`
+	AllowAdds      bool        `json:"allow_adds,omitempty"`
 	ManageSubjects bool        `json:"manage_subjects,omitempty"`
 	Expires        time.Time   `json:"expires,omitzero"`
 	Permissions    []string    `json:"permissions"`
@@ -143,7 +144,8 @@ func (h keysHandler) describeCaller(c *call) error {
 	if who != nil {
 		caller.Name, caller.Role, caller.Prefixes = who.Name, who.Role, who.Prefixes
 		caller.NeighborProofs, caller.Expires = who.NeighborProofs, keys.Key(who.Name).Expires
-		caller.Tenant, caller.AppendOnly, caller.ManageSubjects = who.Tenant, who.AppendOnly, who.ManageSubjects
+		caller.Tenant, caller.ManageSubjects = who.Tenant, who.ManageSubjects
+		caller.AppendOnly, caller.AllowAdds = who.AppendOnly, who.AllowAdds
 	}
 	for _, p := range permissionNames {
 		if isArchive(h.backend) && p.permission == access.Write {

@@ -108,6 +108,8 @@ func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (
 		r.key.Tenant, err = scanTenant(s)
 	case name == "append_only":
 		r.key.AppendOnly, err = s.Boolean()
+	case name == "allow_adds":
+		r.key.AllowAdds, err = s.Boolean()
 	case name == "manage_subjects":
 		r.key.ManageSubjects, err = s.Boolean()
 	case name == "reserved_prefix":

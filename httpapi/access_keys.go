@@ -24,6 +24,7 @@ type accessKeyJSON struct {
 	NeighborProofs bool   `json:"neighbor_proofs,omitempty"`
 	Tenant         string `json:"tenant,omitempty"`
 	AppendOnly     bool   `json:"append_only,omitempty"`
+	AllowAdds      bool   `json:"allow_adds,omitempty"`
 	ManageSubjects bool   `json:"manage_subjects,omitempty"`
 	NeedsRotation  bool   `json:"needs_rotation,omitempty"` // lists only
 
@@ -36,7 +37,7 @@ type accessKeyJSON struct {
 func accessKeyOf(k *access.Key) accessKeyJSON {
 	return accessKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: emptyIfNil(k.Prefixes),
 		Expires: k.Expires, Certificate: k.Certificate, NeighborProofs: k.NeighborProofs,
-		Tenant: k.Tenant, AppendOnly: k.AppendOnly, ManageSubjects: k.ManageSubjects}
+		Tenant: k.Tenant, AppendOnly: k.AppendOnly, AllowAdds: k.AllowAdds, ManageSubjects: k.ManageSubjects}
 }
 
 // listKeys serves GET /v1/admin/keys. The list includes access keys that were just created on
@@ -96,6 +97,11 @@ func (h keysHandler) addKey(c *call) error {
 	// An older member would reject the access key, and could confuse inherited subjects of one name.
 	if k.NeedsTenantSupport() {
 		if err := c.requireLevel(h.backend, access.LevelTenants, "tenant or append_only"); err != nil {
+			return err
+		}
+	}
+	if k.AllowAdds {
+		if err := c.requireLevel(h.backend, access.LevelAllowAdds, "allow_adds"); err != nil {
 			return err
 		}
 	}
@@ -236,7 +242,8 @@ func keyProblem(err error) error {
 func isSameKey(existing, requested *access.Key) bool {
 	return existing.Name == requested.Name && existing.Role == requested.Role &&
 		existing.NeighborProofs == requested.NeighborProofs && existing.Tenant == requested.Tenant &&
-		existing.AppendOnly == requested.AppendOnly && existing.ManageSubjects == requested.ManageSubjects &&
+		existing.AppendOnly == requested.AppendOnly && existing.AllowAdds == requested.AllowAdds &&
+		existing.ManageSubjects == requested.ManageSubjects &&
 		existing.Certificate == requested.Certificate && existing.Expires.Equal(requested.Expires) &&
 		slices.Equal(existing.Prefixes, requested.Prefixes) && len(requested.Secrets) > 0 &&
 		hasCurrentSecret(existing, requested.Secrets[0].SHA256)

@@ -30,3 +30,17 @@ func TestMaintainerRole(t *testing.T) {
 		doRequest(api, "POST /cluster/join", join, key, jsonType).wantProblem(t, 403, codeForbidden)
 	}
 }
+
+func TestAllowAddsRequiresItsLevel(t *testing.T) {
+	m := newModel()
+	ring := protectModel(t, m)
+	api := New(Options{Backend: Always(m)})
+	add := func() reply {
+		return doRequest(api, "POST "+keysPath, `{"name":"app","role":"writer","append_only":true,"allow_adds":true}`,
+			bearer(ring["admin"]), jsonType)
+	}
+	m.status.Level = access.LevelAllowAdds - 1
+	add().wantProblem(t, 400, codeBadRequest)
+	m.status.Level = access.LevelAllowAdds
+	add().wantStatus(t, 201)
+}

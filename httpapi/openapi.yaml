@@ -2804,6 +2804,7 @@ components:
         neighbor_proofs: {type: boolean}
         tenant: {$ref: '#/components/schemas/Tenant'}
         append_only: {type: boolean}
+        allow_adds: {type: boolean}
         manage_subjects: {type: boolean}
         reserved_prefix: {type: string}
         secret_sha256: {$ref: '#/components/schemas/Hash'}
@@ -2819,6 +2820,7 @@ components:
         neighbor_proofs: {type: boolean}
         tenant: {$ref: '#/components/schemas/Tenant'}
         append_only: {type: boolean}
+        allow_adds: {type: boolean}
         manage_subjects: {type: boolean}
         needs_rotation: {type: boolean, description: Clients accept proofs of inclusion until the access key is rotated.}
         last_frozen_use: {type: string, format: date-time, description: When an older client last requested a live extract from any member.}
@@ -2861,6 +2863,7 @@ components:
         neighbor_proofs: {type: boolean}
         tenant: {$ref: '#/components/schemas/Tenant'}
         append_only: {type: boolean}
+        allow_adds: {type: boolean}
         manage_subjects: {type: boolean}
         expires: {type: string, format: date-time}
         permissions:

@@ -117,6 +117,7 @@ The role then defaults to writer, and the prefix to TENANT/.`,
 		Example: `  scribe key add alice --role admin --to alice.key
   scribe key add orders --role writer --prefix orders/ --prefix invoices/ --expires 90d
   scribe key add shop --tenant shop --append-only --manage-subjects
+  scribe key add wallet --role writer --append-only --allow-adds
   scribe key add reports --role reader --certificate`,
 		Args: cobra.ExactArgs(1),
 	}
@@ -125,6 +126,7 @@ The role then defaults to writer, and the prefix to TENANT/.`,
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
 	addTenantFlag(cmd, &kc.key.Tenant, "the `TENANT` that owns the subjects which the access key names")
 	cmd.Flags().BoolVar(&kc.key.AppendOnly, "append-only", false, "allow creating keys, but not overwriting or deleting them")
+	cmd.Flags().BoolVar(&kc.key.AllowAdds, "allow-adds", false, "with --append-only, also allow adds to balances")
 	cmd.Flags().BoolVar(&kc.key.ManageSubjects, "manage-subjects", false, "with --tenant, allow listing, holding and erasing its subjects")
 	cmd.Flags().BoolVar(&kc.key.NeighborProofs, "neighbor-proofs", false,
 		"with --prefix, allow the proofs that older clients need, which reveal adjacent keys outside the prefixes")
@@ -356,6 +358,9 @@ func formatTenantOptions(k client.AccessKey) string {
 	}
 	if k.AppendOnly {
 		options = append(options, "append-only")
+	}
+	if k.AllowAdds {
+		options = append(options, "allows adds")
 	}
 	if k.ManageSubjects {
 		options = append(options, "manages subjects")

@@ -29,6 +29,9 @@ const (
 // LevelNeighborProofs is the feature level that introduces Key.NeighborProofs.
 const LevelNeighborProofs = 5
 
+// LevelAllowAdds is the feature level that introduces Key.AllowAdds.
+const LevelAllowAdds = 7
+
 // Key is an access key, as stored in the value of its ledger entry.
 type Key struct {
 	Name string `json:"name"`
@@ -46,6 +49,9 @@ type Key struct {
 	Tenant string `json:"tenant,omitempty"`
 	// AppendOnly limits a writer to puts of keys that were never written.
 	AppendOnly bool `json:"append_only,omitempty"`
+	// AllowAdds lets an append-only writer add to balances. An older binary ignores the field, and so
+	// grants less.
+	AllowAdds bool `json:"allow_adds,omitempty"`
 	// ManageSubjects grants the permission of that name.
 	ManageSubjects bool `json:"manage_subjects,omitempty"`
 	// Expires is the expiry time. Zero means never.
@@ -121,8 +127,8 @@ func hasExpired(expires, now time.Time) bool { return !expires.IsZero() && !now.
 
 // newPrincipal returns the principal that k authenticates.
 func (k *Key) newPrincipal() *Principal {
-	return &Principal{Name: k.Name, Role: k.Role, Prefixes: normalizePrefixes(k.Prefixes),
-		NeighborProofs: k.NeighborProofs, Tenant: k.Tenant, AppendOnly: k.AppendOnly, ManageSubjects: k.ManageSubjects}
+	return &Principal{Name: k.Name, Role: k.Role, Prefixes: normalizePrefixes(k.Prefixes), NeighborProofs: k.NeighborProofs,
+		Tenant: k.Tenant, AppendOnly: k.AppendOnly, AllowAdds: k.AllowAdds, ManageSubjects: k.ManageSubjects}
 }
 
 // storedKey is the value of an access key's entry. If the key needs tenant support, Expires is in 1970

@@ -35,6 +35,8 @@ func (k *Key) validateTenantOptions() error {
 	switch {
 	case k.AppendOnly && k.Role != Writer:
 		return errors.New("only an access key with the role writer can be append-only")
+	case k.AllowAdds && !k.AppendOnly:
+		return errors.New("allowing adds is an option of append-only access keys: make the key append-only, or omit the option")
 	case k.ManageSubjects && (k.Tenant == "" || k.Role == Auditor):
 		return errors.New("only a tenant's reader or writer can be allowed to manage subjects")
 	case k.Tenant == "":

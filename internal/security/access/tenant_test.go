@@ -15,7 +15,8 @@ import (
 
 func TestOlderMembersRejectRestrictedKeys(t *testing.T) {
 	text, hash := newSecret(t)
-	for _, k := range []Key{{Tenant: "shop"}, {Role: Writer, AppendOnly: true, Expires: now.Add(time.Hour)}} {
+	for _, k := range []Key{{Tenant: "shop"}, {Role: Writer, AppendOnly: true, Expires: now.Add(time.Hour)},
+		{Role: Writer, AppendOnly: true, AllowAdds: true}} {
 		k.Name, k.Secrets = "app", []Secret{{SHA256: hashOf(9)}}
 		k.SetTenantDefaults()
 		l := newProtectedLedger(t)
@@ -24,7 +25,7 @@ func TestOlderMembersRejectRestrictedKeys(t *testing.T) {
 		c, err = l.table.RotateWithExtracts("app", hash, now, now)
 		l.apply(t, c, err)
 		who, err := l.table.Authenticate(text, now)
-		if got := l.table.Key("app"); err != nil || who.Tenant != k.Tenant || who.AppendOnly != k.AppendOnly ||
+		if got := l.table.Key("app"); err != nil || who.Tenant != k.Tenant || who.AppendOnly != k.AppendOnly || who.AllowAdds != k.AllowAdds ||
 			!got.Expires.Equal(k.Expires) || got.Extracts != (k.Prefixes != nil) {
 			t.Fatalf("got %+v, %+v, %v", got, who, err)
 		}
@@ -33,7 +34,7 @@ func TestOlderMembersRejectRestrictedKeys(t *testing.T) {
 		if err := json.Unmarshal(c.Value, &older); err != nil {
 			t.Fatal(err)
 		}
-		older.Tenant, older.AppendOnly = "", false
+		older.Tenant, older.AppendOnly, older.AllowAdds = "", false, false
 		c, err = newChange(c.Prefix, l.table.Revision(), &older)
 		l.apply(t, c, errors.Join(err, older.Validate())) // older clients validate their own definition
 		if _, err := l.table.Authenticate(text, now); err != ErrExpired {

@@ -59,6 +59,38 @@ func TestAddsWithSubjectsAndTenants(t *testing.T) {
 	admin.as("log", "writer", `,"tenant":"shop","append_only":true`).want(403, batchOf(addOp("shop/b", "1", "")))
 }
 
+func TestAppendOnlyWithAdds(t *testing.T) {
+	admin := startNode(t).as("root", "admin", "")
+	admin.want(400, `POST /v1/admin/keys {"name":"x","role":"writer","allow_adds":true}`).has("append-only")
+	app := admin.as("app", "writer", `,"tenant":"t","append_only":true,"allow_adds":true`)
+	admin.want(200, "POST /v1/admin/keys/app/rotate").has(`"append_only":true,"allow_adds":true`)
+	app.want(200, "GET /v1/whoami").has(`"allow_adds":true`)
+	app.want(403, `POST /v1/admin/keys {"name":"y","tenant":"t"}`)
+
+	app.want(201, batchOf(addOp("t/a", "9", ""), addOp("t/a", "1", ""),
+		putOp("t/b", "0", `,"content_type":"application/json;kind=balance"`), addOp("t/b", "1", ""))).has(`["9","10","1"]`)
+	payment := batchOf(putOp("t/p", "3", ""), addOp("t/a", "-3", `,"min":0`), addOp("t/b", "3", ""))
+	for range 2 {
+		app.want(201, payment, "Idempotency-Key: p").has(`["7","4"]`)
+		admin.want(200, "POST /v1/admin/seal")
+	}
+	app.want(403, payment).has(`"op_index":0`)
+	app.want(409, batchOf(addOp("t/a", "-8", `,"min":0`))).has("bound_violated")
+	app.want(412, batchOf(addOp("t/a", "0", `,"if_none_match":"*"`)))
+	app.want(403, "PUT /v1/kv/t/a 100")
+	app.want(403, "DELETE /v1/kv/t/a")
+	for _, op := range []string{putOp("t/a", "100", ""), putOp("t/new", "100", ""), `{"op":"delete","key":"t/a"}`} {
+		app.want(403, batchOf(addOp("t/new", "1", ""), op)).has(`"op_index":1`)
+	}
+	if got := app.stream("", []string{putOp("t/a", "100", ""), `{"op":"delete","key":"t/a"}`}); got != "forbidden forbidden" {
+		t.Error(got)
+	}
+	app.wantList("GET /v1/range", "t/a=7 t/b=4 t/p=3")
+
+	log := admin.as("log", "writer", `,"tenant":"t","append_only":true`)
+	log.want(403, batchOf(addOp("t/c", "1", ""), addOp("t/c", "1", "")))
+}
+
 func TestConcurrentAddsAcrossSeals(t *testing.T) {
 	c := startNode(t)
 	c.awaitIndex(c.connect(client.Options{}, nil).AddIndex(t.Context(), byCustomer()))

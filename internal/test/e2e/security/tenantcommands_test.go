@@ -17,11 +17,11 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 		e2e.WantOutput(t, []string{"SCRIBE_ENDPOINT=" + s.URL(""), "SCRIBE_KEY_FROM=" + k.File(name)}, status, command, texts...)
 	}
 	for _, name := range []string{"shop", "clinic"} {
-		k.Add(name, "--tenant", name, "--append-only", "--manage-subjects")
+		k.Add(name, "--tenant", name, "--append-only", "--allow-adds", "--manage-subjects")
 		as(name, 0, "put "+name+"/1 own --subject ann")
 		as("alice", 0, "put "+name+"/0 shared --subject ann")
 	}
-	as("alice", 0, "key list", "tenant shop, append-only, manages subjects")
+	as("alice", 0, "key list", "tenant shop, append-only, allows adds, manages subjects")
 	as("shop", 0, "erase ann --yes --json", `"count":0,"complete":true`, `"key":"shop/0","command":"scribe erase ann"}]`)
 	as("alice", 0, "erase ann --yes --tenant shop", "not erased: a subject of the same name without a tenant has 1 value,")
 	as("shop", 0, "put shop/2 own --subject bob")
