@@ -167,7 +167,7 @@ func (c *Client) Reconcile(ctx context.Context, ops []BatchOp, claims []byte, id
 		return BatchReceipt{}, err
 	}
 	r := &call{method: http.MethodPost, target: "/v1/admin/reconcile", body: body, limit: maxSmallResponse,
-		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1"}, key: c.keyOr(idempotencyKey)}
+		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1", commitHeader: "1"}, key: c.keyOr(idempotencyKey)}
 	var w struct {
 		FirstSeq uint64 `json:"first_seq"`
 		Count    uint64 `json:"count"`

@@ -119,6 +119,9 @@ type Options struct {
 	// to keep, chosen at random; the default is all.
 	AnswerLog    string
 	AnswerSample float64
+	// CommitAdds makes the record of each add commit to its request with a random salt, so that nobody can
+	// guess the balance from its leaf hash. A client with Verifiers always asks for that.
+	CommitAdds bool
 	// Archive declares that the server presents an archive or a backup, which may predate the
 	// verifier keys. A checkpoint that an earlier key may have signed then matches ErrInconclusive.
 	Archive bool
@@ -148,6 +151,8 @@ type Client struct {
 	writers sync.Map // its keys are the Writers with unsent operations or unreported failures
 
 	isReleased atomic.Bool // Close has begun, and Options.OnClose makes that final
+
+	keyStates keyStates
 
 	own      ownWrites
 	access   accessProver

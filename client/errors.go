@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
 	"net/http"
 	"strconv"
@@ -59,6 +60,10 @@ const (
 	CodeNotAnInteger    Code = "not_an_integer"   // 409: the key of an add holds another value
 	CodeAddToSubject    Code = "add_to_subject"   // 409: the key of an add has a subject
 
+	// CodeAttemptCancelled (409) means that another call with the idempotency key was rejected while this
+	// one was in progress. The write was not applied.
+	CodeAttemptCancelled Code = "attempt_cancelled"
+
 	CodeErased               Code = "erased" // 410: the value's subject was erased
 	CodeSubjectNotFound      Code = "subject_not_found"
 	CodeLegalHold            Code = "legal_hold"
@@ -92,7 +97,14 @@ type Error struct {
 	Key     string   // of a rejected add
 	Balance *big.Int // before that add, if its result violates a bound or overflows; otherwise nil
 
-	retryAfter time.Duration
+	// Final indicates that no attempt with the write's idempotency key that began before this rejection
+	// has been applied or will be, unless an older client sent it. From feature level 7, a rejection by
+	// a condition or a bound is final. Other errors say nothing about the attempts of other clients.
+	Final bool
+
+	retryAfter   time.Duration
+	rejections   uint64        // of the idempotency key, if Final is set
+	rejectionAge time.Duration // with CodeAttemptCancelled
 }
 
 func (e *Error) Error() string {
@@ -179,6 +191,8 @@ func problemOf(a *response) *Error {
 		Key       *string `json:"key"`
 		KeyB64    *string `json:"key_b64"`
 		Balance   string  `json:"balance"`
+		Count     *uint64 `json:"rejections"`
+		AgeMicros int64   `json:"rejection_age_us"`
 	}
 	isProblem := strings.HasPrefix(a.header.Get("Content-Type"), "application/problem+json")
 	if isProblem && json.Unmarshal(a.body, &p) == nil {
@@ -188,6 +202,9 @@ func problemOf(a *response) *Error {
 		}
 		e.Key, _, _ = verify.JoinBytes(p.Key, p.KeyB64)
 		e.Balance = parseBalance(p.Balance)
+		if e.Final = p.Count != nil; e.Final {
+			e.rejections, e.rejectionAge = *p.Count, time.Duration(min(p.AgeMicros, math.MaxInt64/1000))*time.Microsecond
+		}
 		if p.OpIndex != nil {
 			e.OpIndex, e.HasOpIndex = *p.OpIndex, true
 		}

@@ -32,6 +32,7 @@ const (
 	ifSeq
 	ifAbsent
 	ifUnchanged
+	ifExists
 )
 
 // IfSeq returns a condition that holds if the key is live and its newest version has this seq.
@@ -46,6 +47,10 @@ func (c Condition) erasedTag() string { return `"` + strconv.FormatUint(c.seq, 1
 
 // IfAbsent holds if the key has no live version.
 func IfAbsent() Condition { return Condition{kind: ifAbsent} }
+
+// IfExists holds if the key has a live version. Give it to an add, so that a mistyped account is not
+// created.
+func IfExists() Condition { return Condition{kind: ifExists} }
 
 // IfUnchangedSince returns a condition that holds if the key has no version or tombstone at or
 // after seq. A Writer does not support this condition. The cluster must be at feature level 4 or
@@ -63,6 +68,8 @@ func (c Condition) addTo(header map[string]string) {
 		header["X-Scribe-If-Unchanged-Since"] = strconv.FormatUint(c.seq, 10)
 	case ifAbsent:
 		header["If-None-Match"] = "*"
+	case ifExists:
+		header["If-Match"] = "*"
 	}
 }
 
@@ -105,7 +112,7 @@ type Receipt struct {
 	Proven Proven
 	// Repeated indicates that the client, which has verifier keys, knew of the entry before it sent
 	// the write. The server claims that an earlier write with the caller's idempotency key appended
-	// the entry. No proof covers that claim, because a record does not contain the idempotency key.
+	// the entry. No proof covers that claim, except in a batch with [BatchReceipt].Committed.
 	Repeated bool
 	// Encrypted indicates that the value has a subject, which it may have inherited from its key.
 	Encrypted bool
@@ -113,7 +120,9 @@ type Receipt struct {
 
 // Put appends a version of a key and returns once it is durable. It returns an *Error if the ledger
 // rejects the write, and an *OutcomeUnknownError if the write may have been applied. Any other
-// error, such as a failure to connect, means that nothing was appended.
+// error, such as a failure to connect, means that nothing was appended. After an unknown outcome, this
+// client's calls with that idempotency key report it as unknown until one gets a receipt or a final
+// rejection ([Error].Final).
 //
 // With Options.Verifiers, the receipt must match the request and be newer than every entry that the
 // client knew of, and a failed condition is proven. Only o.Prove proves that the write was applied.

@@ -43,6 +43,11 @@ type BatchReceipt struct {
 	Proven   Proven   // as in Receipt; set only by BatchProven
 	Repeated bool     // as in Receipt
 	Balances Balances // one per add
+	// Committed is set by BatchProven if the batch has adds, and their records commit to this request
+	// and its idempotency key. Otherwise the proof could be that of another, equal payment. Records
+	// from before feature level 7 have no commitment, nor do those of a client that does not ask for
+	// one. From that level, such a receipt is Repeated.
+	Committed bool
 }
 
 type wireOp struct {
@@ -93,6 +98,8 @@ func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
 		w.IfUnchanged = &o.If.seq
 	case ifAbsent:
 		w.IfNoneMatch = "*"
+	case ifExists:
+		w.IfMatch = json.RawMessage(`"*"`)
 	}
 	return w
 }
@@ -122,10 +129,6 @@ func shorterForm(s string) (text, b64 *string) {
 // are as for Put, and Error.OpIndex identifies the operation that failed. The server accepts
 // requests of up to 64 MiB; encoding can make keys and values up to a third longer.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
-	if !c.verifiesReads() {
-		out, _, err := c.sendBatchInAnyForm(ctx, ops, call{key: c.keyOr(idempotencyKey), hasGeneratedKeys: idempotencyKey == ""})
-		return out, err
-	}
 	return c.writes.writeBatch(ctx, ops, idempotencyKey, false)
 }
 
@@ -139,13 +142,19 @@ func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey 
 	return c.writes.writeBatch(ctx, ops, idempotencyKey, true)
 }
 
-// writeBatch sends a batch for a client with verifier keys, and checks the response.
+// writeBatch sends a batch. A client with verifier keys checks the response.
 func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (out BatchReceipt, err error) {
-	w, requested := wc.c.own.beginWrite(wc.c.keyOr(idempotencyKey), idempotencyKey != ""), newRequestedBatch(ops)
-	r := call{key: w.idempotencyKey, hasGeneratedKeys: idempotencyKey == "", proofs: wc.modeFor(ctx, requested, prove)}
-	var proofs *writeProofs
+	attempts := wc.c.beginWriteCall(wc.c.keyOr(idempotencyKey), idempotencyKey == "")
+	defer func() { err = attempts.end(err) }()
+	if !wc.c.verifiesReads() {
+		out, _, err = attempts.sendBatchInAnyForm(ctx, ops, proveNothing)
+		return out, err
+	}
+	w, requested := wc.c.own.beginWrite(attempts.key, idempotencyKey != ""), newRequestedBatch(ops)
+	mode := wc.modeFor(ctx, requested, prove)
+	var proofs batchProofs
 	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
-		out, proofs, err = wc.c.sendBatchInAnyForm(ctx, ops, r)
+		out, proofs, err = attempts.sendBatchInAnyForm(ctx, ops, mode)
 		return err
 	}); err != nil {
 		return BatchReceipt{}, err
@@ -160,8 +169,9 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 		return BatchReceipt{}, wc.c.own.unknownOutcome(w, err)
 	}
 	if out.Repeated, err = wc.checkNew(ctx, w, requested, out.FirstSeq); err == nil {
-		if err = wc.proveBatch(ctx, requested, &out, proofs, prove); err != nil {
-			wc.c.own.forgetReceipt(out.FirstSeq, out.Repeated)
+		wasKnown := out.Repeated
+		if err = wc.proveBatch(ctx, w, requested, &out, proofs, prove); err != nil {
+			wc.c.own.forgetReceipt(out.FirstSeq, wasKnown)
 		}
 	}
 	if err != nil {
@@ -171,15 +181,21 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 	return out, nil
 }
 
-// sendBatchInAnyForm sends ops with the idempotency key and the proof mode of r.
-func (c *Client) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, r call) (BatchReceipt, *writeProofs, error) {
-	receipt, proofs, err := c.sendBatch(ctx, ops, r, shorterForm)
+// batchProofs is the proofs in the receipt of a batch.
+type batchProofs struct {
+	*writeProofs
+	cannotCommit bool // the server states that its feature level has no commitments
+}
+
+// sendBatchInAnyForm sends ops, and asks for the proofs of mode.
+func (w *writeCall) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, mode proofMode) (BatchReceipt, batchProofs, error) {
+	receipt, proofs, err := w.sendBatch(ctx, ops, mode, shorterForm)
 	if !IsCode(err, CodeIdempotencyMismatch) || !slices.ContainsFunc(ops, isShortened) {
 		return receipt, proofs, err
 	}
 	// The ledger identifies a batch by its encoding. An older version of this package, which never
 	// encoded valid text as base64, may have sent the same batch.
-	receipt, proofs, again := c.sendBatch(ctx, ops, r, splitBytes)
+	receipt, proofs, again := w.sendBatch(ctx, ops, mode, splitBytes)
 	if e, ok := errors.AsType[*Error](again); ok && e.Status == http.StatusRequestEntityTooLarge {
 		return receipt, proofs, err
 	}
@@ -192,42 +208,44 @@ func isShortened(o BatchOp) bool {
 	return w.KeyB64 != nil && utf8.ValidString(o.Key) || w.ValueB64 != nil && utf8.Valid(o.Value)
 }
 
-func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, r call, form byteForm) (BatchReceipt, *writeProofs, error) {
+func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode, form byteForm) (out BatchReceipt, proofs batchProofs, _ error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
 		if err := cmp.Or(checkSubject(ops[i].Subject), ops[i].checkAdd()); err != nil {
-			return BatchReceipt{}, nil, fmt.Errorf("%w (operation %d)", err, i)
+			return out, proofs, fmt.Errorf("%w (operation %d)", err, i)
 		}
 		wire[i] = ops[i].toWireAs(form)
 	}
 	body, err := json.Marshal(map[string]any{"ops": wire})
 	if err != nil {
-		return BatchReceipt{}, nil, err
+		return out, proofs, err
 	}
-	r.method, r.target, r.body, r.limit = http.MethodPost, batchPath, body, maxProofPageBytes
-	r.header = map[string]string{"Content-Type": "application/json", inheritHeader: "1"}
-	result := c.shareWrite(ctx, &r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0)
+	r := call{method: http.MethodPost, target: batchPath, body: body, limit: maxProofPageBytes, key: w.key, hasGeneratedKeys: w.isGenerated,
+		proofs: mode, header: w.c.addCommitHeader(map[string]string{"Content-Type": "application/json", inheritHeader: "1"})}
+	result := w.send(ctx, r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0)
 	if result.err != nil {
-		return BatchReceipt{}, nil, result.err
+		return out, proofs, result.err
 	}
-	var w struct {
-		FirstSeq *uint64  `json:"first_seq"`
-		Count    uint64   `json:"count"`
-		Time     string   `json:"time"`
-		TreeSize *uint64  `json:"tree_size"`
-		Balances []string `json:"balances"`
+	var got struct {
+		FirstSeq     *uint64  `json:"first_seq"`
+		Count        uint64   `json:"count"`
+		Time         string   `json:"time"`
+		TreeSize     *uint64  `json:"tree_size"`
+		Balances     []string `json:"balances"`
+		CannotCommit bool     `json:"cannot_commit"`
 	}
-	err, writes := json.Unmarshal(result.document, &w), uint64(len(ops))-countOps(ops, OpCheck)
-	if err == nil && writes == 0 && w.Count == 0 && w.TreeSize != nil {
-		return BatchReceipt{FirstSeq: *w.TreeSize}, nil, nil
+	err, writes := json.Unmarshal(result.document, &got), uint64(len(ops))-countOps(ops, OpCheck)
+	if err == nil && writes == 0 && got.Count == 0 && got.TreeSize != nil {
+		return BatchReceipt{FirstSeq: *got.TreeSize}, proofs, nil
 	}
-	balances, ok := joinBalances(w.Balances)
-	if err != nil || w.FirstSeq == nil || w.Count != writes || writes == 0 || !ok || uint64(len(w.Balances)) != countOps(ops, OpAdd) {
-		return BatchReceipt{}, nil, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt does not match the batch"})
+	balances, ok := joinBalances(got.Balances)
+	if err != nil || got.FirstSeq == nil || got.Count != writes || writes == 0 || !ok || uint64(len(got.Balances)) != countOps(ops, OpAdd) {
+		return out, proofs, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt does not match the batch"})
 	}
-	out := BatchReceipt{FirstSeq: *w.FirstSeq, LastSeq: *w.FirstSeq + w.Count - 1, Count: w.Count, Balances: balances}
-	if out.Time, err = parseTime(w.Time); err != nil {
-		return BatchReceipt{}, nil, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt has no time"})
+	at, err := parseTime(got.Time)
+	if err != nil {
+		return out, proofs, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt has no time"})
 	}
-	return out, result.proofs, nil
+	return BatchReceipt{FirstSeq: *got.FirstSeq, LastSeq: *got.FirstSeq + got.Count - 1, Count: got.Count, Time: at, Balances: balances},
+		batchProofs{result.proofs, got.CannotCommit}, nil
 }

@@ -127,8 +127,10 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	if err := checkSubject(request.Subject); err != nil {
 		return Receipt{}, err
 	}
+	attempts := wc.c.beginWriteCall(r.key, !callersKey)
+	defer func() { err = attempts.end(err) }()
 	if r.wantsPortable = prove; !wc.c.verifiesReads() {
-		sent := wc.c.shareWrite(ctx, r, request.Key, !prove)
+		sent := attempts.send(ctx, *r, request.Key, !prove)
 		return sent.receipt, sent.err
 	}
 	request.ContentType = inHeader(request.ContentType)
@@ -139,7 +141,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	r.proofs = wc.modeFor(ctx, ops, prove && ops[0].dependsOnKey()) // The portable proof shows the entry.
 	var proofs *writeProofs
 	if err := wc.sendChecked(ctx, w, ops, r.upload == nil || r.upload.section != nil, func() error {
-		sent := wc.c.shareWrite(ctx, r, request.Key, true)
+		sent := attempts.send(ctx, *r, request.Key, true)
 		out, proofs = sent.receipt, sent.proofs
 		return sent.err
 	}); err != nil {
@@ -284,15 +286,22 @@ func (wc *writeChecker) proveDependentKeys(ctx context.Context, ops []requestedO
 
 // proveBatch proves that the entries from r.FirstSeq are those of the requested writes. Without all, it
 // proves only those with a subject.
-func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp, r *BatchReceipt, proofs *writeProofs, all bool) error {
+func (wc *writeChecker) proveBatch(ctx context.Context, w pendingWrite, requested []requestedOp, r *BatchReceipt, proofs batchProofs, all bool) error {
 	ops := appendedFrom(r.FirstSeq, requested)
-	under, err := wc.proveStored(ctx, proofs, ops, all)
+	under, err := wc.proveStored(ctx, proofs.writeProofs, ops, all)
+	isCommitted := false
+	if all && err == nil {
+		isCommitted, err = acceptCommitments(ops, inHeader(w.idempotencyKey))
+	}
 	for i := 0; all && i < len(ops) && err == nil; i++ {
 		stored := ops[i].stored
 		err = errors.Join(ops[i].checkLeaf(stored.LeafHash(), ops[i].seq, r.Time, stored.Principal), wc.c.own.checkPrincipal(stored.Principal, !r.Repeated))
 	}
 	if all && err == nil {
-		r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under, proofs)
+		hasAdds := r.Balances != ""
+		// A ledger that can commit has appended any other balance for an earlier request.
+		r.Committed, r.Repeated = hasAdds && isCommitted, r.Repeated || !isCommitted && !proofs.cannotCommit
+		r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under, proofs.writeProofs)
 	}
 	return err
 }

@@ -10,8 +10,41 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// The record of an add has only the new balance. A client with verifier keys therefore repeats the
-// arithmetic on the key's proven preceding version.
+// The record of an add has the new balance and a commitment to its request. A client with verifier keys
+// checks the commitment, and repeats the arithmetic on the key's proven preceding version.
+
+const commitHeader = "X-Scribe-Commit"
+
+// addCommitHeader adds the header that asks for commitments, if the client wants them.
+func (c *Client) addCommitHeader(header map[string]string) map[string]string {
+	if c.opts.CommitAdds || c.verifiesReads() {
+		header[commitHeader] = "1"
+	}
+	return header
+}
+
+// acceptCommitments checks the commitment in the stored record of each add, and completes the requested
+// record with it. ops must be all entries of the batch. It reports whether no add lacks a commitment.
+func acceptCommitments(ops []appendedOp, idempotencyKey string) (isCommitted bool, _ error) {
+	isCommitted = true
+	for i, op := range ops {
+		if op.add == nil {
+			continue
+		}
+		if !integer.IsCommitted(op.stored.ContentType) {
+			isCommitted = false
+			continue
+		}
+		add := op.add.steps[len(op.add.steps)-1]
+		r := integer.Request{IdempotencyKey: idempotencyKey, Index: i, Count: len(ops),
+			Amount: add.Amount.String(), Min: decimalOrEmpty(add.Min), Max: decimalOrEmpty(add.Max)}
+		if !r.IsCommittedBy(op.stored.ContentType) {
+			return false, invalidProof("record", "entry %d is the result of another request", op.seq)
+		}
+		op.record.ContentType = op.stored.ContentType
+	}
+	return isCommitted, nil
+}
 
 // A requestedAdd is an add with the earlier operations of its batch on the same key.
 type requestedAdd struct {

@@ -18,6 +18,8 @@ func (c Condition) holds(r *tlog.Record) bool {
 		return isLive(r) && r.Seq == c.seq
 	case ifAbsent:
 		return !isLive(r)
+	case ifExists:
+		return isLive(r)
 	case ifUnchanged:
 		return r == nil || r.Seq < c.seq
 	}

@@ -24,8 +24,6 @@ const maxSharedOps = 16
 
 type writeSharer = sharer[*sharedWrite, writeResult]
 
-var writeListHeader = map[string]string{"Content-Type": listwire.WritesMediaType}
-
 // A sharedWrite is a put, delete or batch that may be sent with others.
 type sharedWrite struct {
 	ctx  context.Context // of its caller
@@ -134,7 +132,8 @@ func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]write
 		results[0] = c.sendUnlisted(ctx, &own)
 		return results, nil
 	}
-	list := &call{method: http.MethodPost, target: streamPath, header: writeListHeader, change: true, once: true, limit: maxProofPageBytes}
+	list := &call{method: http.MethodPost, target: streamPath, change: true, once: true, limit: maxProofPageBytes,
+		header: c.addCommitHeader(map[string]string{"Content-Type": listwire.WritesMediaType}), countsRejections: true}
 	sent := make([]int, 0, len(writes)) // indexes into writes
 	for i, w := range writes {
 		if c.appendWrite(list, w) {
@@ -239,5 +238,5 @@ func (a *response) toWriteResult(c *call, r *listwire.Result) writeResult {
 	}
 	err := c.rejectStrayStatement(problemOf(&response{endpoint: a.endpoint, status: r.Status, header: header, body: r.Document}))
 	// Any other problem may be temporary, or caused by another write of the list.
-	return writeResult{err: err, isFinal: isAboutKey(err)}
+	return writeResult{err: err, isFinal: isAboutKey(err) || IsCode(err, CodeAttemptCancelled)}
 }

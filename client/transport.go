@@ -57,6 +57,8 @@ type call struct {
 	check func(*response) error
 
 	hasGeneratedKeys bool // the client generated the idempotency key, or those in the body; needs header
+	countsRejections bool // send rejections in its header
+	rejections       uint64
 
 	// A write asks for these proofs with params, which follow the target; see requestProofs.
 	proofs        proofMode
@@ -73,6 +75,7 @@ type response struct {
 	header   http.Header
 	body     []byte
 	unread   io.ReadCloser // replaces body if call.unread is set
+	isRepeat bool          // an earlier attempt of the call may have been applied
 }
 
 // maxDeclinedRounds is how often a round is repeated without a wait because a node could not sign. Behind a
@@ -155,6 +158,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		}
 		if err == nil {
 			d.preferred.Store(at)
+			a.isRepeat = maybeApplied
 			return a, nil
 		}
 		again, applied := d.classifyFailure(ctx, err)

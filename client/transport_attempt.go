@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -64,6 +65,9 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	}
 	for name, v := range r.header {
 		req.Header.Set(name, v)
+	}
+	if r.countsRejections {
+		req.Header.Set(rejectionsHeader, strconv.FormatUint(r.rejections, 10))
 	}
 	addRequiredPosition(ctx, req.Header)
 	if r.key != "" {

@@ -110,7 +110,7 @@ func (t *transaction) attempt(ctx context.Context) (_ TxResult, isConflict bool,
 			return result, false, lookupErr
 		}
 	}
-	isConflict = IsCode(err, CodePreconditionFailed, CodeKeyNotFound, CodeHistoryChanged, CodeValueErased) &&
+	isConflict = IsCode(err, CodePreconditionFailed, CodeKeyNotFound, CodeHistoryChanged, CodeValueErased, CodeAttemptCancelled) &&
 		!errors.As(err, new(*OutcomeUnknownError))
 	return TxResult{Receipt: receipt, Repeated: receipt.Repeated}, isConflict, err
 }

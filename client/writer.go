@@ -17,7 +17,9 @@ const MaxWriterValueBytes = 47 << 20
 type Written struct {
 	Key     string
 	Receipt Receipt
-	Err     error // an *Error if the ledger or a proxy rejected the operation
+	// Err is an *Error if the ledger or a proxy rejected the operation. If an earlier attempt may still
+	// be applied, an *OutcomeUnknownError wraps it.
+	Err error
 }
 
 // A Writer writes many operations in few requests. Each operation succeeds or fails independently,

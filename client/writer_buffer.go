@@ -32,7 +32,7 @@ type writeBuffer struct {
 	body bytes.Buffer // one line per operation
 	keys []string
 	// guarded holds the keys of pending operations that may be rejected. The ledger does not
-	// remember rejections, so a retried operation must not see a later operation on its key.
+	// remember a stream's rejections, so a retried operation must not see a later operation on its key.
 	guarded map[string]bool
 	// With verifier keys: the pending operations, and the ledger size that the client knew before
 	// it first sent each.
@@ -126,7 +126,7 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 		header["X-Scribe-Unless-Erased"] = "1"
 	}
 	maybeApplied := false
-	_, err = b.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
+	a, err := b.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
 		header: header, hasGeneratedKeys: true,
 		check: func(a *response) (err error) {
 			maybeApplied = true
@@ -140,6 +140,11 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 		err = proofRequestError("sending the operations", err)
 	}
 	if err == nil {
+		for i := range outcomes { // A stream's rejections are not final.
+			if o := &outcomes[i]; o.Err != nil && (a.isRepeat || i < b.unknown) {
+				o.Err = &OutcomeUnknownError{Err: o.Err}
+			}
+		}
 		return outcomes, nil
 	}
 	isUnknown := errors.As(err, new(*OutcomeUnknownError))

@@ -2,9 +2,12 @@ package httpapi
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -74,6 +77,7 @@ func (h kvHandler) writeReconciled(c *call) error {
 		return err
 	}
 	limits := h.opt.requestLimits()
+	limits.AllowsCommitments = true
 	body, err := c.body.readAll(2*max(limits.Bytes, limits.Value)+reconcileSlack, limits.BatchTooLarge)
 	if err != nil {
 		return err
@@ -92,6 +96,9 @@ func (h kvHandler) writeReconciled(c *call) error {
 	if err := c.requireLevel(h.backend, command.LevelClaims, "this route"); err != nil {
 		return err
 	}
+	if err := h.protectBalances(c, cmd); err != nil {
+		return err
+	}
 	rc, err := h.commitCommand(c, cmd)
 	if err != nil {
 		return batchProblem(err, &batch)
@@ -100,6 +107,27 @@ func (h kvHandler) writeReconciled(c *call) error {
 		FirstSeq uint64 `json:"first_seq"`
 		Count    uint64 `json:"count"`
 	}{rc.FirstSeq, rc.Count})
+}
+
+// protectBalances rejects an older program's request if it writes or replaces a balance with a
+// commitment. That program takes such a balance for an ordinary value, and would undo payments.
+func (h kvHandler) protectBalances(c *call, cmd *ledger.Command) error {
+	if c.req.wantsCommitments() {
+		return nil
+	}
+	if err := c.read.awaitConsistency(&query{}); err != nil {
+		return err
+	}
+	for _, op := range cmd.Ops {
+		newest, err := h.backend.Peek(op.Key, ledger.Selector{})
+		if err != nil && !errors.As(err, new(*ledger.NotFoundError)) {
+			return err
+		}
+		if integer.IsCommitted(op.ContentType) || err == nil && integer.IsCommitted(newest.ContentType) {
+			return badRequest(fmt.Sprintf("%.200q is a balance that this version of scribe reconcile does not recognize; upgrade scribe", op.Key))
+		}
+	}
+	return nil
 }
 
 func decodeReconciled(e *expansion, cmd *ledger.Command, body []byte, limits request.Limits) (batch request.Batch, err error) {

@@ -283,7 +283,7 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 	}
 	defer c.usage.expansion.release()
 	rc, err := h.backend.Write(c.req.deadlineContext(), cmd)
-	return rc, explainAdd(cmd, c.explainAppendOnly(cmd, err))
+	return rc, c.explainRejection(cmd, err)
 }
 
 // completeCommand sets the fields of cmd that depend on the caller and on the headers of ri.
@@ -294,8 +294,11 @@ func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command
 	ri.setSubjectRules(cmd, c.auth.tenant())
 	c.auth.setPrincipal(cmd)
 	cmd.RowMeter = &c.usage.expansion
-	cmd.Retention, err = h.opt.keyRetention(ri.Header)
-	return err
+	cmd.CommitsAdds = cmd.IsBatch && c.req.wantsCommitments()
+	if cmd.Retention, err = h.opt.keyRetention(ri.Header); err != nil {
+		return err
+	}
+	return setRejections(cmd, c.req.Header) // which a list of writes has for all its items
 }
 
 // setPrincipal records the caller in cmd and scopes its idempotency key to the caller.

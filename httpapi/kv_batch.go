@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // Media types of a batch.
@@ -69,6 +70,12 @@ func (h kvHandler) writeBatch(c *call) error {
 	return nil
 }
 
+// wantsCommitments reports whether the records of the request's adds should commit to it.
+func (ri *requestInfo) wantsCommitments() bool {
+	v := ri.Header["X-Scribe-Commit"]
+	return len(v) > 0 && v[0] != "0"
+}
+
 // batchHeaders holds the headers that determine how the body of a batch becomes a command.
 type batchHeaders struct {
 	idempotencyKey, media string
@@ -115,7 +122,10 @@ func (c *call) appendBatchReceipt(dst []byte, cmd *ledger.Command, rc *ledger.Re
 	dst = strconv.AppendUint(append(dst, `,"last_seq":`...), rc.FirstSeq+rc.Count-1, 10)
 	dst = strconv.AppendUint(append(dst, `,"count":`...), rc.Count, 10)
 	dst = jsonenc.AppendTime(append(dst, `,"time":"`...), rc.Time)
-	dst, err := c.appendBalances(appendPrincipal(append(dst, '"'), cmd.Principal), cmd, rc)
+	if dst = appendPrincipal(append(dst, '"'), cmd.Principal); !cmd.CommitsAdds && c.req.wantsCommitments() && command.HasAdd(cmd.Ops) {
+		dst = append(dst, `,"cannot_commit":true`...)
+	}
+	dst, err := c.appendBalances(dst, cmd, rc)
 	return append(dst, "}\n"...), err
 }
 

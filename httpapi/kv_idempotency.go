@@ -160,7 +160,7 @@ func (h kvHandler) inspectWrite(c *call, rc *ledger.Receipt) (balances []string,
 		if err := c.auth.checkKey(e.Key); err != nil {
 			return nil, err
 		}
-		if e.ContentType != integer.ContentType || e.ValueSize > integer.MaxValueBytes || !c.auth.canReadValues() {
+		if !integer.IsBalance(e.ContentType) || e.ValueSize > integer.MaxValueBytes || !c.auth.canReadValues() {
 			continue
 		}
 		if e, err = h.backend.Peek(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {

@@ -61,7 +61,7 @@ func (h kvHandler) writeList(c *call) error {
 		result := ledger.Result{Err: w.rejected}
 		if w.rejected == nil {
 			result, results = results[0], results[1:]
-			result.Err = explainAdd(w.cmd, c.explainAppendOnly(w.cmd, result.Err))
+			result.Err = c.explainRejection(w.cmd, result.Err)
 		}
 		c.resp.out = appendWriteResult(c, c.resp.out, w.cmd, &result)
 	}

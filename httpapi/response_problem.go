@@ -59,6 +59,7 @@ const (
 	codeOverflow          = "integer_overflow"
 	codeNotInteger        = "not_an_integer"
 	codeAddToSubject      = "add_to_subject"
+	codeCancelled         = "attempt_cancelled"
 	codeCorrupt           = "corrupt"
 	codeInternal          = "internal"
 	codeMemberUnknown     = "member_not_found"
@@ -102,6 +103,7 @@ type problem struct {
 	// retryAfter is how long the client should wait, if known. Statuses that always have
 	// Retry-After use one second.
 	retryAfter time.Duration
+	final      *ledger.FinalError // set for a final rejection
 }
 
 func (p *problem) Error() string { return p.code + ": " + p.detail }
@@ -152,6 +154,9 @@ func failedOp(err error) (index int, isCheck, ok bool) {
 }
 
 func classifyError(err error, write bool) *problem {
+	if final, ok := errors.AsType[*ledger.FinalError](err); ok {
+		return finalProblem(final)
+	}
 	var (
 		p           *problem
 		notFound    *ledger.NotFoundError
@@ -363,6 +368,8 @@ func (p *problem) title() string {
 		return "The value is not an integer"
 	case codeAddToSubject:
 		return "An add cannot change a key with a subject"
+	case codeCancelled:
+		return "Another attempt was rejected"
 	case codeCorrupt:
 		return "Stored data is corrupt"
 	case codeMemberUnknown:
@@ -429,6 +436,9 @@ func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 	}
 	if p.balance != "" {
 		dst = jsonenc.AppendString(append(dst, `,"balance":`...), p.balance)
+	}
+	if p.final != nil {
+		dst = appendRejections(dst, p.final)
 	}
 	return append(dst, "}\n"...)
 }

@@ -15,8 +15,8 @@ import (
 type Result struct {
 	Receipt Receipt
 	// Err is a *NotFoundError, a *PreconditionError, ErrIdempotencyMismatch, ErrStaleLookups,
-	// ErrAnonymous, ErrReserved, ErrKeysChanged, or the reason that a change of signing keys was
-	// rejected, such as sign.ErrChanged. It is deterministic and the same on every replica.
+	// ErrAnonymous, ErrReserved, ErrKeysChanged, a *FinalError, or the reason that a change of signing
+	// keys was rejected, such as sign.ErrChanged. It is deterministic and the same on every replica.
 	Err error
 }
 

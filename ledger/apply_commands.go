@@ -95,7 +95,10 @@ func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, re
 	if use != nil {
 		return a.applyReplay(use, res)
 	}
-	if res.Err, err = a.checkPreconditionsWithRetry(w, found); res.Err != nil || err != nil {
+	if res.Err, err = a.checkPreconditionsWithRetry(w, found); err == nil && w.CountsRejections {
+		res.Err, err = a.settleRejections(w, found.KeysUnusedBelow, now, res.Err)
+	}
+	if res.Err != nil || err != nil {
 		return err
 	}
 	a.appendRowsOfWrite(c, now)

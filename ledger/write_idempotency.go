@@ -80,14 +80,18 @@ func (l *Ledger) checkKeys(w *Command) (unusedBelow uint64, err error) {
 			return 0, err
 		}
 	}
+	if w.HasFinalRejections() {
+		d := rejectionDigest(w.IdempotencyKey)
+		if k, err := v.findRetainedInTables(&d, now, 0); k != nil || err != nil {
+			l.corruption.report(err)
+			return 0, err
+		}
+	}
 	return v.state.TreeSize, nil
 }
 
 // findKeyUse returns the first earlier write that matches w at the time now, or nil.
 func (a *applier) findKeyUse(w *Command, unusedBelow uint64, now int64) (*keyUse, error) {
-	if unusedBelow > a.next {
-		unusedBelow = 0 // lookups cannot cover entries that were never committed
-	}
 	for m := range keyMatchesOf(w) {
 		use, err := a.findKey(&m, unusedBelow, now)
 		if err != nil {
@@ -106,23 +110,30 @@ func (a *applier) findKey(m *keyMatch, unusedBelow uint64, now int64) (*keyUse, 
 	if r := a.window.Find(m.key); r != nil {
 		return &keyUse{Receipt{FirstSeq: r.FirstSeq, Count: r.Count, Time: r.Time}, &r.Leaf, r.Request == *m.request}, nil
 	}
-	d, v := sstable.DigestKey(m.key), a.l.peekView()
-	k := v.findRetainedInMemory(&d, now, unusedBelow)
-	if k == nil && v.state.TreeSize > unusedBelow {
-		v, err := a.l.acquire() // its segments include those of the earlier view
-		if err != nil {
-			return nil, err
-		}
-		defer v.release()
-		a.l.mayWait.Store(true)
-		if k, err = v.findRetainedInTables(&d, now, unusedBelow); err != nil {
-			return nil, err
-		}
-	}
+	d := sstable.DigestKey(m.key)
+	k, err := a.findRetained(&d, unusedBelow, now)
 	if k == nil {
-		return nil, nil
+		return nil, err
 	}
 	return &keyUse{receiptOf(k), nil, k.Request == sstable.Digest(m.request[:])}, nil
+}
+
+// findRetained returns the newest retained key with the digest d, or nil.
+func (a *applier) findRetained(d *sstable.Digest, unusedBelow uint64, now int64) (*sstable.RetainedKey, error) {
+	if unusedBelow > a.next {
+		unusedBelow = 0 // lookups cannot cover entries that were never committed
+	}
+	v := a.l.peekView()
+	if k := v.findRetainedInMemory(d, now, unusedBelow); k != nil || v.state.TreeSize <= unusedBelow {
+		return k, nil
+	}
+	v, err := a.l.acquire() // its segments include those of the earlier view
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	a.l.mayWait.Store(true)
+	return v.findRetainedInTables(d, now, unusedBelow)
 }
 
 func receiptOf(k *sstable.RetainedKey) Receipt {
@@ -134,9 +145,19 @@ func (a *applier) rememberKey(w *Command, r *manifest.KeyedWrite) {
 	a.receipts = append(a.receipts, missingLeaf{r.FirstSeq, &r.Leaf})
 	a.window.Add(r)
 	if w.Retention > 0 {
-		a.l.peekView().retained.add(r, w.Retention)
-		a.active.AddBytes(retainedKeyBytes)
+		a.retain(sstable.RetainedKey{Key: sstable.DigestKey(r.Key), Request: sstable.Digest(r.Request[:]), FirstSeq: r.FirstSeq,
+			Count: uint32(r.Count), Time: r.Time, Expires: expiryOf(r.Time, w.Retention)})
 	}
+}
+
+// retain adds k to the active memtable.
+func (a *applier) retain(k sstable.RetainedKey) {
+	a.l.peekView().retained.add(k)
+	a.active.AddBytes(retainedKeyBytes)
+}
+
+func expiryOf(micros int64, retention time.Duration) int64 {
+	return micros + min(retention.Microseconds(), math.MaxInt64-micros)
 }
 
 // An Outcome describes a successful write with an idempotency key.
@@ -194,10 +215,8 @@ type retainedSet struct {
 	keys     []sstable.RetainedKey
 }
 
-// add retains the key of a write. It replaces an earlier use of the key, which must have expired.
-func (s *retainedSet) add(w *manifest.KeyedWrite, retention time.Duration) {
-	k := sstable.RetainedKey{Key: sstable.DigestKey(w.Key), Request: sstable.Digest(w.Request[:]), FirstSeq: w.FirstSeq,
-		Count: uint32(w.Count), Time: w.Time, Expires: w.Time + min(retention.Microseconds(), math.MaxInt64-w.Time)}
+// add retains k. It replaces an earlier record of the key, which must have expired or count rejections.
+func (s *retainedSet) add(k sstable.RetainedKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.keys == nil {

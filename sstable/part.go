@@ -42,6 +42,7 @@ func sectionPart(file *segfile.Reader, offset uint64) string {
 	for kind, name := range map[uint32]string{sectionIndex: "index", sectionUpper: "upper tree",
 		sectionLedgerNodes: "ledger nodes", sectionProperties: "properties", sectionBatches: "batches",
 		sectionRetainedSummary: "idempotency keys", sectionRetainedBlocks: "idempotency keys",
+		sectionRejectedSummary: "idempotency keys", sectionRejectedBlocks: "idempotency keys",
 		sectionSummaryBlocks: "summaries", sectionSummaryIndex: "summaries",
 		sectionEncryptedBlocks: "filter", sectionEncryptedIndex: "filter"} {
 		if at, ok := file.SectionAt(kind); ok && offset >= at.Offset && offset < at.Offset+at.Length {

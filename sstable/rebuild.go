@@ -1,6 +1,7 @@
 package sstable
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -49,7 +50,10 @@ func Rebuild(ctx context.Context, src segfile.Source, out io.WriterAt, want *Inf
 	if w.ledgerNodes, err = t.LedgerNodes(); err != nil {
 		w.ledgerNodes = opts.LedgerNodes
 	}
-	w.retained = t.visitRetainedRecords
+	t.initRetained()
+	w.retained = func(_ int64, visit func(*RetainedKey) error) error {
+		return cmp.Or(t.retained.visitRecords(visit), t.rejected.visitRecords(visit))
+	}
 	if err := t.replayBlocks(ctx, w); err != nil {
 		return false, err
 	}
@@ -163,20 +167,18 @@ func (t *Table) replayEntries(b *dataBlock, w *Writer) error {
 	return nil
 }
 
-// visitRetainedRecords is a RetainedSource that reads only the records. It infers their number from
-// the length of their section.
-func (t *Table) visitRetainedRecords(_ int64, visit func(*RetainedKey) error) error {
-	at, ok := t.file.SectionAt(sectionRetainedBlocks)
+// visitRecords reads only the records. It infers their number from the length of their section.
+func (r *retainedKeys) visitRecords(visit func(*RetainedKey) error) error {
+	at, ok := r.t.file.SectionAt(r.blocksSection)
 	if !ok {
 		return nil
 	}
-	r := &t.retained
 	r.count = uint64(sort.Search(int(at.Length/retainedRecordBytes), func(n int) bool {
 		_, _, filter := (&retainedSummary{count: uint64(n)}).layout(0)
 		return filter.endOffset() >= at.Length
 	}))
 	r.records, _, _ = r.layout(at.Offset)
-	c := retainedCursor{t: t}
+	c := retainedCursor{r: r}
 	for c.next() {
 		if err := visit(&c.key); err != nil {
 			return err

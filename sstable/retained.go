@@ -18,10 +18,13 @@ import (
 //	blocks:  record tiles · fence tiles · filter tiles
 //	record:  digest 16 · request 16 · first seq − segment's first seq u32 · count u32 · time u64 · expiry u64
 //
-// Records ascend by digest. A fence is the first 8 bytes of a record tile.
+// Records ascend by digest. A fence is the first 8 bytes of a record tile. The records of rejections
+// have two sections of their own, because older readers limit the number of keys per entry.
 const (
 	sectionRetainedSummary = 6
 	sectionRetainedBlocks  = 7
+	sectionRejectedSummary = 12
+	sectionRejectedBlocks  = 13
 
 	// RetainedKeyBytes is the size of a RetainedKey, in a segment and in memory, rounded up.
 	RetainedKeyBytes = 64
@@ -49,13 +52,21 @@ func DigestKey(key string) Digest {
 	return d
 }
 
+// OfRejections returns the digest under which the rejections of the key are retained.
+func (d *Digest) OfRejections() Digest {
+	other := *d
+	other[14] ^= 1
+	return other
+}
+
 func (d *Digest) scope() byte { return d[15] & 1 }
 
 func (d *Digest) prefix() uint64 { return binary.BigEndian.Uint64(d[:]) }
 
 func (d *Digest) compare(other *Digest) int { return bytes.Compare(d[:], other[:]) }
 
-// A RetainedKey is the idempotency key of a successful write, with the write's outcome.
+// A RetainedKey is the idempotency key of a successful write, with the write's outcome. With a Count of
+// 0, it is a record of NewRejections.
 type RetainedKey struct {
 	Key      Digest // see DigestKey
 	Request  Digest // the start of the request hash
@@ -64,6 +75,27 @@ type RetainedKey struct {
 	Time     int64 // time of the write, in microseconds since the epoch
 	Expires  int64 // the key matches only commands with an earlier time
 }
+
+// NewRejections returns the record of a key that has had count rejections, the last one at the given
+// time. firstSeq is that of the memtable.
+func NewRejections(d Digest, count, firstSeq uint64, time, expires int64) RetainedKey {
+	k := RetainedKey{Key: d, FirstSeq: firstSeq, Time: time, Expires: expires}
+	binary.LittleEndian.PutUint64(k.Request[:], count)
+	return k
+}
+
+// Rejections returns the count of a record of NewRejections, or 0 for the zero RetainedKey.
+func (k *RetainedKey) Rejections() uint64 { return binary.LittleEndian.Uint64(k.Request[:]) }
+
+// A retainedKind selects the records of writes, or those of rejections.
+type retainedKind struct {
+	summarySection, blocksSection uint32
+	isRejected                    bool
+}
+
+var retainedKinds = [...]retainedKind{{sectionRetainedSummary, sectionRetainedBlocks, false}, {sectionRejectedSummary, sectionRejectedBlocks, true}}
+
+func (kind retainedKind) has(k *RetainedKey) bool { return kind.isRejected == (k.Count == 0) }
 
 func (k *RetainedKey) append(b []byte, firstSeq uint64) []byte {
 	le := binary.LittleEndian
@@ -81,9 +113,9 @@ func (k *RetainedKey) decode(b []byte, firstSeq uint64) {
 }
 
 // check returns an error unless the segment contains the write and must still store its key.
-func (k *RetainedKey) check(segment *Info) error {
-	if k.Count == 0 || k.FirstSeq < segment.FirstSeq || k.FirstSeq > segment.LastSeq ||
-		uint64(k.Count)-1 > segment.LastSeq-k.FirstSeq || k.Expires <= segment.LastTime {
+func (k *RetainedKey) check(segment *Info, kind retainedKind) error {
+	if !kind.has(k) || k.FirstSeq < segment.FirstSeq || k.FirstSeq > segment.LastSeq ||
+		uint64(k.Count) > segment.LastSeq-k.FirstSeq+1 || k.Expires <= segment.LastTime {
 		return fmt.Errorf("idempotency key of %d entries at seq %d, expiring at %d, does not belong in segment %s",
 			k.Count, k.FirstSeq, k.Expires, segment.ID)
 	}
@@ -115,34 +147,40 @@ func (s *retainedSummary) layout(base uint64) (records, fences, filter tileArray
 	return records, fences, tileArray{fences.endOffset(), bloomBlockBytes, bloomTileWidth, bloomBlocks(s.count)}
 }
 
-// openRetained reads the summary, if the segment has retained keys, and checks it against the size
-// of the blocks section.
-func (t *Table) openRetained() error {
-	at, hasSummary := t.file.SectionAt(sectionRetainedSummary)
-	blocks, hasBlocks := t.file.SectionAt(sectionRetainedBlocks)
+// open reads the summary, if the segment has such records, and checks it against the size of the
+// blocks section. The filter stays in memory if it has at most residentBytes.
+func (r *retainedKeys) open(residentBytes int64) error {
+	t := r.t
+	at, hasSummary := t.file.SectionAt(r.summarySection)
+	blocks, hasBlocks := t.file.SectionAt(r.blocksSection)
 	if !hasSummary && !hasBlocks {
 		return nil
 	}
-	b, err := t.file.Section(sectionRetainedSummary)
+	b, err := t.file.Section(r.summarySection)
 	if err != nil {
 		return err
 	}
-	r, d := &t.retained, wire.NewDecoder(b)
+	d := wire.NewDecoder(b)
 	r.count, r.expires = d.LE64(), [2]int64{int64(d.LE64()), int64(d.LE64())}
 	// A reconciled write has a key of its own in addition to those of its entries.
-	if !d.Done() || r.count == 0 || r.count > 2*t.props.Entries || r.latestExpiry() <= t.props.LastTime {
+	limit := 2 * t.props.Entries
+	if r.isRejected {
+		limit = blocks.Length / retainedRecordBytes
+	}
+	if !d.Done() || r.count == 0 || r.count > limit || r.latestExpiry() <= t.props.LastTime {
 		return t.corruptError(at.Offset, fmt.Errorf("summary of %d idempotency keys is invalid", r.count))
 	}
 	if r.records, r.fences, r.filter = r.layout(blocks.Offset); r.filter.endOffset() != blocks.Offset+blocks.Length {
 		return t.corruptError(at.Offset, fmt.Errorf("%d idempotency keys do not match a section of %d bytes", r.count, blocks.Length))
 	}
+	r.isFilterResident = int64(r.filter.count*bloomBlockBytes) <= residentBytes
 	return nil
 }
 
 // RetainedKeys returns the number of idempotency keys that the segment stores, and the time at
 // which the last of them expires.
 func (t *Table) RetainedKeys() (count uint64, expires int64) {
-	return t.retained.count, t.retained.latestExpiry()
+	return t.retained.count + t.rejected.count, max(t.retained.latestExpiry(), t.rejected.latestExpiry())
 }
 
 // ResidentEnd returns the offset at which the data that Open reads ends, apart from the section
@@ -152,7 +190,7 @@ func ResidentEnd(src segfile.Source) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	for _, kind := range [...]uint32{sectionRetainedBlocks, sectionSummaryBlocks} {
+	for _, kind := range [...]uint32{sectionRetainedBlocks, sectionRejectedBlocks, sectionSummaryBlocks} {
 		if at, ok := file.SectionAt(kind); ok {
 			return at.Offset, nil
 		}

@@ -2,6 +2,7 @@ package sstable
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -13,14 +14,25 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// retainedKeys is a table's state for its retained idempotency keys.
+// retainedKeys is a table's state for its retained idempotency keys of one kind.
 type retainedKeys struct {
+	t *Table
+	retainedKind
 	retainedSummary
 	records, fences, filter tileArray
 	isFilterResident        bool
 
 	loadMu sync.Mutex                    // held while loading index
 	index  atomic.Pointer[retainedIndex] // nil before the first lookup and after the keys have expired
+}
+
+// retainedSets returns the table's keys of each kind.
+func (t *Table) retainedSets() [2]*retainedKeys { return [...]*retainedKeys{&t.retained, &t.rejected} }
+
+func (t *Table) initRetained() {
+	for i, r := range t.retainedSets() {
+		r.t, r.retainedKind = t, retainedKinds[i]
+	}
 }
 
 // A retainedIndex is the part of the retained keys that lookups keep in memory.
@@ -49,24 +61,31 @@ func (x *retainedIndex) fence(tile int) uint64 {
 // FindRetainedKey returns the key with this digest if it expires after now, or nil. It reads only
 // the meta tail. Corruption yields a *vfs.CorruptError, and is never reported as an absent key.
 func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
-	if t.retained.expires[d.scope()] <= now {
+	if k, err := t.retained.find(d, now); k != nil || err != nil {
+		return k, err
+	}
+	return t.rejected.find(d, now)
+}
+
+func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
+	if r.expires[d.scope()] <= now {
 		return nil, nil
 	}
-	x := t.retained.index.Load()
+	x := r.index.Load()
 	if x == nil {
 		var err error
-		if x, err = t.loadRetainedIndex(); err != nil {
+		if x, err = r.loadIndex(); err != nil {
 			return nil, err
 		}
 	}
-	if block, err := t.getBloomBlock(x, d); err != nil || !block.mayContain(d) {
+	if block, err := r.getBloomBlock(x, d); err != nil || !block.mayContain(d) {
 		return nil, err
 	}
 	// Several tiles are candidates only if a fence equals the digest's prefix.
 	tiles := len(x.fences) / fenceBytes
 	first := max(0, sort.Search(tiles, func(i int) bool { return x.fence(i) >= d.prefix() })-1)
 	for i := first; i < tiles && x.fence(i) <= d.prefix(); i++ {
-		for c := (retainedCursor{t: t, at: uint64(i) * retainedTileWidth}); c.at < t.retained.count; {
+		for c := (retainedCursor{r: r, at: uint64(i) * retainedTileWidth}); c.at < r.count; {
 			if !c.next() {
 				return nil, c.err
 			}
@@ -82,16 +101,16 @@ func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
 }
 
 // getBloomBlock returns the filter block for d, from memory, the cache or the source.
-func (t *Table) getBloomBlock(x *retainedIndex, d *Digest) (_ *bloomBlock, err error) {
+func (r *retainedKeys) getBloomBlock(x *retainedIndex, d *Digest) (_ *bloomBlock, err error) {
 	if x.filter != nil {
 		return x.filter.blockOf(d), nil
 	}
-	a := t.retained.filter
+	t, a := r.t, r.filter
 	i := bloomBlockOf(d, a.count)
 	key := cacheKey{t.number, a.tileHandle(i / a.width).Offset}
 	c, ok := t.cache.get(key)
 	if !ok {
-		if c.tile, err = t.readRetainedTile(a, i/a.width, nil); err != nil {
+		if c.tile, err = r.readTile(a, i/a.width, nil); err != nil {
 			return nil, err
 		}
 		t.cache.put(key, c)
@@ -101,47 +120,50 @@ func (t *Table) getBloomBlock(x *retainedIndex, d *Digest) (_ *bloomBlock, err e
 
 // ReleaseExpiredKeys frees the memory for lookups if all of the segment's keys have expired at now.
 func (t *Table) ReleaseExpiredKeys(now int64) {
-	if t.retained.latestExpiry() <= now {
-		t.retained.index.Store(nil)
+	for _, r := range t.retainedSets() {
+		if r.latestExpiry() <= now {
+			r.index.Store(nil)
+		}
 	}
 }
 
 // RetainedIndexBytes returns the memory that lookups of retained keys currently use.
-func (t *Table) RetainedIndexBytes() int {
-	if x := t.retained.index.Load(); x != nil {
-		return len(x.fences) + len(x.filter)
+func (t *Table) RetainedIndexBytes() (n int) {
+	for _, r := range t.retainedSets() {
+		if x := r.index.Load(); x != nil {
+			n += len(x.fences) + len(x.filter)
+		}
 	}
-	return 0
+	return n
 }
 
-func (t *Table) loadRetainedIndex() (*retainedIndex, error) {
-	r := &t.retained
+func (r *retainedKeys) loadIndex() (*retainedIndex, error) {
 	r.loadMu.Lock()
 	defer r.loadMu.Unlock()
 	if x := r.index.Load(); x != nil {
 		return x, nil
 	}
-	x, err := t.readRetainedIndex(r.isFilterResident)
+	x, err := r.readIndex(r.isFilterResident)
 	if err == nil {
 		r.index.Store(x)
 	}
 	return x, err
 }
 
-func (t *Table) readRetainedIndex(withFilter bool) (x *retainedIndex, err error) {
+func (r *retainedKeys) readIndex(withFilter bool) (x *retainedIndex, err error) {
 	x = new(retainedIndex)
-	if x.fences, err = t.readRetainedArray(t.retained.fences); err == nil && withFilter {
-		x.filter, err = t.readRetainedArray(t.retained.filter)
+	if x.fences, err = r.readArray(r.fences); err == nil && withFilter {
+		x.filter, err = r.readArray(r.filter)
 	}
 	return x, err
 }
 
-// readRetainedArray returns the items of all tiles of a.
-func (t *Table) readRetainedArray(a tileArray) (items []byte, err error) {
+// readArray returns the items of all tiles of a.
+func (r *retainedKeys) readArray(a tileArray) (items []byte, err error) {
 	items = make([]byte, 0, a.count*a.itemBytes)
 	var tile []byte
 	for i := range a.tileCount() {
-		if tile, err = t.readRetainedTile(a, i, tile); err != nil {
+		if tile, err = r.readTile(a, i, tile); err != nil {
 			return nil, err
 		}
 		items = append(items, tile...)
@@ -149,10 +171,10 @@ func (t *Table) readRetainedArray(a tileArray) (items []byte, err error) {
 	return items, nil
 }
 
-// readRetainedTile is like readTile, for the section of the retained keys.
-func (t *Table) readRetainedTile(a tileArray, i uint64, buf []byte) ([]byte, error) {
-	h := a.tileHandle(i)
-	b, err := t.file.SectionBlock(sectionRetainedBlocks, h, buf)
+// readTile is like Table.readTile, for the section of the retained keys.
+func (r *retainedKeys) readTile(a tileArray, i uint64, buf []byte) ([]byte, error) {
+	t, h := r.t, a.tileHandle(i)
+	b, err := t.file.SectionBlock(r.blocksSection, h, buf)
 	if err == nil && uint64(len(b)) != h.Length-segfile.BlockOverhead {
 		return nil, t.corruptError(h.Offset, fmt.Errorf("tile of %d bytes does not match its block of %d bytes", len(b), h.Length))
 	}
@@ -162,7 +184,7 @@ func (t *Table) readRetainedTile(a tileArray, i uint64, buf []byte) ([]byte, err
 // A retainedCursor iterates over a table's retained keys and validates them. It must start at the
 // first record of a tile.
 type retainedCursor struct {
-	t      *Table
+	r      *retainedKeys
 	at     uint64 // number of the next record
 	key    RetainedKey
 	prefix uint64 // of key.Key
@@ -172,42 +194,41 @@ type retainedCursor struct {
 
 // next moves to the next key. It returns false at the end or after an error.
 func (c *retainedCursor) next() bool {
-	r, isFirst := &c.t.retained, c.tile == nil
+	r, isFirst := c.r, c.tile == nil
 	if c.at == r.count {
 		return false
 	}
 	tile, i := c.at/retainedTileWidth, c.at%retainedTileWidth
 	if i == 0 {
-		if c.tile, c.err = c.t.readRetainedTile(r.records, tile, c.tile); c.err != nil {
+		if c.tile, c.err = r.readTile(r.records, tile, c.tile); c.err != nil {
 			return false
 		}
 	}
 	previous := c.key.Key
-	c.key.decode(c.tile[i*retainedRecordBytes:], c.t.props.FirstSeq)
+	c.key.decode(c.tile[i*retainedRecordBytes:], r.t.props.FirstSeq)
 	c.at, c.prefix = c.at+1, c.key.Key.prefix()
-	err := c.key.check(&c.t.props.Info)
+	err := c.key.check(&r.t.props.Info, r.retainedKind)
 	if !isFirst && previous.prefix() >= c.prefix && previous.compare(&c.key.Key) >= 0 {
 		err = errors.New("idempotency keys are out of order")
 	}
 	if err != nil {
-		c.err = c.t.corruptError(r.records.tileHandle(tile).Offset, err)
+		c.err = r.t.corruptError(r.records.tileHandle(tile).Offset, err)
 	}
 	return err == nil
 }
 
-// isBefore reports whether c's key sorts before other's.
+// isBefore reports whether c's key sorts before other's. Of two equal keys, the newer comes first.
 func (c *retainedCursor) isBefore(other *retainedCursor) bool {
-	return c.prefix < other.prefix || c.prefix == other.prefix && c.key.Key.compare(&other.key.Key) < 0
+	return c.prefix < other.prefix || c.prefix == other.prefix && cmp.Or(c.key.Key.compare(&other.key.Key), cmp.Compare(other.key.FirstSeq, c.key.FirstSeq)) < 0
 }
 
-// verifyRetained reads all retained keys, and checks the summary, fences and filter against them.
-func (t *Table) verifyRetained(ctx context.Context) error {
-	r := &t.retained
+// verify reads all retained keys, and checks the summary, fences and filter against them.
+func (r *retainedKeys) verify(ctx context.Context) error {
 	if r.count == 0 {
 		return nil
 	}
 	var summary retainedSummary
-	want, c := newRetainedIndex(r.count), retainedCursor{t: t}
+	want, c := newRetainedIndex(r.count), retainedCursor{r: r}
 	for c.next() {
 		beginsTile := summary.count%retainedTileWidth == 0
 		if beginsTile && ctx.Err() != nil {
@@ -219,9 +240,13 @@ func (t *Table) verifyRetained(ctx context.Context) error {
 	if c.err != nil {
 		return c.err
 	}
-	got, err := t.readRetainedIndex(true)
+	got, err := r.readIndex(true)
 	if err == nil && (summary != r.retainedSummary || !bytes.Equal(got.fences, want.fences) || !bytes.Equal(got.filter, want.filter)) {
-		return t.corruptError(r.fences.base, errors.New("the summary, fences or filter do not match the idempotency keys"))
+		return r.t.corruptError(r.fences.base, errors.New("the summary, fences or filter do not match the idempotency keys"))
 	}
 	return err
+}
+
+func (t *Table) verifyRetained(ctx context.Context) error {
+	return cmp.Or(t.retained.verify(ctx), t.rejected.verify(ctx))
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// A RetainedSource visits the keys that expire after the given time, by ascending digest, and stops
-// at the first error. visit must not retain its argument.
+// A RetainedSource visits the keys that expire after the given time, and stops at the first error. The
+// keys of writes ascend by digest, and so do those of rejections. visit must not retain its argument.
 type RetainedSource func(after int64, visit func(*RetainedKey) error) error
 
-// SetRetainedKeys sets the idempotency keys of the segment's writes. Finish calls source twice.
+// SetRetainedKeys sets the idempotency keys of the segment's writes. Finish calls source several times.
 //
 // The segment omits the keys that have expired by the time of its last entry. Any member that has
 // the segment applies only commands at or after that time, even if it replays its log or lags, so
@@ -50,8 +50,8 @@ func SortRetainedKeys(keys []RetainedKey) RetainedSource {
 }
 
 // MergeRetainedKeys returns a source for the keys of adjacent segments. The source holds one tile
-// per segment in memory. The digests are distinct, because a key is reused only after it has
-// expired.
+// per segment in memory. The key of a write is reused only after it has expired. Of the records of a
+// key's rejections, the source has only the newest.
 func MergeRetainedKeys(inputs []*Table) RetainedSource {
 	return func(after int64, visit func(*RetainedKey) error) error {
 		var heads []*retainedCursor // descending by digest, so that the next key is last
@@ -69,19 +69,24 @@ func MergeRetainedKeys(inputs []*Table) RetainedSource {
 			return c.err
 		}
 		for _, t := range inputs {
-			if t.retained.latestExpiry() <= after {
-				continue
-			}
-			if err := advance(&retainedCursor{t: t}); err != nil {
-				return err
+			for _, r := range t.retainedSets() {
+				if r.latestExpiry() <= after {
+					continue
+				}
+				if err := advance(&retainedCursor{r: r}); err != nil {
+					return err
+				}
 			}
 		}
-		for len(heads) > 0 {
+		for last := (Digest{}); len(heads) > 0; {
 			c := heads[len(heads)-1]
 			heads = heads[:len(heads)-1]
-			if err := visit(&c.key); err != nil {
-				return err
+			if !c.r.isRejected || c.key.Key != last {
+				if err := visit(&c.key); err != nil {
+					return err
+				}
 			}
+			last = c.key.Key
 			if err := advance(c); err != nil {
 				return err
 			}
@@ -95,30 +100,38 @@ func (w *Writer) writeRetained() error {
 	if w.retained == nil {
 		return nil
 	}
-	var summary retainedSummary
-	var last Digest
+	var summaries [len(retainedKinds)]retainedSummary
+	var last [len(retainedKinds)]Digest
 	err := w.retained(w.props.LastTime, func(k *RetainedKey) error {
-		if summary.count > 0 && last.compare(&k.Key) >= 0 {
+		i := slices.IndexFunc(retainedKinds[:], func(kind retainedKind) bool { return kind.has(k) })
+		if summaries[i].count > 0 && last[i].compare(&k.Key) >= 0 {
 			return fmt.Errorf("sstable: idempotency key of entry %d is duplicated or out of order", k.FirstSeq)
 		}
-		last = k.Key
-		summary.add(k)
-		return k.check(&w.props.Info)
+		last[i] = k.Key
+		summaries[i].add(k)
+		return k.check(&w.props.Info, retainedKinds[i])
 	})
-	if err != nil || summary.count == 0 {
-		return err
+	for i, kind := range retainedKinds { // the summaries first, because Open reads them
+		if err == nil && summaries[i].count > 0 {
+			err = w.out.AddSection(kind.summarySection, summaries[i].encode())
+		}
 	}
-	if err := w.out.AddSection(sectionRetainedSummary, summary.encode()); err != nil {
-		return err
+	for i, kind := range retainedKinds {
+		if err == nil && summaries[i].count > 0 {
+			err = w.out.AddBlockSection(kind.blocksSection, func() error { return w.writeRetainedBlocks(kind, &summaries[i]) })
+		}
 	}
-	return w.out.AddBlockSection(sectionRetainedBlocks, func() error { return w.writeRetainedBlocks(&summary) })
+	return err
 }
 
-func (w *Writer) writeRetainedBlocks(summary *retainedSummary) error {
+func (w *Writer) writeRetainedBlocks(kind retainedKind, summary *retainedSummary) error {
 	records, fences, filter := summary.layout(w.out.Offset())
 	index := newRetainedIndex(summary.count)
 	var tile []byte
 	err := w.retained(w.props.LastTime, func(k *RetainedKey) (err error) {
+		if !kind.has(k) {
+			return nil
+		}
 		index.add(&k.Key, len(tile) == 0)
 		if tile = k.append(tile, w.props.FirstSeq); len(tile) == retainedTileWidth*retainedRecordBytes {
 			tile, err = tile[:0], writeTiles(w.out, records, tile)

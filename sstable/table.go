@@ -45,6 +45,7 @@ type Table struct {
 	seqs       tileArray
 	batches    batchMap
 	retained   retainedKeys
+	rejected   retainedKeys
 	summaries  atomic.Pointer[[]summaryRef]   // see getSummaryIndex
 	encrypted  atomic.Pointer[encryptedIndex] // see getEncryptedIndex
 	cache      *BlockCache
@@ -84,14 +85,16 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	if err := t.openBatches(); err != nil {
 		return nil, err
 	}
-	if err := t.openRetained(); err != nil {
-		return nil, err
-	}
 	resident := opts.ResidentBytes
 	if resident == 0 {
 		resident = defaultResidentBytes
 	}
-	t.retained.isFilterResident = int64(t.retained.filter.count*bloomBlockBytes) <= resident
+	t.initRetained()
+	for _, r := range t.retainedSets() {
+		if err := r.open(resident); err != nil {
+			return nil, err
+		}
+	}
 	if resident > 0 && t.top.bytes <= uint64(resident) {
 		if err := t.loadAllPartitions(); err != nil {
 			return nil, err

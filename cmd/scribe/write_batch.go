@@ -172,12 +172,12 @@ func (n *nullable[T]) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, &n.value)
 }
 
-// A batchIfMatch is a seq, or a string with the tag of an erased value.
+// A batchIfMatch is a seq, "*", or a string with the tag of an erased value.
 type batchIfMatch struct{ client.Condition }
 
 func (m *batchIfMatch) UnmarshalJSON(data []byte) error {
 	var tag string
-	if json.Unmarshal(data, &tag) == nil && strings.HasSuffix(tag, erasedSuffix) {
+	if json.Unmarshal(data, &tag) == nil && (tag == "*" || strings.HasSuffix(tag, erasedSuffix)) {
 		if condition, ok := parseVersionTag(tag); ok {
 			m.Condition = condition
 			return nil

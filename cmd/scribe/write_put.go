@@ -165,7 +165,7 @@ func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (
 }
 
 func addConditionFlags(cmd *cobra.Command, ifMatch, ifNoneMatch *string) {
-	cmd.Flags().StringVar(ifMatch, "if-match", "", "write only if the newest version has this `SEQ` (SEQ-erased if it is erased)")
+	cmd.Flags().StringVar(ifMatch, "if-match", "", "write only if the newest version has this `SEQ` (SEQ-erased if it is erased), or with '*' if the key exists")
 	cmd.Flags().StringVar(ifNoneMatch, "if-none-match", "", "with `'*'`, write only if the key has no live version")
 	cmd.MarkFlagsMutuallyExclusive("if-match", "if-none-match")
 }
@@ -192,15 +192,18 @@ func parseCondition(ifMatch, ifNoneMatch string) (client.Condition, error) {
 	}
 	condition, ok := parseVersionTag(strings.Trim(ifMatch, `"`))
 	if !ok {
-		return client.Condition{}, &usageError{"--if-match must be the seq of a version, or SEQ-erased"}
+		return client.Condition{}, &usageError{"--if-match must be the seq of a version, SEQ-erased or '*'"}
 	}
 	return condition, nil
 }
 
 const erasedSuffix = "-erased"
 
-// parseVersionTag parses SEQ or SEQ-erased.
+// parseVersionTag parses SEQ, SEQ-erased or *.
 func parseVersionTag(tag string) (_ client.Condition, ok bool) {
+	if tag == "*" {
+		return client.IfExists(), true
+	}
 	digits, isErased := strings.CutSuffix(tag, erasedSuffix)
 	seq, err := strconv.ParseUint(digits, 10, 64)
 	if isErased {

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"crypto/rand"
 	"errors"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/base/wire"
@@ -38,6 +40,30 @@ type Add struct {
 // SetAdd turns op into an add.
 func (op *Op) SetAdd(a *Add) {
 	op.Op, op.Add, op.ContentType, op.Value = tlog.OpPut, a, integer.ContentType, []byte(pendingSum)
+}
+
+// WithCommitments returns a copy of w in which each add commits to its request. Each has a salt of its
+// own, so that the reader of one balance cannot guess another.
+func (w *Write) WithCommitments() *Write {
+	out := *w
+	out.Ops = slices.Clone(w.Ops)
+	for i := range out.Ops {
+		a := out.Ops[i].Add
+		if a == nil {
+			continue
+		}
+		r := integer.Request{IdempotencyKey: w.SentKey(), Index: i, Count: len(w.Ops), Amount: a.Amount.String()}
+		if a.HasMin {
+			r.Min = a.Min.String()
+		}
+		if a.HasMax {
+			r.Max = a.Max.String()
+		}
+		var salt [integer.SaltBytes]byte
+		rand.Read(salt[:]) // never fails
+		out.Ops[i].ContentType = r.Commit(salt)
+	}
+	return &out
 }
 
 // HasAdd reports whether one of the ops is an add.

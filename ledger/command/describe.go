@@ -142,6 +142,9 @@ func describeWrite(w *Write) string {
 	if len(w.Claims) > 0 {
 		text += fmt.Sprintf(", with %d idempotency keys of a former cluster", len(w.Claims))
 	}
+	if w.CountsRejections {
+		text += fmt.Sprintf(", after %d rejections", w.Rejections)
+	}
 	if w.Retention > 0 {
 		text += fmt.Sprintf(", retained for %v", w.Retention)
 	}

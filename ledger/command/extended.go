@@ -11,6 +11,9 @@ import (
 // LevelExtended is the feature level that checks, retention and the batch mark require.
 const LevelExtended = 5
 
+// LevelPayments is the feature level that Write.CountsRejections and Write.CommitsAdds require.
+const LevelPayments = 7
+
 // ErrLevel indicates that a write has checks, which the cluster's feature level does not support.
 var ErrLevel = errors.New("ledger: checks require feature level 5")
 
@@ -20,24 +23,35 @@ const (
 	flagRetention
 	flagClaims
 	flagChecks
+	flagRejections
 )
 
 // IsExtended reports whether the write must be encoded as KindExtended.
 func (w *Write) IsExtended() bool { return w.flags()&^flagClaims != 0 }
 
 // AtLevel returns the write to propose in a cluster at the given feature level. Below
-// LevelExtended, that is a copy without the retention and the batch mark. Checks decide the outcome
-// and cannot be dropped, so below that level AtLevel returns ErrLevel for a write that has checks.
+// LevelPayments, that is a copy that does not count rejections, and below LevelExtended it also lacks the
+// retention and the batch mark. Checks decide the outcome and cannot be dropped, so below that level
+// AtLevel returns ErrLevel for a write that has checks.
 func (w *Write) AtLevel(level uint16) (*Write, error) {
-	if level >= LevelExtended || !w.IsExtended() {
+	if level >= LevelPayments || !w.IsExtended() || level >= LevelExtended && !w.CountsRejections {
 		return w, nil
+	}
+	plain := *w
+	if plain.CountsRejections = false; level >= LevelExtended {
+		return &plain, nil
 	}
 	if len(w.Checks) > 0 {
 		return nil, ErrLevel
 	}
-	plain := *w
 	plain.Retention, plain.IsBatch = 0, false
 	return &plain, nil
+}
+
+// HasFinalRejections reports whether CountsRejections applies: the write can be rejected, and has an
+// idempotency key with a retention.
+func (w *Write) HasFinalRejections() bool {
+	return w.CountsRejections && w.Retention > 0 && w.IdempotencyKey != "" && (len(w.Checks) > 0 || Dependent(w.Ops) > 0)
 }
 
 func (w *Write) flags() (flags byte) {
@@ -52,6 +66,9 @@ func (w *Write) flags() (flags byte) {
 	}
 	if len(w.Checks) > 0 {
 		flags |= flagChecks
+	}
+	if w.HasFinalRejections() {
+		flags |= flagRejections
 	}
 	return flags
 }
@@ -68,6 +85,9 @@ func (w *Write) appendExtension(b []byte, keysUnusedBelow uint64) []byte {
 	}
 	if flags&flagChecks != 0 {
 		b = appendChecks(b, w.Checks)
+	}
+	if flags&flagRejections != 0 {
+		b = binary.AppendUvarint(b, w.Rejections)
 	}
 	return b
 }
@@ -88,6 +108,9 @@ func decodeExtended(d *wire.Decoder, w *Write) (keysUnusedBelow uint64) {
 	}
 	if flags&flagChecks != 0 {
 		w.Checks = decodeChecks(d)
+	}
+	if w.CountsRejections = flags&flagRejections != 0; w.CountsRejections {
+		w.Rejections = d.Uvarint()
 	}
 	decodeWrite(d, w)
 	if flags != w.flags() || !w.IsExtended() {

@@ -47,6 +47,12 @@ type Write struct {
 	Retention Duration
 	IsBatch   bool // the ledger records that the entries belong to one batch
 
+	// CountsRejections makes a rejection by a condition or an add final: the ledger counts it for
+	// the Retention, and cancels the write unless that count equals Rejections. It requires
+	// LevelPayments; see AtLevel.
+	CountsRejections bool
+	Rejections       uint64
+
 	// ErasureRevision is the revision of the erasure state at which the values were encrypted, or 0.
 	// The node sets it. The write is stale if one of its encryption keys has been erased since that
 	// revision.
@@ -70,6 +76,9 @@ type Write struct {
 	ReadSize uint64
 	// IgnoresErasures indicates that the conditions do not stand for reads of plaintext.
 	IgnoresErasures bool
+	// CommitsAdds makes the record of each add commit to its request. The node clears it below
+	// LevelPayments.
+	CommitsAdds bool
 	// RowMeter, if set, is charged for the index rows of the write while it is encoded.
 	RowMeter RowMeter
 }
@@ -169,7 +178,7 @@ func (op *Op) validate() error {
 		return fmt.Errorf("a content type must have at most %d bytes, got %d", MaxContentTypeBytes, len(op.ContentType))
 	case op.Op == tlog.OpDelete && (len(op.Value) > 0 || op.ContentType != ""):
 		return errors.New("a delete must not have a value or a content type")
-	case op.Add != nil && (op.ContentType != integer.ContentType || string(op.Value) != pendingSum):
+	case op.Add != nil && (!integer.IsBalance(op.ContentType) || string(op.Value) != pendingSum):
 		return errors.New("an add must not have a value or a content type of its own")
 	case op.Subject != "":
 		return errors.New("a value with a subject must be encrypted first")

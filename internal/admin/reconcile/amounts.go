@@ -29,7 +29,7 @@ func (f *amountFinder) describe(ctx context.Context, w *write) error {
 				r.IdempotencyKey = sentKey(w.request.Key)
 			}
 		}
-		if r.State == BalanceConflict && r.ContentType == integer.ContentType && after != nil {
+		if r.State == BalanceConflict && integer.IsBalance(r.ContentType) && after != nil {
 			if before, err := f.balanceOf(ctx, r.Key()); err != nil {
 				return err
 			} else if before != nil {

@@ -69,7 +69,7 @@ func (r *Row) isPlainPut() bool { return r.Op == client.OpPut && !erasure.IsEnve
 
 // isBalance reports whether an add has written the row, or the version of key that it would replace.
 func (r *Row) isBalance(key *keyState) bool {
-	return key.isBalance || r.ContentType == integer.ContentType
+	return key.isBalance || integer.IsBalance(r.ContentType)
 }
 
 // Counts holds the number of rows in each state.
@@ -232,7 +232,7 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 	if newest == nil {
 		return keyState{}, err
 	}
-	state := keyState{live: newest.Op == client.OpPut, next: newest.Seq + 1, isBalance: newest.ContentType == integer.ContentType}
+	state := keyState{live: newest.Op == client.OpPut, next: newest.Seq + 1, isBalance: integer.IsBalance(newest.ContentType)}
 	if state.hasSubject, err = t.hasSubject(ctx, newest); err != nil || newest.Seq < t.Common {
 		return state, err
 	}

@@ -189,7 +189,7 @@ func (f *retryFinder) isRetried(ctx context.Context, w *write) (bool, error) {
 		return false, nil
 	}
 	// Another payment of the same amount leads to the same balances.
-	if before <= f.tail.Common || !slices.ContainsFunc(w.rows, func(r *Row) bool { return r.ContentType != integer.ContentType }) {
+	if before <= f.tail.Common || !slices.ContainsFunc(w.rows, func(r *Row) bool { return !integer.IsBalance(r.ContentType) }) {
 		return false, nil
 	}
 	for _, r := range w.rows {
@@ -230,6 +230,9 @@ func (o *Origin) hasContentOf(v *client.Entry) bool {
 		Principal: v.Principal, ValueSize: o.Size, ValueHash: hash}
 	if o.Op == client.OpDelete {
 		same.Op = tlog.OpDelete
+	}
+	if integer.IsBalance(o.ContentType) && integer.IsBalance(v.ContentType) {
+		same.ContentType = v.ContentType // Each commitment has its own salt.
 	}
 	return err == nil && same.Check() == nil && same.LeafHash() == v.LeafHash
 }

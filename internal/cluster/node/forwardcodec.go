@@ -95,7 +95,8 @@ func parseForwardBatch(b []byte) (*forwardBatch, error) {
 //	  unavailable:  reason and detail as text
 //	  not leader:   nothing (not applied; another leader may propose it)
 //	  anonymous, reserved, keys changed: nothing (errors of a protected ledger)
-//	  signers newer, stale lookups: nothing
+//	  signers newer, stale lookups, cancelled: nothing
+//	  final:        rejections u64 · age u64 · the code and fields of the rejection
 type forwardResponse struct {
 	id      uint64
 	ordinal uint32
@@ -121,12 +122,15 @@ const (
 	codeCheckFailed  outcomeCode = 11
 	codeStaleLookups outcomeCode = 12
 	codeAddRejected  outcomeCode = 13 // only for a command with an add
+	// Only a command that counts rejections has these outcomes.
+	codeFinal     outcomeCode = 14
+	codeCancelled outcomeCode = 15
 )
 
 // sentinelOutcomes lists the errors that a response encodes with a code alone. codeMismatch can
 // occur in any cluster. The other codes occur only when every member supports them:
-// codeSignersNewer from feature level 3, codeStaleLookups from level 5, and the rest in a protected
-// ledger.
+// codeSignersNewer from feature level 3, codeStaleLookups from level 5, codeCancelled from level 7, and
+// the rest in a protected ledger.
 var sentinelOutcomes = map[outcomeCode]error{
 	codeMismatch:    ledger.ErrIdempotencyMismatch,
 	codeAnonymous:   ledger.ErrAnonymous,
@@ -135,6 +139,7 @@ var sentinelOutcomes = map[outcomeCode]error{
 
 	codeSignersNewer: sign.ErrChanged,
 	codeStaleLookups: ledger.ErrStaleLookups,
+	codeCancelled:    ledger.ErrCancelled,
 }
 
 const (
@@ -177,6 +182,9 @@ func (fr *forwardResponse) append(b []byte) []byte {
 	err := fr.err
 	if err == nil {
 		err = fr.result.Err
+	}
+	if final, ok := errors.AsType[*ledger.FinalError](err); ok {
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(b, byte(codeFinal)), final.Rejections), final.AgeMicros)
 	}
 	var absent *ledger.NotFoundError
 	var failed *ledger.PreconditionError
@@ -228,7 +236,13 @@ func parseForwardResponses(b []byte) (incarnation uint64, responses []forwardRes
 
 func (fr *forwardResponse) decode(r *requestReader) {
 	fr.id, fr.ordinal = r.BE64(), r.BE32()
-	switch code := outcomeCode(r.U8()); code {
+	code := outcomeCode(r.U8())
+	var final *ledger.FinalError
+	if code == codeFinal {
+		final = &ledger.FinalError{Rejections: r.BE64(), AgeMicros: r.BE64()}
+		code = outcomeCode(r.U8())
+	}
+	switch code {
 	case codeCommitted:
 		rec := &fr.result.Receipt
 		rec.FirstSeq, rec.Count, rec.Time = r.BE64(), r.BE64(), int64(r.BE64())
@@ -247,7 +261,7 @@ func (fr *forwardResponse) decode(r *requestReader) {
 		balance, ok := command.ParseBalance([]byte(r.Text(maxDetailBytes)))
 		r.FailIf(!ok)
 		e.Balance, fr.result.Err = balance, e
-	case codeMismatch, codeAnonymous, codeReserved, codeKeysChanged, codeSignersNewer, codeStaleLookups:
+	case codeMismatch, codeAnonymous, codeReserved, codeKeysChanged, codeSignersNewer, codeStaleLookups, codeCancelled:
 		fr.result.Err = sentinelOutcomes[code]
 	case codeUnavailable:
 		fr.err = decodeUnavailable(r)
@@ -255,6 +269,10 @@ func (fr *forwardResponse) decode(r *requestReader) {
 		fr.err = errNotLeader
 	default:
 		r.Fail()
+	}
+	if final != nil {
+		r.FailIf(fr.result.Err == nil)
+		final.Err, fr.result.Err = fr.result.Err, final
 	}
 }
 

@@ -27,6 +27,7 @@ import (
 // It returns these errors:
 //   - *ledger.NotFoundError, *ledger.PreconditionError, *ledger.AddError or
 //     ledger.ErrIdempotencyMismatch if the command was rejected when it was applied. Nothing was appended.
+//     A *ledger.FinalError can wrap the first three.
 //   - *vfs.CorruptError or *ledger.ColdError if a precondition depends on a segment that is corrupt
 //     or cannot be read from the object store. Nothing was proposed.
 //   - command.ErrTooManyRows, *ledger.SubjectError or *ledger.ErasedError. Nothing was proposed.
@@ -95,7 +96,7 @@ var errChainBroken = &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 
 // write implements [Node.Write].
 func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
-	s.awaitInitialLevel(ctx, cmd)
+	s.adaptToLevel(ctx, cmd)
 	w := plannedWrite{cmd: cmd}
 	var r ledger.Result
 	r.Receipt, r.Err = s.submitFresh(ctx, func() (*proposal, error) {
@@ -138,12 +139,17 @@ func (s *submitter) submitFresh(ctx context.Context, prepare func() (*proposal, 
 	}
 }
 
-// awaitInitialLevel waits until a new cluster has its feature level, if the encoding of any of the
-// commands depends on it.
-func (s *submitter) awaitInitialLevel(ctx context.Context, cmds ...*ledger.Command) {
+// adaptToLevel waits until a new cluster has its feature level, if the encoding of any of the commands
+// depends on it. It clears their CommitsAdds if that level is too low.
+func (s *submitter) adaptToLevel(ctx context.Context, cmds ...*ledger.Command) {
 	if slices.ContainsFunc(cmds, (*ledger.Command).IsExtended) && s.initialLevel.isPending() {
 		s.health.awaitReady(ctx)
 		s.initialLevel.await(ctx)
+	}
+	for _, cmd := range cmds {
+		if cmd.CommitsAdds && s.status.Load().Members.Level < command.LevelPayments {
+			cmd.CommitsAdds = false
+		}
 	}
 }
 
@@ -152,7 +158,7 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 	if len(cmds) == 0 {
 		return nil
 	}
-	s.awaitInitialLevel(ctx, cmds...)
+	s.adaptToLevel(ctx, cmds...)
 	out := s.submitUnresolved(ctx, cmds)
 	// The commands are adjacent in the log. If one is stale because of an index or an erasure, so are
 	// the later ones, and none of those has any effect.
@@ -274,6 +280,9 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, index
 	if command.HasAdd(cmd.Ops) {
 		if err := s.admitAdds(ctx); err != nil {
 			return nil, err
+		}
+		if cmd.CommitsAdds { // after the encryption, whose request hash covers the content types
+			cmd = cmd.WithCommitments()
 		}
 	}
 	if cmd, err = s.encrypter.decryptForIndexes(ctx, cmd, indexes); err != nil {

@@ -88,8 +88,8 @@ func decodeBound(s *Scanner, c *command.Check, field int) error {
 }
 
 // finishCheck validates the fields of a check and completes c. set holds the fields that were given,
-// and seq is the number in the condition.
-func finishCheck(s *Scanner, c *command.Check, op *command.Op, set int, seq uint64) error {
+// and match and seq are as for opConditions.
+func finishCheck(s *Scanner, c *command.Check, op *command.Op, set int, match command.Condition, seq uint64) error {
 	const (
 		keys, prefixes = fieldKey | fieldKeyB64, fieldPrefix | fieldPrefixB64
 		starts, ends   = fieldStart | fieldStartB64, fieldEnd | fieldEndB64
@@ -114,7 +114,7 @@ func finishCheck(s *Scanner, c *command.Check, op *command.Op, set int, seq uint
 		// wrapping to 0.
 		set, seq = fieldIfUnchanged|set&prefixes, min(seq, math.MaxUint64-1)+1
 	}
-	c.Condition = opConditions(set, seq)[0]
+	c.Condition = opConditions(set, match, seq)[0]
 	if set&prefixes != 0 {
 		c.End = access.After(string(c.Key))
 	}

@@ -150,7 +150,7 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 	var op command.Op
 	var add command.Add
 	var seq uint64
-	var knowsErasure bool
+	var match command.Condition
 	seen, set := 0, 0
 	err := s.scanObject(func(name []byte) error {
 		field := opField(name)
@@ -168,7 +168,7 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		var err error
 		switch field {
 		case fieldIfMatch:
-			seq, knowsErasure, err = decodeIfMatch(s)
+			match, err = decodeIfMatch(s)
 		case fieldIfUnchanged, fieldUnchangedSince:
 			seq, err = s.Number("a seq")
 		case fieldStart, fieldStartB64, fieldEnd, fieldEndB64, fieldPrefix, fieldPrefixB64:
@@ -195,9 +195,7 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		return op, err
 	}
 	if op.Op == opCheck {
-		err = finishCheck(s, check, &op, set, seq)
-		check.Condition.KnowsErasure = knowsErasure
-		return op, err
+		return op, finishCheck(s, check, &op, set, match, seq)
 	}
 	if set&(fieldJSON|fieldContentType) == fieldJSON {
 		op.ContentType = "application/json"
@@ -226,35 +224,33 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 	case op.Op == tlog.OpPut && (seen&^set)&fieldSubject != 0:
 		err = s.Errorf(`the subject is null; omit it, or set "no_subject" to store a value that cannot be erased`)
 	}
-	if op.Conditions = opConditions(set, seq); knowsErasure && err == nil {
-		op.Conditions[0].KnowsErasure = true
-	}
+	op.Conditions = opConditions(set, match, seq)
 	return op, err
 }
 
 // ErasedTagSuffix follows the seq in the entity tag of an erased value.
 const ErasedTagSuffix = "-erased"
 
-// decodeIfMatch decodes a seq, or the tag of an erased value.
-func decodeIfMatch(s *Scanner) (seq uint64, isErased bool, err error) {
+// decodeIfMatch decodes a seq, "*", or the tag of an erased value.
+func decodeIfMatch(s *Scanner) (command.Condition, error) {
 	if s.skipSpace(); s.pos == len(s.b) || s.b[s.pos] != '"' {
-		seq, err = s.Number("a seq")
-		return seq, false, err
+		seq, err := s.Number("a seq")
+		return command.Condition{Kind: command.IfMatch, Seqs: []uint64{seq}}, err
 	}
 	tag, err := s.Text()
-	seq, _ = strconv.ParseUint(strings.TrimSuffix(tag, ErasedTagSuffix), 10, 64)
-	if err == nil && tag != strconv.FormatUint(seq, 10)+ErasedTagSuffix {
-		err = s.Errorf(`a seq must be a whole number below 2^64, or the tag of an erased value, such as "12-erased"`)
+	if tag == "*" {
+		return command.Condition{Kind: command.IfMatch, Any: true}, err
 	}
-	return seq, true, err
+	seq, _ := strconv.ParseUint(strings.TrimSuffix(tag, ErasedTagSuffix), 10, 64)
+	if err == nil && tag != strconv.FormatUint(seq, 10)+ErasedTagSuffix {
+		err = s.Errorf(`a seq must be a whole number below 2^64, "*", or the tag of an erased value, such as "12-erased"`)
+	}
+	return command.Condition{Kind: command.IfMatch, Seqs: []uint64{seq}, KnowsErasure: true}, err
 }
 
-// opConditions returns an operation's conditions in a slice with no spare capacity.
-func opConditions(set int, seq uint64) []command.Condition {
-	match := command.Condition{Kind: command.IfMatch}
-	if set&fieldIfMatch != 0 {
-		match.Seqs = []uint64{seq}
-	}
+// opConditions returns an operation's conditions in a slice with no spare capacity. match is its
+// if_match, and seq is its if_unchanged_since.
+func opConditions(set int, match command.Condition, seq uint64) []command.Condition {
 	absent := command.Condition{Kind: command.IfNoneMatch, Any: true}
 	switch set & (fieldIfMatch | fieldIfNoneMatch | fieldIfUnchanged) {
 	case fieldIfUnchanged:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -14,6 +15,8 @@ type Limits struct {
 	Ops, Bytes int // per batch
 	// AllowsEnvelopes admits values that a ledger has already encrypted.
 	AllowsEnvelopes bool
+	// AllowsCommitments admits puts of balances to which a ledger has already added a commitment.
+	AllowsCommitments bool
 }
 
 // BatchTooLarge returns the error for a batch that exceeds the limits.
@@ -45,6 +48,9 @@ func (l Limits) Check(op *command.Op) error {
 	}
 	if len(op.Value) > l.Value {
 		return l.ValueTooLarge()
+	}
+	if integer.IsCommitted(op.ContentType) && !l.AllowsCommitments {
+		return errMalformed("only an add can write a balance that commits to its request; to copy one, use the content type " + integer.ContentType)
 	}
 	return l.checkEnvelope(op)
 }

@@ -1,0 +1,104 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// Each attempt of a write states how many rejections of its idempotency key precede it, and the
+// ledger cancels an attempt whose number is out of date. See docs/reference/api.md#final-rejections.
+
+const rejectionsHeader = "X-Scribe-Rejections"
+
+// maxCancellations is how often a call sends its write again after CodeAttemptCancelled.
+const maxCancellations = 4
+
+// A keyState is what a client knows about the earlier attempts with an idempotency key.
+type keyState struct {
+	rejections uint64
+	isUnknown  bool // one of them may be applied
+}
+
+// keyStates holds the state of the recent idempotency keys whose last call has failed.
+type keyStates struct {
+	mu    sync.Mutex
+	byKey recentMap[string, keyState]
+}
+
+// A writeCall is one call of a put, a delete or a batch, which can make several attempts.
+type writeCall struct {
+	keyState
+	c           *Client
+	key         string
+	isGenerated bool // no other call has the key
+	began       time.Time
+}
+
+// beginWriteCall starts a call. The caller must pass its result to end.
+func (c *Client) beginWriteCall(key string, isGenerated bool) *writeCall {
+	w := &writeCall{c: c, key: key, isGenerated: isGenerated, began: time.Now()}
+	if !isGenerated {
+		c.keyStates.mu.Lock()
+		defer c.keyStates.mu.Unlock()
+		w.keyState, _ = c.keyStates.byKey.get(inHeader(key))
+	}
+	return w
+}
+
+// send is shareWrite for the call's write. It sends the write again if the ledger has cancelled it
+// for a rejection that preceded the call.
+func (w *writeCall) send(ctx context.Context, r call, key string, isEligible bool) writeResult {
+	for cancellations := 0; ; cancellations++ {
+		attempt := r // A list may still be reading the previous one.
+		attempt.countsRejections, attempt.rejections = r.upload == nil || r.upload.section != nil, w.rejections
+		result := w.c.shareWrite(ctx, &attempt, key, isEligible && w.rejections == 0)
+		e := finalRejection(result.err)
+		if e == nil {
+			return result
+		}
+		result.err, w.isUnknown = e, false
+		if e.Code != CodeAttemptCancelled || cancellations == maxCancellations {
+			if e.Code != CodeAttemptCancelled && e.rejections == w.rejections+1 {
+				w.rejections++ // No other call can have reported a rejection, so this one may try again.
+			}
+			return result
+		}
+		// The response's delay can hide that the rejection came first, so a repetition measures again.
+		if w.isGenerated || e.rejectionAge >= time.Since(w.began) {
+			w.rejections = e.rejections
+		}
+	}
+}
+
+// finalRejection returns the final rejection that err is or wraps, or nil.
+func finalRejection(err error) *Error {
+	if e, ok := errors.AsType[*Error](err); ok && e.Final {
+		return e
+	}
+	return nil
+}
+
+// end returns the call's error, and remembers it for the next call with the idempotency key.
+func (w *writeCall) end(err error) error {
+	isUnknown := errors.As(err, new(*OutcomeUnknownError))
+	if err != nil && !isUnknown && w.isUnknown {
+		err, isUnknown = &OutcomeUnknownError{IdempotencyKey: w.key, Err: err}, true
+	}
+	if w.isGenerated && !isUnknown {
+		return err
+	}
+	state, states := keyState{w.rejections, isUnknown}, &w.c.keyStates
+	if e := finalRejection(err); e != nil {
+		state.rejections = e.rejections
+	}
+	states.mu.Lock()
+	defer states.mu.Unlock()
+	if err == nil {
+		states.byKey.delete(inHeader(w.key))
+	} else if state != (keyState{}) {
+		states.byKey.set(inHeader(w.key), state)
+	}
+	return err
+}

@@ -1,0 +1,54 @@
+package httpapi
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// rejectionsHeader makes the rejection of a write final. Its value is the number of rejections of
+// the idempotency key that precede the attempt.
+const rejectionsHeader = "X-Scribe-Rejections"
+
+// setRejections applies rejectionsHeader to cmd.
+func setRejections(cmd *ledger.Command, h http.Header) (err error) {
+	v := h[rejectionsHeader]
+	if cmd.CountsRejections = len(v) > 0; !cmd.CountsRejections {
+		return nil
+	}
+	if cmd.Rejections, err = strconv.ParseUint(v[0], 10, 64); err != nil || len(v) > 1 {
+		return badRequest(rejectionsHeader + " must be a single whole number")
+	}
+	return nil
+}
+
+// explainRejection converts err, the result of cmd, if its problem depends on cmd.
+func (c *call) explainRejection(cmd *ledger.Command, err error) error {
+	if final, ok := errors.AsType[*ledger.FinalError](err); ok {
+		explained := *final
+		explained.Err = c.explainRejection(cmd, final.Err)
+		return &explained
+	}
+	return explainAdd(cmd, c.explainAppendOnly(cmd, err))
+}
+
+// finalProblem returns the problem of a final rejection.
+func finalProblem(e *ledger.FinalError) *problem {
+	p := &problem{status: http.StatusConflict, code: codeCancelled,
+		detail: "nothing was written, because another attempt with this Idempotency-Key was rejected after this one began"}
+	if e.Err != ledger.ErrCancelled {
+		p = classifyError(e.Err, true)
+	}
+	p.final = e
+	return p
+}
+
+// appendRejections adds the fields of a final rejection to its open problem document.
+func appendRejections(dst []byte, e *ledger.FinalError) []byte {
+	if dst = strconv.AppendUint(append(dst, `,"rejections":`...), e.Rejections, 10); e.Err == ledger.ErrCancelled {
+		dst = strconv.AppendUint(append(dst, `,"rejection_age_us":`...), e.AgeMicros, 10)
+	}
+	return dst
+}
