@@ -1,6 +1,7 @@
 // The arithmetic of an atomic add.
 
-import { type ByteString, type Data, toByteString } from "./base/bytes.js";
+import { type ByteString, type Data, fromBase64, toByteString, toHex } from "./base/bytes.js";
+import { sha256 } from "./base/sha256.js";
 import { type AddRejectionCode, ProtocolError, checkArgument } from "./errors.js";
 
 /** A signed 128-bit integer. A number must be a safe integer. */
@@ -24,6 +25,7 @@ export type Balance = bigint | AddRejectionCode;
 
 export const BALANCE_TYPE = "application/json;kind=balance" as ByteString;
 export const MAX_BALANCE_BYTES = 64;
+const COMMITTED_TYPE = /^application\/json;kind=balance;request=([\w-]{43})$/;
 
 export function toAddition(amount: Amount, bounds: BalanceBounds): Addition {
   // An unset variable must not remove a bound.
@@ -53,6 +55,25 @@ export function applyAddition(before: Balance, { amount, min, max }: Addition): 
   const sum = before + amount;
   if (!isInRange(sum)) return "integer_overflow";
   return sum < (min ?? sum) || sum > (max ?? sum) ? "bound_violated" : sum;
+}
+
+/** Returns what the record of an add commits to, if it is entry `index` of a batch of `count`. */
+export function encodeRequest(
+  { amount, min, max }: Addition,
+  index: number,
+  count: number,
+  idempotencyKey: ByteString,
+): ByteString {
+  return [index, count, amount, min ?? "", max ?? "", idempotencyKey].join("\n") as ByteString;
+}
+
+/** Reports whether a content type commits to a result of `encodeRequest`. */
+export function isCommitmentTo(request: ByteString, contentType: string): boolean {
+  const text = COMMITTED_TYPE.exec(contentType)?.[1];
+  const bytes = text && fromBase64(text.replaceAll("-", "+").replaceAll("_", "/") + "=");
+  if (!bytes) return false;
+  const hash = sha256(`scribe add v1\n${bytes.slice(0, 16)}${request}` as ByteString);
+  return hash.startsWith(toHex(bytes.slice(16)));
 }
 
 function toInteger(name: string, n: Amount | undefined): bigint {

@@ -43,7 +43,7 @@ export class Chunk {
   /** The prefix of the idempotency keys of the operations. */
   private readonly name = randomKey();
   /**
-   * The keys of operations that may be rejected. The ledger does not remember rejections, so such
+   * The keys of operations that may be rejected. A stream's rejections are not final, so such
    * an operation must not see a later one on its key when the request is repeated.
    */
   private readonly guarded = new Set<ByteString>();
@@ -86,12 +86,13 @@ export class ChunkSender {
     );
     const body = items.map(({ line }) => line).join("");
     const markUncertain = () => items.forEach((item) => (item.mayBeApplied = true));
+    const wasUnknown = items.map((item) => item.mayBeApplied);
     const request: Request = {
       method: "POST",
       path: "/v1/stream",
       headers: { "content-type": "application/x-ndjson", ...INHERIT_HEADER },
       body: toBytes(body),
-      write: { isBrief: true },
+      write: { isBrief: true, onUncertain: () => wasUnknown.fill(true) },
     };
     try {
       const outcomes = await transport.send(request, context, (exchange) => {
@@ -99,7 +100,12 @@ export class ChunkSender {
         return readOutcomes(exchange, items);
       });
       if (prover) await verifyOutcomes(prover, chunk, chunk.known, outcomes, context);
-      return outcomes;
+      // The earlier attempt of a rejected operation may still arrive.
+      return outcomes.map((outcome, i) =>
+        outcome instanceof ServerError && wasUnknown[i]
+          ? new OutcomeUnknownError(items[i].idempotencyKey, outcome)
+          : outcome,
+      );
     } catch (error) {
       const isUnknown = error instanceof OutcomeUnknownError;
       // Only an operation can be rejected in this way, so a response to the whole request is false.

@@ -6,6 +6,7 @@ import { requireEd25519 } from "./base/ed25519.js";
 import { rangeOf, toKey } from "./base/keyrange.js";
 import { isBlob, isBytes } from "./base/runtime.js";
 import { serializable } from "./base/serialize.js";
+import { Calls } from "./calls.js";
 import type { Entry, Version } from "./entry.js";
 import { type Loss, checkArgument } from "./errors.js";
 import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
@@ -86,6 +87,7 @@ import {
   countWrites,
   prepareBatch,
   prepareOne,
+  toAddReceipt,
   toBatchReceipt,
   toReceipt,
   toWriteKey,
@@ -99,6 +101,8 @@ export class Client extends Closable {
   readonly #transport: Transport;
   readonly #prover?: Prover;
   readonly #reader: Reader;
+  readonly #calls = new Calls();
+  readonly #commitAdds: boolean;
 
   /** Takes the URLs of one or more nodes, and sends nothing yet. */
   constructor(endpoints: string | URL | readonly (string | URL)[], options: ClientOptions = {}) {
@@ -107,6 +111,7 @@ export class Client extends Closable {
     const { verify, trust, maxAgeMs, fetch } = options;
     const verifies = verify !== undefined || trust !== undefined;
     this.#transport = new Transport([endpoints].flat(), options, verifies);
+    this.#commitAdds = verifies || !!options.commitAdds;
     if (!verifies) {
       // An unset environment variable must not turn verification off.
       checkArgument(!("verify" in options), "verify is undefined; pass a verifier key, or omit it");
@@ -295,8 +300,7 @@ export class Client extends Closable {
     const { idempotencyKey, prove, signal } = options;
     const ops = [newAdd(key, amount, options)];
     const receipt = await this.#writeBatch(ops, toWriteKey(idempotencyKey), { signal }, prove);
-    const { firstSeq, time = "", balances = [], signed } = receipt;
-    return serializable({ seq: firstSeq, time, balance: balances[0], ...(signed && { signed }) });
+    return toAddReceipt(receipt);
   }
 
   /** Applies all operations or none. Conditions see the state before the batch. */
@@ -316,7 +320,14 @@ export class Client extends Closable {
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
     checkOptions(options, KNOWN.transact);
-    return transact(this.#transport, this.#reader, this.#writeBatch.bind(this), body, options);
+    return transact(
+      this.#transport,
+      this.#reader,
+      this.#calls,
+      this.#writeBatch.bind(this),
+      body,
+      options,
+    );
   }
 
   /** Returns a writer for bulk loads. */
@@ -519,12 +530,14 @@ export class Client extends Closable {
       this.#verifies || !prove,
       "an add or a batch with prove requires the option verify",
     );
-    const send = prepareBatch(this.#transport, ops, key, context);
+    const send = prepareBatch(this.#transport, ops, key, context, this.#commitAdds);
     return toBatchReceipt(await this.#send({ ops, key, prove, send }, context), countWrites(ops));
   }
 
   #send(write: CheckedWrite, context: Context): Promise<Claim> {
-    return this.#prover ? sendChecked(this.#prover, write, context) : write.send();
+    return this.#calls.run(write.key, write.send, (send) =>
+      this.#prover ? sendChecked(this.#prover, { ...write, send }, context) : send(),
+    );
   }
 }
 

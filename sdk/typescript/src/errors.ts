@@ -22,6 +22,8 @@ export interface Problem {
   retryAfterMs?: number;
   key?: Uint8Array;
   balance?: bigint;
+  /** How often the idempotency key was rejected and, with `attempt_cancelled`, how long ago. */
+  rejections?: { count: number; ageMs: number };
 }
 
 /** The server rejected a request. A write was not applied. */
@@ -35,6 +37,10 @@ export class ServerError extends ScribeError {
   /** The newest version of the key, after a failed condition or for a deleted key. */
   seq?: bigint;
   readonly retryAfterMs?: number;
+  /** Set if the ledger has also cancelled all earlier attempts with the write's idempotency key. */
+  readonly final: boolean;
+  /** @internal */
+  readonly rejections: Problem["rejections"];
 
   constructor(message: string, problem: Problem) {
     super(message);
@@ -43,6 +49,8 @@ export class ServerError extends ScribeError {
     this.opIndex = problem.opIndex;
     this.seq = problem.seq;
     this.retryAfterMs = problem.retryAfterMs;
+    this.final = !!problem.rejections;
+    this.rejections = problem.rejections;
   }
 }
 
@@ -113,7 +121,7 @@ export class UnavailableError extends ScribeError {
 
 /**
  * A write may or may not have been applied. Repeat it with `idempotencyKey` to apply it exactly
- * once. After an error of a `Writer`, which has a key for each operation, call `flush` again.
+ * once. If that is undefined, a `Writer` has kept its operations, so call `flush` again.
  */
 export class OutcomeUnknownError extends ScribeError {
   override name = "OutcomeUnknownError";

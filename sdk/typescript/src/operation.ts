@@ -38,6 +38,8 @@ export interface Operation {
   /** Replaces the key in a check of a range. */
   range?: KeyRange;
   addition?: Addition;
+  /** What the record of an add may commit to. `settleAdds` sets it. */
+  request?: ByteString;
   value: Data;
   contentType: ByteString;
   subject?: ByteString;
@@ -46,6 +48,7 @@ export interface Operation {
   /** The caller has seen that the version `ifSeq` is erased. */
   isErased?: boolean;
   ifAbsent: boolean;
+  ifExists: boolean;
   ifUnchangedSince?: bigint;
 }
 
@@ -64,20 +67,23 @@ export function newOperation(
   value: Data,
   options: Condition & SubjectOption & { contentType?: string },
 ): Operation {
-  const { contentType, ifAbsent = false, noSubject = false } = options;
+  const { contentType, ifAbsent = false, ifExists = false, noSubject = false } = options;
   const erasedSeq = /^(\d{1,20})-erased$/.exec(String(options.ifSeq))?.[1];
   const ifSeq = toSeq(erasedSeq ? BigInt(erasedSeq) : (options.ifSeq as Seq | undefined));
   const ifUnchangedSince = toSeq(options.ifUnchangedSince);
   checkData(value);
   // `ifSeq: found?.seq` must not turn into an unconditional write when nothing was found.
   const count =
-    Number(ifSeq !== undefined) + Number(ifAbsent) + Number(ifUnchangedSince !== undefined);
+    Number(ifSeq !== undefined) +
+    Number(ifAbsent) +
+    Number(ifExists) +
+    Number(ifUnchangedSince !== undefined);
   checkArgument(
     count > 0 || !("ifSeq" in options),
     "ifSeq is undefined; for a key that must not exist, set ifAbsent",
   );
   checkArgument(count > 0 || !("ifUnchangedSince" in options), "ifUnchangedSince is undefined");
-  checkArgument(count <= 1, "set only one of ifSeq, ifAbsent and ifUnchangedSince");
+  checkArgument(count <= 1, "set only one of ifSeq, ifAbsent, ifExists and ifUnchangedSince");
   checkArgument(count > 0 || op !== "check", "a check needs a condition");
   // An unset variable must not store a value that can never be erased.
   const subject = "subject" in options ? toByteString(checkSubject(options.subject)) : undefined;
@@ -94,6 +100,7 @@ export function newOperation(
     ifSeq,
     isErased: !!erasedSeq,
     ifAbsent,
+    ifExists,
     ifUnchangedSince,
   };
 }
@@ -152,7 +159,7 @@ export function isEncrypted(op: Operation, isClaimed = false): boolean {
 }
 
 export function hasCondition(op: Operation): boolean {
-  return op.ifAbsent || op.ifSeq !== undefined || op.ifUnchangedSince !== undefined;
+  return op.ifAbsent || op.ifExists || op.ifSeq !== undefined || op.ifUnchangedSince !== undefined;
 }
 
 /** Encodes an operation for a batch, or as a line of a stream. */
@@ -168,6 +175,7 @@ export function encodeOperation(op: Operation, idempotencyKey?: string): string 
   if (op.noSubject) json += `,"no_subject":true`;
   if (op.isErased) json += `,"if_match":"${op.ifSeq}-erased"`;
   else if (op.ifSeq !== undefined) json += `,"if_match":${op.ifSeq}`;
+  if (op.ifExists) json += `,"if_match":"*"`;
   if (op.ifAbsent) json += `,"if_none_match":"*"`;
   if (op.ifUnchangedSince !== undefined) json += `,"if_unchanged_since":${op.ifUnchangedSince}`;
   if (idempotencyKey) json += `,"idempotency_key":"${idempotencyKey}"`;
@@ -180,6 +188,7 @@ export function conditionHeaders(op: Operation): Record<string, string> {
   if (op.ifSeq !== undefined) return { "if-match": `"${op.ifSeq}"` };
   if (op.ifUnchangedSince !== undefined)
     return { "x-scribe-if-unchanged-since": String(op.ifUnchangedSince) };
+  if (op.ifExists) return { "if-match": "*" };
   return op.ifAbsent ? { "if-none-match": "*" } : {};
 }
 

@@ -31,6 +31,8 @@ export interface ClientOptions extends TransportOptions {
   answerLog?: (line: string) => unknown;
   /** The fraction of the answers that `answerLog` receives, chosen at random. The default is 1. */
   answerSample?: number;
+  /** Makes the record of each add commit to its request, as `verify` always does. */
+  commitAdds?: boolean;
 }
 
 export interface ReadOptions extends CallOptions {
@@ -187,12 +189,14 @@ export interface IndexEvidenceOptions extends AsOfOptions, IndexTerms, EvidenceF
   values?: boolean;
 }
 
-/** A condition on a key. Set at most one of the three. */
+/** A condition on a key. Set at most one. */
 export interface Condition {
   /** The key is live at exactly this version. For an erased value, pass `ErasedError.etag`. */
   ifSeq?: Seq | `${bigint}-erased`;
   /** The key has no live version. */
   ifAbsent?: boolean;
+  /** The key has a live version. */
+  ifExists?: boolean;
   /** The key has no version or tombstone at or after this seq. */
   ifUnchangedSince?: Seq;
 }
@@ -268,7 +272,7 @@ export function checkArray(name: string, items: unknown): void {
   checkArgument(Array.isArray(items), `${name} must be an array`);
 }
 
-export const CONDITION = ["ifSeq", "ifAbsent", "ifUnchangedSince"];
+export const CONDITION = ["ifSeq", "ifAbsent", "ifExists", "ifUnchangedSince"];
 const WRITE = ["signal", "idempotencyKey", "prove"];
 const AS_OF = ["asOf", "asOfTime"];
 const STALE = ["stale", "maxStalenessMs"];
@@ -293,6 +297,7 @@ export const KNOWN = {
     "verify",
     "trust",
     ...VERIFYING,
+    "commitAdds",
     "accessKey",
     "userAgent",
     "attempts",

@@ -1,6 +1,7 @@
 import { type CallOptions, backoff, sleep } from "./base/async.js";
 import { Fields } from "./base/fields.js";
-import { ConditionFailedError, checkArgument, hasCode } from "./errors.js";
+import type { Calls } from "./calls.js";
+import { ConditionFailedError, ScribeError, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { keyPath } from "./http/url.js";
 import type { Operation } from "./operation.js";
@@ -16,6 +17,7 @@ import {
 
 const MIN_BACKOFF_MS = 2;
 const MAX_BACKOFF_MS = 500;
+const CONFLICTS = ["precondition_failed", "key_not_found", "value_erased", "attempt_cancelled"];
 
 export interface TransactOptions extends CallOptions {
   /** Identifies the transaction: of all calls with this key, at most one appends entries. */
@@ -38,6 +40,7 @@ type Commit = (ops: Operation[], key: WriteKey, context: Context) => Promise<Bat
 export async function transact<T>(
   transport: Transport,
   reader: Reader,
+  calls: Calls,
   commit: Commit,
   body: (tx: Transaction) => T | Promise<T>,
   options: TransactOptions,
@@ -46,8 +49,11 @@ export async function transact<T>(
   checkArgument(Number.isInteger(attempts) && attempts > 0, "attempts must be 1 or more");
   // The ledger must remember a generated key too, because the caller may finish the transaction.
   const key = { ...toWriteKey(options.idempotencyKey), isBrief: false };
+  const fail = (error: unknown): never => {
+    throw error instanceof ScribeError ? calls.keepUnknown(key, error) : error;
+  };
   const findEarlier = async () =>
-    key.isGenerated ? undefined : lookUp(transport, key, { signal });
+    key.isGenerated ? undefined : lookUp(transport, key, { signal }).catch(fail);
 
   let earlier = await findEarlier();
   for (let attempt = 1; !earlier; attempt++) {
@@ -64,18 +70,24 @@ export async function transact<T>(
       if (!earlier) return { repeated: false, value };
     } catch (error) {
       const isConflict =
-        hasCode(error, "history_changed") ||
-        (isCommitting && hasCode(error, "precondition_failed", "key_not_found", "value_erased"));
+        hasCode(error, "history_changed") || (isCommitting && hasCode(error, ...CONFLICTS));
       if (!isConflict) {
         // The function may have seen the effect of a concurrent call with the same key. Its verdict,
         // such as "insufficient funds", would then hide that the transaction was applied.
         if (!isCommitting || hasCode(error, "idempotency_mismatch")) earlier = await findEarlier();
-        if (!earlier) throw error;
+        if (!earlier) fail(error);
       } else if (attempt < attempts) {
         await sleep(backoff(attempt, MIN_BACKOFF_MS, MAX_BACKOFF_MS), signal);
       } else {
         const message = `the transaction conflicted with other writes in ${attempts} attempts`;
-        throw new ConditionFailedError(message, { status: 412, code: "precondition_failed" });
+        const { rejections } = error;
+        fail(
+          new ConditionFailedError(message, {
+            status: 412,
+            code: "precondition_failed",
+            rejections,
+          }),
+        );
       }
     }
   }

@@ -40,7 +40,8 @@ type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
  *
  * If a request fails, a later call throws. All operations that have no outcome stay queued,
  * including that of this call, and `flush` sends them again. If the next call repeats the one that
- * threw, its operation is applied only once.
+ * threw, its operation is applied only once. If the ledger rejects an operation that may have been
+ * applied, it leaves the queue, and a call throws an OutcomeUnknownError even with `onResult`.
  */
 export class Writer extends Closable {
   readonly #chunks: Chunk[] = [];
@@ -93,8 +94,8 @@ export class Writer extends Closable {
     await this.put(key, stringify(value), withJsonType(options));
   }
 
-  async delete(key: Data, options: Pick<Condition, "ifSeq"> = {}): Promise<void> {
-    checkOptions(options, ["ifSeq"]);
+  async delete(key: Data, options: Pick<Condition, "ifSeq" | "ifExists"> = {}): Promise<void> {
+    checkOptions(options, ["ifSeq", "ifExists"]);
     if (this.#add(newOperation("delete", toKey(key), "", options))) await this.#sendClosed();
   }
 
@@ -215,9 +216,12 @@ export class Writer extends Closable {
           : serializable({ key: toText(op.key), seq: outcome.seq }),
       );
     } catch (error) {
-      this.#rejection ??= { error };
+      // A plain rejection must not hide an unknown outcome.
+      const hides =
+        error instanceof OutcomeUnknownError && this.#rejection?.error instanceof ServerError;
+      if (!this.#rejection || hides) this.#rejection = { error };
     }
   }
 }
 
-const PUT_OPTIONS = ["contentType", "subject", "noSubject", "ifSeq", "ifAbsent"];
+const PUT_OPTIONS = ["contentType", "subject", "noSubject", "ifSeq", "ifAbsent", "ifExists"];

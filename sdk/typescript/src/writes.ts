@@ -12,7 +12,7 @@ import { serializable } from "./base/serialize.js";
 import type { Hash } from "./base/sha256.js";
 import { formatNanos, parseNanos } from "./base/time.js";
 import { ProtocolError, checkArgument } from "./errors.js";
-import type { Context, Request, Transport, Upload } from "./http/transport.js";
+import type { Context, Request, Tracking, Transport, Upload } from "./http/transport.js";
 import { type Query, keyPath, toHeaderValue, withQuery } from "./http/url.js";
 import {
   INHERIT_HEADER,
@@ -38,7 +38,7 @@ export interface Receipt {
 }
 
 /** The result of an add. */
-export interface AddReceipt extends Omit<Receipt, "proof"> {
+export interface AddReceipt extends Omit<Receipt, "proof">, Verdicts {
   balance: bigint;
 }
 
@@ -51,13 +51,22 @@ export interface BatchReceipt extends Pick<Receipt, "signed"> {
   time?: string;
   /** The result of each add in order, if there are any. */
   balances?: bigint[];
+  /** With `prove` and adds: whether the record of every add commits to this request. */
+  committed?: boolean;
+  /** Set if they do not although the cluster supports it, so an earlier write has appended them. */
+  repeated?: boolean;
 }
 
+/** What the client adds to a claim, once it has verified it. */
+type Verdicts = Pick<BatchReceipt, "signed" | "committed" | "repeated">;
+
 /** What the server claims about a write. Only the receipt of a single write has `entry`. */
-export interface Claim {
+export interface Claim extends Verdicts {
   seq: bigint;
   time: bigint;
   balances?: bigint[];
+  /** Set if the cluster is below feature level 7. */
+  cannotCommit?: boolean;
   entry?: { size: bigint; principal: ByteString; leaf: Hash };
   /** Set if the value of a single write has a subject, which it may have inherited. */
   encrypted?: boolean;
@@ -66,12 +75,10 @@ export interface Claim {
   consistency?: Hash[];
   answer?: Uint8Array;
   state?: Uint8Array;
-  /** Set by the client, once it has verified the claim. */
-  signed?: boolean;
 }
 
 /** Sends a write. `proofs` has the parameters with which a verifying client requests them. */
-export type Send = (proofs?: Query) => Promise<Claim>;
+export type Send = (proofs?: Query, tracking?: Tracking) => Promise<Claim>;
 
 export interface WriteKey {
   idempotencyKey: ByteString;
@@ -131,17 +138,29 @@ export function parseBatchReceipt(fields: Fields): Claim {
   return { seq: fields.uint("first_seq"), time: fields.time("time"), balances };
 }
 
-export function toBatchReceipt(
-  { seq, time, balances, signed }: Claim,
-  count: number,
-): BatchReceipt {
+export function toBatchReceipt(claim: Claim, count: number): BatchReceipt {
+  const { seq, time, balances } = claim;
   return serializable({
     firstSeq: seq,
     count,
     time: count > 0 ? formatNanos(time) : undefined,
     ...(balances && { balances }),
-    ...(signed && { signed }),
+    ...toVerdicts(claim),
   });
+}
+
+export function toAddReceipt(receipt: BatchReceipt): AddReceipt {
+  const { firstSeq: seq, time = "", balances = [] } = receipt;
+  return serializable({ seq, time, balance: balances[0], ...toVerdicts(receipt) });
+}
+
+/** Returns the fields that verification has set. */
+function toVerdicts({ signed, committed, repeated }: Verdicts): Verdicts {
+  return {
+    ...(signed && { signed }),
+    ...(committed !== undefined && { committed }),
+    ...(repeated && { repeated }),
+  };
 }
 
 /** Returns a function that sends a put or delete, always with the same body. */
@@ -182,12 +201,17 @@ export function prepareBatch(
   ops: readonly Operation[],
   write: WriteKey,
   context: Context,
+  commitAdds = false,
 ): Send {
   const count = BigInt(countWrites(ops));
   const request: Request = {
     method: "POST",
     path: "/v1/batch",
-    headers: { "content-type": JSON_TYPE, ...INHERIT_HEADER },
+    headers: {
+      "content-type": JSON_TYPE,
+      ...INHERIT_HEADER,
+      ...(commitAdds && { "x-scribe-commit": "1" }),
+    },
     body: toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`),
     write: count > 0n ? write : undefined,
   };
@@ -199,7 +223,8 @@ export function prepareBatch(
     const adds = ops.filter((op) => op.addition).length;
     if (adds > 0 && claim.balances?.length !== adds)
       throw new ProtocolError("the receipt does not have one balance for each add");
-    return { ...claim, balances: adds > 0 ? claim.balances : undefined };
+    const cannotCommit = fields.has("cannot_commit") && fields.boolean("cannot_commit");
+    return { ...claim, cannotCommit, balances: adds > 0 ? claim.balances : undefined };
   });
 }
 
@@ -209,9 +234,10 @@ function prepare(
   context: Context,
   parse: (fields: Fields) => Claim,
 ): Send {
-  return (proofs = {}) => {
+  return (proofs = {}, tracking) => {
     const path = withQuery(request.path, proofs);
-    return transport.send({ ...request, path }, context, async (exchange) => {
+    const write = request.write && { ...request.write, ...tracking };
+    return transport.send({ ...request, path, write }, context, async (exchange) => {
       const fields = Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES));
       const [answer, state] = ["answer", "state"].map((name) =>
         fields.has(name) ? fromByteString(fields.base64(name)) : undefined,

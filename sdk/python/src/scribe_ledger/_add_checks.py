@@ -5,10 +5,11 @@ from hashlib import sha256
 
 from ._balances import (
     MAX_BALANCE_BYTES,
+    Sum,
     balance_after,
+    encode_request,
     find_violation,
     parse_balance,
-    to_put,
 )
 from ._errors import AddRejectedError, VerificationError, require
 from ._operations import INT128, Add, Operation
@@ -20,7 +21,7 @@ _WRONG_SUM = "a balance is not the preceding version plus the amount"
 
 
 def resolve_adds(
-    ops: Sequence[Operation], balances: Sequence[int]
+    ops: Sequence[Operation], balances: Sequence[int], idempotency_key: str
 ) -> tuple[list[Operation], dict[bytes, int]]:
     """Check a receipt's balances against their bounds and the earlier operations of the batch.
 
@@ -28,6 +29,7 @@ def resolve_adds(
     """
     resolved, opening, claimed = [], {}, iter(balances)
     last: dict[bytes, Operation] = {}
+    index, count = 0, sum(op.kind != "check" for op in ops)
     for op in ops:
         if isinstance(op, Add):
             before = next(claimed) - op.amount
@@ -36,9 +38,10 @@ def resolve_adds(
                 require(balance_after(last[op.key]) == before, _WRONG_SUM)
             else:
                 opening[op.key] = before
-            op = to_put(op, before + op.amount)
+            op = Sum(op, before + op.amount, encode_request(op, index, count, idempotency_key))
         if op.kind != "check":
             last[op.key] = op
+            index += 1
         resolved.append(op)
     return resolved, opening
 

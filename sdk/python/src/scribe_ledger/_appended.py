@@ -4,6 +4,7 @@ from datetime import datetime
 from hashlib import sha256
 from typing import NamedTuple
 
+from ._balances import Sum
 from ._encoding import to_micros
 from ._errors import ErasedError, VerificationError, require
 from ._operations import Operation
@@ -43,15 +44,21 @@ class Appended(NamedTuple):
         is_same = self.op.subject in (None, subject) and sha256(value).digest() == self.digest
         require(is_same, _MISMATCH)
 
-    def compute_leaf(self, principal: bytes, encrypted: Record | None = None) -> bytes:
-        """Return the leaf hash. `encrypted` has the fields that the server chooses."""
+    def compute_leaf(self, principal: bytes, stored: Record | None = None) -> bytes:
+        """Return the leaf hash. `stored` has the fields that the server chooses."""
         op, micros = self.op, to_micros(self.time)
-        content_type = encrypted.content_type if encrypted else op.content_type.encode()
-        digest = encrypted.digest if encrypted else self.digest
+        content_type = stored.content_type if stored else op.content_type.encode()
+        digest = stored.digest if stored and stored.envelope else self.digest
         kind = PUT if op.kind == "put" else DELETE
         return compute_leaf(
             kind, self.seq, micros, op.key, content_type, principal, self.size, digest
         )
+
+    def is_stored_in(self, record: Record, *, is_encrypted: bool = False) -> bool:
+        """Report whether record is the write's. That of an add may commit only to its request."""
+        is_committed = isinstance(self.op, Sum) and self.op.is_committed_by(record.content_type)
+        stored = record if is_encrypted or is_committed else None
+        return record.leaf == self.compute_leaf(record.principal, stored)
 
 
 async def prove_appended(
@@ -93,8 +100,7 @@ async def check_appended(
                 write.check_value(opened[0], opened[1].name)
             else:
                 encrypted.append((write, record))
-        leaf = write.compute_leaf(record.principal, record if is_encrypted else None)
-        require(leaf == record.leaf, _MISMATCH)
+        require(write.is_stored_in(record, is_encrypted=is_encrypted), _MISMATCH)
     newest: list[Entry | None] = [None] * len(encrypted)
     if len(encrypted) > 1:
         keys = [record.key for _, record in encrypted]

@@ -98,6 +98,7 @@ class AsyncClient:
             access key with prefixes always does. Set it if a gateway adds such a key.
         answer_log: A file to which signed answers are appended, so that an audit can check them.
         answer_sample: The fraction of the answers to keep, which are chosen at random.
+        commit_adds: Makes the record of each add commit to its request, as `verify` always does.
 
     The files of `access_key`, `ca_file`, `cert_file` and `key_file` are reread when they change.
     """
@@ -123,6 +124,7 @@ class AsyncClient:
         signed_answers: bool = False,
         answer_log: FileName | None = None,
         answer_sample: float = 1.0,
+        commit_adds: bool = False,
     ) -> None:
         check_int(attempts, "attempts", least=1)
         urls = parse_endpoints(endpoints)
@@ -152,7 +154,7 @@ class AsyncClient:
             raise ValueError("answer_log requires verify")
         self._stale = StaleReads(transport, self._prover)
         self._subjects = Subjects(transport, self._trust)
-        self._writes = Writes(transport, checks)
+        self._writes = Writes(transport, checks, commit_adds)
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -193,14 +195,16 @@ class AsyncClient:
         no_subject: bool = False,
         if_seq: int | str | None = None,
         if_absent: bool = False,
+        if_exists: bool = False,
         idempotency_key: str | None = None,
         prove: bool = False,
     ) -> Receipt:
         """Append a version of a key: either `value`, or `json` encoded as JSON.
 
-        With `if_seq`, the key must be live at that version, and with `if_absent` it must not be
-        live; otherwise ConditionFailedError is raised. Calls with one `idempotency_key` are applied
-        once. `prove` waits for a signed checkpoint and returns a proof in the receipt.
+        With `if_seq`, the key must be live at that version, with `if_exists` at any version, and
+        with `if_absent` it must not be live; otherwise ConditionFailedError is raised. Calls with
+        one `idempotency_key` are applied once. `prove` waits for a signed checkpoint and returns a
+        proof in the receipt.
 
         With `subject`, the value is encrypted, so that `erase` can make it unreadable. Without,
         it inherits the subject of its key, unless `no_subject` is set.
@@ -214,6 +218,7 @@ class AsyncClient:
             no_subject=no_subject,
             if_seq=if_seq,
             if_absent=if_absent,
+            if_exists=if_exists,
         )
         return await self._writes.write(op, idempotency_key, prove)
 
@@ -227,6 +232,7 @@ class AsyncClient:
         no_subject: bool = False,
         if_seq: int | str | None = None,
         if_absent: bool = False,
+        if_exists: bool = False,
         idempotency_key: str | None = None,
         prove: bool = False,
     ) -> Receipt:
@@ -239,6 +245,7 @@ class AsyncClient:
             no_subject=no_subject,
             if_seq=if_seq,
             if_absent=if_absent,
+            if_exists=if_exists,
         )
         spool = Spool()
         with spool.file:
@@ -250,11 +257,14 @@ class AsyncClient:
         key: Key,
         *,
         if_seq: int | str | None = None,
+        if_exists: bool = False,
         idempotency_key: str | None = None,
         prove: bool = False,
     ) -> Receipt:
         """Append a tombstone, like `put`. Raise NotFoundError if the key has no live version."""
-        return await self._writes.write(Delete(key, if_seq=if_seq), idempotency_key, prove)
+        return await self._writes.write(
+            Delete(key, if_seq=if_seq, if_exists=if_exists), idempotency_key, prove
+        )
 
     async def add(
         self,
@@ -265,11 +275,14 @@ class AsyncClient:
         max: int | None = None,
         if_seq: int | str | None = None,
         if_absent: bool = False,
+        if_exists: bool = False,
         idempotency_key: str | None = None,
         prove: bool = False,
     ) -> Receipt:
         """Apply a batch of one `Add`. The receipt has the new `balance`."""
-        op = Add(key, amount, min=min, max=max, if_seq=if_seq, if_absent=if_absent)
+        op = Add(
+            key, amount, min=min, max=max, if_seq=if_seq, if_absent=if_absent, if_exists=if_exists
+        )
         return await self.batch([op], idempotency_key=idempotency_key, prove=prove)
 
     async def batch(

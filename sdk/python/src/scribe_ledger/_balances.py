@@ -1,12 +1,15 @@
 """The arithmetic of adds, as the ledger performs it."""
 
 import re
+from base64 import urlsafe_b64decode, urlsafe_b64encode
+from hashlib import sha256
 
 from ._operations import INT128, Add, Operation, Put
 
 MAX_BALANCE_BYTES = 64
 
 _CONTENT_TYPE = "application/json;kind=balance"
+_COMMITTED = re.compile(_CONTENT_TYPE.encode() + rb";request=([\w-]{43})")
 _INTEGER = re.compile(rb"[ \t\r\n]*[+-]?[0-9]+[ \t\r\n]*")
 
 
@@ -32,8 +35,26 @@ def find_violation(add: Add, before: int | None) -> str | None:
     return None
 
 
-def to_put(add: Operation, balance: int) -> Put:
-    """Return the put that an add appends, with the add's condition."""
-    put = Put(add.key, str(balance), content_type=_CONTENT_TYPE, no_subject=True)
-    put.if_seq, put.if_absent = add.if_seq, add.if_absent
-    return put
+class Sum(Put):
+    """The put that an add appends, with the add's condition. See `encode_request` for request."""
+
+    __slots__ = ("request",)
+
+    def __init__(self, add: Operation, balance: int, request: bytes = b"") -> None:
+        super().__init__(add.key, str(balance), content_type=_CONTENT_TYPE, no_subject=True)
+        self.if_seq, self.if_absent, self.if_exists = add.if_seq, add.if_absent, add.if_exists
+        self.request = request
+
+    def is_committed_by(self, content_type: bytes) -> bool:
+        """Report whether a content type commits to the request of the add."""
+        if not (match := _COMMITTED.fullmatch(content_type)):
+            return False
+        salt = urlsafe_b64decode(match[1] + b"=")[:16]
+        digest = sha256(b"scribe add v1\n" + salt + self.request).digest()
+        return urlsafe_b64encode(salt + digest[:16]) == match[1] + b"="
+
+
+def encode_request(add: Add, index: int, count: int, idempotency_key: str) -> bytes:
+    """Return what the record of an add commits to, if it is entry index of a batch of count."""
+    fields = index, count, add.amount, add.min, add.max, idempotency_key
+    return "\n".join("" if field is None else str(field) for field in fields).encode()

@@ -134,6 +134,7 @@ class Client:
         signed_answers: bool = False,
         answer_log: FileName | None = None,
         answer_sample: float = 1.0,
+        commit_adds: bool = False,
     ) -> None:
         self._core = _BlockingCore(
             endpoints,
@@ -152,6 +153,7 @@ class Client:
             signed_answers=signed_answers,
             answer_log=answer_log,
             answer_sample=answer_sample,
+            commit_adds=commit_adds,
         )
 
     def __enter__(self) -> "Client":

@@ -20,6 +20,13 @@ class ServerError(ScribeError):
     op_index: int | None = None
     request_id: str = ""
     retry_after: int = 0
+    _rejections: int | None = None  # of the idempotency key
+    _rejection_age: float = 0  # the seconds since the last one, with attempt_cancelled
+
+    @property
+    def final(self) -> bool:
+        """Whether the ledger has also cancelled all earlier attempts with the idempotency key."""
+        return self._rejections is not None
 
 
 class ConditionFailedError(ServerError):
@@ -68,7 +75,7 @@ class UnavailableError(ScribeError):
 class OutcomeUnknownError(ScribeError):
     """A write may have been applied. Repeating it with `idempotency_key` applies it at most once.
 
-    The key is None for a writer, which keeps its operations until a flush succeeds.
+    The key is None if a writer has kept its operations, so that a flush repeats them.
     """
 
     def __init__(self, message: str, idempotency_key: str | None = None) -> None:

@@ -32,6 +32,7 @@ class Operation:
     __slots__ = (
         "content_type",
         "if_absent",
+        "if_exists",
         "if_seq",
         "is_erased",
         "key",
@@ -42,7 +43,12 @@ class Operation:
     kind = "check"
 
     def __init__(
-        self, key: Key, *, if_seq: int | str | None = None, if_absent: bool = False
+        self,
+        key: Key,
+        *,
+        if_seq: int | str | None = None,
+        if_absent: bool = False,
+        if_exists: bool = False,
     ) -> None:
         self.is_erased = False
         if isinstance(if_seq, str) and (tag := _ERASED_TAG.fullmatch(if_seq)):
@@ -50,11 +56,12 @@ class Operation:
         if isinstance(if_seq, str):
             raise TypeError("if_seq must be an int, or the etag of an ErasedError")
         check_int(if_seq, "if_seq")
-        if if_absent and if_seq is not None:
-            raise ValueError("pass either if_seq or if_absent, not both")
+        if (if_seq is not None) + bool(if_absent) + bool(if_exists) > 1:
+            raise ValueError("pass only one of if_seq, if_absent and if_exists")
         self.key = encode_key(key)
         self.if_seq = if_seq
         self.if_absent = if_absent
+        self.if_exists = if_exists
         self.value = b""
         self.content_type = ""
         self.subject: str | None = None
@@ -72,7 +79,9 @@ class Operation:
 class Put(Operation):
     """Append a version of a key: either `value`, or `json` encoded as JSON.
 
-    With `if_seq`, the key must be live at that version. With `if_absent`, it must not be live.
+    With `if_seq`, the key must be live at that version, and with `if_exists` at any version. With
+    `if_absent`, it must not be live.
+
     With `subject`, the value is encrypted, so that `erase` can make it unreadable. Without, it
     inherits the subject of its key, unless `no_subject` is set.
     """
@@ -91,8 +100,9 @@ class Put(Operation):
         no_subject: bool = False,
         if_seq: int | str | None = None,
         if_absent: bool = False,
+        if_exists: bool = False,
     ) -> None:
-        super().__init__(key, if_seq=if_seq, if_absent=if_absent)
+        super().__init__(key, if_seq=if_seq, if_absent=if_absent, if_exists=if_exists)
         if (value is None) == (json is NO_JSON):
             raise TypeError("pass either a value or json=")
         if value is None:
@@ -110,7 +120,8 @@ class Put(Operation):
 class Add(Operation):
     """Add a signed amount to a key whose value is a decimal integer. An absent key counts as 0.
 
-    The batch fails with AddRejectedError unless the result is from `min` to `max`.
+    The batch fails with AddRejectedError unless the result is from `min` to `max`. With
+    `if_exists`, an absent key fails it with ConditionFailedError.
     """
 
     __slots__ = ("amount", "max", "min")
@@ -125,8 +136,9 @@ class Add(Operation):
         max: int | None = None,
         if_seq: int | str | None = None,
         if_absent: bool = False,
+        if_exists: bool = False,
     ) -> None:
-        super().__init__(key, if_seq=if_seq, if_absent=if_absent)
+        super().__init__(key, if_seq=if_seq, if_absent=if_absent, if_exists=if_exists)
         self.amount = _check_int128(amount, "amount")
         self.min = None if min is None else _check_int128(min, "min")
         self.max = None if max is None else _check_int128(max, "max")
@@ -140,21 +152,28 @@ class Delete(Operation):
     __slots__ = ()
     kind = "delete"
 
-    def __init__(self, key: Key, *, if_seq: int | str | None = None) -> None:
-        super().__init__(key, if_seq=if_seq)
+    def __init__(
+        self, key: Key, *, if_seq: int | str | None = None, if_exists: bool = False
+    ) -> None:
+        super().__init__(key, if_seq=if_seq, if_exists=if_exists)
 
 
 class Check(Operation):
-    """Write nothing, but fail the batch unless the key is live at `if_seq`, or `if_absent`."""
+    """Write nothing, but fail the batch unless the condition holds, which is like that of `Put`."""
 
     __slots__ = ()
 
     def __init__(
-        self, key: Key, *, if_seq: int | str | None = None, if_absent: bool = False
+        self,
+        key: Key,
+        *,
+        if_seq: int | str | None = None,
+        if_absent: bool = False,
+        if_exists: bool = False,
     ) -> None:
-        super().__init__(key, if_seq=if_seq, if_absent=if_absent)
-        if if_seq is None and not if_absent:
-            raise ValueError("a check needs if_seq or if_absent")
+        super().__init__(key, if_seq=if_seq, if_absent=if_absent, if_exists=if_exists)
+        if not has_condition(self):
+            raise ValueError("a check needs if_seq, if_absent or if_exists")
 
 
 class RangeCheck(Operation):
@@ -169,7 +188,7 @@ class RangeCheck(Operation):
 
 
 def has_condition(op: Operation) -> bool:
-    return op.if_absent or op.if_seq is not None
+    return op.if_absent or op.if_exists or op.if_seq is not None
 
 
 def encode_fields(op: Operation) -> bytes:
@@ -186,6 +205,8 @@ def encode_fields(op: Operation) -> bytes:
         fields += b',"no_subject":true'
     if op.if_seq is not None:
         fields += (b',"if_match":"%d-erased"' if op.is_erased else b',"if_match":%d') % op.if_seq
+    if op.if_exists:
+        fields += b',"if_match":"*"'
     if op.if_absent:
         fields += b',"if_none_match":"*"'
     if op.kind == "put":

@@ -4,18 +4,14 @@ Most receipts have no proof, so this knowledge only ever makes the client reject
 """
 
 import threading
-from collections.abc import Iterable, Sequence
-from typing import Generic, NamedTuple, TypeVar
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from ._consistency import current_stale_read, reading
 from ._errors import RollbackError, require
+from ._recent import Recent
 from ._results import Checkpoint
 from ._trust import Trust
-
-K = TypeVar("K")
-V = TypeVar("V")
-
-_MIN_REMEMBERED = 4096
 
 
 class Pending(NamedTuple):
@@ -25,25 +21,6 @@ class Pending(NamedTuple):
     known_size: int
     # The caller chose the idempotency key, so the receipt may be that of an earlier request.
     may_repeat: bool
-
-
-class _Recent(Generic[K, V]):
-    """A map that keeps the last _MIN_REMEMBERED keys, and a few times as many at most."""
-
-    def __init__(self) -> None:
-        self._newer: dict[K, V] = {}
-        self._older: dict[K, V] = {}
-
-    def get(self, key: K) -> V | None:
-        return self._newer.get(key, self._older.get(key))
-
-    def set(self, key: K, value: V) -> None:
-        self.update([(key, value)])
-
-    def update(self, items: Iterable[tuple[K, V]]) -> None:
-        if len(self._newer) >= _MIN_REMEMBERED:
-            self._older, self._newer = self._newer, {}
-        self._newer.update(items)
 
 
 class OwnWrites:
@@ -61,9 +38,9 @@ class OwnWrites:
         self._size = 0
         self.micros: int | None = None  # the latest time in a receipt
         self._principal: bytes | None = None
-        self._owners: _Recent[int, str] = _Recent()  # the idempotency key of each receipt
-        self._seqs: _Recent[bytes, int] = _Recent()
-        self._unsettled: _Recent[str, Pending] = _Recent()
+        self._owners: Recent[int, str] = Recent()  # the idempotency key of each receipt
+        self._seqs: Recent[bytes, int] = Recent()
+        self._unsettled: Recent[str, Pending] = Recent()
 
     @property
     def size(self) -> int:

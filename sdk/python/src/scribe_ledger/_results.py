@@ -145,6 +145,9 @@ class Receipt(Serializable):
     `repeated` indicates that a verifying client knew the entries before it sent the write. With
     `prove`, a put or delete has a portable `proof` for `check_proof`. `balances` has the result of
     each add, in order.
+
+    `committed` indicates that the proven record of every add commits to this request. Proven adds
+    without a commitment are `repeated`, unless the cluster is below feature level 7.
     """
 
     seq: int
@@ -154,6 +157,7 @@ class Receipt(Serializable):
     proof: str | None = field(default=None, repr=False)
     proven: Proven | None = field(default=None, repr=False)
     balances: tuple[int, ...] = ()
+    committed: bool = False
 
     @property
     def balance(self) -> int:

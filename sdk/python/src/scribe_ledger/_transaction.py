@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any, TypeVar
 
-from ._balances import balance_after, find_violation, parse_balance, to_put
+from ._balances import Sum, balance_after, find_violation, parse_balance
 from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
 from ._errors import AddRejectedError, ConflictError, ProtocolError, ScribeError, ServerError
 from ._operations import INT128, NO_JSON, Add, Check, Delete, Operation, Put, RangeCheck
@@ -17,7 +17,13 @@ from ._writes import Writes, clean_idempotency_key, generate_idempotency_key
 
 T = TypeVar("T")
 
-_CONFLICTS = ("precondition_failed", "key_not_found", "history_changed", "value_erased")
+_CONFLICTS = (
+    "precondition_failed",
+    "key_not_found",
+    "history_changed",
+    "value_erased",
+    "attempt_cancelled",
+)
 
 
 class AsyncTransaction:
@@ -195,7 +201,18 @@ async def transact(
     key = clean_idempotency_key(
         generate_idempotency_key() if idempotency_key is None else idempotency_key
     )
+    with writes.calls.keep_unknown(key):
+        return await _run_attempts(reads, writes, function, key, is_new_key, attempts)
 
+
+async def _run_attempts(
+    reads: Reads,
+    writes: Writes,
+    function: Callable[[AsyncTransaction], Awaitable[T]],
+    key: str,
+    is_new_key: bool,
+    attempts: int,
+) -> TransactionResult[T]:
     async def find_earlier_commit() -> TransactionResult[T] | None:
         receipt = await writes.find_outcome(key)
         return TransactionResult(None, receipt, repeated=True) if receipt else None
@@ -282,7 +299,7 @@ def _apply(writes: list[Operation], stored: Entry | None) -> Entry | None:
     if (op := writes[-1]).kind == "delete":
         return None
     if op.kind == "add":
-        op = to_put(op, _sum_balance(writes, stored))
+        op = Sum(op, _sum_balance(writes, stored))
     now = datetime.now(timezone.utc)
     return Entry(
         decode_key(op.key),

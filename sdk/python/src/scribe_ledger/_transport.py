@@ -135,7 +135,6 @@ class Transport:
     async def _send(self, request: Request) -> Response:
         """Try the endpoints in rounds, until one gives a final response."""
         failures: dict[httpx.URL, Exception] = {}
-        may_be_applied = False
         rounds = limited = declined = 0
         keyless: list[int] = []  # the endpoints that could not sign in the last round
         while True:
@@ -148,11 +147,12 @@ class Transport:
                 else:
                     self._preferred = index
                     return response
-                may_be_applied |= request.is_write and _may_be_applied(failure)
+                request.may_be_applied |= request.is_write and _may_be_applied(failure)
                 if isinstance(failure, ProtocolError) and not request.is_write:
                     raise failure
                 if not is_transient(failure) and (request.is_write or not _cannot_sign(failure)):
-                    if may_be_applied:
+                    is_final = isinstance(failure, ServerError) and failure.final
+                    if request.may_be_applied and not is_final:
                         key = request.headers.get("Idempotency-Key")
                         raise outcome_unknown(failure, key) from failure
                     self._preferred = index
@@ -174,7 +174,7 @@ class Transport:
         if keyless:
             raise CannotSignError(f"the read needs a member with the signing key: {causes}")
         unavailable = UnavailableError(f"no endpoint served the request: {causes}")
-        if may_be_applied:
+        if request.may_be_applied:
             raise outcome_unknown(unavailable, request.headers.get("Idempotency-Key")) from failure
         raise unavailable from failure
 

@@ -45,6 +45,7 @@ class Request:
     limit: int = MAX_RESPONSE_BYTES
     sink: Spool | None = None  # receives the body of the response
     is_write: bool = False
+    may_be_applied: bool = False  # set by the transport once an attempt has an unknown outcome
     is_stream: bool = False
     is_watch: bool = False
     reads_status: int = 200  # The status of an error that is returned like a success.
@@ -163,6 +164,10 @@ def parse_failure(fields: dict[str, Any]) -> ServerError:
     error = server_error(printable.strip(": "), status, code)
     if type(fields.get("op_index")) is int:
         error.op_index = fields["op_index"]
+    if type(fields.get("rejections")) is int:
+        error._rejections = fields["rejections"]
+    if type(age := fields.get("rejection_age_us")) is int and 0 <= age < 1 << 64:
+        error._rejection_age = age / 1e6
     if isinstance(error, AddRejectedError):
         error.balance = parse_balance(str(fields.get("balance")).encode(errors="replace"))
     return error

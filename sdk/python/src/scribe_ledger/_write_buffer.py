@@ -21,6 +21,7 @@ from ._write_checks import Claim, parse_claim
 from ._writes import INHERIT_HEADER, Writes, generate_idempotency_key, unjustified
 
 Outcome = Claim | ServerError
+Result = Outcome | OutcomeUnknownError
 
 _MAX_OPS = 4096
 _MAX_BYTES = 4 << 20
@@ -33,6 +34,7 @@ class WriteBuffer:
         self._writes = writes
         self._name, self._count = generate_idempotency_key(), 0
         self._max_request_bytes = 2 * _MAX_BYTES  # shrinks after a 413
+        self._unknown = 0  # the number of leading operations with an attempt of unknown outcome
         self._clear()
 
     def __len__(self) -> int:
@@ -52,10 +54,11 @@ class WriteBuffer:
         self._size += len(line)
         self._items.append((op, key, line))
 
-    async def send_next(self) -> list[tuple[Operation, Outcome]]:
+    async def send_next(self) -> list[tuple[Operation, Result]]:
         """Send the first operations, as many as fit a request, and remove them."""
         try:
             outcomes = await self._send_fitting()
+            unknown, self._unknown = self._unknown, max(self._unknown, len(outcomes))
             ops = [op for op, _, _ in self._items[: len(outcomes)]]
             await self._check(ops, outcomes)
         except OutcomeUnknownError:
@@ -68,10 +71,15 @@ class WriteBuffer:
         except BaseException:  # for example, a cancellation
             self._may_be_applied = True
             raise
+        results: list[Result] = list(outcomes)
+        for i, outcome in enumerate(outcomes[:unknown]):
+            if isinstance(outcome, ServerError):  # The earlier attempt may still arrive.
+                results[i] = outcome_unknown(outcome, self._items[i][1])
+        self._unknown -= len(ops)
         del self._items[: len(ops)], self._known_sizes[: len(ops)]
         if not self._items:
             self._clear()
-        return list(zip(ops, outcomes, strict=True))
+        return list(zip(ops, results, strict=True))
 
     async def _send_fitting(self) -> list[Outcome]:
         lines = [line for _, _, line in self._items]
@@ -112,9 +120,15 @@ class WriteBuffer:
         except (AddRejectedError, ConditionFailedError, NotFoundError) as rejection:
             if not checks:
                 raise
-            self._may_be_applied = True
+            self._may_be_applied = request.may_be_applied = True
             message = f"the rejection names no operation of the request: {rejection}"
             raise VerificationError(message) from None
+        except BaseException as error:
+            request.may_be_applied |= not isinstance(error, ScribeError)
+            raise
+        finally:
+            if request.may_be_applied:
+                self._unknown = max(self._unknown, len(lines))
         return outcomes
 
     async def _check(self, ops: list[Operation], outcomes: list[Outcome]) -> None:
@@ -141,7 +155,7 @@ class WriteBuffer:
         self._items: list[tuple[Operation, str, bytes]] = []  # with the idempotency key and line
         self._size = 0
         self._known_sizes: list[int] = []  # of the ledger, before each operation was first sent
-        # The keys of operations that may be rejected. The ledger does not remember rejections, so
+        # The keys of operations that may be rejected. A stream's rejections are not final, so
         # a repeated operation must not see a later operation on its key.
         self._guarded: set[bytes] = set()
         self._may_be_applied = False

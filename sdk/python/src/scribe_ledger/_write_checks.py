@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from ._add_checks import check_opening, is_add_rejected, resolve_adds
 from ._appended import Appended, check_appended, prove_appended
 from ._attached import Attached
+from ._balances import Sum
 from ._credentials import Credentials
 from ._encoding import parse_time, to_micros
 from ._errors import (
@@ -134,8 +135,9 @@ class WriteChecks:
         attached: Attached,
         *,
         prove: bool,
+        can_commit: bool,
     ) -> Receipt:
-        ops, opening = resolve_adds(ops, receipt.balances)
+        ops, opening = resolve_adds(ops, receipt.balances, write.idempotency_key)
         writes = [op for op in ops if op.kind != "check"]
         if writes:
             receipt = replace(receipt, repeated=await self._check_new(write, ops, receipt.seq))
@@ -144,7 +146,17 @@ class WriteChecks:
         seqs = enumerate(writes, receipt.seq)
         appended = (Appended(op, seq, receipt.time) for seq, op in seqs if receipt.time)
         if prove:
-            for record in await prove_appended(self.prover, list(appended), attached.shown):
+            records = await prove_appended(self.prover, list(appended), attached.shown)
+            pairs = zip(writes, records, strict=True)
+            if any(
+                isinstance(op, Sum) and op.content_type.encode() == r.content_type
+                for op, r in pairs
+            ):
+                # This request asked for commitments, so an earlier one has appended the records.
+                receipt = replace(receipt, repeated=receipt.repeated or can_commit)
+            elif receipt.balances:
+                receipt = replace(receipt, committed=True)
+            for record in records:
                 self._check_principal(record.principal, is_proven=not receipt.repeated)
             if not (under := self.trust.pin) or under.size < receipt.seq + len(writes):
                 under = await self.trust.fetch_current(receipt.seq + len(writes))
@@ -226,7 +238,7 @@ class WriteChecks:
         record, _ = await self.prover.prove_included(op.key, seq)
         appended = Appended(op, seq, record.time, spool)
         is_encrypted_put = record.envelope and op.kind == "put"
-        is_same = is_encrypted_put or record.leaf == appended.compute_leaf(record.principal)
+        is_same = is_encrypted_put or appended.is_stored_in(record)
         require(is_same, "the repeated entry does not match the request")
 
     async def _prove_conditions(
@@ -262,6 +274,8 @@ class WriteChecks:
 def _holds(op: Operation, state: Record | None) -> bool:
     """Report whether the condition of op holds if state is the newest version of its key."""
     live_seq = state.seq if state and state.op == PUT else None
+    if op.if_exists:
+        return live_seq is not None
     return live_seq is None if op.if_absent else op.if_seq in (None, live_seq)
 
 

@@ -19,7 +19,7 @@ from ._io import BlockingIO, Timer, run
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._results import Receipt
 from ._transport import LOG, Transport
-from ._write_buffer import Outcome, WriteBuffer
+from ._write_buffer import Result, WriteBuffer
 from ._write_checks import Claim
 from ._writes import Writes
 
@@ -40,7 +40,8 @@ class AsyncWriter:
     flush in the background are reported by the writer's next call.
 
     If a call fails to flush, the writer keeps the operations until it is used again, and then
-    applies none of them twice. A writer is for one thread or task at a time.
+    applies none of them twice. If the ledger rejects such a repetition, the flush raises
+    OutcomeUnknownError, even with `on_result`. A writer is for one thread or task at a time.
     """
 
     def __init__(self, writes: Writes, on_result: OnResult | None, interval: float | None) -> None:
@@ -54,7 +55,7 @@ class AsyncWriter:
         self._pid = os.getpid()
         self._lock = self._transport.io.create_lock()  # excludes the timer
         self._buffer = WriteBuffer(self._writes)
-        self._results: deque[tuple[Operation, Outcome]] = deque()  # not reported yet
+        self._results: deque[tuple[Operation, Result]] = deque()  # not reported yet
         self._timer: Timer | None = None
         self._due: float | None = None  # the time of the next flush, if one is pending
         self._is_sending = False
@@ -95,6 +96,7 @@ class AsyncWriter:
         no_subject: bool = False,
         if_seq: int | str | None = None,
         if_absent: bool = False,
+        if_exists: bool = False,
     ) -> None:
         """Add a put. If this raises the error of an earlier operation, repeat the call."""
         await self._add(
@@ -107,12 +109,15 @@ class AsyncWriter:
                 no_subject=no_subject,
                 if_seq=if_seq,
                 if_absent=if_absent,
+                if_exists=if_exists,
             )
         )
 
-    async def delete(self, key: Key, *, if_seq: int | str | None = None) -> None:
+    async def delete(
+        self, key: Key, *, if_seq: int | str | None = None, if_exists: bool = False
+    ) -> None:
         """Add a delete, like `put`."""
-        await self._add(Delete(key, if_seq=if_seq))
+        await self._add(Delete(key, if_seq=if_seq, if_exists=if_exists))
 
     async def flush(self) -> None:
         """Return once every operation is durable or rejected, and report the results."""
@@ -204,14 +209,19 @@ class AsyncWriter:
     def _report(self) -> None:
         """Report the results so far. An error discards the rest of them."""
         results = [self._results.popleft() for _ in range(len(self._results))]
+        errors: list[tuple[Operation, ScribeError]] = []
         for op, result in results:
-            if self._on_result:
+            if self._on_result and not isinstance(result, OutcomeUnknownError):
                 reported = Receipt(result.seq, result.time) if isinstance(result, Claim) else result
                 self._on_result(decode_key(op.key), reported)
-            elif isinstance(result, ServerError):
-                more = f" (the first of {len(results)} rejections)" if len(results) > 1 else ""
-                result.args = (f"cannot {op.kind} {decode_key(op.key)!r:.200}: {result}{more}",)
-                raise result
+            elif not isinstance(result, Claim):
+                errors.append((op, result))
+        if errors:
+            # A plain rejection must not hide an unknown outcome.
+            op, error = min(errors, key=lambda failed: isinstance(failed[1], ServerError))
+            more = f" (the first of {len(errors)} rejections)" if len(errors) > 1 else ""
+            error.args = (f"cannot {op.kind} {decode_key(op.key)!r:.200}: {error}{more}",)
+            raise error
 
 
 async def flush_writers(transport: Transport) -> None:

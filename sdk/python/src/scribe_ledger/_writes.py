@@ -3,10 +3,12 @@
 import json
 import secrets
 from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from typing import Any
 
 from ._attached import Attached
 from ._balances import MAX_BALANCE_BYTES
+from ._calls import Call, Calls
 from ._encoding import clean_header, decode_key, parse_time
 from ._errors import (
     AddRejectedError,
@@ -41,13 +43,34 @@ def clean_idempotency_key(key: str) -> str:
 
 
 class Writes:
-    def __init__(self, transport: Transport, checks: WriteChecks | None) -> None:
+    def __init__(self, transport: Transport, checks: WriteChecks | None, commit_adds: bool) -> None:
         self.transport, self.checks = transport, checks
+        self.calls = Calls()
+        self._commit_header = {"X-Scribe-Commit": "1"} if checks or commit_adds else {}
 
     async def write(
         self, op: Operation, idempotency_key: str | None, prove: bool, spool: Spool | None = None
     ) -> Receipt:
         """Send a put or a delete. A spool replaces the value."""
+        with self._track(idempotency_key) as call:
+            return await self._write(call, op, prove, spool, is_brief=idempotency_key is None)
+
+    async def batch(
+        self,
+        ops: Sequence[Operation],
+        idempotency_key: str | None,
+        *,
+        prove: bool = False,
+        position: str | None = None,
+        is_new_key: bool = False,
+    ) -> Receipt:
+        """Send a batch. is_new_key indicates that no earlier call can have used the key."""
+        with self._track(idempotency_key, is_new_key) as call:
+            return await self._batch(call, ops, prove, position, is_brief=idempotency_key is None)
+
+    async def _write(
+        self, call: Call, op: Operation, prove: bool, spool: Spool | None, *, is_brief: bool
+    ) -> Receipt:
         # A server or proxy that ignored the header would store plaintext, but not on this route.
         route = "/v1/erasable/" if op.subject else "/v1/kv/"
         params: Params = {"wait": "checkpoint"} if prove else {}
@@ -64,10 +87,12 @@ class Writes:
             request.headers["X-Scribe-No-Subject"] = "1"
         if op.if_seq is not None:
             request.headers["If-Match"] = f'"{op.if_seq}{"-erased" if op.is_erased else ""}"'
+        if op.if_exists:
+            request.headers["If-Match"] = "*"
         if op.if_absent:
             request.headers["If-None-Match"] = "*"
-        write = self._begin(request, idempotency_key)
-        response = await self._send(request, write, [op])
+        write = self._begin(request, call, is_brief)
+        response = await self._send(request, call, write, [op])
         try:
             with parsing("receipt"):
                 fields = json.loads(response.body)
@@ -84,32 +109,36 @@ class Writes:
         except ScribeError as error:
             raise self._unknown(write, error) from error
 
-    async def batch(
+    async def _batch(
         self,
+        call: Call,
         ops: Sequence[Operation],
-        idempotency_key: str | None,
+        prove: bool,
+        position: str | None,
         *,
-        prove: bool = False,
-        position: str | None = None,
-        is_new_key: bool = False,
+        is_brief: bool,
     ) -> Receipt:
-        """Send a batch. is_new_key indicates that no earlier call can have used the key."""
         body = b'{"ops":[%b]}' % b",".join(b"{%b}" % encode_fields(op) for op in ops)
-        headers = position_header(position) | {"Content-Type": "application/json"}
+        headers = (
+            position_header(position) | {"Content-Type": "application/json"} | self._commit_header
+        )
         attached = self.checks and Attached(self.checks.prover)
         params = await attached.request(ops, prove, "entries") if attached else None
         request = Request("POST", build_target("/v1/batch", params=params), headers, body)
-        write = self._begin(request, idempotency_key, is_new_key=is_new_key)
+        write = self._begin(request, call, is_brief)
         count = sum(op.kind != "check" for op in ops)
         request.is_write = count > 0
-        response = await self._send(request, write, ops)
+        response = await self._send(request, call, write, ops)
         try:
             with parsing("receipt"):
                 fields = json.loads(response.body)
                 receipt = _parse_batch_receipt(fields, count, sum(op.kind == "add" for op in ops))
             if self.checks and attached:
                 await attached.receive(fields)
-                return await self.checks.check_batch(write, ops, receipt, attached, prove=prove)
+                can_commit = fields.get("cannot_commit") is not True
+                return await self.checks.check_batch(
+                    write, ops, receipt, attached, prove=prove, can_commit=can_commit
+                )
             return receipt
         except ScribeError as error:
             if count == 0:
@@ -131,18 +160,25 @@ class Writes:
             time, balances = parse_time(fields["time"]), _parse_balances(fields)
             return Receipt(seq, time, count, repeated=True, balances=balances)
 
-    def _begin(self, request: Request, key: str | None, *, is_new_key: bool = False) -> Pending:
+    def _track(self, key: str | None, is_new_key: bool = False) -> AbstractContextManager[Call]:
         if key is None:
             key, is_new_key = generate_idempotency_key(), True
+        return self.calls.track(clean_idempotency_key(key), is_new_key=is_new_key)
+
+    def _begin(self, request: Request, call: Call, is_brief: bool) -> Pending:
+        """is_brief indicates that the ledger needs the key only as long as the retries last."""
+        if is_brief:
             request.headers |= self.transport.retention_header()
-        request.headers["Idempotency-Key"] = key = clean_idempotency_key(key)
+        request.headers["Idempotency-Key"] = call.key
         request.headers |= INHERIT_HEADER
         request.is_write, request.limit = True, MAX_PROOF_BYTES
         if self.checks:
-            return self.checks.own.begin(key, may_repeat=not is_new_key)
-        return Pending(key, 0, not is_new_key)
+            return self.checks.own.begin(call.key, may_repeat=not call.is_new_key)
+        return Pending(call.key, 0, not call.is_new_key)
 
-    async def _send(self, request: Request, write: Pending, ops: Sequence[Operation]) -> Response:
+    async def _send(
+        self, request: Request, call: Call, write: Pending, ops: Sequence[Operation]
+    ) -> Response:
         """Send a write, and verify its rejection.
 
         If the key's current state does not explain the rejection, the key may have changed since.
@@ -151,17 +187,16 @@ class Writes:
         since = None
         while True:
             try:
-                return await self.transport.send(request)
-            except OutcomeUnknownError:
-                if self.checks:
-                    self.checks.own.keep_unsettled(write)
-                raise
+                return await call.send(self.transport, request)
             except ServerError as error:
                 if isinstance(error, AddRejectedError) and 0 <= (error.op_index or 0) < len(ops):
                     error.key = decode_key(ops[error.op_index or 0].key)
                 if not self.checks:
                     raise
                 rejection = error
+            finally:
+                if self.checks and call.may_be_applied:
+                    self.checks.own.keep_unsettled(write)
             try:
                 if await self.checks.is_justified(rejection, ops, since):
                     raise rejection

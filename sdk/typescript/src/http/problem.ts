@@ -56,6 +56,8 @@ export function errorOfProblem(
   subject = "",
 ): ServerError {
   const opIndex = fields.optionalUint("op_index");
+  const count = fields.optionalUint("rejections");
+  const ageMs = Number(fields.optionalUint("rejection_age_us") ?? 0) / 1000;
   const [code, detail] = [
     fields.string("code", ""),
     fields.string("detail", fields.string("title", "")),
@@ -68,6 +70,7 @@ export function errorOfProblem(
     opIndex: opIndex === undefined ? undefined : Number(opIndex),
     key: fields.hasBytes("key") ? fields.bytes("key") : undefined,
     balance: fields.has("balance") ? parseBalance(fields.string("balance")) : undefined,
+    rejections: count === undefined ? undefined : { count: Number(count), ageMs },
   });
 }
 

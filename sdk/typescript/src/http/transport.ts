@@ -67,8 +67,18 @@ export interface Upload {
   open(exchange: Exchange): Blob | ReadableStream<Uint8Array>;
   /** Reports whether `open` can be called again. */
   canRepeat(): boolean;
+  /** Set if `canRepeat` holds however much was read. */
+  readonly isRewindable: boolean;
   /** The error of the body's source, if it has failed. */
   failure?: Error;
+}
+
+/** Connects the request of a write to the call that sends it. */
+export interface Tracking {
+  /** The number of rejections of the idempotency key that preceded the call. */
+  rejections?: number;
+  /** Called after each attempt that may have been applied. */
+  onUncertain?: () => void;
 }
 
 export interface Request {
@@ -78,7 +88,7 @@ export interface Request {
   body?: Uint8Array;
   upload?: Upload;
   /** Set if the request changes the ledger. The lines of a stream have their own keys. */
-  write?: { idempotencyKey?: ByteString; isBrief: boolean };
+  write?: { idempotencyKey?: ByteString; isBrief: boolean } & Tracking;
   /** Set if the caller takes over the exchange of a successful response, and closes it. */
   staysOpen?: boolean;
   /** A status of an error that is passed to `read` like a success. */
@@ -183,6 +193,7 @@ export class Transport {
           exchange.close();
           if (upload?.failure) throw upload.failure;
           isUncertain ||= mayHaveApplied(error);
+          if (isUncertain) write?.onUncertain?.();
           const isInvalid = error instanceof ProtocolError || error instanceof VerificationError;
           const mayRenew = !isInvalid && renewals < MAX_RENEWALS && (upload?.canRepeat() ?? true);
           if (mayRenew && (await this.credentials.renew(presented, error, signal))) {
@@ -220,7 +231,7 @@ export class Transport {
         }
       }
     } catch (error) {
-      if (!write || !isUncertain) throw error;
+      if (!write || !isUncertain || (error instanceof ServerError && error.final)) throw error;
       throw new OutcomeUnknownError(write.idempotencyKey && toText(write.idempotencyKey), error);
     }
   }
@@ -246,6 +257,9 @@ export class Transport {
     if (accessKey) headers.authorization = `Bearer ${accessKey}`;
     if (context.position) headers["x-scribe-if-position"] = context.position;
     if (write?.idempotencyKey) headers["idempotency-key"] = write.idempotencyKey;
+    // An attempt that states the wrong count must be sent again.
+    if (write?.rejections !== undefined && (upload?.isRewindable ?? true))
+      headers["x-scribe-rejections"] = String(write.rejections);
     if (write?.isBrief) headers["x-scribe-idempotency-retention"] = this.retention();
     const body = upload?.open(exchange) ?? (request.body as BodyInit | undefined);
     const stopWatchdog = this.watchdog.monitor(exchange, upload?.canRepeat.bind(upload));

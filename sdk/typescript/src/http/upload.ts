@@ -37,6 +37,10 @@ export class ValueUpload implements Upload {
     this.replay = [first];
   }
 
+  get isRewindable(): boolean {
+    return !this.rest;
+  }
+
   static async create(source: Source, hashes: boolean): Promise<ValueUpload> {
     const isStream =
       typeof source === "object" &&

@@ -1,5 +1,6 @@
 // Proves that the entries which a server claims to have appended are those that were requested.
 
+import { isCommitmentTo } from "../balance.js";
 import type { ByteString } from "../base/bytes.js";
 import { type Hash, hashValue } from "../base/sha256.js";
 import { check } from "../errors.js";
@@ -59,22 +60,27 @@ export async function proveAppended(
   return records;
 }
 
-/** Returns the leaf hash of a write. `encrypted` has the fields that the server chooses. */
+/** Returns the leaf hash of a write. `stored` has the fields that the server chooses. */
 export function expectedLeaf(
   { op, digest, seq, time }: Appended,
   principal: ByteString,
-  encrypted?: LedgerRecord,
+  stored?: LedgerRecord,
 ): Hash {
   return leafOf({
     op: op.op === "put" ? "put" : "delete",
     seq,
     time,
     key: op.key,
-    contentType: (encrypted ?? op).contentType,
+    contentType: (stored ?? op).contentType,
     principal,
     size: BigInt(digest.size),
-    valueHash: encrypted?.valueHash ?? digest.hash,
+    valueHash: stored && envelopeOf(stored) ? stored.valueHash : digest.hash,
   });
+}
+
+/** Reports whether an operation is a settled add, and a record commits to its request. */
+export function isCommitted({ request }: Operation, record: LedgerRecord): boolean {
+  return !!request && isCommitmentTo(request, record.contentType);
 }
 
 function verifyRecord(write: Appended, record: LedgerRecord): void {
@@ -84,6 +90,7 @@ function verifyRecord(write: Appended, record: LedgerRecord): void {
     check(envelope, "the value was stored without its subject, and cannot be erased");
     check(envelope.contentType === write.op.contentType, MISMATCH);
   }
-  const leaf = expectedLeaf(write, record.principal, hasSubject ? record : undefined);
+  const isChosen = hasSubject || isCommitted(write.op, record);
+  const leaf = expectedLeaf(write, record.principal, isChosen ? record : undefined);
   check(record.leaf === leaf, MISMATCH);
 }

@@ -7,6 +7,7 @@ import {
   MAX_BALANCE_BYTES,
   applyAddition,
   balanceOf,
+  encodeRequest,
 } from "../balance.js";
 import { type ByteString, toByteString } from "../base/bytes.js";
 import { sha256 } from "../base/sha256.js";
@@ -21,14 +22,26 @@ import { max } from "./records.js";
 import { select } from "./versions.js";
 
 /** Replaces each add with the put that its claimed balance implies, which must be within bounds. */
-export function settleAdds(writes: Operation[], balances: bigint[]): Operation[] {
+export function settleAdds(
+  writes: Operation[],
+  balances: bigint[],
+  idempotencyKey: ByteString,
+): Operation[] {
   let next = 0;
-  return writes.map((op) => {
+  return writes.map((op, i) => {
     if (!op.addition) return op;
     const balance = balances[next++];
     const isAllowed = applyAddition(balance - op.addition.amount, op.addition) === balance;
     check(isAllowed, "the add was accepted although it violates a bound");
-    return { ...op, op: "put", value: String(balance), contentType: BALANCE_TYPE, noSubject: true };
+    const request = encodeRequest(op.addition, i, writes.length, idempotencyKey);
+    return {
+      ...op,
+      request,
+      op: "put",
+      value: String(balance),
+      contentType: BALANCE_TYPE,
+      noSubject: true,
+    };
   });
 }
 

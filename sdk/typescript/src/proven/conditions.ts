@@ -63,7 +63,9 @@ export async function isJustified(
   }
 }
 
-function holds({ ifSeq, ifAbsent, ifUnchangedSince }: Operation, newest?: LedgerRecord): boolean {
+function holds(op: Operation, newest?: LedgerRecord): boolean {
+  const { ifSeq, ifAbsent, ifExists, ifUnchangedSince } = op;
+  if (ifExists) return newest?.op === "put";
   if (ifSeq !== undefined) return newest?.op === "put" && newest.seq === ifSeq;
   if (ifUnchangedSince !== undefined) return !newest || newest.seq < ifUnchangedSince;
   return !ifAbsent || newest?.op !== "put";

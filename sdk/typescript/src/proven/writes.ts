@@ -15,7 +15,7 @@ import { formatPortable, verifyPortable } from "../verify/inclusion.js";
 import type { Reply } from "../verify/stateproof/answer.js";
 import type { Shown } from "../verify/stateproof/view.js";
 import type { Claim, Send, WriteKey } from "../writes.js";
-import { type Digest, expectedLeaf, proveAppended } from "./appended.js";
+import { type Digest, expectedLeaf, isCommitted, proveAppended } from "./appended.js";
 import { proveSums, settleAdds } from "./balances.js";
 import { isJustified, proveConditions } from "./conditions.js";
 import type { PendingWrite } from "./ownwrites.js";
@@ -99,7 +99,9 @@ export async function sendChecked(
   }
 
   try {
-    const settled = claim.balances ? settleAdds(writes, claim.balances) : writes;
+    const settled = claim.balances
+      ? settleAdds(writes, claim.balances, key.idempotencyKey)
+      : writes;
     for (const i of digests.keys()) if (settled[i].addition) digests[i] = digestOf(settled[i]);
     if (upload) {
       check(upload.sent, "the receipt arrived before the whole value was sent");
@@ -127,10 +129,16 @@ export async function sendChecked(
         .filter(({ op }) => prove || isEncrypted(op, encrypted));
       const portable = await acceptPortable(prover, claim, query.since, context);
       const known = shown ?? (portable && { proven: new Map([[seq, portable]]) });
-      for (const { principal, leaf } of await proveAppended(prover, appended, context, known)) {
+      const records = await proveAppended(prover, appended, context, known);
+      if (prove && claim.balances) {
+        claim.committed = settled.every((op, i) => !op.addition || isCommitted(op, records[i]));
+        // This request asked for commitments, so an earlier one has appended records without them.
+        claim.repeated = !claim.committed && !claim.cannotCommit;
+      }
+      for (const { principal, leaf } of records) {
         check(leaf === (portable?.leaf ?? leaf), "the receipt has the proof of another entry");
         prover.checkPrincipal(principal);
-        const isNew = seq >= pending.known;
+        const isNew = seq >= pending.known && !claim.repeated;
         if (isNew && prover.access.identity().accessKey) prover.own.principal = principal;
       }
       if (prove) {
@@ -208,7 +216,9 @@ async function proveRepeated(
 ): Promise<void> {
   const record = await prover.proveIncluded(op.key, seq, context);
   const isSame = record.op === op.op && (envelopeOf(record) ?? record.valueHash === digest.hash);
-  check(isSame, "the repeated entry does not match the request");
+  const isSameAdd =
+    !op.addition || record.contentType === op.contentType || isCommitted(op, record);
+  check(isSame && isSameAdd, "the repeated entry does not match the request");
 }
 
 /** Returns the record in the portable proof of a receipt, if it has one. */

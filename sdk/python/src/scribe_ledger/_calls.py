@@ -1,0 +1,99 @@
+"""Makes the rejection of a write final, or keeps its outcome unknown.
+
+The ledger counts the rejections of each idempotency key, and applies only an attempt that states
+the current count. See docs/guides/idempotency.md.
+"""
+
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import NamedTuple
+
+from ._errors import OutcomeUnknownError, ScribeError, ServerError, outcome_unknown
+from ._recent import Recent
+from ._transport import Transport
+from ._wire import Request, Response
+
+_MAX_RESENDS = 4
+
+
+class _Ending(NamedTuple):
+    """How the last call with an idempotency key ended."""
+
+    rejections: int = 0
+    is_unknown: bool = False
+
+
+class Call:
+    """The attempts of one write. is_new_key indicates that no other caller has the key."""
+
+    def __init__(self, key: str, is_new_key: bool, rejections: int) -> None:
+        self.key, self.is_new_key, self.rejections = key, is_new_key, rejections
+        self.may_be_applied = False
+        self._began = time.monotonic()
+
+    async def send(self, transport: Transport, request: Request) -> Response:
+        """Send a write. After a rejection, the caller may send it again as part of this call."""
+        resends = 0
+        while True:
+            if request.is_write:
+                request.headers["X-Scribe-Rejections"] = str(self.rejections)
+            try:
+                return await transport.send(request)
+            except ServerError as error:
+                if (count := error._rejections) is None:
+                    raise
+                if error.code != "attempt_cancelled":
+                    if count == self.rejections + 1:  # No other call was rejected meanwhile.
+                        self.rejections = count
+                    raise
+                if (resends := resends + 1) > _MAX_RESENDS:
+                    raise
+                # A call that began after the rejection is a deliberate new attempt. The elapsed
+                # time includes the response's delay, so another measurement may still show that.
+                if self.is_new_key or error._rejection_age >= time.monotonic() - self._began:
+                    self.rejections = count
+            finally:
+                self.may_be_applied |= request.may_be_applied
+
+
+class Calls:
+    """Remembers the recent calls of a client that did not succeed. Safe for concurrent use."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._endings: Recent[str, _Ending] = Recent()
+
+    @contextmanager
+    def track(self, key: str, *, is_new_key: bool) -> Iterator[Call]:
+        """Enclose all requests of a write, and record how it ends."""
+        call = Call(key, is_new_key, self._recall(key).rejections)
+        with self.keep_unknown(key):
+            try:
+                yield call
+            except BaseException as error:
+                is_definite = isinstance(error, ScribeError) and not call.may_be_applied
+                if isinstance(error, ServerError) and error._rejections is not None:
+                    self._record(key, _Ending(error._rejections))
+                elif not is_definite or isinstance(error, OutcomeUnknownError):
+                    self._record(key, _Ending(call.rejections, is_unknown=True))
+                raise
+        self._endings.discard(key)
+
+    @contextmanager
+    def keep_unknown(self, key: str) -> Iterator[None]:
+        """Convert an error to OutcomeUnknownError if an attempt with key may be applied."""
+        try:
+            yield
+        except ScribeError as error:
+            if isinstance(error, OutcomeUnknownError) or not self._recall(key).is_unknown:
+                raise
+            raise outcome_unknown(error, key) from error
+
+    def _recall(self, key: str) -> _Ending:
+        return self._endings.get(key) or _Ending()
+
+    def _record(self, key: str, ending: _Ending) -> None:
+        with self._lock:
+            self._endings.set(key, ending)

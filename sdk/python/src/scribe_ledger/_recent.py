@@ -1,0 +1,32 @@
+"""A bounded map."""
+
+from collections.abc import Iterable
+from typing import Generic, TypeVar
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+_MIN_REMEMBERED = 4096
+
+
+class Recent(Generic[K, V]):
+    """A map that keeps the last _MIN_REMEMBERED keys, and a few times as many at most."""
+
+    def __init__(self) -> None:
+        self._newer: dict[K, V] = {}
+        self._older: dict[K, V] = {}
+
+    def get(self, key: K) -> V | None:
+        return self._newer.get(key, self._older.get(key))
+
+    def set(self, key: K, value: V) -> None:
+        self.update([(key, value)])
+
+    def update(self, items: Iterable[tuple[K, V]]) -> None:
+        if len(self._newer) >= _MIN_REMEMBERED:
+            self._older, self._newer = self._newer, {}
+        self._newer.update(items)
+
+    def discard(self, key: K) -> None:
+        self._newer.pop(key, None)
+        self._older.pop(key, None)
