@@ -11,6 +11,49 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
+// checkAccounts runs the payments and holds of the modeling guide.
+const checkAccounts = `
+func checkAccounts(ctx context.Context, c *client.Client) {
+	want := func(step string, got, want error) {
+		if got != want {
+			log.Fatalf("%s: got %v, want %v", step, got, want)
+		}
+	}
+	_, err := c.Batch(ctx, []client.BatchOp{{Op: client.OpAdd, Key: "accounts/ann", Amount: big.NewInt(100)}}, "")
+	want("deposit", err, nil)
+	want("open", openAccount(ctx, c, "bob"), nil)
+	want("mistyped payee", pay(ctx, c, "1", "ann", "bbo", 10), errNoAccount)
+	want("mistyped payer", pay(ctx, c, "1", "nan", "bob", 10), errNoAccount)
+	_, err = c.Put(ctx, "transfers/old", nil, client.PutOptions{})
+	want("old transfer", err, nil)
+	want("repetition after the idempotency key has expired", pay(ctx, c, "old", "ann", "bob", 10), nil)
+	for range 2 {
+		want("pay", pay(ctx, c, "1", "ann", "bob", 10), nil)
+		want("reserve", reserve(ctx, c, "h", "ann", 80), nil)
+		want("spend held money", pay(ctx, c, "2", "ann", "bob", 11), errInsufficientFunds)
+	}
+	want("reserve held money", reserve(ctx, c, "i", "ann", 11), errInsufficientFunds)
+	want("capture a declined hold", capture(ctx, c, "i", "ann", "bob", 11), errInsufficientFunds)
+	want("capture", capture(ctx, c, "h", "ann", "bob", 30), nil)
+	want("release captured money", release(ctx, c, "h", "ann", 80), errInsufficientFunds)
+	for range 2 {
+		want("capture again", capture(ctx, c, "h", "ann", "bob", 30), nil)
+		want("release", release(ctx, c, "h", "ann", 50), nil)
+	}
+	_, err = c.Put(ctx, "credit/ann/1", []byte("5"), client.PutOptions{})
+	want("credit line", err, nil)
+	want("overdraft", transfer(ctx, c, "3", "ann", "bob", 65), nil)
+	var balances string
+	for e, err := range c.Range(ctx, client.RangeOptions{Prefix: "accounts/"}) {
+		want("range", err, nil)
+		balances += e.Key + "=" + string(e.Value) + " "
+	}
+	if balances != "accounts/ann=-5 accounts/ann/holds/h=0 accounts/ann/holds/i=0 accounts/bob=105 " {
+		log.Fatal(balances)
+	}
+}
+`
+
 // TestGoClientGuide compiles all Go blocks of the client guides as one program and runs it against
 // a node. The first block is a complete main package, and the others are functions.
 func TestGoClientGuide(t *testing.T) {
@@ -24,10 +67,11 @@ func TestGoClientGuide(t *testing.T) {
 	}
 	program := strings.NewReplacer(
 		"import (\n", "import (\n\"encoding/json\"\n\"errors\"\n\"math/big\"\n\"strconv\"\n", // used only by the later blocks
+		"	fmt.Printf(\"entry %d", "	checkAccounts(ctx, c)\n	fmt.Printf(\"entry %d",
 		"http://127.0.0.1:8001", s.URL(""),
 	).Replace(source.String())
 	file := filepath.Join(t.TempDir(), "main.go")
-	if err := os.WriteFile(file, []byte(program), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(program+checkAccounts), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	out, err := exec.Command("go", "run", file).CombinedOutput()
