@@ -1,0 +1,208 @@
+// A payment's rejection is final, and its proof is about that payment.
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  AddRejectedError,
+  type BatchOp,
+  Client,
+  type ClientOptions,
+  ConditionFailedError,
+  type Fetch,
+  OutcomeUnknownError,
+  VerificationError,
+} from "scribe-ledger";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { Ledger, tampering } from "./harness.js";
+
+const ledger = new Ledger();
+const keyOf = (name: string) => readFileSync(join(ledger.dir, name), "utf8").trim();
+const failure = (call: Promise<unknown>) => call.catch((error: unknown) => error);
+
+beforeAll(async () => {
+  await ledger.start();
+  await ledger.scribe("key", "add", "admin", "--role", "admin", "--to", "admin");
+  const args = "key add tenant --to tenant --prefix t/ --role writer --key-from admin";
+  await ledger.scribe(...args.split(" "));
+});
+afterAll(() => ledger.remove());
+
+type Step = (
+  send: (init?: RequestInit) => Promise<Response>,
+  init: RequestInit,
+) => Promise<Response>;
+
+/** Returns a fetch that passes each of the first writes to its own step. */
+function scripted(...steps: Step[]): Fetch {
+  return (url, init) => {
+    const step = /\/v1\/(?:batch|stream)/.test(url) && steps.shift();
+    return step
+      ? step((changes) => fetch(url, { ...init, signal: null, ...changes }), init)
+      : fetch(url, init);
+  };
+}
+
+function without(header: string): Step {
+  return (send, init) => {
+    const headers = new Headers(init.headers);
+    headers.delete(header);
+    return send({ headers });
+  };
+}
+
+const forbid: Step = () => Promise.resolve(new Response("", { status: 403 }));
+let deliver: () => Promise<Response>;
+const hold: Step = (send) => ((deliver = send), Promise.reject(new Error("connection lost")));
+
+let [serial, ann, shop, idempotencyKey] = [0, "", "", ""];
+let payment: BatchOp[];
+beforeEach(() => {
+  [ann, shop, idempotencyKey] = ["t/ann", "t/shop", "päyment"].map((name) => `${name}-${++serial}`);
+  payment = [
+    { op: "check", key: "t/closed", ifAbsent: true },
+    { op: "add", key: ann, amount: -70, min: 0 },
+    { op: "add", key: shop, amount: 70 },
+  ];
+});
+
+describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
+  const prove = kind !== "unverified";
+  const connect = (fetch?: Fetch, options?: ClientOptions) =>
+    new Client(ledger.url, {
+      accessKey: keyOf(prove ? kind : "admin"),
+      fetch,
+      ...(prove && { verify: ledger.key }),
+      ...options,
+    });
+  const pay = (client: Client) => client.batch(payment, { idempotencyKey, prove });
+  const topUp = () => connect().add(ann, 100);
+
+  test.each([1, 2])(
+    "a held attempt cannot follow a decline, with %i attempts",
+    async (attempts) => {
+      const client = connect(scripted(hold), { attempts });
+      if (attempts === 1) await expect(pay(client)).rejects.toThrow(OutcomeUnknownError);
+      await expect(pay(client)).rejects.toMatchObject({ code: "bound_violated", final: true });
+      await topUp();
+      expect((await deliver()).status).toBe(409);
+      expect(await client.get(shop)).toBeNull();
+    },
+  );
+
+  test("a decline cancels the waiting call of another client", async () => {
+    const wait: Step = async (send) => {
+      await expect(pay(connect())).rejects.toThrow(AddRejectedError);
+      await topUp();
+      return send();
+    };
+    const client = connect(scripted(wait));
+    await expect(pay(client)).rejects.toMatchObject({ code: "attempt_cancelled", final: true });
+    expect(await client.get(shop)).toBeNull();
+    expect((await pay(client)).balances).toEqual([30n, 70n]);
+  });
+
+  test.each(["same", "new"])("the %s client can try a declined payment again", async (which) => {
+    const client = connect();
+    await expect(pay(client)).rejects.toThrow(AddRejectedError);
+    await topUp();
+    expect((await pay(which === "same" ? client : connect())).balances).toEqual([30n, 70n]);
+  });
+
+  test("any other error leaves an outcome unknown", async () => {
+    const client = connect(scripted(hold, forbid, forbid, without("x-scribe-rejections")));
+    for (let i = 0; i < 3; i++) await expect(pay(client)).rejects.toThrow(OutcomeUnknownError);
+    const spend = client.transact((tx) => (tx.add(ann, -1, { min: 0 }), tx.get(ann)), {
+      idempotencyKey,
+    });
+    await expect(spend).rejects.toThrow(OutcomeUnknownError);
+    await expect(pay(client)).rejects.toThrow(AddRejectedError);
+    await expect(pay(connect(scripted(forbid)))).rejects.toMatchObject({
+      status: 403,
+      final: false,
+    });
+  });
+
+  test.each([1, 2])(
+    "a writer's repeated rejection is unknown, with %i attempts",
+    async (attempts) => {
+      const results: unknown[] = [];
+      const writer = connect(scripted(hold), { attempts }).writer({
+        onResult: ({ key, error }) => results.push([key, error?.code]),
+      });
+      await writer.put(ann, "1", { ifExists: true });
+      await writer.put(shop, "1");
+      if (attempts === 1) await expect(writer.flush()).rejects.toThrow(OutcomeUnknownError);
+      await expect(writer.flush()).rejects.toMatchObject({
+        name: "OutcomeUnknownError",
+        cause: { status: 412 },
+      });
+      await writer.delete(ann, { ifExists: true });
+      await writer.close();
+      expect(results).toEqual([
+        [shop, undefined],
+        [ann, "precondition_failed"],
+      ]);
+    },
+  );
+
+  test("ifExists requires a live version", async () => {
+    const [client, options] = [connect(), { ifExists: true, prove }];
+    const writes = [
+      () => client.add(ann, 1, options),
+      () => client.put(ann, "5", options),
+      () => client.batch([{ op: "check", key: ann, ifExists: true }], { prove }),
+      () => client.delete(ann, options),
+    ];
+    for (const write of writes) await expect(write()).rejects.toThrow(ConditionFailedError);
+    await topUp();
+    for (const write of writes) await write();
+    await expect(writes[0]()).rejects.toThrow(ConditionFailedError);
+    await expect(client.add(ann, 1, { ...options, ifAbsent: true })).rejects.toThrow("only one");
+  });
+
+  test("a record commits to its request if the client asks", async () => {
+    for (const commitAdds of [false, true]) {
+      await connect(fetch, { commitAdds }).add(ann, 1);
+      expect((await connect().get(ann))?.contentType.includes(";request=")).toBe(
+        commitAdds || prove,
+      );
+    }
+  });
+
+  if (!prove) return;
+
+  test("a removed ifExists fails verification", async () => {
+    const strip: Step = async (send, { body }) =>
+      send({ body: (await new Response(body).text()).replace(',"if_match":"*"', "") });
+    const error = await failure(connect(scripted(strip)).add(ann, 1, { ifExists: true, prove }));
+    expect(error).toHaveProperty("cause", expect.any(VerificationError));
+  });
+
+  test("a rejection that a top-up overtakes is sent again", async () => {
+    const overtake: Step = (send) => send().finally(topUp);
+    expect((await pay(connect(scripted(overtake)))).balances).toEqual([30n, 70n]);
+  });
+
+  test("a new client proves a retry, but not the receipt of another payment", async () => {
+    await topUp();
+    let kept: Response;
+    const first = await pay(connect(scripted(async (send) => (kept = await send()).clone())));
+    expect(first.committed).toBe(true);
+    expect(await pay(connect())).toEqual(first);
+    idempotencyKey += "b";
+    const error = await failure(pay(connect(scripted(() => Promise.resolve(kept)))));
+    expect(error).toBeInstanceOf(OutcomeUnknownError);
+    expect(error).toHaveProperty(
+      "cause.message",
+      expect.stringContaining("does not match the request"),
+    );
+  });
+
+  test("a record without a commitment is repeated, unless the cluster cannot commit", async () => {
+    await topUp();
+    const stripped = await pay(connect(scripted(without("x-scribe-commit"))));
+    expect(stripped).toMatchObject({ committed: false, repeated: true });
+    const older = tampering(/batch/, (body) => body.replace("{", '{"cannot_commit":true,'));
+    expect(await pay(connect(older))).toEqual({ ...stripped, repeated: undefined });
+  });
+});
