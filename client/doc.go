@@ -22,6 +22,7 @@
 //     for an earlier version ([Selector]);
 //   - [Client.Range] and [Client.History] to list keys and versions, and [Client.Watch] to follow
 //     new entries;
+//   - [Client.Statement] to list the changes of a balance, with their amounts;
 //   - [Client.Batch] and [Client.Transact] to change several keys atomically;
 //   - [Client.NewWriter] for bulk writes, and [Client.PutReader] and [Client.GetReader] for large
 //     values.

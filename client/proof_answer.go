@@ -81,14 +81,10 @@ func (ap *answerProver) ask(ctx context.Context, q stateproof.Question, consiste
 
 // exchange sends r and verifies the response. It asks again if the response was outdated on arrival.
 func (ap *answerProver) exchange(ctx context.Context, r stateproof.AnswerRequest, consistency Consistency) (*provenState, error) {
-	var q query
-	consistency.addTo(&q)
 	for attempt := 1; ; attempt++ {
 		view := ap.views.current(&ap.c.history)
 		r.Held = view.Held(view.pin)
-		a, err := ap.c.do(ctx, &call{method: http.MethodPost, target: "/v1/proof/answer" + q.String(), body: r.Append(nil),
-			limit: maxProofPageBytes, header: map[string]string{"Content-Type": stateproof.AnswerMediaType},
-			isQuery: r.Question != nil && r.Question.Kind == stateproof.AskQuery})
+		a, err := ap.c.do(ctx, answerCall(&r, consistency))
 		if err != nil {
 			return nil, explainOlderNode(err)
 		}
@@ -99,6 +95,15 @@ func (ap *answerProver) exchange(ctx context.Context, r stateproof.AnswerRequest
 			return nil, fmt.Errorf("%w: %v", ErrInconclusive, err)
 		}
 	}
+}
+
+func answerCall(r *stateproof.AnswerRequest, consistency Consistency) *call {
+	var q query
+	consistency.addTo(&q)
+	q.addFlag("values", r.IncludedValues)
+	return &call{method: http.MethodPost, target: "/v1/proof/answer" + q.String(), body: r.Append(nil),
+		limit: maxProofPageBytes, header: map[string]string{"Content-Type": stateproof.AnswerMediaType},
+		isQuery: r.Question != nil && r.Question.Kind == stateproof.AskQuery}
 }
 
 // verify verifies the response to q, which may be nil, and accepts its checkpoint. With isChosen, the

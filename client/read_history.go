@@ -20,6 +20,11 @@ func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOpt
 			return err
 		}
 	}
+	return kp.completeHistory(ctx, key, o, yield)
+}
+
+// completeHistory is like provenHistory, but always proves that no version is omitted.
+func (kp *keyProver) completeHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
 	w := &versionWalk{c: kp.c, key: key, consistency: o.Consistency, values: o.Values, limit: cmp.Or(o.PageSize, defaultPageSize)}
 	if o.Limit > 0 {
 		w.limit = min(w.limit, o.Limit)
@@ -29,7 +34,7 @@ func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOpt
 	}
 	own := kp.c.own.versionOf(key)
 	var records []tlog.Record
-	err = kp.retryIfOutdated(func() (err error) {
+	err := kp.retryIfOutdated(func() (err error) {
 		records, err = w.start(ctx)
 		return err
 	})

@@ -608,6 +608,7 @@ paths:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
         - $ref: '#/components/parameters/If-Position'
+        - $ref: '#/components/parameters/values'
       requestBody:
         required: true
         content:

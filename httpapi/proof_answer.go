@@ -31,6 +31,12 @@ func (h proofHandler) proveAnswer(c *call) error {
 	if err != nil {
 		return err
 	}
+	if r.IncludedValues, err = params.getBool("values"); err != nil {
+		return err
+	}
+	if _, ok := h.backend.(AnswerProver); !ok && r.IncludedValues { // A client would retry after cannot_sign.
+		return proofUnavailable("this server does not support it")
+	}
 	q, began := cmp.Or(r.Question, new(stateproof.Question)), c.auth.clusterTime()
 	if err := c.auth.checkQuestion(q); err != nil {
 		return err

@@ -61,7 +61,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/admin/subjects":       page + fresh,
 		"GET /v1/proof/access":         "if_limited" + fresh,
 		"GET /v1/audits":               fresh,
-		"POST /v1/proof/answer":        fresh,
+		"POST /v1/proof/answer":        fresh + " values",
 		"GET /v1/proof/range":          "prefix start end as_of as_of_seq as_of_time compact" + page + fresh,
 		"GET /v1/proof/evidence":       "extract total prefix start end history values as_of_time from_time to_time",
 		"GET /v1/proof/index/:name":    "extract total eq from to history values as_of as_of_seq as_of_time limit reverse start end supplement view current" + fresh,

@@ -58,7 +58,9 @@ func (b *answerProver) readIncluded() error {
 		for seq := run.First; seq < min(run.End, b.Statement.Checkpoint.Size); seq++ {
 			e, err := b.view.entryAt(seq, true)
 			if err == nil && e != nil && e.Op != tlog.OpSegment && !system.IsRecord(&e.Record) && b.Scope.HasKey(e.Key) {
-				_, err = b.add(*e, erasure.IsEnvelope(e.ContentType))
+				if _, err = b.add(*e, b.IncludedValues || erasure.IsEnvelope(e.ContentType)); err == nil && b.IncludedValues {
+					err = b.addErasure(e)
+				}
 			} else if err == nil {
 				err = b.report()
 			}
@@ -68,6 +70,23 @@ func (b *answerProver) readIncluded() error {
 		}
 	}
 	return nil
+}
+
+// addErasure adds the status of the subject of e, if the checkpoint covers the erasure of its value.
+func (b *answerProver) addErasure(e *Entry) error {
+	envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType)
+	if !isEncrypted || !b.Values {
+		return nil
+	}
+	found, err := b.view.getWith(erasure.StatusKey(envelope.Key.Subject), b.Statement.Checkpoint.Size-1, sstable.GetOptions{LeaveLarge: true})
+	if err != nil || found == nil || !system.IsRecord(&found.Record) {
+		return err
+	}
+	status, err := erasure.ParseStatus(found.Value)
+	if err == nil && status.IsErased(envelope.Key) {
+		_, err = b.add(*found, true)
+	}
+	return err
 }
 
 // readKeys looks the keys up, and overlaps the lookups that need the object store.

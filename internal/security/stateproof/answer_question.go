@@ -133,6 +133,9 @@ type AnswerRequest struct {
 	Held     Held // has only segment records
 	Included []Run
 	Question *Question // may be nil
+	// IncludedValues asks for the value of each included entry, or else for the proof of its erasure.
+	// It is the query parameter "values", and not part of the encoding.
+	IncludedValues bool
 }
 
 // Append appends the encoding of r to b.

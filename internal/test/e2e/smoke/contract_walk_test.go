@@ -346,7 +346,7 @@ func (c *contract) walkAccess() {
 	state := stateproof.Request{Keys: [][]byte{[]byte("b")}}
 	c.send(200, "POST /v1/proof/extract?"+walkFresh+" "+string(state.Append(nil)), append(writer, "Content-Type", stateproof.MediaType)...)
 	answer := stateproof.AnswerRequest{Question: &stateproof.Question{Kind: stateproof.AskRange, Stale: true, Limit: 1}}
-	c.send(200, "POST /v1/proof/answer?"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
+	c.send(200, "POST /v1/proof/answer?values=1&"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
 	auditor, err := witness.NewAuditor("acme", rand.Reader)
 	c.check("an auditor's key", err)
 	note, err := auditor.Cosign(string(c.send(200, "GET /checkpoint?current=1", admin...).Body), time.Now())

@@ -1,0 +1,129 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"math/big"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+)
+
+// StatementOptions configures [Client.Statement].
+type StatementOptions struct {
+	Before   *uint64   // if set, only lines with a smaller seq; pass the last line's Seq to continue
+	Limit    uint64    // total lines; 0 means no limit
+	From, To time.Time // written at or after From, and before To; zero means unbounded
+}
+
+// A StatementLine is one change of a balance.
+type StatementLine struct {
+	Seq  uint64
+	Time time.Time
+	// Amount is Balance minus the preceding balance, or nil if either value is not an integer. An
+	// absent or deleted key counts as 0.
+	Amount  *big.Int
+	Balance *big.Int // nil if the value is not an integer
+	Entry   *Entry   // the version of the account
+	// Others has the other entries of Entry.Batch that the caller may read, in seq order, with their
+	// values. Lines of the same batch share them.
+	Others []*Entry
+	// Incomplete indicates that Others is empty because the batch has more than 100 entries or the
+	// server is an archive reader, or that one of them lacks a value that is not erased, such as one
+	// of 32 KiB or more. [Client.Entries] lists the whole batch.
+	Incomplete bool
+}
+
+// A page of statement lines needs at most stateproof.MaxLimit other entries, which is one request.
+const statementPageLines, maxStatementBatch = 100, 100
+
+// Statement iterates over the changes of the balance at key, newest first. Its errors are those of
+// [Client.History].
+//
+// With Options.Verifiers, the client proves that no line is omitted, even with InclusionOnly, and so
+// proves the amounts. Each of the other entries is proven to be in the ledger, with the time and
+// principal of its line, but the extent of a batch is the server's claim. See
+// docs/reference/format/answer.md.
+func (c *Client) Statement(ctx context.Context, key string, o StatementOptions) iter.Seq2[*StatementLine, error] {
+	return func(yield func(*StatementLine, error) bool) {
+		var page []*StatementLine
+		flush := func() bool {
+			if err := c.addOthers(ctx, page); err != nil {
+				yield(nil, proofRequestError("reading the batches of the statement", err))
+				return false
+			}
+			for _, line := range page {
+				if !yield(line, nil) {
+					return false
+				}
+			}
+			page = page[:0]
+			return true
+		}
+		var newer *StatementLine // waits for the preceding balance
+		var count uint64
+		for e, err := range c.statementVersions(ctx, key, o) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			line := &StatementLine{Seq: e.Seq, Time: e.Time, Balance: balanceOfEntry(e), Entry: e}
+			if newer != nil {
+				newer.setAmount(line.Balance)
+				if newer = nil; len(page) == statementPageLines && !flush() {
+					return
+				}
+			}
+			if e.Time.Before(o.From) || o.Limit > 0 && count == o.Limit {
+				break
+			}
+			newer, page, count = line, append(page, line), count+1
+		}
+		if newer != nil {
+			newer.setAmount(new(big.Int))
+		}
+		flush()
+	}
+}
+
+// statementVersions lists the versions from the first line of a statement on.
+func (c *Client) statementVersions(ctx context.Context, key string, o StatementOptions) iter.Seq2[*Entry, error] {
+	list := HistoryOptions{Before: o.Before, Values: true}
+	if o.Limit > 0 {
+		list.Limit = o.Limit + 1
+	}
+	if !c.verifiesReads() {
+		list.Filter = &Filter{To: o.To}
+		return c.listHistory(ctx, key, list)
+	}
+	if !o.To.IsZero() { // A filter would read all later versions.
+		s, err := c.versions.proveSelected(ctx, key, AsOfTime(o.To.Add(-time.Nanosecond)), Consistency{}, false)
+		if err != nil {
+			return failedList(err)
+		}
+		var end uint64
+		if s.record != nil {
+			end = s.record.Seq + 1
+		}
+		list.Before = new(min(end, *cmp.Or(o.Before, &end)))
+	}
+	return listOf(func(yield func(*Entry) bool) error { return c.versions.completeHistory(ctx, key, list, yield) })
+}
+
+func (l *StatementLine) setAmount(preceding *big.Int) {
+	if l.Balance != nil && preceding != nil {
+		l.Amount = new(big.Int).Sub(l.Balance, preceding)
+	}
+}
+
+// balanceOfEntry returns the balance that a put or delete leaves, or nil if it is not an integer.
+func balanceOfEntry(e *Entry) *big.Int {
+	if e.Op == OpDelete {
+		return new(big.Int)
+	}
+	if n, err := integer.ParseValue(e.Value); err == nil {
+		return n.Big()
+	}
+	return nil
+}

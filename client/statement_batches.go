@@ -1,0 +1,126 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// otherSeqs returns the seqs of the line's other entries, or none if its batch is too large.
+func (l *StatementLine) otherSeqs() (seqs []uint64) {
+	if b := l.Entry.Batch; b.Count <= maxStatementBatch {
+		for seq := b.FirstSeq; seq < b.FirstSeq+b.Count; seq++ {
+			if seq != l.Seq {
+				seqs = append(seqs, seq)
+			}
+		}
+	}
+	return seqs
+}
+
+// addOthers sets Others and Incomplete of a page of lines, with at most one request.
+func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
+	var seqs []uint64
+	for _, l := range lines {
+		seqs, l.Incomplete = append(seqs, l.otherSeqs()...), l.Entry.Batch.Count > 1
+	}
+	if len(seqs) == 0 {
+		return nil
+	}
+	slices.Sort(seqs)
+	entries, err := c.fetchIncluded(ctx, slices.Compact(seqs))
+	if IsCode(err, CodeProofUnavailable) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	path, err := c.access.path(ctx)
+	if err != nil {
+		return err
+	}
+	for _, l := range lines {
+		l.Incomplete = l.Entry.Batch.Count > maxStatementBatch
+		for _, seq := range l.otherSeqs() {
+			switch e := entries[seq]; {
+			case e == nil && c.verifiesReads() && path.prefixes == nil:
+				return invalidProof("record", "the batch of entry %d lacks entry %d", l.Seq, seq)
+			case e == nil:
+			case !e.Time.Equal(l.Time) || e.Principal != l.Entry.Principal:
+				return invalidProof("record", "entry %d cannot be in the batch of entry %d", seq, l.Seq)
+			default:
+				e.Batch, l.Others = l.Entry.Batch, append(l.Others, e)
+				l.Incomplete = l.Incomplete || e.Op == OpPut && !e.HasValue && !e.Erased
+			}
+		}
+	}
+	return nil
+}
+
+// fetchIncluded returns the entries that the server shows for some ascending seqs, with the values and
+// the erasures that it proves.
+func (c *Client) fetchIncluded(ctx context.Context, seqs []uint64) (map[uint64]*Entry, error) {
+	r := stateproof.AnswerRequest{IncludedValues: true}
+	for _, seq := range seqs {
+		r.Included = stateproof.AppendSeq(r.Included, seq)
+	}
+	exchange := c.exchangeUnverified
+	if c.verifiesReads() {
+		exchange = c.answers.exchange
+	}
+	s, err := exchange(ctx, r, Consistency{})
+	if err != nil {
+		return nil, err
+	}
+	statuses := make(map[erasure.SubjectID]erasure.Status)
+	for _, v := range s.Values {
+		if record := s.answer.At(v.Seq); record != nil {
+			if id, status, err := verify.CheckStatus(record, string(v.Data)); err == nil {
+				statuses[id] = status
+			}
+		}
+	}
+	entries := make(map[uint64]*Entry, len(seqs))
+	for _, seq := range seqs {
+		record := s.answer.At(seq)
+		if record == nil {
+			continue
+		}
+		e, err := s.entryOf(record, true)
+		if err != nil {
+			return nil, err
+		}
+		if envelope, ok := erasure.ParseEnvelope(record.ContentType); ok && !e.HasValue {
+			e.Erased = statuses[envelope.Key.Subject].IsErased(envelope.Key)
+		}
+		if entries[seq] = e; c.verifiesReads() {
+			e.Proven = Proven{Guarantee: Included, Checkpoint: s.proven.Checkpoint}
+		}
+	}
+	return entries, nil
+}
+
+// exchangeUnverified is like answerProver.exchange without a question, but trusts the checkpoint and
+// does not pin it.
+func (c *Client) exchangeUnverified(ctx context.Context, r stateproof.AnswerRequest, consistency Consistency) (*provenState, error) {
+	a, err := c.do(ctx, answerCall(&r, consistency))
+	if err != nil {
+		return nil, explainOlderNode(err)
+	}
+	w, err := stateproof.DecodeAnswer(a.body)
+	if err != nil {
+		return nil, invalidProof("document", "%w", err)
+	}
+	seen, _, err := tlog.ParseCheckpoint(w.Checkpoint)
+	if err != nil {
+		return nil, invalidProof("checkpoint", "%w", err)
+	}
+	entries, _, err := stateproof.View{}.VerifyEntries(w.Proof, seen)
+	if err != nil {
+		return nil, invalidProof("segment", "%w", err)
+	}
+	return &provenState{Proof: w.Proof, Contents: entries.Contents, answer: &answer{Entries: entries}}, nil
+}
