@@ -90,6 +90,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Rejections'
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
@@ -122,6 +123,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Rejections'
       responses:
         '200':
           description: The write is durable on a majority of the voters.
@@ -147,6 +149,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Rejections'
         - {name: X-Scribe-Subject, in: header, required: true, schema: {$ref: '#/components/schemas/Subject'}}
       requestBody:
         content:
@@ -173,6 +176,8 @@ paths:
         - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Rejections'
+        - $ref: '#/components/parameters/X-Scribe-Commit'
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
@@ -204,6 +209,8 @@ paths:
         - $ref: '#/components/parameters/prove'
         - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Rejections'
+        - $ref: '#/components/parameters/X-Scribe-Commit'
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
@@ -1106,6 +1113,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Commit'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
       requestBody:
         required: true
@@ -1765,6 +1773,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Rejections'
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
@@ -1795,6 +1804,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Rejections'
       responses:
         '200':
           description: The write is durable on a majority of the voters.
@@ -1998,6 +2008,12 @@ components:
     X-Scribe-Idempotency-Retention:
       {name: X-Scribe-Idempotency-Retention, in: header, schema: {type: integer, minimum: 1, maximum: 4294967295},
        description: Remember the request's idempotency keys for at most this many seconds.}
+    X-Scribe-Rejections:
+      {name: X-Scribe-Rejections, in: header, schema: {type: integer, format: int64, minimum: 0},
+       description: 'Makes a rejection final. The number of rejections of the idempotency key that precede this attempt, usually 0. A stream other than a list of writes ignores it.'}
+    X-Scribe-Commit:
+      {name: X-Scribe-Commit, in: header, schema: {type: string, enum: ['1']},
+       description: Makes the record of each add commit to its request.}
     X-Scribe-Subject:
       {name: X-Scribe-Subject, in: header, schema: {$ref: '#/components/schemas/Subject'},
        description: Encrypt the value under this subject's key. In a batch or stream it applies to each put that names no subject.}
@@ -2035,7 +2051,7 @@ components:
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
-        bound_violated, integer_overflow, not_an_integer, add_to_subject,
+        bound_violated, integer_overflow, not_an_integer, add_to_subject, attempt_cancelled,
         subject_erased]
     BinaryList:
       type: string
@@ -2092,6 +2108,8 @@ components:
         key: {type: string, description: The key of a rejected add.}
         key_b64: {type: string, format: byte}
         balance: {type: string, description: The value before a rejected add.}
+        rejections: {type: integer, format: int64, minimum: 0, description: 'Marks a final rejection, and counts those of the idempotency key.'}
+        rejection_age_us: {type: integer, format: int64, minimum: 0, description: 'With attempt_cancelled, the microseconds since the last rejection.'}
     Failure:
       type: object
       required: [status, code, detail]
@@ -2135,7 +2153,7 @@ components:
         content_type: {type: string}
         subject: {$ref: '#/components/schemas/Subject'}
         no_subject: {type: boolean, description: Do not inherit the subject of the key.}
-        if_match: {type: integer, format: int64, minimum: 0, nullable: true, description: 'The server also accepts the ETag of an erased value, such as "12-erased".'}
+        if_match: {type: integer, format: int64, minimum: 0, nullable: true, description: 'The server also accepts "*" for any live version, and the ETag of an erased value, such as "12-erased".'}
         if_none_match: {type: string, enum: ['*', null], nullable: true}
         if_unchanged_since: {type: integer, format: int64, minimum: 0}
         unchanged_since: {type: integer, format: int64, minimum: 0, description: 'Checks only: no later entry may touch the key, prefix or range.'}
@@ -2161,7 +2179,7 @@ components:
         content_type: {type: string}
         subject: {$ref: '#/components/schemas/Subject'}
         no_subject: {type: boolean, description: Do not inherit the subject of the key.}
-        if_match: {type: integer, format: int64, minimum: 0, nullable: true, description: 'The server also accepts the ETag of an erased value, such as "12-erased".'}
+        if_match: {type: integer, format: int64, minimum: 0, nullable: true, description: 'The server also accepts "*" for any live version, and the ETag of an erased value, such as "12-erased".'}
         if_none_match: {type: string, enum: ['*', null], nullable: true}
         idempotency_key: {type: string}
     Batch:
@@ -2195,6 +2213,7 @@ components:
         time: {$ref: '#/components/schemas/Time'}
         principal: {type: string}
         balances: {type: array, items: {type: string}, description: The result of each add.}
+        cannot_commit: {type: boolean, description: 'The request has X-Scribe-Commit, but the feature level is below 7.'}
         checkpoint: {type: string, nullable: true}
         checkpoint_missing: {type: string}
         checkpoint_missing_code: {type: string}

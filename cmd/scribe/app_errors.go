@@ -104,7 +104,7 @@ func detailedExitCode(err error) int {
 			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound
 	case errors.Is(err, errHeld), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
-		client.CodePreconditionFailed, client.CodeIdempotencyMismatch,
+		client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled,
 		client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
 		client.CodeAccessKeyConflict, client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict

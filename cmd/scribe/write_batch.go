@@ -107,13 +107,14 @@ func (pr *printer) printBatchReceipt(r client.BatchReceipt) error {
 	pr.noteRepeated(r.Repeated)
 	at := r.Time.Format(humanize.TimeLayout)
 	return pr.printResult(struct {
-		FirstSeq uint64      `json:"first_seq"`
-		LastSeq  uint64      `json:"last_seq"`
-		Count    uint64      `json:"count"`
-		Time     string      `json:"time"`
-		Balances []string    `json:"balances,omitempty"`
-		Proven   *provenJSON `json:"proven,omitempty"`
-	}{r.FirstSeq, r.LastSeq, r.Count, at, strings.Fields(string(r.Balances)), toProvenJSON(r.Proven)},
+		FirstSeq  uint64      `json:"first_seq"`
+		LastSeq   uint64      `json:"last_seq"`
+		Count     uint64      `json:"count"`
+		Time      string      `json:"time"`
+		Balances  []string    `json:"balances,omitempty"`
+		Proven    *provenJSON `json:"proven,omitempty"`
+		Committed bool        `json:"committed,omitempty"`
+	}{r.FirstSeq, r.LastSeq, r.Count, at, strings.Fields(string(r.Balances)), toProvenJSON(r.Proven), r.Committed},
 		"%s  %s%s", humanize.Indexes(r.FirstSeq, r.LastSeq), at, describeBalances(r.Balances))
 }
 

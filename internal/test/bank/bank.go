@@ -22,6 +22,7 @@ type Counts struct {
 	Conflicts                   int // functions that ran again within one call
 	Unknown                     int // calls with an unknown outcome
 	Repeated                    int // calls that found their transaction already applied
+	Cancelled                   int // delayed requests that a rejection had cancelled
 }
 
 // A Bank records what its tellers were told. Its tellers may run concurrently.
@@ -62,10 +63,13 @@ func (b *Bank) Open(ctx context.Context, c *client.Client) {
 func (b *Bank) RunTeller(ctx context.Context, c *client.Client, seed uint64, number int) {
 	r := rand.New(rand.NewPCG(seed, uint64(number)))
 	for i := 0; ctx.Err() == nil; i++ {
-		if id := fmt.Sprintf("%d-%d", number, i); r.IntN(6) > 0 {
-			b.complete(ctx, c, id, drawTransaction(r, id))
-		} else {
+		switch id := fmt.Sprintf("%d-%d", number, i); r.IntN(9) {
+		case 0:
 			b.audit(ctx, c)
+		case 1, 2, 3:
+			b.pay(ctx, c, r, id)
+		default:
+			b.complete(ctx, c, id, drawTransaction(r, id))
 		}
 	}
 }
@@ -79,8 +83,8 @@ func (b *Bank) complete(ctx context.Context, c *client.Client, id string, transa
 			books{tx}.put(journalPrefix+id, 1)
 			return transact(books{tx})
 		})
-		if client.IsCode(err, client.CodeBoundViolated) && !errors.As(err, new(*client.OutcomeUnknownError)) {
-			err = errDeclined
+		if client.IsCode(err, client.CodeBoundViolated) && isFinal(err) {
+			err, isUncertain = errDeclined, false
 		}
 		isDone = err == nil || errors.Is(err, errDeclined)
 		b.locked(func() {

@@ -14,6 +14,9 @@
 //   - A loan is granted only if a range has fewer than maxLoans keys. This relies on the check of a
 //     range; without it, there are phantoms.
 //
+// Tellers also send payments as plain batches. [Bank.DelayRequests] delays and duplicates requests, and
+// a payment that was declined must not be applied later.
+//
 // Audits check the rules in read-only transactions during the run. [Bank.CheckLedger] checks them
 // after every committed transaction, and that each transaction was applied exactly once.
 package bank

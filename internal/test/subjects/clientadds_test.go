@@ -222,7 +222,9 @@ func TestSharedBatchesEqualLoneOnes(t *testing.T) {
 							}
 						})
 					}
-					b.wantRequests(want...)
+					if b.wantRequests(want...); mode == "plain" {
+						want = []string{sharedWrite, lone, lone, lone, lone} // A list cannot state an earlier rejection.
+					}
 				}
 			})
 			n.wantValue("t/hot", "3", "")
@@ -240,7 +242,7 @@ func TestSharedProofsExposeOnlyTheAlteredBatch(t *testing.T) {
 	root := startNode(t).as("root", "admin", "")
 	root.want(201, "PUT /v1/kv/t/hot 100")
 	for _, n := range []*caller{root, root.as("app", "writer", `,"tenant":"t"`)} {
-		for mode, want := range map[string]int32{"": 0, "prove=entries": 6, "prove=encrypted": 12} { // A node can omit proofs.
+		for mode, want := range map[string]int32{"": 0, "prove=entries": 5, "prove=encrypted": 11} { // A node can omit proofs. The altered batch fails at its entries.
 			var proofs atomic.Int32
 			n.whileBusyWithBatches(client.Options{Verifiers: n.verifiers()}, func(r *http.Request) (*http.Response, error) {
 				if r.URL.Path == "/v1/proof/state" || r.URL.Path == "/v1/proof/answer" {

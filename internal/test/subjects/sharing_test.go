@@ -89,7 +89,8 @@ const (
 // withoutRequestID returns the parts of a server's error that do not depend on the request.
 func withoutRequestID(err error) any {
 	if e, ok := err.(*client.Error); ok {
-		e.RequestID = ""
+		return client.Error{Endpoint: e.Endpoint, Status: e.Status, Code: e.Code, Title: e.Title, Detail: e.Detail, Seq: e.Seq, HasSeq: e.HasSeq,
+			OpIndex: e.OpIndex, HasOpIndex: e.HasOpIndex, Proven: e.Proven, SubjectID: e.SubjectID, Key: e.Key, Balance: e.Balance, Final: e.Final}
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"sync"
 	"testing"
@@ -13,8 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
-// TestBank runs the transactions of package bank while nodes are killed or paused and links fail.
-// One teller verifies its reads. By default, only the mandatory faults are injected; -operations
+// TestBank runs the transactions of package bank while nodes are killed or paused and links fail, and
+// while requests are delayed or duplicated. Three tellers verify. By default, only the mandatory faults are injected; -operations
 // adds the others.
 func TestBank(t *testing.T) {
 	t.Parallel()
@@ -46,7 +47,9 @@ func TestBank(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 9 {
-		o := client.Options{Rounds: 1 + i%2}
+		transport := new(http.Transport)
+		t.Cleanup(transport.CloseIdleConnections)
+		o := client.Options{Rounds: 1 + i%2, HTTPClient: &http.Client{Transport: b.DelayRequests(transport, *e2e.FaultSeed, i)}}
 		if i < len(c.Nodes) { // a verifying teller detects a wrong rejection from any member
 			o.Verifiers = verifiers
 		}
@@ -77,6 +80,9 @@ func TestBank(t *testing.T) {
 	n.reading.Wait()
 	total, _ := b.Progress()
 	t.Logf("seed %d: %+v under faults %v", *e2e.FaultSeed, total, n.count)
+	if total.Cancelled == 0 {
+		t.Error("no delayed request arrived after a rejection")
+	}
 	if err := b.CheckLedger(t.Context(), manager); err != nil {
 		t.Error(err)
 	}

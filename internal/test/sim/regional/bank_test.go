@@ -23,7 +23,7 @@ const (
 )
 
 // TestBank runs the transactions of package bank through random members, while members lose power,
-// pause or are cut off, and responses are lost.
+// pause or are cut off, responses are lost, and requests are delayed or duplicated.
 func TestBank(t *testing.T) {
 	from, n := *firstSeed, max(*seeds/bankShare, 1)
 	if *onlySeed != 0 {
@@ -61,7 +61,7 @@ func runBank(t *testing.T, seed int) {
 	var b bank.Bank
 	var running atomic.Int64
 	begin := func(number int, run func(*client.Client)) {
-		c := newTeller(w, number)
+		c := newTeller(w, &b, seed, number)
 		running.Add(1)
 		o.clients.Go(func() {
 			defer running.Add(-1)
@@ -69,13 +69,24 @@ func runBank(t *testing.T, seed int) {
 		})
 	}
 	isIdle := func() bool { return running.Load() == 0 }
-	begin(0, func(c *client.Client) { b.Open(ctx, c) })
+	var verifiers []string
+	var err error
+	begin(0, func(c *client.Client) {
+		b.Open(ctx, c)
+		verifiers, err = c.FetchVerifiers(ctx)
+	})
 	o.runUntil("the bank to open", isIdle)
+	o.must(err)
 
 	hours, closeBank := context.WithCancel(ctx)
 	defer closeBank()
 	for i := range tellers {
-		begin(i, func(c *client.Client) { b.RunTeller(hours, c, uint64(seed), i) })
+		begin(i, func(c *client.Client) {
+			if i < 2 {
+				o.must(c.SetVerifiers(verifiers...))
+			}
+			b.RunTeller(hours, c, uint64(seed), i)
+		})
 	}
 	for range 6 {
 		before, _ := b.Progress()
@@ -123,11 +134,12 @@ func (o *operator) disruptMember() {
 }
 
 // newTeller returns a client behind a load balancer that selects a random machine for each request.
-func newTeller(w *world, number int) *client.Client {
+func newTeller(w *world, b *bank.Bank, seed, number int) *client.Client {
 	c := newCaller(w, number)
 	c.route = func(string) *process { return pick(c.rand, w.running(nil)) }
-	teller, err := client.New([]string{"http://localhost"}, client.Options{HTTPClient: &http.Client{Transport: lossyCaller{c}},
-		Rounds: []int{4, 1}[number%2], Rand: func() float64 { return 0.5 }})
+	teller, err := client.New([]string{"http://localhost"}, client.Options{
+		HTTPClient: &http.Client{Transport: b.DelayRequests(lossyCaller{c}, uint64(seed), number)},
+		Rounds:     []int{4, 1}[number%2], Rand: func() float64 { return 0.5 }})
 	w.must(err)
 	return teller
 }
