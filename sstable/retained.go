@@ -93,7 +93,10 @@ type retainedKind struct {
 	isRejected                    bool
 }
 
-var retainedKinds = [...]retainedKind{{sectionRetainedSummary, sectionRetainedBlocks, false}, {sectionRejectedSummary, sectionRejectedBlocks, true}}
+var (
+	ofWrites     = retainedKind{sectionRetainedSummary, sectionRetainedBlocks, false}
+	ofRejections = retainedKind{sectionRejectedSummary, sectionRejectedBlocks, true}
+)
 
 func (kind retainedKind) has(k *RetainedKey) bool { return kind.isRejected == (k.Count == 0) }
 
@@ -190,7 +193,7 @@ func ResidentEnd(src segfile.Source) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	for _, kind := range [...]uint32{sectionRetainedBlocks, sectionRejectedBlocks, sectionSummaryBlocks} {
+	for _, kind := range [...]uint32{sectionRetainedBlocks, sectionSummaryBlocks, sectionRejectedBlocks} {
 		if at, ok := file.SectionAt(kind); ok {
 			return at.Offset, nil
 		}

@@ -30,9 +30,8 @@ type retainedKeys struct {
 func (t *Table) retainedSets() [2]*retainedKeys { return [...]*retainedKeys{&t.retained, &t.rejected} }
 
 func (t *Table) initRetained() {
-	for i, r := range t.retainedSets() {
-		r.t, r.retainedKind = t, retainedKinds[i]
-	}
+	t.retained.t, t.retained.retainedKind = t, ofWrites
+	t.rejected.t, t.rejected.retainedKind = t, ofRejections
 }
 
 // A retainedIndex is the part of the retained keys that lookups keep in memory.

@@ -3,6 +3,8 @@ package sstable
 import (
 	"bytes"
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/segfile"
@@ -170,5 +172,35 @@ func checkRetainedKeys(t *testing.T, file []byte) {
 	}
 	if err != nil && !isCorrupt(err) {
 		t.Fatal(err)
+	}
+}
+
+func TestRejectionsAreMergedAndRebuilt(t *testing.T) {
+	counted := func(first, count uint64) []RetainedKey {
+		keys := keysOf(first, 1)
+		for i := range 100 {
+			keys = append(keys, NewRejections(DigestKey(fmt.Sprint("rejected ", i)), count, first, 1, 50))
+		}
+		return keys
+	}
+	var inputs []*Table
+	for first := range uint64(3) {
+		inputs = append(inputs, open(t, retainedSegment(t, first, 1, 1, SortRetainedKeys(counted(first, first+1))), Options{}))
+	}
+	file := retainedSegment(t, 0, 3, 1, MergeRetainedKeys(inputs))
+	if !bytes.Equal(file, retainedSegment(t, 0, 3, 1, SortRetainedKeys(append(keysOf(0, 2), counted(2, 3)...)))) {
+		t.Error("the merged segment does not have just the newest counts")
+	}
+	table := open(t, file, Options{})
+	if k, err := table.FindRetainedKey(new(DigestKey("rejected 7")), 49); k == nil || k.Rejections() != 3 {
+		t.Errorf("got %+v, %v", k, err)
+	}
+	tail, err := os.Create(filepath.Join(t.TempDir(), "tail"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tail.Close()
+	if changed, err := Rebuild(t.Context(), table.src, nil, new(table.Info()), RebuildOptions{Tail: tail}); changed || err != nil {
+		t.Errorf("rebuilding an intact segment gave %v, %v", changed, err)
 	}
 }

@@ -95,33 +95,31 @@ func MergeRetainedKeys(inputs []*Table) RetainedSource {
 	}
 }
 
-// writeRetained writes the sections of the retained keys, if there are any.
-func (w *Writer) writeRetained() error {
+// writeRetained writes the sections of the retained keys of one kind, if there are any.
+func (w *Writer) writeRetained(kind retainedKind) error {
 	if w.retained == nil {
 		return nil
 	}
-	var summaries [len(retainedKinds)]retainedSummary
-	var last [len(retainedKinds)]Digest
+	var summary retainedSummary
+	var last Digest
 	err := w.retained(w.props.LastTime, func(k *RetainedKey) error {
-		i := slices.IndexFunc(retainedKinds[:], func(kind retainedKind) bool { return kind.has(k) })
-		if summaries[i].count > 0 && last[i].compare(&k.Key) >= 0 {
+		if !kind.has(k) {
+			return nil
+		}
+		if summary.count > 0 && last.compare(&k.Key) >= 0 {
 			return fmt.Errorf("sstable: idempotency key of entry %d is duplicated or out of order", k.FirstSeq)
 		}
-		last[i] = k.Key
-		summaries[i].add(k)
-		return k.check(&w.props.Info, retainedKinds[i])
+		last = k.Key
+		summary.add(k)
+		return k.check(&w.props.Info, kind)
 	})
-	for i, kind := range retainedKinds { // the summaries first, because Open reads them
-		if err == nil && summaries[i].count > 0 {
-			err = w.out.AddSection(kind.summarySection, summaries[i].encode())
-		}
+	if err != nil || summary.count == 0 {
+		return err
 	}
-	for i, kind := range retainedKinds {
-		if err == nil && summaries[i].count > 0 {
-			err = w.out.AddBlockSection(kind.blocksSection, func() error { return w.writeRetainedBlocks(kind, &summaries[i]) })
-		}
+	if err := w.out.AddSection(kind.summarySection, summary.encode()); err != nil {
+		return err
 	}
-	return err
+	return w.out.AddBlockSection(kind.blocksSection, func() error { return w.writeRetainedBlocks(kind, &summary) })
 }
 
 func (w *Writer) writeRetainedBlocks(kind retainedKind, summary *retainedSummary) error {

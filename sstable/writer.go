@@ -398,13 +398,16 @@ func (w *Writer) writeTail() error {
 	if err := w.writeBatches(); err != nil {
 		return err
 	}
-	if err := w.writeRetained(); err != nil {
+	if err := w.writeRetained(ofWrites); err != nil {
 		return err
 	}
 	if err := w.summaries.writeSections(w.out); err != nil {
 		return err
 	}
 	if err := w.encrypted.writeSections(w.spill, w.out); err != nil {
+		return err
+	}
+	if err := w.writeRetained(ofRejections); err != nil {
 		return err
 	}
 	w.props.Bytes, err = w.out.Finish()

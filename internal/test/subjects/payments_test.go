@@ -49,6 +49,10 @@ func TestDeclinedPaymentStaysDeclined(t *testing.T) {
 			return send()
 		}))
 		_, err := c.BatchProven(t.Context(), payment, "p")
+		if !errors.As(err, new(*client.OutcomeUnknownError)) {
+			t.Fatal(err)
+		}
+		_, err = c.BatchProven(t.Context(), payment, "p")
 		wantFinal(t, err, client.CodeBoundViolated)
 		n.want(201, "PUT /v1/kv/t/ann 100")
 		resp, err := delayed()
