@@ -69,7 +69,8 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 			return errors.New("the ledger returned keys without values; an export requires a role that can read values")
 		}
 		step(len(e.Value))
-		if err := each(&item{Record: datafile.Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType, Subject: e.Subject}, order: e.Seq}); err != nil {
+		rec := datafile.Record{Key: e.Key, Value: e.Value, ContentType: withoutCommitment(e.ContentType), Subject: e.Subject}
+		if err := each(&item{Record: rec, order: e.Seq}); err != nil {
 			return err
 		}
 	}

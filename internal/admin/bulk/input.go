@@ -111,7 +111,7 @@ func (m *importer) addRecord(rec datafile.Record, source int) error {
 		rec.Subject, m.hasSubjects = strings.Clone(rec.Subject), true
 	}
 	// Clone the strings: they may alias the whole line, which the sorter does not account for.
-	rec.Key, rec.ContentType, rec.Value = strings.Clone(rec.Key), strings.Clone(rec.ContentType), bytes.Clone(rec.Value)
+	rec.Key, rec.ContentType, rec.Value = strings.Clone(rec.Key), strings.Clone(withoutCommitment(rec.ContentType)), bytes.Clone(rec.Value)
 	if m.input.count == 0 {
 		m.shared = rec.Key
 	}

@@ -3,7 +3,6 @@ package bulk
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -30,6 +30,14 @@ type item struct {
 // version would fail.
 const replacesErased = math.MaxUint64
 
+// withoutCommitment returns a content type that a put can have. Only an add can write a commitment.
+func withoutCommitment(contentType string) string {
+	if integer.IsBalance(contentType) {
+		return integer.ContentType
+	}
+	return contentType
+}
+
 // isSatisfiedBy reports whether the item needs no write. It takes the live version of the item's
 // key, which is nil if the key has no value. A record without a content type matches any type. The
 // leaf hash of an encrypted version does not reveal its value, so e must include the value.
@@ -37,11 +45,14 @@ func (it *item) isSatisfiedBy(e *client.Entry) bool {
 	if e == nil || it.Delete {
 		return e == nil && it.Delete
 	}
+	if it.ContentType != "" && it.ContentType != withoutCommitment(e.ContentType) {
+		return false
+	}
 	if it.Subject != "" || e.SubjectID != "" {
-		return e.HasValue && it.Subject == e.Subject && bytes.Equal(it.Value, e.Value) && cmp.Or(it.ContentType, e.ContentType) == e.ContentType
+		return e.HasValue && it.Subject == e.Subject && bytes.Equal(it.Value, e.Value)
 	}
 	r := tlog.Record{Op: tlog.OpPut, Seq: e.Seq, Time: e.Time.UnixMicro(), Principal: e.Principal, Key: []byte(it.Key),
-		ContentType: cmp.Or(it.ContentType, e.ContentType), ValueSize: uint64(len(it.Value)), ValueHash: sha256.Sum256(it.Value)}
+		ContentType: e.ContentType, ValueSize: uint64(len(it.Value)), ValueHash: sha256.Sum256(it.Value)}
 	return r.LeafHash() == e.LeafHash
 }
 
