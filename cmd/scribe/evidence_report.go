@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/big"
 	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/security/cosig"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // evidenceReport describes a valid evidence file.
@@ -91,12 +93,23 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 	return out.Flush()
 }
 
-// printRecords prints one line for each record, without its value.
+// printRecords prints one line for each record, without its value unless that is a balance. Only the
+// history of a key range proves which version precedes another, and only without a start that none does.
 func (r *evidenceReport) printRecords(w io.Writer) error {
-	out := bufio.NewWriter(w)
+	out, claim := bufio.NewWriter(w), &r.file.Claim
+	newest := make(map[string]*big.Int)
 	for _, e := range r.file.Records {
-		fmt.Fprintf(out, "%10d  %s  %-6s  %12d  %s\n", e.Seq, formatClaimTime(time.UnixMicro(e.Time)), describeOp(e.Op.String(), e.Erased),
+		var before *big.Int
+		if key := string(e.Key); claim.History && claim.Query == nil {
+			var isListed bool
+			if before, isListed = newest[key]; !isListed && claim.FromTime.IsZero() {
+				before = new(big.Int)
+			}
+			newest[key] = balanceAfter(e.Op == tlog.OpDelete, e.Value)
+		}
+		row := fmt.Sprintf("%10d  %s  %-6s  %12d  %s\n", e.Seq, formatClaimTime(time.UnixMicro(e.Time)), describeOp(e.Op.String(), e.Erased),
 			e.ValueSize, humanize.Key(string(e.Key)))
+		out.WriteString(newBalanceChange(e.ContentType, e.Value, before).appendToRow(row))
 	}
 	return out.Flush()
 }

@@ -68,7 +68,7 @@ func (qc *indexQueryCmd) run(ctx context.Context, c *client.Client, args []strin
 		hasUncovered = v.Uncovered > 0
 		qc.out.noteOmissions(args[0], v)
 	}
-	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts)); err != nil || !hasUncovered {
+	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts), nil); err != nil || !hasUncovered {
 		return err
 	}
 	indexes, _ := c.Indexes(ctx) // the explanation is optional

@@ -32,7 +32,8 @@ func newHistoryCommand(run *runner, env *environment, out *printer, exit *exitPo
 	cmd := &cobra.Command{
 		Use:   "history KEY",
 		Short: "List the versions of a key, newest first",
-		Long: `History lists all versions of KEY, newest first, including tombstones.
+		Long: `History lists all versions of KEY, newest first, including tombstones. A version
+that is a balance also shows its amount: the difference from the preceding one.
 
 With --key, proofs show that every version is in the ledger and that none is
 missing. With --inclusion-only, or with an access key that has prefixes, they
@@ -67,7 +68,7 @@ func (hc *historyCmd) run(ctx context.Context, c *client.Client, args []string) 
 	if err := hc.trust.apply(hc.env, hc.exit, c); err != nil {
 		return err
 	}
-	if err := hc.out.printEntries(c.History(ctx, args[0], hc.opts)); err != nil {
+	if err := hc.out.printEntries(c.History(ctx, args[0], hc.opts), readChanges(ctx, c, hc.opts)); err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
 	return nil
@@ -131,7 +132,7 @@ func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (e
 		return err
 	}
 	rc.opts.KeysOnly = rc.opts.KeysOnly || !rc.out.json
-	return rc.out.printEntries(c.Range(ctx, rc.opts))
+	return rc.out.printEntries(c.Range(ctx, rc.opts), nil)
 }
 
 // entriesCmd implements scribe entries.
@@ -179,24 +180,28 @@ func (ec *entriesCmd) run(ctx context.Context, c *client.Client, _ []string) (er
 	}
 	ec.opts.KeysOnly = ec.opts.KeysOnly || !ec.out.json
 	ec.opts.BeyondEnd = ec.env.warnBeyondEnd
-	return ec.out.printEntries(c.Entries(ctx, ec.opts))
+	return ec.out.printEntries(c.Entries(ctx, ec.opts), nil)
 }
 
 // printEntries prints entries as they arrive, as a table or as one JSON object per line. The table
-// has a header only on a terminal.
-func (pr *printer) printEntries(entries iter.Seq2[*client.Entry, error]) error {
+// has a header only on a terminal. changeOf may be nil.
+func (pr *printer) printEntries(entries iter.Seq2[*client.Entry, error], changeOf changeFinder) error {
 	out := bufio.NewWriter(pr.stdout)
-	return cmp.Or(pr.printEntriesTo(out, entries, 0), out.Flush())
+	return cmp.Or(pr.printEntriesTo(out, entries, changeOf, 0), out.Flush())
 }
 
 // printEntriesTo is like printEntries, but writes to out without buffering and stops after limit
 // entries. A limit of 0 means all.
-func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry, error], limit uint64) error {
+func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry, error], changeOf changeFinder, limit uint64) error {
 	header := !pr.json && pr.isTerminal(pr.stdout)
 	encode := json.NewEncoder(out)
 	encode.SetEscapeHTML(false)
 	listed, missing := uint64(0), missingValues(0)
 	for e, err := range entries {
+		var change balanceChange
+		if err == nil && changeOf != nil {
+			change, err = changeOf(e)
+		}
 		if err != nil {
 			return err
 		}
@@ -205,9 +210,9 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 			header = false
 		}
 		if pr.json {
-			err = encode.Encode(listedEntry{e})
+			err = encode.Encode(listedEntry{e, change})
 		} else {
-			_, err = io.WriteString(out, entryRow(e))
+			_, err = io.WriteString(out, change.appendToRow(entryRow(e)))
 		}
 		missing.add(e.KeyMissing, e.Lost)
 		if listed++; err != nil || listed == limit {

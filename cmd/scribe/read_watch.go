@@ -123,7 +123,7 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 	if wc.whole {
 		err = wc.printBatches(c.WatchBatches(ctx, wc.opts))
 	} else {
-		err = wc.out.printEntriesTo(wc.out.stdout, c.Watch(ctx, wc.opts), wc.limit)
+		err = wc.out.printEntriesTo(wc.out.stdout, c.Watch(ctx, wc.opts), nil, wc.limit)
 	}
 	if ctx.Err() == nil {
 		return err

@@ -140,7 +140,7 @@ that has ever had a value of SUBJECT. It scans the keys of the whole ledger.`,
 		if err != nil {
 			return err
 		}
-		return out.printEntriesTo(out.stdout, c.PlaintextVersions(ctx, status.ID), 0)
+		return out.printEntriesTo(out.stdout, c.PlaintextVersions(ctx, status.ID), nil, 0)
 	})
 }
 

@@ -78,14 +78,20 @@ func (pr *printer) noteSigned(p client.Proven) {
 }
 
 // listedEntry is the JSON form of an entry in a list. It states whether the list rests on a signed answer.
-type listedEntry struct{ *client.Entry }
+type listedEntry struct {
+	*client.Entry
+	change balanceChange
+}
 
 func (e listedEntry) MarshalJSON() ([]byte, error) {
 	doc, err := e.Entry.MarshalJSON()
-	if err != nil || !e.Proven.Signed {
-		return doc, err
+	if err != nil {
+		return nil, err
 	}
-	return append(doc[:len(doc)-1], `,"completeness":"signed"}`...), nil
+	if e.Proven.Signed {
+		doc = append(doc[:len(doc)-1], `,"completeness":"signed"}`...)
+	}
+	return e.change.appendToJSON(doc), nil
 }
 
 // noteRepeated warns if a receipt is for an entry that was known before the write was sent.

@@ -15,6 +15,9 @@ export const MAX_CELL_LENGTH = 120;
 /** A record with its parsed value, if that is JSON without repeated names. */
 export interface Item extends Row {
   json?: Json;
+  /** Set if the record is a balance. Its amount is set only if the file proves that too. */
+  balance?: bigint;
+  amount?: bigint;
 }
 
 export function toItem(row: Row): Item {

@@ -13,6 +13,7 @@ import { cosignersOf, fingerprintOf } from "../src/verify/document.js";
 import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
 import { chainKeysOf, keysForFile } from "../src/verify/keychain.js";
 import { type Checkpoint, isSigned } from "../src/verify/note.js";
+import { withAmounts } from "./amounts.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
 import { toItem } from "./fields.js";
 import { applyLooks } from "./looks.js";
@@ -38,7 +39,8 @@ function showReport(statement: Statement): void {
   byId("report").after(byId<HTMLTemplateElement>("report").content);
   showClaim(statement);
   fill("origin", showName(checkpoint.origin));
-  const items = statement.rows.map(toItem);
+  const claim = "claim" in statement ? statement.claim : undefined;
+  const items = withAmounts(statement.rows.map(toItem), claim);
   showTotals(items, totals);
   showTable(items, totals);
 

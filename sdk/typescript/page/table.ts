@@ -6,6 +6,7 @@ import { type Value, toNumber } from "../src/filter/value.js";
 import type { Row } from "../src/verify/document.js";
 import { plainTypeOf } from "../src/verify/envelope.js";
 import type { LedgerRecord } from "../src/verify/record.js";
+import { withoutCommitment } from "./amounts.js";
 import {
   type Content,
   button,
@@ -176,8 +177,9 @@ function columnsOf(rows: Item[], paths: string[]): Column[] {
     ];
   };
   const showWriter = ({ record }: Row) => (record.principal ? [showBytes(record.principal)] : []);
+  const isShown = (row: Item) => row.balance !== undefined || fitsColumns(row, paths);
   const showRest = (row: Item, isExpanded: boolean) =>
-    fitsColumns(row, paths) ? showSubject(row) : showCell(row, isExpanded);
+    isShown(row) ? showSubject(row) : showCell(row, isExpanded);
   return [
     column(
       "Entry",
@@ -193,8 +195,25 @@ function columnsOf(rows: Item[], paths: string[]): Column[] {
     rows.some(({ record }) => record.principal) &&
       column("Writer", showWriter, ({ record }) => record.principal),
     ...paths.map((path) => fieldColumn(rows, path)),
-    rows.some((row) => row.subject ?? !fitsColumns(row, paths)) && column("Value", showRest),
+    integerColumn(rows, "Amount", ({ amount }) => amount, "+"),
+    integerColumn(rows, "Balance", ({ balance }) => balance),
+    rows.some((row) => row.subject ?? !isShown(row)) && column("Value", showRest),
   ].filter((c) => c !== false);
+}
+
+/** Returns a column of integers, or false if no row has one. */
+function integerColumn(
+  rows: Item[],
+  title: string,
+  integerOf: (row: Item) => bigint | undefined,
+  plus = "",
+): Column | false {
+  const show = (row: Item) => {
+    const n = integerOf(row);
+    return n === undefined ? [] : [element("span", "word", (n < 0n ? "" : plus) + String(n))];
+  };
+  const column = { title, className: "field number", show, sortKey: integerOf };
+  return rows.some((row) => integerOf(row) !== undefined) && column;
 }
 
 function fieldColumn(rows: Item[], path: string): Column {
@@ -259,7 +278,7 @@ function showValue(row: Row, isExpanded: boolean): Content {
 }
 
 function showSummary({ record, subject }: Row): HTMLElement {
-  const [{ size, valueHash }, contentType] = [record, plainTypeOf(record)];
+  const [{ size, valueHash }, contentType] = [record, withoutCommitment(plainTypeOf(record))];
   const type = contentType ? [", ", showBytes(contentType)] : [];
   const label = subject ? "SHA-256 of the encrypted value " : "SHA-256 ";
   const hash = element("div", "", element("small", "", label, element("code", "", valueHash)));

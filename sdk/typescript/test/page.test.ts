@@ -5,7 +5,13 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import axe from "axe-core";
 import { type Browser, type Page, chromium } from "playwright-core";
-import { Client, type Evidence, evidenceHtml, fingerprint } from "scribe-ledger";
+import {
+  Client,
+  type Evidence,
+  type EvidenceOptions,
+  evidenceHtml,
+  fingerprint,
+} from "scribe-ledger";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { newAuditor } from "./auditor.js";
 import { launchOptions, skipsChromium } from "./chromium.js";
@@ -237,6 +243,25 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     await expectAccessible();
     await page.check("#stored");
     expect((await cells("value")).slice(0, 9)).toEqual(values);
+  });
+
+  test("shows balances, and only the amounts that the file proves", async () => {
+    const large = 2n ** 100n + 1n;
+    await client.add("g/a", large);
+    await client.add("g/a", -1);
+    await client.delete("g/a");
+    await client.add("g/a", 5);
+    const numbers = async (options: EvidenceOptions) => {
+      await open((await client.evidence({ prefix: "g/", ...options })).json);
+      return cells("number");
+    };
+    const later = [String(large), "-1", String(large - 1n), "", "", "+5", "5"];
+    expect(await numbers({ history: true })).toEqual([`+${large}`, ...later]);
+    expect(await cells("value")).toEqual(["", "", "Deleted", ""]);
+    expect(await numbers({ history: true, fromTime: new Date(0) })).toEqual(["", ...later]);
+    expect(await numbers({})).toEqual(["5"]);
+    expect(await numbers({ values: false })).toEqual([]);
+    expect((await cells("value"))[0]).toContain("application/json;kind=balanceSHA-256");
   });
 
   test("marks the spaces that a reader could overlook in a key", async () => {

@@ -164,6 +164,27 @@ test("a writer creates, edits and deletes, but never overwrites an unseen versio
   expect(await client.get("drafts/a")).toBeNull();
 });
 
+test("a history shows amounts across its pages, and a balance can be edited", async () => {
+  const large = 2n ** 100n + 1n;
+  const payer = new Client(ledger.url, { commitAdds: true });
+  await payer.add("drafts/balance", large);
+  await payer.batch(
+    Array.from({ length: 20 }, () => ({ op: "add", key: "drafts/balance", amount: -1 })),
+  );
+  const page = await browse("key=drafts/balance");
+  const changes = () => page.locator(".timeline .change").allTextContents();
+  await expect.poll(async () => (await changes()).at(19)).toBe(`Amount -1 · Balance ${large - 1n}`);
+  await checkView(page, "browse-balance");
+  await link(page, "Older versions").click();
+  await expect.poll(changes).toEqual([`Amount +${large} · Balance ${large}`]);
+
+  await button(page, "Edit").click();
+  await page.getByRole("textbox", { name: "Value" }).fill("7");
+  await button(page, "Save").click();
+  await expect.poll(async () => (await client.get("drafts/balance"))?.text()).toBe("7");
+  await client.delete("drafts/balance");
+});
+
 test("downloads have the whole list, and evidence names no other keys", async () => {
   const page = await browse("prefix=customers/42/");
   const save = async (format: string) => {

@@ -1,6 +1,7 @@
 // The columns that lists of entries share.
 
 import { Badge, Bytes, type Column, Icon, Time, UserText } from "../ui/index.js";
+import { withoutCommitment } from "./amounts.js";
 import { imageType, previewText } from "./formats.js";
 import { type Query, linkTo, linkToProof } from "./query.js";
 import type { Row } from "./rows.js";
@@ -57,7 +58,7 @@ function Preview({ row: { op, value, contentType } }: { row: Row }) {
   const kind = value?.length === 0 ? "Empty" : ((value && imageType(value)) ?? contentType);
   return (
     <span class={text ? "preview mono" : "preview muted"}>
-      <UserText text={text || kind} />
+      <UserText text={text || withoutCommitment(kind)} />
     </span>
   );
 }

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { Card, EmptyState, Loading, UserText, formatBytes } from "../ui/index.js";
 import { type Ledger, useRead } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
+import { withoutCommitment } from "./amounts.js";
 import type { Difference, Line } from "./difference.js";
 import { type KeyQuery, linkTo } from "./query.js";
 import type { Row } from "./rows.js";
@@ -55,8 +56,9 @@ async function compareVersions(ledger: Ledger, row: Row, seq: bigint, signal: Ab
   const notes = pair
     .filter(({ op }) => op === "delete")
     .map(({ seq }) => `Version ${seq} is a delete.`);
-  if (notes.length === 0 && pair[0].contentType !== pair[1].contentType) {
-    notes.push(`The content type changed from ${pair[0].contentType} to ${pair[1].contentType}.`);
+  const [oldType, newType] = pair.map(({ contentType }) => withoutCommitment(contentType));
+  if (notes.length === 0 && oldType !== newType) {
+    notes.push(`The content type changed from ${oldType} to ${newType}.`);
   }
   let difference: Difference = { kind: "tooLarge" };
   if (pair.every(({ size }) => size <= MAX_AUTOMATIC_BYTES)) {

@@ -5,6 +5,7 @@ import { ConditionFailedError, OutcomeUnknownError, ServerError } from "scribe-l
 import { ConfirmDialog, Dialog, Field, Loading, Notice, UserText } from "../ui/index.js";
 import { useLedger, useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
+import { withoutCommitment } from "./amounts.js";
 import { decodeText, isJson, toBase64 } from "./formats.js";
 import { type Key, encodeText } from "./keys.js";
 import { linkTo } from "./query.js";
@@ -49,7 +50,7 @@ function PutForm(props: PutProps & { initial?: string; initialSubject?: string }
   const idempotencyKey = useIdempotencyKey();
   const [name, setName] = useState((prefix && decodeText(prefix)) ?? "");
   const [text, setText] = useState(initial ?? "");
-  const [type, setType] = useState(replaces?.contentType ?? "");
+  const [type, setType] = useState(withoutCommitment(replaces?.contentType ?? ""));
   const [subject, setSubject] = useState(props.initialSubject ?? "");
   const [file, setFile] = useState<File>();
   const guessedType = file

@@ -1,10 +1,12 @@
 import { Badge, Bytes, Card, Loading, Time } from "../ui/index.js";
-import { useRead, useSignedAnswers } from "../verify/ledger.js";
+import { type Ledger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
+import { describeChange, isBalance } from "./amounts.js";
 import { SubjectBadge, Writer } from "./cells.js";
 import { parentOf } from "./keys.js";
-import { listVersions } from "./listing.js";
+import { type Page, listVersions } from "./listing.js";
 import { type KeyQuery, isPast, linkTo, momentOf } from "./query.js";
+import { collect, isSmall, proveRows } from "./rows.js";
 
 const PAGE_SIZE = 20;
 
@@ -15,13 +17,26 @@ const COVERAGE = {
   none: "Not verified.",
 };
 
+/** Loads the small values of a page of versions, if one of them is a balance. */
+async function withBalances(ledger: Ledger, page: Page, signal: AbortSignal): Promise<Page> {
+  const { rows, proven } = page;
+  if (!ledger.mayReadValues || !rows.some(isBalance)) return page;
+  if (proven === "inclusion" || !rows.every(isSmall)) {
+    return { proven, rows: await proveRows(ledger, rows, signal) };
+  }
+  const options = { asOf: rows[0].seq, limit: rows.length, signal };
+  const client = ledger.verified ?? ledger.plain;
+  return { proven, rows: await collect(client.history(rows[0].keyBytes, options)) };
+}
+
 /** Lists the versions of a key. It reads them again when `inputs` change. */
 export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?: bigint }) {
   const { query, selected } = props;
   const { key, from } = query;
   const moment = from === undefined ? momentOf(query) : { asOf: from };
   const { value, error, reload } = useRead(
-    (ledger, signal) => listVersions(ledger, key, moment, PAGE_SIZE + 1, signal),
+    async (ledger, signal) =>
+      withBalances(ledger, await listVersions(ledger, key, moment, PAGE_SIZE + 1, signal), signal),
     [...props.inputs, from],
   );
   const coverage = useSignedAnswers() && value?.proven === "current" ? "signed" : value?.proven;
@@ -38,6 +53,7 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
             const isNewest = i === 0 && from === undefined;
             const link = linkTo({ ...query, seq: isNewest ? undefined : seq, compare: undefined });
             const isShown = seq === selected || seq === query.compare;
+            const change = describeChange(row, value.rows.at(i + 1), coverage !== "inclusion");
             return (
               <li key={String(seq)} class={`${row.op} ${isShown ? "shown" : ""}`}>
                 <div class="row">
@@ -64,6 +80,7 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
                 >
                   <Time value={row.time} />
                 </a>
+                {change && <div class="change">{change}</div>}
                 <div class="muted small">
                   <Writer row={row} />
                   {row.op === "put" && (
