@@ -70,6 +70,7 @@ import { ProvenReader } from "./proven/reader.js";
 import { repeatIfRetired } from "./proven/retired.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
 import { PlainReader, type Reader, type Target } from "./reader.js";
+import { type StatementLine, type StatementOptions, readStatement } from "./statement.js";
 import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from "./subjects.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
@@ -187,6 +188,24 @@ export class Client extends Closable {
     yield* selectEntries(options, "newestFirst", this.#filtering, (listing) =>
       this.#reader.history(toKey(key), toSelector(options), listing, this.#readContext(options)),
     );
+  }
+
+  /**
+   * Lists the changes of a balance, newest first. A verifying client proves the lines and their
+   * amounts, and that the other entries exist. The extent of a batch is not proven.
+   */
+  async *statement(key: Data, options: StatementOptions = {}): AsyncGenerator<StatementLine, void> {
+    checkOptions(options, KNOWN.statement);
+    const source = { transport: this.#transport, reader: this.#reader, prover: this.#prover };
+    for await (const line of readStatement(
+      source,
+      toKey(key),
+      options,
+      this.#readContext(options),
+    )) {
+      options.signal?.throwIfAborted();
+      yield line;
+    }
   }
 
   /** Lists live keys in order, all from one state of the ledger. */

@@ -308,6 +308,7 @@ export const KNOWN = {
   get: ["signal", "seq", ...AS_OF, ...STALE],
   getMany: ["signal", ...AS_OF, ...STALE],
   history: [...LIST, ...AS_OF],
+  statement: ["signal", "before", "fromTime", "toTime", "limit"],
   range: [...LIST, ...AS_OF, ...BOUNDS, "reverse"],
   query: [...LIST.filter((name) => name !== "op"), ...AS_OF, ...TERMS, "reverse", "onCoverage"],
   entries: [...LIST, ...FEED],

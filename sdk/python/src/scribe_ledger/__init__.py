@@ -66,6 +66,7 @@ from ._results import (
     SubjectStatus,
     TransactionResult,
 )
+from ._statement import StatementLine
 from ._streams import ValueStream
 from ._transaction import AsyncTransaction
 from ._writer import AsyncWriter
@@ -113,6 +114,7 @@ __all__ = [
     "ServerError",
     "StaleError",
     "StateFileError",
+    "StatementLine",
     "SubjectStatus",
     "Transaction",
     "TransactionResult",

@@ -31,6 +31,7 @@ from ._state_prover import HeldView
 from ._trust import MAX_PROOF_BYTES, Trust
 from ._wire import Request, position_header
 
+_ROUTE = "/v1/proof/answer"
 _PAUSE = 60  # seconds for which an access key with neighbor proofs uses them, if no member signs
 
 
@@ -110,15 +111,17 @@ class Answers:
         return True
 
     @repeat_if_retired
-    async def fetch(self, included: list[int]) -> Included:
+    async def fetch(self, included: list[int], target: str = _ROUTE) -> Included:
         """Prove the entries with some ascending seqs. This needs no member that signs."""
-        return await self._exchange(included, b"", None)
+        return await self._exchange(included, b"", None, target)
 
-    async def _exchange(self, included: list[int], asked: bytes, position: str | None) -> Included:
+    async def _exchange(
+        self, included: list[int], asked: bytes, position: str | None, target: str = _ROUTE
+    ) -> Included:
         headers, sent = position_header(position) | {"Content-Type": MEDIA_TYPE}, self._view.get()
         for held in sent, sent._replace(view=View()):  # The first view may become invalid.
             body = encode_request(held.size, held.view, included, asked)
-            request = Request("POST", "/v1/proof/answer", headers, body, MAX_PROOF_BYTES)
+            request = Request("POST", target, headers, body, MAX_PROOF_BYTES)
             response = parse_response((await self._trust.send(request)).body)
             if await self._view.accept(response.proof, held):
                 break

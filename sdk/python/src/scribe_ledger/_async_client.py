@@ -63,6 +63,7 @@ from ._retired import repeat_if_retired
 from ._route import Route
 from ._stale_reads import StaleReads
 from ._statefile import StateFile
+from ._statement import StatementLine, read_statement
 from ._streams import Source, Spool, ValueStream
 from ._subjects import Subjects
 from ._transaction import AsyncTransaction, transact
@@ -554,6 +555,25 @@ class AsyncClient:
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
         entries = self._reads.history(encode_key(key), as_of, listing)
         return take(self._stale.iterate(entries, stale, max_staleness), limit)
+
+    def statement(
+        self,
+        key: Key,
+        *,
+        before: int | None = None,
+        from_time: datetime | None = None,
+        to_time: datetime | None = None,
+        limit: int | None = None,
+    ) -> AsyncGenerator[StatementLine, None]:
+        """Iterate over the changes of a balance, newest first.
+
+        To continue, pass the last line's seq as `before`. A verifying client proves the lines and
+        their amounts, and that the other entries exist. The extent of a batch is not proven.
+        """
+        check_int(before, "before")
+        listing = Listing(from_time=from_time, to_time=to_time, limit=limit)
+        source = self._transport, self._prover, self._reads
+        return read_statement(*source, encode_key(key), before, listing)
 
     def range(
         self,

@@ -225,6 +225,7 @@ class Client:
     describe_subject = _blocking(AsyncClient.describe_subject)
     query = _iterating(AsyncClient.query)
     history = _iterating(AsyncClient.history)
+    statement = _iterating(AsyncClient.statement)
     range = _iterating(AsyncClient.range)
     entries = _iterating(AsyncClient.entries)
     watch = _iterating(AsyncClient.watch)

@@ -1,6 +1,6 @@
 // Asks for signed answers, and applies the rules for a client to them.
 
-import { type ByteString, toText } from "../base/bytes.js";
+import { type ByteString, type Bytes, toText } from "../base/bytes.js";
 import { compare } from "../base/keyrange.js";
 import { RollbackError, ScribeError, check, hasCode, messageOf } from "../errors.js";
 import { explainIfTooOld } from "../http/problem.js";
@@ -34,6 +34,16 @@ interface Knowledge {
 }
 
 export type Answer = Shown & ReturnType<typeof verifyClaim>;
+
+/** Sends an encoded request, and returns the unverified reply. */
+export function requestAnswer(transport: Transport, body: Bytes, context: Context, query: string) {
+  const request = { path: "/v1/proof/answer" + query, headers: { "content-type": ANSWER_TYPE } };
+  return transport
+    .send({ ...request, method: "POST", body }, context, (exchange) =>
+      exchange.bytes(MAX_PAGE_BYTES),
+    )
+    .then(decodeReply, explainIfTooOld);
+}
 
 export class Answers {
   /** Verified segment records, with the history in which they are valid. */
@@ -73,8 +83,8 @@ export class Answers {
   }
 
   /** Proves those of the puts and deletes with these seqs that the server shows. */
-  include(seqs: bigint[], context: Context): Promise<Shown> {
-    return repeatIfRetired(() => this.fetch([...new Set(seqs)].sort(compare), "", context));
+  include(seqs: bigint[], context: Context, query = ""): Promise<Shown> {
+    return repeatIfRetired(() => this.fetch([...new Set(seqs)].sort(compare), "", context, query));
   }
 
   /** Verifies the entries that came with a receipt. `since` is the pin that the write has named. */
@@ -115,20 +125,22 @@ export class Answers {
     }
   }
 
-  private async fetch(seqs: bigint[], question: string, context: Context): Promise<Reply & Shown> {
+  private async fetch(
+    seqs: bigint[],
+    question: string,
+    context: Context,
+    query = "",
+  ): Promise<Reply & Shown> {
     const { transport, trust } = this.client;
     const [{ size: since, history }, held] = [trust, this.view];
     const body = encodeAnswerRequest(since, [...held.keys()], seqs, question);
-    const request = { path: "/v1/proof/answer", headers: { "content-type": ANSWER_TYPE }, body };
-    const reply = await transport
-      .send({ ...request, method: "POST" }, context, (exchange) => exchange.bytes(MAX_PAGE_BYTES))
-      .then(decodeReply, explainIfTooOld);
+    const reply = await requestAnswer(transport, body, context, query);
     check(!reply.question, "the server answers another question");
     await trust.acceptProof(reply.proof, since, context);
     const isCurrent = trust.isCurrent(history, reply.proof.checkpoint);
     if (!isCurrent && held.size > 0) {
       this.held = undefined;
-      return this.fetch(seqs, question, context);
+      return this.fetch(seqs, question, context, query);
     }
     const shown = verifyShown(reply.proof, held);
     if (isCurrent)

@@ -1,0 +1,154 @@
+"""Account statements, as defined in docs/reference/format/answer.md."""
+
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+
+from ._balances import parse_balance
+from ._encoding import AsOf
+from ._errors import ServerError, require
+from ._operations import INT128
+from ._proofs.answer import MEDIA_TYPE, Included, encode_request, parse_response
+from ._proofs.envelope import SubjectClaim
+from ._proofs.erasure import check_status
+from ._proofs.stateproof import View
+from ._prover import Prover
+from ._reads import Listing, Reads, take
+from ._results import Entry, Proven
+from ._serializable import Serializable
+from ._transport import Transport
+from ._trust import MAX_PROOF_BYTES
+from ._wire import Request
+
+# A page of lines needs at most MAX_INCLUDED other entries, which is one request.
+_PAGE_LINES = _MAX_BATCH = 100
+_TARGET = "/v1/proof/answer?values=1"
+
+
+@dataclass(frozen=True, slots=True)
+class StatementLine(Serializable):
+    """One change of a balance. `entry` is the version of the account.
+
+    `balance` is None if the value is not an integer. `amount` is the difference from the preceding
+    balance, or None if either value is not an integer. An absent or deleted key counts as 0.
+
+    `others` has the other entries of `entry.batch` that the caller may read, with their values.
+    `incomplete` indicates that `others` is empty because the batch has more than 100 entries or the
+    server is an archive reader, or that one of them lacks a value that is not erased, such as one
+    of 32 KiB or more. `entries` lists the whole batch.
+    """
+
+    seq: int
+    time: datetime
+    amount: int | None
+    balance: int | None
+    entry: Entry
+    others: tuple[Entry, ...] = ()
+    incomplete: bool = False
+
+
+Lines = AsyncGenerator[StatementLine, None]
+
+
+async def read_statement(
+    transport: Transport,
+    prover: Prover | None,
+    reads: Reads,
+    key: bytes,
+    before: int | None,
+    listing: Listing,
+) -> Lines:
+    page: list[StatementLine] = []
+    async with aclosing(take(_read_lines(reads, key, before, listing), listing.limit)) as lines:
+        while True:
+            if line := await anext(lines, None):
+                page.append(line)
+            if not line or len(page) == _PAGE_LINES:
+                for completed in await _add_others(transport, prover, page):
+                    yield completed
+                page = []
+            if not line:
+                return
+
+
+async def _read_lines(reads: Reads, key: bytes, before: int | None, listing: Listing) -> Lines:
+    """Yield the lines of a period without their other entries. Each needs the preceding version."""
+    if before == 0:
+        return
+    start, end = listing.from_time, listing.to_time
+    as_of: AsOf = before - 1 if before else end and end - timedelta(microseconds=1)
+    versions = reads.history(key, as_of, Listing(limit=listing.limit and listing.limit + 1))
+    async with aclosing(versions):
+        entry = await anext(versions, None)
+        while entry and not (start and entry.time < start):
+            older = await anext(versions, None)
+            balance, preceding = _balance_of(entry), _balance_of(older)
+            amount = None if balance is None or preceding is None else balance - preceding
+            if not (end and entry.time >= end):
+                yield StatementLine(entry.seq, entry.time, amount, balance, entry)
+            entry = older
+
+
+def _balance_of(entry: Entry | None) -> int | None:
+    balance = parse_balance(entry.value or b"") if entry and not entry.deleted else 0
+    return balance if balance is not None and balance in INT128 else None
+
+
+def _other_seqs(entry: Entry) -> list[int]:
+    """Return the seqs of the other entries of a batch, or none if it is too large."""
+    if not (batch := entry.batch) or batch.count > _MAX_BATCH:
+        return []
+    return [seq for seq in range(batch.first_seq, batch.end_seq) if seq != entry.seq]
+
+
+async def _add_others(
+    transport: Transport, prover: Prover | None, lines: list[StatementLine]
+) -> list[StatementLine]:
+    seqs = sorted({seq for line in lines for seq in _other_seqs(line.entry)})
+    found = await _fetch_included(transport, prover, seqs) if seqs else {}
+    sees_all = prover is not None and not (await prover.access.prove()).prefixes
+
+    def complete(line: StatementLine) -> StatementLine:
+        own, batch = line.entry, line.entry.batch
+        if not batch or found is None or batch.count > _MAX_BATCH:
+            return replace(line, incomplete=bool(batch and batch.count > 1))
+        others = tuple(replace(found[seq], batch=batch) for seq in _other_seqs(own) if seq in found)
+        require(not sees_all or len(others) == batch.count - 1, "a batch lacks an entry")
+        fits = all((e.time, e.principal) == (own.time, own.principal) for e in others)
+        require(fits, "an entry cannot be in the batch of its line")
+        lacks_value = any(e.value is None and not e.deleted and not e.erased for e in others)
+        return replace(line, others=others, incomplete=lacks_value)
+
+    return list(map(complete, lines))
+
+
+async def _fetch_included(
+    transport: Transport, prover: Prover | None, seqs: list[int]
+) -> dict[int, Entry] | None:
+    """Return the entries that the server shows, or None if it has no such proofs."""
+    try:
+        if prover:
+            shown = await prover.answers.fetch(seqs, _TARGET)
+        else:
+            headers, body = {"Content-Type": MEDIA_TYPE}, encode_request(0, View(), seqs, b"")
+            response = await transport.send(
+                Request("POST", _TARGET, headers, body, MAX_PROOF_BYTES)
+            )
+            shown = Included(parse_response(response.body), View())
+    except ServerError as error:
+        if error.code == "proof_unavailable":
+            return None
+        raise
+    erased_through = {}
+    for record in shown.records.values():
+        if record.is_system and (opened := shown.open(record)):
+            status = check_status(record, opened[0].decode(errors="replace"))
+            erased_through[status.subject_id] = status.erased_through
+    proven, entries = Proven("inclusion", shown.checkpoint) if prover else None, {}
+    for record in filter(None, map(shown.records.get, seqs)):
+        envelope = record.envelope
+        is_erased = envelope and envelope.generation <= erased_through.get(envelope.subject_id, 0)
+        value, claim = shown.open(record) or (None, SubjectClaim(erased=bool(is_erased)))
+        entries[record.seq] = record.to_entry(value, proven, claim)
+    return entries

@@ -1,0 +1,156 @@
+// Account statements, as defined in docs/reference/format/answer.md.
+
+import { balanceOf } from "./balance.js";
+import { type ByteString, toText } from "./base/bytes.js";
+import { compare } from "./base/keyrange.js";
+import { serializable } from "./base/serialize.js";
+import { toNanos } from "./base/time.js";
+import { Entry, type Listed } from "./entry.js";
+import { check, checkArgument, hasCode } from "./errors.js";
+import type { Context, Transport } from "./http/transport.js";
+import { type FilterOptions, type Seq, toSeq } from "./options.js";
+import { requestAnswer } from "./proven/answers.js";
+import { type Prover, failProof } from "./proven/prover.js";
+import type { Reader } from "./reader.js";
+import { envelopeOf } from "./verify/envelope.js";
+import { verifyStatus } from "./verify/erasure.js";
+import { isSystemRecord } from "./verify/record.js";
+import { encodeAnswerRequest } from "./verify/stateproof/answer.js";
+import { verifyShown } from "./verify/stateproof/view.js";
+
+/** A page of lines needs at most 10,000 other entries, which is one request. */
+const PAGE_LINES = 100;
+const MAX_BATCH = 100;
+const WITH_VALUES = "?values=1";
+
+export interface StatementOptions extends Omit<FilterOptions, "filter" | "op" | "keysOnly"> {
+  /** Selects the lines with a smaller seq. Pass the last line's `seq` to continue. */
+  before?: Seq;
+}
+
+/** One change of a balance. An absent or deleted key counts as 0. */
+export interface StatementLine {
+  seq: bigint;
+  time: string;
+  /** The difference from the preceding balance. Undefined if either value is not an integer. */
+  amount?: bigint;
+  /** Undefined if the value is not an integer. */
+  balance?: bigint;
+  /** The version of the account. */
+  entry: Entry;
+  /** The other entries of `entry.batch` that the caller may read, with their values. */
+  others: Entry[];
+  /**
+   * Whether `others` is empty because the batch has more than 100 entries or the server is an
+   * archive reader, or one of them lacks a value that is not erased, such as one of 32 KiB or more.
+   * `entries` lists the whole batch.
+   */
+  incomplete: boolean;
+}
+
+interface Source {
+  transport: Transport;
+  reader: Reader;
+  prover?: Prover;
+}
+
+/** A version of the account, with the preceding one if there is any. */
+type Change = [Listed, Listed | undefined];
+
+export async function* readStatement(
+  source: Source,
+  key: ByteString,
+  options: StatementOptions,
+  context: Context,
+): AsyncGenerator<StatementLine, void> {
+  const { limit = Infinity, fromTime, toTime } = options;
+  checkArgument(limit >= 0 && limit === Math.floor(limit), "limit must be an integer of 0 or more");
+  const before = toSeq(options.before);
+  const [from, to] = [fromTime, toTime].map((time) => (time === undefined ? time : toNanos(time)));
+  if (limit === 0 || before === 0n) return;
+  const selector = before ? { seq: before - 1n } : { time: to === undefined ? to : to - 1n };
+  const listing = { pageSize: Math.min(limit + 1, 1000), keysOnly: false };
+  const page: Change[] = [];
+  let newer: Listed | undefined;
+  let count = 0;
+  for await (const listed of source.reader.history(key, selector, listing, context)) {
+    const { time } = listed.record;
+    if (to !== undefined && time >= to) continue;
+    if (newer && page.push([newer, listed]) === PAGE_LINES)
+      yield* await toLines(source, page.splice(0), context);
+    newer = count++ === limit || time < (from ?? time) ? undefined : listed;
+    if (!newer) break;
+  }
+  if (newer) page.push([newer, undefined]);
+  yield* await toLines(source, page, context);
+}
+
+function toBalance(listed: Listed | undefined): bigint | undefined {
+  const balance = listed?.record.op === "put" ? balanceOf(listed.value ?? "") : 0n;
+  return typeof balance === "bigint" ? balance : undefined;
+}
+
+/** Returns the seqs of the other entries of a batch, or none if it is too large. */
+function otherSeqs({ batch, record }: Listed): bigint[] {
+  if (!batch || batch.count > MAX_BATCH) return [];
+  const seqs = Array.from({ length: batch.count }, (_, i) => batch.firstSeq + BigInt(i));
+  return seqs.filter((seq) => seq !== record.seq);
+}
+
+async function toLines(source: Source, page: Change[], context: Context): Promise<StatementLine[]> {
+  const seqs = [...new Set(page.flatMap(([own]) => otherSeqs(own)))].sort(compare);
+  const found = seqs.length > 0 ? await fetchIncluded(source, seqs, context) : undefined;
+  const seesAll = found && source.prover && !source.prover.access.grant;
+  return page.map(([own, older]) => {
+    const [wanted, { record, batch }, entry] = [otherSeqs(own), own, new Entry(own)];
+    const others = wanted.flatMap((seq) => found?.get(seq) ?? []);
+    check(!seesAll || others.length === wanted.length, "a batch lacks an entry");
+    check(
+      others.every(({ record: r }) => r.time === record.time && r.principal === record.principal),
+      "an entry cannot be in the batch of its line",
+    );
+    const [balance, preceding] = [toBalance(own), toBalance(older)];
+    return serializable({
+      seq: entry.seq,
+      time: entry.time,
+      amount: balance === undefined || preceding === undefined ? undefined : balance - preceding,
+      balance,
+      entry,
+      others: others.map((other) => new Entry({ ...other, batch })),
+      incomplete:
+        (batch?.count ?? 0) > (found ? MAX_BATCH : 1) ||
+        others.some((e) => e.record.op === "put" && !e.value && !e.subject?.erased),
+    });
+  });
+}
+
+/** Returns the entries that the server shows, or undefined if it has no such proofs. */
+async function fetchIncluded({ transport, prover }: Source, seqs: bigint[], context: Context) {
+  const fetchUnverified = async () => {
+    const body = encodeAnswerRequest(0n, [], seqs, "");
+    const reply = await requestAnswer(transport, body, context, WITH_VALUES);
+    return verifyShown(reply.proof, new Map());
+  };
+  const shown = await (
+    prover?.answers.include(seqs, context, WITH_VALUES).catch(failProof) ?? fetchUnverified()
+  ).catch((error: unknown) => {
+    if (!hasCode(error, "proof_unavailable")) throw error;
+  });
+  if (!shown) return undefined;
+  const records = [...shown.proven.values()];
+  const erasedThrough = new Map<string, number>();
+  for (const record of records.filter(isSystemRecord)) {
+    const { value } = await shown.state.withValue(record);
+    const status = value && verifyStatus(record, toText(value));
+    if (status) erasedThrough.set(status.subjectId, status.erasedThrough);
+  }
+  const found = new Map<bigint, Listed>();
+  for (const record of records) {
+    const [listed, envelope] = [await shown.state.withValue(record), envelopeOf(record)];
+    if (envelope && envelope.generation <= (erasedThrough.get(envelope.subjectId) ?? 0))
+      listed.subject ??= { id: envelope.subjectId, erased: true };
+    const checkpoint = prover?.trust.pin;
+    found.set(record.seq, { ...listed, proven: prover && "inclusion", checkpoint });
+  }
+  return found;
+}
