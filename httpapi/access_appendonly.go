@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // Each put of an append-only access key gets a last condition: that its key was never written. The
@@ -48,10 +49,13 @@ func (az *authorization) restrictOps(ops []ledger.WriteOp) error {
 	return nil
 }
 
-// restrictOp ensures that an op of an append-only caller can only create its key, or add to it.
+// restrictOp ensures that an op of an append-only caller can only create its key, or add to a balance.
 func (az *authorization) restrictOp(op *ledger.WriteOp, index int) error {
 	switch {
-	case !az.isAppendOnly(), az.isAllowedAdd(op):
+	case !az.isAppendOnly():
+		return nil
+	case az.isAllowedAdd(op):
+		op.Add.OnlyBalance = true
 		return nil
 	case !op.IsPut():
 		return notAppended(index, "cannot delete")
@@ -62,11 +66,14 @@ func (az *authorization) restrictOp(op *ledger.WriteOp, index int) error {
 	return nil
 }
 
-// explainAppendOnly converts err, the result of cmd, if only the condition of restrictOp has failed.
-// A verifying client would take a 412 that its own conditions do not justify for tampering.
+// explainAppendOnly converts err, the result of cmd, if only the restriction of restrictOp has failed.
+// A verifying client would take a rejection that its own request does not justify for tampering.
 func (c *call) explainAppendOnly(cmd *ledger.Command, err error) error {
 	if err == nil || !c.auth.isAppendOnly() {
 		return err
+	}
+	if e, ok := errors.AsType[*ledger.AddError](err); ok && e.Balance.Failure == command.NotInteger {
+		return notAppended(e.OpIndex, "the value is not a balance; create a balance with an add")
 	}
 	failed, ok := errors.AsType[*ledger.PreconditionError](err)
 	if !ok || failed.IsCheck || c.auth.isAllowedAdd(&cmd.Ops[failed.OpIndex]) {

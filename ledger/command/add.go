@@ -20,6 +20,8 @@ var ErrAddUnsupported = errors.New("not every member supports adds")
 const (
 	// opAdd replaces tlog.OpPut in the encoding of an op with an Add.
 	opAdd = 4
+	// opAddToBalance replaces opAdd if the Add has OnlyBalance.
+	opAddToBalance = 5
 	// pendingSum is the value of an add until it is applied. An integer has no fields, so every sum
 	// has the same index rows.
 	pendingSum = "0"
@@ -35,6 +37,8 @@ type Int = integer.Int
 type Add struct {
 	Amount, Min, Max integer.Int
 	HasMin, HasMax   bool
+	// OnlyBalance makes an ordinary value count as no integer. It requires LevelPayments.
+	OnlyBalance bool
 }
 
 // SetAdd turns op into an add.
@@ -95,6 +99,8 @@ const (
 type Balance struct {
 	Value   integer.Int
 	Failure AddFailure // of any add to this value
+	// IsOrdinary indicates an integer without the content type of a balance. It is not encoded.
+	IsOrdinary bool
 }
 
 // BalanceOf returns the balance of a key whose newest version is a put with this content.
@@ -103,15 +109,24 @@ func BalanceOf(contentType string, value []byte) Balance {
 	case erasure.IsEnvelope(contentType):
 		return Balance{Failure: HasSubject}
 	case err == nil:
-		return Balance{Value: x}
+		return Balance{Value: x, IsOrdinary: !integer.IsBalance(contentType)}
 	case errors.Is(err, integer.ErrRange):
 		return Balance{Failure: BalanceOutOfRange}
 	}
 	return Balance{Failure: NotInteger}
 }
 
+// restrict returns b as the add sees it.
+func (a *Add) restrict(b Balance) Balance {
+	if a.OnlyBalance && b.IsOrdinary {
+		return Balance{Failure: NotInteger}
+	}
+	return b
+}
+
 // To returns the result of the add for a balance.
 func (a *Add) To(b Balance) (sum integer.Int, failure AddFailure) {
+	b = a.restrict(b)
 	sum, ok := b.Value.Add(a.Amount)
 	switch {
 	case b.Failure != 0:
@@ -163,7 +178,7 @@ func ParseBalance(data []byte) (Balance, bool) {
 func decodeBalance(d *wire.Decoder) Balance {
 	failure := AddFailure(d.U8())
 	d.FailIf(failure > AboveMax)
-	return Balance{decodeInteger(d), failure}
+	return Balance{Value: decodeInteger(d), Failure: failure}
 }
 
 func appendInteger(b []byte, x integer.Int) []byte {

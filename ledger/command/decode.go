@@ -139,8 +139,9 @@ func decodeWrite(d *wire.Decoder, w *Write) {
 }
 
 func decodeOp(d *wire.Decoder, op *Op) {
-	if op.Op = tlog.Op(d.U8()); op.Op == opAdd {
-		op.Op, op.Add = tlog.OpPut, decodeAdd(d)
+	if op.Op = tlog.Op(d.U8()); op.Op == opAdd || op.Op == opAddToBalance {
+		op.Add = decodeAdd(d)
+		op.Op, op.Add.OnlyBalance = tlog.OpPut, op.Op == opAddToBalance
 	}
 	op.Key = d.Take(d.Uvarint())
 	op.ContentType = string(d.Take(uint64(d.U8())))

@@ -47,7 +47,7 @@ func EncodeWithTotals(w *Write, found Lookups, t *index.Table) ([]byte, Rows, er
 	case KindReconciled:
 		b = appendClaims(b, w.Claims)
 	}
-	return found.append(w.append(b)), rows, nil
+	return found.append(w.append(b), w.Ops), rows, nil
 }
 
 // kind returns the kind that encodes a client's write.
@@ -114,7 +114,9 @@ func (w *Write) append(b []byte) []byte {
 }
 
 func appendOp(b []byte, op *Op) []byte {
-	if op.Add != nil {
+	if op.Add != nil && op.Add.OnlyBalance {
+		b = op.Add.Append(append(b, opAddToBalance))
+	} else if op.Add != nil {
 		b = op.Add.Append(append(b, opAdd))
 	} else {
 		b = append(b, byte(op.Op))

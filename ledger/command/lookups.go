@@ -91,7 +91,7 @@ func (f *Lookups) maxBytes() int {
 	return 1 + binary.MaxVarintLen64 + len(f.Newest)*(1+binary.MaxVarintLen64) + len(f.Balances)*maxIntegerBytes
 }
 
-func (f *Lookups) append(b []byte) []byte {
+func (f *Lookups) append(b []byte, ops []Op) []byte {
 	if len(f.Newest) == 0 {
 		return b
 	}
@@ -109,8 +109,11 @@ func (f *Lookups) append(b []byte) []byte {
 		}
 		b = binary.AppendUvarint(b, x.Seq)
 	}
-	for _, balance := range f.Balances {
-		b = balance.Append(b)
+	balances := f.Balances
+	for i := range ops {
+		if a := ops[i].Add; a != nil {
+			b, balances = a.restrict(balances[0]).Append(b), balances[1:]
+		}
 	}
 	return b
 }

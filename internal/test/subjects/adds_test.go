@@ -1,6 +1,8 @@
 package subjects
 
 import (
+	"math/big"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -69,23 +71,42 @@ func TestAppendOnlyWithAdds(t *testing.T) {
 
 	app.want(201, batchOf(addOp("t/a", "9", ""), addOp("t/a", "1", ""),
 		putOp("t/b", "0", `,"content_type":"application/json;kind=balance"`), addOp("t/b", "1", ""))).has(`["9","10","1"]`)
-	payment := batchOf(putOp("t/p", "3", ""), addOp("t/a", "-3", `,"min":0`), addOp("t/b", "3", ""))
+	const exists = `,"if_match":"*"`
+	payment := batchOf(putOp("t/p", "3", ""), addOp("t/a", "-3", `,"min":0`+exists), addOp("t/b", "3", exists))
 	for range 2 {
 		app.want(201, payment, "Idempotency-Key: p").has(`["7","4"]`)
+		app.want(403, batchOf(addOp("t/a", "1", ""), addOp("t/p", "1", ""))).has("not a balance", `"op_index":1`)
 		admin.want(200, "POST /v1/admin/seal")
 	}
 	app.want(403, payment).has(`"op_index":0`)
 	app.want(409, batchOf(addOp("t/a", "-8", `,"min":0`))).has("bound_violated")
+	app.want(403, batchOf(putOp("t/new", "1", ""), addOp("t/new", "1", ""))).has("not a balance")
+	app.want(412, batchOf(addOp("t/typo", "1", exists)))
 	app.want(412, batchOf(addOp("t/a", "0", `,"if_none_match":"*"`)))
 	app.want(403, "PUT /v1/kv/t/a 100")
 	app.want(403, "DELETE /v1/kv/t/a")
-	for _, op := range []string{putOp("t/a", "100", ""), putOp("t/new", "100", ""), `{"op":"delete","key":"t/a"}`} {
+	for _, op := range []string{putOp("t/a", "100", ""), putOp("t/a", "100", exists), putOp("t/new", "100", ""), `{"op":"delete","key":"t/a"}`} {
 		app.want(403, batchOf(addOp("t/new", "1", ""), op)).has(`"op_index":1`)
 	}
 	if got := app.stream("", []string{putOp("t/a", "100", ""), `{"op":"delete","key":"t/a"}`}); got != "forbidden forbidden" {
 		t.Error(got)
 	}
-	app.wantList("GET /v1/range", "t/a=7 t/b=4 t/p=3")
+	app.whileBusyWithBatches(client.Options{Verifiers: admin.verifiers()}, app.http.Transport.RoundTrip, func(b *busyClient) {
+		for code, op := range map[client.Code]client.BatchOp{"": addOf("t/a", 1), client.CodeForbidden: addOf("t/p", 1),
+			client.CodeBoundViolated: {Op: client.OpAdd, Key: "t/b", Amount: big.NewInt(-5), Min: new(big.Int)}} {
+			b.start(func() {
+				if _, err := b.BatchProven(b.t.Context(), []client.BatchOp{op}, ""); client.Refused(err) || (code != "" || err != nil) && !client.IsCode(err, code) {
+					b.t.Errorf("%s: got %v, want %q", op.Key, err, code)
+				}
+			})
+		}
+		if b.callers.Wait(); !slices.Contains(b.requests, sharedWrite) {
+			b.t.Errorf("no write was shared: %q", b.requests)
+		}
+	})
+	app.wantList("GET /v1/range", "t/a=8 t/b=4 t/p=3")
+	admin.want(201, batchOf(addOp("t/p", "0", "")))
+	app.want(201, batchOf(addOp("t/p", "1", "")))
 
 	log := admin.as("log", "writer", `,"tenant":"t","append_only":true`)
 	log.want(403, batchOf(addOp("t/c", "1", ""), addOp("t/c", "1", "")))
