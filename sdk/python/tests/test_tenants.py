@@ -162,8 +162,17 @@ def test_requests_of_writes(node: Node, proxy: Proxy, own: str, is_tenant: bool)
         pay("second")
         assert take_routes(proxy)[1:] == [ANSWER, ANSWER if is_tenant else "/v1/proof/state"]
         alter(proxy, "/v1/batch", lambda c: setattr(c, "body", c.body.replace(b'"-1"', b'"-2"')))
-        with pytest.raises(scribe.OutcomeUnknownError, match="preceding version"):
+        with pytest.raises(scribe.OutcomeUnknownError, match="does not match the request"):
             pay("third")
+
+        def alter_uncommitted(call: Call) -> Reply | None:
+            """Without a commitment, only the sum reveals the other amount."""
+            call.headers.pop("X-Scribe-Commit", None)
+            return alter_amount(call)
+
+        alter_amount, proxy.handle = proxy.handle, alter_uncommitted
+        with pytest.raises(scribe.OutcomeUnknownError, match="preceding version"):
+            pay("fourth")
 
 
 def test_writes(tenant: Client, admin: Client, own: str) -> None:
