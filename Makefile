@@ -127,12 +127,16 @@ test-sdk: build ## lint and test the SDKs, and run the scenario suite with every
 	  -verdict $(abspath sdk/typescript/test/verdict.mjs)
 
 SQL_TOOLS := $(BIN)/sql-tools
-SQL_SCRIPTS := examples/postgres internal/admin/migrate/qldb_ion_to_json.py
+SQL_SCRIPTS := bench/features/payments.py examples/postgres internal/admin/migrate/qldb_ion_to_json.py
 
 $(SQL_TOOLS)/stamp: $(E2E)/sql/requirements.txt sdk/python/requirements-dev.txt
 	python3 -m venv $(@D)
 	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile $(addprefix -r ,$^) -e sdk/python
 	touch $@
+
+.PHONY: bench-payments
+bench-payments: build $(SQL_TOOLS)/stamp ## measure a tenant's transfers into one account beside PostgreSQL (needs Python and Debian's postgresql)
+	$(GO) run ./bench/features payments -tenant -node $(BIN)/scribe-node -python $(SQL_TOOLS)/bin/python
 
 .PHONY: test-sql
 test-sql: $(SQL_TOOLS)/stamp $(BIN)/versitygw ## test the exchange of data with DuckDB, PostgreSQL and Ion (needs Python and Debian's postgresql)

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,7 @@ var (
 	accounts     = paymentFlags.Int("accounts", 10_000, "paying accounts")
 	payers       = paymentFlags.Int("callers", 64, "concurrent callers")
 	asTenant     = paymentFlags.Bool("tenant", false, "pay with the access key of a tenant")
+	python       = paymentFlags.String("python", "", "also measure Python clients, with this `interpreter` that has the SDK and psycopg")
 	rowPattern   = paymentFlags.String("rows", "", "measure only the rows that match this `regexp`")
 )
 
@@ -56,10 +58,16 @@ func runPayments(ctx context.Context, l *lab) error {
 	if err != nil {
 		return err
 	}
-	table := measure.NewTable(os.Stdout, "", "transfers/s", "ratio to the first row", "rounds")
+	var best float64
+	for i, r := range rows {
+		if strings.HasPrefix(r.name, "PostgreSQL, hot") {
+			best = max(best, measure.Median(rates[i]))
+		}
+	}
+	table := measure.NewTable(os.Stdout, "", "transfers/s", "ratio to the first row", "to the best of PostgreSQL, hot", "rounds")
 	for i, r := range rows {
 		rate := measure.Median(rates[i])
-		table.Row(r.name, rate, measure.Ratio(rate, measure.Median(rates[0])), fmt.Sprintf("%.0f", rates[i]))
+		table.Row(r.name, rate, measure.Ratio(rate, measure.Median(rates[0])), measure.Ratio(rate, best), fmt.Sprintf("%.0f", rates[i]))
 	}
 	return errors.Join(one.checkBalances(ctx), three.checkBalances(ctx))
 }
@@ -67,6 +75,7 @@ func runPayments(ctx context.Context, l *lab) error {
 // A bank is a ledger with funded accounts.
 type bank struct {
 	*ledger
+	secret    string // of the tenant's access key
 	transfers atomic.Int64
 	paidToHot atomic.Int64
 }
@@ -79,11 +88,10 @@ func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
 	}
 	if *asTenant {
 		for _, k := range []client.AccessKey{{Name: "admin", Role: "admin"}, {Name: "bank", Tenant: "bank", Prefixes: []string{"accounts/", "transfers/"}}} {
-			secret, err := b.addKey(ctx, k)
-			if err != nil {
+			if b.secret, err = b.addKey(ctx, k); err != nil {
 				return err
 			}
-			b.useKey(secret)
+			b.useKey(b.secret)
 		}
 	}
 	ops := make([]client.BatchOp, 1+*accounts)
@@ -100,7 +108,9 @@ func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
 
 func (b *bank) rows(name string) []paymentRow {
 	hot := func() int { return 0 }
-	return []paymentRow{b.newRow(name+", hot", hot, false), b.newRow(name+", spread", randomAccount, false), b.newRow(name+", hot, proven", hot, true)}
+	rows := []paymentRow{b.newRow(name+", hot", hot, false), b.newRow(name+", spread", randomAccount, false), b.newRow(name+", hot, proven", hot, true)}
+	return append(rows, pythonRows(name+", hot, proven", b.URL(), func(cents int64) { b.paidToHot.Add(cents) },
+		"BENCH_ACCESS_KEY="+b.secret, "BENCH_VERIFIERS="+strings.Join(b.verifiers, " "))...)
 }
 
 func randomAccount() int { return 1 + rand.IntN(*accounts) }

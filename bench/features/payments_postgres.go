@@ -39,7 +39,7 @@ type postgresBank struct{ postgres.Server }
 func (p *postgresBank) open(ctx context.Context) error {
 	addrs, err := localnode.FreeAddresses(1)
 	if err == nil {
-		err = p.Start(ctx, addrs[0], fmt.Sprintf("-N %d -c shared_buffers=1GB -c max_wal_size=8GB", *payers+10))
+		err = p.Start(ctx, addrs[0], fmt.Sprintf("-N %d -c shared_buffers=1GB -c max_wal_size=8GB", *payers+20))
 	}
 	if err == nil {
 		_, err = p.Query(ctx, fmt.Sprintf(schema, *accounts, openingBalance))
@@ -47,10 +47,15 @@ func (p *postgresBank) open(ctx context.Context) error {
 	return err
 }
 
-// rows includes a small pool, because waiting for a row lock costs more than waiting for a
+// rows includes smaller pools, because waiting for a row lock costs more than waiting for a
 // connection.
 func (p *postgresBank) rows() []paymentRow {
-	return []paymentRow{p.newRow("hot", "0", *payers), p.newRow("hot, 2 connections", "0", 2), p.newRow("spread", "random(1, :accounts)", *payers)}
+	rows := []paymentRow{p.newRow("hot", "0", *payers)}
+	for _, n := range []int{1, 2, 3, 4, 8, 16} {
+		rows = append(rows, p.newRow(fmt.Sprint("hot, pool of ", n), "0", n))
+	}
+	rows = append(rows, p.newRow("spread", "random(1, :accounts)", *payers))
+	return append(rows, pythonRows("PostgreSQL, hot", p.URL, func(int64) {})...)
 }
 
 func (p *postgresBank) newRow(name, payee string, connections int) paymentRow {
