@@ -61,13 +61,14 @@ func (v *view) newestVersion(key []byte, from, maxSeq uint64) (Lookup, error) {
 	return x.Lookup, err
 }
 
-// A typedVersion is a version of a key with its stored content type.
+// A typedVersion is a version of a key with its stored content.
 type typedVersion struct {
 	Lookup
 	contentType string
+	value       []byte // nil for a large value in a segment
 }
 
-// newestTypedVersion is like newestVersion, but also returns the content type.
+// newestTypedVersion is like newestVersion, but also returns the content.
 func (v *view) newestTypedVersion(key []byte, from, maxSeq uint64) (typedVersion, error) {
 	if v.active.First() <= maxSeq {
 		if x := newestIn(v.active, key, maxSeq); x.Exists {

@@ -182,6 +182,7 @@ func (b *answerProver) prove(signed *sign.Signed) error {
 }
 
 func (b *answerProver) addEntries(records [][]byte) {
+	b.Proof.Entries = slices.Grow(b.Proof.Entries, len(records))
 	for _, record := range records {
 		b.Proof.Entries = append(b.Proof.Entries, stateproof.Entry{Record: record})
 	}

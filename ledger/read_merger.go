@@ -275,5 +275,5 @@ func newestIn(m *memtable.Table, key []byte, maxSeq uint64) typedVersion {
 	if r == 0 {
 		return typedVersion{}
 	}
-	return typedVersion{Lookup{Exists: true, Live: m.Op(r) == tlog.OpPut, Seq: m.Seq(r)}, m.ContentType(r)}
+	return typedVersion{Lookup{Exists: true, Live: m.Op(r) == tlog.OpPut, Seq: m.Seq(r)}, m.ContentType(r), m.Value(r)}
 }

@@ -134,7 +134,7 @@ func (t *table) newestVersion(key []byte, hash, from, maxSeq uint64) (typedVersi
 		return typedVersion{}, err
 	}
 	t.countRead()
-	return typedVersion{Lookup{Exists: true, Live: found.Op == tlog.OpPut, Seq: found.Seq}, found.ContentType}, nil
+	return typedVersion{Lookup{Exists: true, Live: found.Op == tlog.OpPut, Seq: found.Seq}, found.ContentType, found.Value}, nil
 }
 
 // mayOverlap reports whether the segment may contain keys in [start, end).

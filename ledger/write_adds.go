@@ -20,74 +20,37 @@ func (e *AddError) Error() string {
 	return fmt.Sprintf("ledger: the add of op %d was rejected", e.OpIndex)
 }
 
-// balanceOf returns the balance that a version of key gives it. The version may be pending.
-func (v *view) balanceOf(key []byte, version Lookup) (command.Balance, error) {
-	if !version.Live {
-		return command.Balance{}, nil
+// balance returns the balance that x gives its key. A value that x leaves out is too long for an integer.
+func (x *typedVersion) balance() command.Balance {
+	if !x.Live {
+		return command.Balance{}
 	}
-	e, err := v.get(key, version.Seq, true) // a value that this leaves out is too long for an integer
-	if err != nil {
-		return command.Balance{}, err
-	}
-	return command.BalanceOf(e.ContentType, e.Value), nil
+	return command.BalanceOf(x.contentType, x.value)
 }
 
-// findBalances completes the lookups of w with the balances of its adds.
-func (v *view) findBalances(w *Command, found *Lookups) error {
-	newest := found.Newest
-	for i := range w.Ops {
-		op := &w.Ops[i]
-		if op.Add != nil {
-			b, err := v.balanceOf(op.Key, newest[0])
-			if err != nil {
-				return err
-			}
-			found.Balances = append(found.Balances, b)
-		}
-		if op.DependsOnKey() {
-			newest = newest[1:]
-		}
-	}
-	return nil
+// An adder computes the sums of the adds of one command. It must see every op, in order.
+type adder struct {
+	earlier  map[string]*WriteOp // the last op of each key so far; nil if the command has no add
+	rejected error               // the *AddError of the first add that has failed
 }
 
-// resolveAdds sets the value of each add of w to its sum. outcome is an *AddError if one is rejected.
-// Like checkPreconditions, it examines only the entries since the lookups.
-func (a *applier) resolveAdds(w *Command, found Lookups) (outcome, err error) {
-	v, err := a.l.acquire()
-	if err != nil {
-		return nil, err
+// resolve sets the value of op i to its sum if it is an add. newest and b describe its key before the command.
+func (s *adder) resolve(op *WriteOp, i int, newest Lookup, b command.Balance) {
+	if s.earlier == nil || s.rejected != nil {
+		return
 	}
-	defer v.release()
-	earlier := make(map[string]*WriteOp) // the last op of each key so far
-	dependent, adds := 0, 0
-	for i := range w.Ops {
-		op := &w.Ops[i]
-		if op.Add != nil {
-			var b command.Balance
-			newest, err := v.newestVersion(op.Key, found.Size, ^uint64(0))
-			if newest.Exists && err == nil {
-				b, err = v.balanceOf(op.Key, newest)
-			} else if len(found.Newest) > 0 {
-				newest, b = found.Newest[dependent], found.Balances[adds]
-			}
-			if err != nil {
-				return nil, err
-			}
-			if last := earlier[string(op.Key)]; last != nil && last.IsPut() {
-				b = command.BalanceOf(last.ContentType, last.Value)
-			} else if last != nil {
-				b = command.Balance{}
-			}
-			var sum integer.Int
-			if sum, b.Failure = op.Add.To(b); b.Failure != 0 {
-				return &AddError{OpIndex: i, Balance: b, Exists: newest.Exists, Seq: newest.Seq}, nil
-			}
-			op.Value, adds = sum.Append(nil), adds+1
+	if op.Add != nil {
+		if last := s.earlier[string(op.Key)]; last != nil && last.IsPut() {
+			b = command.BalanceOf(last.ContentType, last.Value)
+		} else if last != nil {
+			b = command.Balance{}
 		}
-		if earlier[string(op.Key)] = op; op.DependsOnKey() {
-			dependent++
+		var sum integer.Int
+		if sum, b.Failure = op.Add.To(b); b.Failure != 0 {
+			s.rejected = &AddError{OpIndex: i, Balance: b, Exists: newest.Exists, Seq: newest.Seq}
+			return
 		}
+		op.Value = sum.Append(nil)
 	}
-	return nil, nil
+	s.earlier[string(op.Key)] = op
 }

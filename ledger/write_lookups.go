@@ -53,13 +53,15 @@ func (l *Ledger) lookUpVersions(ctx context.Context, w *Command) (Lookups, error
 		w = &Command{Ops: w.Ops, Checks: withoutIndexEntries(w.Checks)}
 	}
 	found := Lookups{Size: size, Newest: make([]Lookup, n)}
+	for i := range w.Ops {
+		if w.Ops[i].Add != nil {
+			found.Balances = append(found.Balances, command.Balance{})
+		}
+	}
 	if !l.opts.Manual && n > 1 && slices.ContainsFunc(v.tables, (*table).isCold) {
 		err = v.findConcurrently(ctx, w, found)
 	} else {
 		err = v.findEach(ctx, w, found)
-	}
-	if err == nil {
-		err = v.findBalances(w, &found)
 	}
 	if err != nil {
 		l.corruption.report(err)
@@ -76,21 +78,32 @@ func FindCheckBeyond(checks []Check, size uint64) int {
 	})
 }
 
-// subjectsOf yields the key or range of each lookup that w needs, with the lookup's index.
-func subjectsOf(w *Command) iter.Seq2[int, Check] {
-	return func(yield func(int, Check) bool) {
-		n := 0
+// A lookupTask is the key or range of one lookup, and the destination of its results.
+type lookupTask struct {
+	subject Check
+	newest  *Lookup
+	balance *command.Balance // only for an add
+}
+
+// tasksOf yields the lookups that fill found for w.
+func tasksOf(w *Command, found Lookups) iter.Seq[lookupTask] {
+	return func(yield func(lookupTask) bool) {
+		n, adds := 0, 0
 		for i := range w.Ops {
-			if !w.Ops[i].DependsOnKey() {
+			op := &w.Ops[i]
+			if !op.DependsOnKey() {
 				continue
 			}
-			if !yield(n, Check{Key: w.Ops[i].Key}) {
+			task := lookupTask{subject: Check{Key: op.Key}, newest: &found.Newest[n]}
+			if n++; op.Add != nil {
+				task.balance, adds = &found.Balances[adds], adds+1
+			}
+			if !yield(task) {
 				return
 			}
-			n++
 		}
 		for i, c := range w.Checks {
-			if !yield(n+i, c) {
+			if !yield(lookupTask{subject: c, newest: &found.Newest[n+i]}) {
 				return
 			}
 		}
@@ -98,9 +111,9 @@ func subjectsOf(w *Command) iter.Seq2[int, Check] {
 }
 
 // findEach performs the lookups for w sequentially.
-func (v *view) findEach(ctx context.Context, w *Command, found Lookups) (err error) {
-	for i, subject := range subjectsOf(w) {
-		if found.Newest[i], err = v.findOne(ctx, &subject, found.Size); err != nil {
+func (v *view) findEach(ctx context.Context, w *Command, found Lookups) error {
+	for task := range tasksOf(w, found) {
+		if err := v.findOne(ctx, &task, found.Size); err != nil {
 			return err
 		}
 	}
@@ -112,21 +125,23 @@ func (v *view) findEach(ctx context.Context, w *Command, found Lookups) (err err
 func (v *view) findConcurrently(ctx context.Context, w *Command, found Lookups) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxColdLookups)
-	for i, subject := range subjectsOf(w) {
-		group.Go(func() (err error) {
-			found.Newest[i], err = v.findOne(ctx, &subject, found.Size)
-			return err
-		})
+	for task := range tasksOf(w, found) {
+		group.Go(func() error { return v.findOne(ctx, &task, found.Size) })
 	}
 	return group.Wait()
 }
 
-func (v *view) findOne(ctx context.Context, subject *Check, size uint64) (Lookup, error) {
+func (v *view) findOne(ctx context.Context, task *lookupTask, size uint64) (err error) {
 	if err := ctx.Err(); err != nil {
-		return Lookup{}, err
+		return err
 	}
-	if subject.IsRange {
-		return v.findChange(ctx, subject, size)
+	if task.subject.IsRange {
+		*task.newest, err = v.findChange(ctx, &task.subject, size)
+		return err
 	}
-	return v.newestVersion(subject.Key, 0, size-1)
+	x, err := v.newestTypedVersion(task.subject.Key, 0, size-1)
+	if *task.newest = x.Lookup; task.balance != nil {
+		*task.balance = x.balance()
+	}
+	return err
 }

@@ -9,32 +9,50 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// checkPreconditions evaluates a command's conditions and checks that each deleted key is live. It
-// examines the entries added since the command's lookups and relies on the lookups for older ones.
-// outcome is the reason that the command appends nothing, if any.
+// checkPreconditions evaluates a command's conditions, checks that each deleted key is live, and sets
+// the value of each add to its sum. It examines the entries added since the command's lookups and
+// relies on the lookups for older ones. outcome is the reason that the command appends nothing, if any.
+// A failed condition or delete takes precedence over a rejected add, even that of an earlier op.
 func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err error) {
-	older := found.Newest
+	if command.Dependent(w.Ops) == 0 {
+		return nil, nil
+	}
+	a.l.mayWait.Store(true)
+	v, err := a.l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	var sums adder
+	if command.HasAdd(w.Ops) {
+		sums.earlier = make(map[string]*WriteOp)
+	}
+	dependent, adds := 0, 0
 	for i := range w.Ops {
 		op := &w.Ops[i]
-		if !op.DependsOnKey() {
-			continue
-		}
-		a.l.mayWait.Store(true)
-		newest, err := a.newestVersion(op.Key, found.Size, ^uint64(0))
-		if err != nil {
-			return nil, err
-		}
-		if len(older) > 0 {
-			if !newest.Exists {
-				newest = older[0]
+		var newest typedVersion
+		var balance command.Balance
+		if op.DependsOnKey() {
+			if newest, err = v.newestTypedVersion(op.Key, found.Size, ^uint64(0)); err != nil {
+				return nil, err
 			}
-			older = older[1:]
+			if op.Add != nil {
+				if balance = newest.balance(); !newest.Exists && len(found.Newest) > 0 {
+					balance = found.Balances[adds]
+				}
+				adds++
+			}
+			if !newest.Exists {
+				newest.Lookup = lookupAt(found.Newest, dependent)
+			}
+			if outcome := evaluateOp(op, i, newest.Lookup); outcome != nil {
+				return outcome, nil
+			}
+			dependent++
 		}
-		if outcome := evaluateOp(op, i, newest); outcome != nil {
-			return outcome, nil
-		}
+		sums.resolve(op, i, newest.Lookup, balance)
 	}
-	return nil, nil
+	return sums.rejected, nil
 }
 
 // evaluateOp returns the reason that op i fails, given the newest version of its key, or nil.
@@ -50,8 +68,8 @@ func evaluateOp(op *WriteOp, i int, newest Lookup) error {
 	return nil
 }
 
-// checkPreconditionsWithRetry evaluates the checks and then calls checkPreconditions and
-// resolveAdds, retrying while the object store is unavailable.
+// checkPreconditionsWithRetry evaluates the checks and then calls checkPreconditions, retrying
+// while the object store is unavailable.
 //
 // The store is needed in only two cases. First, a segment that was sealed after the lookups may
 // already be evicted, as during log replay or after a snapshot. Second, the command may come from
@@ -66,9 +84,6 @@ func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcom
 	}
 	err = a.retryColdReads(func() (err error) {
 		outcome, err = a.checkPreconditions(w, found)
-		if outcome == nil && err == nil && command.HasAdd(w.Ops) {
-			outcome, err = a.resolveAdds(w, found)
-		}
 		return err
 	})
 	return outcome, err
@@ -151,14 +166,4 @@ func (l *Ledger) ApplyStuck() (since time.Time, cause error) {
 		return time.Time{}, nil
 	}
 	return s.since, s.cause
-}
-
-// newestVersion returns the newest version of key with from <= seq <= maxSeq.
-func (a *applier) newestVersion(key []byte, from, maxSeq uint64) (Lookup, error) {
-	v, err := a.l.acquire()
-	if err != nil {
-		return Lookup{}, err
-	}
-	defer v.release()
-	return v.newestVersion(key, from, maxSeq)
 }

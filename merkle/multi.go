@@ -13,7 +13,7 @@ func MultiProof(indexes []uint64, size uint64, node NodeFunc) ([]Hash, error) {
 	if err := checkIndexes(indexes, size); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRange, err)
 	}
-	return appendMultiProof([]Hash{}, indexes, 0, size, node)
+	return appendMultiProof(make([]Hash, 0, multiProofLen(indexes, 0, size)), indexes, 0, size, node)
 }
 
 // appendMultiProof appends the proof for the subtree of the leaves [lo, lo+n), which contains all

@@ -60,6 +60,7 @@ func (s *Statement) Append(b []byte) []byte {
 	c := &s.Checkpoint
 	b = appendUint(append(appendUint(wire.AppendBytes(b, c.Origin), c.Size), c.Root[:]...), s.Size)
 	b = wire.AppendBytes(wire.AppendBytes(b, s.Question.Append(nil)), s.Claim.Append(nil, s.Question.Kind))
+	b = slices.Grow(b, len(s.Leaves)*merkle.HashSize)
 	for i := range s.Leaves {
 		b = append(b, s.Leaves[i][:]...)
 	}
@@ -76,10 +77,11 @@ type Answer struct {
 
 // Append appends the encoding of a to b.
 func (a *Answer) Append(b []byte) []byte {
-	start := len(b)
-	b = a.Proof.Append(b)
+	const framing = 256 // an estimate for the lengths and the proof's smaller fields
+	start, question := len(b), a.Question.Append(nil)
+	b = a.Proof.Append(slices.Grow(b, framing+a.approximateBytes()+len(question)+len(a.Claim)+len(a.Signatures)))
 	b = slices.Insert(b, start, appendUint(nil, uint64(len(b)-start))...)
-	return wire.AppendBytes(wire.AppendBytes(wire.AppendBytes(b, a.Question.Append(nil)), a.Claim), a.Signatures)
+	return wire.AppendBytes(wire.AppendBytes(wire.AppendBytes(b, question), a.Claim), a.Signatures)
 }
 
 // DecodeAnswer decodes an answer. The result aliases b. An error wraps ErrMalformed.

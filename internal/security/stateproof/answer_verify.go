@@ -15,11 +15,24 @@ import (
 // Entries holds the puts and deletes that an answer proves.
 type Entries struct {
 	Contents
-	bySeq map[uint64]*tlog.Record
+	bySeq map[uint64]provenRecord
+}
+
+// A provenRecord is a record, and its leaf hash unless that has yet to be computed.
+type provenRecord struct {
+	*tlog.Record
+	leaf *merkle.Hash
+}
+
+func (r provenRecord) leafHash() merkle.Hash {
+	if r.leaf == nil {
+		return r.LeafHash()
+	}
+	return *r.leaf
 }
 
 // At returns the record of entry seq, or nil.
-func (e *Entries) At(seq uint64) *tlog.Record { return e.bySeq[seq] }
+func (e *Entries) At(seq uint64) *tlog.Record { return e.bySeq[seq].Record }
 
 // VerifyEntries is like Verify for the proof in an answer. Its views hold only segment records.
 func (v View) VerifyEntries(p *Proof, c tlog.Checkpoint) (*Entries, View, error) {
@@ -30,14 +43,14 @@ func (v View) VerifyEntries(p *Proof, c tlog.Checkpoint) (*Entries, View, error)
 	if err != nil {
 		return nil, v, fmt.Errorf("ledger tree: %w", err)
 	}
-	out, count := &Entries{Contents{p.Values, p.Batches}, make(map[uint64]*tlog.Record, len(p.Values))}, 0
-	add := func(r *tlog.Record) {
+	out, count := &Entries{Contents{p.Values, p.Batches}, make(map[uint64]provenRecord, max(len(p.Entries), len(p.Values)))}, 0
+	add := func(r provenRecord) {
 		if r.Op != tlog.OpSegment {
 			out.bySeq[r.Seq], count = r, count+1
 		}
 	}
 	for _, e := range shown.entries {
-		add(&e.Record)
+		add(provenRecord{&e.Record, &e.leaf})
 	}
 	for i := range p.Parts {
 		part, known := &p.Parts[i], v
@@ -51,7 +64,7 @@ func (v View) VerifyEntries(p *Proof, c tlog.Checkpoint) (*Entries, View, error)
 			return nil, v, err
 		}
 		for j := range g.Records {
-			add(&g.Records[j])
+			add(provenRecord{Record: &g.Records[j]})
 		}
 	}
 	if count != len(out.bySeq) {
@@ -88,12 +101,12 @@ func (e *Entries) Results(s *Statement, span Span) ([]*tlog.Record, error) {
 		if n == 0 && q.Kind == AskKeys {
 			continue
 		}
-		r := e.At(n - 1)
-		if r == nil {
+		r := e.bySeq[n-1]
+		if r.Record == nil {
 			return nil, fmt.Errorf("result %d is not proven", i)
 		}
-		results[i], s.Leaves = r, append(s.Leaves, r.LeafHash())
-		if r.Seq >= s.Size || !s.Scope.HasKey(r.Key) || q.ByTime && r.Time > q.Time || !span.contains(r.Key) || !q.admits(results[:i], r) {
+		results[i], s.Leaves = r.Record, append(s.Leaves, r.leafHash())
+		if r.Seq >= s.Size || !s.Scope.HasKey(r.Key) || q.ByTime && r.Time > q.Time || !span.contains(r.Key) || !q.admits(results[:i], r.Record) {
 			return nil, fmt.Errorf("entry %d cannot be result %d of the request", r.Seq, i)
 		}
 	}

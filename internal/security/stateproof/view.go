@@ -23,6 +23,7 @@ type View struct {
 // A knownEntry is an entry that is proven to be in the ledger.
 type knownEntry struct {
 	tlog.Record
+	leaf merkle.Hash
 	// segment is the descriptor of a segment record, or the segment of a filter
 	// record. Otherwise it is zero.
 	segment    tlog.Descriptor
@@ -71,7 +72,7 @@ func (v View) with(p *Proof, c tlog.Checkpoint) (View, error) {
 		if all[i], err = parseEntry(e); err != nil {
 			return v, err
 		}
-		seqs[i], leaves[i] = all[i].Seq, merkle.LeafHash(e.Record)
+		seqs[i], leaves[i] = all[i].Seq, all[i].leaf
 	}
 	if err := merkle.VerifyMulti(leaves, seqs, c.Size, p.Hashes, c.Root); err != nil {
 		return v, err
@@ -90,7 +91,7 @@ func noHashes(hashes []merkle.Hash) error {
 
 // parseEntry parses e into memory of its own, and checks its descriptor against its record.
 func parseEntry(e Entry) (k *knownEntry, err error) {
-	k = new(knownEntry)
+	k = &knownEntry{leaf: merkle.LeafHash(e.Record)}
 	if k.Record, err = tlog.ParseRecord(bytes.Clone(e.Record)); err != nil {
 		return nil, err
 	}

@@ -12,9 +12,9 @@ const (
 	// nameBytes is the memory overhead per name.
 	nameBytes = 64
 	// maxSharedName is the length above which a name is not looked up in the map, but only compared
-	// with the previous long name. The content type of an encrypted value exceeds this length and
-	// never repeats, so a map would only cost time.
-	maxSharedName = 128
+	// with the previous long name. The content types of an encrypted value and of a balance with a
+	// commitment exceed this length and never repeat, so a map would only cost time.
+	maxSharedName = 80
 )
 
 func (n *names) init() {

@@ -9,9 +9,9 @@ func TestLongNamesAreCountedButNotMapped(t *testing.T) {
 	var n names
 	n.init()
 	for i := range 100 {
-		name := fmt.Sprintf("%0141d", i)
+		name := fmt.Sprintf("%081d", i)
 		id := n.internName(name)
-		if n.internName(name) != id || n.name(id) != name || n.takeCost() != 141+nameBytes {
+		if n.internName(name) != id || n.name(id) != name || n.takeCost() != 81+nameBytes {
 			t.Fatalf("name %d is not stored and counted once", i)
 		}
 	}

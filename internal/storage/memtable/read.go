@@ -74,6 +74,12 @@ func (t *Table) Op(r Ref) tlog.Op { return t.version(r).op }
 // ContentType returns the content type of an entry.
 func (t *Table) ContentType(r Ref) string { return t.names.name(t.version(r).contentType) }
 
+// Value returns an entry's value.
+func (t *Table) Value(r Ref) []byte {
+	v := t.version(r)
+	return t.data.get(v.value, v.valueSize)
+}
+
 // Key returns an entry's key.
 func (t *Table) Key(r Ref) []byte { return t.order.keyBytesOf(t.version(r).key, &t.data) }
 
