@@ -216,7 +216,9 @@ func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode
 		}
 		wire[i] = ops[i].toWireAs(form)
 	}
-	body, err := json.Marshal(map[string]any{"ops": wire})
+	body, err := json.Marshal(struct {
+		Ops []wireOp `json:"ops"`
+	}{wire})
 	if err != nil {
 		return out, proofs, err
 	}

@@ -33,9 +33,13 @@ func countOps(ops []BatchOp, kind Op) (n uint64) {
 	return n
 }
 
-// withoutChecks returns the operations that append entries.
+// withoutChecks returns the operations that append entries. The result may alias ops.
 func withoutChecks(ops []requestedOp) []requestedOp {
-	return slices.DeleteFunc(slices.Clone(ops), func(op requestedOp) bool { return op.isCheck })
+	isCheck := func(op requestedOp) bool { return op.isCheck }
+	if !slices.ContainsFunc(ops, isCheck) {
+		return ops
+	}
+	return slices.DeleteFunc(slices.Clone(ops), isCheck)
 }
 
 func (op *requestedOp) isRangeCheck() bool { return op.isCheck && op.condition.isRange }

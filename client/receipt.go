@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -33,12 +34,14 @@ type requestedOp struct {
 
 func (op *requestedOp) isEncrypted() bool { return op.subject != "" || op.isInherited }
 
+var emptyValueHash = sha256.Sum256(nil)
+
 // newRequestedOp returns the operation that the ledger must record for op.
 func newRequestedOp(op *BatchOp) requestedOp {
 	if op.Op == OpCheck {
 		return requestedOp{record: tlog.Record{Key: []byte(op.Key)}, condition: op.If, isCheck: true}
 	}
-	r := tlog.Record{Op: tlog.OpDelete, Key: []byte(op.Key), ValueHash: sha256.Sum256(nil)}
+	r := tlog.Record{Op: tlog.OpDelete, Key: []byte(op.Key), ValueHash: emptyValueHash}
 	if op.Op == OpPut {
 		// The conversion replaces invalid UTF-8, as the JSON encoder does.
 		r.Op, r.ContentType = tlog.OpPut, string([]rune(op.ContentType))
@@ -47,16 +50,22 @@ func newRequestedOp(op *BatchOp) requestedOp {
 	return requestedOp{record: r, condition: op.If, subject: op.Subject, canInherit: op.Op == OpPut && op.Subject == "" && !op.NoSubject}
 }
 
-// checkLeaf checks that leaf belongs to the record of this operation, written as entry seq.
-func (op *requestedOp) checkLeaf(leaf merkle.Hash, seq uint64, at time.Time, principal string) error {
+// appendRecord appends the record of this operation, written as entry seq, to dst.
+func (op *requestedOp) appendRecord(dst []byte, seq uint64, at time.Time, principal string) ([]byte, error) {
 	r := op.record
 	if op.isEncrypted() {
 		r = *op.stored
 	}
 	r.Seq, r.Time, r.Principal = seq, at.UnixMicro(), principal
-	record, err := tlog.AppendRecord(nil, &r)
-	if err != nil || merkle.LeafHash(record) != leaf {
-		return invalidProof("record", "entry %d does not match the request", seq)
+	return tlog.AppendRecord(dst, &r)
+}
+
+// checkStored checks that the stored record is that of this operation, written at that time.
+func (op appendedOp) checkStored(at time.Time) error {
+	var buffers [2][256]byte // most records fit, which avoids allocations
+	want, wantErr := op.appendRecord(buffers[0][:0], op.seq, at, op.stored.Principal)
+	if got, err := tlog.AppendRecord(buffers[1][:0], op.stored); wantErr != nil || err != nil || !bytes.Equal(got, want) {
+		return invalidProof("record", "entry %d does not match the request", op.seq)
 	}
 	return nil
 }
@@ -67,8 +76,8 @@ func (wc *writeChecker) checkReceipt(ctx context.Context, w pendingWrite, op *re
 	if r.Size != op.record.ValueSize {
 		return invalidProof("record", "receipt has size %d, want %d", r.Size, op.record.ValueSize)
 	}
-	if err := op.checkLeaf(r.LeafHash, r.Seq, r.Time, r.Principal); err != nil {
-		return err
+	if record, err := op.appendRecord(nil, r.Seq, r.Time, r.Principal); err != nil || merkle.LeafHash(record) != r.LeafHash {
+		return invalidProof("record", "entry %d does not match the request", r.Seq)
 	}
 	if err := wc.c.own.checkPrincipal(r.Principal, false); err != nil {
 		return err
@@ -294,8 +303,7 @@ func (wc *writeChecker) proveBatch(ctx context.Context, w pendingWrite, requeste
 		isCommitted, err = acceptCommitments(ops, inHeader(w.idempotencyKey))
 	}
 	for i := 0; all && i < len(ops) && err == nil; i++ {
-		stored := ops[i].stored
-		err = errors.Join(ops[i].checkLeaf(stored.LeafHash(), ops[i].seq, r.Time, stored.Principal), wc.c.own.checkPrincipal(stored.Principal, !r.Repeated))
+		err = errors.Join(ops[i].checkStored(r.Time), wc.c.own.checkPrincipal(ops[i].stored.Principal, !r.Repeated))
 	}
 	if all && err == nil {
 		hasAdds := r.Balances != ""

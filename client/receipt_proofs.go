@@ -70,6 +70,7 @@ func (c *Client) requestProofs(r *call) *writeProofs {
 	}
 	if p.mode != proveNothing {
 		p.view = c.states.views.current(&c.history)
+		p.view.pin = max(p.view.pin, c.sharing.nextPin.Load())
 		q.add("prove", [...]string{"", "encrypted", "entries", "signed", "state"}[p.mode])
 		q.addUint("since", p.view.pin)
 	}
@@ -130,7 +131,8 @@ type appendedOp struct {
 }
 
 // appendedFrom returns the puts and deletes of a batch whose first entry has the given seq.
-func appendedFrom(first uint64, ops []requestedOp) (out []appendedOp) {
+func appendedFrom(first uint64, ops []requestedOp) []appendedOp {
+	out := make([]appendedOp, 0, len(ops))
 	for i := range ops {
 		if !ops[i].isCheck {
 			out = append(out, appendedOp{&ops[i], first + uint64(len(out))})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 )
 
 // Concurrent puts and deletes share a list of writes, and so do batches. The ledger identifies each
@@ -21,6 +22,9 @@ import (
 
 // maxSharedOps limits the operations of a batch in a list.
 const maxSharedOps = 16
+
+// typicalWriteBytes is the capacity that a list initially has for each write.
+const typicalWriteBytes = 256
 
 type writeSharer = sharer[*sharedWrite, writeResult]
 
@@ -99,6 +103,7 @@ func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
 	if json.Unmarshal(a.body, &w) != nil {
 		w.Seq = nil
 	}
+	c.expectPin(out.proofs)
 	if out.document = a.body; r.listedKind() != listwire.Batch {
 		out.receipt, err = w.toReceipt(r.target)
 		out.err = r.outcomeUnknown(err)
@@ -134,6 +139,7 @@ func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]write
 	}
 	list := &call{method: http.MethodPost, target: streamPath, change: true, once: true, limit: maxProofPageBytes,
 		header: c.addCommitHeader(map[string]string{"Content-Type": listwire.WritesMediaType}), countsRejections: true}
+	list.body = make([]byte, 0, len(writes)*typicalWriteBytes)
 	sent := make([]int, 0, len(writes)) // indexes into writes
 	for i, w := range writes {
 		if c.appendWrite(list, w) {
@@ -153,7 +159,19 @@ func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]write
 		}
 		return nil, err
 	}
-	return results, a.parseWriteResults(writes, sent, results, proofs)
+	err = a.parseWriteResults(writes, sent, results, proofs)
+	c.expectPin(proofs)
+	return results, err
+}
+
+// expectPin sets sharing.nextPin for proofs that have just arrived.
+func (c *Client) expectPin(p *writeProofs) {
+	if len(p.Answer) == 0 {
+		return
+	}
+	if a, err := stateproof.DecodeAnswer(p.Answer); err == nil {
+		c.sharing.nextPin.Store(a.Size)
+	}
 }
 
 // appendWrite appends w to a list, unless its caller has given up.

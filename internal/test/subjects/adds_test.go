@@ -34,6 +34,8 @@ func TestAddsAreExactAndAtomic(t *testing.T) {
 		c.want(409, batchOf(addOp(key, "1", `,"max":69`))).has(code, `"key":"`+key)
 	}
 	c.want(412, batchOf(addOp("a", "1", `,"if_none_match":"*"`)))
+	c.want(412, batchOf(addOp("text", "1", ""), putOp("a", "1", `,"if_none_match":"*"`))).has(`"op_index":1`)
+	c.want(409, batchOf(addOp("text", "1", ""), addOp("max", "1", ""))).has("not_an_integer", `"op_index":0`)
 	for _, op := range []string{addOp("a", "1.0", ""), addOp("a", `"1,000"`, ""), addOp("a", largest+"0", ""), addOp("a", "null", ""),
 		addOp("a", "1", `,"min":null`), addOp("a", "1", `,"min":2,"max":1`), addOp("a", "1", `,"value":"1"`),
 		addOp("a", "1", `,"subject":"s"`), putOp("a", "1", `,"min":0`)} {
