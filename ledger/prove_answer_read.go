@@ -16,6 +16,7 @@ import (
 // read collects the included entries and the results of the question.
 func (b *answerProver) read() error {
 	q, l, size := b.Question, b.ledger, b.Proof.Size
+	b.records = make([][]byte, 0, min(stateproof.CountSeqs(b.Included), stateproof.MaxLimit))
 	if err := b.readIncluded(); err != nil || q == nil {
 		return err
 	}
@@ -91,6 +92,8 @@ func (b *answerProver) addErasure(e *Entry) error {
 
 // readKeys looks the keys up, and overlaps the lookups that need the object store.
 func (b *answerProver) readKeys() error {
+	n := len(b.Question.Keys)
+	b.records, b.Statement.Leaves = slices.Grow(b.records, n), make([]merkle.Hash, 0, n)
 	for keys := range slices.Chunk(b.Question.Keys, stateproof.MaxKeys) {
 		found := make([]*Entry, len(keys))
 		lookUp := func(i int, avoidsStore bool) (err error) {
@@ -189,11 +192,15 @@ func (b *answerProver) readQuery() error {
 // addResult is like add for the next result.
 func (b *answerProver) addResult(e Entry) error {
 	record, err := b.add(e, b.Question.Values)
+	leaf := e.Leaf // A lookup in a memtable has it.
 	if b.Question.Kind != stateproof.AskKeys {
 		b.Proof.addBatch(&e)
 	}
+	if b.Question.Kind != stateproof.AskKeys || leaf == (merkle.Hash{}) {
+		leaf = merkle.LeafHash(record)
+	}
 	s := &b.Statement
-	s.Results, s.Leaves = append(s.Results, e.Seq+1), append(s.Leaves, merkle.LeafHash(record))
+	s.Results, s.Leaves = append(s.Results, e.Seq+1), append(s.Leaves, leaf)
 	return err
 }
 
