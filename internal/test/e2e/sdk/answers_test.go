@@ -309,6 +309,7 @@ func (s *liedSession) checkFalsePredecessor() {
 	key := "sum/" + s.name
 	s.g.use(roundTripFunc(func(r *http.Request) (*http.Response, error) {
 		editWrites("1", "996").Answer(r)
+		r.Header.Del("X-Scribe-Commit") // An honest commitment would reveal the altered amount.
 		if query := r.URL.Query(); query.Get("prove") == "state" {
 			query.Set("prove", "signed")
 			query.Del("view")
