@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"math/big"
 	"net/http"
 	"strconv"
@@ -191,8 +190,7 @@ func problemOf(a *response) *Error {
 		Key       *string `json:"key"`
 		KeyB64    *string `json:"key_b64"`
 		Balance   string  `json:"balance"`
-		Count     *uint64 `json:"rejections"`
-		AgeMicros int64   `json:"rejection_age_us"`
+		wireRejections
 	}
 	isProblem := strings.HasPrefix(a.header.Get("Content-Type"), "application/problem+json")
 	if isProblem && json.Unmarshal(a.body, &p) == nil {
@@ -202,9 +200,7 @@ func problemOf(a *response) *Error {
 		}
 		e.Key, _, _ = verify.JoinBytes(p.Key, p.KeyB64)
 		e.Balance = parseBalance(p.Balance)
-		if e.Final = p.Count != nil; e.Final {
-			e.rejections, e.rejectionAge = *p.Count, time.Duration(min(p.AgeMicros, math.MaxInt64/1000))*time.Microsecond
-		}
+		p.addTo(e)
 		if p.OpIndex != nil {
 			e.OpIndex, e.HasOpIndex = *p.OpIndex, true
 		}
@@ -246,9 +242,10 @@ type wireFailure struct {
 	Resume *uint64 `json:"resume"` // last line only
 	// Position identifies Resume in the ledger's history. Only a watch has it.
 	Position string `json:"position"`
+	wireRejections
 }
 
 func (w *wireFailure) toError(endpoint string, h http.Header) *Error {
-	return &Error{Endpoint: endpoint, Status: w.Status, Code: Code(sanitizeText(w.Code)), Detail: sanitizeText(w.Detail),
-		RequestID: sanitizeText(h.Get("X-Request-ID"))}
+	return w.addTo(&Error{Endpoint: endpoint, Status: w.Status, Code: Code(sanitizeText(w.Code)), Detail: sanitizeText(w.Detail),
+		RequestID: sanitizeText(h.Get("X-Request-ID"))})
 }

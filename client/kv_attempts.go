@@ -72,6 +72,19 @@ func (w *writeCall) send(ctx context.Context, r call, key string, isEligible boo
 	}
 }
 
+// wireRejections is the fields that mark a problem as final.
+type wireRejections struct {
+	Rejections *uint64 `json:"rejections"`
+	AgeMicros  int64   `json:"rejection_age_us"`
+}
+
+func (w *wireRejections) addTo(e *Error) *Error {
+	if e.Final = w.Rejections != nil; e.Final {
+		e.rejections, e.rejectionAge = *w.Rejections, time.Duration(w.AgeMicros)*time.Microsecond
+	}
+	return e
+}
+
 // finalRejection returns the final rejection that err is or wraps, or nil.
 func finalRejection(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok && e.Final {

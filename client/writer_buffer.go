@@ -31,8 +31,8 @@ type writeBuffer struct {
 
 	body bytes.Buffer // one line per operation
 	keys []string
-	// guarded holds the keys of pending operations that may be rejected. The ledger does not
-	// remember a stream's rejections, so a retried operation must not see a later operation on its key.
+	// guarded holds the keys of pending operations that may be rejected. Below feature level
+	// 7, rejections are not final, so a retried operation must not see a later operation on its key.
 	guarded map[string]bool
 	// With verifier keys: the pending operations, and the ledger size that the client knew before
 	// it first sent each.
@@ -127,7 +127,7 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 	}
 	maybeApplied := false
 	a, err := b.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
-		header: header, hasGeneratedKeys: true,
+		header: header, hasGeneratedKeys: true, countsRejections: true,
 		check: func(a *response) (err error) {
 			maybeApplied = true
 			outcomes, err = parseOutcomes(a, b.keys[:n])
@@ -140,8 +140,8 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 		err = proofRequestError("sending the operations", err)
 	}
 	if err == nil {
-		for i := range outcomes { // A stream's rejections are not final.
-			if o := &outcomes[i]; o.Err != nil && (a.isRepeat || i < b.unknown) {
+		for i := range outcomes {
+			if o := &outcomes[i]; o.Err != nil && finalRejection(o.Err) == nil && (a.isRepeat || i < b.unknown) {
 				o.Err = &OutcomeUnknownError{Err: o.Err}
 			}
 		}

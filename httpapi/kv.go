@@ -298,7 +298,8 @@ func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command
 	if cmd.Retention, err = h.opt.keyRetention(ri.Header); err != nil {
 		return err
 	}
-	return setRejections(cmd, c.req.Header) // which a list of writes has for all its items
+	cmd.Rejections, cmd.CountsRejections, err = parseRejections(c.req.Header) // A list has one for all its items.
+	return err
 }
 
 // setPrincipal records the caller in cmd and scopes its idempotency key to the caller.

@@ -12,16 +12,16 @@ import (
 // the idempotency key that precede the attempt.
 const rejectionsHeader = "X-Scribe-Rejections"
 
-// setRejections applies rejectionsHeader to cmd.
-func setRejections(cmd *ledger.Command, h http.Header) (err error) {
+// parseRejections returns the number in rejectionsHeader, and reports whether there is one.
+func parseRejections(h http.Header) (n uint64, ok bool, err error) {
 	v := h[rejectionsHeader]
-	if cmd.CountsRejections = len(v) > 0; !cmd.CountsRejections {
-		return nil
+	if len(v) == 0 {
+		return 0, false, nil
 	}
-	if cmd.Rejections, err = strconv.ParseUint(v[0], 10, 64); err != nil || len(v) > 1 {
-		return badRequest(rejectionsHeader + " must be a single whole number")
+	if n, err = strconv.ParseUint(v[0], 10, 64); err != nil || len(v) > 1 {
+		return 0, false, badRequest(rejectionsHeader + " must be a single whole number")
 	}
-	return nil
+	return n, true, nil
 }
 
 // explainRejection converts err, the result of cmd, if its problem depends on cmd.
@@ -45,8 +45,11 @@ func finalProblem(e *ledger.FinalError) *problem {
 	return p
 }
 
-// appendRejections adds the fields of a final rejection to its open problem document.
+// appendRejections adds the fields of e, which may be nil, to an open JSON object.
 func appendRejections(dst []byte, e *ledger.FinalError) []byte {
+	if e == nil {
+		return dst
+	}
 	if dst = strconv.AppendUint(append(dst, `,"rejections":`...), e.Rejections, 10); e.Err == ledger.ErrCancelled {
 		dst = strconv.AppendUint(append(dst, `,"rejection_age_us":`...), e.AgeMicros, 10)
 	}

@@ -2010,7 +2010,7 @@ components:
        description: Remember the request's idempotency keys for at most this many seconds.}
     X-Scribe-Rejections:
       {name: X-Scribe-Rejections, in: header, schema: {type: integer, format: int64, minimum: 0},
-       description: 'Makes a rejection final. The number of rejections of the idempotency key that precede this attempt, usually 0. A stream other than a list of writes ignores it.'}
+       description: 'Makes a rejection final. The number of rejections of the idempotency key that precede this attempt, usually 0. In a stream, it applies to each operation.'}
     X-Scribe-Commit:
       {name: X-Scribe-Commit, in: header, schema: {type: string, enum: ['1']},
        description: Makes the record of each add commit to its request.}
@@ -2117,6 +2117,8 @@ components:
         status: {type: integer, format: int64, minimum: 0}
         code: {$ref: '#/components/schemas/Code'}
         detail: {type: string}
+        rejections: {type: integer, format: int64, minimum: 0, description: As in a problem.}
+        rejection_age_us: {type: integer, format: int64, minimum: 0}
         resume: {type: integer, format: int64, minimum: 0}
         position: {$ref: '#/components/schemas/Position'}
     Receipt:

@@ -437,8 +437,5 @@ func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 	if p.balance != "" {
 		dst = jsonenc.AppendString(append(dst, `,"balance":`...), p.balance)
 	}
-	if p.final != nil {
-		dst = appendRejections(dst, p.final)
-	}
-	return append(dst, "}\n"...)
+	return append(appendRejections(dst, p.final), "}\n"...)
 }

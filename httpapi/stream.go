@@ -40,13 +40,15 @@ const (
 // writeStream is an open write stream. The reader and the committer only read the fields of the
 // call.
 type writeStream struct {
-	h           streamHandler
-	c           *call
-	conn        *http.ResponseController
-	splitter    request.Splitter
-	stopOnError bool
-	subject     request.DefaultSubject
-	retention   time.Duration // of the operations' idempotency keys
+	h                streamHandler
+	c                *call
+	conn             *http.ResponseController
+	splitter         request.Splitter
+	stopOnError      bool
+	subject          request.DefaultSubject
+	retention        time.Duration // of the operations' idempotency keys
+	rejections       uint64        // of each idempotency key, if countsRejections is set
+	countsRejections bool
 
 	intake  context.Context   // done once no more operations are accepted
 	chunks  chan *streamChunk // closed after the last chunk
@@ -91,6 +93,9 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 		return nil, err
 	}
 	if s.retention, err = h.opt.keyRetention(c.req.Header); err != nil {
+		return nil, err
+	}
+	if s.rejections, s.countsRejections, err = parseRejections(c.req.Header); err != nil {
 		return nil, err
 	}
 	if s.subject, err = parseSubjectHeaders(c.req.Header); err != nil {

@@ -176,7 +176,7 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 		outcome, ops := ledger.Result{Err: step.rejected}, 1
 		if step.command != nil {
 			outcome, outcomes, ops = outcomes[0], outcomes[1:], len(step.command.Ops)
-			outcome.Err = c.explainAppendOnly(step.command, outcome.Err)
+			outcome.Err = c.explainRejection(step.command, outcome.Err)
 		}
 		if outcome.Err == nil {
 			done = append(done, streamResult{first: outcome.Receipt.FirstSeq, count: uint64(ops)})
@@ -331,6 +331,7 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	defer c.usage.expansion.release()
 	for _, cmd := range commands {
 		cmd.Retention, cmd.RowMeter = s.retention, &c.usage.expansion
+		cmd.Rejections, cmd.CountsRejections = s.rejections, s.countsRejections
 		c.auth.setPrincipal(cmd)
 		if cmd.Principal != "" {
 			for _, claim := range cmd.Claims {

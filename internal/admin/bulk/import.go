@@ -203,7 +203,7 @@ func (m *importer) handleRejection(ctx context.Context, it *item, why error) err
 		m.result.Erased++
 		return nil
 	}
-	if client.IsCode(why, client.CodePreconditionFailed, client.CodeKeyNotFound, client.CodeValueErased) {
+	if client.IsCode(why, client.CodePreconditionFailed, client.CodeKeyNotFound, client.CodeValueErased, client.CodeAttemptCancelled) {
 		now, err := (&cursor{c: m.c, prefix: it.Key, values: it.Subject != ""}).seekKey(ctx, it.Key)
 		if err != nil || m.skipIfSettled(it, now) {
 			return err

@@ -212,3 +212,35 @@ func TestAccountMustExist(t *testing.T) {
 		}
 	})
 }
+
+func TestRejectionCancelsTheDelayedStreamOfAWriter(t *testing.T) {
+	n := startNode(t).as("root", "admin", "")
+	var delayed *http.Request
+	var errs []error
+	w := n.connect(client.Options{Key: n.secret}, transportFunc(func(r *http.Request) (*http.Response, error) {
+		if delayed == nil {
+			body, _ := io.ReadAll(r.Body)
+			delayed = r.Clone(t.Context())
+			delayed.Body = io.NopCloser(bytes.NewReader(body))
+			return nil, syscall.ECONNRESET
+		}
+		return n.http.Transport.RoundTrip(r)
+	})).NewWriter(func(w client.Written) error { errs = append(errs, w.Err); return nil })
+	err := errors.Join(w.Write(t.Context(), client.BatchOp{Op: client.OpDelete, Key: "a"}),
+		w.Write(t.Context(), client.BatchOp{Op: client.OpPut, Key: "scribe/audit/a"}))
+	if !errors.As(w.Flush(t.Context()), new(*client.OutcomeUnknownError)) || errors.Join(err, w.Flush(t.Context())) != nil {
+		t.Fatal("the second flush did not settle the first")
+	}
+	if wantFinal(t, errs[0], client.CodeKeyNotFound); !errors.As(errs[1], new(*client.OutcomeUnknownError)) {
+		t.Errorf("a rejection that is not final got %v", errs[1])
+	}
+	n.want(201, "PUT /v1/kv/a")
+	resp, err := n.http.Transport.RoundTrip(delayed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if body, _ := io.ReadAll(resp.Body); !bytes.Contains(body, []byte(client.CodeAttemptCancelled)) {
+		t.Errorf("the delayed stream got %s", body)
+	}
+}

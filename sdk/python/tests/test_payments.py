@@ -175,7 +175,7 @@ def test_cancelled_call_has_an_unknown_outcome(bank: Bank) -> None:
 
 
 @pytest.mark.parametrize("attempts", [1, 2])
-def test_repeated_rejection_in_a_writer_is_unknown(bank: Bank, attempts: int) -> None:
+def test_only_a_final_rejection_settles_an_operation_of_a_writer(bank: Bank, attempts: int) -> None:
     results: list[tuple[str, type]] = []
     bank.steps, client = [drop], bank.connect(attempts=attempts)
     with client.writer(
@@ -183,13 +183,13 @@ def test_repeated_rejection_in_a_writer_is_unknown(bank: Bank, attempts: int) ->
     ) as writer:
         writer.put(bank.ann, "1", if_exists=True)
         writer.put(bank.shop, "1")
+        writer.put("scribe/audit/x", "1")
         if attempts == 1:
             with pytest.raises(OutcomeUnknownError, match="flush the writer again"):
                 writer.flush()
-        with pytest.raises(OutcomeUnknownError, match="precondition_failed"):
+        with pytest.raises(OutcomeUnknownError, match="forbidden"):
             writer.flush()
-        writer.delete(bank.ann, if_exists=True)
-    assert results == [(bank.shop, Receipt), (bank.ann, ConditionFailedError)]
+    assert results == [(bank.ann, ConditionFailedError), (bank.shop, Receipt)]
 
 
 def test_if_exists_requires_a_live_version(bank: Bank) -> None:

@@ -43,8 +43,8 @@ export class Chunk {
   /** The prefix of the idempotency keys of the operations. */
   private readonly name = randomKey();
   /**
-   * The keys of operations that may be rejected. A stream's rejections are not final, so such
-   * an operation must not see a later one on its key when the request is repeated.
+   * The keys of operations that may be rejected. Below level 7, rejections are not final, so
+   * such an operation must not see a later one on its key when the request is repeated.
    */
   private readonly guarded = new Set<ByteString>();
   /** The approximate size of the request. */
@@ -90,7 +90,11 @@ export class ChunkSender {
     const request: Request = {
       method: "POST",
       path: "/v1/stream",
-      headers: { "content-type": "application/x-ndjson", ...INHERIT_HEADER },
+      headers: {
+        "content-type": "application/x-ndjson",
+        "x-scribe-rejections": "0",
+        ...INHERIT_HEADER,
+      },
       body: toBytes(body),
       write: { isBrief: true, onUncertain: () => wasUnknown.fill(true) },
     };
@@ -102,7 +106,7 @@ export class ChunkSender {
       if (prover) await verifyOutcomes(prover, chunk, chunk.known, outcomes, context);
       // The earlier attempt of a rejected operation may still arrive.
       return outcomes.map((outcome, i) =>
-        outcome instanceof ServerError && wasUnknown[i]
+        outcome instanceof ServerError && !outcome.final && wasUnknown[i]
           ? new OutcomeUnknownError(items[i].idempotencyKey, outcome)
           : outcome,
       );

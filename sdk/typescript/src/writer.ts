@@ -40,8 +40,9 @@ type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
  *
  * If a request fails, a later call throws. All operations that have no outcome stay queued,
  * including that of this call, and `flush` sends them again. If the next call repeats the one that
- * threw, its operation is applied only once. If the ledger rejects an operation that may have been
- * applied, it leaves the queue, and a call throws an OutcomeUnknownError even with `onResult`.
+ * threw, its operation is applied only once. If an operation that may have been applied gets a
+ * rejection that is not `final`, it leaves the queue, and a call throws an OutcomeUnknownError even
+ * with `onResult`.
  */
 export class Writer extends Closable {
   readonly #chunks: Chunk[] = [];

@@ -123,7 +123,7 @@ describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
   });
 
   test.each([1, 2])(
-    "a writer's repeated rejection is unknown, with %i attempts",
+    "only a final rejection settles a writer's operation, with %i attempts",
     async (attempts) => {
       const results: unknown[] = [];
       const writer = connect(scripted(hold), { attempts }).writer({
@@ -131,16 +131,16 @@ describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
       });
       await writer.put(ann, "1", { ifExists: true });
       await writer.put(shop, "1");
+      await writer.put("scribe/audit/x", "1");
       if (attempts === 1) await expect(writer.flush()).rejects.toThrow(OutcomeUnknownError);
       await expect(writer.flush()).rejects.toMatchObject({
         name: "OutcomeUnknownError",
-        cause: { status: 412 },
+        cause: { status: 403 },
       });
-      await writer.delete(ann, { ifExists: true });
       await writer.close();
       expect(results).toEqual([
-        [shop, undefined],
         [ann, "precondition_failed"],
+        [shop, undefined],
       ]);
     },
   );

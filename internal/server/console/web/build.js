@@ -31,6 +31,8 @@ const UNUSED = [
   "writer",
   "unflushed",
   "transact",
+  "statement",
+  "writes",
   "http.stale",
   "http.upload",
   "proven.writes",
@@ -43,7 +45,7 @@ const omitUnused = {
   setup({ onLoad }) {
     onLoad({ filter: new RegExp(`typescript.src.(${UNUSED.join("|")})\\.ts$`) }, ({ path }) => {
       const names = readFileSync(path, "utf8").match(
-        /(?<=^export (async )?(function|class) )\w+/gm,
+        /(?<=^export (async )?(function\*?|class) )\w+/gm,
       );
       return {
         contents: `function omitted() { throw new Error("build.js omits this part of the SDK"); }

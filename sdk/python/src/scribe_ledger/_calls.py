@@ -15,6 +15,8 @@ from ._recent import Recent
 from ._transport import Transport
 from ._wire import Request, Response
 
+REJECTIONS_HEADER = "X-Scribe-Rejections"
+
 _MAX_RESENDS = 4
 
 
@@ -38,7 +40,7 @@ class Call:
         resends = 0
         while True:
             if request.is_write:
-                request.headers["X-Scribe-Rejections"] = str(self.rejections)
+                request.headers[REJECTIONS_HEADER] = str(self.rejections)
             try:
                 return await transport.send(request)
             except ServerError as error:

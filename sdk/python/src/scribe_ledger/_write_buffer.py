@@ -4,6 +4,7 @@ import json
 from bisect import bisect_right
 from itertools import accumulate
 
+from ._calls import REJECTIONS_HEADER
 from ._errors import (
     AddRejectedError,
     ConditionFailedError,
@@ -73,7 +74,7 @@ class WriteBuffer:
             raise
         results: list[Result] = list(outcomes)
         for i, outcome in enumerate(outcomes[:unknown]):
-            if isinstance(outcome, ServerError):  # The earlier attempt may still arrive.
+            if isinstance(outcome, ServerError) and not outcome.final:
                 results[i] = outcome_unknown(outcome, self._items[i][1])
         self._unknown -= len(ops)
         del self._items[: len(ops)], self._known_sizes[: len(ops)]
@@ -110,7 +111,7 @@ class WriteBuffer:
             outcomes[:] = _parse_outcomes(response.body, len(lines))
 
         headers = transport.retention_header() | {"Content-Type": "application/x-ndjson"}
-        headers |= INHERIT_HEADER
+        headers |= INHERIT_HEADER | {REJECTIONS_HEADER: "0"}
         body = b"".join(lines)
         request = Request(
             "POST", "/v1/stream", headers, body, is_write=True, is_stream=True, check=parse
@@ -155,8 +156,8 @@ class WriteBuffer:
         self._items: list[tuple[Operation, str, bytes]] = []  # with the idempotency key and line
         self._size = 0
         self._known_sizes: list[int] = []  # of the ledger, before each operation was first sent
-        # The keys of operations that may be rejected. A stream's rejections are not final, so
-        # a repeated operation must not see a later operation on its key.
+        # The keys of operations that may be rejected. Below level 7, rejections are not final,
+        # so a repeated operation must not see a later operation on its key.
         self._guarded: set[bytes] = set()
         self._may_be_applied = False
 

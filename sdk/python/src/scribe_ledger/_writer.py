@@ -40,8 +40,8 @@ class AsyncWriter:
     flush in the background are reported by the writer's next call.
 
     If a call fails to flush, the writer keeps the operations until it is used again, and then
-    applies none of them twice. If the ledger rejects such a repetition, the flush raises
-    OutcomeUnknownError, even with `on_result`. A writer is for one thread or task at a time.
+    applies none of them twice. If such a repetition gets a rejection that is not `final`, the flush
+    raises OutcomeUnknownError, even with `on_result`. A writer is for one thread or task at a time.
     """
 
     def __init__(self, writes: Writes, on_result: OnResult | None, interval: float | None) -> None:

@@ -1,0 +1,1 @@
+import{a}from"./chunk-3FWXOX74.js";export{a as PAGE_TEMPLATE};
