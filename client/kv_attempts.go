@@ -13,7 +13,7 @@ import (
 const rejectionsHeader = "X-Scribe-Rejections"
 
 // maxCancellations is how often a call sends its write again after CodeAttemptCancelled.
-const maxCancellations = 4
+const maxCancellations = 16
 
 // A keyState is what a client knows about the earlier attempts with an idempotency key.
 type keyState struct {
@@ -27,18 +27,31 @@ type keyStates struct {
 	byKey recentMap[string, keyState]
 }
 
-// A writeCall is one call of a put, a delete or a batch, which can make several attempts.
+type callStartKey struct{}
+
+// WithCallStart returns a context in which a write counts as begun at t, which must come from
+// time.Now. A final rejection of its idempotency key since then cancels it. Use it if other requests
+// precede the write, and can be delayed.
+func WithCallStart(ctx context.Context, t time.Time) context.Context {
+	return context.WithValue(ctx, callStartKey{}, t)
+}
+
+// A writeCall is one call of a put, a delete, a batch or a transaction, which can make several attempts.
 type writeCall struct {
 	keyState
-	c           *Client
-	key         string
-	isGenerated bool // no other call has the key
-	began       time.Time
+	c             *Client
+	key           string
+	isGenerated   bool // no other call has the key
+	began         time.Time
+	isTransaction bool
 }
 
 // beginWriteCall starts a call. The caller must pass its result to end.
-func (c *Client) beginWriteCall(key string, isGenerated bool) *writeCall {
+func (c *Client) beginWriteCall(ctx context.Context, key string, isGenerated bool) *writeCall {
 	w := &writeCall{c: c, key: key, isGenerated: isGenerated, began: time.Now()}
+	if began, ok := ctx.Value(callStartKey{}).(time.Time); ok {
+		w.began = began
+	}
 	if !isGenerated {
 		c.keyStates.mu.Lock()
 		defer c.keyStates.mu.Unlock()

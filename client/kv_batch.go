@@ -129,7 +129,7 @@ func shorterForm(s string) (text, b64 *string) {
 // are as for Put, and Error.OpIndex identifies the operation that failed. The server accepts
 // requests of up to 64 MiB; encoding can make keys and values up to a third longer.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
-	return c.writes.writeBatch(ctx, ops, idempotencyKey, false)
+	return c.callBatch(ctx, ops, idempotencyKey, false)
 }
 
 // BatchProven is like Batch, but also proves that the ledger has appended the operations, and that
@@ -139,18 +139,22 @@ func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey 
 	if !c.verifiesReads() {
 		return BatchReceipt{}, errors.New("client: BatchProven requires Options.Verifiers")
 	}
-	return c.writes.writeBatch(ctx, ops, idempotencyKey, true)
+	return c.callBatch(ctx, ops, idempotencyKey, true)
+}
+
+func (c *Client) callBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (BatchReceipt, error) {
+	attempts := c.beginWriteCall(ctx, c.keyOr(idempotencyKey), idempotencyKey == "")
+	out, err := c.writes.writeBatch(ctx, attempts, ops, prove)
+	return out, attempts.end(err)
 }
 
 // writeBatch sends a batch. A client with verifier keys checks the response.
-func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (out BatchReceipt, err error) {
-	attempts := wc.c.beginWriteCall(wc.c.keyOr(idempotencyKey), idempotencyKey == "")
-	defer func() { err = attempts.end(err) }()
+func (wc *writeChecker) writeBatch(ctx context.Context, attempts *writeCall, ops []BatchOp, prove bool) (out BatchReceipt, err error) {
 	if !wc.c.verifiesReads() {
 		out, _, err = attempts.sendBatchInAnyForm(ctx, ops, proveNothing)
 		return out, err
 	}
-	w, requested := wc.c.own.beginWrite(attempts.key, idempotencyKey != ""), newRequestedBatch(ops)
+	w, requested := wc.c.own.beginWrite(attempts.key, !attempts.isGenerated), newRequestedBatch(ops)
 	mode := wc.modeFor(ctx, requested, prove)
 	var proofs batchProofs
 	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
@@ -224,6 +228,9 @@ func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode
 	}
 	r := call{method: http.MethodPost, target: batchPath, body: body, limit: maxProofPageBytes, key: w.key, hasGeneratedKeys: w.isGenerated,
 		proofs: mode, header: w.c.addCommitHeader(map[string]string{"Content-Type": "application/json", inheritHeader: "1"})}
+	if w.isTransaction {
+		r.header["X-Scribe-Rerun"] = "1" // A list drops it, but a transaction that has read is not listed.
+	}
 	result := w.send(ctx, r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0)
 	if result.err != nil {
 		return out, proofs, result.err

@@ -136,7 +136,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	if err := checkSubject(request.Subject); err != nil {
 		return Receipt{}, err
 	}
-	attempts := wc.c.beginWriteCall(r.key, !callersKey)
+	attempts := wc.c.beginWriteCall(ctx, r.key, !callersKey)
 	defer func() { err = attempts.end(err) }()
 	if r.wantsPortable = prove; !wc.c.verifiesReads() {
 		sent := attempts.send(ctx, *r, request.Key, !prove)

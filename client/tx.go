@@ -203,7 +203,10 @@ func conditionFor(read *Value) Condition {
 }
 
 // TxAddOptions holds the optional parameters of [Tx.Add]. They are as in [AddOptions].
-type TxAddOptions struct{ Min, Max *big.Int }
+type TxAddOptions struct {
+	Min, Max *big.Int
+	IfExists bool // fail the transaction with CodePreconditionFailed unless the key is live
+}
 
 // Add buffers an add; see [Client.Add]. It reads nothing, so it causes no conflict. If the ledger
 // rejects the add, the transaction fails without a retry. The receipt has the balances in the order
@@ -216,10 +219,23 @@ func (tx *Tx) Add(key string, amount *big.Int, o TxAddOptions) error {
 	if tx.err == nil {
 		tx.err = op.checkAdd()
 	}
+	read, isRead := tx.reads[key]
+	switch written := tx.writes[key].Op; {
+	case !o.IfExists || written == OpPut || len(tx.addsByKey[key]) > 0:
+	case written == OpDelete || isRead && read == nil:
+		tx.err = cmp.Or(tx.err, tx.missingAccount(key))
+	case !isRead:
+		op.If = IfExists()
+	}
 	if tx.err == nil {
 		tx.adds, tx.addsByKey[key] = append(tx.adds, op), append(tx.addsByKey[key], op)
 	}
 	return tx.err
+}
+
+func (tx *Tx) missingAccount(key string) error {
+	return &Error{Endpoint: tx.snapshot.c.describe(), Status: http.StatusPreconditionFailed, Code: CodePreconditionFailed, Key: key,
+		Detail: fmt.Sprintf("an add requires that %q exists in this transaction", key)}
 }
 
 func cloneInt(n *big.Int) *big.Int {
@@ -233,6 +249,9 @@ func cloneInt(n *big.Int) *big.Int {
 func (tx *Tx) applyAdds(key string, v *Value) (*Value, error) {
 	if len(tx.addsByKey[key]) == 0 {
 		return v, nil
+	}
+	if v == nil && tx.addsByKey[key][0].If == IfExists() {
+		return nil, tx.missingAccount(key)
 	}
 	x := zeroOperand()
 	if v != nil {

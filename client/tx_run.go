@@ -51,7 +51,8 @@ type TxResult struct {
 // If fn returns an error or panics, or a call of the Tx has failed, nothing is appended. An
 // *OutcomeUnknownError means that the batch may have been appended; pass its IdempotencyKey to
 // [Client.TransactWith] to finish the transaction. Any other error, such as [ErrConflict], means
-// that the call appended nothing.
+// that the call appended nothing. All runs of fn are one call, which a final rejection of another call
+// with its idempotency key ends with CodeAttemptCancelled.
 //
 // With Options.Verifiers, every read is proven. A transaction that reads requires feature level 5,
 // and fails with [errors.ErrUnsupported] below it.
@@ -62,7 +63,17 @@ func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
 
 // TransactWith is like Transact, but takes options and returns the receipt.
 func (c *Client) TransactWith(ctx context.Context, o TxOptions, fn func(*Tx) error) (TxResult, error) {
-	t := transaction{c: c, fn: fn, key: c.keyOr(o.IdempotencyKey), mayRepeat: o.IdempotencyKey != ""}
+	t := transaction{writeCall: c.beginWriteCall(ctx, c.keyOr(o.IdempotencyKey), false), fn: fn, mayRepeat: o.IdempotencyKey != ""}
+	t.isTransaction = true
+	result, err := t.run(ctx, cmp.Or(o.Attempts, defaultTxAttempts))
+	if err == nil && result.Receipt.Count == 0 {
+		return result, nil // This settles no earlier call.
+	}
+	return result, t.end(err)
+}
+
+// run makes attempts until one does not conflict.
+func (t *transaction) run(ctx context.Context, attempts int) (TxResult, error) {
 	if result, err := t.findEarlierCommit(ctx); result.Repeated || err != nil {
 		return result, err
 	}
@@ -71,10 +82,10 @@ func (c *Client) TransactWith(ctx context.Context, o TxOptions, fn func(*Tx) err
 		if !isConflict {
 			return result, err
 		}
-		if attempt >= cmp.Or(o.Attempts, defaultTxAttempts) {
+		if attempt >= attempts {
 			return TxResult{}, fmt.Errorf("client: %w in %d attempts: %w", ErrConflict, attempt, err)
 		}
-		if waitErr := c.opts.Sleep(ctx, backoff.Delay(minConflictBackoff, maxConflictBackoff, attempt, c.opts.Rand())); waitErr != nil {
+		if waitErr := t.c.opts.Sleep(ctx, backoff.Delay(minConflictBackoff, maxConflictBackoff, attempt, t.c.opts.Rand())); waitErr != nil {
 			return TxResult{}, fmt.Errorf("client: %w, after %w: %w", waitErr, ErrConflict, err)
 		}
 	}
@@ -82,9 +93,8 @@ func (c *Client) TransactWith(ctx context.Context, o TxOptions, fn func(*Tx) err
 
 // A transaction is one call of TransactWith. All its attempts commit under one idempotency key.
 type transaction struct {
-	c         *Client
+	*writeCall
 	fn        func(*Tx) error
-	key       string
 	mayRepeat bool // the key is the caller's, so another call may use it too
 }
 
@@ -104,15 +114,21 @@ func (t *transaction) attempt(ctx context.Context) (_ TxResult, isConflict bool,
 		}
 		return TxResult{}, false, err
 	}
-	receipt, err := t.c.Batch(tx.snapshot.attachTo(ctx), ops, t.key)
+	receipt, err := t.c.writes.writeBatch(tx.snapshot.attachTo(ctx), t.writeCall, ops, false)
 	if IsCode(err, CodeIdempotencyMismatch) {
 		if result, lookupErr := t.findEarlierCommit(ctx); result.Repeated || lookupErr != nil {
 			return result, false, lookupErr
 		}
 	}
-	isConflict = IsCode(err, CodePreconditionFailed, CodeKeyNotFound, CodeHistoryChanged, CodeValueErased, CodeAttemptCancelled) &&
-		!errors.As(err, new(*OutcomeUnknownError))
+	isConflict = IsCode(err, CodePreconditionFailed, CodeKeyNotFound, CodeHistoryChanged, CodeValueErased) &&
+		!errors.As(err, new(*OutcomeUnknownError)) && !isMissingAccount(err, ops)
 	return TxResult{Receipt: receipt, Repeated: receipt.Repeated}, isConflict, err
+}
+
+// isMissingAccount reports whether err is the failure of TxAddOptions.IfExists.
+func isMissingAccount(err error, ops []BatchOp) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Code == CodePreconditionFailed && uint(e.OpIndex) < uint(len(ops)) && ops[e.OpIndex].If == IfExists()
 }
 
 // findEarlierCommit returns the result of another call with the caller's idempotency key, if the

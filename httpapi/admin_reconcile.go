@@ -33,15 +33,22 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 	}
 	size := h.backend.NextSeq()
 	out := struct {
-		From   uint64 `json:"from"`
-		Size   uint64 `json:"tree_size"`
-		Writes []byte `json:"writes,omitempty"`
-		Claims bool   `json:"claims"`
+		From       uint64  `json:"from"`
+		Size       uint64  `json:"tree_size"`
+		Writes     []byte  `json:"writes,omitempty"`
+		Claims     bool    `json:"claims"`
+		RejectedAt []int64 `json:"rejected_at,omitempty"`
 	}{From: max(from, size), Size: size}
 	if n, ok := h.backend.(capability.LedgerOwner); ok {
 		writes, complete := n.Ledger().Idempotency().Since(from)
 		if writes, err = appendNamedWrites(writes, n.Ledger(), q.getAll("key")); err != nil {
 			return err
+		}
+		for _, key := range q.getAll("key") {
+			at, err := n.Ledger().FindRejection(key.value)
+			if out.RejectedAt = append(out.RejectedAt, at); err != nil {
+				return err
+			}
 		}
 		out.From, out.Writes = complete, manifest.EncodeKeyedWrites(writes)
 		out.Claims = featureLevel(h.backend) >= command.LevelClaims

@@ -8,9 +8,12 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// rejectionsHeader makes the rejection of a write final. Its value is the number of rejections of
-// the idempotency key that precede the attempt.
-const rejectionsHeader = "X-Scribe-Rejections"
+const (
+	// rejectionsHeader makes the rejection of a write final. Its value is the number of rejections of
+	// the idempotency key that precede the attempt.
+	rejectionsHeader = "X-Scribe-Rejections"
+	rerunHeader      = "X-Scribe-Rerun" // see ledger.Command.IsRerun
+)
 
 // parseRejections returns the number in rejectionsHeader, and reports whether there is one.
 func parseRejections(h http.Header) (n uint64, ok bool, err error) {

@@ -178,6 +178,7 @@ paths:
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
         - $ref: '#/components/parameters/X-Scribe-Commit'
+        - $ref: '#/components/parameters/X-Scribe-Rerun'
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
@@ -1106,6 +1107,7 @@ paths:
                   tree_size: {type: integer, format: int64}
                   writes: {type: string, description: "The writes, encoded as in the manifest, in base64."}
                   claims: {type: boolean, description: Whether the cluster accepts the POST request.}
+                  rejected_at: {type: array, items: {type: integer, format: int64}, description: "For each key, the time of its last final rejection in microseconds, or 0."}
         default: {$ref: '#/components/responses/Problem'}
     post:
       operationId: reconcile
@@ -2011,6 +2013,9 @@ components:
     X-Scribe-Rejections:
       {name: X-Scribe-Rejections, in: header, schema: {type: integer, format: int64, minimum: 0},
        description: 'Makes a rejection final. The number of rejections of the idempotency key that precede this attempt, usually 0. In a stream, it applies to each operation.'}
+    X-Scribe-Rerun:
+      {name: X-Scribe-Rerun, in: header, schema: {type: string, enum: ['1']},
+       description: 'Marks the commit of a transaction, whose conflicts rejection_age_us ignores.'}
     X-Scribe-Commit:
       {name: X-Scribe-Commit, in: header, schema: {type: string, enum: ['1']},
        description: Makes the record of each add commit to its request.}

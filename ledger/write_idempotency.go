@@ -186,11 +186,8 @@ func (l *Ledger) FindOutcome(key string) (*Outcome, error) {
 }
 
 // findOutcome returns the write among the first size entries that retains a key at now, or nil.
-func (v *view) findOutcome(d sstable.Digest, now int64, size uint64) (_ *Outcome, err error) {
-	k := v.findRetainedInMemory(&d, now, 0)
-	if k == nil {
-		k, err = v.findRetainedInTables(&d, now, 0)
-	}
+func (v *view) findOutcome(d sstable.Digest, now int64, size uint64) (*Outcome, error) {
+	k, err := v.findRetained(d, now)
 	if k == nil || k.FirstSeq >= size {
 		return nil, err
 	}
@@ -252,6 +249,14 @@ func (s *retainedSet) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.keys)
+}
+
+// findRetained returns the newest key with this digest that expires after now, or nil.
+func (v *view) findRetained(d sstable.Digest, now int64) (*sstable.RetainedKey, error) {
+	if k := v.findRetainedInMemory(&d, now, 0); k != nil {
+		return k, nil
+	}
+	return v.findRetainedInTables(&d, now, 0)
 }
 
 // findRetainedInMemory returns the key with this digest if a memtable has it and it expires after

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/sstable"
 )
@@ -19,7 +20,7 @@ var ErrCancelled = errors.New("ledger: another attempt with this idempotency key
 type FinalError struct {
 	Err        error  // the failed condition or add, or ErrCancelled
 	Rejections uint64 // of the key so far
-	AgeMicros  uint64 // for ErrCancelled, the time since the last rejection
+	AgeMicros  uint64 // for ErrCancelled, the time since the last rejection that a caller may have reported
 }
 
 func (e *FinalError) Error() string { return e.Err.Error() }
@@ -53,7 +54,33 @@ func (a *applier) settleRejections(w *Command, unusedBelow uint64, now int64, re
 	case rejection == nil:
 		return &FinalError{ErrCancelled, count, uint64(max(0, now-last.Time))}, nil
 	}
+	if !w.IsRerun || !isConflict(w, rejection) {
+		last.Time = now
+	}
 	// The new record must outlive the one that it hides, which a compaction drops.
-	a.retain(sstable.NewRejections(d, count+1, a.active.First(), now, max(last.Expires, expiryOf(now, w.Retention))))
+	a.retain(sstable.NewRejections(d, count+1, a.active.First(), last.Time, max(last.Expires, expiryOf(now, w.Retention))))
 	return &FinalError{Err: rejection, Rejections: count + 1}, nil
+}
+
+// isConflict reports whether a rejection of w means that something it has read has changed.
+func isConflict(w *Command, rejection error) bool {
+	if e, ok := rejection.(*PreconditionError); ok {
+		return e.IsCheck || !slices.ContainsFunc(w.Ops[e.OpIndex].Conditions, func(c Condition) bool { return c.Kind == IfMatch && c.Any })
+	}
+	return errors.As(rejection, new(*NotFoundError))
+}
+
+// FindRejection returns the time in microseconds of the last final rejection of an idempotency key that a
+// caller may have reported, or 0. The key and the errors are as for FindOutcome.
+func (l *Ledger) FindRejection(key string) (int64, error) {
+	v, err := l.acquire()
+	if err != nil {
+		return 0, err
+	}
+	defer v.release()
+	k, err := v.findRetained(rejectionDigest(key), l.lastTime.Load())
+	if l.corruption.report(err); k == nil {
+		return 0, err
+	}
+	return k.Time, nil
 }

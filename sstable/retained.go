@@ -76,8 +76,8 @@ type RetainedKey struct {
 	Expires  int64 // the key matches only commands with an earlier time
 }
 
-// NewRejections returns the record of a key that has had count rejections, the last one at the given
-// time. firstSeq is that of the memtable.
+// NewRejections returns the record of a key that has had count rejections. firstSeq is that of the
+// memtable.
 func NewRejections(d Digest, count, firstSeq uint64, time, expires int64) RetainedKey {
 	k := RetainedKey{Key: d, FirstSeq: firstSeq, Time: time, Expires: expires}
 	binary.LittleEndian.PutUint64(k.Request[:], count)

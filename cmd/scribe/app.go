@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -279,7 +280,7 @@ func (rn *runner) withClientOptions(cmd *cobra.Command, o client.Options,
 		}
 		defer c.CloseIdleConnections()
 		rn.exit.started = true
-		return body(cmd.Context(), c, args)
+		return body(client.WithCallStart(cmd.Context(), time.Now()), c, args) // Requests for trust precede a write.
 	}
 	return cmd
 }

@@ -310,6 +310,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.Appended, "now"},
 		{reconcile.Reconciled, "by an earlier run"},
 		{reconcile.Retried, "not appended, because the client has repeated them"},
+		{reconcile.Declined, "not appended, because the client has repeated them and was told that they are rejected"},
 		{reconcile.Superseded, "not appended, because a later write that replaced them, or part of their batch, was repeated"},
 		{reconcile.Void, "deletes of keys that are already deleted here"},
 		{reconcile.Missing, "not appended, with no newer version"},

@@ -17,13 +17,14 @@ const LevelPayments = 7
 // ErrLevel indicates that a write has checks, which the cluster's feature level does not support.
 var ErrLevel = errors.New("ledger: checks require feature level 5")
 
-// The flags of an extended write. Each flag except flagBatch indicates that a field follows.
+// The flags of an extended write. Each flag except flagBatch and flagRerun indicates that a field follows.
 const (
 	flagBatch byte = 1 << iota
 	flagRetention
 	flagClaims
 	flagChecks
 	flagRejections
+	flagRerun
 )
 
 // IsExtended reports whether the write must be encoded as KindExtended.
@@ -70,6 +71,9 @@ func (w *Write) flags() (flags byte) {
 	if w.HasFinalRejections() {
 		flags |= flagRejections
 	}
+	if w.IsRerun && flags&flagRejections != 0 {
+		flags |= flagRerun
+	}
 	return flags
 }
 
@@ -96,7 +100,7 @@ func (w *Write) appendExtension(b []byte, keysUnusedBelow uint64) []byte {
 // so the flags must be exactly those that the encoder would set.
 func decodeExtended(d *wire.Decoder, w *Write) (keysUnusedBelow uint64) {
 	flags := d.U8()
-	w.IsBatch = flags&flagBatch != 0
+	w.IsBatch, w.IsRerun = flags&flagBatch != 0, flags&flagRerun != 0
 	if flags&flagRetention != 0 {
 		if nanos := d.Uvarint(); nanos <= math.MaxInt64 {
 			w.Retention = Duration(nanos)

@@ -52,6 +52,8 @@ type Write struct {
 	// LevelPayments; see AtLevel.
 	CountsRejections bool
 	Rejections       uint64
+	// IsRerun indicates that the caller does not report a conflict, but runs its transaction again.
+	IsRerun bool
 
 	// ErasureRevision is the revision of the erasure state at which the values were encrypted, or 0.
 	// The node sets it. The write is stale if one of its encryption keys has been erased since that

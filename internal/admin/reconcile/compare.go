@@ -29,6 +29,7 @@ const (
 	Appended   State = "appended"   // appended by this run
 	Reconciled State = "reconciled" // appended by an earlier run
 	Retried    State = "retried"    // its client repeated it after the failover; never appended
+	Declined   State = "declined"   // its client repeated it, and got a final rejection; never appended
 	// a later write of any tail has replaced one of its keys, and that write was retried; never appended
 	Superseded State = "superseded"
 	// a delete of a key that is not live; this run appended only its companion

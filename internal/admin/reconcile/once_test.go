@@ -3,6 +3,7 @@ package reconcile
 import (
 	"errors"
 	"fmt"
+	"math/big"
 	"strings"
 	"testing"
 
@@ -185,4 +186,14 @@ func TestKeysBeyondTheWindow(t *testing.T) {
 			t.Errorf("%s has %d versions too many", key, -want)
 		}
 	}
+}
+
+func TestDeclinedWriteIsNeverAppended(t *testing.T) {
+	f := newFork(t, "", "a=+70 a=+0,b=+70#p c=1#q", "")
+	_, _, err := f.user.Add(t.Context(), "a", big.NewInt(-70), client.AddOptions{Min: new(big.Int), IdempotencyKey: "p"})
+	if !client.IsCode(err, client.CodeBoundViolated) {
+		t.Fatal(err)
+	}
+	f.must(f.append(All))
+	f.want("a=+70 c=1", 2)
 }

@@ -27,6 +27,7 @@ const maxGuardFailures = 2
 // caller must pass the writes in order. A planner performs no I/O.
 type planner struct {
 	retried   map[uint64]bool   // the writes that their clients have repeated, by first seq
+	declined  map[uint64]bool   // likewise, those whose repetition was rejected
 	lastRetry map[string]uint64 // for each key, the last of those writes that has it
 	// For each key, the highest firstPosition of a repeated write in any linked tail. The following
 	// maps hold positions too.
@@ -34,7 +35,7 @@ type planner struct {
 	// For each key, the first write to that key that is not appended although the key is unchanged.
 	// Later writes of the key must not overtake that write.
 	held map[string]uint64
-	// For each key, the first write to that key that was retried or superseded.
+	// For each key, the first write to that key that was retried, declined or superseded.
 	skipped map[string]uint64
 	// For each key, the last write to that key whose retry could still be recognized.
 	lastKeyed map[string]uint64
@@ -43,7 +44,7 @@ type planner struct {
 }
 
 func newPlanner(reads *readSet) *planner {
-	return &planner{reads: reads, retried: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
+	return &planner{reads: reads, retried: map[uint64]bool{}, declined: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
 		lastKeyed: map[string]uint64{}, changes: map[string]int{}, lastLinkedRetry: map[string]uint64{}, skipped: map[string]uint64{}}
 }
 
@@ -98,6 +99,8 @@ func (p *planner) classify(w *write, keys map[string]*keyState) State {
 	switch {
 	case p.retried[w.seq()]:
 		state, omitted = Retried, p.skipped
+	case p.declined[w.seq()]:
+		state, omitted = Declined, p.skipped
 	case hasRow(func(r *Row, key *keyState) bool {
 		return r.isBalance(key) && (hasChanged(r, key) || follows(p.skipped, r))
 	}):

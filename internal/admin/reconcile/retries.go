@@ -92,10 +92,11 @@ func (f *retryFinder) listKeys(ctx context.Context) (hasNews bool, err error) {
 
 // A keyList is the response to GET /v1/admin/reconcile.
 type keyList struct {
-	From   uint64 `json:"from"`
-	Size   uint64 `json:"tree_size"`
-	Writes []byte `json:"writes"`
-	Claims bool   `json:"claims"`
+	From       uint64  `json:"from"`
+	Size       uint64  `json:"tree_size"`
+	Writes     []byte  `json:"writes"`
+	Claims     bool    `json:"claims"`
+	RejectedAt []int64 `json:"rejected_at"`
 }
 
 func (f *retryFinder) fetchKeys(ctx context.Context, query string) (list keyList, writes []*manifest.KeyedWrite, err error) {
@@ -136,6 +137,29 @@ func (f *retryFinder) lookUpRetained(ctx context.Context, window []*write) error
 	return err
 }
 
+// findDeclined passes the writes of a window to the planner whose idempotency keys the ledger has
+// rejected since. Their clients were told that they will never be applied.
+func (f *retryFinder) findDeclined(ctx context.Context, window []*write) error {
+	const keysPerRequest = 16
+	keyed := slices.DeleteFunc(slices.Clone(window), func(w *write) bool { return !f.canClaim || f.isLinked || !w.isPending() || w.request == nil })
+	for group := range slices.Chunk(keyed, keysPerRequest) {
+		query := fmt.Sprint("from=", uint64(math.MaxInt64))
+		for _, w := range group {
+			query += "&key=" + percent.Encode(w.request.Key)
+		}
+		list, _, err := f.fetchKeys(ctx, query)
+		if err != nil {
+			return err
+		}
+		for i, at := range list.RejectedAt[:min(len(list.RejectedAt), len(group))] {
+			if at > group[i].request.Time {
+				f.planner.declined[group[i].seq()] = true
+			}
+		}
+	}
+	return nil
+}
+
 // findUse returns the ledger's write with the idempotency key of request, or nil. As in the ledger,
 // a key without a principal matches the same request by any principal.
 func (f *retryFinder) findUse(request *manifest.KeyedWrite) *manifest.KeyedWrite {
@@ -151,7 +175,7 @@ func (f *retryFinder) findUse(request *manifest.KeyedWrite) *manifest.KeyedWrite
 // scanTail passes every repeated write to the planner.
 func (f *retryFinder) scanTail(ctx context.Context) error {
 	return f.tail.forEachWindow(func(window []*write) error {
-		if err := f.lookUpRetained(ctx, window); err != nil {
+		if err := errors.Join(f.lookUpRetained(ctx, window), f.findDeclined(ctx, window)); err != nil {
 			return err
 		}
 		found := make([]bool, len(window))

@@ -184,7 +184,7 @@ func FuzzAnswer(f *testing.F) {
 	for kind := AskKeys; kind <= AskQuery; kind++ {
 		q := &Question{Kind: kind, ByTime: true, Keys: []KeyAt{{"a", 3}}, Limit: 2, Key: []byte("a"), Eq: []string{"1"}}
 		claim := (&Claim{Scope: Scope{"a"}, Results: []uint64{0}}).Append(nil, kind)
-		f.Add((&AnswerRequest{Held{7, []Run{{1, 3}}}, []Run{{4, 6}}, q}).Append(nil))
+		f.Add((&AnswerRequest{Held: Held{7, []Run{{1, 3}}}, Included: []Run{{4, 6}}, Question: q}).Append(nil))
 		f.Add((&Answer{new(Proof), q, claim, "signature"}).Append(nil))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

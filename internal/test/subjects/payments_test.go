@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math/big"
 	"net/http"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
@@ -243,4 +246,44 @@ func TestRejectionCancelsTheDelayedStreamOfAWriter(t *testing.T) {
 	if body, _ := io.ReadAll(resp.Body); !bytes.Contains(body, []byte(client.CodeAttemptCancelled)) {
 		t.Errorf("the delayed stream got %s", body)
 	}
+}
+
+func TestTransactionIsOneCall(t *testing.T) {
+	withEachProof(t, func(t *testing.T, n *caller, o client.Options) {
+		n.want(201, "PUT /v1/kv/t/limit 1")
+		// deliver runs a transaction, and calls during in its first run.
+		deliver := func(key string, attempts int, during func()) error {
+			during = sync.OnceFunc(during)
+			_, err := n.connect(o, nil).TransactWith(t.Context(), client.TxOptions{IdempotencyKey: key, Attempts: attempts}, func(tx *client.Tx) error {
+				_, err := tx.Get("t/limit")
+				during()
+				return errors.Join(err, tx.Add("t/ann", big.NewInt(-70), client.TxAddOptions{Min: new(big.Int), IfExists: true}))
+			})
+			return err
+		}
+		wantFinal(t, deliver("missing", 0, func() {}), client.CodePreconditionFailed)
+		n.want(201, "PUT /v1/kv/t/ann 0")
+		wantFinal(t, deliver("declined", 0, func() {
+			wantFinal(t, deliver("declined", 0, func() {}), client.CodeBoundViolated)
+			n.want(201, "PUT /v1/kv/t/ann 100")
+			n.want(201, "PUT /v1/kv/t/limit 2")
+		}), client.CodeAttemptCancelled)
+		if err := deliver("conflicting", 0, func() {
+			if err := deliver("conflicting", 1, func() { n.want(201, "PUT /v1/kv/t/limit 3") }); !errors.Is(err, client.ErrConflict) {
+				t.Error(err)
+			}
+		}); err != nil {
+			t.Errorf("the conflict of another delivery has ended the transaction: %v", err)
+		}
+		n.wantValue("t/ann", "30", "")
+	})
+}
+
+func TestWriteCountsAsBegunAtTheStartOfItsContext(t *testing.T) {
+	n, ctx := startNode(t), client.WithCallStart(t.Context(), time.Now())
+	_, err := n.connect(client.Options{}, nil).Batch(t.Context(), payment, "p")
+	wantFinal(t, err, client.CodeBoundViolated)
+	n.want(201, "PUT /v1/kv/t/ann 100")
+	_, err = n.connect(client.Options{}, nil).Batch(ctx, payment, "p")
+	wantFinal(t, err, client.CodeAttemptCancelled)
 }
