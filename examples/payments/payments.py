@@ -14,8 +14,8 @@ def open_account(ledger: Client, name: str) -> None:
         ledger.batch([Add(f"balances/{name}", 0, if_absent=True)], prove=True)
 
 
-def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> bool:
-    """Apply a payment once, however often it is submitted. Report whether this call applied it."""
+def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> None:
+    """Apply a payment once, however often it is submitted."""
     if cents <= 0:
         raise ValueError(f"the amount must be positive, got {cents}")
     record = {"from": payer, "to": payee, "cents": cents}
@@ -25,12 +25,10 @@ def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> 
         Add(f"balances/{payee}", cents, if_exists=True),
     ]
     try:
-        ledger.batch(transfer, prove=True)
+        ledger.batch(transfer, idempotency_key=payment_id, prove=True)
     except ConditionFailedError as error:
-        if error.op_index != 0:
+        if error.op_index != 0:  # Otherwise the payment was applied before.
             raise LookupError(f"no account {payer if error.op_index == 1 else payee}") from error
-        return False
-    return True
 
 
 def balances(ledger: Client, as_of: datetime) -> dict[str, int]:
@@ -51,7 +49,7 @@ def main(url: str, key_file: str) -> None:
             open_account(ledger, name)
         pay(ledger, "1", "bank", "alice", 10_000)
         pay(ledger, "2", "alice", "bob", 2_500)
-        print("applied twice:", pay(ledger, "2", "alice", "bob", 2_500))
+        pay(ledger, "2", "alice", "bob", 2_500)  # A repetition changes nothing.
         try:
             pay(ledger, "3", "bob", "alice", 9_900)
         except AddRejectedError as error:
