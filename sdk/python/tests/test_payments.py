@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from typing import Any
 
@@ -17,6 +17,7 @@ from scribe_ledger import (
     Check,
     Client,
     ConditionFailedError,
+    ConflictError,
     OutcomeUnknownError,
     Receipt,
     ServerError,
@@ -156,6 +157,116 @@ def test_other_errors_leave_an_outcome_unknown(bank: Bank) -> None:
     with pytest.raises(ServerError) as forbidden:
         bank.pay(client)
     assert not forbidden.value.final
+
+
+@pytest.mark.parametrize("conflicts", [False, True])
+def test_decline_cancels_a_running_transaction(bank: Bank, conflicts: bool) -> None:
+    client, runs = bank.connect(), []
+
+    def pay(tx: Transaction) -> None:
+        runs.append(tx.get(bank.ann if conflicts else bank.shop))
+        if len(runs) == 1:
+            with pytest.raises(AddRejectedError):
+                bank.pay(client)
+            bank.top_up()
+        tx.add(bank.shop, 70)
+
+    with pytest.raises(ServerError, match="attempt_cancelled"):
+        client.transact(pay, idempotency_key=bank.key)
+    assert len(runs) == 1 + conflicts
+    assert client.get(bank.shop) is None
+    assert client.transact(pay, idempotency_key=bank.key).receipt
+
+
+def test_decline_cancels_a_put_that_reads_its_source(bank: Bank) -> None:
+    def source() -> Iterator[bytes]:
+        with pytest.raises(AddRejectedError):
+            bank.pay()
+        yield b"1"
+
+    with pytest.raises(ServerError, match="attempt_cancelled"):
+        bank.connect().put_stream(bank.shop, source(), if_absent=True, idempotency_key=bank.key)
+
+
+def test_conflicts_do_not_cancel_a_concurrent_transaction(bank: Bank) -> None:
+    def conflict(tx: Transaction) -> None:
+        tx.get(bank.ann)
+        bank.top_up()
+        tx.add(bank.shop, 70)
+
+    def pay(tx: Transaction) -> None:
+        with pytest.raises(ConflictError):
+            bank.connect().transact(conflict, idempotency_key=bank.key, attempts=2)
+        tx.add(bank.shop, 70)
+
+    receipt = bank.connect().transact(pay, idempotency_key=bank.key).receipt
+    assert receipt
+    assert receipt.balances == (70,)
+    assert bank.connect().transact(conflict, idempotency_key=bank.key).repeated
+
+
+def test_error_of_a_function_leaves_an_outcome_unknown(bank: Bank) -> None:
+    def decline(_: Transaction) -> None:
+        raise LookupError("on hold")
+
+    bank.steps, client = [drop], bank.connect(attempts=1)
+    with pytest.raises(LookupError):
+        client.transact(decline, idempotency_key=bank.key)
+    with pytest.raises(OutcomeUnknownError):
+        bank.pay(client)
+    with pytest.raises(OutcomeUnknownError) as unknown:
+        client.transact(decline, idempotency_key=bank.key)
+    assert isinstance(unknown.value.__cause__, LookupError)
+
+
+@pytest.mark.parametrize("bank", ["unverified", "admin"], indirect=True)
+@pytest.mark.parametrize(
+    ("steps", "if_absent", "if_live"),
+    [
+        ("require", False, True),
+        ("get require", False, True),
+        ("list require", False, True),
+        ("require get", False, True),
+        ("require put", False, True),
+        ("put require", True, True),
+        ("add require", True, True),
+        ("delete require", False, False),
+    ],
+)
+def test_add_of_a_transaction_can_require_its_key(
+    bank: Bank, steps: str, if_absent: bool, if_live: bool
+) -> None:
+    client, runs = bank.connect(), []
+
+    def run(tx: Transaction) -> None:
+        runs.append(tx)
+        actions: dict[str, Callable[[], object]] = {
+            "require": lambda: tx.add(key, 1, if_exists=True),
+            "add": lambda: tx.add(key, 1),
+            "get": lambda: tx.get(key),
+            "list": lambda: list(tx.range(key)),
+            "put": lambda: tx.put(key, "1"),
+            "delete": lambda: tx.delete(key),
+        }
+        for step in steps.split():
+            actions[step]()
+
+    bank.top_up()
+    for key, succeeds in (bank.shop, if_absent), (bank.ann, if_live):  # noqa: B007
+        with nullcontext() if succeeds else pytest.raises(ConditionFailedError):
+            client.transact(run)
+    assert len(runs) == 2
+
+
+@pytest.mark.parametrize("lists", [False, True])
+def test_deletion_of_a_required_key_that_was_read_is_a_conflict(bank: Bank, lists: bool) -> None:
+    def pay(tx: Transaction) -> None:
+        if list(tx.range(bank.ann)) if lists else tx.get(bank.ann):
+            tx.add(bank.ann, 1, if_exists=True)
+            bank.connect().delete(bank.ann)
+
+    bank.top_up()
+    assert bank.connect().transact(pay).receipt is None
 
 
 def test_cancelled_call_has_an_unknown_outcome(bank: Bank) -> None:

@@ -4,10 +4,18 @@
 import { type ByteString, toText } from "./base/bytes.js";
 import { RecentMap } from "./base/recent.js";
 import { OutcomeUnknownError, ServerError } from "./errors.js";
-import type { Claim, Send, WriteKey } from "./writes.js";
+import { type Claim, type Send, type WriteKey, toWriteKey } from "./writes.js";
 
 const REMEMBERED = 4096;
-const MAX_RESENDS = 4;
+const MAX_RESENDS = 16;
+
+/** The attempts of one write, or of all commits of one transaction. */
+export interface Call {
+  readonly key: WriteKey;
+  readonly began: number;
+  /** The count of rejections that the next attempt states. */
+  rejections: number;
+}
 
 /** Runs the writes of a client, and remembers the recent ones that did not succeed. */
 export class Calls {
@@ -16,27 +24,34 @@ export class Calls {
     REMEMBERED,
   );
 
+  /** Starts a call, before anything that can wait. Any later rejection of its key cancels it. */
+  begin(idempotencyKey: string | undefined, overrides?: Partial<WriteKey>): Call {
+    const key = { ...toWriteKey(idempotencyKey), ...overrides };
+    const rejections = this.endings.get(key.idempotencyKey)?.rejections ?? 0;
+    return { key, began: performance.now(), rejections };
+  }
+
   /** Runs one write. After a rejection, `body` may send it again as part of the same call. */
-  async run(key: WriteKey, send: Send, body: (send: Send) => Promise<Claim>): Promise<Claim> {
-    const began = performance.now();
-    let rejections = this.endings.get(key.idempotencyKey)?.rejections ?? 0;
+  async run(call: Call, send: Send, body: (send: Send) => Promise<Claim>): Promise<Claim> {
+    const { key, began } = call;
     let isUnknown = false;
     const onUncertain = () => (isUnknown = true);
     const sendCounted: Send = async (proofs) => {
       for (let resends = 0; ; resends++) {
         try {
-          return await send(proofs, { rejections, onUncertain });
+          return await send(proofs, { rejections: call.rejections, onUncertain });
         } catch (error) {
           if (!(error instanceof ServerError) || !error.rejections) throw error;
           const { count, ageMs } = error.rejections;
           if (error.code !== "attempt_cancelled") {
-            if (count === rejections + 1) rejections = count; // No other call was rejected meanwhile.
+            // Continue from this rejection only if no other call was rejected meanwhile.
+            if (count === call.rejections + 1) call.rejections = count;
             throw error;
           }
           if (resends === MAX_RESENDS) throw error;
           // A call that began after the rejection is a deliberate new attempt. The elapsed time
           // includes the response's delay, so another measurement may still show that.
-          if (key.isGenerated || ageMs >= performance.now() - began) rejections = count;
+          if (key.isGenerated || ageMs >= performance.now() - began) call.rejections = count;
         }
       }
     };
@@ -51,15 +66,18 @@ export class Calls {
           rejections: error.rejections.count,
           isUnknown: false,
         });
-      else if (isUnknown) this.endings.set(key.idempotencyKey, { rejections, isUnknown });
+      else if (isUnknown)
+        this.endings.set(key.idempotencyKey, { rejections: call.rejections, isUnknown });
       throw this.keepUnknown(key, error);
     }
   }
 
   /** Converts an error to an OutcomeUnknownError if an attempt with the key may be applied. */
   keepUnknown({ idempotencyKey }: WriteKey, error: unknown): unknown {
-    return this.endings.get(idempotencyKey)?.isUnknown && !(error instanceof OutcomeUnknownError)
-      ? new OutcomeUnknownError(toText(idempotencyKey), error)
+    const text = toText(idempotencyKey);
+    const isConverted = error instanceof OutcomeUnknownError && error.idempotencyKey === text;
+    return this.endings.get(idempotencyKey)?.isUnknown && !isConverted
+      ? new OutcomeUnknownError(text, error)
       : error;
   }
 }

@@ -6,7 +6,7 @@ import { requireEd25519 } from "./base/ed25519.js";
 import { rangeOf, toKey } from "./base/keyrange.js";
 import { isBlob, isBytes } from "./base/runtime.js";
 import { serializable } from "./base/serialize.js";
-import { Calls } from "./calls.js";
+import { type Call, Calls } from "./calls.js";
 import type { Entry, Version } from "./entry.js";
 import { type Loss, checkArgument } from "./errors.js";
 import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
@@ -84,14 +84,12 @@ import {
   type BatchReceipt,
   type Claim,
   type Receipt,
-  type WriteKey,
   countWrites,
   prepareBatch,
   prepareOne,
   toAddReceipt,
   toBatchReceipt,
   toReceipt,
-  toWriteKey,
 } from "./writes.js";
 
 /**
@@ -296,9 +294,10 @@ export class Client extends Closable {
     checkOptions(options, KNOWN.put);
     const contentType = options.contentType ?? (isBlob(source) ? source.type : undefined);
     const op = newOperation("put", toKey(key), "", { ...options, contentType });
+    const call = this.#calls.begin(options.idempotencyKey);
     const upload = await ValueUpload.create(source, this.#verifies);
     try {
-      return await this.#writeOne(op, options, upload);
+      return await this.#writeOne(op, options, call, upload);
     } finally {
       upload.close();
     }
@@ -318,7 +317,12 @@ export class Client extends Closable {
     checkOptions(options, KNOWN.add);
     const { idempotencyKey, prove, signal } = options;
     const ops = [newAdd(key, amount, options)];
-    const receipt = await this.#writeBatch(ops, toWriteKey(idempotencyKey), { signal }, prove);
+    const receipt = await this.#writeBatch(
+      ops,
+      this.#calls.begin(idempotencyKey),
+      { signal },
+      prove,
+    );
     return toAddReceipt(receipt);
   }
 
@@ -327,7 +331,8 @@ export class Client extends Closable {
     checkOptions(options, KNOWN.batch);
     checkArray("ops", ops);
     const { idempotencyKey, prove, signal } = options;
-    return this.#writeBatch(ops.map(parseOperation), toWriteKey(idempotencyKey), { signal }, prove);
+    const call = this.#calls.begin(idempotencyKey);
+    return this.#writeBatch(ops.map(parseOperation), call, { signal }, prove);
   }
 
   /**
@@ -529,19 +534,24 @@ export class Client extends Closable {
     });
   }
 
-  async #writeOne(op: Operation, options: WriteOptions, upload?: ValueUpload): Promise<Receipt> {
+  async #writeOne(
+    op: Operation,
+    options: WriteOptions,
+    call = this.#calls.begin(options.idempotencyKey),
+    upload?: ValueUpload,
+  ): Promise<Receipt> {
     const { prove = false, signal } = options;
-    const key = toWriteKey(options.idempotencyKey);
+    const { key } = call;
     const send =
       isDotSegment(op.key) && !upload
         ? prepareBatch(this.#transport, [op], key, { signal })
         : prepareOne(this.#transport, op, key, prove, { signal }, upload);
-    return toReceipt(await this.#send({ ops: [op], key, prove, upload, send }, { signal }));
+    return toReceipt(await this.#send(call, { ops: [op], key, prove, upload, send }, { signal }));
   }
 
   async #writeBatch(
     ops: Operation[],
-    key: WriteKey,
+    call: Call,
     context: Context,
     prove = false,
   ): Promise<BatchReceipt> {
@@ -549,12 +559,14 @@ export class Client extends Closable {
       this.#verifies || !prove,
       "an add or a batch with prove requires the option verify",
     );
+    const { key } = call;
     const send = prepareBatch(this.#transport, ops, key, context, this.#commitAdds);
-    return toBatchReceipt(await this.#send({ ops, key, prove, send }, context), countWrites(ops));
+    const claim = await this.#send(call, { ops, key, prove, send }, context);
+    return toBatchReceipt(claim, countWrites(ops));
   }
 
-  #send(write: CheckedWrite, context: Context): Promise<Claim> {
-    return this.#calls.run(write.key, write.send, (send) =>
+  #send(call: Call, write: CheckedWrite, context: Context): Promise<Claim> {
+    return this.#calls.run(call, write.send, (send) =>
       this.#prover ? sendChecked(this.#prover, { ...write, send }, context) : send(),
     );
   }

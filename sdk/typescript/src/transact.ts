@@ -1,23 +1,17 @@
 import { type CallOptions, backoff, sleep } from "./base/async.js";
 import { Fields } from "./base/fields.js";
-import type { Calls } from "./calls.js";
-import { ConditionFailedError, ScribeError, checkArgument, hasCode } from "./errors.js";
+import type { Call, Calls } from "./calls.js";
+import { ConditionFailedError, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { keyPath } from "./http/url.js";
 import type { Operation } from "./operation.js";
 import { PlainReader, type Reader } from "./reader.js";
 import { Transaction } from "./transaction.js";
-import {
-  type BatchReceipt,
-  type WriteKey,
-  parseBatchReceipt,
-  toBatchReceipt,
-  toWriteKey,
-} from "./writes.js";
+import { type BatchReceipt, type WriteKey, parseBatchReceipt, toBatchReceipt } from "./writes.js";
 
 const MIN_BACKOFF_MS = 2;
 const MAX_BACKOFF_MS = 500;
-const CONFLICTS = ["precondition_failed", "key_not_found", "value_erased", "attempt_cancelled"];
+const CONFLICTS = ["precondition_failed", "key_not_found", "value_erased"];
 
 export interface TransactOptions extends CallOptions {
   /** Identifies the transaction: of all calls with this key, at most one appends entries. */
@@ -34,9 +28,9 @@ export type TransactResult<T> =
   | { repeated: false; value: T; receipt?: BatchReceipt }
   | { repeated: true; value?: undefined; receipt: BatchReceipt };
 
-type Commit = (ops: Operation[], key: WriteKey, context: Context) => Promise<BatchReceipt>;
+type Commit = (ops: Operation[], call: Call, context: Context) => Promise<BatchReceipt>;
 
-/** Runs `body` until its writes commit. All attempts use one idempotency key. */
+/** Runs `body` until its writes commit. All attempts are one call, with one idempotency key. */
 export async function transact<T>(
   transport: Transport,
   reader: Reader,
@@ -48,9 +42,10 @@ export async function transact<T>(
   const { attempts = 100, signal } = options;
   checkArgument(Number.isInteger(attempts) && attempts > 0, "attempts must be 1 or more");
   // The ledger must remember a generated key too, because the caller may finish the transaction.
-  const key = { ...toWriteKey(options.idempotencyKey), isBrief: false };
+  const call = calls.begin(options.idempotencyKey, { isBrief: false, canRerun: true });
+  const { key } = call;
   const fail = (error: unknown): never => {
-    throw error instanceof ScribeError ? calls.keepUnknown(key, error) : error;
+    throw calls.keepUnknown(key, error);
   };
   const findEarlier = async () =>
     key.isGenerated ? undefined : lookUp(transport, key, { signal }).catch(fail);
@@ -58,26 +53,28 @@ export async function transact<T>(
   let earlier = await findEarlier();
   for (let attempt = 1; !earlier; attempt++) {
     const context: Context = { signal };
-    let isCommitting = false;
+    let batch: Operation[] | undefined;
     try {
       const [value, ops] = await new Transaction(reader, new PlainReader(transport), context).run(
         body,
       );
-      isCommitting = true;
+      batch = ops;
       if (ops.length > 0)
-        return { repeated: false, value, receipt: await commit(ops, key, context) };
+        return { repeated: false, value, receipt: await commit(ops, call, context) };
       earlier = await findEarlier();
       if (!earlier) return { repeated: false, value };
     } catch (error) {
       const isConflict =
-        hasCode(error, "history_changed") || (isCommitting && hasCode(error, ...CONFLICTS));
+        hasCode(error, "history_changed") ||
+        // An add that requires its key has not read it, so another attempt would be no different.
+        (batch && hasCode(error, ...CONFLICTS) && !batch[error.opIndex ?? 0]?.ifExists);
       if (!isConflict) {
         // The function may have seen the effect of a concurrent call with the same key. Its verdict,
         // such as "insufficient funds", would then hide that the transaction was applied.
-        if (!isCommitting || hasCode(error, "idempotency_mismatch")) earlier = await findEarlier();
+        if (!batch || hasCode(error, "idempotency_mismatch")) earlier = await findEarlier();
         if (!earlier) fail(error);
       } else if (attempt < attempts) {
-        await sleep(backoff(attempt, MIN_BACKOFF_MS, MAX_BACKOFF_MS), signal);
+        await sleep(backoff(attempt, MIN_BACKOFF_MS, MAX_BACKOFF_MS), signal).catch(fail);
       } else {
         const message = `the transaction conflicted with other writes in ${attempts} attempts`;
         const { rejections } = error;

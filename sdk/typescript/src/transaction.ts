@@ -134,12 +134,13 @@ export class Transaction {
   /**
    * Adds to a balance at the commit, which also checks the bounds. It reads nothing, so it causes
    * no conflict. A later read of the key includes the amount, and a put or delete replaces it.
-   * Both read the balance to check the bounds, and so can conflict.
+   * Both read the balance to check the bounds, and so can conflict. With `ifExists`, an absent key
+   * ends the transaction with a ConditionFailedError.
    */
-  add(key: Data, amount: Amount, bounds: BalanceBounds = {}): void {
+  add(key: Data, amount: Amount, options: BalanceBounds & { ifExists?: boolean } = {}): void {
     this.#guard(() => {
-      checkOptions(bounds, ["min", "max"]);
-      this.#writes.record(newAdd(key, amount, bounds));
+      checkOptions(options, ["min", "max", "ifExists"]);
+      this.#writes.record(newAdd(key, amount, options));
     });
   }
 
@@ -154,7 +155,7 @@ export class Transaction {
     try {
       const result = await body(this);
       // This also waits for reads that are still in flight.
-      await this.#read(this.#writes.keysToRead());
+      await this.#read(this.#writes.keysToRead(this.#ranges));
       return [result, this.#buildBatch()];
     } catch (error) {
       throw this.#failure ? this.#failure.error : error;

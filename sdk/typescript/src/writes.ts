@@ -85,6 +85,8 @@ export interface WriteKey {
   isGenerated: boolean;
   /** Set if the ledger needs to remember the key only as long as the retries last. */
   isBrief: boolean;
+  /** Set for a transaction, whose conflicts must not cancel a concurrent call with the key. */
+  canRerun?: boolean;
 }
 
 export function randomKey(): ByteString {
@@ -211,6 +213,7 @@ export function prepareBatch(
       "content-type": JSON_TYPE,
       ...INHERIT_HEADER,
       ...(commitAdds && { "x-scribe-commit": "1" }),
+      ...(write.canRerun && { "x-scribe-rerun": "1" }),
     },
     body: toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`),
     write: count > 0n ? write : undefined,

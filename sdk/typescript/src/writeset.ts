@@ -1,8 +1,8 @@
 import { BALANCE_TYPE, applyAddition, balanceOf } from "./balance.js";
 import { type ByteString, EMPTY, fromByteString, toBytes, toText } from "./base/bytes.js";
-import { compare } from "./base/keyrange.js";
+import { type KeyRange, compare, contains } from "./base/keyrange.js";
 import { Version } from "./entry.js";
-import { AddRejectedError } from "./errors.js";
+import { AddRejectedError, ConditionFailedError } from "./errors.js";
 import { type Operation, newOperation } from "./operation.js";
 
 /** What a transaction has done to a key: its last put or delete, and the adds after that. */
@@ -23,6 +23,8 @@ export class WriteSet {
   record(op: Operation): void {
     const { key } = op;
     const { write, adds = [] } = this.changes.get(key) ?? {};
+    // An earlier put or add leaves a live version.
+    if (write?.op === "put" || adds.length > 0) op = { ...op, ifExists: false };
     this.changes.set(key, op.addition ? { key, write, adds: [...adds, op] } : { key, write: op });
     if (op.addition) this.adds.add(op);
     else if (adds.length > 0) {
@@ -31,10 +33,17 @@ export class WriteSet {
     }
   }
 
-  /** Returns the keys that `toBatch` needs to have been read. A batch can delete only live keys. */
-  keysToRead(): ByteString[] {
-    const deleted = [...this.changes.values()].filter(({ write }) => write?.op === "delete");
-    return [...deleted, ...this.replaced.filter(({ write }) => !write)].map(({ key }) => key);
+  /**
+   * Returns the keys that `toBatch` needs to have been read. A batch can delete only live keys, and
+   * the state of a listed range decides whether a key in it exists.
+   */
+  keysToRead(ranges: readonly KeyRange[]): ByteString[] {
+    const needed = [...this.changes.values()].filter(
+      ({ key, write, adds }) =>
+        write?.op === "delete" ||
+        (adds?.[0].ifExists && ranges.some((range) => contains(range, key))),
+    );
+    return [...needed, ...this.replaced.filter(({ write }) => !write)].map(({ key }) => key);
   }
 
   /** Returns the writes with a condition for each read, or nothing if there is no write. */
@@ -45,20 +54,31 @@ export class WriteSet {
       if (write && (write.op === "put" || reads.get(key))) ops.set(key, write);
     if (ops.size + this.adds.size === 0) return [];
     for (const [key, read] of reads) {
+      checkExists(this.changes.get(key) ?? { key }, read);
       const condition = read ? { ifSeq: read.seq } : { ifAbsent: true };
       ops.set(key, {
         ...(ops.get(key) ?? newOperation("check", key, "", condition)),
         ...condition,
       });
     }
-    return [...[...ops.values()].sort((a, b) => compare(a.key, b.key)), ...this.adds];
+    // The condition of a read replaces that of an add.
+    const adds = [...this.adds].map((op) => (reads.has(op.key) ? { ...op, ifExists: false } : op));
+    return [...[...ops.values()].sort((a, b) => compare(a.key, b.key)), ...adds];
   }
+}
+
+/** Throws the ledger's error if an add requires a live version, but finds none. */
+function checkExists({ key, write, adds }: Change, stored: Version | null): void {
+  if (!adds?.[0].ifExists || (stored && write?.op !== "delete")) return;
+  const message = `412 precondition_failed: ${JSON.stringify(toText(key))} does not exist`;
+  throw new ConditionFailedError(message, { status: 412, code: "precondition_failed" });
 }
 
 /** Returns the version that follows from a change. It throws if an add would be rejected. */
 export function applyChange({ key, write, adds }: Change, stored: Version | null): Version | null {
   const base = write ? (write.op === "put" ? versionOf(write) : null) : stored;
   if (!adds) return base;
+  checkExists({ key, write, adds }, stored);
   let sum = base?.subjectId === undefined ? balanceOf(base?.value ?? "0") : "add_to_subject";
   for (const addition of adds.flatMap((op) => op.addition ?? [])) {
     const balance = typeof sum === "bigint" ? sum : undefined;

@@ -10,6 +10,7 @@ import {
   ConditionFailedError,
   type Fetch,
   OutcomeUnknownError,
+  type Transaction,
   VerificationError,
 } from "scribe-ledger";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
@@ -144,6 +145,92 @@ describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
       ]);
     },
   );
+
+  test.each([1, 2])("a decline cancels a transaction in run %i", async (expected) => {
+    const client = connect();
+    let runs = 0;
+    const body = async (tx: Transaction) => {
+      await tx.get(expected === 2 ? ann : shop);
+      if (++runs === 1) {
+        await expect(pay(client)).rejects.toThrow(AddRejectedError);
+        await topUp();
+      }
+      tx.add(shop, 70);
+    };
+    const transact = () => client.transact(body, { idempotencyKey });
+    await expect(transact()).rejects.toMatchObject({ code: "attempt_cancelled", final: true });
+    expect(runs).toBe(expected);
+    expect((await transact()).receipt?.balances).toEqual([70n]);
+  });
+
+  test("conflicts do not cancel a concurrent transaction", async () => {
+    const conflict = async (tx: Transaction) => {
+      await tx.get(ann);
+      await topUp();
+      tx.add(shop, 70);
+    };
+    const other = () => connect().transact(conflict, { idempotencyKey, attempts: 2 });
+    const body = async (tx: Transaction) => {
+      await expect(other()).rejects.toThrow("conflicted");
+      tx.add(shop, 70);
+    };
+    expect((await connect().transact(body, { idempotencyKey })).receipt?.balances).toEqual([70n]);
+    expect((await other()).repeated).toBe(true);
+  });
+
+  test("the error of a function leaves an outcome unknown", async () => {
+    const [client, cause] = [connect(scripted(hold), { attempts: 1 }), new Error("on hold")];
+    const decline = () => client.transact(() => Promise.reject(cause), { idempotencyKey });
+    await expect(decline()).rejects.toBe(cause);
+    await expect(pay(client)).rejects.toThrow(OutcomeUnknownError);
+    await expect(decline()).rejects.toMatchObject({ name: "OutcomeUnknownError", cause });
+  });
+
+  const actions: Record<string, (tx: Transaction, key: string) => unknown> = {
+    require: (tx, key) => tx.add(key, 1, { ifExists: true }),
+    add: (tx, key) => tx.add(key, 1),
+    get: (tx, key) => tx.get(key),
+    list: (tx, key) => tx.range({ prefix: key }).next(),
+    put: (tx, key) => tx.put(key, "1"),
+    delete: (tx, key) => tx.delete(key),
+  };
+
+  test.each([
+    ["require", false, true],
+    ["get require", false, true],
+    ["list require", false, true],
+    ["require get", false, true],
+    ["require put", false, true],
+    ["put require", true, true],
+    ["add require", true, true],
+    ["delete require", false, false],
+  ])("the add of a transaction can require its key: %s", async (steps, ifAbsent, ifLive) => {
+    await topUp();
+    let runs = 0;
+    for (const [key, succeeds] of [
+      [shop, ifAbsent],
+      [ann, ifLive],
+    ] as const) {
+      const result = connect().transact(async (tx) => {
+        runs++;
+        for (const step of steps.split(" ")) await actions[step](tx, key);
+      });
+      await (succeeds ? result : expect(result).rejects.toThrow(ConditionFailedError));
+    }
+    expect(runs).toBe(2);
+  });
+
+  test.each(["get", "list"])("deleting a required key after a %s is a conflict", async (read) => {
+    await topUp();
+    let runs = 0;
+    await connect().transact(async (tx) => {
+      if (++runs > 1) return;
+      await actions[read](tx, ann);
+      actions.require(tx, ann);
+      await connect().delete(ann);
+    });
+    expect(runs).toBe(2);
+  });
 
   test("ifExists requires a live version", async () => {
     const [client, options] = [connect(), { ifExists: true, prove }];

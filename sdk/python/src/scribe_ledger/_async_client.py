@@ -221,7 +221,7 @@ class AsyncClient:
             if_absent=if_absent,
             if_exists=if_exists,
         )
-        return await self._writes.write(op, idempotency_key, prove)
+        return await self._writes.write(op, self._writes.begin_call(idempotency_key), prove)
 
     async def put_stream(
         self,
@@ -248,10 +248,10 @@ class AsyncClient:
             if_absent=if_absent,
             if_exists=if_exists,
         )
-        spool = Spool()
+        call, spool = self._writes.begin_call(idempotency_key), Spool()
         with spool.file:
             await spool.fill(source, self._transport.io)
-            return await self._writes.write(op, idempotency_key, prove, spool)
+            return await self._writes.write(op, call, prove, spool)
 
     async def delete(
         self,
@@ -263,9 +263,8 @@ class AsyncClient:
         prove: bool = False,
     ) -> Receipt:
         """Append a tombstone, like `put`. Raise NotFoundError if the key has no live version."""
-        return await self._writes.write(
-            Delete(key, if_seq=if_seq, if_exists=if_exists), idempotency_key, prove
-        )
+        op = Delete(key, if_seq=if_seq, if_exists=if_exists)
+        return await self._writes.write(op, self._writes.begin_call(idempotency_key), prove)
 
     async def add(
         self,
@@ -293,14 +292,14 @@ class AsyncClient:
 
         `prove` also proves the entries, conditions and balances, and requires `verify`.
         """
-        ops = list(ops)
+        call, ops = self._writes.begin_call(idempotency_key), list(ops)
         if not ops:
             raise ValueError("a batch needs at least one operation")
         if not all(isinstance(op, Operation) for op in ops):
             raise TypeError("the operations of a batch must be Add, Put, Delete or Check")
         if prove and not self._trust:
             raise ValueError("proving a batch requires verify")
-        return await self._writes.batch(ops, idempotency_key, prove=prove)
+        return await self._writes.batch(ops, call, prove=prove)
 
     async def evidence(
         self,

@@ -17,7 +17,7 @@ from ._wire import Request, Response
 
 REJECTIONS_HEADER = "X-Scribe-Rejections"
 
-_MAX_RESENDS = 4
+_MAX_RESENDS = 16
 
 
 class _Ending(NamedTuple):
@@ -28,15 +28,21 @@ class _Ending(NamedTuple):
 
 
 class Call:
-    """The attempts of one write. is_new_key indicates that no other caller has the key."""
+    """The attempts of one write, or of all commits of one transaction.
+
+    is_new_key indicates that no other caller has the key.
+    """
 
     def __init__(self, key: str, is_new_key: bool, rejections: int) -> None:
         self.key, self.is_new_key, self.rejections = key, is_new_key, rejections
-        self.may_be_applied = False
+        self.is_transaction = False
+        self.may_be_applied = False  # refers to the current write
         self._began = time.monotonic()
 
     async def send(self, transport: Transport, request: Request) -> Response:
         """Send a write. After a rejection, the caller may send it again as part of this call."""
+        if self.is_transaction:  # Its conflicts must not cancel a concurrent call with the key.
+            request.headers["X-Scribe-Rerun"] = "1"
         resends = 0
         while True:
             if request.is_write:
@@ -67,13 +73,17 @@ class Calls:
         self._lock = threading.Lock()
         self._endings: Recent[str, _Ending] = Recent()
 
+    def begin(self, key: str, *, is_new_key: bool) -> Call:
+        """Start a call, before anything that can wait. Any later rejection of key cancels it."""
+        return Call(key, is_new_key, self._recall(key).rejections)
+
     @contextmanager
-    def track(self, key: str, *, is_new_key: bool) -> Iterator[Call]:
+    def track(self, call: Call) -> Iterator[None]:
         """Enclose all requests of a write, and record how it ends."""
-        call = Call(key, is_new_key, self._recall(key).rejections)
-        with self.keep_unknown(key):
+        key, call.may_be_applied = call.key, False
+        with self.keep_unknown(key, ScribeError):
             try:
-                yield call
+                yield
             except BaseException as error:
                 is_definite = isinstance(error, ScribeError) and not call.may_be_applied
                 if isinstance(error, ServerError) and error._rejections is not None:
@@ -84,12 +94,13 @@ class Calls:
         self._endings.discard(key)
 
     @contextmanager
-    def keep_unknown(self, key: str) -> Iterator[None]:
-        """Convert an error to OutcomeUnknownError if an attempt with key may be applied."""
+    def keep_unknown(self, key: str, kind: type[Exception]) -> Iterator[None]:
+        """Convert an error of a kind to OutcomeUnknownError if an attempt may be applied."""
         try:
             yield
-        except ScribeError as error:
-            if isinstance(error, OutcomeUnknownError) or not self._recall(key).is_unknown:
+        except kind as error:
+            is_converted = isinstance(error, OutcomeUnknownError) and error.idempotency_key == key
+            if is_converted or not self._recall(key).is_unknown:
                 raise
             raise outcome_unknown(error, key) from error
 

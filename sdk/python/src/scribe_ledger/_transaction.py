@@ -7,23 +7,25 @@ from datetime import datetime, timezone
 from typing import Any, TypeVar
 
 from ._balances import Sum, balance_after, find_violation, parse_balance
+from ._calls import Call
 from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
-from ._errors import AddRejectedError, ConflictError, ProtocolError, ScribeError, ServerError
+from ._errors import (
+    AddRejectedError,
+    ConditionFailedError,
+    ConflictError,
+    ProtocolError,
+    ScribeError,
+    ServerError,
+)
 from ._operations import INT128, NO_JSON, Add, Check, Delete, Operation, Put, RangeCheck
 from ._reads import Entries, Listing, Reads, Snapshot, take
 from ._results import Entry, TransactionResult, check_readable
 from ._transport import backoff
-from ._writes import Writes, clean_idempotency_key, generate_idempotency_key
+from ._writes import Writes
 
 T = TypeVar("T")
 
-_CONFLICTS = (
-    "precondition_failed",
-    "key_not_found",
-    "history_changed",
-    "value_erased",
-    "attempt_cancelled",
-)
+_CONFLICTS = "precondition_failed", "key_not_found", "history_changed", "value_erased"
 
 
 class AsyncTransaction:
@@ -98,15 +100,28 @@ class AsyncTransaction:
             self._subjects[op.key] = subject, no_subject
             self._overwrite(op)
 
-    def add(self, key: Key, amount: int, *, min: int | None = None, max: int | None = None) -> None:
+    def add(
+        self,
+        key: Key,
+        amount: int,
+        *,
+        min: int | None = None,
+        max: int | None = None,
+        if_exists: bool = False,
+    ) -> None:
         """Buffer an `Add`. It reads nothing, so it conflicts only if the key is also read.
 
         The commit checks the bounds, and its receipt has the balances in the order of the calls.
         A later put or delete of the key replaces the add, whose bounds must hold at the snapshot.
+        With `if_exists`, an absent key ends the transaction with ConditionFailedError.
         """
         with self._guard():
-            self._adds.append(op := Add(key, amount, min=min, max=max))
-            self._writes.setdefault(op.key, []).append(op)
+            op = Add(key, amount, min=min, max=max, if_exists=if_exists)
+            writes = self._writes.setdefault(op.key, [])
+            if writes and writes[-1].kind != "delete":  # That write leaves a live version.
+                op.if_exists = False
+            writes.append(op)
+            self._adds.append(op)
 
     def delete(self, key: Key) -> None:
         """Buffer a delete. If the key has no live version, nothing is appended for it."""
@@ -174,12 +189,18 @@ class AsyncTransaction:
         # A batch can delete only live keys.
         needed = [key for key, op in ops.items() if op.kind == "delete"]
         needed += [writes[0].key for writes in self._replaced if _needs_read(writes)]
+        required = [add for add in self._adds if add.if_exists]
+        needed += [add.key for add in required if any(add.key in r.keys for r in self._ranges)]
         if needed or self._failure:
             await self._read(needed)
         for writes in self._replaced:
             _sum_balance(writes, self._reads.get(writes[0].key))
         replaced = {op for writes in self._replaced for op in writes}
         adds = [add for add in self._adds if add not in replaced]
+        for add in adds:
+            if add.if_exists and add.key in self._reads:  # The condition of the read replaces it.
+                _check_exists(self._writes[add.key], self._reads[add.key])
+                add.if_exists = False
         ops = {key: op for key, op in ops.items() if op.kind == "put" or self._reads[key]}
         if not ops and not adds:
             return []
@@ -196,28 +217,25 @@ async def transact(
     idempotency_key: str | None,
     attempts: int,
 ) -> TransactionResult[T]:
-    """Run the attempts of a transaction, all of which commit under one idempotency key."""
-    is_new_key = idempotency_key is None
-    key = clean_idempotency_key(
-        generate_idempotency_key() if idempotency_key is None else idempotency_key
-    )
-    with writes.calls.keep_unknown(key):
-        return await _run_attempts(reads, writes, function, key, is_new_key, attempts)
+    """Run the attempts of a transaction as one call, with one idempotency key."""
+    call = writes.begin_call(idempotency_key)
+    call.is_transaction = True
+    with writes.calls.keep_unknown(call.key, Exception):
+        return await _run_attempts(reads, writes, function, call, attempts)
 
 
 async def _run_attempts(
     reads: Reads,
     writes: Writes,
     function: Callable[[AsyncTransaction], Awaitable[T]],
-    key: str,
-    is_new_key: bool,
+    call: Call,
     attempts: int,
 ) -> TransactionResult[T]:
     async def find_earlier_commit() -> TransactionResult[T] | None:
-        receipt = await writes.find_outcome(key)
+        receipt = await writes.find_outcome(call.key)
         return TransactionResult(None, receipt, repeated=True) if receipt else None
 
-    if not is_new_key and (earlier := await find_earlier_commit()):
+    if not call.is_new_key and (earlier := await find_earlier_commit()):
         return earlier
     conflict, began = None, 0.0
     for attempt in range(attempts):
@@ -228,7 +246,7 @@ async def _run_attempts(
         tx, began = AsyncTransaction(reads), time.monotonic()
         # A function that writes nothing may have seen the effect of a concurrent call with the
         # same key. Its verdict, such as "insufficient funds", would hide that the call was applied.
-        may_be_applied = not is_new_key or attempt > 0
+        may_be_applied = not call.is_new_key or attempt > 0
         try:
             value = await function(tx)
             ops = await tx._build_batch()
@@ -236,7 +254,7 @@ async def _run_attempts(
             if isinstance(tx._failure, ServerError) and tx._failure.code == "history_changed":
                 conflict = tx._failure
                 continue
-            is_verdict = isinstance(tx._failure, AddRejectedError | None)
+            is_verdict = isinstance(tx._failure, AddRejectedError | ConditionFailedError | None)
             if may_be_applied and is_verdict and (earlier := await find_earlier_commit()):
                 return earlier
             raise
@@ -247,17 +265,25 @@ async def _run_attempts(
             return earlier or TransactionResult(value, None)
         try:
             position = tx._snapshot.position if tx._snapshot else None
-            receipt = await writes.batch(ops, key, position=position, is_new_key=is_new_key)
+            receipt = await writes.batch(ops, call, position=position)
         except ServerError as error:
             if error.code == "idempotency_mismatch" and (earlier := await find_earlier_commit()):
                 return earlier
-            if error.code not in _CONFLICTS:
+            if not _is_conflict(error, ops):
                 raise
             conflict = error
         else:
             return TransactionResult(None if receipt.repeated else value, receipt, receipt.repeated)
     message = f"the transaction conflicted with other writes in all {attempts} attempts"
     raise ConflictError(message) from conflict
+
+
+def _is_conflict(error: ServerError, ops: list[Operation]) -> bool:
+    """Report whether a commit was rejected because something that it had read has changed."""
+    index = error.op_index or 0
+    if error.code == "precondition_failed" and 0 <= index < len(ops):
+        return not ops[index].if_exists
+    return error.code in _CONFLICTS
 
 
 def _is_at_or_before(a: bytes, b: bytes, reverse: bool) -> bool:
@@ -269,8 +295,18 @@ def _needs_read(writes: list[Operation]) -> bool:
     return not writes or writes[0].kind == "add"
 
 
+def _check_exists(writes: list[Operation], stored: Entry | None) -> None:
+    """Raise the ledger's error if a buffered add requires a live version, but finds none."""
+    if any(op.if_exists for op in writes) and (writes[0].kind == "delete" or not stored):
+        key = decode_key(writes[0].key)
+        error = ConditionFailedError(f"412 precondition_failed: {key!r:.200} does not exist")
+        error.status, error.code = 412, "precondition_failed"
+        raise error
+
+
 def _sum_balance(writes: list[Operation], stored: Entry | None) -> int:
     """Return the result of a key's buffered adds, or raise the ledger's error for them."""
+    _check_exists(writes, stored)
     if _needs_read(writes):
         balance = parse_balance(stored.value or b"") if stored else 0
         subject = stored.subject_id if stored else None

@@ -3,7 +3,6 @@
 import json
 import secrets
 from collections.abc import Sequence
-from contextlib import AbstractContextManager
 from typing import Any
 
 from ._attached import Attached
@@ -48,29 +47,30 @@ class Writes:
         self.calls = Calls()
         self._commit_header = {"X-Scribe-Commit": "1"} if checks or commit_adds else {}
 
+    def begin_call(self, idempotency_key: str | None) -> Call:
+        """Start a call, with a generated key if there is none."""
+        key = generate_idempotency_key() if idempotency_key is None else idempotency_key
+        return self.calls.begin(clean_idempotency_key(key), is_new_key=idempotency_key is None)
+
     async def write(
-        self, op: Operation, idempotency_key: str | None, prove: bool, spool: Spool | None = None
+        self, op: Operation, call: Call, prove: bool, spool: Spool | None = None
     ) -> Receipt:
         """Send a put or a delete. A spool replaces the value."""
-        with self._track(idempotency_key) as call:
-            return await self._write(call, op, prove, spool, is_brief=idempotency_key is None)
+        with self.calls.track(call):
+            return await self._write(call, op, prove, spool)
 
     async def batch(
         self,
         ops: Sequence[Operation],
-        idempotency_key: str | None,
+        call: Call,
         *,
         prove: bool = False,
         position: str | None = None,
-        is_new_key: bool = False,
     ) -> Receipt:
-        """Send a batch. is_new_key indicates that no earlier call can have used the key."""
-        with self._track(idempotency_key, is_new_key) as call:
-            return await self._batch(call, ops, prove, position, is_brief=idempotency_key is None)
+        with self.calls.track(call):
+            return await self._batch(call, ops, prove, position)
 
-    async def _write(
-        self, call: Call, op: Operation, prove: bool, spool: Spool | None, *, is_brief: bool
-    ) -> Receipt:
+    async def _write(self, call: Call, op: Operation, prove: bool, spool: Spool | None) -> Receipt:
         # A server or proxy that ignored the header would store plaintext, but not on this route.
         route = "/v1/erasable/" if op.subject else "/v1/kv/"
         params: Params = {"wait": "checkpoint"} if prove else {}
@@ -91,7 +91,7 @@ class Writes:
             request.headers["If-Match"] = "*"
         if op.if_absent:
             request.headers["If-None-Match"] = "*"
-        write = self._begin(request, call, is_brief)
+        write = self._begin(request, call)
         response = await self._send(request, call, write, [op])
         try:
             with parsing("receipt"):
@@ -110,13 +110,7 @@ class Writes:
             raise self._unknown(write, error) from error
 
     async def _batch(
-        self,
-        call: Call,
-        ops: Sequence[Operation],
-        prove: bool,
-        position: str | None,
-        *,
-        is_brief: bool,
+        self, call: Call, ops: Sequence[Operation], prove: bool, position: str | None
     ) -> Receipt:
         body = b'{"ops":[%b]}' % b",".join(b"{%b}" % encode_fields(op) for op in ops)
         headers = (
@@ -125,7 +119,7 @@ class Writes:
         attached = self.checks and Attached(self.checks.prover)
         params = await attached.request(ops, prove, "entries") if attached else None
         request = Request("POST", build_target("/v1/batch", params=params), headers, body)
-        write = self._begin(request, call, is_brief)
+        write = self._begin(request, call)
         count = sum(op.kind != "check" for op in ops)
         request.is_write = count > 0
         response = await self._send(request, call, write, ops)
@@ -160,14 +154,10 @@ class Writes:
             time, balances = parse_time(fields["time"]), _parse_balances(fields)
             return Receipt(seq, time, count, repeated=True, balances=balances)
 
-    def _track(self, key: str | None, is_new_key: bool = False) -> AbstractContextManager[Call]:
-        if key is None:
-            key, is_new_key = generate_idempotency_key(), True
-        return self.calls.track(clean_idempotency_key(key), is_new_key=is_new_key)
-
-    def _begin(self, request: Request, call: Call, is_brief: bool) -> Pending:
-        """is_brief indicates that the ledger needs the key only as long as the retries last."""
-        if is_brief:
+    def _begin(self, request: Request, call: Call) -> Pending:
+        # The ledger needs a generated key only while the retries last, but a caller may finish a
+        # transaction later.
+        if call.is_new_key and not call.is_transaction:
             request.headers |= self.transport.retention_header()
         request.headers["Idempotency-Key"] = call.key
         request.headers |= INHERIT_HEADER
