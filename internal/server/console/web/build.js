@@ -26,13 +26,14 @@ const splitTemplate = {
 };
 
 // esbuild cannot drop the methods and options of Client that the console never uses. This omits the
-// modules behind the largest, to keep the bundle within its budget.
+// modules behind the largest, to keep the bundle within its budget. Their classes become empty.
 const UNUSED = [
   "writer",
   "unflushed",
   "transact",
   "statement",
   "writes",
+  "calls",
   "http.stale",
   "http.upload",
   "proven.writes",
@@ -48,7 +49,7 @@ const omitUnused = {
         /(?<=^export (async )?(function\*?|class) )\w+/gm,
       );
       return {
-        contents: `function omitted() { throw new Error("build.js omits this part of the SDK"); }
+        contents: `function omitted() { if (!new.target) throw new Error("build.js omits this part of the SDK"); }
           export { ${names.map((name) => `omitted as ${name}`).join()} };`,
       };
     });
