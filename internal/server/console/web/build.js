@@ -25,13 +25,15 @@ const splitTemplate = {
   },
 };
 
-// esbuild cannot drop the methods and options of Client that the console never uses. This omits the
-// modules behind the largest, to keep the bundle within its budget. Their classes become empty.
+// esbuild cannot drop the methods and options of Client that the console never uses. To keep the
+// bundle within its budget, this omits such methods, and the modules behind the largest options,
+// whose classes become empty.
+const UNUSED_METHODS =
+  "statement plaintextVersions putStream add batch transact writer addIndex rebuildIndex " +
+  "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
+  "issueAccessKey revokeAccessKey";
 const UNUSED = [
-  "writer",
   "unflushed",
-  "transact",
-  "statement",
   "writes",
   "calls",
   "http.stale",
@@ -44,6 +46,11 @@ const UNUSED = [
 const omitUnused = {
   name: "omit-unused",
   setup({ onLoad }) {
+    onLoad({ filter: /typescript.src.client\.ts$/ }, ({ path }) => {
+      const names = UNUSED_METHODS.replaceAll(" ", "|");
+      const method = new RegExp(`^  (async )?\\*?(${names})[(<][^]*?^  }$`, "gm");
+      return { contents: readFileSync(path, "utf8").replace(method, ""), loader: "ts" };
+    });
     onLoad({ filter: new RegExp(`typescript.src.(${UNUSED.join("|")})\\.ts$`) }, ({ path }) => {
       const names = readFileSync(path, "utf8").match(
         /(?<=^export (async )?(function\*?|class) )\w+/gm,
