@@ -182,8 +182,7 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 	}
 	defer drop()
 	out := &pacedWriter{ledger: c.l, to: vfs.Appender{File: f}}
-	w, err := sstable.NewWriter(out, span.FirstSeq, span.LastSeq, sstable.WriterOptions{Compression: c.l.opts.Compression,
-		BlockBytes: c.l.opts.BlockBytes, BufferBytes: flushBufferBytes, Scratch: scratch})
+	w, err := sstable.NewWriter(out, span.FirstSeq, span.LastSeq, c.l.opts.writerOptions(flushBufferBytes, scratch))
 	if err != nil {
 		return info, err
 	}

@@ -37,6 +37,10 @@ type Options struct {
 	BlockBytes      int                 // uncompressed data block size; default sstable.DefaultBlockBytes
 	Compression     segfile.Compression // compression of segment blocks
 
+	// FeatureLevel returns the feature level of the data that Dir may hold, which decides the
+	// optional sections of new segments. The default is 0.
+	FeatureLevel func() uint16
+
 	// SpareBytes returns the free disk space that writes do not need. Reads in seq order use a part
 	// of it for scratch files. If it is nil, they use none. Key filters are built only if they fit.
 	SpareBytes func() uint64

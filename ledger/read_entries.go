@@ -23,6 +23,9 @@ type EntriesOptions struct {
 	// Only, if set, lets the iterator skip all other entries without reading them.
 	Only     *Selection
 	KeysOnly bool
+	// Subjects, if it is not empty, lets the iterator skip the entries that are not encrypted for one
+	// of these distinct subjects. It skips none in a segment without a subject index.
+	Subjects []sstable.SubjectID
 }
 
 // Entries iterates over entries in seq order, including segment records. It fails with
@@ -38,7 +41,7 @@ func (l *Ledger) Entries(o EntriesOptions) (Iterator, error) {
 		return nil, ErrRebuilding
 	}
 	return &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: o.KeysOnly},
-		next: o.From, end: cmp.Or(o.End, size), only: o.Only, keysOnly: o.KeysOnly}, nil
+		next: o.From, end: cmp.Or(o.End, size), only: o.Only, subjects: o.Subjects, keysOnly: o.KeysOnly}, nil
 }
 
 // An entriesIterator reads one segment or memtable after another.
@@ -47,6 +50,7 @@ type entriesIterator struct {
 	next     uint64 // first seq after the current segment or memtable
 	end      uint64
 	only     *Selection // nil selects all entries
+	subjects []sstable.SubjectID
 	keysOnly bool
 
 	table    *sstable.SeqIter // nil unless the current source is a segment
@@ -58,8 +62,10 @@ type entriesIterator struct {
 func (it *entriesIterator) Next() bool {
 	for it.err == nil && it.view != nil {
 		if it.table != nil {
-			if it.table.Next() {
-				return it.setCurrent(it.table.Entry(), it.table)
+			for it.table.Next() {
+				if e := it.table.Entry(); len(it.subjects) == 0 || it.only == nil || it.only.HasKey(e.Key) {
+					return it.setCurrent(e, it.table)
+				}
 			}
 			it.err, it.table = it.table.Err(), nil
 			continue
@@ -85,7 +91,7 @@ func (it *entriesIterator) openSource() error {
 	if t := it.view.tableOf(from); t != nil {
 		it.next = min(it.end, t.last+1)
 		it.table = t.BySeq(sstable.SeqOptions{From: from, End: it.next, Only: it.only, KeysOnly: it.keysOnly,
-			LeaveLarge: true, Copies: t.owner.copies.Transposer})
+			Subjects: it.subjects, LeaveLarge: true, Copies: t.owner.copies.Transposer})
 		return nil
 	}
 	m := it.view.memtableOf(from)
@@ -98,7 +104,16 @@ func (it *entriesIterator) openSource() error {
 	if m == nil || m.At(it.next-1) == 0 {
 		return ErrVersionNotFound
 	}
-	it.mem = scanMemtable(m, it.only, from, it.next)
+	if len(it.subjects) == 0 {
+		it.mem = scanMemtable(m, it.only, from, it.next)
+		return nil
+	}
+	var refs []memtable.Ref
+	for _, id := range it.subjects {
+		refs = append(refs, m.FindSubject(id, from, it.next, sstable.SubjectOf)...)
+	}
+	slices.Sort(refs)
+	it.mem = memtableScan{table: m, sorted: slices.DeleteFunc(refs, func(r memtable.Ref) bool { return it.only != nil && !it.only.HasKey(m.Key(r)) })}
 	return nil
 }
 
@@ -109,7 +124,7 @@ const maxSortedRefs = 4096
 // A memtableScan yields the selected entries of a memtable in seq order. The zero value is empty.
 type memtableScan struct {
 	table     *memtable.Table
-	sorted    []memtable.Ref // the entries, if the key order found them
+	sorted    []memtable.Ref // the entries, if the key order or the subject index found them
 	only      *Selection
 	next, end uint64 // otherwise, the seqs to examine
 }

@@ -122,8 +122,7 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 			_ = f.l.opts.FS.Remove(temporary)
 		}
 	}()
-	opts := sstable.WriterOptions{Compression: f.l.opts.Compression, BlockBytes: f.l.opts.BlockBytes,
-		BufferBytes: int(min(s.mem.Bytes(), flushBufferBytes))}
+	opts := f.l.opts.writerOptions(int(min(s.mem.Bytes(), flushBufferBytes)), nil)
 	if s.last-s.mem.First() >= sstable.MaxEntriesInMemory {
 		scratch, drop, err := f.l.dir.createScratch(temporary, f.l.pause)
 		if err != nil {

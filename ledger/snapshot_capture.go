@@ -137,7 +137,7 @@ func (c *Capture) addSegments() error {
 func (c *Capture) buildSegment(first uint64, refs []memtable.Ref) (manifest.Segment, error) {
 	var file bytes.Buffer
 	end := first + uint64(len(refs))
-	w, err := sstable.NewWriter(&file, first, end-1, sstable.WriterOptions{Compression: c.l.opts.Compression, BlockBytes: c.l.opts.BlockBytes})
+	w, err := sstable.NewWriter(&file, first, end-1, c.l.opts.writerOptions(0, nil))
 	var e Entry
 	for i := 0; i < len(refs) && err == nil; i++ {
 		loadEntry(c.point.mem, refs[i], &e)

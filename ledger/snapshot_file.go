@@ -219,8 +219,7 @@ func (m *mover) writeExtract(ctx context.Context, name string, t *table, from ma
 		return err
 	}
 	defer drop()
-	w, err := sstable.NewWriter(&vfs.Appender{File: f}, t.first, t.last, sstable.WriterOptions{Compression: opts.Compression,
-		BlockBytes: opts.BlockBytes, BufferBytes: flushBufferBytes, Scratch: scratch})
+	w, err := sstable.NewWriter(&vfs.Appender{File: f}, t.first, t.last, opts.writerOptions(flushBufferBytes, scratch))
 	if err != nil {
 		return err
 	}

@@ -118,15 +118,8 @@ func (t *Table) getEncryptedKeys(partition int) (encryptedKeys, error) {
 	if !hasAny {
 		return encryptedKeys{isUnknown: index == nil}, err
 	}
-	key := cacheKey{t.number, h.Offset + 1} // a corrupt handle must not find a tile
-	c, _ := t.cache.get(key)
-	if c.tile == nil {
-		if c.tile, err = t.file.SectionBlock(sectionEncryptedBlocks, h, nil); err != nil {
-			return encryptedKeys{}, err
-		}
-		t.cache.put(key, cacheValue{tile: c.tile})
-	}
-	return encryptedKeys{hashes: c.tile}, nil
+	hashes, err := t.getSectionTile(sectionEncryptedBlocks, h)
+	return encryptedKeys{hashes: hashes}, err
 }
 
 // MayHaveEncrypted reports whether the segment may have an encrypted version of key, whose HashKey

@@ -181,6 +181,19 @@ func (t *Table) getTile(a tileArray, i uint64, fill bool) ([]byte, error) {
 	return b, nil
 }
 
+// getSectionTile returns a block of a section, using the cache.
+func (t *Table) getSectionTile(section uint32, h segfile.Handle) (_ []byte, err error) {
+	key := cacheKey{t.number, h.Offset + 1} // a corrupt handle must not find a tile of an array
+	c, _ := t.cache.get(key)
+	if c.tile == nil {
+		if c.tile, err = t.file.SectionBlock(section, h, nil); err != nil {
+			return nil, err
+		}
+		t.cache.put(key, cacheValue{tile: c.tile})
+	}
+	return c.tile, nil
+}
+
 // readTile reads tile i of an array from the source. It reuses buf if it is large enough.
 func (t *Table) readTile(a tileArray, i uint64, buf []byte) ([]byte, error) {
 	h := a.tileHandle(i)

@@ -71,5 +71,8 @@ func (t *Table) VerifyMeta(ctx context.Context) error {
 	if err := fresh.verifySummaryBlocks(ctx); err != nil {
 		return err
 	}
+	if _, err := fresh.sumSubjectIndex(func(subjectRecord) uint64 { return 0 }); err != nil {
+		return err
+	}
 	return fresh.verifyRetained(ctx)
 }

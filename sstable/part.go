@@ -44,7 +44,8 @@ func sectionPart(file *segfile.Reader, offset uint64) string {
 		sectionRetainedSummary: "idempotency keys", sectionRetainedBlocks: "idempotency keys",
 		sectionRejectedSummary: "idempotency keys", sectionRejectedBlocks: "idempotency keys",
 		sectionSummaryBlocks: "summaries", sectionSummaryIndex: "summaries",
-		sectionEncryptedBlocks: "filter", sectionEncryptedIndex: "filter"} {
+		sectionEncryptedBlocks: "filter", sectionEncryptedIndex: "filter",
+		sectionSubjectTiles: "index", sectionSubjectFences: "index"} {
 		if at, ok := file.SectionAt(kind); ok && offset >= at.Offset && offset < at.Offset+at.Length {
 			return name
 		}

@@ -39,6 +39,7 @@ func Rebuild(ctx context.Context, src segfile.Source, out io.WriterAt, want *Inf
 	if err != nil {
 		return false, err
 	}
+	_, opts.Writer.IndexSubjects = file.SectionAt(sectionSubjectFences)
 	w, err := newWriterAt(io.NewOffsetWriter(opts.Tail, 0), file.MetaOffset(), want.FirstSeq, want.LastSeq, opts.Writer)
 	if err != nil {
 		return false, err

@@ -16,6 +16,9 @@ type SeqOptions struct {
 	// Copies supplies seq-ordered copies of the segments that are too large for the block cache. If
 	// it is nil, an entry of such a segment may cost a block read.
 	Copies *Transposer
+	// Subjects, if it is not empty and the table has a subject index, replaces Only: it selects the
+	// values of these distinct subjects.
+	Subjects []SubjectID
 }
 
 // A SeqIter iterates over entries in seq order, with their leaf hashes. Call Next until it returns
@@ -30,6 +33,8 @@ type SeqIter struct {
 	isSorted bool
 	places   []place
 	seqs     ordinalReader
+	// isBySubject indicates that places is refilled from the subject index.
+	isBySubject bool
 
 	copied   copyReader
 	isCached bool // the subset fits in the block cache
@@ -56,6 +61,10 @@ func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 	it := &SeqIter{opts: opts, next: max(opts.From, t.props.FirstSeq), end: t.props.LastSeq + 1}
 	if opts.End > 0 {
 		it.end = min(it.end, opts.End)
+	}
+	if len(opts.Subjects) > 0 && t.HasSubjectIndex() {
+		it.t, it.isSorted, it.isBySubject = t, true, true
+		return it
 	}
 	if it.subset, it.err = t.resolve(opts.Only); it.err != nil || it.next >= it.end {
 		return it
@@ -97,8 +106,11 @@ func (it *SeqIter) Next() bool {
 // nextPlace returns the seq and ordinal of the next selected entry, or false at the end or after an
 // error.
 func (it *SeqIter) nextPlace() (seq, ordinal uint64, ok bool) {
+	if it.isBySubject && len(it.places) == 0 && it.next < it.end {
+		it.err = it.findSubjectPlaces()
+	}
 	if it.isSorted {
-		if len(it.places) == 0 {
+		if len(it.places) == 0 || it.err != nil {
 			return 0, 0, false
 		}
 		p := it.places[0]
@@ -159,7 +171,7 @@ func (it *SeqIter) readEntry(seq, ordinal uint64) (err error) {
 		e.Sum()
 		e.Leaf, it.leafTile = e.LeafHash(), tile
 	}
-	if cost > 0 && it.yielded > lookupEntries {
+	if cost > 0 && !it.isBySubject && it.yielded > lookupEntries {
 		it.copied.charge(seq, cost)
 	}
 	return err
@@ -172,7 +184,7 @@ func (it *SeqIter) seekBlock(ordinal uint64) (cost uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if it.opts.Only == nil {
+	if it.opts.Only == nil && !it.isBySubject {
 		it.ahead.beforeRead(t, at) // effective if the keys ascend with the seqs
 	}
 	b := t.cachedBlock(at)

@@ -106,6 +106,7 @@ const (
 	partHeads
 	partSummaries
 	partEncrypted
+	partSubjects
 
 	partHeaderBytes = 1 + 4 + 8
 )
@@ -225,9 +226,9 @@ func (s *spill) writeSeqs(w *segfile.Writer, a tileArray) error {
 	return nil
 }
 
-// writeParts appends the partitions' blocks.
-func (s *spill) writeParts(w *segfile.Writer) error {
-	return s.readParts(partIndex, func(_ partKind, b []byte) error {
+// writeParts appends the parts of one kind as blocks.
+func (s *spill) writeParts(kind partKind, w *segfile.Writer) error {
+	return s.readParts(kind, func(_ partKind, b []byte) error {
 		_, err := w.AppendRaw(b)
 		return err
 	})

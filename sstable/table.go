@@ -50,6 +50,8 @@ type Table struct {
 	encrypted  atomic.Pointer[encryptedIndex] // see getEncryptedIndex
 	cache      *BlockCache
 	number     uint64 // identifies the table in cache keys
+
+	subjectFences atomic.Pointer[[]byte] // see getSubjectFences
 }
 
 // Open validates the footer, the section table and the sections needed for lookups, and checks them

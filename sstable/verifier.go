@@ -103,6 +103,9 @@ func (w *verifier) verifyEntry(e *Entry, p *partition, block uint64) error {
 			at, _ := t.file.SectionAt(sectionEncryptedIndex)
 			return t.corruptError(at.Offset, fmt.Errorf("the key of entry %d is missing from the encrypted keys", e.Seq))
 		}
+		if id, ok := SubjectOf(e.ContentType); ok {
+			w.sums.subjects += w.verification.hashSubject(newSubjectRecord(id, e.Seq-t.props.FirstSeq))
+		}
 		if w.sums.keys == 0 {
 			w.edge.first = maphash.Bytes(w.verification.seed, e.Key)
 		}

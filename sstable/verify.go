@@ -51,7 +51,7 @@ type Verification struct {
 // pieceSums holds a piece's contribution to the segment's totals.
 type pieceSums struct {
 	keys, blocks, keyBytes, valueBytes uint64
-	seqs                               uint64
+	seqs, subjects                     uint64
 }
 
 // A pieceEdge holds the hashes of a piece's first and last keys, so that a key spanning two pieces
@@ -134,7 +134,7 @@ func (v *Verification) Piece(ctx context.Context, n int, leaf func(*Entry) merkl
 
 func (s *pieceSums) add(o *pieceSums) {
 	s.keys, s.blocks, s.seqs = s.keys+o.keys, s.blocks+o.blocks, s.seqs+o.seqs
-	s.keyBytes, s.valueBytes = s.keyBytes+o.keyBytes, s.valueBytes+o.valueBytes
+	s.keyBytes, s.valueBytes, s.subjects = s.keyBytes+o.keyBytes, s.valueBytes+o.valueBytes, s.subjects+o.subjects
 }
 
 // Finish compares the totals of all pieces with the meta tail. This also proves that every seq is
@@ -157,6 +157,11 @@ func (v *Verification) Finish(ctx context.Context) error {
 	}
 	if err := t.verifyRetained(ctx); err != nil {
 		return err
+	}
+	if sum, err := t.sumSubjectIndex(v.hashSubject); err != nil {
+		return err
+	} else if at, ok := t.file.SectionAt(sectionSubjectFences); ok && sum != s.subjects {
+		return t.corruptError(at.Offset, fmt.Errorf("the subject index does not match the entries"))
 	}
 	// Open has verified the root against the upper tree and the last tile.
 	return v.compareSeqs(ctx)
@@ -182,6 +187,8 @@ func (v *Verification) compareSeqs(ctx context.Context) error {
 	}
 	return nil
 }
+
+func (v *Verification) hashSubject(r subjectRecord) uint64 { return maphash.Comparable(v.seed, r) }
 
 func pairSum(seed maphash.Seed, seq, ordinal uint64) uint64 {
 	return maphash.Comparable(seed, [2]uint64{seq, ordinal})

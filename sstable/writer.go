@@ -24,6 +24,8 @@ type WriterOptions struct {
 	// afterward. The caller creates it empty and removes it. If it is nil, the data is kept in memory
 	// and the segment is limited to [MaxEntriesInMemory].
 	Scratch Scratch
+	// IndexSubjects adds the sections for Table.FindSubjectSeqs.
+	IndexSubjects bool
 }
 
 // Scratch is a temporary file for one Writer. vfs.File implements it.
@@ -87,6 +89,7 @@ type Writer struct {
 	retained    RetainedSource
 	summaries   *summaryBuilder
 	encrypted   encryptedBuilder
+	subjects    subjectBuilder
 	err         error
 }
 
@@ -259,6 +262,11 @@ func (w *Writer) recordMetadata(e *Entry) error {
 	if err := w.batches.add(e, &w.props.Info); err != nil {
 		return err
 	}
+	if w.opts.IndexSubjects && e.Op != tlog.OpSegment {
+		if err := w.subjects.add(e, w.props.FirstSeq, w.spill); err != nil {
+			return err
+		}
+	}
 	w.count++
 	w.props.keyBytes += uint64(len(e.Key))
 	w.props.valueBytes += e.ValueSize
@@ -379,7 +387,7 @@ func (w *Writer) writeTail() error {
 	if err := w.spill.writeSeqs(w.out, seqs); err != nil {
 		return err
 	}
-	if err := w.spill.writeParts(w.out); err != nil {
+	if err := w.spill.writeParts(partIndex, w.out); err != nil {
 		return err
 	}
 	for _, s := range []struct {
@@ -408,6 +416,9 @@ func (w *Writer) writeTail() error {
 		return err
 	}
 	if err := w.writeRetained(ofRejections); err != nil {
+		return err
+	}
+	if err := w.subjects.writeSections(w.spill, w.out); err != nil {
 		return err
 	}
 	w.props.Bytes, err = w.out.Finish()

@@ -38,6 +38,7 @@ type Table struct {
 	oldest    atomic.Int64  // time of the oldest put or delete, microseconds
 	writesEnd atomic.Uint64 // seq after the newest published put or delete
 	trees     atomic.Pointer[[]*Tree]
+	subjects  subjectIndex
 
 	addedEnd uint64     // like writesEnd, including unpublished entries; writer only
 	records  []uint32   // numbers of the segment records; writer only until the table is sealed
