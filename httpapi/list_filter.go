@@ -134,7 +134,11 @@ func seekFromTime(r EntryReader, f *listFilter, from uint64) (uint64, error) {
 // walkFeed iterates over the entries in [from, end) that match f and that the caller is allowed to
 // see.
 func walkFeed(c *call, r EntryReader, from, end uint64, f *listFilter, values bool) *filteredWalk {
-	walk := feed.Selected(r, f.selectKeys(c), from, end, !values && len(f.Fields) == 0)
+	var subjects [][16]byte
+	if f.Subject != nil {
+		subjects = append(subjects, *f.Subject)
+	}
+	walk := feed.OfSubjects(r, subjects, f.selectKeys(c), from, end, !values && len(f.Fields) == 0)
 	return &filteredWalk{Walk: walk, c: c, reader: r, filter: f, order: oldestFirst}
 }
 

@@ -74,13 +74,41 @@ func (b *subjectBuilder) add(e *Entry, firstSeq uint64, to *spill) error {
 	return b.closeRun(to)
 }
 
-func (b *subjectBuilder) closeRun(to *spill) error {
-	slices.SortFunc(b.run, func(x, y subjectRecord) int {
-		if x.high != y.high {
-			return cmp.Compare(x.high, y.high)
+// sortSubjectRecords sorts a run. Subject ids are uniformly distributed, so a radix sort by their first
+// bits and the seq's last bits leaves little for the comparison sort, which is several times slower.
+func sortSubjectRecords(run []subjectRecord) {
+	const bits, groupShift = 11, 64 - 2*11
+	from, to := run, make([]subjectRecord, len(run))
+	for shift := 0; shift < 4*bits; shift += bits {
+		digit := func(r *subjectRecord) uint64 {
+			return (r.high>>groupShift<<(2*bits) | uint64(r.seq)%(1<<(2*bits))) >> shift % (1 << bits)
 		}
-		return cmp.Or(cmp.Compare(x.low, y.low), cmp.Compare(x.seq, y.seq))
-	})
+		var starts [1<<bits + 1]uint32
+		for i := range from {
+			starts[digit(&from[i])+1]++
+		}
+		for d := range 1 << bits {
+			starts[d+1] += starts[d]
+		}
+		for i := range from {
+			d := digit(&from[i])
+			to[starts[d]] = from[i]
+			starts[d]++
+		}
+		from, to = to, from
+	}
+	for n := 0; len(run) > 0; run, n = run[n:], 0 {
+		for n < len(run) && run[n].high>>groupShift == run[0].high>>groupShift {
+			n++
+		}
+		slices.SortFunc(run[:n], func(x, y subjectRecord) int {
+			return cmp.Or(cmp.Compare(x.high, y.high), cmp.Compare(x.low, y.low), cmp.Compare(x.seq, y.seq))
+		})
+	}
+}
+
+func (b *subjectBuilder) closeRun(to *spill) error {
+	sortSubjectRecords(b.run)
 	var tile []byte
 	for records := range slices.Chunk(b.run, subjectTileWidth) {
 		tile = tile[:0]

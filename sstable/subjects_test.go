@@ -2,8 +2,11 @@ package sstable
 
 import (
 	"bytes"
+	"crypto/rand"
 	"encoding/base64"
+	"encoding/binary"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 	"testing"
@@ -82,5 +85,34 @@ func TestCorruptSubjectIndexIsRebuilt(t *testing.T) {
 		if out.ReadAt(wrong, 0); err != nil || !bytes.Equal(wrong, file) {
 			t.Errorf("section %d was not restored: %v", kind, err)
 		}
+	}
+}
+
+// BenchmarkSubjectIndex measures what the index adds to writing a segment of encrypted values.
+func BenchmarkSubjectIndex(b *testing.B) {
+	entries := make([]Entry, 100_000)
+	for i := range entries {
+		envelope, value := make([]byte, 90), make([]byte, 100)
+		rand.Read(envelope[16:])
+		rand.Read(value)
+		binary.BigEndian.PutUint64(envelope, uint64(i%10_000)*0x9e3779b97f4a7c15)
+		e := put(fmt.Sprintf("%08d", i), value)
+		e.Seq, e.ValueSize, e.ContentType = uint64(i), uint64(len(value)), tlog.EncryptedPrefix+base64.RawURLEncoding.EncodeToString(envelope)+";"
+		e.Sum()
+		e.Leaf = e.LeafHash()
+		entries[i] = e
+	}
+	for _, isIndexed := range []bool{false, true} {
+		b.Run(fmt.Sprint("indexed=", isIndexed), func(b *testing.B) {
+			for b.Loop() {
+				w, _ := NewWriter(io.Discard, 0, uint64(len(entries)-1), WriterOptions{IndexSubjects: isIndexed})
+				for i := range entries {
+					w.Add(&entries[i]) // Finish returns the error.
+				}
+				if _, err := w.Finish(); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }

@@ -69,7 +69,9 @@ func (n *Node) open() error {
 	lo.FS, lo.Dir, lo.ClusterID, lo.Origin = opts.FS, opts.Dir, id.LedgerID(), id.Origin
 	lo.Now, lo.Logger, lo.Registerer, lo.Manual = opts.Now, opts.Logger, opts.Registerer, opts.Manual
 	lo.TimeOfDay, lo.Overdue = n.clock.timeOfDay, n.clock.overdue
-	lo.FeatureLevel = func() uint16 { return uint16(n.identity.level.Load()) } // known before the log is replayed
+	if lo.FeatureLevel == nil {
+		lo.FeatureLevel = func() uint16 { return uint16(n.identity.level.Load()) } // known before the log is replayed
+	}
 	lo.Superseded, lo.Notify = n.applyQueue.hasSnapshot, n.handleLedgerChange
 	lo.OnCorruptFile, lo.OnCorruptObject = n.repairer.reportCorruption, n.scrubber.ReportCorruptObject
 	if !opts.Manual { // only a timer deletes idle scratch files

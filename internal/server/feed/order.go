@@ -29,12 +29,19 @@ func Entries(l Source, from, end uint64, keysOnly bool) *Walk {
 // Selected is like Entries, but yields just the entries in the selection only. A nil selection
 // yields all entries.
 func Selected(l Source, only *ledger.Selection, from, end uint64, keysOnly bool) *Walk {
-	return &Walk{ledger: l, order: &bySeq{from, end, only, keysOnly}}
+	return OfSubjects(l, nil, only, from, end, keysOnly)
+}
+
+// OfSubjects is like Selected, but may also skip the entries that are not encrypted for one of
+// subjects, unless that is empty. See ledger.EntriesOptions.
+func OfSubjects(l Source, subjects [][16]byte, only *ledger.Selection, from, end uint64, keysOnly bool) *Walk {
+	return &Walk{ledger: l, order: &bySeq{from, end, only, subjects, keysOnly}}
 }
 
 type bySeq struct {
 	from, end uint64
 	only      *ledger.Selection
+	subjects  [][16]byte
 	keysOnly  bool
 }
 
@@ -46,7 +53,7 @@ func (o *bySeq) nextSeq(last *ledger.Entry) uint64 {
 }
 
 func (o *bySeq) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
-	return l.Entries(ledger.EntriesOptions{From: o.nextSeq(last), End: o.end, Only: o.only, KeysOnly: o.keysOnly})
+	return l.Entries(ledger.EntriesOptions{From: o.nextSeq(last), End: o.end, Only: o.only, Subjects: o.subjects, KeysOnly: o.keysOnly})
 }
 
 func (o *bySeq) isDone(last *ledger.Entry) bool { return o.nextSeq(last) >= o.end }
