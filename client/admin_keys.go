@@ -17,7 +17,7 @@ import (
 // An AccessKey describes a credential for the ledger. It is unrelated to the keys of entries.
 type AccessKey struct {
 	Name string `json:"name"`
-	Role string `json:"role"` // reader, writer, auditor, maintainer, operator or admin
+	Role string `json:"role"` // reader, writer, auditor, maintainer, operator, provisioner or admin
 	// Prefixes restricts the access key to entries with these key prefixes. Empty means the whole
 	// ledger.
 	Prefixes []string  `json:"prefixes,omitempty"`
@@ -31,7 +31,8 @@ type AccessKey struct {
 	// must be at feature level 5 or above.
 	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
 	// Tenant owns the subjects that the access key names, so equal names of two tenants are different
-	// subjects. With a Tenant, Role defaults to writer, and Prefixes to the tenant's name and a slash.
+	// subjects. With a Tenant, Role defaults to writer, and Prefixes to those from
+	// [Client.CreateTenant], or else to the tenant's name and a slash.
 	Tenant string `json:"tenant,omitempty"`
 	// AppendOnly limits a writer to keys that were never written. Other writes fail with CodeForbidden.
 	AppendOnly bool `json:"append_only,omitempty"`

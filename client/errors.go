@@ -34,6 +34,8 @@ const (
 	CodeAccessKeyNotFound   Code = "access_key_not_found"
 	CodeAccessKeyConflict   Code = "access_key_conflict"
 	CodeSigningKeyConflict  Code = "signing_key_conflict"
+	CodeTenantNotFound      Code = "tenant_not_found"
+	CodeTenantConflict      Code = "tenant_conflict"
 	CodeIndexNotFound       Code = "index_not_found"
 	CodeIndexBuilding       Code = "index_building" // 409; see Client.AwaitIndex
 	CodeIndexConflict       Code = "index_conflict"

@@ -29,7 +29,7 @@ type AuditEvent struct {
 // Values of AuditEvent.Event.
 const (
 	AuditRefused = "refused" // 401, 403 or 429
-	AuditKey     = "key"     // access keys were listed or changed
+	AuditKey     = "key"     // access keys or tenants were listed or changed
 	AuditMember  = "member"  // the membership or the leader was changed
 	AuditAdmin   = "admin"   // any other administrative operation
 )
@@ -41,10 +41,14 @@ const notAudited = ""
 // list every route under /v1/admin/ and /cluster/, and every route with a method other than GET.
 func routeAuditEvents() map[string]string {
 	return map[string]string{
-		"GET /v1/admin/keys":               AuditKey,
-		"POST /v1/admin/keys":              AuditKey,
-		"DELETE /v1/admin/keys/:name":      AuditKey,
-		"POST /v1/admin/keys/:name/rotate": AuditKey,
+		"GET /v1/admin/keys":                 AuditKey,
+		"POST /v1/admin/keys":                AuditKey,
+		"DELETE /v1/admin/keys/:name":        AuditKey,
+		"POST /v1/admin/keys/:name/rotate":   AuditKey,
+		"GET /v1/admin/tenants":              AuditKey,
+		"POST /v1/admin/tenants":             AuditKey,
+		"GET /v1/admin/tenants/:name":        AuditKey,
+		"POST /v1/admin/tenants/:name/close": AuditKey,
 
 		"POST /cluster/join":      AuditMember,
 		"POST /cluster/leave":     AuditMember,

@@ -104,6 +104,7 @@ var permissionNames = []struct {
 	{access.Operate, "operate"},
 	{access.AddMembers, "add_members"},
 	{access.Administer, "administer"},
+	{access.Provision, "provision"},
 }
 
 // callerJSON is the response of /v1/whoami.

@@ -61,6 +61,9 @@ func (h keysHandler) listKeys(c *call) error {
 		lastUses, unreported = c.frozen.queryMembers(c.req.Context(), c.backend)
 	}
 	for _, k := range keys.Keys() {
+		if !c.auth.canManageKey(keys, &k) {
+			continue
+		}
 		listed := accessKeyOf(&k)
 		listed.LastFrozenUse = lastUses[k.Name]
 		listed.NeedsRotation = hasExtracts && len(k.Prefixes) > 0 && !k.Extracts && !k.NeighborProofs
@@ -100,6 +103,11 @@ func (h keysHandler) addKey(c *call) error {
 			return err
 		}
 	}
+	if k.Role == access.Provisioner {
+		if err := c.requireLevel(h.backend, access.LevelTenantRecords, "the role provisioner"); err != nil {
+			return err
+		}
+	}
 	if k.AllowAdds {
 		if err := c.requireLevel(h.backend, access.LevelAllowAdds, "allow_adds"); err != nil {
 			return err
@@ -115,6 +123,12 @@ func (h keysHandler) addKey(c *call) error {
 			k.Secrets = []access.Secret{{SHA256: hash}}
 		} else {
 			secret = ""
+		}
+		if t := keys.Tenant(k.Tenant); t != nil && t.CreatedBy != "" && len(req.key.Prefixes) == 0 {
+			k.Prefixes = t.Prefixes
+		}
+		if err := checkProvisionedKey(c, keys, &k); err != nil {
+			return access.Change{}, err
 		}
 		if held := keys.Key(k.Name); held != nil && isSameKey(held, &k) {
 			return access.Change{}, errAlreadyApplied
@@ -147,7 +161,7 @@ func (h keysHandler) rotateKey(c *call) error {
 	var k access.Key
 	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		held := keys.Key(name)
-		if held == nil {
+		if held == nil || !c.auth.canManageKey(keys, held) {
 			return access.Change{}, access.ErrNoKey
 		}
 		k = *held
@@ -175,6 +189,12 @@ func (h keysHandler) revokeKey(c *call) error {
 		if held, ok := keys.Named(name); ok {
 			name = held
 		}
+		switch {
+		case !c.auth.canManageKey(keys, keys.Key(name)):
+			return access.Change{}, access.ErrNoKey
+		case featureLevel(h.backend) >= access.LevelTenantRecords:
+			return keys.RevokeAndRecord(name)
+		}
 		return keys.Revoke(name)
 	})
 	if err != nil {
@@ -192,7 +212,7 @@ func sendKey(c *call, status int, k *access.Key, secret string, previous time.Ti
 	return c.resp.encodeJSON(status, response)
 }
 
-// parseKeyName returns the access key name from the path and records it for the audit log.
+// parseKeyName returns the name of an access key or a tenant from the path, and records it for the audit log.
 func parseKeyName(c *call) (string, error) {
 	name, ok := appendUnescaped(nil, c.req.rawKey)
 	if !ok {
@@ -227,8 +247,12 @@ func (h keysHandler) changeKeys(c *call, change func(*access.Table) (access.Chan
 // keyProblem converts an error from an access key change to a problem.
 func keyProblem(err error) error {
 	switch {
-	case err == nil, errors.Is(err, errAlreadyApplied):
+	case err == nil, errors.Is(err, errAlreadyApplied), errors.As(err, new(*problem)):
 		return err
+	case errors.Is(err, access.ErrNoTenant):
+		return &problem{status: http.StatusNotFound, code: codeTenantUnknown, detail: err.Error()}
+	case errors.Is(err, access.ErrTenantConflict):
+		return &problem{status: http.StatusConflict, code: codeTenantConflict, detail: err.Error()}
 	case errors.Is(err, access.ErrNoKey):
 		return &problem{status: http.StatusNotFound, code: codeKeyUnknown, detail: err.Error()}
 	case errors.Is(err, access.ErrExists), errors.Is(err, access.ErrLastAdmin), errors.Is(err, access.ErrTooMany),

@@ -37,13 +37,13 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/subjects/hold":     {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/release":  {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/replay":   {access.Administer},
-		"GET /v1/admin/keystore/backup":    {access.Administer},
-		"POST /v1/admin/keystore/restore":  {access.Administer},
-		"POST /v1/admin/keystore/rotate":   {access.Administer},
+		"GET /v1/admin/keystore/backup":    {access.Provision},
+		"POST /v1/admin/keystore/restore":  {access.Provision},
+		"POST /v1/admin/keystore/rotate":   {access.Provision},
 		"GET /v1/admin/stores":             {access.Administer},
 		"POST /v1/admin/stores/take":       {access.Administer},
-		"POST /v1/admin/keystore/sweep":    {access.Administer},
-		"POST /v1/admin/keystore/loss":     {access.Administer},
+		"POST /v1/admin/keystore/sweep":    {access.Provision},
+		"POST /v1/admin/keystore/loss":     {access.Provision},
 
 		"GET /v1/idempotency/*key": {access.Write}, // reports only the caller's own writes
 
@@ -93,20 +93,23 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/admin/debug/:part": {access.Operate},
 
 		// in an unprotected ledger, anyone can create the first key
-		"GET /v1/admin/keys":               {access.Administer},
-		"POST /v1/admin/keys":              {access.Administer},
-		"DELETE /v1/admin/keys/:name":      {access.Administer},
-		"POST /v1/admin/keys/:name/rotate": {access.Administer},
-		// contains all values and the hashes of all secrets
-		"POST /v1/admin/backup/complete": {access.Administer},
-		"POST /v1/admin/backup":          {access.Administer},
-		"POST /cluster/failover":         {access.Administer},
-		"GET /v1/admin/tail/:cluster":    {access.Administer},
-		"GET /v1/admin/failback":         {access.Administer},
-		"POST /v1/admin/failback":        {access.Administer},
-		"GET /v1/admin/reconcile":        {access.Administer},
-		"POST /v1/admin/reconcile":       {access.Administer},
-		"POST /v1/admin/signing/rotate":  {access.Administer},
+		"GET /v1/admin/keys":                 {access.Provision},
+		"POST /v1/admin/keys":                {access.Provision},
+		"DELETE /v1/admin/keys/:name":        {access.Provision},
+		"POST /v1/admin/keys/:name/rotate":   {access.Provision},
+		"GET /v1/admin/tenants":              {access.Provision}, // a provisioner reaches only its own tenants and their keys
+		"POST /v1/admin/tenants":             {access.Provision},
+		"GET /v1/admin/tenants/:name":        {access.Provision},
+		"POST /v1/admin/tenants/:name/close": {access.Provision},
+		"POST /v1/admin/backup":              {access.Administer}, // contains all values and the hashes of all secrets
+		"POST /v1/admin/backup/complete":     {access.Administer},
+		"POST /cluster/failover":             {access.Administer},
+		"GET /v1/admin/tail/:cluster":        {access.Administer},
+		"GET /v1/admin/failback":             {access.Administer},
+		"POST /v1/admin/failback":            {access.Administer},
+		"GET /v1/admin/reconcile":            {access.Administer},
+		"POST /v1/admin/reconcile":           {access.Administer},
+		"POST /v1/admin/signing/rotate":      {access.Administer},
 
 		"GET /v1/openapi.yaml":        {access.AnyKey},
 		"GET /checkpoint/key":         {access.Nothing},

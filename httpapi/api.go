@@ -127,6 +127,7 @@ func (a *API) registerRoutes() {
 	keys := bind(keysHandler{}.withBackend)
 	indexes := bind(indexHandler{}.withBackend)
 	subjects := bind(subjectHandler{closing: a.closing}.withBackend)
+	tenants := bind(tenantHandler{subjects: subjectHandler{closing: a.closing}}.withBackend)
 	health := bind(healthHandler{opt: opt, metrics: a.metrics, budget: a.budget,
 		inFlight: &a.inFlight, draining: &a.draining}.withBackend)
 
@@ -238,6 +239,11 @@ func (a *API) registerRoutes() {
 		&route{class: classAdmin, method: http.MethodDelete, handler: keys(keysHandler.revokeKey), writes: true})
 	a.addRoute("/v1/admin/keys/:name/rotate",
 		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateKey), writes: true})
+	get("/v1/admin/tenants", classAdmin, tenants(tenantHandler.listTenants))
+	get("/v1/admin/tenants/:name", classAdmin, tenants(tenantHandler.getTenant))
+	a.addRoute("/v1/admin/tenants", &route{class: classAdmin, method: http.MethodPost, handler: tenants(tenantHandler.createTenant), writes: true})
+	a.addRoute("/v1/admin/tenants/:name/close",
+		&route{class: classAdmin, method: http.MethodPost, handler: tenants(tenantHandler.closeTenant), writes: true})
 	monitor("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
 	monitor("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
 	monitor("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
@@ -283,7 +289,7 @@ func (a *API) prepareRoute(rt *route, needs []access.Permission) {
 	rt.public = slices.Contains(needs, access.Nothing)
 	rt.administrative = rt.method != http.MethodGet && rt.method != http.MethodHead &&
 		(slices.Contains(needs, access.Operate) || slices.Contains(needs, access.AddMembers) ||
-			slices.Contains(needs, access.Administer))
+			slices.Contains(needs, access.Administer) || slices.Contains(needs, access.Provision))
 }
 
 func (a *API) addRoute(path string, rt *route) {

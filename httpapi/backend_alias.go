@@ -22,6 +22,7 @@ type (
 	AccessSecret     = access.Secret
 	AccessSpan       = access.Span
 	AccessTable      = access.Table
+	AccessTenant     = access.Tenant
 	ClockReport      = clock.Report
 	ClockTrouble     = clock.Fault
 	DebugRecorder    = diag.Recorder

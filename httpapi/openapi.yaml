@@ -1369,6 +1369,81 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/KeyringVersion'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tenants:
+    get:
+      operationId: listTenants
+      summary: List the tenants that the caller manages, by name
+      parameters:
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: A page of tenants.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [tenants]
+                properties:
+                  tenants: {type: array, items: {$ref: '#/components/schemas/TenantRecord'}}
+                  next: {type: string, description: The cursor of the next page.}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      operationId: createTenant
+      summary: Record a tenant and its prefixes
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              properties:
+                name: {type: string}
+                prefixes: {type: array, items: {type: string}, nullable: true, description: The default is the name and a slash.}
+      responses:
+        '201':
+          description: The tenant is recorded. A repetition by the same access key gets the same response.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/TenantRecord'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tenants/{name}:
+    get:
+      operationId: getTenant
+      summary: Describe a tenant
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      responses:
+        '200':
+          description: The tenant.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/TenantRecord'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tenants/{name}/close:
+    post:
+      operationId: closeTenant
+      summary: Revoke a tenant's access keys, and erase some of its subjects
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+        - $ref: '#/components/parameters/cursor'
+      responses:
+        '200':
+          description: The result for one part of the tenant's entries.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [erased, pending, held, other_subjects, unencrypted]
+                properties:
+                  erased: {type: integer, description: The subjects that this request has erased.}
+                  pending: {type: integer, description: Those of them whose keys will be destroyed later.}
+                  held: {type: array, items: {type: string}, description: The ids of the subjects that a legal hold keeps readable.}
+                  other_subjects: {type: array, items: {type: string}, description: "The ids of readable subjects that are not the tenant's."}
+                  unencrypted: {type: integer, format: int64, description: The puts without a subject.}
+                  next: {type: string, description: Repeat the request with this cursor.}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keys:
     get:
       operationId: listAccessKeys
@@ -2046,12 +2121,12 @@ components:
     Subject: {type: string, minLength: 1, maxLength: 255}
     Tenant: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$'}
     SubjectID: {type: string, pattern: '^[0-9a-f]{32}$'}
-    Role: {type: string, enum: [reader, writer, auditor, maintainer, operator, admin]}
+    Role: {type: string, enum: [reader, writer, auditor, maintainer, operator, provisioner, admin]}
     Code:
       type: string
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
-        access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
+        access_key_conflict, tenant_not_found, tenant_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
         evidence_too_large, period_not_provable, proof_unavailable, cannot_sign, not_audited, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
@@ -2115,6 +2190,15 @@ components:
         balance: {type: string, description: The value before a rejected add.}
         rejections: {type: integer, format: int64, minimum: 0, description: 'Marks a final rejection, and counts those of the idempotency key.'}
         rejection_age_us: {type: integer, format: int64, minimum: 0, description: 'With attempt_cancelled, the microseconds since the last rejection.'}
+    TenantRecord:
+      type: object
+      required: [name, prefixes, closed, keys]
+      properties:
+        name: {type: string}
+        prefixes: {type: array, items: {type: string}}
+        closed: {type: boolean}
+        created_by: {type: string}
+        keys: {type: array, items: {type: string}, description: The names of its access keys.}
     Failure:
       type: object
       required: [status, code, detail]

@@ -70,6 +70,8 @@ const (
 	codeForbidden         = "forbidden"
 	codeKeyUnknown        = "access_key_not_found"
 	codeKeyConflict       = "access_key_conflict"
+	codeTenantUnknown     = "tenant_not_found"
+	codeTenantConflict    = "tenant_conflict"
 	codeSigningConflict   = "signing_key_conflict"
 	codeNoSigner          = "no_signer"
 	codeRateLimited       = "rate_limited"
@@ -384,6 +386,10 @@ func (p *problem) title() string {
 		return "There is no such access key"
 	case codeKeyConflict:
 		return "The change conflicts with the current access keys"
+	case codeTenantUnknown:
+		return "There is no such tenant"
+	case codeTenantConflict:
+		return "The change conflicts with a tenant"
 	case codeSigningConflict:
 		return "The signing key cannot be replaced as requested"
 	case codeNoSigner:

@@ -187,6 +187,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newBenchCommand(run, prompt, out))
 	addGroup("Security",
 		newKeyCommand(run, env, out, exit),
+		newTenantCommand(run, prompt, out),
 		newEraseCommand(run, env, prompt, out, exit),
 		newSubjectCommand(run, env, prompt, out, exit),
 		newSigningCommand(run, env, out, exit),

@@ -100,13 +100,13 @@ func detailedExitCode(err error) int {
 	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):
 		return exitFailure
 	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex),
-		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, "member_not_found",
+		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, client.CodeTenantNotFound, "member_not_found",
 			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound
-	case errors.Is(err, errHeld), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
+	case errors.Is(err, errHeld), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
 		client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled,
 		client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
-		client.CodeAccessKeyConflict, client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
+		client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict
 	case client.IsCode(err, client.CodeIndexBuilding):
 		return exitUnavailable

@@ -32,6 +32,7 @@ Roles:
   auditor   reads proofs and entries, but not values
   operator  reads metrics and changes the membership, but cannot read data
   admin     does all of the above, and manages access keys
+A provisioner only creates tenants, and manages those and their access keys.
 The first three roles can be restricted to key prefixes.
 
 Commands get their access key from --key-from FILE, $` + keyFromEnv + `, $` + keyEnv + `
@@ -113,7 +114,8 @@ The first access key protects the ledger permanently. It must have the admin
 role, no prefix and no expiry. It gets a secret even with --certificate.
 
 --tenant sets up a tenant, whose subjects are separate from those of all others.
-The role then defaults to writer, and the prefix to TENANT/.`,
+The role then defaults to writer, and the prefixes to those of scribe tenant
+create, or else to TENANT/.`,
 		Example: `  scribe key add alice --role admin --to alice.key
   scribe key add orders --role writer --prefix orders/ --prefix invoices/ --expires 90d
   scribe key add shop --tenant shop --append-only --manage-subjects
@@ -121,7 +123,7 @@ The role then defaults to writer, and the prefix to TENANT/.`,
   scribe key add reports --role reader --certificate`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, maintainer, operator or admin")
+	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, maintainer, operator, provisioner or admin")
 	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil,
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
 	addTenantFlag(cmd, &kc.key.Tenant, "the `TENANT` that owns the subjects which the access key names")
@@ -143,7 +145,7 @@ The role then defaults to writer, and the prefix to TENANT/.`,
 func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	kc.key.Name = args[0]
 	if kc.key.Role == "" && kc.key.Tenant == "" {
-		return &usageError{"add requires --role: reader, writer, auditor, maintainer, operator or admin"}
+		return &usageError{"add requires --role: reader, writer, auditor, maintainer, operator, provisioner or admin"}
 	}
 	if kc.key.Expires, err = parseExpiry(kc.expires, time.Now()); err != nil {
 		return err

@@ -145,7 +145,7 @@ func featureOf(level uint16) string {
 	case identity.LevelStores:
 		return "backups that prove all their writes, and the record of lost subject keys"
 	case identity.LevelAudits:
-		return "final rejections, payments that commit to their requests, append-only access keys that allow adds, auditors' confirmations, and more than 1,024 pending erasures"
+		return "final rejections, payments that commit to their requests, append-only access keys that allow adds, records of tenants, auditors' confirmations, and more than 1,024 pending erasures"
 	}
 	return unknownFeature
 }

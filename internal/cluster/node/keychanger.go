@@ -242,7 +242,11 @@ func (kc *keyChanger) newReservedProposal(principal string, c access.Change) (*p
 	if c.Value != nil {
 		op.Op, op.ContentType, op.Value = tlog.OpPut, entryType, c.Value
 	}
-	data, err := command.EncodeReserved(&ledger.Command{Principal: principal, Ops: []ledger.WriteOp{op}},
+	ops := []ledger.WriteOp{op}
+	for _, key := range c.Revoked {
+		ops = append(ops, ledger.WriteOp{Op: tlog.OpDelete, Key: key})
+	}
+	data, err := command.EncodeReserved(&ledger.Command{Principal: principal, Ops: ops},
 		command.Reserved{Prefix: c.Prefix, Basis: c.Basis}, kc.ledger.Indexes())
 	if err != nil {
 		return nil, err

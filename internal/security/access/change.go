@@ -14,6 +14,8 @@ type Change struct {
 	Basis  uint64
 	Key    []byte
 	Value  []byte // nil deletes
+	// Revoked has the entry keys of access keys that are deleted along with the record of their tenant.
+	Revoked [][]byte
 }
 
 // Errors for changes that conflict with the table. Other errors describe an invalid access key.
@@ -52,8 +54,11 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 			return Change{}, fmt.Errorf("the reserved prefix %.40q must end with / and have at most %d bytes", prefix, MaxPrefixBytes)
 		}
 		return newChange(prefix, 0, &k)
-	case t.count >= MaxKeys || t.totalBytes > maxKeysBytes:
+	case t.count-t.recordCount >= MaxKeys || t.totalBytes > maxKeysBytes:
 		return Change{}, ErrTooMany
+	}
+	if r := t.record(k.Tenant); r != nil && r.IsClosed {
+		return Change{}, fmt.Errorf("%w: %s is closed", ErrTenantConflict, k.Tenant)
 	}
 	if err := t.checkTenantPrefixes(&k); err != nil {
 		return Change{}, err
@@ -81,7 +86,7 @@ func RecoveryKey(secret Hash) Key {
 // Named looks up an access key name case-insensitively and returns its stored spelling. Names that
 // differ only in case are easily confused, so at most one of them can exist.
 func (t *Table) Named(name string) (string, bool) {
-	if t == nil {
+	if t == nil || strings.Contains(name, "/") { // that of a tenant's record
 		return "", false
 	}
 	shard := t.values[shardOf(name)]

@@ -6,6 +6,8 @@
 // From then on it is permanently protected: requests require an access key, and only the ledger
 // itself writes under the reserved prefix.
 //
+// The table also holds the tenants, each of which owns its prefixes permanently.
+//
 //	who, err := table.Authenticate(secret, now)       // 401 on error
 //	if !who.May(access.Read) || !who.Covers(key) {    // 403
 //

@@ -18,14 +18,17 @@ const keysSubprefix = "keys/"
 type Table struct {
 	prefix   string
 	revision uint64
-	values   shardedMap[string, []byte] // latest entry value of each access key, by name
+	values   shardedMap[string, []byte] // latest entry value of each access key and tenant, by name
 
 	// Indexes derived from values.
 	keys    shardedMap[string, *parsedKey]
 	secrets shardedMap[Hash, *parsedKey] // sharded by the first byte
 	tenants prefixIndex
+	records shardedMap[string, *Tenant] // by the tenant's name
+	holders shardedMap[string, []*Key]  // of each tenant: its access keys, and a Key for its record
 
-	count, totalBytes int // of values
+	count, totalBytes   int // of values
+	recordCount, closed int // of records
 }
 
 // parsedKey is a valid access key and its principal.
@@ -169,14 +172,15 @@ func (t *Table) setKey(name string, value []byte, isCopy bool) {
 		for _, s := range before.key.Secrets {
 			delete(t.secrets.edit(s.SHA256[0], isCopy), s.SHA256)
 		}
-		for _, p := range before.key.tenantPrefixes() {
-			t.tenants = t.tenants.without(tenantPrefix{p, &before.key})
-		}
+		t.removeHolder(&before.key, isCopy)
 		delete(keys, name)
 	}
 	if before, ok := values[name]; ok {
 		t.count, t.totalBytes = t.count-1, t.totalBytes-len(before)
 		delete(values, name)
+	}
+	if isRecord(name) {
+		t.setRecord(name, value, isCopy)
 	}
 	if value == nil {
 		return
@@ -189,9 +193,7 @@ func (t *Table) setKey(name string, value []byte, isCopy bool) {
 	}
 	h := &parsedKey{*k, k.newPrincipal()}
 	keys[name] = h
-	for _, p := range k.tenantPrefixes() {
-		t.tenants = t.tenants.with(tenantPrefix{p, &h.key})
-	}
+	t.addHolder(&h.key, isCopy)
 	for _, s := range k.Secrets {
 		t.secrets.edit(s.SHA256[0], isCopy)[s.SHA256] = h
 	}

@@ -64,14 +64,18 @@ func (t *Table) checkTenantPrefixes(k *Key) error {
 			return fmt.Errorf("the tenant's prefix %.40q overlaps the reserved prefix %s; choose another", p, t.prefix)
 		}
 		if other, ok := t.tenants.findOverlap(p, k.Tenant); ok {
-			return fmt.Errorf("the prefix %.40q overlaps the prefix %.40q of the tenant %s (access key %s); choose another, because tenants cannot share keys",
-				p, other.prefix, other.key.Tenant, other.key.Name)
+			holder := "access key " + other.key.Name
+			if isRecord(other.key.Name) {
+				holder = "also without an access key"
+			}
+			return fmt.Errorf("the prefix %.40q overlaps the prefix %.40q of the tenant %s (%s); choose another, because tenants cannot share keys",
+				p, other.prefix, other.key.Tenant, holder)
 		}
 	}
 	return nil
 }
 
-// HasTenants reports whether any access key, even an expired one, has a tenant.
+// HasTenants reports whether the ledger has any tenant.
 func (t *Table) HasTenants() bool { return t != nil && len(t.tenants) > 0 }
 
 // TenantOf returns the tenant whose prefixes contain key, or "". The ledger must be protected.
@@ -82,18 +86,11 @@ func (t *Table) TenantOf(key []byte) string {
 	return ""
 }
 
-// TenantSpans returns the sorted, disjoint ranges of keys that the access keys of a tenant cover.
-func (t *Table) TenantSpans(tenant string) (spans []Span) {
-	if t == nil {
+// TenantSpans returns the sorted, disjoint ranges of keys that a tenant owns.
+func (t *Table) TenantSpans(name string) []Span {
+	tenant := t.Tenant(name)
+	if tenant == nil {
 		return nil
 	}
-	var last string
-	for _, block := range t.tenants {
-		for _, p := range block {
-			if p.key.Tenant == tenant && (spans == nil || !strings.HasPrefix(p.prefix, last)) {
-				spans, last = append(spans, Span{Start: []byte(p.prefix), End: After(p.prefix)}), p.prefix
-			}
-		}
-	}
-	return spans
+	return (&Principal{Prefixes: tenant.Prefixes}).Spans(Span{})
 }

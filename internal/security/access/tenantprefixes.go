@@ -10,7 +10,7 @@ import (
 // maxBlockPrefixes limits the elements that one change of a prefixIndex copies.
 const maxBlockPrefixes = 128
 
-// A tenantPrefix is one prefix of a tenant's access key.
+// A tenantPrefix is one prefix of a tenant's access key or record.
 type tenantPrefix struct {
 	prefix string
 	key    *Key

@@ -1,0 +1,107 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"net/http"
+	"slices"
+)
+
+const tenantsPath = "/v1/admin/tenants"
+
+// A Tenant owns its key prefixes permanently, and the subjects of the entries under them. The calls about
+// tenants require feature level 7 and the role admin, or the role provisioner for the tenants that it has
+// created. Issue and revoke a tenant's access keys with [Client.AddKey] and [Client.RevokeKey].
+type Tenant struct {
+	Name      string   `json:"name"`
+	Prefixes  []string `json:"prefixes"`
+	Closed    bool     `json:"closed"`
+	CreatedBy string   `json:"created_by,omitempty"` // the access key that called CreateTenant, if any did
+	Keys      []string `json:"keys"`                 // the names of its access keys
+}
+
+// CreateTenant records a tenant. The default prefix is its name and a slash. It is safe to retry. It fails
+// with CodeTenantConflict if the name or a prefix is taken, or for a provisioner if a prefix was ever written.
+func (c *Client) CreateTenant(ctx context.Context, name string, prefixes ...string) (out Tenant, err error) {
+	err = c.changeJSON(ctx, http.MethodPost, tenantsPath, map[string]any{"name": name, "prefixes": prefixes}, &out)
+	return out, err
+}
+
+// Tenant returns a tenant, or an *Error with CodeTenantNotFound.
+func (c *Client) Tenant(ctx context.Context, name string) (out Tenant, err error) {
+	err = c.doJSON(ctx, &call{method: http.MethodGet, target: keyPath(tenantsPath+"/", name)}, &out)
+	return out, err
+}
+
+// Tenants iterates over the tenants by name, including closed ones.
+func (c *Client) Tenants(ctx context.Context) iter.Seq2[Tenant, error] {
+	return func(yield func(Tenant, error) bool) {
+		if err := followCursor(tenantsPath, func(target string) (string, error) {
+			var page struct {
+				Tenants []Tenant `json:"tenants"`
+				Next    string   `json:"next"`
+			}
+			if err := c.doJSON(ctx, &call{method: http.MethodGet, target: target}, &page); err != nil {
+				return "", err
+			}
+			for _, t := range page.Tenants {
+				if !yield(t, nil) {
+					return "", nil
+				}
+			}
+			return page.Next, nil
+		}); err != nil {
+			yield(Tenant{}, err)
+		}
+	}
+}
+
+// A TenantClosure is the result of [Client.CloseTenant]. It is not proven; [Client.ErasureReceipt] proves
+// the erasure of one subject.
+type TenantClosure struct {
+	Erased  int `json:"erased"`  // subjects that this call has erased
+	Pending int `json:"pending"` // those of them whose keys will be destroyed later
+	// Held has the ids of the subjects that a legal hold keeps readable. OtherSubjects has those with readable
+	// values under the tenant's prefixes that are not the tenant's, because they predate it.
+	Held          []string `json:"held"`
+	OtherSubjects []string `json:"other_subjects"`
+	Unencrypted   uint64   `json:"unencrypted"` // puts without a subject, which cannot be erased
+	Complete      bool     `json:"complete"`    // Held and OtherSubjects are empty
+}
+
+// CloseTenant revokes a tenant's access keys, rejects further puts under its prefixes, and erases its
+// subjects, except those under a legal hold. It cannot be undone. After an error, or after releasing a hold,
+// call it again.
+func (c *Client) CloseTenant(ctx context.Context, name string) (TenantClosure, error) {
+	out := TenantClosure{Held: []string{}, OtherSubjects: []string{}}
+	err := followCursor(keyPath(tenantsPath+"/", name)+"/close", func(target string) (string, error) {
+		var part struct {
+			TenantClosure
+			Next string `json:"next"`
+		}
+		err := c.changeJSON(ctx, http.MethodPost, target, nil, &part)
+		out.Erased, out.Pending, out.Unencrypted = out.Erased+part.Erased, out.Pending+part.Pending, out.Unencrypted+part.Unencrypted
+		out.Held, out.OtherSubjects = append(out.Held, part.Held...), append(out.OtherSubjects, part.OtherSubjects...)
+		return part.Next, err
+	})
+	slices.Sort(out.Held)
+	slices.Sort(out.OtherSubjects)
+	out.Held, out.OtherSubjects = slices.Compact(out.Held), slices.Compact(out.OtherSubjects)
+	out.Complete = err == nil && len(out.Held)+len(out.OtherSubjects) == 0
+	return out, err
+}
+
+// followCursor calls fetch with path, and then with each cursor that it returns, until that is empty.
+func followCursor(path string, fetch func(target string) (next string, _ error)) error {
+	for target := path; ; {
+		next, err := fetch(target)
+		if err != nil || next == "" {
+			return err
+		}
+		var q query
+		if q.add("cursor", next); path+q.String() == target {
+			return &ProtocolError{Path: path, Problem: "the cursor does not advance"}
+		}
+		target = path + q.String()
+	}
+}

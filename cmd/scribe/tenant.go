@@ -1,0 +1,142 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+)
+
+const tenantExample = `  scribe key add root --role admin --to root.key
+  scribe tenant create acme --key-from root.key`
+
+// errTenantReadable ends scribe tenant close if encrypted values remain readable.
+var errTenantReadable = errors.New("the tenant is closed, but some of its encrypted values remain readable")
+
+func newTenantCommand(run *runner, prompt *prompter, out *printer) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "tenant",
+		Aliases: []string{"tenants"},
+		Short:   "Create, list and close tenants",
+		Long: `A tenant owns its key prefixes permanently, and the subjects of the entries under
+them. scribe key add --tenant gives it access keys. These commands require the
+role admin, or the role provisioner for the tenants that it has created.`,
+		Example: tenantExample,
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	var prefixes []string
+	create := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Record a tenant and its prefixes",
+		Long: `Create records a tenant. No other tenant can ever have its prefixes. A provisioner
+can choose only prefixes that were never written.`,
+		Example: tenantExample,
+		Args:    cobra.ExactArgs(1),
+	}
+	create.Flags().StringArrayVar(&prefixes, "prefix", nil, "a `PREFIX` of the tenant's keys (repeatable; default NAME/)")
+	show := &cobra.Command{
+		Use:     "show NAME",
+		Short:   "Show a tenant's prefixes and access keys",
+		Long:    `Show prints one line of scribe tenant list.`,
+		Example: tenantExample + "\n  scribe tenant show acme --key-from root.key",
+		Args:    cobra.ExactArgs(1),
+	}
+	list := &cobra.Command{
+		Use:     "list",
+		Short:   "List the tenants",
+		Long:    `List prints each tenant's state, prefixes and access keys, including closed ones.`,
+		Example: tenantExample + "\n  scribe tenant list --key-from root.key",
+		Args:    cobra.NoArgs,
+	}
+	cmd.AddCommand(
+		run.withClient(create, func(ctx context.Context, c *client.Client, args []string) error {
+			return out.printTenant(c.CreateTenant(ctx, args[0], prefixes...))
+		}),
+		run.withClient(show, func(ctx context.Context, c *client.Client, args []string) error {
+			return out.printTenant(c.Tenant(ctx, args[0]))
+		}),
+		run.withClient(list, func(ctx context.Context, c *client.Client, _ []string) error {
+			for t, err := range c.Tenants(ctx) {
+				if err := out.printTenant(t, err); err != nil {
+					return err
+				}
+			}
+			return nil
+		}),
+		newTenantCloseCommand(run, prompt, out))
+	return cmd
+}
+
+// printTenant prints t, unless it returns err.
+func (pr *printer) printTenant(t client.Tenant, err error) error {
+	if err != nil {
+		return err
+	}
+	state, prefixes := "open", make([]string, len(t.Prefixes))
+	if t.Closed {
+		state = "closed"
+	}
+	for i, p := range t.Prefixes {
+		prefixes[i] = humanize.Key(p)
+	}
+	text := fmt.Sprintf("%s  %s  prefixes %s", humanize.Line(t.Name), state, strings.Join(prefixes, " "))
+	if len(t.Keys) > 0 {
+		text += "  access keys " + humanize.Line(strings.Join(t.Keys, " "))
+	}
+	return pr.printResult(t, "%s", text)
+}
+
+func newTenantCloseCommand(run *runner, prompt *prompter, out *printer) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "close NAME",
+		Short: "Revoke a tenant's access keys and erase its subjects",
+		Long: `Close revokes the tenant's access keys, rejects further puts under its prefixes,
+and permanently erases its subjects. It reports what remains readable, and fails
+if that includes a subject, such as one under a legal hold. It is safe to run again.`,
+		Example: tenantExample + "\n  scribe tenant close acme --yes --key-from root.key",
+		Args:    cobra.ExactArgs(1),
+	}
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		t, err := c.Tenant(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		if err := prompt.confirmChange(yes, fmt.Sprintf("revokes %s of the tenant %s, and permanently erases its subjects",
+			humanize.Count(len(t.Keys), "access key", "access keys"), humanize.Line(t.Name))); err != nil {
+			return err
+		}
+		r, err := c.CloseTenant(ctx, t.Name)
+		if err != nil {
+			return fmt.Errorf("%w; it is safe to run the command again", err)
+		}
+		if err := out.printResult(r, "%s", describeClosure(r)); err != nil || r.Complete {
+			return err
+		}
+		return errTenantReadable
+	})
+}
+
+func describeClosure(r client.TenantClosure) string {
+	lines := []string{"closed; erased " + humanize.Count(r.Erased, "subject", "subjects")}
+	if r.Pending > 0 {
+		lines[0] += fmt.Sprintf(", of which %d await the destruction of their keys", r.Pending)
+	}
+	for _, id := range r.Held {
+		lines = append(lines, "not erased: subject "+humanize.Line(id)+" is under a legal hold")
+	}
+	for _, id := range r.OtherSubjects {
+		lines = append(lines, "not erased: subject "+humanize.Line(id)+" is not the tenant's; an admin can erase it with scribe erase --id")
+	}
+	if r.Unencrypted > 0 {
+		lines = append(lines, "not erased: "+humanize.Count(int(r.Unencrypted), "version", "versions")+" without a subject")
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,139 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// maxClosingKeys limits the subject keys that one request to close a tenant examines.
+const maxClosingKeys = 1000
+
+// A closingPart is the result of one request to close a tenant, which covers a range of seqs.
+type closingPart struct {
+	Erased      int                 `json:"erased"`
+	Pending     int                 `json:"pending"`
+	Held        []erasure.SubjectID `json:"held"`
+	Others      []erasure.SubjectID `json:"other_subjects"`
+	Unencrypted uint64              `json:"unencrypted"`
+	Next        string              `json:"next,omitempty"`
+}
+
+// closeTenant serves POST /v1/admin/tenants/<name>/close. It keeps no progress: the statuses of the
+// subjects show what an earlier request has done. The cursor is the next seq to examine.
+func (h tenantHandler) closeTenant(c *call) error {
+	name, err := parseKeyName(c)
+	if err != nil {
+		return err
+	}
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	from, _, err := q.getUint("cursor")
+	if err != nil {
+		return err
+	}
+	if err := c.requireLevel(h.keys.backend, access.LevelTenantRecords, "closing a tenant"); err != nil {
+		return err
+	}
+	var t *access.Tenant
+	for t == nil || !t.IsClosed || len(t.Keys) > 0 {
+		if err := h.keys.changeKeys(c, func(keys *access.Table) (access.Change, error) {
+			if t = c.auth.managedTenant(keys, name); t == nil {
+				return access.Change{}, access.ErrNoTenant
+			} else if t.IsClosed && len(t.Keys) == 0 {
+				return access.Change{}, errAlreadyApplied
+			}
+			return keys.CloseTenant(name)
+		}); err != nil {
+			return err
+		}
+	}
+	part, err := h.eraseSubjects(c, t, from)
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, part)
+}
+
+// eraseSubjects erases the tenant's subjects that have a readable value at or after a seq. It stops after a
+// quarter of the request's time, but not before it has examined one entry.
+func (h tenantHandler) eraseSubjects(c *call, t *access.Tenant, from uint64) (*closingPart, error) {
+	ctx, cancel := c.req.waitContext()
+	defer cancel()
+	deadline, _ := ctx.Deadline()
+	stop := time.Now().Add(time.Until(deadline) / 4)
+	if err := c.admitScan(); err != nil {
+		return nil, err
+	}
+	defer c.turn.end()
+	walk := h.walkPrefixes(t.Prefixes, from)
+	defer walk.Close()
+	part, seen := &closingPart{Held: []erasure.SubjectID{}, Others: []erasure.SubjectID{}}, make(map[erasure.KeyID]bool)
+	for isFirst := true; walk.Next(); isFirst = false {
+		e := walk.Entry()
+		if !isFirst && (len(seen) == maxClosingKeys || time.Now().After(stop)) {
+			part.Next = strconv.FormatUint(e.Seq, 10)
+			break
+		}
+		switch envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType); {
+		case !isEncrypted && e.Op == tlog.OpPut:
+			part.Unencrypted++
+		case isEncrypted && !seen[envelope.Key]:
+			seen[envelope.Key] = true
+			if err := h.eraseIfOwn(ctx, c, t.Name, envelope.Key, part); err != nil {
+				return nil, err
+			}
+		}
+		if err := c.turn.yield(); err != nil {
+			return nil, err
+		}
+	}
+	return part, walk.Err()
+}
+
+// eraseIfOwn erases the subject of a key if it is the tenant's and not erased yet, and counts the result.
+func (h tenantHandler) eraseIfOwn(ctx context.Context, c *call, tenant string, key erasure.KeyID, part *closingPart) error {
+	id := key.Subject
+	status, err := h.subjects.backend.SubjectStatus(id)
+	if err != nil || status.IsErased(key) || slices.Contains(part.Held, id) || slices.Contains(part.Others, id) {
+		return err
+	}
+	c.turn.end() // Other scans need not wait for the key store.
+	keys, err := h.subjects.writableKeys(c)
+	if err == nil {
+		err = keys.CheckTenant(ctx, id, tenant)
+	}
+	if err == nil {
+		err = h.subjects.recordRequest(ctx, c, subjectTrailName(id), tenant, "erase")
+	}
+	if err == nil {
+		_, err = keys.Erase(ctx, id)
+	}
+	switch {
+	case err == nil:
+		part.Erased++
+	case errors.As(err, new(*subject.PendingError)):
+		part.Erased, part.Pending = part.Erased+1, part.Pending+1
+	case errors.Is(err, subject.ErrHold):
+		part.Held = append(part.Held, id)
+	case errors.Is(err, subject.ErrUnknown):
+		// A concurrent erasure may have destroyed the name.
+		if status, err = h.subjects.backend.SubjectStatus(id); !status.IsErased(key) {
+			part.Others = append(part.Others, id)
+		}
+		return err
+	default:
+		return err
+	}
+	return nil
+}
