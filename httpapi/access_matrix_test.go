@@ -14,7 +14,7 @@ import (
 const everybody = "everybody"
 
 // anyKey lists all access keys in a keyring.
-const anyKey = "reader reader-own writer writer-own auditor auditor-own maintainer operator admin"
+const anyKey = "reader reader-own writer writer-own auditor auditor-own maintainer operator provisioner admin"
 
 // accessMatrix specifies the externally visible access rules of a protected ledger: each request
 // with the access keys that are allowed. Other keys get 403, and a missing or invalid key gets 401.
@@ -113,10 +113,14 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/admin/stores/take", "", "admin"},
 	{"POST /v1/admin/keystore/loss", "{}", "admin"},
 	{"GET /v1/openapi.yaml", "", anyKey},
-	{"GET /v1/admin/keys", "", "admin"},
-	{"POST /v1/admin/keys", `{"name":"x","role":"reader","secret_sha256":"` + strings.Repeat("0", 64) + `"}`, "admin"},
-	{"POST /v1/admin/keys/nobody/rotate", "", "admin"},
-	{"DELETE /v1/admin/keys/nobody", "", "admin"},
+	{"GET /v1/admin/keys", "", "provisioner admin"},
+	{"POST /v1/admin/keys", `{"name":"x","tenant":"x","expires":"2000-01-01T00:00:00Z"}`, "provisioner admin"},
+	{"POST /v1/admin/keys/nobody/rotate", "", "provisioner admin"},
+	{"DELETE /v1/admin/keys/nobody", "", "provisioner admin"},
+	{"GET /v1/admin/tenants", "", "provisioner admin"},
+	{"POST /v1/admin/tenants", "{}", "provisioner admin"},
+	{"GET /v1/admin/tenants/nobody", "", "provisioner admin"},
+	{"POST /v1/admin/tenants/nobody/close", "", "provisioner admin"},
 	{"GET /cluster/status", "", "maintainer operator admin"},
 	{"GET /cluster/members", "", "maintainer operator admin"},
 	{"GET /cluster/relay/1/health", "", "maintainer operator admin"},
@@ -268,7 +272,7 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 	}
 	injected := 0
 	for route, right := range routePermissions() {
-		for hole := access.Permission(0); hole <= access.Administer; hole++ {
+		for hole := access.Permission(0); hole <= access.Provision; hole++ {
 			needs := routePermissions()
 			needs[route] = []access.Permission{hole}
 			// The handler of extracts requires prefixes, which only the roles with Inspect can have.

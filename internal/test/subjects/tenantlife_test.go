@@ -1,0 +1,116 @@
+package subjects
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+func TestTenantKeepsItsPrefixesWithoutAccessKeys(t *testing.T) {
+	root := startNode(t).as("root", "admin", "")
+	root.as("old", "writer", `,"tenant":"org-1","prefixes":["acme/"]`).put("acme/1", "v", "ann")
+	root.as("second", "writer", `,"tenant":"org-1","prefixes":["more/"]`)
+	root.want(200, "GET /v1/admin/tenants/org-1").has(`"prefixes":["acme/","more/"]`, `"keys":["old","second"]`)
+	root.want(200, "DELETE /v1/admin/keys/old")
+	root.want(200, "DELETE /v1/admin/keys/second")
+	root.want(404, "DELETE /v1/admin/keys/tenants%2Forg-1")
+	root.want(200, "GET /v1/admin/keys").lacks("org-1")
+	root.want(200, "GET /v1/admin/tenants").has(`{"name":"org-1","prefixes":["acme/","more/"],"closed":false,"keys":[]}`)
+	root.want(400, `POST /v1/admin/keys {"name":"new","tenant":"org-2","prefixes":["acme/x"]}`).has("org-1")
+	root.want(409, `POST /v1/admin/tenants {"name":"more"}`).has("tenant_conflict", "org-1")
+	root.as("back", "reader", `,"tenant":"org-1","prefixes":["acme/"]`).wantValue("acme/1", "v", "ann")
+}
+
+func TestProvisionerManagesOnlyItsOwnTenants(t *testing.T) {
+	root := startNode(t).as("root", "admin", "")
+	signup, rival := root.as("signup", "provisioner", ""), root.as("rival", "provisioner", "")
+	root.want(201, "PUT /v1/kv/deleted/1")
+	root.want(200, "DELETE /v1/kv/deleted/1")
+	root.as("former", "admin", "")
+	root.want(200, "DELETE /v1/admin/keys/former")
+	for range 2 {
+		signup.want(201, `POST /v1/admin/tenants {"name":"acme","prefixes":["b/","a/"]}`).has(`"prefixes":["a/","b/"]`, `"created_by":"signup"`)
+	}
+	for _, body := range []string{`{"name":"deleted"}`, `{"name":"acme"}`, `{"name":"x","prefixes":["a"]}`, `{"name":"scribe"}`} {
+		signup.want(409, "POST /v1/admin/tenants "+body)
+	}
+	for _, body := range []string{`{}`, `{"name":"a/b"}`, `{"name":"x","prefixes":[""]}`, `{"name":"x","prefix":"x/"}`} {
+		signup.want(400, "POST /v1/admin/tenants "+body)
+	}
+	for range 2 { // A tenant can reuse the name of its own revoked access key.
+		signup.as("app", "writer", `,"tenant":"acme"`).want(201, "PUT /v1/kv/b/1")
+		signup.want(200, "POST /v1/admin/keys/app/rotate")
+		signup.want(200, "GET /v1/admin/keys").has(`"app"`).lacks("root", "rival")
+		rival.want(200, "GET /v1/admin/keys").lacks("app")
+		rival.want(404, "POST /v1/admin/keys/app/rotate")
+		rival.want(404, "DELETE /v1/admin/keys/app")
+		signup.want(200, "DELETE /v1/admin/keys/app")
+	}
+	for fields, status := range map[string]int{`"name":"x","role":"admin"`: 403, `"name":"x","role":"admin","tenant":"acme"`: 400,
+		`"name":"x","tenant":"acme","prefixes":["c/"]`: 403, `"name":"x","tenant":"acme","certificate":true`: 403,
+		`"name":"x","tenant":"new"`: 404, `"name":"former","tenant":"acme"`: 409, `"name":"root","tenant":"acme"`: 409} {
+		signup.want(status, "POST /v1/admin/keys {"+fields+"}")
+	}
+	for _, request := range []string{"GET /v1/admin/tenants/acme", "POST /v1/admin/tenants/acme/close", `POST /v1/admin/keys {"name":"x","tenant":"acme"}`} {
+		rival.want(404, request)
+	}
+	rival.want(409, `POST /v1/admin/tenants {"name":"acme","prefixes":["b/","a/"]}`)
+	rival.want(200, "GET /v1/admin/tenants").lacks("acme")
+	signup.want(404, "POST /v1/admin/keys/root/rotate")
+	signup.want(404, "DELETE /v1/admin/keys/rival")
+	signup.want(403, "GET /v1/kv/b/1")
+}
+
+func TestClosingErasesATenantExceptForHolds(t *testing.T) {
+	root := startNode(t).as("root", "admin", "")
+	earlier := root.put("acme/earlier", "v", "old")
+	signup := root.connect(client.Options{Key: root.as("signup", "provisioner", "").secret}, nil)
+	c := root.connect(client.Options{Key: root.secret}, nil)
+	for _, name := range []string{"acme", "globex"} {
+		if _, err := c.CreateTenant(t.Context(), name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	acme, globex := root.as("acme", "writer", `,"tenant":"acme","manage_subjects":true`), root.as("globex", "writer", `,"tenant":"globex"`)
+	const subjects = 1100 // more than one request examines
+	ops := []client.BatchOp{{Op: client.OpPut, Key: "acme/plain"}}
+	for i := range 2 * subjects {
+		ops = append(ops, client.BatchOp{Op: client.OpPut, Key: fmt.Sprint("acme/", i), Subject: fmt.Sprint("user-", i%subjects)})
+	}
+	if _, err := acme.connect(client.Options{Key: acme.secret}, nil).Batch(t.Context(), ops, ""); err != nil {
+		t.Fatal(err)
+	}
+	held := acme.put("acme/held", "v", "user-7")
+	acme.admin(200, "hold", "user-7")
+	globex.put("globex/1", "v", "user-1")
+	if _, err := signup.CloseTenant(t.Context(), "acme"); !client.IsCode(err, client.CodeTenantNotFound) {
+		t.Fatalf("another provisioner got %v", err)
+	}
+
+	want := client.TenantClosure{Erased: subjects - 1, Held: []string{held}, OtherSubjects: []string{earlier}, Unencrypted: 1}
+	for range 2 {
+		if got, err := c.CloseTenant(t.Context(), "acme"); err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %+v, %v, want %+v", got, err, want)
+		}
+		want.Erased = 0
+	}
+	readable := slices.DeleteFunc(root.list("GET /v1/range?prefix=acme/&limit=10000"), func(e entry) bool { return e.Subject == "" })
+	if len(readable) != 4 {
+		t.Errorf("readable: %v", readable)
+	}
+	acme.want(401, "GET /v1/kv/acme/plain")
+	globex.wantValue("globex/1", "v", "user-1")
+	root.want(403, "PUT /v1/kv/acme/late").has("closed")
+	root.want(200, `POST /v1/stream {"op":"put","key":"acme/late","value":""}`, sendsLines).has("closed")
+	root.want(200, "DELETE /v1/kv/acme/plain")
+	root.want(409, `POST /v1/admin/keys {"name":"again","tenant":"acme"}`)
+
+	root.want(200, `POST /v1/admin/subjects/release {"subject":"user-7","tenant":"acme"}`)
+	root.want(200, `POST /v1/admin/subjects/erase {"subject_id":"`+earlier+`"}`)
+	if got, err := c.CloseTenant(t.Context(), "acme"); err != nil || got.Erased != 1 || !got.Complete {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
