@@ -7,7 +7,7 @@ import { rangeOf, toKey } from "./base/keyrange.js";
 import { isBlob, isBytes } from "./base/runtime.js";
 import { serializable } from "./base/serialize.js";
 import { type Call, Calls } from "./calls.js";
-import type { Entry, Version } from "./entry.js";
+import { Entry, type Version } from "./entry.js";
 import { type Loss, checkArgument } from "./errors.js";
 import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
 import { addKeyChain } from "./evidence/keychain.js";
@@ -70,6 +70,7 @@ import { ProvenReader } from "./proven/reader.js";
 import { repeatIfRetired } from "./proven/retired.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
 import { PlainReader, type Reader, type Target } from "./reader.js";
+import { type SubjectRecordsOptions, type SubjectSearchOptions, readRecords } from "./records.js";
 import { type StatementLine, type StatementOptions, readStatement } from "./statement.js";
 import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from "./subjects.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
@@ -259,19 +260,34 @@ export class Client extends Closable {
   }
 
   /**
+   * Lists the versions that are encrypted for a person, oldest first, including erased ones. A name
+   * requires the admin role or a tenant's access key. A verifying client proves each entry, but that
+   * the list is complete is the server's claim.
+   */
+  async *subjectRecords(
+    subject: Subject,
+    options: SubjectRecordsOptions = {},
+  ): AsyncGenerator<Entry, void> {
+    checkOptions(options, ["signal", "onSkip", "tenant", "keysOnly"]);
+    for await (const listed of readRecords(this.#transport, this.#prover, subject, options))
+      yield new Entry(listed);
+  }
+
+  /**
    * Yields the puts that have no subject, of the keys that ever had this one. No erasure affects them.
-   * It lists the keys of the whole ledger, and omits the values.
+   * It omits the values. Which keys the subject has is the server's claim.
    */
   async *plaintextVersions(
     subjectId: string,
-    options: CallOptions = {},
+    options: SubjectSearchOptions = {},
   ): AsyncGenerator<Entry, void> {
-    const [listing, seen] = [{ ...options, keysOnly: true }, new Set<string>()];
-    for await (const entry of this.entries(listing)) {
-      const key = entry.subjectId === subjectId && toByteString(entry.keyBytes);
-      if (!key || seen.has(key)) continue;
-      seen.add(key);
-      for await (const version of this.history(entry.keyBytes, listing))
+    checkOptions(options, ["signal", "onSkip"]);
+    const [search, seen] = [{ ...options, keysOnly: true }, new Set<string>()];
+    const listing = { signal: options.signal, keysOnly: true };
+    for await (const listed of readRecords(this.#transport, undefined, { id: subjectId }, search)) {
+      if (seen.has(listed.record.key)) continue;
+      seen.add(listed.record.key);
+      for await (const version of this.history(new Entry(listed).keyBytes, listing))
         if (version.op === "put" && !version.subjectId) yield version;
     }
   }

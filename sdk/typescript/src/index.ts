@@ -47,6 +47,7 @@ export type { Ed25519Verify } from "./base/ed25519.js";
 export type { Bounds } from "./base/keyrange.js";
 export type { Time } from "./base/time.js";
 export type { Batch, Entry, Guarantee, Version } from "./entry.js";
+export type { SubjectRecordsOptions, SubjectSearchOptions } from "./records.js";
 export type { StatementLine, StatementOptions } from "./statement.js";
 export type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
 export type { AccessKeySource } from "./http/credentials.js";

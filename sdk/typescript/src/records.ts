@@ -1,0 +1,102 @@
+// Lists the versions that are encrypted for one person.
+
+import { toBytes, toText } from "./base/bytes.js";
+import { Fields, parseUint } from "./base/fields.js";
+import { type Listed, parseListed } from "./entry.js";
+import { check, checkArgument, hasCode } from "./errors.js";
+import type { Context, Transport } from "./http/transport.js";
+import { withQuery } from "./http/url.js";
+import { JSON_TYPE, checkSubject } from "./operation.js";
+import type { CallOptions } from "./base/async.js";
+import { verifyListed } from "./proven/lists.js";
+import { type Prover, failProof } from "./proven/prover.js";
+import { PlainReader, checkOrder } from "./reader.js";
+import type { Subject } from "./subjects.js";
+import { envelopeOf, isSubjectId } from "./verify/envelope.js";
+
+export interface SubjectSearchOptions extends CallOptions {
+  /**
+   * Makes the search skip the segments from before feature level 7, which must be read in full. If
+   * there are any, it is called first, with the seq at which the search starts.
+   */
+  onSkip?: (from: bigint) => void;
+}
+
+export interface SubjectRecordsOptions extends SubjectSearchOptions {
+  /** The tenant whose subject a name is. The default is that of the access key. */
+  tenant?: string;
+  keysOnly?: boolean;
+}
+
+/** Lists a subject's records. With a prover, it proves each one, but not that none is omitted. */
+export async function* readRecords(
+  transport: Transport,
+  prover: Prover | undefined,
+  subject: Subject,
+  options: SubjectRecordsOptions,
+): AsyncGenerator<Listed, void> {
+  const context = { signal: options.signal };
+  const id = typeof subject === "object" && subject ? subject.id : undefined;
+  checkArgument(
+    id === undefined || isSubjectId(id),
+    "the id of a subject must have 32 lower-case hex digits",
+  );
+  const target = id ? { subject_id: id } : { subject: checkSubject(subject as string) };
+  await prover?.trust.load(context);
+  let next = 0n;
+  for await (const listed of listRecords(transport, target, options, context)) {
+    const { key, seq } = listed.record;
+    checkOrder(seq >= next);
+    next = seq + 1n;
+    options.signal?.throwIfAborted();
+    if (!prover) {
+      yield listed;
+      continue;
+    }
+    const { record, checkpoint } = await prover.fetchInclusion(key, seq, context).catch(failProof);
+    const proven = await verifyListed(prover, listed, record, !!options.keysOnly, context);
+    const [own, name] = [envelopeOf(record)?.subjectId, proven.subject?.name];
+    check(
+      id ? own === id : own && (!proven.value || toText(name ?? toBytes("")) === subject),
+      "an entry is not a value of this subject",
+    );
+    yield { ...proven, proven: "inclusion", checkpoint };
+  }
+}
+
+async function* listRecords(
+  transport: Transport,
+  target: { subject?: string; subject_id?: string },
+  { tenant, keysOnly = false, onSkip }: SubjectRecordsOptions,
+  context: Context,
+): AsyncGenerator<Listed, void> {
+  const body = toBytes(JSON.stringify({ ...target, tenant }));
+  for (let cursor: string | undefined; cursor !== "";) {
+    const query = { cursor, limit: 1000, keys_only: keysOnly, indexed_only: !!onSkip };
+    const path = withQuery("/v1/subjects/records", query);
+    const request = { method: "POST" as const, path, headers: { "content-type": JSON_TYPE }, body };
+    const reply = await transport
+      .send(request, context, async (exchange) => ({
+        page: Fields.parse(await exchange.bytes()),
+        headers: exchange.response.headers,
+      }))
+      .catch((error: unknown) => {
+        if (cursor || !target.subject_id || !hasCode(error, "no_route")) throw error;
+      });
+    if (!reply) {
+      // An older node scans the ledger.
+      const listing = { pageSize: 1000, keysOnly, query: target };
+      const feed = { prefix: "" as Listed["record"]["key"], from: 0n };
+      for await (const listed of new PlainReader(transport).entries(feed, listing, context))
+        if (listed.subject?.id === target.subject_id) yield listed;
+      return;
+    }
+    const from = parseUint(reply.headers.get("x-scribe-searched-from") ?? "");
+    if (from !== undefined) onSkip?.(from);
+    yield* reply.page.objects("entries").map(parseListed);
+    const next = reply.page.string("next", "");
+    const following = next && (reply.headers.get("x-scribe-position") ?? next);
+    checkOrder(following !== cursor);
+    cursor = following;
+  }
+}
