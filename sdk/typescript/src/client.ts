@@ -73,6 +73,18 @@ import { PlainReader, type Reader, type Target } from "./reader.js";
 import { type SubjectRecordsOptions, type SubjectSearchOptions, readRecords } from "./records.js";
 import { type StatementLine, type StatementOptions, readStatement } from "./statement.js";
 import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from "./subjects.js";
+import {
+  type AccessKeyOptions,
+  type Tenant,
+  type TenantClosure,
+  type TenantOptions,
+  closeTenant,
+  createTenant,
+  getTenant,
+  issueAccessKey,
+  listTenants,
+  revokeAccessKey,
+} from "./tenants.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
 import { flushWriters } from "./unflushed.js";
@@ -435,6 +447,45 @@ export class Client extends Closable {
     options: CallOptions = {},
   ): Promise<SubjectStatus & { liveKeys: number }> {
     return this.#subjects.describe(subject, toContext(options));
+  }
+
+  /**
+   * Creates a tenant, which owns its prefixes permanently. Repeating the call is harmless. The calls
+   * about tenants need the role admin or provisioner, and their results are not verified.
+   */
+  createTenant(name: string, options: TenantOptions = {}): Promise<Tenant> {
+    return createTenant(this.#transport, name, options);
+  }
+
+  /** Returns a tenant, or throws a ServerError with `tenant_not_found`. */
+  tenant(name: string, options: CallOptions = {}): Promise<Tenant> {
+    return getTenant(this.#transport, name, options);
+  }
+
+  /** Lists the tenants by name. A provisioner sees only those that it created. */
+  tenants(options: CallOptions = {}): AsyncGenerator<Tenant, void> {
+    return listTenants(this.#transport, options);
+  }
+
+  /**
+   * Revokes a tenant's access keys, erases its subjects, and reports what remains readable. This
+   * cannot be undone. Call it again after a failure, or once a legal hold is released.
+   */
+  closeTenant(name: string, options: CallOptions = {}): Promise<TenantClosure> {
+    return closeTenant(this.#transport, name, options);
+  }
+
+  /**
+   * Creates an access key for a tenant, and returns its secret, of which the ledger receives only
+   * the hash. After an OutcomeUnknownError, revoke the access key and issue it again.
+   */
+  issueAccessKey(name: string, options: AccessKeyOptions): Promise<string> {
+    return issueAccessKey(this.#transport, name, options);
+  }
+
+  /** Revokes an access key, or throws a ServerError with `access_key_not_found`. */
+  revokeAccessKey(name: string, options: CallOptions = {}): Promise<void> {
+    return revokeAccessKey(this.#transport, name, options);
   }
 
   /** Returns a verified checkpoint of everything that is committed. It requires `verify`. */

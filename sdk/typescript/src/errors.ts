@@ -121,7 +121,7 @@ export class UnavailableError extends ScribeError {
 
 /**
  * A write may or may not have been applied. Repeat it with `idempotencyKey` to apply it exactly
- * once. If that is undefined, a `Writer` has kept its operations, so call `flush` again.
+ * once. If that is undefined, the message names the remedy, such as to flush a `Writer` again.
  */
 export class OutcomeUnknownError extends ScribeError {
   override name = "OutcomeUnknownError";
@@ -129,10 +129,8 @@ export class OutcomeUnknownError extends ScribeError {
   constructor(
     readonly idempotencyKey: string | undefined,
     cause: unknown,
+    remedy = idempotencyKey ? `repeat it with idempotencyKey "${idempotencyKey}"` : "flush again",
   ) {
-    const remedy = idempotencyKey
-      ? `repeat it with idempotencyKey "${idempotencyKey}"`
-      : "flush again";
     super(`the write may or may not have been applied: ${messageOf(cause)}; ${remedy}`, { cause });
   }
 }

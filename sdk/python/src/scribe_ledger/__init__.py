@@ -68,6 +68,7 @@ from ._results import (
 )
 from ._statement import StatementLine
 from ._streams import ValueStream
+from ._tenants import Tenant, TenantClosure
 from ._transaction import AsyncTransaction
 from ._writer import AsyncWriter
 
@@ -116,6 +117,8 @@ __all__ = [
     "StateFileError",
     "StatementLine",
     "SubjectStatus",
+    "Tenant",
+    "TenantClosure",
     "Transaction",
     "TransactionResult",
     "UnauthenticatedError",

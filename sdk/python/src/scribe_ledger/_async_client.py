@@ -66,6 +66,7 @@ from ._statefile import StateFile
 from ._statement import StatementLine, read_statement
 from ._streams import Source, Spool, ValueStream
 from ._subjects import Subjects
+from ._tenants import Tenant, TenantClosure, TenantRole, Tenants
 from ._transaction import AsyncTransaction, transact
 from ._transport import Transport
 from ._trust import Trust
@@ -155,6 +156,7 @@ class AsyncClient:
             raise ValueError("answer_log requires verify")
         self._stale = StaleReads(transport, self._prover)
         self._subjects = Subjects(transport, self._trust)
+        self._tenants = Tenants(transport)
         self._writes = Writes(transport, checks, commit_adds)
 
     async def __aenter__(self) -> "AsyncClient":
@@ -452,6 +454,59 @@ class AsyncClient:
     ) -> SubjectStatus:
         """Return the status of a subject. The result is not verified."""
         return await self._subjects.manage("describe", subject, subject_id, tenant)
+
+    async def create_tenant(self, name: str, *, prefixes: Iterable[str] = ()) -> Tenant:
+        """Create a tenant, which owns its prefixes permanently. Repeating the call is harmless.
+
+        The default prefix is the name and a slash. This and the other calls about tenants need the
+        role admin or provisioner, and their results are not verified.
+        """
+        return await self._tenants.create(name, prefixes)
+
+    async def tenant(self, name: str) -> Tenant:
+        """Return a tenant, or raise ServerError with the code tenant_not_found."""
+        return await self._tenants.get(name)
+
+    def tenants(self) -> AsyncGenerator[Tenant, None]:
+        """Iterate over the tenants by name. A provisioner sees only those that it created."""
+        return self._tenants.iterate()
+
+    async def close_tenant(self, name: str) -> TenantClosure:
+        """Revoke a tenant's access keys, erase its subjects, and report what remains readable.
+
+        This cannot be undone. Call it again after a failure, or once a legal hold is released.
+        """
+        return await self._tenants.close(name)
+
+    async def issue_access_key(
+        self,
+        name: str,
+        *,
+        tenant: str,
+        role: TenantRole = "writer",
+        prefixes: Iterable[str] = (),
+        expires: datetime | None = None,
+        append_only: bool = False,
+        allow_adds: bool = False,
+        manage_subjects: bool = False,
+    ) -> str:
+        """Create an access key for a tenant, by default for all its prefixes. Return the secret.
+
+        The ledger receives only the secret's hash, so the secret cannot be retrieved again. After
+        an OutcomeUnknownError, revoke the access key and issue it again.
+        """
+        rights = {
+            "append_only": append_only,
+            "allow_adds": allow_adds,
+            "manage_subjects": manage_subjects,
+        }
+        return await self._tenants.issue_key(
+            name, tenant, prefixes, expires, {"role": role, **rights}
+        )
+
+    async def revoke_access_key(self, name: str) -> None:
+        """Revoke an access key, or raise ServerError with the code access_key_not_found."""
+        await self._tenants.revoke_key(name)
 
     async def transact(
         self,
