@@ -31,5 +31,11 @@ export const PAGES: Page[] = [
     needs: ["operate", "inspect_all"],
     component: Storage,
   },
-  { name: "admin", title: "Admin", icon: "sliders", needs: ["operate"], component: Admin },
+  {
+    name: "admin",
+    title: "Admin",
+    icon: "sliders",
+    needs: ["operate", "provision"],
+    component: Admin,
+  },
 ];

@@ -11,6 +11,7 @@ export type Permission =
   | "write"
   | "operate"
   | "add_members"
+  | "provision" // tenants and their access keys
   | "administer";
 
 /** The response of /v1/whoami. It has no name if the caller is anonymous. */

@@ -8,6 +8,10 @@ export interface AccessKey {
   expires?: string;
   certificate: boolean;
   neighbor_proofs?: boolean;
+  tenant?: string;
+  append_only?: boolean;
+  allow_adds?: boolean;
+  manage_subjects?: boolean;
   /** The secret. Only the response to a creation or a rotation has it. */
   key?: string;
 }
@@ -18,10 +22,11 @@ export const ROLES: Record<string, { summary: string; hasPrefixes?: boolean }> =
   auditor: { summary: "Reads proofs and entries, but no values.", hasPrefixes: true },
   maintainer: { summary: "Monitors and maintains the cluster. It cannot read data." },
   operator: { summary: "A maintainer that also adds members, which receive all data." },
+  provisioner: { summary: "Creates tenants on unused prefixes, and manages only those tenants." },
   admin: { summary: "Does everything, and manages access keys." },
 };
 
-export function pathOf(key: AccessKey): string {
+export function pathOf(key: { name: string }): string {
   return `${KEYS_PATH}/${encodeURIComponent(key.name)}`;
 }
 

@@ -10,6 +10,17 @@ import { Subjects } from "./subjects.js";
 const POLL_MS = 2000;
 
 export default function Admin() {
+  const { may } = useSession();
+  return (
+    <>
+      <PageHeader title="Admin" description="Every action asks before it changes anything" />
+      {may("operate") ? <Sections /> : <AccessKeys />}
+    </>
+  );
+}
+
+/** The sections for roles that can read the node's status, which a provisioner cannot. */
+function Sections() {
   const { request, may } = useSession();
   const {
     value: status,
@@ -18,7 +29,6 @@ export default function Admin() {
   } = useLoad((signal) => request<Status>("/cluster/status", { signal }), [], POLL_MS);
   return (
     <>
-      <PageHeader title="Admin" description="Every action asks before it changes anything" />
       {error ? (
         <ErrorState title="This node does not report its status" error={error} />
       ) : (

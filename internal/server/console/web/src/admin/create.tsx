@@ -6,12 +6,19 @@ import { type AccessKey, KEYS_PATH, ROLES } from "./accesskey.js";
 const LIFETIME_DAYS = [1, 7, 30, 90, 365];
 const DAY_MS = 86_400_000;
 
-export function NameField({ value, onInput }: { value: string; onInput(name: string): void }) {
+type Right = "append_only" | "allow_adds" | "manage_subjects";
+type Rights = Partial<Record<Right, boolean>>;
+
+interface TextProps {
+  value: string;
+  onInput(text: string): void;
+  hint?: string;
+}
+
+export function NameField(props: TextProps) {
+  const { value, onInput, hint = "Every entry records the name of its writer." } = props;
   return (
-    <Field
-      label="Name"
-      hint="Letters, digits and . _ @ -. Every entry records the name of its writer."
-    >
+    <Field label="Name" hint={`Letters, digits and . _ @ -. ${hint}`}>
       <input
         required
         maxLength={64}
@@ -25,23 +32,62 @@ export function NameField({ value, onInput }: { value: string; onInput(name: str
   );
 }
 
-export function CreateKey(props: { onIssue(key: AccessKey): void; onClose(): void }) {
-  const { request } = useSession();
+export function PrefixesField({ value, onInput, hint }: Required<TextProps>) {
+  return (
+    <Field label="Prefixes" hint={`One on each line. ${hint}`}>
+      <textarea
+        class="mono"
+        rows={3}
+        spellcheck={false}
+        autocapitalize="off"
+        value={value}
+        onInput={(event) => onInput(event.currentTarget.value)}
+      />
+    </Field>
+  );
+}
+
+export function toPrefixes(lines: string): string[] {
+  return lines.split("\n").filter((line) => line !== "");
+}
+
+/** Creates an access key. With `tenant`, it is one of that tenant. */
+export function CreateKey(props: {
+  tenant?: string;
+  onIssue(key: AccessKey): void;
+  onClose(): void;
+}) {
+  const { request, may } = useSession();
   const [name, setName] = useState("");
-  const [role, setRole] = useState("reader");
+  const [role, setRole] = useState(props.tenant ? "writer" : "reader");
+  const [tenantText, setTenantText] = useState(props.tenant ?? "");
+  const [rights, setRights] = useState<Rights>({});
   const [lines, setLines] = useState("");
   const [days, setDays] = useState(0);
   const [neighborProofs, setNeighborProofs] = useState(false);
   const [certificate, setCertificate] = useState(false);
   const { summary, hasPrefixes } = ROLES[role];
-  const prefixes = hasPrefixes ? lines.split("\n").filter((line) => line !== "") : [];
+  const prefixes = hasPrefixes ? toPrefixes(lines) : [];
+  const tenant = (hasPrefixes && tenantText.trim()) || undefined;
+  const needsTenant = !!props.tenant || !may("administer");
+  const roles = Object.keys(ROLES).filter((role) => !needsTenant || ROLES[role].hasPrefixes);
+  const offersNeighborProofs = prefixes.length > 0 && !tenant;
+  const offered: [Right, string][] = [];
+  if (role === "writer") {
+    offered.push(["append_only", "Append-only: it cannot overwrite or delete a key"]);
+    if (rights.append_only) offered.push(["allow_adds", "Allow adds to balances"]);
+  }
+  if (tenant && role !== "auditor")
+    offered.push(["manage_subjects", "Allow it to hold, release and erase the tenant's subjects"]);
 
   async function create(): Promise<void> {
     const body = {
       name: name.trim(),
       role,
       prefixes,
-      neighbor_proofs: neighborProofs && prefixes.length > 0,
+      neighbor_proofs: neighborProofs && offersNeighborProofs,
+      tenant,
+      ...Object.fromEntries(offered.map(([right]) => [right, rights[right]])),
       certificate,
       expires: days ? new Date(Date.now() + days * DAY_MS) : undefined,
     };
@@ -58,27 +104,40 @@ export function CreateKey(props: { onIssue(key: AccessKey): void; onClose(): voi
       <NameField value={name} onInput={setName} />
       <Field label="Role" hint={summary}>
         <select value={role} onChange={(event) => setRole(event.currentTarget.value)}>
-          {Object.keys(ROLES).map((role) => (
+          {roles.map((role) => (
             <option key={role}>{role}</option>
           ))}
         </select>
       </Field>
       {hasPrefixes && (
-        <Field
-          label="Prefixes"
-          hint="One on each line. Without any, the key covers the whole ledger."
-        >
-          <textarea
-            class="mono"
-            rows={3}
-            spellcheck={false}
-            autocapitalize="off"
+        <>
+          <Field label="Tenant" hint={!needsTenant && "Optional. A new name creates a tenant."}>
+            <input
+              required={needsTenant}
+              readOnly={!!props.tenant}
+              autocomplete="off"
+              autocapitalize="off"
+              spellcheck={false}
+              value={tenantText}
+              onInput={(event) => setTenantText(event.currentTarget.value)}
+            />
+          </Field>
+          <PrefixesField
             value={lines}
-            onInput={(event) => setLines(event.currentTarget.value)}
+            onInput={setLines}
+            hint={`Without any, the key covers ${tenant || needsTenant ? "the tenant's" : "the whole ledger"}.`}
           />
-        </Field>
+        </>
       )}
-      {prefixes.length > 0 && (
+      {offered.map(([right, label]) => (
+        <Checkbox
+          key={right}
+          label={label}
+          checked={!!rights[right]}
+          onChange={(isOn) => setRights({ ...rights, [right]: isOn })}
+        />
+      ))}
+      {offersNeighborProofs && (
         <Checkbox
           label="Allow proofs of completeness for older clients, which reveal neighboring keys"
           checked={neighborProofs}
@@ -95,11 +154,13 @@ export function CreateKey(props: { onIssue(key: AccessKey): void; onClose(): voi
           ))}
         </select>
       </Field>
-      <Checkbox
-        label="Use a client certificate with this name instead of a secret"
-        checked={certificate}
-        onChange={setCertificate}
-      />
+      {may("administer") && (
+        <Checkbox
+          label="Use a client certificate with this name instead of a secret"
+          checked={certificate}
+          onChange={setCertificate}
+        />
+      )}
     </ConfirmDialog>
   );
 }

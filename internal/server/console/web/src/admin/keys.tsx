@@ -18,10 +18,17 @@ import {
 } from "../ui/index.js";
 import { type AccessKey, KEYS_PATH, pathOf } from "./accesskey.js";
 import { CreateKey } from "./create.js";
+import { Prefixes } from "./prefixes.js";
 import { Protect, RotateKey } from "./secrets.js";
+import { Tenants } from "./tenants.js";
 
-type Asking = { action: "create" | "protect" } | { action: "rotate" | "revoke"; key: AccessKey };
+type Asking =
+  | { action: "protect" }
+  | { action: "create"; tenant?: string }
+  | { action: "rotate"; key: AccessKey }
+  | { action: "revoke"; key: { name: string } };
 
+/** Manages the access keys, and shows the tenants, which share their dialogs. */
 export function AccessKeys() {
   const { identity, request } = useSession();
   const [asking, ask] = useState<Asking>();
@@ -32,15 +39,20 @@ export function AccessKeys() {
     [],
   );
   const { rows, controls } = usePaging(value?.keys ?? []);
+  const [changes, setChanges] = useState(0);
+  const onChange = () => {
+    setChanges((n) => n + 1);
+    reload();
+  };
   const dialog = {
     onClose: () => ask(undefined),
     onIssue(key: AccessKey) {
       setIssued(key);
-      reload();
+      onChange();
     },
   };
 
-  return (
+  const card = (
     <Card
       title="Access keys"
       actions={
@@ -70,14 +82,14 @@ export function AccessKeys() {
       {rows.length > 0 && <KeyTable keys={rows} ask={ask} />}
       {controls}
       {asking?.action === "protect" && <Protect onClose={dialog.onClose} />}
-      {asking?.action === "create" && <CreateKey {...dialog} />}
+      {asking?.action === "create" && <CreateKey tenant={asking.tenant} {...dialog} />}
       {asking?.action === "rotate" && <RotateKey accessKey={asking.key} {...dialog} />}
       {asking?.action === "revoke" && (
         <ConfirmDialog
           title={`Revoke ${asking.key.name}?`}
           action="Revoke"
           danger
-          onConfirm={() => request(pathOf(asking.key), { method: "DELETE" }).then(reload)}
+          onConfirm={() => request(pathOf(asking.key), { method: "DELETE" }).then(onChange)}
           onClose={dialog.onClose}
         >
           <p>
@@ -99,6 +111,19 @@ export function AccessKeys() {
         </Dialog>
       )}
     </Card>
+  );
+  return (
+    <>
+      {card}
+      {identity.protected && (
+        <Tenants
+          keyChanges={changes}
+          onKeyChange={onChange}
+          onIssue={(tenant) => ask({ action: "create", tenant })}
+          onRevoke={(name) => ask({ action: "revoke", key: { name } })}
+        />
+      )}
+    </>
   );
 }
 
@@ -125,20 +150,33 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
             </div>
           ),
         },
-        { title: "Role", cell: (key) => key.role },
+        keys.some((key) => key.tenant) && {
+          title: "Tenant",
+          cell: (key) => <UserText text={key.tenant ?? ""} />,
+        },
+        {
+          title: "Role",
+          cell: (key) => (
+            <div class="row">
+              {key.role}
+              {key.append_only && <Badge>Append-only</Badge>}
+              {key.allow_adds && <Badge>Adds</Badge>}
+              {key.manage_subjects && <Badge>Manages subjects</Badge>}
+            </div>
+          ),
+        },
         {
           title: "Prefixes",
           optional: true,
           cell: (key) => (
-            <div class="row">
-              {key.prefixes.length === 0 && <span class="muted">Whole ledger</span>}
-              {key.prefixes.map((prefix) => (
-                <code key={prefix} class="prefix">
-                  <UserText text={prefix} />
-                </code>
-              ))}
+            <Prefixes of={key.prefixes}>
+              {key.prefixes.length === 0 && (
+                <span class="muted">
+                  {key.role === "provisioner" ? "Its own tenants" : "Whole ledger"}
+                </span>
+              )}
               {key.neighbor_proofs && <Badge>Neighbor proofs</Badge>}
-            </div>
+            </Prefixes>
           ),
         },
         {
