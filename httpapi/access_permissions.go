@@ -37,13 +37,13 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/subjects/hold":     {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/release":  {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/replay":   {access.Administer},
-		"GET /v1/admin/keystore/backup":    {access.Provision},
-		"POST /v1/admin/keystore/restore":  {access.Provision},
-		"POST /v1/admin/keystore/rotate":   {access.Provision},
+		"GET /v1/admin/keystore/backup":    {access.Administer},
+		"POST /v1/admin/keystore/restore":  {access.Administer},
+		"POST /v1/admin/keystore/rotate":   {access.Administer},
 		"GET /v1/admin/stores":             {access.Administer},
 		"POST /v1/admin/stores/take":       {access.Administer},
-		"POST /v1/admin/keystore/sweep":    {access.Provision},
-		"POST /v1/admin/keystore/loss":     {access.Provision},
+		"POST /v1/admin/keystore/sweep":    {access.Administer},
+		"POST /v1/admin/keystore/loss":     {access.Administer},
 
 		"GET /v1/idempotency/*key": {access.Write}, // reports only the caller's own writes
 
