@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -49,7 +50,7 @@ type indexCountsJSON struct {
 
 // describeIndex describes x. A table can be newer than the readable entries, and an index answers
 // only once the entry that completes it is readable.
-func (h indexHandler) describeIndex(x *index.Index, withCounts bool) indexJSON {
+func (h indexHandler) describeIndex(c *call, x *index.Index, withCounts bool) indexJSON {
 	size := h.backend.NextSeq()
 	out := indexJSON{Name: x.Name, ID: x.ID, Prefix: &x.Prefix, State: "ready", Progress: 1}
 	if !utf8.ValidString(x.Prefix) {
@@ -74,9 +75,35 @@ func (h indexHandler) describeIndex(x *index.Index, withCounts bool) indexJSON {
 		s := &out.Skipped
 		s.NotJSON, s.MissingField = x.Outcomes[index.NotJSON], x.Outcomes[index.MissingField]
 		s.WrongType, s.TooLong = x.Outcomes[index.WrongType], x.Outcomes[index.TooLong]
-		s.Encrypted = x.Outcomes[index.Encrypted]
+		inClear := countIndexedInClear(c, x)
+		s.Encrypted, out.Documents, out.Rows = x.Outcomes[index.Encrypted]-inClear, out.Documents+inClear, out.Rows+inClear
 	}
 	return out
+}
+
+// countIndexedInClear returns the number of encrypted versions that have a row with a value of the
+// first field. The table does not count them, so it subtracts the others, whose rows are adjacent.
+// It returns 0 if those are unreadable, because the list of indexes must remain available.
+func countIndexedInClear(c *call, x *index.Index) uint64 {
+	n := x.Outcomes[index.Encrypted]
+	if n == 0 || x.Supplement.Clear == 0 || c.admitScan() != nil {
+		return 0
+	}
+	rows := x.Supplement.Place(x.ID, x.Reach(index.Query{}).Uncovered[0])
+	it, err := c.backend.Scan(ledger.ScanOptions{Start: rows.Start, End: rows.End, AsOf: c.backend.NextSeq() - 1, KeysOnly: true, Yield: c.turn.yield})
+	if err != nil {
+		return 0
+	}
+	defer it.Close()
+	for n > 0 && it.Next() {
+		if row, _ := x.ParseRow(it.Entry().Key); row.IsEncrypted {
+			n--
+		}
+	}
+	if it.Err() != nil {
+		return 0
+	}
+	return n
 }
 
 func backfillProgress(x *index.Index) float64 { return float64(x.Backfilled) / float64(x.Added+1) }
@@ -98,7 +125,7 @@ func (h indexHandler) listIndexes(c *call) error {
 	out := []indexJSON{}
 	for _, x := range h.backend.Indexes().All() {
 		if c.auth.canSeeIndex(x.Definition) {
-			out = append(out, h.describeIndex(&x, !c.auth.hasPrefixes()))
+			out = append(out, h.describeIndex(c, &x, !c.auth.hasPrefixes()))
 		}
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
@@ -130,7 +157,7 @@ func (h indexHandler) addIndex(c *call) error {
 	if x == nil {
 		return &problem{status: http.StatusConflict, code: codeIndexConflict, detail: "the index was added, but another request has dropped it"}
 	}
-	return c.resp.encodeJSON(http.StatusCreated, h.describeIndex(x, true))
+	return c.resp.encodeJSON(http.StatusCreated, h.describeIndex(c, x, true))
 }
 
 // rebuildIndex begins a rebuild. If r names no clear fields, the index keeps those that it has.

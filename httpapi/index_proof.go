@@ -30,6 +30,7 @@ type indexProofRequest struct {
 	supplement index.Supplement // of the index
 	atLeast    uint64           // the parameter as_of, for an extract
 	isCurrent  bool             // an extract must cover the whole ledger
+	facts      listFacts
 }
 
 // proveIndex serves /v1/proof/index/<name>: the answer to a query, or a page of it, with the proof
@@ -71,10 +72,25 @@ func (h proofHandler) proveIndex(c *call) error {
 	if err := c.admitScan(); err != nil {
 		return err
 	}
+	if err := r.countErased(); err != nil {
+		return err
+	}
 	if prover != nil {
 		return r.proveState(prover, size)
 	}
 	return r.coveringErasures(func() error { return r.prove(size) })
+}
+
+// countErased counts the erased documents among those that the first page of a list does not cover.
+// The proof shows only their sum with the others.
+func (r *indexProofRequest) countErased() (err error) {
+	o, size := &r.opts, r.backend.NextSeq()
+	if o.Limit == 0 || o.Reach == nil || len(o.Reach.Uncovered) == 0 || !r.backend.Erasure().HasStatuses() {
+		return nil
+	}
+	r.facts.coverage, err = countUncovered(r.c, r.backend, ledger.IndexQuery{Index: o.Definition, Supplement: r.supplement,
+		Size: size, AsOf: cmp.Or(o.AtMost, size) - 1, History: o.History, Yield: r.c.turn.yield}, o.Reach.Uncovered)
+	return err
 }
 
 // prove builds and sends a proof of at least size entries.
@@ -90,6 +106,7 @@ func (r *indexProofRequest) prove(size uint64) error {
 	case err != nil:
 		return proofError(err)
 	case p.AsOf >= size:
+		r.facts.addTo(r.c)
 		return r.send(p)
 	case isArchive(r.backend):
 		return unprovableInArchive("query as of seq " + strconv.FormatUint(p.AsOf-1, 10) + " or earlier")
@@ -115,6 +132,7 @@ func (r *indexProofRequest) proveState(prover StateProver, size uint64) error {
 	if r.isWhole(index.Span(p.Spans[0])) {
 		p.Spans = nil
 	}
+	r.facts.addTo(r.c)
 	return sendStateProof(r.c, p)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -38,6 +39,10 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	if iq.Reverse, err = q.getBool("reverse"); err != nil {
 		return err
 	}
+	listsUncovered, err := q.getBool("uncovered")
+	if err != nil {
+		return err
+	}
 	start, err := q.parseScanStart()
 	if err != nil {
 		return err
@@ -58,7 +63,15 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	values, _ := q.parseIndexValues() // validated by parseSpan
 	reach := x.Reach(values)
 	iq.Supplement, iq.Reach = x.Supplement, reach.Results
-	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: iq.Reverse, bounds: queryHash(&iq)},
+	bounds := queryHash(&iq)
+	var only []index.Span
+	if listsUncovered {
+		if iq.Reverse || !x.Supplement.Exists {
+			return badRequest("uncovered cannot be combined with reverse, and requires an index with a supplement; see scribe index status")
+		}
+		only, bounds = reach.Uncovered, bounds+index.MaxFields+1
+	}
+	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: iq.Reverse, bounds: bounds},
 		[]byte(x.Prefix), access.After(x.Prefix))
 	if err != nil {
 		return err
@@ -68,7 +81,9 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 		return h.sendEmptyList(c, p, send)
 	}
 	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.backend.NextSeq()
-	iq.Prefixes = c.auth.scope()
+	if iq.Prefixes = c.auth.scope(); start.from == nil {
+		p.size = position.pinned + 1
+	}
 	if !x.Supplement.Exists {
 		p.coverage = new(coverage)
 	} else if start.from == nil {
@@ -76,11 +91,15 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 			return err
 		}
 	}
-	return h.sendDocuments(c, iq, &f, p, position, send)
+	return h.sendDocuments(c, iq, only, &f, p, position, send)
 }
 
-// sendDocuments sends the results of iq that follow position.
-func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, f *listFilter, p page, position cursor, send listSink) error {
+// sendDocuments sends the results of iq that follow position. If only is set, it replaces the
+// span and the reach of iq.
+func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, only []index.Span, f *listFilter, p page, position cursor, send listSink) error {
+	if only != nil {
+		iq.Span = index.Span{Start: only[0].Start, End: only[len(only)-1].End}
+	}
 	if position.last != nil && iq.Reverse {
 		iq.Rest = &index.Span{Start: iq.Span.Start, End: position.last}
 	} else if position.last != nil {
@@ -89,7 +108,7 @@ func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, f *listFilter,
 	if !p.ndjson {
 		iq.MaxWork = maxQueryWork
 	}
-	walk, at := feed.Query(h.backend, iq)
+	walk, at := feed.Query(h.backend, iq, only...)
 	it := &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, query: at}
 	p.next = func([]byte, uint64) string {
 		rest := at.From // the page does not include the current entry
@@ -158,6 +177,8 @@ func queryHash(iq *ledger.IndexQuery) uint64 {
 type coverage struct {
 	uncovered int
 	isExact   bool
+	erased    int  // the uncovered documents that are erased; it can exceed uncovered
+	hasOthers bool // an uncovered document is not erased, or was not examined
 }
 
 // header returns the value of X-Scribe-Uncovered.
@@ -175,24 +196,39 @@ func (v *coverage) appendFields(dst []byte) []byte {
 	return strconv.AppendBool(append(dst, `,"uncovered_exact":`...), v.isExact)
 }
 
-// countUncovered counts the documents that iq can see and that have a row in one of the spans.
+// countUncovered counts the documents that iq can see and that have a row in one of the spans. It
+// continues past the limit of the count while all of them are erased.
 func countUncovered(c *call, r EntryReader, iq ledger.IndexQuery, spans []index.Span) (*coverage, error) {
 	if err := c.admitScan(); err != nil {
 		return nil, err
 	}
 	v := &coverage{isExact: true}
-	iq.KeysOnly, iq.Reverse, iq.MaxWork = true, false, ledger.MaxUncoveredWork/len(spans)
+	iq.KeysOnly, iq.Reverse, iq.OnSiblings, iq.MaxWork = true, false, nil, ledger.MaxUncoveredWork/len(spans)
 	for _, span := range spans {
 		iq.Span, iq.Reach = span, span
 		walk, at := feed.Query(r, iq)
-		for v.uncovered < ledger.MaxUncovered && walk.Next() {
-			v.uncovered++
+		for (v.uncovered < ledger.MaxUncovered || !v.hasOthers) && walk.Next() {
+			if v.uncovered = min(v.uncovered+1, ledger.MaxUncovered); c.subjects.isErased(walk.Entry()) {
+				v.erased++
+			} else {
+				v.hasOthers = true
+			}
 		}
 		err := walk.Err()
 		if walk.Close(); err != nil {
 			return nil, err
 		}
 		v.isExact = v.isExact && v.uncovered < ledger.MaxUncovered && !at.IsTruncated
+		v.hasOthers = v.hasOthers || at.IsTruncated
 	}
 	return v, nil
+}
+
+// isErased reports whether the value of e is known to be erased.
+func (d *decrypter) isErased(e *ledger.Entry) bool {
+	if !erasure.IsEnvelope(e.ContentType) {
+		return false
+	}
+	v, err := d.describe(e)
+	return err == nil && v.isErased
 }

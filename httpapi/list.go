@@ -26,6 +26,7 @@ type page struct {
 	index    string // the index that found the entries for a filter, if any
 	// coverage is set on the first page of an index query, and on every page if the index has no supplement.
 	coverage *coverage
+	size     uint64 // the number of entries in the state of a range or a query; set on its first page
 }
 
 // A listSink consumes the walk of a list, and closes it.
@@ -88,6 +89,9 @@ func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error 
 	}
 	if p.coverage != nil {
 		c.resp.head.add("X-Scribe-Uncovered", p.coverage.header())
+	}
+	if p.size > 0 {
+		(&listFacts{size: p.size, coverage: p.coverage}).addTo(c)
 	}
 	if p.isSparse || it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
 		c.resp.head.add("X-Scribe-Filtered", "1")

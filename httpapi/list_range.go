@@ -43,6 +43,8 @@ func (h listHandler) listRange(c *call, q *query, send listSink) error {
 	}
 	if start.from != nil {
 		opts = feed.After(opts, position.last)
+	} else {
+		p.size = position.pinned + 1
 	}
 	if !f.showsIndexEntries {
 		opts.End = c.auth.clientEnd(opts.End)

@@ -333,6 +333,7 @@ paths:
         '200':
           description: A page of entries, or one entry per line for NDJSON.
           headers:
+            X-Scribe-List: {$ref: '#/components/headers/X-Scribe-List'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
@@ -371,6 +372,8 @@ paths:
         - {name: to, in: query, schema: {type: string}, description: The value of the next field before which the list ends.}
         - {name: history, in: query, schema: {$ref: '#/components/schemas/Flag'},
            description: Also list the versions that were replaced or deleted.}
+        - {name: uncovered, in: query, schema: {$ref: '#/components/schemas/Flag'},
+           description: List the documents that the index cannot evaluate for this query. It excludes reverse.}
         - $ref: '#/components/parameters/reverse'
         - $ref: '#/components/parameters/as_of_seq'
         - $ref: '#/components/parameters/as_of_time'
@@ -391,6 +394,7 @@ paths:
         '200':
           description: A page of entries in the order of field values, key and seq, or one entry per line for NDJSON.
           headers:
+            X-Scribe-List: {$ref: '#/components/headers/X-Scribe-List'}
             X-Scribe-Uncovered: {$ref: '#/components/headers/X-Scribe-Uncovered'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
@@ -536,6 +540,7 @@ paths:
         '200':
           description: The state proof.
           headers:
+            X-Scribe-List: {$ref: '#/components/headers/X-Scribe-List'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -625,6 +630,7 @@ paths:
         '200':
           description: The signed answer.
           headers:
+            X-Scribe-List: {$ref: '#/components/headers/X-Scribe-List'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -858,6 +864,7 @@ paths:
         '200':
           description: The document.
           headers:
+            X-Scribe-List: {$ref: '#/components/headers/X-Scribe-List'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -1925,6 +1932,7 @@ components:
     X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: The last seq that this node has applied. Sent only for a stale read.}
     X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Present if entries may have been filtered out.}
     X-Scribe-Hint: {schema: {type: string}, description: Advice for a person if the text of the query suggests a mistake. The query is answered as written.}
+    X-Scribe-List: {schema: {type: string}, description: "The state of a range or a query, and its erased uncovered documents; see docs/reference/format/cursor.md."}
     X-Scribe-Uncovered: {schema: {type: string}, description: "The count of `uncovered`, with a + if it is not exact."}
     X-Scribe-Index: {schema: {type: string}, description: The index that found the entries for a filter.}
     X-Scribe-Subject: {schema: {type: string}, description: The subject of a value that has one.}
@@ -2409,7 +2417,7 @@ components:
         missing_field: {type: integer, format: int64, minimum: 0}
         wrong_type: {type: integer, format: int64, minimum: 0}
         too_long: {type: integer, format: int64, minimum: 0}
-        encrypted: {type: integer, format: int64, minimum: 1, description: Versions with a subject. Omitted if there are none.}
+        encrypted: {type: integer, format: int64, minimum: 1, description: Versions with a subject and no value in clear. Omitted if there are none.}
     FieldIndexes:
       type: object
       required: [indexes]

@@ -57,8 +57,9 @@ var errIndexChanged = errors.New("the index changed during the query")
 // sendAnswer builds and sends the answer to an accepted request.
 func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.Time) error {
 	q := cmp.Or(opts.Question, new(stateproof.Question))
+	var facts listFacts
 	if q.Kind == stateproof.AskQuery {
-		if err := h.prepareQuery(c, &opts); err != nil {
+		if err := h.prepareQuery(c, &opts, &facts); err != nil {
 			return err
 		}
 	}
@@ -77,6 +78,9 @@ func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.
 		return h.sendAnswer(c, opts, began)
 	} else if err != nil {
 		return err
+	}
+	if q.Kind == stateproof.AskQuery || q.Kind == stateproof.AskRange {
+		facts.addTo(c)
 	}
 	return c.sendProof(stateproof.AnswerMediaType, a.Append)
 }
@@ -98,8 +102,8 @@ func (az *authorization) checkQuestion(q *stateproof.Question) error {
 	return nil
 }
 
-// prepareQuery sets opts.Index and opts.Query.
-func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions) error {
+// prepareQuery sets opts.Index and opts.Query, which fills in facts.
+func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *listFacts) error {
 	q := opts.Question
 	x, err := findReadyIndex(c, h.backend.Indexes(), q.Index)
 	if err != nil {
@@ -123,6 +127,7 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions) error {
 		page := ledger.QueryExtractOptions{Limit: int(q.Limit), Bytes: opts.Bytes, Query: ledger.IndexQuery{Index: x.Definition, Span: rows,
 			Supplement: x.Supplement, Reach: reach.Results, Size: h.backend.NextSeq(), AsOf: size - 1, History: q.Superseded, Reverse: q.Reverse,
 			Prefixes: c.auth.scope(), KeysOnly: true, MaxWork: maxQueryWork, Yield: c.turn.yield}}
+		facts.isDistinct, page.Query.OnSiblings = true, func() { facts.isDistinct = false }
 		if now := h.backend.Indexes().Find(q.Index); now == nil || now.ID != x.ID || now.Supplement != x.Supplement {
 			return page, errIndexChanged
 		}
@@ -131,7 +136,7 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions) error {
 		}
 		count, err := countUncovered(c, h.backend, page.Query, reach.Uncovered)
 		if err == nil {
-			page.Uncovered, page.IsExact = uint64(count.uncovered), count.isExact
+			page.Uncovered, page.IsExact, facts.coverage = uint64(count.uncovered), count.isExact, count
 		}
 		return page, err
 	}

@@ -107,6 +107,9 @@ func (h proofHandler) proveState(c *call) error {
 	if err != nil {
 		return stateProofError(err)
 	}
+	if len(opts.Ranges) > 0 {
+		new(listFacts).addTo(c)
+	}
 	return sendStateProof(c, p)
 }
 

@@ -49,7 +49,7 @@ func (k *cursor) checkQuery(query *cursor, p *pin, wanted uint64) error {
 	ok := k.reverse == query.reverse && k.bounds == query.bounds
 	switch {
 	case p.bySeq && k.clamped:
-		ok = ok && wanted > k.pinned
+		ok = ok && wanted >= k.pinned
 	case p.bySeq:
 		ok = ok && wanted == k.pinned
 	case p.byTime && !k.clamped:

@@ -47,7 +47,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/history/*key":               "before values as_of_seq as_of_time" + conditions + page + fresh,
 		"GET /v1/range":                      "start end reverse as_of_seq as_of_time index_rows" + filters + page + fresh,
 		"GET /v1/index":                      fresh,
-		"GET /v1/index/:name":                "eq from to history reverse as_of_seq as_of_time" + filters + page + fresh,
+		"GET /v1/index/:name":                "eq from to history uncovered reverse as_of_seq as_of_time" + filters + page + fresh,
 		"GET /v1/entries":                    "from stored index_rows" + filters + page + fresh,
 		"GET /v1/watch":                      "from until whole_batches erasures cursor stored index_rows" + filters + fresh,
 		"GET /verify/*key":                   version + fresh,

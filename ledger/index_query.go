@@ -44,6 +44,8 @@ type IndexQuery struct {
 	// MaxWork, unless it is zero, ends the iteration once IndexIterator.Work has reached it.
 	MaxWork int
 	Yield   func() error // as in ScanOptions
+	// OnSiblings, if set, is called for each matching version that has several rows in the index.
+	OnSiblings func()
 }
 
 // An IndexIterator iterates over the documents of an IndexQuery.
@@ -232,6 +234,9 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 		key, r, _ = it.copyRow()
 	}
 	if it.row = key; r.HasSiblings {
+		if it.q.OnSiblings != nil {
+			it.q.OnSiblings()
+		}
 		if isFirst, err := it.isFirstRow(r, e); !isFirst {
 			return nil, err
 		}

@@ -5,9 +5,11 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// Query walks the documents of an index query. The position is updated as the walk advances.
-func Query(l Source, q ledger.IndexQuery) (*Walk, *QueryPosition) {
-	o := &byRow{query: q, at: QueryPosition{After: q.Span}}
+// Query walks the documents of an index query. The position is updated as the walk advances. If
+// there are parts, each in turn is the span and the reach of q, which must not be reversed. They must
+// ascend within q.Span.
+func Query(l Source, q ledger.IndexQuery, parts ...index.Span) (*Walk, *QueryPosition) {
+	o := &byRow{query: q, parts: parts, at: QueryPosition{After: q.Span}}
 	if q.Rest != nil {
 		o.at.After = *q.Rest
 	}
@@ -24,12 +26,16 @@ type QueryPosition struct {
 
 type byRow struct {
 	query   ledger.IndexQuery
+	parts   []index.Span // the current one and those after it
 	at      QueryPosition
 	isEnded bool
 }
 
 func (o *byRow) open(l Source, _ *ledger.Entry) (ledger.Iterator, error) {
 	q := o.query
+	if len(o.parts) > 0 {
+		q.Span, q.Reach = o.parts[0], o.parts[0]
+	}
 	if q.Rest = &o.at.After; q.MaxWork > 0 {
 		q.MaxWork = max(1, q.MaxWork-o.at.work)
 	}
@@ -39,7 +45,11 @@ func (o *byRow) open(l Source, _ *ledger.Entry) (ledger.Iterator, error) {
 
 func (o *byRow) isDone(*ledger.Entry) bool { return o.isEnded }
 
-func (o *byRow) endPart() { o.isEnded = true }
+func (o *byRow) endPart() {
+	if o.isEnded = len(o.parts) <= 1 || o.at.IsTruncated; !o.isEnded {
+		o.parts, o.at.After.End = o.parts[1:], o.query.Span.End
+	}
+}
 
 func (o *byRow) clone() order { return new(*o) }
 

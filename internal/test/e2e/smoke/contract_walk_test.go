@@ -199,6 +199,7 @@ func (c *contract) walkQueries() {
 	c.send(200, "GET /v1/index?"+walkFresh)
 	c.walkPages("/v1/index/users?from=1&to=50&history=1&reverse=1&as_of_seq=999")
 	c.send(200, "GET /v1/index/users?eq=42&as_of_time="+walkLater+"&to_time="+walkLater+"&"+walkFilters)
+	c.send(200, "GET /v1/index/users?eq=42&uncovered=1")
 	c.send(200, "GET /v1/index/users", "Accept", walkLines)
 	c.send(200, "GET /v1/proof/index/users?supplement=1&current=1&eq=42&values=1&as_of=1")
 	c.send(200, "GET /v1/proof/index/users?eq=42&limit=1&view=AQA").WantHeader("Content-Type", stateproof.MediaType)
