@@ -29,6 +29,7 @@ Result = tuple[scribe.Checkpoint, Fields]
 
 TESTDATA = Path(__file__).parents[2] / "testdata"
 SPANS = TESTDATA / "index_spans.json"
+CURSORS = TESTDATA / "cursor.json"
 HINTS = TESTDATA / "hints.json"
 
 
@@ -242,7 +243,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path not in (SPANS, HINTS)
+    if path not in (SPANS, HINTS, CURSORS)
     for vector in json.loads(path.read_bytes())
 ]
 

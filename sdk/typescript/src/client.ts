@@ -7,6 +7,7 @@ import { rangeOf, toKey } from "./base/keyrange.js";
 import { isBlob, isBytes } from "./base/runtime.js";
 import { serializable } from "./base/serialize.js";
 import { type Call, Calls } from "./calls.js";
+import { withCursors } from "./cursor.js";
 import { Entry, type Version } from "./entry.js";
 import { type Loss, checkArgument } from "./errors.js";
 import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
@@ -54,6 +55,7 @@ import {
   type ReadOptions,
   type RebuildOptions,
   type Seq,
+  type UncoveredOptions,
   VERIFYING,
   type WatchOptions,
   type WriteOptions,
@@ -193,11 +195,20 @@ export class Client extends Closable {
     return (await this.#reader.getMany(keys.map(toKey), selector, context, true)).versions;
   }
 
-  /** Lists the puts and deletes of a key, newest first. */
+  /** Lists the puts and deletes of a key, newest first unless `reverse` is set. */
   async *history(key: Data, options: HistoryOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.history);
-    yield* selectEntries(options, "newestFirst", this.#filtering, (listing) =>
-      this.#reader.history(toKey(key), toSelector(options), listing, this.#readContext(options)),
+    yield* selectEntries(
+      options,
+      options.reverse ? "oldestFirst" : "newestFirst",
+      this.#filtering,
+      (listing) =>
+        withCursors(this.#reader, options).history(
+          toKey(key),
+          toSelector(options),
+          listing,
+          this.#readContext(options),
+        ),
     );
   }
 
@@ -224,7 +235,7 @@ export class Client extends Closable {
     checkOptions(options, KNOWN.range);
     const { reverse = false } = options;
     yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
-      this.#reader.range(
+      withCursors(this.#reader, options).range(
         rangeOf(options),
         toSelector(options),
         reverse,
@@ -241,8 +252,27 @@ export class Client extends Closable {
     const onCoverage = options.onCoverage ?? hintIfIncomplete(this.#transport, index);
     const search = { ...toSearch(index, options), onCoverage };
     yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
-      this.#reader.query(search, toSelector(options), reverse, listing, this.#readContext(options)),
+      withCursors(this.#reader, options).query(
+        search,
+        toSelector(options),
+        reverse,
+        listing,
+        this.#readContext(options),
+      ),
     );
+  }
+
+  /**
+   * Lists the documents that may match a query, but that the index cannot evaluate. Erased ones have
+   * `erased` set. The list is not verified.
+   */
+  async *uncovered(index: string, options: UncoveredOptions = {}): AsyncGenerator<Entry, void> {
+    checkOptions(options, KNOWN.uncovered);
+    const [reader, context] = [new PlainReader(this.#transport), { signal: options.signal }];
+    yield* selectEntries(options, "byKey", { isLocal: false }, (listing) => {
+      const paging = { ...listing, query: { uncovered: true } };
+      return reader.query(toSearch(index, options), toSelector(options), false, paging, context);
+    });
   }
 
   /** Lists the puts and deletes of the ledger in seq order. */

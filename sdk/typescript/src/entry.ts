@@ -37,6 +37,7 @@ export interface Listed {
   subject?: SubjectClaim;
   /** Set if the server claims that it lacks the key that encrypts the value. */
   missing?: { lost: boolean };
+  cursor?: () => string;
 }
 
 /** What a version has besides its value. */
@@ -146,6 +147,7 @@ export class Entry extends Version<Bytes | undefined> {
   readonly leafHash: string;
   /** Undefined unless the entry is known to be part of a batch. */
   readonly batch?: Batch;
+  readonly #cursor?: () => string;
 
   /** @internal */
   constructor(listed: Listed) {
@@ -155,9 +157,18 @@ export class Entry extends Version<Bytes | undefined> {
     this.size = Number(record.size);
     this.leafHash = record.leaf;
     this.batch = serializable(listed.batch);
+    this.#cursor = listed.cursor;
   }
 
-  /** The place just after this entry. Pass it as `after` to continue a watch or a list. */
+  /**
+   * The place after this result of a query, range or history. Any client can pass it as `after` to
+   * the same call, which continues in the same state of the ledger. It is safe in a URL.
+   */
+  get cursor(): string | undefined {
+    return this.#cursor?.();
+  }
+
+  /** The place just after this entry. Pass it as `after` to continue a watch or `entries`. */
   get position(): string {
     return positionOf(this.seq, this.leafHash);
   }

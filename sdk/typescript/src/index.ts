@@ -77,6 +77,7 @@ export type {
   RebuildOptions,
   Seq,
   SubjectOption,
+  UncoveredOptions,
   WatchOptions,
   WriteOptions,
 } from "./options.js";

@@ -57,6 +57,8 @@ export interface Index {
 export interface Search extends Terms {
   index: string;
   history: boolean;
+  /** The server's cursor, or in a verified query the bound of the rows, at which the list starts. */
+  restart?: string;
   onCoverage?: (coverage: IndexCoverage) => void;
 }
 
@@ -190,7 +192,7 @@ function parseIndex(json: Fields): Index {
 /** Returns the default for `onCoverage`. */
 export function hintIfIncomplete(transport: Transport, index: string): Search["onCoverage"] {
   const hint = `the answer may omit documents that the index ${index} cannot evaluate`;
-  return ({ complete }) => {
-    if (!complete) transport.onHint?.(hint);
+  return ({ complete, onlyErased }) => {
+    if (!complete && !onlyErased) (transport.onHint ?? console.warn)(hint);
   };
 }

@@ -82,9 +82,17 @@ export interface ListOptions extends FilterOptions, ReadOptions {
   pageSize?: number;
 }
 
-export interface HistoryOptions extends ListOptions, AsOfOptions {}
+export interface CursorOption {
+  /** The `cursor` of a result of the same call. It may come from an untrusted source. */
+  after?: string;
+}
 
-export interface RangeOptions extends ListOptions, AsOfOptions, Bounds {
+export interface HistoryOptions extends ListOptions, AsOfOptions, CursorOption {
+  /** Lists oldest first. The call then reads all remaining versions before it returns one. */
+  reverse?: boolean;
+}
+
+export interface RangeOptions extends ListOptions, AsOfOptions, Bounds, CursorOption {
   /** Lists in descending key order. */
   reverse?: boolean;
 }
@@ -121,12 +129,16 @@ export interface IndexTerms {
   history?: boolean;
 }
 
-export interface QueryOptions extends Omit<ListOptions, "op">, AsOfOptions, IndexTerms {
+export interface QueryOptions
+  extends Omit<ListOptions, "op">, AsOfOptions, IndexTerms, CursorOption {
   /** Lists in descending order of the fields. */
   reverse?: boolean;
   /** Learns, before the first result, whether the answer may omit documents. */
   onCoverage?: (coverage: IndexCoverage) => void;
 }
+
+export interface UncoveredOptions
+  extends AsOfOptions, IndexTerms, Pick<ListOptions, "keysOnly" | "limit" | "pageSize"> {}
 
 /** Selects entries in seq order, except system entries. Segment records need `op: "segment"`. */
 export interface FeedOptions {
@@ -288,6 +300,7 @@ const FORM = ["totals", "neighbors", "auditor", "auditTimeoutMs"];
 const BOUNDS = ["prefix", "start", "end"];
 const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];
 const LIST = [...FILTER, ...STALE, "toTime", "pageSize"];
+const PAGED = [...AS_OF, "reverse", "after"];
 const TERMS = ["eq", "from", "to", "history"];
 const FEED = ["prefix", "from", "after"];
 
@@ -307,10 +320,11 @@ export const KNOWN = {
   ],
   get: ["signal", "seq", ...AS_OF, ...STALE],
   getMany: ["signal", ...AS_OF, ...STALE],
-  history: [...LIST, ...AS_OF],
+  history: [...LIST, ...PAGED],
   statement: ["signal", "before", "fromTime", "toTime", "limit"],
-  range: [...LIST, ...AS_OF, ...BOUNDS, "reverse"],
-  query: [...LIST.filter((name) => name !== "op"), ...AS_OF, ...TERMS, "reverse", "onCoverage"],
+  range: [...LIST, ...PAGED, ...BOUNDS],
+  query: [...LIST.filter((name) => name !== "op"), ...PAGED, ...TERMS, "onCoverage"],
+  uncovered: ["signal", ...AS_OF, ...TERMS, "keysOnly", "limit", "pageSize"],
   entries: [...LIST, ...FEED],
   watch: [...FILTER, ...FEED, "onInterrupt", "onErasure"],
   put: [...WRITE, ...CONDITION, "contentType", "subject", "noSubject"],

@@ -227,7 +227,7 @@ export class PlainReader implements Reader {
     };
     return this.list(
       `/v1/index/${search.index}`,
-      { ...searchQuery(search), ...options },
+      { ...searchQuery(search), ...options, cursor: search.restart },
       listing,
       context,
       report,
@@ -280,9 +280,10 @@ export class PlainReader implements Reader {
           headers: exchange.response.headers,
         }),
       );
-      checkApplied("filter", headers);
+      for (const name of ["filter", "uncovered"]) checkApplied(name, headers);
       const page = Fields.parse(body);
       onPage?.(headers);
+      context.trail?.beginPage(query.cursor as string | undefined);
       for (const fields of page.objects("entries")) {
         context.signal?.throwIfAborted();
         yield parseListed(fields);

@@ -51,6 +51,10 @@ const omitUnused = {
       const method = new RegExp(`^  (async )?\\*?(${names})[(<][^]*?^  }$`, "gm");
       return { contents: readFileSync(path, "utf8").replace(method, ""), loader: "ts" };
     });
+    // The console's lists need no cursors.
+    onLoad({ filter: /typescript.src.cursor\.ts$/ }, () => ({
+      contents: "export const withCursors = (reader) => reader;",
+    }));
     onLoad({ filter: new RegExp(`typescript.src.(${UNUSED.join("|")})\\.ts$`) }, ({ path }) => {
       const names = readFileSync(path, "utf8").match(
         /(?<=^export (async )?(function\*?|class) )\w+/gm,

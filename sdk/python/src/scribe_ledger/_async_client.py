@@ -40,6 +40,7 @@ from ._indexes import (
 from ._io import IO, AsyncIO
 from ._key_chain import add_key_chain
 from ._operations import NO_JSON, Add, Delete, Operation, Put
+from ._paging import list_history, list_query, list_range
 from ._proofs.audit import load_auditor
 from ._proofs.policy import Policy
 from ._proven_reads import ProvenReads
@@ -603,11 +604,17 @@ class AsyncClient:
         page_size: int = 1000,
         stale: bool = False,
         max_staleness: float | timedelta | None = None,
+        reverse: bool = False,
+        after: str | None = None,
     ) -> AsyncGenerator[Entry, None]:
-        """Iterate over the versions of a key, including tombstones, newest first."""
+        """Iterate over the versions of a key, including tombstones, newest first.
+
+        `reverse` lists oldest first, and reads all remaining versions before it returns one. The
+        other arguments are those of `range`.
+        """
         check_as_of(as_of)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        entries = self._reads.history(encode_key(key), as_of, listing)
+        entries = list_history(self._reads, encode_key(key), as_of, listing, reverse, after)
         return take(self._stale.iterate(entries, stale, max_staleness), limit)
 
     def statement(
@@ -645,16 +652,18 @@ class AsyncClient:
         page_size: int = 1000,
         stale: bool = False,
         max_staleness: float | timedelta | None = None,
+        after: str | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate in key order over the live keys with a prefix, from `start` to before `end`.
 
         The whole iteration sees one state of the ledger. `filter` is an expression on JSON values,
         such as "amount > 10". The times select entries written from one to before the other.
+        `after` is the `Entry.cursor` of a result of the same call, and may be untrusted input.
         """
         check_as_of(as_of)
         keys = KeyRange.of(prefix, start, end)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        entries = self._reads.range(keys, as_of, listing, reverse=reverse)
+        entries = list_range(self._reads, keys, as_of, listing, reverse, after)
         return take(self._stale.iterate(entries, stale, max_staleness), limit)
 
     def query(
@@ -676,6 +685,7 @@ class AsyncClient:
         on_coverage: OnCoverage = None,
         stale: bool = False,
         max_staleness: float | timedelta | None = None,
+        after: str | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate over the documents that an index selects, ordered by their fields.
 
@@ -693,8 +703,29 @@ class AsyncClient:
             on_coverage = reading(None)(on_coverage)
         else:
             on_coverage = warn_if_incomplete(self._transport, index)
-        entries = self._reads.query(search, as_of, listing, reverse, on_coverage)
+        entries = list_query(self._reads, search, as_of, listing, reverse, after, on_coverage)
         return take(self._stale.iterate(entries, stale, max_staleness), limit)
+
+    def uncovered(
+        self,
+        index: str,
+        *,
+        eq: Equal = (),
+        from_: IndexValue | None = None,
+        to: IndexValue | None = None,
+        history: bool = False,
+        as_of: AsOf = None,
+        keys_only: bool = False,
+        limit: int | None = None,
+    ) -> AsyncGenerator[Entry, None]:
+        """Iterate over the documents that may match a query, but that the index cannot evaluate.
+
+        Erased ones have `erased` set. The list is not verified.
+        """
+        check_as_of(as_of)
+        search = to_search(index, eq, from_, to, history)
+        listing = Listing(keys_only=keys_only, limit=limit)
+        return take(self._reads.uncovered(search, as_of, listing), limit)
 
     def entries(
         self,

@@ -230,6 +230,7 @@ class Client:
     revoke_access_key = _blocking(AsyncClient.revoke_access_key)
     tenants = _iterating(AsyncClient.tenants)
     query = _iterating(AsyncClient.query)
+    uncovered = _iterating(AsyncClient.uncovered)
     history = _iterating(AsyncClient.history)
     statement = _iterating(AsyncClient.statement)
     range = _iterating(AsyncClient.range)

@@ -22,10 +22,10 @@ Equal = IndexValue | Sequence[IndexValue]
 OnCoverage = Callable[[IndexCoverage], object] | None
 
 
-def warn_if_incomplete(transport: Transport, index: str) -> OnCoverage:
+def warn_if_incomplete(transport: Transport, index: str) -> Callable[[IndexCoverage], object]:
     """Return the default for `on_coverage`."""
     hint = f"the answer may omit documents that the index {index} cannot evaluate"
-    return lambda coverage: transport.report_hint("" if coverage.complete else hint)
+    return lambda found: transport.report_hint("" if found.complete or found.only_erased else hint)
 
 
 async def list_indexes(transport: Transport) -> list[Index]:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import TypeVar
 
+from ._cursor import ROW, current_trail
 from ._errors import ScribeError, UnprovableError, require
 from ._evidence import MAX_EVIDENCE_BYTES
 from ._indexes import OnCoverage, search_params
@@ -94,6 +95,8 @@ P = TypeVar("P", bound=QueryPage)
 
 
 async def prove_query(prover: Prover, question: Question, on_coverage: OnCoverage) -> Entries:
+    trail = current_trail()
+    question = rest = replace(question, cursor=trail.restart)
     if not (first := await prover.answers.ask(question)):
         async for entry in _prove_rows(prover, question, on_coverage):
             yield entry
@@ -102,6 +105,7 @@ async def prove_query(prover: Prover, question: Question, on_coverage: OnCoverag
         on_coverage(first.coverage)
     page, returned = first, set()
     while True:
+        trail.begin_page(ROW, rest.cursor, may_repeat="distinct" not in trail.facts)
         new = [record for record in page.results if record.seq not in returned]
         for row in _open_results(page.shown, new, question.values):
             returned.add(row[0].seq)
@@ -127,16 +131,19 @@ async def _prove_rows(prover: Prover, question: Question, on_coverage: OnCoverag
         size, _ = await prover.prove_size(as_of)
         # Even a state without entries needs a proof, which shows that the index exists.
         as_of, is_empty = max(size - 1, 0), size == 0
-    paging: Params = {"limit": limit, "reverse": reverse}
+    near, far = ("end", "start") if reverse else ("start", "end")
+    edge, trail = question.cursor, current_trail()
+    paging: Params = {"limit": limit, "reverse": reverse, near: edge}
     request = ProofRequest(question.search, question.values, as_of, paging)
     page, proven = await prove_current(prover, request, _fetch_page)
     first = proof = page.answer
     if on_coverage:
         on_coverage(IndexCoverage(0, True) if is_empty else first.coverage)
-    near, far = ("end", "start") if reverse else ("start", "end")
-    edge, returned = getattr(first.span, near), set()
+    returned = set()
     while not is_empty:
-        require(getattr(proof.covered, near) == edge, "a page does not continue the previous one")
+        continues = getattr(proof.covered, near) == (edge or getattr(first.span, near))
+        require(continues, "a page does not continue the previous one")
+        trail.begin_page(ROW, edge, may_repeat=any(row.has_siblings for row in proof.matches))
         by_seq = {row[0].seq: row for row in page.rows}
         for row in proof.matches[:: -1 if reverse else 1]:
             if row.seq not in returned:

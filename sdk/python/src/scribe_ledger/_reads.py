@@ -9,6 +9,7 @@ from datetime import datetime
 from hashlib import sha256
 from typing import NamedTuple, TypeVar
 
+from ._cursor import PAGE, Trail, current_trail
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
 from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
 from ._indexes import OnCoverage, parse_coverage, search_params
@@ -189,6 +190,15 @@ class Reads:
         params |= {"reverse": reverse, "keys_only": listing.keys_only}
         return self._list("/v1/index/", search.index.encode(), params, listing, on_page=report)
 
+    def uncovered(self, search: Search, as_of: AsOf, listing: Listing) -> Entries:
+        def check(headers: Mapping[str, str]) -> None:
+            if "uncovered" in headers.get("X-Scribe-Ignored", ""):
+                raise ProtocolError("the server cannot list uncovered documents; upgrade it")
+
+        params = search_params(search) | as_of_param(as_of)
+        params |= {"uncovered": True, "keys_only": listing.keys_only}
+        return self._list("/v1/index/", search.index.encode(), params, listing, on_page=check)
+
     def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
         params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
         params |= {"cursor": after} if after else {"from": from_seq}
@@ -219,6 +229,10 @@ class Reads:
     ) -> Entries:
         """Yield the entries of successive pages. No connection is held between two entries."""
         params = params | listing.conditions | {"limit": listing.first_page_size}
+        trail = current_trail() if path == "/v1/index/" else Trail(None)
+        if trail.restart:
+            params |= {"cursor": trail.restart}
+        start = trail.restart
         while True:
             request = Request("GET", build_target(path, key, params), position_header(position))
             response = await self._transport.send(request)
@@ -239,11 +253,12 @@ class Reads:
                 raise ProtocolError(f"a page of {path} makes no progress")
             if on_page:
                 on_page(response.headers)
+            trail.begin_page(PAGE, start)
             for entry in filter(None, entries):
                 yield entry
             if not cursor:
                 return
-            params |= {"cursor": cursor}
+            params, start = params | {"cursor": cursor}, cursor.encode()
             if path == "/v1/entries":
                 params.pop("from", None)
 

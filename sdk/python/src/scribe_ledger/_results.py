@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Generic, Literal, NamedTuple, TypeVar
 
+from ._cursor import Cursor
 from ._errors import erased_error, server_error
 from ._serializable import Serializable
 
@@ -106,6 +107,15 @@ class Entry(Serializable):
     key_missing: bool = False
     lost: bool = False
     batch: Batch | None = field(default=None, repr=False, compare=False)
+    _cursor: Cursor | None = field(default=None, repr=False, compare=False)
+
+    @property
+    def cursor(self) -> str | None:
+        """The place after this result of a query, range or history. It is safe in a URL.
+
+        Any client can pass it as `after` to the same call, which continues in the same state.
+        """
+        return self._cursor.encode() if self._cursor else None
 
     @property
     def key_bytes(self) -> bytes:
@@ -308,10 +318,15 @@ class IndexCoverage(Serializable):
     `uncovered` counts the documents that may match, but that the index cannot evaluate: they are
     encrypted or not JSON, or a queried field has another type or is too long. Unless `exact` is
     set, there may be more. That is always so for an index without a supplement.
+
+    `erased` counts the uncovered documents that are erased. `only_erased` indicates that all are,
+    so that no readable document is omitted. Neither is proven.
     """
 
     uncovered: int = 0
     exact: bool = False
+    erased: int = 0
+    only_erased: bool = False
 
     @property
     def complete(self) -> bool:

@@ -13,6 +13,7 @@ from dataclasses import replace
 import httpx
 
 from ._consistency import StaleRead, current_stale_read
+from ._cursor import current_trail
 from ._errors import (
     CannotSignError,
     ProtocolError,
@@ -26,7 +27,7 @@ from ._io import IO, Exchange, withhold_body
 from ._route import Route
 from ._streams import Spool, Upload
 from ._watchdog import HangError, Watchdog
-from ._wire import TOO_LARGE, Request, Response, parse_digits, parse_problem
+from ._wire import TOO_LARGE, Request, Response, parse_digits, parse_problem, position_header
 
 _MIN_BACKOFF, _MAX_BACKOFF = 0.1, 2.0
 _MAX_RATE_LIMIT_WAIT = 60
@@ -225,7 +226,10 @@ class Transport:
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), self._timeout)
         if self._generations[endpoint] < self._generation:
             await self._confirm_generation(endpoint, timeouts)
+        if (trail := current_trail()).required:
+            request = replace(request, headers=request.headers | position_header(trail.required))
         exchange = await self._start(endpoint, request, timeouts)
+        trail.observe(exchange.headers.get("X-Scribe-List"))
         # A failure may be a proxy's, and a node's own reports whether a write was applied.
         is_from_node = exchange.status < 300 or "X-Scribe-Region" in exchange.headers
         if is_from_node and not self._note_generation(endpoint, exchange) and exchange.status < 500:

@@ -1,3 +1,4 @@
+import type { Trail } from "../cursor.js";
 import { type CallOptions, abortable, backoff, sleep } from "../base/async.js";
 import { type ByteString, type Data, toText } from "../base/bytes.js";
 import { isBrowser } from "../base/runtime.js";
@@ -51,7 +52,10 @@ export interface TransportOptions {
   timeoutMs?: number;
   /** Replaces the global `fetch`, for example with `tlsFetch` from `scribe-ledger/node`. */
   fetch?: Fetch;
-  /** Receives advice if the text of a query suggests a mistake. Each page may repeat it. */
+  /**
+   * Receives advice if the text of a query suggests a mistake. Each page may repeat it. It also
+   * replaces `console.warn` for an incomplete answer.
+   */
   onHint?: (text: string) => void;
 }
 
@@ -59,6 +63,7 @@ export interface TransportOptions {
 export interface Context extends CallOptions {
   /** A position that the ledger's history must contain. */
   position?: string;
+  trail?: Trail;
   stale?: Staleness;
 }
 
@@ -272,6 +277,7 @@ export class Transport {
       if (response.status < 500 && isOutdated()) throw new Error(OUTDATED);
       const hint = response.headers.get("x-scribe-hint");
       if (hint) this.onHint?.(hint);
+      context.trail?.observe(response.headers.get("x-scribe-list"));
       if (response.ok || response.status === request.readsStatus) return await read(exchange);
       const problem = toText(await exchange.bytes(MAX_PROBLEM_BYTES));
       throw rejectStrayStatement(path, errorOfResponse(response.status, response.headers, problem));

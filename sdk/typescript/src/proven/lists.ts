@@ -75,6 +75,7 @@ export async function* proveList(
   if (q.kind === "range" && isEmpty(q)) return;
   for await (const page of provePages(prover, { ...q }, signed, context)) {
     if (page.records.some(isSystemRecord)) return;
+    if (q.kind === "range") context.trail?.beginProvenPage(page.size);
     for await (const listed of withValues(prover, q, page, context)) yield { ...listed, signed };
   }
 }

@@ -40,7 +40,9 @@ type QueryQuestion = Question & Search & { kind: "query"; values: boolean };
 export async function* proveQuery(prover: Prover, search: QueryQuestion, context: Context) {
   const { asOf, time, limit, reverse } = search;
   const atMost = time === undefined ? asOf : await proveSize(prover, { time }, context);
-  const paging = { limit, reverse };
+  const [near, far] = reverse ? (["end", "start"] as const) : (["start", "end"] as const);
+  let bound = search.cursor;
+  const paging = { limit, reverse, [near]: bound };
   // Even a state without entries needs a proof, which shows that the index exists.
   const request = { ...search, atMost: atMost === 0n ? 1n : atMost, paging };
   const fetch = (atLeast?: bigint) => provePage(prover, request, atLeast, context);
@@ -48,22 +50,29 @@ export async function* proveQuery(prover: Prover, search: QueryQuestion, context
   search.onCoverage?.(atMost === 0n ? toCoverage(0, true) : proof.coverage);
   if (atMost === 0n) return;
   const { span, definition, query, clear } = proof;
-  const [near, far] = reverse ? (["end", "start"] as const) : (["start", "end"] as const);
   const returned = new Set<bigint>();
-  for (let edge = span[near]; ;) {
+  for (;;) {
     const part: Span = proof.page ?? span;
-    check(part[near] === edge, "a page of the query does not continue the previous one");
+    check(
+      part[near] === (bound || span[near]),
+      "a page of the query does not continue the previous one",
+    );
+    context.trail?.beginProvenPage(
+      query.size,
+      bound,
+      proof.matches.some((row) => row.hasSiblings),
+    );
     const bySeq = new Map(proof.rows.map((row) => [row.record.seq, row]));
     for (const { seq, hasSiblings } of reverse ? proof.matches.toReversed() : proof.matches) {
       const row = bySeq.get(seq);
       if (row && !returned.has(seq)) yield row;
       if (hasSiblings) returned.add(seq);
     }
-    edge = part[far];
-    if (edge === span[far]) return;
+    bound = part[far];
+    if (bound === span[far]) return;
     // The limit also counts documents that no longer match, and there may be many of those.
     if (proof.rows.length < paging.limit && paging.limit < USUAL_PAGE_SIZE) paging.limit *= 2;
-    const next = { ...request, atMost: query.size, paging: { ...paging, [near]: edge } };
+    const next = { ...request, atMost: query.size, paging: { ...paging, [near]: bound } };
     proof = await provePage(prover, next, proof.asOf, context);
     check(proof.query.size === query.size, "a page covers fewer entries than the first");
     check(proof.definition.id === definition.id, "the index was replaced during the query");
@@ -77,6 +86,7 @@ export async function* askQuery(prover: Prover, q: QueryQuestion, context: Conte
   const [first, asOf, returned] = [page.query, page.state.size, new Set<bigint>()];
   q.onCoverage?.(first?.coverage ?? toCoverage());
   for (;;) {
+    context.trail?.beginProvenPage(asOf, q.cursor);
     for (const record of page.records.filter(({ seq }) => !returned.has(seq))) {
       returned.add(record.seq);
       const row = await page.state.withValue(record);

@@ -99,7 +99,13 @@ export class ProvenReader implements Reader {
 
   query(search: Search, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
     const [{ prover }, paging] = [this, toPaging(selector, listing)];
-    const q = { kind: "query", ...search, reverse, cursor: "", ...paging } as const;
+    const q = {
+      kind: "query",
+      ...search,
+      reverse,
+      cursor: search.restart ?? "",
+      ...paging,
+    } as const;
     return this.iterate(askQuery(prover, q, context), proveQuery(prover, q, context), context);
   }
 

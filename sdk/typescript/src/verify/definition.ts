@@ -62,6 +62,10 @@ export interface IndexCoverage {
   uncovered: number;
   /** If false, there may be more. That is always so for an index without a supplement. */
   exact: boolean;
+  /** The number of uncovered documents that are erased, if there are any. It is not proven. */
+  erased?: number;
+  /** Whether every uncovered document is erased, so that no readable one is omitted. It is not proven. */
+  onlyErased?: boolean;
 }
 
 export function toCoverage(uncovered = 0, exact = false): IndexCoverage {

@@ -13,7 +13,6 @@ import {
   plural,
 } from "../ui/index.js";
 import { describeKeys } from "../verify/claim.js";
-import { describeOmissions } from "../verify/coverage.js";
 import { useLedger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
 import { DETAIL_COLUMNS, Name } from "./cells.js";
@@ -25,6 +24,7 @@ import { PastNotice, ViewTabs, useDialog } from "./place.js";
 import { type Query, type Search, linkTo, momentOf, newSearch } from "./query.js";
 import type { Row } from "./rows.js";
 import { TermsForm } from "./terms.js";
+import { Uncovered } from "./uncovered.js";
 
 /** The numbers of results that the page shows, one after the other. */
 const LIMITS = [50, 200, 1000];
@@ -109,7 +109,7 @@ function Matches({ query, search }: { query: Query; search: Search }) {
   if (error) return <Failure title="The query has failed" error={error} retry={reload} />;
   if (!page) return <Loading label="Reading and verifying" />;
   const { rows, proven, hasMore, coverage } = page;
-  const omissions = coverage && describeOmissions(coverage);
+  const isComplete = coverage?.complete ?? true;
   const key: Column<Row> = {
     title: "Key",
     cell: ({ keyBytes: key, seq }) => (
@@ -128,13 +128,9 @@ function Matches({ query, search }: { query: Query; search: Search }) {
           isSigned={isSigned}
           proven={rows.length > 0 || proven === "current" ? proven : undefined}
         />{" "}
-        {describe(search, page, !omissions)}
+        {describe(search, page, isComplete)}
       </p>
-      {omissions && (
-        <Notice tone="warning" title="Some values are not covered">
-          {omissions}
-        </Notice>
-      )}
+      {coverage && !isComplete && <Uncovered query={query} search={search} coverage={coverage} />}
       {rows.length === 0 ? (
         <EmptyState icon="search" title="No values match">
           <p>Text is case-sensitive.</p>

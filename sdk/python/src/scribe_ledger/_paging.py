@@ -1,0 +1,150 @@
+"""Lists that start after a cursor, and whose results have cursors."""
+
+from collections.abc import Callable
+from contextlib import aclosing, suppress
+from dataclasses import replace
+from datetime import datetime
+
+from ._cursor import INVALID, PAGE, ROW, Cursor, Terms, Trail, decode_cursor, following
+from ._encoding import AsOf, KeyRange, seq_after
+from ._indexes import OnCoverage
+from ._proofs.binary import Search
+from ._reads import Entries, Listing, Reads
+from ._results import Entry, IndexCoverage
+
+_MIN_REPLAY_PAGE = 100
+
+
+class _Pager:
+    """Issues the cursors of one list. `as_of` selects its state."""
+
+    def __init__(self, kind: str, reverse: bool, terms: Terms, as_of: AsOf, after: str | None):
+        self._terms = (kind.encode(), b"reverse" if reverse else b"forward", *terms)
+        self._asked = self.as_of = as_of
+        self.after = None if after is None else decode_cursor(self._terms, after)
+        self.size, self.anchor = 0, None
+        if self.after:
+            self.size, self.anchor = self.after.size, self.after.anchor
+            if isinstance(as_of, int) and self.size > as_of + 1:
+                raise ValueError(INVALID)
+            self.as_of = self.size - 1
+
+    def mark(self, entry: Entry, trail: Trail, place: bytes) -> Entry:
+        """Give a new entry its cursor."""
+        if self.after and isinstance(self._asked, datetime) and entry.time > self._asked:
+            raise ValueError(INVALID)
+        if not self.size:
+            self.size = (entry.proven.as_of or 0) if entry.proven else trail.count("size")
+        if not self.anchor:
+            self.anchor, end = entry.position, trail.facts.get("end", "")
+            with suppress(ValueError):
+                self.anchor = end if seq_after(end) else self.anchor
+        if self.size and self.anchor:
+            cursor = Cursor(self._terms, self.size, entry.seq, self.anchor, place)
+            object.__setattr__(entry, "_cursor", cursor)
+        return entry
+
+
+async def _follow(entries: Entries, trail: Trail) -> Entries:
+    async with aclosing(entries):
+        while True:
+            with following(trail):
+                entry = await anext(entries, None)
+            if not entry:
+                return
+            yield entry
+
+
+def list_history(
+    reads: Reads, key: bytes, as_of: AsOf, listing: Listing, reverse: bool, after: str | None
+) -> Entries:
+    pager = _Pager("history", reverse, (key,), as_of, after)
+    last, trail = pager.after.seq if pager.after else -1, Trail(pager.anchor)
+
+    async def read() -> Entries:
+        if last == 0 and not reverse:
+            return
+        at = last - 1 if last > 0 and not reverse else pager.as_of
+        versions = reads.history(key, at, replace(listing, limit=None) if reverse else listing)
+        held = []
+        async with aclosing(_follow(versions, trail)) as entries:
+            async for entry in entries:
+                if not pager.size:  # The state of a history ends with its newest version.
+                    pager.size, pager.anchor = entry.seq + 1, entry.position
+                if not reverse:
+                    yield pager.mark(entry, trail, b"")
+                elif entry.seq <= last:
+                    break
+                else:
+                    held.append(pager.mark(entry, trail, b""))
+        for entry in reversed(held):
+            yield entry
+
+    return read()
+
+
+def list_range(
+    reads: Reads, keys: KeyRange, as_of: AsOf, listing: Listing, reverse: bool, after: str | None
+) -> Entries:
+    pager = _Pager("range", reverse, (keys.start, keys.end), as_of, after)
+    trail = Trail(pager.anchor)
+    if pager.after:
+        if not (last := pager.after.place) or last not in keys:
+            raise ValueError(INVALID)
+        keys = KeyRange(keys.start, last) if reverse else KeyRange(last + b"\x00", keys.end)
+
+    async def read() -> Entries:
+        listed = reads.range(keys, pager.as_of, listing, reverse=reverse)
+        async with aclosing(_follow(listed, trail)) as entries:
+            async for entry in entries:
+                yield pager.mark(entry, trail, entry.key_bytes)
+
+    return read()
+
+
+def list_query(
+    reads: Reads,
+    search: Search,
+    as_of: AsOf,
+    listing: Listing,
+    reverse: bool,
+    after: str | None,
+    on_coverage: Callable[[IndexCoverage], object],
+) -> Entries:
+    terms = tuple(text.encode() for text in (search.index, search.from_, search.to, *search.eq))
+    pager = _Pager("versions" if search.history else "query", reverse, terms, as_of, after)
+    place = pager.after.place if pager.after else b""
+    restart = place[1:] if place.startswith(PAGE if type(reads) is Reads else ROW) else b""
+    if pager.after:  # The list first repeats some results.
+        least = _MIN_REPLAY_PAGE if restart else listing.page_size
+        listing = replace(listing, limit=max(listing.limit or listing.page_size, least))
+
+    def start(trail: Trail, options: Listing) -> Entries:
+        def report(coverage: IndexCoverage) -> None:
+            if coverage.uncovered and (erased := trail.count("erased")):
+                coverage = replace(
+                    coverage, erased=erased, only_erased="only_erased" in trail.facts
+                )
+            with following(None):
+                on_coverage(coverage)
+
+        reports: OnCoverage = None if trail.restart else report
+        return _follow(reads.query(search, pager.as_of, options, reverse, reports), trail)
+
+    async def read() -> Entries:
+        if restart:  # Only the first page counts the uncovered documents.
+            async with aclosing(
+                start(Trail(pager.anchor), Listing(keys_only=True, limit=1))
+            ) as first:
+                await anext(first, None)
+        skipping, trail = pager.after, Trail(pager.anchor, restart)
+        async with aclosing(start(trail, listing)) as entries:
+            async for entry in entries:
+                if not skipping:
+                    yield pager.mark(entry, trail, trail.place)
+                elif entry.seq == skipping.seq:
+                    skipping = None
+        if skipping:
+            raise ValueError(INVALID)
+
+    return read()
