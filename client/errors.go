@@ -67,6 +67,7 @@ const (
 
 	CodeErased               Code = "erased" // 410: the value's subject was erased
 	CodeSubjectNotFound      Code = "subject_not_found"
+	CodeSubjectAmbiguous     Code = "subject_ambiguous" // an erasure without a tenant would reach several tenants
 	CodeLegalHold            Code = "legal_hold"
 	CodeSubjectRequired      Code = "subject_required" // a put cannot inherit the subject of its key
 	CodeSubjectErased        Code = "subject_erased"   // see Writer.UnlessErased

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
@@ -38,6 +39,8 @@ type SubjectStatus struct {
 	DestroyAt     time.Time `json:"destroy_at,omitzero"`
 	// LiveKeys is the number of keys that are not erased. Only DescribeSubject sets it.
 	LiveKeys int `json:"live_keys,omitempty"`
+	// Tenant is set if DescribeSubject got a name without a tenant, and describes this tenant's subject.
+	Tenant string `json:"tenant,omitempty"`
 	// Seq and Time are those of the entry that holds the status. Only Subjects sets them.
 	Seq  uint64    `json:"seq,omitempty"`
 	Time time.Time `json:"time,omitzero"`
@@ -48,9 +51,12 @@ type SubjectStatus struct {
 var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a receipt at the moment")
 
 // Erase destroys a subject's keys, so that no value that was written for it can be read again. It
-// cannot be undone. It requires the admin role, and can fail with CodeSubjectNotFound or
-// CodeLegalHold, in which case it has changed nothing. After an *OutcomeUnknownError, call it
-// again.
+// cannot be undone. It requires the admin role, and can fail with CodeSubjectNotFound,
+// CodeSubjectAmbiguous or CodeLegalHold, in which case it has changed nothing. After an
+// *OutcomeUnknownError, call it again. Check [ErasureReceipt.Left] for values that remain readable.
+//
+// A name without a tenant also reaches the one tenant's subject that access keys without a tenant have
+// written under that name.
 //
 // The receipt is verified as by [Client.ErasureReceipt]. It must be for this subject, and newer
 // than every entry that the client knew of. If it is not Complete, the values are erased, and the
@@ -59,6 +65,7 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 	var w struct {
 		SubjectStatus
 		Receipt json.RawMessage `json:"receipt"`
+		Left    *Namesakes      `json:"left"`
 	}
 	known := c.own.knownSize()
 	if err := c.callSubject(ctx, "erase", s, true, &w); err != nil {
@@ -83,6 +90,7 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 	if !r.Complete {
 		r.PendingReason, r.DestroyAt = sanitizeText(w.PendingReason), w.DestroyAt
 	}
+	r.Left, r.Tenant = w.Left, w.Tenant
 	c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
 	return r, nil
 }
@@ -117,8 +125,29 @@ const MaxErasedSubjects = 256
 // FindErasedSubjects returns those of the named subjects that were ever erased, even if they have
 // had writes since. It requires the writer role. The result is not proven.
 func (c *Client) FindErasedSubjects(ctx context.Context, names []string) (erased []string, err error) {
+	isErased, err := c.findErased(ctx, map[string][]string{"subjects": names})
+	for i := range isErased {
+		if isErased[i] {
+			erased = append(erased, names[i])
+		}
+	}
+	return erased, err
+}
+
+// FindErasedPuts reports for each of up to MaxErasedSubjects puts whether [Writer.UnlessErased] would
+// reject it. Unlike FindErasedSubjects, it covers the subject of the tenant that owns the put's key.
+func (c *Client) FindErasedPuts(ctx context.Context, puts []BatchOp) ([]bool, error) {
+	var names, keys []string
+	for _, put := range puts {
+		// No more of a key can be within a prefix.
+		names, keys = append(names, put.Subject), append(keys, put.Key[:min(len(put.Key), access.MaxPrefixBytes)])
+	}
+	return c.findErased(ctx, map[string][]string{"subjects": names, "keys": keys})
+}
+
+func (c *Client) findErased(ctx context.Context, request map[string][]string) ([]bool, error) {
 	const path = "/v1/subjects/erased"
-	body, err := json.Marshal(map[string][]string{"subjects": names})
+	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
 	}
@@ -129,15 +158,10 @@ func (c *Client) FindErasedSubjects(ctx context.Context, names []string) (erased
 	if err := c.doJSON(ctx, r, &w); err != nil {
 		return nil, err
 	}
-	if len(w.Erased) != len(names) {
+	if len(w.Erased) != len(request["subjects"]) {
 		return nil, &ProtocolError{Path: path, Problem: "the response does not match the request"}
 	}
-	for i, name := range names {
-		if w.Erased[i] {
-			erased = append(erased, name)
-		}
-	}
-	return erased, nil
+	return w.Erased, nil
 }
 
 // DescribeSubject returns the status of a subject, or an *Error with CodeSubjectNotFound. It
@@ -148,7 +172,7 @@ func (c *Client) DescribeSubject(ctx context.Context, s Subject) (out SubjectSta
 }
 
 // Hold places a legal hold on a subject, so that Erase fails with CodeLegalHold. It is idempotent,
-// and requires the admin role.
+// and requires the admin role. Without a tenant, it also covers the tenants' subjects of that name.
 func (c *Client) Hold(ctx context.Context, s Subject) (out SubjectStatus, err error) {
 	err = c.callSubject(ctx, "hold", s, true, &out)
 	return out, err
@@ -250,6 +274,8 @@ type Namesake struct {
 	Count  int    `json:"count"` // of the values found that are not erased
 	Seq    uint64 `json:"seq"`   // of the first of them
 	Key    string `json:"key"`   // of that entry, for display: invalid UTF-8 is replaced
+	// Shared indicates that an access key without a tenant wrote one of the values.
+	Shared bool `json:"shared,omitempty"`
 }
 
 // Namesakes is the result of [Client.FindNamesakes]. It is not proven.
@@ -259,8 +285,8 @@ type Namesakes struct {
 	Incomplete string `json:"incomplete,omitempty"`
 }
 
-// FindNamesakes returns the other subjects of the same name as s, whose values an erasure of s leaves.
-// It scans the prefixes of the tenant of s or, without one, of all tenants. It requires the same
+// FindNamesakes returns the other subjects of the same name as s, that have readable values.
+// It searches the prefixes of the tenant of s or, without one, of all tenants. It requires the same
 // permission as DescribeSubject, but nothing needs to have been written for s.
 func (c *Client) FindNamesakes(ctx context.Context, s Subject) (Namesakes, error) {
 	if err := checkSubject(s.Name); err != nil {

@@ -34,6 +34,10 @@ type ErasureReceipt struct {
 	// is known. Only [Client.Erase] sets them. They are the server's claim, and not part of the receipt.
 	PendingReason string
 	DestroyAt     time.Time
+	// Left is nil unless the erasure leaves, or may leave, readable values under the same name. Tenant is
+	// the tenant whose subject an erasure without a tenant has reached. They are claims too.
+	Left   *Namesakes
+	Tenant string
 
 	document string
 }

@@ -166,6 +166,7 @@ func (h indexHandler) withBackend(b Backend) indexHandler {
 type subjectHandler struct {
 	backend interface {
 		Reader
+		StatusReporter
 		Record(ctx context.Context, principal, name string, value []byte) error
 	}
 	closing context.Context // done once the server shuts down

@@ -277,7 +277,7 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 		return ledger.Receipt{}, err
 	}
 	if len(cmd.Ops) > maxKeysPerTimeout {
-		if err := prepareKeys(c.req.Context(), h.backend, h.opt.RequestTimeout, cmd); err != nil {
+		if err := prepareKeys(c.req.Context(), h.backend, c.auth.keys, h.opt.RequestTimeout, cmd); err != nil {
 			return ledger.Receipt{}, err
 		}
 	}

@@ -1212,6 +1212,7 @@ paths:
               required: [subjects]
               properties:
                 subjects: {type: array, minItems: 1, maxItems: 256, items: {$ref: '#/components/schemas/Subject'}}
+                keys: {type: array, items: {type: string}, description: 'For each subject, the key to write or its first 512 bytes, which decide the tenant.'}
       responses:
         '200':
           description: One result for each name.
@@ -1265,7 +1266,7 @@ paths:
           application/json: {schema: {$ref: '#/components/schemas/SubjectRequest'}}
       responses:
         '200':
-          description: The keys are destroyed. The status has a `receipt`, unless no member can sign.
+          description: The keys are destroyed. The status has a `receipt`, unless no member can sign, and `left` if values of the name may remain.
           content:
             application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
         '202':
@@ -2140,7 +2141,7 @@ components:
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
         bound_violated, integer_overflow, not_an_integer, add_to_subject, attempt_cancelled,
-        subject_erased]
+        subject_ambiguous, subject_erased]
     BinaryList:
       type: string
       format: binary
@@ -2449,27 +2450,31 @@ components:
         pending_reason: {type: string, description: Why the keys are not destroyed yet.}
         destroy_at: {type: string, format: date-time, description: 'When they will be destroyed, if that is known.'}
         live_keys: {type: integer, format: int64, minimum: 0}
-        namesakes:
-          type: object
-          description: The other subjects of this name with values under the prefixes of the tenant, or of all tenants.
-          required: [subjects]
-          properties:
-            incomplete: {type: string, description: Why there may be more.}
-            subjects:
-              type: array
-              items:
-                type: object
-                required: [subject_id, count, seq, key]
-                properties:
-                  subject_id: {$ref: '#/components/schemas/SubjectID'}
-                  tenant: {$ref: '#/components/schemas/Tenant'}
-                  count: {type: integer, format: int64, minimum: 1, description: The values found that are not erased.}
-                  seq: {type: integer, format: int64, minimum: 0, description: The first of them.}
-                  key: {type: string}
+        tenant: {$ref: '#/components/schemas/Tenant'}
+        namesakes: {$ref: '#/components/schemas/Namesakes'}
+        left: {$ref: '#/components/schemas/Namesakes'}
         receipt: {$ref: '#/components/schemas/ErasureReceipt'}
         pending_receipt: {$ref: '#/components/schemas/ErasureReceipt'}
         seq: {type: integer, format: int64, minimum: 0}
         time: {$ref: '#/components/schemas/Time'}
+    Namesakes:
+      type: object
+      description: The other subjects of this name with values under the prefixes of the tenant, or of all tenants.
+      required: [subjects]
+      properties:
+        incomplete: {type: string, description: Why there may be more.}
+        subjects:
+          type: array
+          items:
+            type: object
+            required: [subject_id, count, seq, key]
+            properties:
+              subject_id: {$ref: '#/components/schemas/SubjectID'}
+              tenant: {$ref: '#/components/schemas/Tenant'}
+              count: {type: integer, format: int64, minimum: 1, description: The values found that are not erased.}
+              seq: {type: integer, format: int64, minimum: 0, description: The first of them.}
+              key: {type: string}
+              shared: {type: boolean, description: An access key without a tenant wrote one of them.}
     SubjectStatuses:
       type: object
       required: [subjects]

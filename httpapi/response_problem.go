@@ -50,6 +50,7 @@ const (
 	codeSubjectKeyMissing = "subject_key_missing"
 	codeSubjectKeyLost    = "subject_key_lost"
 	codeNoErasure         = "erasure_not_configured"
+	codeSubjectAmbiguous  = "subject_ambiguous"
 	codeLegalHold         = "legal_hold"
 	codeSubjectErased     = "subject_erased"
 	codeSubjectRequired   = "subject_required"
@@ -358,6 +359,8 @@ func (p *problem) title() string {
 		return "The subject of the key cannot be inherited"
 	case codeValueErased:
 		return "A condition depends on an erased value"
+	case codeSubjectAmbiguous:
+		return "Several tenants have a subject of this name"
 	case codeLegalHold:
 		return "The subject is under a legal hold"
 	case codeSubjectNotFound:

@@ -1,10 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,12 +31,25 @@ type pendingJSON struct {
 	DestroyAt     time.Time `json:"destroy_at,omitzero"`
 }
 
+// A descriptionJSON is the response to a lookup.
+type descriptionJSON struct {
+	statusJSON
+	pendingJSON
+	Tenant    string          `json:"tenant,omitempty"` // if a name without a tenant stands for this tenant's subject
+	LiveKeys  int             `json:"live_keys"`
+	Namesakes *namesakeReport `json:"namesakes,omitempty"`
+}
+
 // An erasureJSON is the response to an erasure or a replay.
 type erasureJSON struct {
 	statusJSON
 	pendingJSON
 	Receipt        *erasureReceipt `json:"receipt,omitempty"`
 	PendingReceipt *erasureReceipt `json:"pending_receipt,omitempty"` // see rejectsPendingReceipt
+	Tenant         string          `json:"tenant,omitempty"`          // whose subject an erasure without a tenant has reached
+	Left           *namesakeReport `json:"left,omitempty"`
+
+	salt erasure.Salt // of the subject's name
 }
 
 // newErasureJSON returns the response for the result of an erasure, or its error.
@@ -128,20 +143,28 @@ func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, tenant
 func (h subjectHandler) describeSubject(c *call) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
 		d, err := keys.Describe(ctx, r.id)
-		var namesakes *namesakeReport
-		if r.wantsNamesakes && (err == nil || errors.Is(err, subject.ErrUnknown)) {
-			namesakes, err = h.findNamesakes(ctx, c, keys, r)
+		if err = cmp.Or(r.unknown, err); err != nil && !errors.Is(err, subject.ErrUnknown) {
+			return nil, err
 		}
-		var pending pendingJSON
+		out := descriptionJSON{statusJSON: statusJSON{SubjectID: r.id}}
+		if r.wantsNamesakes || r.isBareName() || err != nil && r.name != "" {
+			found := h.findNamesakes(ctx, c, keys, r, false)
+			if out.Namesakes = found.orNil(); r.wantsNamesakes {
+				out.Namesakes, err = found, nil
+			} else if n := found.findReached(false); n != nil && d.LiveKeys == 0 {
+				out.SubjectID, out.Tenant = n.ID, n.Tenant
+				d, err = keys.Describe(ctx, n.ID)
+			}
+			if err != nil {
+				return nil, found.explainUnknown(err)
+			}
+		}
 		if !d.KeptUntil.IsZero() {
-			pending = newPendingJSON(&subject.PendingError{Until: d.KeptUntil})
+			out.pendingJSON = newPendingJSON(&subject.PendingError{Until: d.KeptUntil})
 		}
-		return struct {
-			statusJSON
-			pendingJSON
-			LiveKeys  int             `json:"live_keys"`
-			Namesakes *namesakeReport `json:"namesakes,omitempty"`
-		}{statusJSON{r.id, d.Status}, pending, d.LiveKeys, namesakes}, err
+		out.Status, out.LiveKeys = d.Status, d.LiveKeys
+		out.Hold = d.Hold || errors.Is(keys.CheckNameHold(ctx, out.SubjectID, r.name), subject.ErrHold)
+		return out, err
 	})
 }
 
@@ -149,20 +172,18 @@ func (h subjectHandler) describeSubject(c *call) error {
 // sign its receipt.
 func (h subjectHandler) eraseSubject(c *call) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "erase"); err != nil {
-			return nil, err
-		}
-		status, err := keys.Erase(ctx, r.id)
-		out, err := newErasureJSON(r.id, status, err)
+		left := h.findNamesakes(ctx, c, keys, r, true) // before the erasure destroys the name
+		out, err := h.eraseReached(ctx, c, keys, r, left)
 		if err != nil {
-			return nil, h.explainIncomplete(r.id, err)
+			return nil, left.explainUnknown(err)
 		}
-		receipt, err := h.buildReceipt(c, r.id)
+		out.Left, c.auth.subject = left.orNil(), out.SubjectID.String()
+		receipt, err := h.buildReceipt(c, out.SubjectID)
 		if err != nil {
 			receipt = nil
-			c.logger().Warn("failed to build the receipt of an erasure", "subject_id", r.id.String(), "err", err)
+			c.logger().Warn("failed to build the receipt of an erasure", "subject_id", out.SubjectID.String(), "err", err)
 		} else if r.name != "" {
-			receipt.Subject, receipt.Salt = r.name, r.salt[:]
+			receipt.Subject, receipt.Salt = r.name, out.salt[:]
 		}
 		if out.PendingReason != "" && rejectsPendingReceipt(c.req.Header.Get("User-Agent")) {
 			out.PendingReceipt = receipt
@@ -171,6 +192,53 @@ func (h subjectHandler) eraseSubject(c *call) error {
 		}
 		return out, nil
 	})
+}
+
+// eraseReached erases the subject of r. For a name without a tenant, it also erases the tenant's subject
+// that access keys without a tenant have written under that name, and removes it from left. Of two
+// results, it returns the pending one, or else that of a subject which had values, preferably r's.
+func (h subjectHandler) eraseReached(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest, left *namesakeReport) (erasureJSON, error) {
+	if !r.isBareName() || left.shared == nil && left.erased == nil {
+		return h.eraseOne(ctx, c, keys, r)
+	}
+	if len(left.shared) > 1 {
+		return erasureJSON{}, &problem{status: http.StatusConflict, code: codeSubjectAmbiguous, detail: "nothing was erased: access keys " +
+			"without a tenant have written this name " + describeOwners(left.shared) + ", where it may stand for different people; name a tenant"}
+	}
+	d, _ := keys.Describe(ctx, r.id) // The erasure reports any error.
+	n := left.findReached(d.LiveKeys > 0)
+	if n == nil {
+		return h.eraseOne(ctx, c, keys, r)
+	}
+	other := &subjectRequest{tenant: n.Tenant, name: r.name}
+	if err := h.identify(ctx, c, keys, other); err != nil {
+		return erasureJSON{}, err
+	}
+	out, err := h.eraseOne(ctx, c, keys, other) // first, because a hold on either subject prevents it
+	if err != nil {
+		return out, err
+	}
+	left.Subjects = slices.DeleteFunc(left.Subjects, func(s namesake) bool { return s.ID == other.id })
+	if own, err := h.eraseOne(ctx, c, keys, r); err != nil && !errors.Is(err, subject.ErrUnknown) {
+		return own, err
+	} else if err == nil && d.LiveKeys > 0 && out.PendingReason == "" {
+		out = own
+	}
+	out.Tenant = other.tenant
+	return out, nil
+}
+
+// eraseOne erases only the subject of r.
+func (h subjectHandler) eraseOne(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (out erasureJSON, err error) {
+	if err := cmp.Or(r.unknown, h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "erase")); err != nil {
+		return out, err
+	}
+	status, err := keys.EraseNamed(ctx, r.id, r.name)
+	if out, err = newErasureJSON(r.id, status, err); err != nil && !errors.Is(err, subject.ErrUnknown) {
+		err = h.explainIncomplete(r.id, err)
+	}
+	out.salt = r.salt
+	return out, err
 }
 
 // explainIncomplete converts the error of an erasure to a problem. If the ledger has already
@@ -199,7 +267,17 @@ func (h subjectHandler) setHold(c *call, action string, hold bool) error {
 				return nil, err
 			}
 		}
-		status, err := keys.SetHold(ctx, r.id, hold)
+		status, err := erasure.Status{}, r.unknown
+		if err == nil {
+			status, err = keys.SetHold(ctx, r.id, hold)
+		}
+		if errors.Is(err, subject.ErrUnknown) && r.isBareName() {
+			found := h.findNamesakes(ctx, c, keys, r, false)
+			if found.orNil() == nil || featureLevel(h.backend) < subject.LevelTenantOfKey { // An older member would ignore the hold.
+				return nil, found.explainUnknown(err)
+			}
+			status, err = keys.Replay(ctx, r.id, erasure.Status{Hold: hold}) // accepts an unknown subject
+		}
 		return statusJSON{r.id, status}, err
 	})
 }

@@ -107,18 +107,24 @@ const maxAskedSubjects = maxKeysPerTimeout
 // name and the receipt of its id would.
 func (h subjectHandler) findErasedSubjects(c *call) error {
 	const escapedBytes = 6 // of one byte in JSON
-	body, err := readJSONBody(c, (maxAskedSubjects+1)*(escapedBytes*erasure.MaxNameBytes+16))
+	body, err := readJSONBody(c, (maxAskedSubjects+1)*(escapedBytes*(erasure.MaxNameBytes+access.MaxPrefixBytes)+32))
 	if err != nil {
 		return err
 	}
-	var names []string
+	var names, entryKeys []string
 	if err := request.DecodeObject(body, func(s *request.Scanner, field string) (known bool, _ error) {
-		if field != "subjects" {
+		if field == "keys" {
+			return true, s.Array(func(int) error {
+				key, err := s.Text()
+				entryKeys = append(entryKeys, key)
+				return cmp.Or(err, c.auth.checkKey([]byte(key)))
+			})
+		} else if field != "subjects" {
 			return false, nil
 		}
 		return true, s.Array(func(int) error {
 			name, err := s.Text()
-			if names = append(names, subject.Qualify(c.auth.tenant(), name)); err != nil {
+			if names = append(names, name); err != nil {
 				return err
 			}
 			return request.CheckSubject(name)
@@ -128,6 +134,16 @@ func (h subjectHandler) findErasedSubjects(c *call) error {
 	}
 	if len(names) == 0 || len(names) > maxAskedSubjects {
 		return badRequest(`"subjects" must have 1 to ` + strconv.Itoa(maxAskedSubjects) + " names")
+	}
+	if entryKeys != nil && len(entryKeys) != len(names) {
+		return badRequest(`"keys" must have one key for each subject`)
+	}
+	for i, name := range names {
+		tenant := c.auth.tenant()
+		if tenant == "" && entryKeys != nil && c.auth.keys.HasTenants() && featureLevel(h.backend) >= subject.LevelTenantOfKey {
+			tenant = c.auth.keys.TenantOf([]byte(entryKeys[i]))
+		}
+		names[i] = subject.Qualify(tenant, name)
 	}
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
@@ -140,7 +156,7 @@ func (h subjectHandler) findErasedSubjects(c *call) error {
 		}
 		wait, cancel := c.req.waitContext()
 		defer cancel()
-		if erased, err = keys.FindErased(wait, names); err != nil {
+		if erased, err = keys.FindErased(wait, names, c.auth.tenant() == ""); err != nil {
 			return err
 		}
 	}

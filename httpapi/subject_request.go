@@ -28,7 +28,11 @@ type subjectRequest struct {
 	status erasure.Status // to replay
 
 	wantsNamesakes bool
+	unknown        error // subject.ErrUnknown, if the key store that replaces a lost one does not know name
 }
+
+// isBareName reports whether r has a name without a tenant, and so concerns that name in all tenants.
+func (r *subjectRequest) isBareName() bool { return r.name != "" && r.tenant == "" }
 
 // subjectTrailName returns the name of a subject's entries in the audit trail.
 func subjectTrailName(id erasure.SubjectID) string { return "subjects/" + id.String() }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -40,8 +41,8 @@ func (h subjectHandler) identify(ctx context.Context, c *call, keys *subject.Key
 	switch {
 	case r.name != "":
 		r.id, r.salt, err = keys.Identify(ctx, subject.Qualify(r.tenant, r.name))
-		if r.wantsNamesakes && errors.Is(err, subject.ErrUnknown) && r.id != (erasure.SubjectID{}) {
-			return nil
+		if errors.Is(err, subject.ErrUnknown) && r.id != (erasure.SubjectID{}) {
+			r.unknown, err = err, nil
 		}
 	case r.tenant != "":
 		if err = keys.CheckTenant(ctx, r.id, r.tenant); errors.Is(err, subject.ErrUnknown) && h.isRecordedFor(c, r.id, r.tenant) {
@@ -93,11 +94,42 @@ func (h subjectHandler) canSeeSubject(c *call, id erasure.SubjectID) (isVisible 
 		return false, err
 	}
 	defer c.turn.end()
+	isPartial, err := h.visitValues(c.req.Context(), c, id, func(*ledger.Entry) (bool, error) {
+		isVisible = true
+		return true, nil
+	})
+	if isVisible || !isPartial || err != nil {
+		return isVisible, err
+	}
+	// The tenant must be able to verify the erasure of a value in a segment without a subject index.
 	err = h.scanSubjects(c, func(found erasure.SubjectID) (bool, error) {
 		isVisible = found == id
 		return isVisible, nil
 	})
 	return isVisible, err
+}
+
+// visitValues calls visit with each put of a subject under the caller's prefixes, without its value. It
+// reads no other entries, and reports whether it has skipped segments that have no subject index.
+func (h subjectHandler) visitValues(ctx context.Context, c *call, id erasure.SubjectID, visit func(*ledger.Entry) (isDone bool, _ error)) (isPartial bool, _ error) {
+	owner, ok := h.backend.(capability.LedgerOwner)
+	if !ok {
+		return true, nil
+	}
+	seqs, isPartial, err := owner.Ledger().FindSubjectSeqs(ctx, id, ledger.SubjectSeqsOptions{})
+	for isDone := false; len(seqs) > 0 && !isDone && err == nil; seqs = seqs[1:] {
+		it, openErr := h.backend.Entries(ledger.EntriesOptions{From: seqs[0], End: seqs[0] + 1, KeysOnly: true})
+		if openErr != nil {
+			return false, openErr
+		}
+		if it.Next() && c.auth.checkKey(it.Entry().Key) == nil {
+			isDone, err = visit(it.Entry())
+		}
+		err = cmp.Or(err, it.Err(), ctx.Err())
+		it.Close()
+		err = cmp.Or(err, c.turn.yield())
+	}
+	return isPartial, cmp.Or(err, c.turn.yield())
 }
 
 // scanSubjects calls visit at least once for each subject with a value under the caller's prefixes.

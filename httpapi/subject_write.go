@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -116,31 +116,32 @@ const maxKeysPerTimeout = 256
 // cache. Each step has its own timeout, because a bulk load of new subjects would exceed the
 // write's timeout. If prepareKeys fails, nothing was written. The commands must have their subject
 // rules.
-func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds ...*ledger.Command) error {
+func prepareKeys(ctx context.Context, backend StatusReporter, table *access.Table, timeout time.Duration, cmds ...*ledger.Command) error {
 	var names []string
 	for _, cmd := range cmds {
 		for i := range cmd.Ops {
-			if name := cmd.Ops[i].Subject; name != "" && (names == nil || name != names[len(names)-1]) {
-				names = append(names, name)
+			op, tenant := &cmd.Ops[i], cmd.Tenant
+			if op.Subject == "" {
+				continue
 			}
+			if tenant == "" && table.HasTenants() {
+				if tenant = table.TenantOf(op.Key); tenant != "" && featureLevel(backend) < subject.LevelTenantOfKey {
+					continue // The subject depends on the key's previous value.
+				}
+			}
+			names = append(names, subject.Qualify(tenant, op.Subject))
 		}
 	}
-	if len(names) <= maxKeysPerTimeout {
+	if names = slices.Compact(names); len(names) <= maxKeysPerTimeout {
 		return nil
 	}
 	keys, err := subjectKeys(backend)
-	node, ok := backend.(capability.SubjectQualifier)
-	if err != nil || !ok {
+	if err != nil {
 		return nil // the write reports why
 	}
-	lookup, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if names, err = node.QualifySubjects(lookup, cmds); err != nil {
-		return classifyError(err, false)
-	}
-	for step := range slices.Chunk(slices.Compact(names)[maxKeysPerTimeout:], maxKeysPerTimeout) {
+	for step := range slices.Chunk(names[maxKeysPerTimeout:], maxKeysPerTimeout) {
 		wait, cancel := context.WithTimeout(ctx, timeout)
-		err := prepareStep(wait, keys, step, cmds[0].UnlessErased)
+		err := prepareStep(wait, keys, step, cmds[0])
 		if cancel(); err != nil {
 			return classifyError(err, false)
 		}
@@ -150,9 +151,9 @@ func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds .
 
 // prepareStep is one step of prepareKeys. A key stores its subject's name, so an erased subject gets
 // none for a write that will be rejected.
-func prepareStep(ctx context.Context, keys *subject.Keys, names []string, unlessErased bool) error {
-	if unlessErased {
-		erased, err := keys.FindErased(ctx, names)
+func prepareStep(ctx context.Context, keys *subject.Keys, names []string, cmd *ledger.Command) error {
+	if cmd.UnlessErased {
+		erased, err := keys.FindErased(ctx, names, cmd.Tenant == "")
 		if err != nil {
 			return err
 		}

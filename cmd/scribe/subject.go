@@ -105,10 +105,19 @@ func newSubjectAction(run *runner, out *printer,
 		if cmd.Name() != "show" {
 			return out.printResult(s, "%s", text)
 		}
+		text += fmt.Sprintf("\nkeys    %d live", s.LiveKeys)
+		if s.Tenant != "" {
+			text += "\ntenant  " + humanize.Line(s.Tenant)
+		}
+		var others *namesakeReport
+		if !subject.isID {
+			others = findNamesakes(ctx, c, subject.parse(args[0]))
+		}
 		return out.printResult(struct {
 			client.SubjectStatus
-			LiveKeys int `json:"live_keys"`
-		}{s, s.LiveKeys}, "%s\nkeys    %d live", text, s.LiveKeys)
+			LiveKeys  int             `json:"live_keys"`
+			Namesakes *namesakeReport `json:"namesakes,omitempty"`
+		}{s, s.LiveKeys, others}, "%s%s", text, others.summarize(s.ID))
 	})
 }
 

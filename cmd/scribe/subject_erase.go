@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -46,8 +46,10 @@ all members and in all archives, and in a backup after its next scribe backup.
 It counts the affected entries and asks for confirmation. A protected ledger
 requires the admin role, or a tenant's access key with --manage-subjects.
 
-If a subject without a tenant has values under the prefixes of several writers,
-they may be different people. Erase then requires --all-prefixes.
+Without --tenant, an admin also erases the tenant's subject that access keys
+without a tenant have written under this name. If there are several, erase fails
+and names the tenants. If the values are under the prefixes of several writers,
+they may be different people, so erase requires --all-prefixes.
 
 The entries remain, with their keys, sizes, times and writers, so all proofs stay
 valid. Values that were written without a subject are not affected; erase reports
@@ -92,15 +94,14 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 		return ec.replayList(ctx, c)
 	}
 	subject := ec.subject.parse(args[0])
-	namesakes := sync.OnceValue(func() *namesakeReport { return findNamesakes(ctx, c, subject) })
-	err := ec.eraseSubject(ctx, c, subject, namesakes)
-	if client.IsCode(err, client.CodeSubjectNotFound) && subject.Name != "" {
-		return ec.out.explainUnknownSubject(err, namesakes())
+	err := ec.eraseSubject(ctx, c, subject)
+	if client.IsCode(err, client.CodeSubjectNotFound, client.CodeSubjectAmbiguous) && subject.Name != "" {
+		return ec.out.explainUnknownSubject(err, findNamesakes(ctx, c, subject))
 	}
 	return err
 }
 
-func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject client.Subject, namesakes func() *namesakeReport) error {
+func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject client.Subject) error {
 	if err := ec.checkPrefixes(ctx, c, subject); err != nil {
 		return err
 	}
@@ -112,9 +113,6 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 	if _, err := ec.trust.applyToWrite(ctx, ec.env, ec.exit, c); err != nil {
 		return err
 	}
-	if subject.Name == "" {
-		namesakes() // the erasure destroys the name
-	}
 	r, err := c.Erase(ctx, subject)
 	if errors.As(err, new(*client.OutcomeUnknownError)) {
 		return fmt.Errorf("%w; it is safe to run the command again", err)
@@ -125,7 +123,7 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
-	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, r.SubjectID), namesakes())
+	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, r.SubjectID), newNamesakeReport(r.Left, subject))
 }
 
 // confirm shows what an erasure affects, and asks whether to continue.
@@ -141,7 +139,24 @@ func (ec *eraseCmd) confirm(ctx context.Context, c *client.Client, subject clien
 	if err != nil {
 		return fmt.Errorf("counting the subject's values: %w", err)
 	}
-	return ec.prompt.confirmChange(false, fmt.Sprintf("permanently erases %s of the subject %s", affected, humanize.Key(name)))
+	text := fmt.Sprintf("permanently erases %s of the subject %s", affected, humanize.Key(name))
+	if status.Tenant != "" {
+		text += " in the tenant " + humanize.Line(status.Tenant)
+	} else if n := findReached(ctx, c, subject); n != nil {
+		text += fmt.Sprintf(", and %s in the tenant %s", humanize.Count(n.Count, "value", "values"), humanize.Line(n.Tenant))
+	}
+	return ec.prompt.confirmChange(false, text)
+}
+
+// findReached returns a tenant's subject that an erasure of a name without a tenant also reaches, or nil.
+func findReached(ctx context.Context, c *client.Client, subject client.Subject) *client.Namesake {
+	if subject.Name != "" && subject.Tenant == "" {
+		found, _ := c.FindNamesakes(ctx, subject) // The erasure reports an incomplete search.
+		if i := slices.IndexFunc(found.Subjects, func(n client.Namesake) bool { return n.Shared }); i >= 0 {
+			return &found.Subjects[i]
+		}
+	}
+	return nil
 }
 
 // countValues describes the values of a subject that are not erased yet.
@@ -190,13 +205,18 @@ func findNamesakes(ctx context.Context, c *client.Client, subject client.Subject
 	if err != nil && !client.IsCode(err, client.CodeBadRequest) && !client.IsCode(err, client.CodeSubjectNotFound) {
 		found.Incomplete = oneLine(err.Error())
 	}
-	if len(found.Subjects) == 0 && found.Incomplete == "" {
+	return newNamesakeReport(&found, subject)
+}
+
+// newNamesakeReport returns nil if found is nil or empty.
+func newNamesakeReport(found *client.Namesakes, subject client.Subject) *namesakeReport {
+	if found == nil || len(found.Subjects) == 0 && found.Incomplete == "" {
 		return nil
 	}
 	r := &namesakeReport{Subjects: []namesake{}, Incomplete: found.Incomplete}
 	for _, n := range found.Subjects {
 		command := "scribe erase --id " + n.ID
-		if plainArgument.MatchString(subject.Name) {
+		if n.Tenant != "" && plainArgument.MatchString(subject.Name) { // A name alone can reach a tenant's subject.
 			command = "scribe erase " + subject.Name
 		}
 		if n.Tenant != "" {
@@ -207,14 +227,33 @@ func findNamesakes(ctx context.Context, c *client.Client, subject client.Subject
 	return r
 }
 
+func (n *namesake) describeOwner() string {
+	if n.Tenant == "" {
+		return "without a tenant"
+	}
+	return "in the tenant " + humanize.Line(n.Tenant)
+}
+
+// summarize returns the lines that follow the status of the subject with the given id. r may be nil.
+func (r *namesakeReport) summarize(id string) (text string) {
+	if r == nil {
+		return ""
+	}
+	for _, n := range r.Subjects {
+		if n.ID != id {
+			text += fmt.Sprintf("\nalso    %s of the same name %s", humanize.Count(n.Count, "value", "values"), n.describeOwner())
+		}
+	}
+	if r.Incomplete != "" {
+		text += "\nalso    possibly more of the same name: " + humanize.Line(r.Incomplete)
+	}
+	return text
+}
+
 func (r *namesakeReport) print(p *humanize.Printer) {
 	for _, n := range r.Subjects {
-		owner := "without a tenant"
-		if n.Tenant != "" {
-			owner = "in the tenant " + humanize.Line(n.Tenant)
-		}
 		p.Printf("not erased: a subject of the same name %s has %s, such as entry %d, key %s\n",
-			owner, humanize.Count(n.Count, "value", "values"), n.Seq, humanize.Key(n.Key))
+			n.describeOwner(), humanize.Count(n.Count, "value", "values"), n.Seq, humanize.Key(n.Key))
 		p.Printf("  if it is the same person, an admin can erase it with: %s\n", humanize.Line(n.Command))
 	}
 	if r.Incomplete != "" {
@@ -222,7 +261,7 @@ func (r *namesakeReport) print(p *humanize.Printer) {
 	}
 }
 
-// explainUnknownSubject prints r, which may be nil, and returns the error for a subject that was not found.
+// explainUnknownSubject prints r, which may be nil, and returns the error for an unknown or ambiguous name.
 func (pr *printer) explainUnknownSubject(notFound error, r *namesakeReport) error {
 	if r == nil {
 		return notFound
@@ -235,7 +274,7 @@ func (pr *printer) explainUnknownSubject(notFound error, r *namesakeReport) erro
 	}
 	if p.Err != nil {
 		return p.Err
-	} else if len(r.Subjects) == 0 {
+	} else if len(r.Subjects) == 0 || client.IsCode(notFound, client.CodeSubjectAmbiguous) {
 		return notFound
 	}
 	return fmt.Errorf("nothing was erased, and another subject of the same name has values: %w", notFound)

@@ -68,6 +68,7 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			Signed        bool             `json:"signed"`
 			Subject       string           `json:"subject,omitempty"`
 			SubjectID     string           `json:"subject_id"`
+			Tenant        string           `json:"tenant,omitempty"`
 			ErasedThrough uint32           `json:"erased_through"`
 			Complete      bool             `json:"complete"`
 			PendingReason string           `json:"pending_reason,omitempty"`
@@ -80,7 +81,7 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			Receipt       json.RawMessage  `json:"receipt"`
 			Plaintext     *plaintextReport `json:"plaintext,omitempty"`
 			Namesakes     *namesakeReport  `json:"namesakes,omitempty"`
-		}{true, signed, r.Subject, r.SubjectID, r.ErasedThrough, r.Complete, r.PendingReason, r.DestroyAt, r.Hold, r.Record.Seq,
+		}{true, signed, r.Subject, r.SubjectID, r.Tenant, r.ErasedThrough, r.Complete, r.PendingReason, r.DestroyAt, r.Hold, r.Record.Seq,
 			recordedAt, r.Checkpoint.Origin, fingerprint, bytes.TrimSpace(r.JSON()), plaintext, namesakes})
 	}
 	p := humanize.Printer{W: pr.stdout}
@@ -88,6 +89,9 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 		p.Printf("subject      %s\n", humanize.Key(r.Subject))
 	}
 	p.Printf("id           %s\n", r.SubjectID)
+	if r.Tenant != "" {
+		p.Printf("reached      the subject of this name in the tenant %s\n", humanize.Line(r.Tenant))
+	}
 	p.Printf("recorded     entry %d, %s\n", r.Record.Seq, recordedAt)
 	if r.Hold {
 		p.Printf("hold         a legal hold prevents further erasure\n")

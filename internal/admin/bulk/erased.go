@@ -3,7 +3,6 @@ package bulk
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
 )
@@ -30,19 +29,18 @@ func (m *importer) checkSubjects(ctx context.Context) error {
 	if len(m.unchecked) == 0 {
 		return nil
 	}
-	names := make([]string, len(m.unchecked))
+	puts := make([]client.BatchOp, len(m.unchecked))
 	for i, it := range m.unchecked {
-		names[i] = it.Subject
+		puts[i] = it.batchOp()
 	}
-	slices.Sort(names)
-	erased, err := m.c.FindErasedSubjects(ctx, slices.Compact(names))
+	erased, err := m.c.FindErasedPuts(ctx, puts)
 	if client.IsCode(err, client.CodeNoRoute) {
 		m.isServerOld = true
 	} else if err != nil {
 		return fmt.Errorf("looking for erased subjects: %w", err)
 	}
-	for _, it := range m.unchecked {
-		if slices.Contains(erased, it.Subject) {
+	for i, it := range m.unchecked {
+		if erased != nil && erased[i] {
 			m.result.Erased++
 		} else if err := m.acceptWrite(it); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -70,7 +71,7 @@ func (cc *confChanger) updateIsNewLedger() {
 func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
 	granted := uint16(cc.identity.level.Load())
 	if cc.isNewLedger && cc.net.levels().StaysNew(st.Members) {
-		granted = identity.Level
+		granted = cmp.Or(cc.opts.MembershipPolicy.InitialLevel, identity.Level)
 	}
 	return cc.prepareLevel(st.Members, cc.opts.MembershipPolicy.NextLevel(st, cc.net.levels(), granted))
 }

@@ -47,11 +47,11 @@ func (e *encrypter) dependsOnSubjects(cmd *ledger.Command) bool {
 // compareEncrypted returns ErrIdempotencyMismatch unless cmd has the request hash of first, a write
 // with encrypted values. It sets first.Inherited.
 func (e *encrypter) compareEncrypted(ctx context.Context, cmd *ledger.Command, first *ledger.Outcome) error {
-	kept, err := e.findKeptTenants(ctx, cmd, first)
+	tenants, err := e.findFirstTenants(ctx, cmd, first)
 	if err != nil {
 		return err
 	}
-	names, err := subjectsOf([]*ledger.Command{cmd}, kept)
+	names, err := subjectsOf([]*ledger.Command{cmd}, tenants)
 	if err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command, plan *s
 		plan = &subjectPlan{}
 	}
 	var keys []*subject.Key
-	names, err := subjectsOf(cmds, plan.kept)
+	names, err := subjectsOf(cmds, plan.tenants)
 	revision := plan.revision
 	switch {
 	case err != nil:
@@ -112,7 +112,7 @@ func (e *encrypter) chooseKeys(ctx context.Context, cmds []*ledger.Command, name
 }
 
 // subjectsOf validates the ops that have a subject, and returns their qualified names in order.
-func subjectsOf(cmds []*ledger.Command, kept keptTenants) (names []string, err error) {
+func subjectsOf(cmds []*ledger.Command, tenants subjectTenants) (names []string, err error) {
 	for _, cmd := range cmds {
 		for i := range cmd.Ops {
 			op := &cmd.Ops[i]
@@ -126,7 +126,7 @@ func subjectsOf(cmds []*ledger.Command, kept keptTenants) (names []string, err e
 			if err := erasure.CheckName(op.Subject); err != nil {
 				return nil, fmt.Errorf("node: op %d: %w", i, err)
 			}
-			names = append(names, kept.qualify(cmd, op))
+			names = append(names, tenants.qualify(cmd, op))
 		}
 	}
 	return names, nil

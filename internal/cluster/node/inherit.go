@@ -43,7 +43,7 @@ type subjectPlan struct {
 	revision, size uint64
 	guard          command.Guard                    // for the whole chain
 	inherited      map[*ledger.WriteOp]*subject.Key // not by name, which tenants can have in common
-	kept           keptTenants
+	tenants        subjectTenants
 	checksErased   bool // a write requires that its subjects were never erased
 }
 
@@ -151,7 +151,7 @@ func (e *encrypter) plan(ctx context.Context, cmds []*ledger.Command) (*subjectP
 
 // apply checks the conditions of w against the erasures, and gives its puts their subjects.
 func (p *subjectPlan) apply(ctx context.Context, w *plannedWrite) error {
-	if err := p.keepTenants(ctx, w.cmd); err != nil {
+	if err := p.chooseTenants(ctx, w.cmd); err != nil {
 		return err
 	}
 	if err := p.checkNeverErased(ctx, w.cmd); err != nil {
@@ -209,21 +209,23 @@ func (p *subjectPlan) optOut(w *plannedWrite, sources []subjectSource) error {
 	return nil
 }
 
-// checkNeverErased enforces cmd.UnlessErased.
+// checkNeverErased enforces cmd.UnlessErased. For a writer without a tenant, it also checks the name's
+// subject without a tenant, which that writer's earlier values may have had.
 func (p *subjectPlan) checkNeverErased(ctx context.Context, cmd *ledger.Command) error {
 	if !cmd.UnlessErased || p.keys == nil || !hasSubject(cmd.Ops) {
 		return nil
 	}
 	p.checksErased = true
-	names, err := subjectsOf([]*ledger.Command{cmd}, p.kept)
-	if err != nil {
-		return err
+	var names []string
+	var puts []int // for each name
+	for i := range cmd.Ops {
+		if op := &cmd.Ops[i]; op.Subject != "" {
+			names, puts = append(names, p.tenants.qualify(cmd, op)), append(puts, i)
+		}
 	}
-	names = slices.Compact(names)
-	erased, err := p.keys.FindErased(ctx, names)
+	erased, err := p.keys.FindErased(ctx, names, cmd.Tenant == "")
 	if i := slices.Index(erased, true); i >= 0 && err == nil {
-		return &ledger.SubjectError{NamesErased: true,
-			OpIndex: slices.IndexFunc(cmd.Ops, func(op ledger.WriteOp) bool { return p.kept.qualify(cmd, &op) == names[i] })}
+		return &ledger.SubjectError{NamesErased: true, OpIndex: puts[i]}
 	}
 	return err
 }

@@ -31,8 +31,9 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 	n.subjects = subject.New(subject.Options{Ledger: subjectLedger{n}, Owner: owner, Store: *n.opts.KeyStore,
 		CheckStore: checker.checkStore, CheckRotation: checker.checkRotation,
 		CheckWrite: n.owners.checkKeyWrite, CheckDestroy: n.owners.checkKeyDestroy,
-		CheckLoss: func(ctx context.Context, isWholeStore bool) error { return n.checkLoss(ctx, checker, isWholeStore) },
-		Index:     subject.IndexOptions{History: subjectLedger{n}, FS: n.opts.FS, Dir: path.Join(n.opts.Dir, "cache")}})
+		CheckLoss:  func(ctx context.Context, isWholeStore bool) error { return n.checkLoss(ctx, checker, isWholeStore) },
+		HasTenants: func() bool { return n.ledger.Access().HasTenants() },
+		Index:      subject.IndexOptions{History: subjectLedger{n}, FS: n.opts.FS, Dir: path.Join(n.opts.Dir, "cache")}})
 	checker.keys, lo.OnSubjectChange = n.subjects, n.subjects.Forget
 }
 

@@ -45,8 +45,9 @@ func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Descriptio
 	return d, nil
 }
 
-// FindErased reports for each name whether its subject was ever erased.
-func (k *Keys) FindErased(ctx context.Context, names []string) ([]bool, error) {
+// FindErased reports for each name whether its subject was ever erased. With orPlain, an erasure of the
+// same name without a tenant also counts.
+func (k *Keys) FindErased(ctx context.Context, names []string, orPlain bool) ([]bool, error) {
 	erased := make([]bool, len(names))
 	if !k.ledger.Erasure().HasStatuses() { // the store may have no keyring yet
 		return erased, nil
@@ -55,17 +56,47 @@ func (k *Keys) FindErased(ctx context.Context, names []string) ([]bool, error) {
 	if err != nil {
 		return nil, err
 	}
+	return checkEach(names, func(name string) (bool, error) {
+		id, _ := r.identify(name)
+		status, err := k.status(id) // It can be in a cold segment.
+		if plain := plainName(name); orPlain && plain != name && status.Erased == 0 && err == nil {
+			id, _ = r.identify(plain)
+			status, err = k.status(id)
+		}
+		return status.Erased > 0, err
+	})
+}
+
+// FindLive reports for each subject whether the store has a key of it that is not erased.
+func (k *Keys) FindLive(ctx context.Context, ids []erasure.SubjectID) ([]bool, error) {
+	return checkEach(ids, func(id erasure.SubjectID) (bool, error) {
+		v, err := k.store.inventory(ctx, id)
+		if err != nil || len(v.keys) == 0 {
+			return false, err
+		}
+		status, err := k.status(id)
+		return !status.IsErased(v.keys[len(v.keys)-1]), err
+	})
+}
+
+// checkEach returns the result of check for each item. It calls check concurrently, and once for equal
+// neighbors.
+func checkEach[T comparable](items []T, check func(T) (bool, error)) ([]bool, error) {
+	results := make([]bool, len(items))
 	var group errgroup.Group
-	group.SetLimit(maxRequests) // A status can be in a cold segment.
-	for i, name := range names {
-		group.Go(func() error {
-			id, _ := r.identify(name)
-			status, err := k.status(id)
-			erased[i] = status.Erased > 0
-			return err
-		})
+	group.SetLimit(maxRequests)
+	for i, item := range items {
+		if i == 0 || item != items[i-1] {
+			group.Go(func() (err error) {
+				results[i], err = check(item)
+				for j := i + 1; j < len(items) && items[j] == item; j++ {
+					results[j] = results[i]
+				}
+				return err
+			})
+		}
 	}
-	return erased, group.Wait()
+	return results, group.Wait()
 }
 
 // knownInventory is like tracedInventory, but accepts any ID that may be from a lost key store, and
@@ -113,6 +144,11 @@ func (k *Keys) tracedInventory(ctx context.Context, id erasure.SubjectID, s eras
 // Each call erases one more generation, even if that generation has no key. The store may have lost
 // the key, and a restore must not bring it back.
 func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
+	return k.EraseNamed(ctx, id, "")
+}
+
+// EraseNamed is like Erase, but takes the subject's plain name for CheckNameHold, or "".
+func (k *Keys) EraseNamed(ctx context.Context, id erasure.SubjectID, name string) (erasure.Status, error) {
 	limited, cancel := withHalfTime(ctx)
 	defer cancel()
 	denial := k.store.permitWrite(limited)
@@ -122,6 +158,9 @@ func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status,
 	var failure error
 	status, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		v, err := k.knownInventory(ctx, id, s)
+		if err == nil {
+			err = k.CheckNameHold(ctx, id, name) // A later hold makes the change stale.
+		}
 		if err != nil {
 			return s, err
 		}

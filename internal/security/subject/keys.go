@@ -62,6 +62,8 @@ type Options struct {
 	Owner Owner
 	// CheckLoss returns an error unless a loss may be recorded now. It may be nil.
 	CheckLoss func(ctx context.Context, isWholeStore bool) error
+	// HasTenants reports whether the ledger has tenants. It may be nil.
+	HasTenants func() bool
 	// Index is required by FindMissing and RecordLoss.
 	Index IndexOptions
 	Retry objstore.Retry
@@ -77,6 +79,8 @@ type Keys struct {
 
 	checkStore, checkRotation func(context.Context) error
 	checkLoss                 func(context.Context, bool) error
+
+	hasTenants func() bool // may be nil
 
 	index   keyIndex
 	missing missingKeys
@@ -115,7 +119,7 @@ func New(o Options) *Keys {
 	}
 	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, isArchive: o.IsArchive, cache: newCache(),
 		store:      store{objects: o.Objects, retry: o.Retry, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
-		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss,
+		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, hasTenants: o.HasTenants,
 		loading: make(semaphore, 1), index: keyIndex{o.Index, make(semaphore, 1)}}
 	if k.owner == nil {
 		k.owner = soleOwner{&k.store}

@@ -169,7 +169,7 @@ func TestLedgerOlderThanItsFirstSubjectRecordsErasures(t *testing.T) {
 	m.erase(m.write("alice", "1"))
 	restored, _ := s.takeOver(t, newMemLedger(), "restored")
 	restored.expectSweep(SweepResult{Recorded: 1})
-	if erased, err := restored.FindErased(t.Context(), []string{"alice"}); err != nil || !erased[0] {
+	if erased, err := restored.FindErased(t.Context(), []string{"alice"}, false); err != nil || !erased[0] {
 		t.Errorf("got %v, %v", erased, err)
 	}
 }

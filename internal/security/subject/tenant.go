@@ -3,11 +3,19 @@ package subject
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
+
+// LevelTenantOfKey is the feature level from which an entry's key decides the tenant of its subject. The
+// erasures and holds of an older member would miss such values.
+const LevelTenantOfKey = 7
+
+// errNameHold is an ErrHold.
+var errNameHold = fmt.Errorf("%w, as an admin and without a tenant: the hold covers this name in all tenants", ErrHold)
 
 // tenantSeparator can be in neither a tenant's name nor a subject's.
 const tenantSeparator = "\x00"
@@ -45,6 +53,30 @@ func (k *Keys) CheckTenant(ctx context.Context, id erasure.SubjectID, tenant str
 		return err
 	}
 	return ErrUnknown
+}
+
+// CheckNameHold returns an ErrHold if a subject is a tenant's, and the subject of the same name without a
+// tenant is under a legal hold. If the plain name is empty, it is read from the key store.
+func (k *Keys) CheckNameHold(ctx context.Context, id erasure.SubjectID, name string) (err error) {
+	if !k.ledger.Erasure().HasStatuses() || name == "" && (k.hasTenants == nil || !k.hasTenants()) {
+		return nil
+	}
+	if name == "" {
+		if name, err = k.ReadName(ctx, id); errors.Is(err, ErrUnknown) {
+			return nil // no value is readable
+		} else if err != nil {
+			return err
+		}
+	}
+	plain, err := k.ComputeID(ctx, name)
+	if err != nil || plain == id {
+		return err
+	}
+	status, err := k.status(plain)
+	if status.Hold {
+		return errNameHold
+	}
+	return err
 }
 
 // ReadName returns the plain name of a subject, or ErrUnknown if the store has none of its keys.

@@ -21,7 +21,6 @@ type Member interface {
 	SplitLeaver
 	StaleReadChecker
 	SubjectKeyHolder
-	SubjectQualifier
 	WriteCounter
 }
 
@@ -42,9 +41,6 @@ type (
 	}
 	SplitLeaver interface {
 		SplitLeave(ctx context.Context, id uint64) error
-	}
-	SubjectQualifier interface {
-		QualifySubjects(context.Context, []*ledger.Command) ([]string, error)
 	}
 )
 

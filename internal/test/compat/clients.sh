@@ -66,7 +66,8 @@ c9f35d4)
   ;;
 835182a)
   run_go ./internal/test/e2e/sdk
-  run_python tests/test_tenants.py
+  # That test expects an admin's put under a tenant's prefix to have a subject without a tenant.
+  run_python tests/test_tenants.py -k 'not test_subjects_of_a_tenant'
   run_typescript test/tenant.test.ts
   ;;
 *)

@@ -7,11 +7,21 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-func startTenants(t *testing.T) (admin, shop, clinic *caller) {
-	admin = startNode(t).as("root", "admin", "")
+// beforeUpgrade starts a ledger at the last feature level at which the writer decides a subject's tenant.
+func beforeUpgrade(o *node.Options, _ *httpapi.Options) {
+	o.MembershipPolicy.InitialLevel = subject.LevelTenantOfKey - 1
+}
+
+func (c *caller) upgrade() { testkit.NoError(c.t, c.node.ConfirmUpgrade(c.t.Context())) }
+
+func startTenants(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) (admin, shop, clinic *caller) {
+	admin = startNode(t, changes...).as("root", "admin", "")
 	return admin, admin.as("shop", "writer", `,"tenant":"shop","manage_subjects":true`),
 		admin.as("clinic", "writer", `,"tenant":"clinic","manage_subjects":true`)
 }
@@ -37,8 +47,9 @@ func TestTenantKeyOptions(t *testing.T) {
 }
 
 func TestTenantsHaveSeparateSubjects(t *testing.T) {
-	admin, shop, clinic := startTenants(t)
+	admin, shop, clinic := startTenants(t, beforeUpgrade)
 	shared, own, foreign := admin.put("shop/old", "o", "ann"), shop.put("shop/1", "s", "ann"), clinic.put("clinic/1", "c", "ann")
+	admin.upgrade()
 	// One command inherits two subjects of one name, and names a third.
 	admin.want(201, batchOf(putOp("shop/1", "s2", ""), putOp("clinic/1", "c2", ""), putOp("z", "z", `,"subject":"ann"`)))
 	shop.want(201, batchOf(putOp("shop/old", "o2", ""), putOp("shop/2", "a", `,"subject":"ann"`), putOp("shop/2", "b", "")))
@@ -154,8 +165,8 @@ func TestAppendOnly(t *testing.T) {
 	log.wantList("GET /v1/range", "t/a=v t/b=v@ann t/c=v t/d=v t/e=v t/f=v t/g=v")
 }
 
-func TestAdminPutKeepsTheTenantsSubject(t *testing.T) {
-	admin, shop, _ := startTenants(t)
+func TestAdminPutKeepsTheTenantsSubjectBeforeUpgrade(t *testing.T) {
+	admin, shop, _ := startTenants(t, beforeUpgrade)
 	own := shop.put("shop/1", "v", "ann")
 	for _, key := range []string{"shop/2", "shop/3", "shop/4"} {
 		shop.put(key, "v", "ann")
@@ -190,11 +201,13 @@ func TestAdminBulkUpdateCreatesNoSubjects(t *testing.T) {
 	}
 	shop.want(201, batchOf(ops...))
 	admin.want(201, batchOf(ops...))
-	admin.admin(404, "describe", "c1")
+	if keys := admin.objects("subjects/"); len(keys) != 2 {
+		t.Errorf("got the keys %q", keys)
+	}
 }
 
 func TestNamesakesStayWithinPrefixes(t *testing.T) {
-	admin, shop, clinic := startTenants(t)
+	admin, shop, clinic := startTenants(t, beforeUpgrade)
 	find := func(c *caller, fields string) reply {
 		return c.want(200, `POST /v1/admin/subjects/describe {"namesakes":true,`+fields+`}`)
 	}
@@ -216,4 +229,83 @@ func TestNamesakesStayWithinPrefixes(t *testing.T) {
 	shop.want(400, `POST /v1/admin/subjects/erase {"namesakes":true,`+ann+`}`)
 	admin.admin(200, "erase", "ann")
 	find(shop, ann).has(none)
+}
+
+func TestKeyDecidesTheTenant(t *testing.T) {
+	admin, shop, _ := startTenants(t, beforeUpgrade)
+	retry := func() string { return admin.want(201, "PUT /v1/kv/shop/old v", of("ann"), "Idempotency-Key: k").body }
+	first := retry()
+	admin.upgrade()
+	if again := retry(); again != first {
+		t.Errorf("the retry got %s, want %s", again, first)
+	}
+	admin.put("shop/1", "v", "ann")
+	admin.want(201, batchOf(putOp("shop/2", "v", `,"subject":"ann"`), putOp("clinic/1", "v", `,"subject":"ann"`)))
+	admin.stream("", []string{putOp("shop/3", "v", "")}, of("ann"))
+	shop.admin(200, "erase", "ann").has(`"left":{"subjects":[{`, `"key":"shop/old"`).lacks("clinic", "incomplete")
+	shop.wantList("GET /v1/range", "shop/1! shop/2! shop/3! shop/old=v@ann")
+
+	const ask = `POST /v1/subjects/erased {"subjects":["ann","ann"],"keys":["shop/9",`
+	admin.want(200, ask+`"clinic/9"]}`).has("[true,false]")
+	shop.want(403, ask+`"clinic/9"]}`)
+	admin.want(400, ask+`"a","b"]}`)
+	admin.want(409, "PUT /v1/kv/shop/9 v", of("ann"), "X-Scribe-Unless-Erased: 1")
+	admin.want(201, "PUT /v1/kv/clinic/9 v", of("ann"), "X-Scribe-Unless-Erased: 1")
+}
+
+func TestNameWithoutTenant(t *testing.T) {
+	admin, shop, clinic := startTenants(t)
+	job := admin.as("job", "writer", "")
+	own := shop.put("shop/1", "v", "ann")
+	clinic.put("clinic/1", "v", "ann")
+	for _, action := range []string{"describe", "erase"} {
+		admin.admin(404, action, "ann").has("in the tenants clinic, shop").lacks("nothing was written")
+	}
+	admin.admin(404, "hold", "bob")
+	admin.admin(200, "hold", "ann")
+	admin.node.Subjects().ForgetAll()
+	shop.admin(200, "release", "ann")
+	shop.admin(200, "describe", "ann").has(`"hold":true`)
+	shop.admin(409, "erase", "ann").has("legal_hold")
+	admin.adminByID(409, "erase", own)
+	admin.admin(200, "release", "ann")
+
+	job.put("shop/2", "v", "ann")
+	job.put("shop/b", "v", "bob")
+	job.put("clinic/b", "v", "bob")
+	job.put("z", "v", "bob")
+	admin.want(200, "DELETE /v1/admin/keys/job")
+	admin.admin(409, "erase", "bob").has("subject_ambiguous", "in the tenants clinic, shop")
+	admin.admin(200, "describe", "ann").has(own+`","erased_through":0`, `"tenant":"clinic"`)
+	for range 2 {
+		r, err := admin.connect(client.Options{Key: admin.secret}, nil).Erase(t.Context(), client.Subject{Name: "ann"})
+		if err != nil || r.SubjectID != own || r.Tenant != "shop" || len(r.Left.Subjects) != 1 || r.Left.Subjects[0].Key != "clinic/1" {
+			t.Fatalf("got %+v, %v", r, err)
+		}
+	}
+	shop.wantList("GET /v1/range", "shop/1! shop/2! shop/b=v@bob")
+	clinic.admin(200, "erase", "bob").lacks("left")
+	shop.admin(200, "hold", "bob")
+	admin.admin(409, "erase", "bob").has("legal_hold")
+	admin.wantValue("z", "v", "bob")
+	shop.admin(200, "release", "bob")
+	admin.admin(200, "erase", "bob").lacks("left")
+	admin.want(410, "GET /v1/kv/z")
+	admin.want(410, "GET /v1/kv/shop/b")
+}
+
+func TestNamesakesInOlderSegments(t *testing.T) {
+	admin, shop, _ := startTenants(t, beforeUpgrade)
+	shared := admin.put("shop/0", "v", "ann")
+	shop.put("shop/1", "v", "ann")
+	shop.put("shop/2", "v", "bob")
+	admin.admin(404, "hold", "bob").has("in the tenant shop")
+	admin.want(200, "POST /v1/admin/seal")
+	admin.upgrade()
+	admin.admin(404, "describe", "bob").has("in the tenant shop").lacks("clinic")
+	shop.admin(200, "erase", "bob").lacks("left")
+	shop.admin(200, "erase", "ann").has(`"left":{"subjects":[],"incomplete":"segments from before`)
+	admin.adminByID(200, "erase", shared)
+	shop.want(200, "GET /v1/proof/erasure/"+shared)
+	shop.admin(200, "erase", "ann").lacks("left")
 }

@@ -216,7 +216,20 @@ def test_subjects_of_a_tenant(node: Node, admin: Client, own: str) -> None:
         admin.put(own + "5", "", subject="bob")
         erased = client.erase("bob").subject_id
         assert admin.describe_subject("bob", tenant="acme").subject_id == erased
-        assert [entry.key for entry in client.range() if entry.erased] == [own + "4"]
+        assert [entry.key for entry in client.range() if entry.erased] == [own + "4", own + "5"]
+
+
+def test_erasure_reports_what_it_leaves(
+    node: Node, admin: Client, own: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    seq = admin.put(own + "4", "", subject="cy").seq  # before the tenant exists
+    add_key(node, own, tenant="late")
+    admin.put(own + "5", "", subject="cy")
+    shared = admin.describe_subject("cy").subject_id
+    left = admin.erase("cy", tenant="late").left
+    assert left == scribe.Namesakes((scribe.Namesake(shared, None, 1, seq, own + "4"),), None)
+    assert "leaves readable values" in caplog.text
+    assert admin.erase("cy").left is None
 
 
 def test_other_prefixes(tenant: Client, node: Node, proxy: Proxy, own: str) -> None:

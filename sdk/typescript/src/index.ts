@@ -85,7 +85,7 @@ export type { Auditable, Audited } from "./proven/audits.js";
 export type { Inclusion } from "./proven/inclusion.js";
 export type { TrustStore } from "./proven/store.js";
 export type { Erasure } from "./options.js";
-export type { ErasureReceipt, Subject, SubjectStatus } from "./subjects.js";
+export type { ErasureReceipt, Namesakes, Subject, SubjectStatus } from "./subjects.js";
 export type { AccessKeyOptions, Tenant, TenantClosure, TenantOptions } from "./tenants.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";

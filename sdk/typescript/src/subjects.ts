@@ -31,6 +31,14 @@ export interface SubjectStatus {
   hold: boolean;
 }
 
+/** The other subjects of one name that have readable values. */
+export interface Namesakes {
+  /** Each has `count` such values, of which the first is the entry `seq` with `key`. */
+  subjects: { subjectId: string; tenant?: string; count: number; seq: bigint; key: string }[];
+  /** Why there may be more. */
+  incomplete?: string;
+}
+
 /** A verified receipt. It proves that the ledger recorded an erasure, not that no copy remains. */
 export interface ErasureReceipt extends SubjectStatus {
   /** The proven name. Only the receipt that `erase` returns for a name has it. */
@@ -41,6 +49,8 @@ export interface ErasureReceipt extends SubjectStatus {
   pendingReason?: string;
   /** When the keys will be destroyed, if that is known. It is not proven. */
   destroyAt?: string;
+  /** Set if the erasure leaves, or may leave, readable values of the name. It is not proven. */
+  left?: Namesakes;
   /** The seq of the entry that records the status. `time` is its time. */
   seq: bigint;
   time: string;
@@ -95,6 +105,13 @@ export class Subjects {
     );
     if (fields.has("pending_reason")) receipt.pendingReason = fields.string("pending_reason");
     if (fields.has("destroy_at")) receipt.destroyAt = fields.string("destroy_at");
+    if (fields.has("left")) {
+      receipt.left = parseNamesakes(fields.object("left"));
+      const leaves = receipt.left.subjects.length ? "leaves" : "may leave";
+      const text = `the erasure of subject ${receipt.subjectId} ${leaves} readable values of the same name; see "left"`;
+      if (this.transport.onHint) this.transport.onHint(text);
+      else console.warn(`scribe-ledger: ${text}`);
+    }
     return receipt;
   }
 
@@ -142,6 +159,17 @@ function parseStatus(fields: Fields): SubjectStatus {
     destroyedThrough: Number(fields.uint("destroyed_through")),
     hold: fields.boolean("hold"),
   };
+}
+
+function parseNamesakes(fields: Fields): Namesakes {
+  const subjects = fields.objects("subjects").map((subject) => ({
+    subjectId: subject.string("subject_id"),
+    tenant: subject.string("tenant", "") || undefined,
+    count: Number(subject.uint("count")),
+    seq: subject.uint("seq"),
+    key: subject.string("key"),
+  }));
+  return serializable({ subjects, incomplete: fields.string("incomplete", "") || undefined });
 }
 
 function toReceipt(erasure: Erasure, json: string): ErasureReceipt {

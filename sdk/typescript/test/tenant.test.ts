@@ -350,3 +350,20 @@ test("verified lists agree with plain ones", async () => {
     await expect(collect(client.history("b/1"))).rejects.toThrow(ForbiddenError);
   }
 });
+
+test("an erasure reports the values that it leaves", async () => {
+  const { seq } = await admin.put("late/1", "", { subject: "cy" }); // before the tenant exists
+  const args = "key add late --tenant late --manage-subjects --to late --key-from admin";
+  await ledger.scribe(...args.split(" "));
+  await admin.put("late/2", "", { subject: "cy" });
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  const receipt = await connect("late").erase("cy");
+  expect(receipt.left).toMatchObject({ subjects: [{ count: 1, seq, key: "late/1" }] });
+  expect(JSON.stringify(receipt)).toContain(`"seq":"${seq}"`);
+  const onHint = vi.fn();
+  await connect("late", fetch, { onHint }).erase("cy");
+  expect((await admin.erase("cy")).left).toBeUndefined();
+  for (const { mock } of [warn, onHint])
+    expect(mock.calls).toEqual([[expect.stringContaining("leaves readable values")]]);
+  warn.mockRestore();
+});

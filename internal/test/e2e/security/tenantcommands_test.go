@@ -17,22 +17,26 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 		e2e.WantOutput(t, []string{"SCRIBE_ENDPOINT=" + s.URL(""), "SCRIBE_KEY_FROM=" + k.File(name)}, status, command, texts...)
 	}
 	for _, name := range []string{"shop", "clinic"} {
+		as("alice", 0, "put "+name+"/0 shared --subject ann") // before the tenant exists
 		k.Add(name, "--tenant", name, "--append-only", "--allow-adds", "--manage-subjects")
 		as(name, 0, "put "+name+"/1 own --subject ann")
-		as("alice", 0, "put "+name+"/0 shared --subject ann")
+		as("alice", 0, "put "+name+"/c backend --subject cy")
 	}
 	as("alice", 0, "key list", "tenant shop, append-only, allows adds, manages subjects")
-	as("shop", 0, "erase ann --yes --json", `"count":0,"complete":true`, `"key":"shop/0","command":"scribe erase ann"}]`)
+	as("alice", 0, "subject show ann", "1 value of the same name in the tenant clinic")
+	as("shop", 0, "erase ann --yes --json", `"count":0,"complete":true`, `"key":"shop/0","command":"scribe erase --id `)
 	as("alice", 0, "erase ann --yes --tenant shop", "not erased: a subject of the same name without a tenant has 1 value,")
 	as("shop", 0, "put shop/2 own --subject bob")
+	as("alice", 1, "erase bob", "nothing was erased", "has 1 value", "scribe erase bob --tenant shop")
 	edited := filepath.Join(t.TempDir(), "edited.ndjson")
-	if err := os.WriteFile(edited, []byte(`{"key":"shop/2","value":"fixed","subject":"bob"}`+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(edited, []byte(`{"key":"shop/3","value":"added","subject":"bob"}`+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	as("alice", 0, "import "+edited, "1 updated")
-	as("alice", 1, "erase bob", "nothing was erased", "has 2 values", "scribe erase bob --tenant shop")
-	as("alice", 0, "put shop/3 shared --subject o'neil")
-	as("shop", 1, "erase o'neil --yes --json", `"key":"shop/3","command":"scribe erase --id `)
+	as("alice", 0, "import "+edited, "1 added")
+	as("alice", 0, "erase bob --yes", "the subject of this name in the tenant shop")
+	as("alice", 0, "delete shop/3")
+	as("alice", 0, "import --dry-run "+edited, "1 erased")
+	as("alice", 1, "erase cy --yes", "nothing was erased", "scribe erase cy --tenant clinic", "scribe erase cy --tenant shop")
 	as("alice", 1, "key add other --tenant other --prefix sh", `overlaps the prefix "shop/" of the tenant shop`)
 	as("alice", 1, "erase ann --yes", "clinic/ (clinic), shop/ (shop)", "--all-prefixes")
 	as("shop", 0, "get shop/0", "shared")

@@ -219,12 +219,32 @@ class Erasure(Serializable):
 
 
 @dataclass(frozen=True, slots=True)
+class Namesake(Serializable):
+    """Another subject of the same name, with `count` readable values, such as entry `seq`."""
+
+    subject_id: str
+    tenant: str | None
+    count: int
+    seq: int
+    key: str
+
+
+@dataclass(frozen=True, slots=True)
+class Namesakes(Serializable):
+    """Other subjects of the same name. `incomplete` states why there may be more."""
+
+    subjects: tuple[Namesake, ...]
+    incomplete: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class ErasureReceipt(Serializable):
     """A verified receipt. It proves that entry `seq` recorded an erasure, not that no copy remains.
 
     Only the receipt that `erase` returns for a name proves the name `subject`. `json` is the
     content of a receipt file. If that receipt is not `complete`, `pending_reason` states why, and
-    `destroy_at` when the keys will be destroyed, if that is known. Neither is proven.
+    `destroy_at` when the keys will be destroyed, if that is known. `left` is set if the erasure
+    leaves, or may leave, readable values under the same name. None of these three is proven.
     """
 
     subject_id: str
@@ -238,6 +258,7 @@ class ErasureReceipt(Serializable):
     json: str = field(repr=False, compare=False)
     pending_reason: str | None = field(default=None, compare=False)
     destroy_at: datetime | None = field(default=None, compare=False)
+    left: Namesakes | None = field(default=None, compare=False)
 
     @property
     def complete(self) -> bool:

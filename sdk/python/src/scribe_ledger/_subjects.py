@@ -9,9 +9,9 @@ from ._encoding import check_subject, parse_time
 from ._errors import ServerError, UnprovableError, VerificationError, require
 from ._proofs.erasure import check_erased, check_receipt
 from ._proofs.record import Record
-from ._results import ErasureReceipt, SubjectStatus
+from ._results import ErasureReceipt, Namesake, Namesakes, SubjectStatus
 from ._retired import repeat_if_retired
-from ._transport import Transport
+from ._transport import LOG, Transport
 from ._trust import Trust
 from ._wire import Request, parse_uint, parsing
 
@@ -53,7 +53,15 @@ class Subjects:
         require(is_new, "the receipt is not that of this erasure")
         with parsing("status of a subject"):
             destroy_at = parse_time(fields["destroy_at"]) if "destroy_at" in fields else None
-        return replace(receipt, pending_reason=fields.get("pending_reason"), destroy_at=destroy_at)
+            left = _parse_namesakes(fields["left"]) if "left" in fields else None
+        if left:
+            LOG.warning(
+                "the erasure of subject %s %s readable values of the same name; see `left`",
+                receipt.subject_id,
+                "leaves" if left.subjects else "may leave",
+            )
+        reason = fields.get("pending_reason")
+        return replace(receipt, pending_reason=reason, destroy_at=destroy_at, left=left)
 
     @repeat_if_retired
     async def fetch_receipt(self, subject_id: str) -> ErasureReceipt:
@@ -119,6 +127,16 @@ def _check_id(subject_id: str) -> str:
     if not _ID.fullmatch(subject_id):
         raise ValueError("the id of a subject must have 32 lower-case hex digits")
     return subject_id
+
+
+def _parse_namesakes(fields: Any) -> Namesakes:
+    subjects = tuple(
+        Namesake(
+            n["subject_id"], n.get("tenant"), parse_uint(n["count"]), parse_uint(n["seq"]), n["key"]
+        )
+        for n in fields["subjects"]
+    )
+    return Namesakes(subjects, fields.get("incomplete"))
 
 
 def _parse_status(fields: dict[str, Any]) -> SubjectStatus:

@@ -2,7 +2,7 @@ import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Client, checkErasureReceipt } from "scribe-ledger";
 import { expect, onTestFinished, test } from "vitest";
-import { Ledger, checkView, open } from "./harness.js";
+import { Ledger, addKey, checkView, open, signIn } from "./harness.js";
 import { NO_STATE_PROOF } from "./proxy.js";
 import { button, download, field, go, names, seeText } from "./sample.js";
 
@@ -147,4 +147,33 @@ test("a missing subject key fails only its entry", async () => {
   });
   await go(page, "browse?view=changes&op=put");
   await seeText(page, "list differs from its proof");
+});
+
+test("a lookup names the tenants that have a person", async () => {
+  const ledger = await new Ledger().withErasure().start();
+  onTestFinished(() => ledger.remove());
+  const accessKey = await addKey(ledger, { name: "root", role: "admin" });
+  const admin = new Client(ledger.url, { accessKey });
+  for (const tenant of ["clinic", "shop"]) {
+    const body = JSON.stringify({ name: tenant, tenant });
+    const headers = { authorization: `Bearer ${accessKey}`, "content-type": "application/json" };
+    await fetch(`${ledger.url}/v1/admin/keys`, { method: "POST", headers, body });
+    await admin.put(`${tenant}/1`, "", { subject: "ann" });
+  }
+  const page = await open(`${ledger.url}/ui#/admin`);
+  await signIn(page, accessKey);
+  await field(page, "Subject").fill("ann");
+  await button(page, "Look up").click();
+  await seeText(page, "in the tenants clinic, shop");
+
+  await field(page, "Owning tenant (optional)").fill("shop");
+  await button(page, "Look up").click();
+  await button(page, "Erase…").click();
+  await field(page, "Type erase to confirm").fill("erase");
+  await page.getByRole("dialog").getByRole("button", { name: "Erase", exact: true }).click();
+  await button(page, "Download the receipt").waitFor();
+  await field(page, "Owning tenant (optional)").fill("");
+  await admin.put("other", "", { subject: "ann" });
+  await button(page, "Look up").click();
+  await seeText(page, "Readable values of the same name in the tenant clinic: 1");
 });

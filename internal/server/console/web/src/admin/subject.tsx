@@ -19,7 +19,19 @@ import {
 
 export const SUBJECTS_PATH = "/v1/admin/subjects";
 
-export type Target = { subject: string } | { subject_id: string };
+export type Target = ({ subject: string } | { subject_id: string }) & { tenant?: string };
+
+interface Namesakes {
+  subjects: { subject_id: string; tenant?: string; count: number; shared?: boolean }[];
+  incomplete?: string;
+}
+
+interface Description extends Status {
+  tenant?: string;
+  live_keys: number;
+  destroy_at?: string;
+  namesakes?: Namesakes;
+}
 
 export interface Status {
   subject_id: string;
@@ -33,13 +45,11 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
   const { request } = useSession();
   const post = <T,>(action: string) =>
     request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body: target });
-  const { value, error, reload } = useLoad(
-    () => post<Status & { live_keys: number; destroy_at?: string }>("describe"),
-    [],
-  );
+  const { value, error, reload } = useLoad(() => post<Description>("describe"), []);
   const [action, setAction] = useState<"erase" | "hold" | "release">();
   // Only the response to an erasure has a receipt that proves the name.
   const [named, setNamed] = useState<object>();
+  const [left, setLeft] = useState<Namesakes>();
   const download = useAction(async () => {
     const id = value?.subject_id;
     const receipt = named ?? (await request<object>(`/v1/proof/erasure/${id}`));
@@ -51,25 +61,43 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
   const label = <UserText text={"subject" in target ? target.subject : target.subject_id} />;
   const confirm = async (action: string) => {
     try {
-      const { receipt } = await post<{ receipt?: object }>(action);
-      if (action === "erase") setNamed(receipt);
+      const result = await post<{ receipt?: object; left?: Namesakes }>(action);
+      if (action !== "erase") return;
+      setNamed(result.receipt);
+      setLeft(result.left);
     } finally {
       reload();
       onChange();
     }
   };
   const dialog = { onConfirm: () => confirm(action ?? ""), onClose: () => setAction(undefined) };
+  const namesakes = left ?? value.namesakes;
+  const others = namesakes?.subjects.filter((other) => other.subject_id !== value.subject_id) ?? [];
+  const reached = others.filter((other) => other.shared).map((other) => other.tenant);
   return (
     <div class="stack">
       <Facts
         facts={{
           Name: "subject" in target ? label : undefined,
+          Tenant: value.tenant ?? target.tenant,
           ID: <code>{value.subject_id}</code>,
           State: <State status={value} />,
           "Encryption keys": formatCount(value.live_keys),
         }}
       />
-      {value.live_keys === 0 && value.erased_through === 0 && (
+      {(others.length > 0 || namesakes?.incomplete) && (
+        <Notice tone="warning">
+          {others.map(({ subject_id, tenant, count }) => (
+            <p key={subject_id}>
+              Readable values of the same name{" "}
+              {tenant ? `in the tenant ${tenant}` : `without a tenant (ID ${subject_id})`}:{" "}
+              {formatCount(count)}
+            </p>
+          ))}
+          {namesakes?.incomplete && <p>More values may have this name: {namesakes.incomplete}.</p>}
+        </Notice>
+      )}
+      {value.live_keys === 0 && value.erased_through === 0 && !namesakes && (
         <Notice tone="warning">
           No value has this subject. Check the spelling: names are case-sensitive.
         </Notice>
@@ -113,6 +141,7 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
             This destroys the subject's encryption keys. Every version of its values becomes
             unreadable, also in archives and backups of the ledger. It cannot be undone.
           </p>
+          {reached.length === 1 && <p>This includes its values in the tenant {reached[0]}.</p>}
           <p>The entries' keys, sizes, times and writers remain, and all proofs stay valid.</p>
           <Field label="Type erase to confirm">
             <input required pattern="erase" autocomplete="off" autocapitalize="off" />

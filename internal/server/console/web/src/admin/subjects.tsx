@@ -15,6 +15,7 @@ interface Page {
 export function Subjects() {
   const { request } = useSession();
   const [text, setText] = useState("");
+  const [tenant, setTenant] = useState("");
   const [isId, setIsId] = useState(false);
   const [opened, setOpened] = useState<{ target: Target; count: number }>();
   const [cursor, setCursor] = useState("");
@@ -26,7 +27,10 @@ export function Subjects() {
   const open = (target: Target) => setOpened({ target, count: (opened?.count ?? 0) + 1 });
   const submit = (event: Event) => {
     event.preventDefault();
-    open(isId ? { subject_id: text.trim() } : { subject: text });
+    open({
+      ...(isId ? { subject_id: text.trim() } : { subject: text }),
+      tenant: tenant.trim() || undefined,
+    });
   };
   return (
     <Card title="Subjects" description="Erase all values of a person, or block that with a hold.">
@@ -37,6 +41,13 @@ export function Subjects() {
             autocapitalize="off"
             value={text}
             onInput={(event) => setText(event.currentTarget.value)}
+          />
+        </Field>
+        <Field label="Owning tenant (optional)">
+          <input
+            autocapitalize="off"
+            value={tenant}
+            onInput={(event) => setTenant(event.currentTarget.value)}
           />
         </Field>
         <Button type="submit" icon="search">
