@@ -182,7 +182,11 @@ func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begi
 // entry. The exception is a filtered page, which can be empty as long as its cursor advances.
 func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
 	// A node that does not recognize the parameter "stored" has no encrypted entries.
-	a, err := d.do(ctx, &call{method: http.MethodGet, target: path, header: acceptList, optional: []string{"stored"}})
+	r := &call{method: http.MethodGet, target: path, header: acceptList, optional: []string{"stored"}}
+	if records, ok := w.(*recordsWalk); ok {
+		r.method, r.header, r.body = http.MethodPost, jsonKeyList, records.body
+	}
+	a, err := d.do(ctx, r)
 	if err != nil {
 		return nil, "", err
 	}

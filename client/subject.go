@@ -95,30 +95,6 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 	return r, nil
 }
 
-// PlaintextVersions iterates over the puts that no erasure of a subject affects, because they have
-// no subject, although another version of their key has this one. It omits their values. It scans
-// the keys of the whole ledger, or of the prefixes of the access key.
-func (c *Client) PlaintextVersions(ctx context.Context, subjectID string) iter.Seq2[*Entry, error] {
-	return listOf(func(yield func(*Entry) bool) error {
-		seen := make(map[string]bool)
-		for e, err := range c.Entries(ctx, EntriesOptions{KeysOnly: true, Filter: &Filter{SubjectID: subjectID}}) {
-			if err != nil {
-				return err
-			}
-			if seen[e.Key] {
-				continue
-			}
-			seen[e.Key] = true
-			for version, err := range c.History(ctx, e.Key, HistoryOptions{}) {
-				if err != nil || version.Op == OpPut && version.SubjectID == "" && !yield(version) {
-					return err
-				}
-			}
-		}
-		return nil
-	})
-}
-
 // MaxErasedSubjects is the most names that FindErasedSubjects takes.
 const MaxErasedSubjects = 256
 
@@ -184,11 +160,15 @@ func (c *Client) Release(ctx context.Context, s Subject) (out SubjectStatus, err
 	return out, err
 }
 
-func (c *Client) callSubject(ctx context.Context, action string, s Subject, change bool, out any) error {
+func (s Subject) check() error {
 	if (s.Name == "") == (s.ID == "") {
 		return errors.New("client: a Subject must have either a Name or an ID")
 	}
-	if err := checkSubject(s.Name); err != nil {
+	return checkSubject(s.Name)
+}
+
+func (c *Client) callSubject(ctx context.Context, action string, s Subject, change bool, out any) error {
+	if err := s.check(); err != nil {
 		return err
 	}
 	return c.postErasure(ctx, subjectsPath+"/"+action, s, change, out)

@@ -94,13 +94,14 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/batch":        notAudited,
 		"POST /v1/stream":       notAudited,
 
-		"POST /v1/get":             notAudited, // a read
-		"POST /v1/audits":          notAudited, // The ledger keeps the principal.
-		"POST /v1/proof/audit":     notAudited,
-		"POST /v1/proof/answer":    notAudited,
-		"POST /v1/proof/extract":   notAudited,
-		"POST /v1/proof/state":     notAudited,
-		"POST /v1/subjects/erased": notAudited,
+		"POST /v1/get":              notAudited, // a read
+		"POST /v1/audits":           notAudited, // The ledger keeps the principal.
+		"POST /v1/proof/audit":      notAudited,
+		"POST /v1/proof/answer":     notAudited,
+		"POST /v1/proof/extract":    notAudited,
+		"POST /v1/proof/state":      notAudited,
+		"POST /v1/subjects/erased":  notAudited,
+		"POST /v1/subjects/records": notAudited,
 
 		// these change nothing and return no values
 		"GET /v1/admin/tier":         notAudited,

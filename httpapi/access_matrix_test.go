@@ -55,6 +55,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/index/none", "", "reader reader-own writer writer-own admin"},
 	{"HEAD /v1/watch", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"POST /v1/subjects/erased", `{"subjects":["ann"]}`, "writer writer-own admin"},
+	{"POST /v1/subjects/records", `{"subject_id":"00112233445566778899aabbccddeeff"}`, "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"POST /v1/stream", "", "writer writer-own admin"},
 	{"GET /v1/idempotency/none", "", "writer writer-own admin"},
 	{"GET /verify/own/1", "", "reader reader-own writer writer-own auditor auditor-own admin"},

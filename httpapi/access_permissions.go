@@ -30,6 +30,7 @@ func routePermissions() map[string][]access.Permission {
 
 		"PUT /v1/erasable/*key":            {access.Write},
 		"POST /v1/subjects/erased":         {access.Write},
+		"POST /v1/subjects/records":        {access.Inspect}, // omits values unless the role can read them
 		"GET /v1/proof/erasure/:id":        {access.Inspect},
 		"GET /v1/admin/subjects":           {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/describe": {access.Administer, access.ManageSubjects},

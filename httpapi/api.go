@@ -189,6 +189,7 @@ func (a *API) registerRoutes() {
 	get("/v1/proof/erasure/:id", classVerify, subjects(subjectHandler.proveErasure))
 	a.addRoute("/v1/subjects/erased",
 		&route{class: classGetMany, method: http.MethodPost, handler: subjects(subjectHandler.findErasedSubjects)})
+	a.addRoute("/v1/subjects/records", &route{class: classEntries, method: http.MethodPost, handler: subjects(subjectHandler.listRecords)})
 	get("/v1/admin/subjects", classAdmin, subjects(subjectHandler.listSubjects))
 	a.addRoute("/v1/admin/subjects/describe",
 		&route{class: classAdmin, method: http.MethodPost, handler: subjects(subjectHandler.describeSubject)})

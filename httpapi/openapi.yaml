@@ -1224,6 +1224,36 @@ paths:
                 properties:
                   erased: {type: array, items: {type: boolean}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/subjects/records:
+    post:
+      operationId: listSubjectRecords
+      summary: List the versions that are encrypted for a person
+      parameters:
+        - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/json'
+        - {name: indexed_only, in: query, schema: {type: boolean}, description: Start after the last segment that has no subject index.}
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SubjectRequest'}}
+      responses:
+        '200':
+          description: A page of entries in seq order, or one entry per line for NDJSON.
+          headers:
+            X-Scribe-Searched-From: {schema: {type: integer, format: int64, minimum: 1}, description: The entries before this seq were skipped.}
+            X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
+            X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/List'}}
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+            application/vnd.scribe.list: {schema: {$ref: '#/components/schemas/BinaryList'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/subjects:
     get:
       operationId: listSubjects

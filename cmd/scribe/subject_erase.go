@@ -32,6 +32,7 @@ type eraseCmd struct {
 
 	subject          subjectFlags
 	yes, allPrefixes bool
+	scansOlder       bool
 	output, replay   string
 	trust            trustFlags
 }
@@ -80,6 +81,7 @@ has listed. Run it after you restore a ledger to an earlier time.`,
 	ec.subject.addFlags(cmd)
 	cmd.Flags().BoolVarP(&ec.yes, "yes", "y", false, "do not count the entries or ask for confirmation")
 	cmd.Flags().BoolVar(&ec.allPrefixes, "all-prefixes", false, "erase even if the values are under the prefixes of several writers")
+	cmd.Flags().BoolVar(&ec.scansOlder, "scan-older", false, "also search the segments from before feature level 7, which are read in full")
 	cmd.Flags().StringVarP(&ec.output, "output", "o", "", "write the receipt to `FILE`")
 	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures and holds listed in `FILE`")
 	ec.trust.addFlags(cmd)
@@ -123,7 +125,7 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
-	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, r.SubjectID), newNamesakeReport(r.Left, subject))
+	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, r.SubjectID, ec.scansOlder), newNamesakeReport(r.Left, subject))
 }
 
 // confirm shows what an erasure affects, and asks whether to continue.
@@ -135,7 +137,7 @@ func (ec *eraseCmd) confirm(ctx context.Context, c *client.Client, subject clien
 	if status.Hold {
 		return errHeld
 	}
-	affected, err := countValues(ctx, c, status.ID)
+	affected, err := countValues(ctx, c, status.ID, ec.scansOlder)
 	if err != nil {
 		return fmt.Errorf("counting the subject's values: %w", err)
 	}
@@ -160,11 +162,13 @@ func findReached(ctx context.Context, c *client.Client, subject client.Subject) 
 }
 
 // countValues describes the values of a subject that are not erased yet.
-func countValues(ctx context.Context, c *client.Client, subjectID string) (string, error) {
+func countValues(ctx context.Context, c *client.Client, subjectID string, scansOlder bool) (string, error) {
 	scan, cancel := context.WithTimeout(ctx, maxCountTime)
 	defer cancel()
 	values, keys, bound, example := 0, make(map[string]bool), "", ""
-	for e, err := range c.Entries(scan, client.EntriesOptions{KeysOnly: true, Filter: &client.Filter{SubjectID: subjectID}}) {
+	var searchedFrom uint64
+	o := client.SubjectRecordsOptions{KeysOnly: true, Skipped: skipOlder(scansOlder, &searchedFrom)}
+	for e, err := range c.SubjectRecords(scan, client.Subject{ID: subjectID}, o) {
 		switch {
 		case err != nil && ctx.Err() == nil && (scan.Err() != nil || client.IsCode(err, client.CodeColdUnavailable)):
 			bound = "at least "
@@ -173,6 +177,9 @@ func countValues(ctx context.Context, c *client.Client, subjectID string) (strin
 		case !e.Erased:
 			values, keys[e.Key], example = values+1, true, e.Key
 		}
+	}
+	if searchedFrom > 0 {
+		bound = "at least "
 	}
 	text := bound + humanize.Count(values, "value", "values")
 	if len(keys) > 1 {

@@ -33,17 +33,23 @@ type plaintextReport struct {
 	// DroppedIndexes has the ids of the dropped indexes that had fields in clear. Their rows remain.
 	DroppedIndexes []uint32 `json:"dropped_indexes,omitempty"`
 
+	// SearchedFrom is the seq from which the subject's keys were searched, if older segments were skipped.
+	SearchedFrom uint64 `json:"searched_from,omitempty"`
+
 	failure error // why the search is incomplete
 }
 
 // findPlaintext searches for at most maxCountTime. The erasure has succeeded, so an error only makes
 // the report incomplete.
-func findPlaintext(ctx context.Context, c *client.Client, subjectID string) *plaintextReport {
+func findPlaintext(ctx context.Context, c *client.Client, subjectID string, scansOlder bool) *plaintextReport {
 	scan, cancel := context.WithTimeoutCause(ctx, maxCountTime, fmt.Errorf("it takes longer than %s", maxCountTime))
 	defer cancel()
 	r := &plaintextReport{Examples: []*client.Entry{}, ClearFields: make(map[string][]string)}
-	if r.failure = cmp.Or(r.addClearFields(scan, c), r.addVersions(scan, c, subjectID)); r.failure != nil && scan.Err() != nil {
+	if r.failure = cmp.Or(r.addClearFields(scan, c), r.addVersions(scan, c, subjectID, scansOlder)); r.failure != nil && scan.Err() != nil {
 		r.failure = context.Cause(scan)
+	}
+	if r.failure == nil && r.SearchedFrom > 0 {
+		r.failure = fmt.Errorf("the entries before %d were skipped, because their segments have no subject index", r.SearchedFrom)
 	}
 	r.Complete = r.failure == nil
 	return r
@@ -89,8 +95,8 @@ func findClearIndexes(ctx context.Context, c *client.Client) (ids []uint32, _ er
 	return ids, nil
 }
 
-func (r *plaintextReport) addVersions(ctx context.Context, c *client.Client, subjectID string) error {
-	for e, err := range c.PlaintextVersions(ctx, subjectID) {
+func (r *plaintextReport) addVersions(ctx context.Context, c *client.Client, subjectID string, scansOlder bool) error {
+	for e, err := range c.SearchPlaintext(ctx, subjectID, skipOlder(scansOlder, &r.SearchedFrom)) {
 		if err != nil {
 			return err
 		}
@@ -99,6 +105,14 @@ func (r *plaintextReport) addVersions(ctx context.Context, c *client.Client, sub
 		}
 	}
 	return nil
+}
+
+// skipOlder returns a client.SubjectRecordsOptions.Skipped that sets *from, or nil with --scan-older.
+func skipOlder(scansOlder bool, from *uint64) func(uint64) {
+	if scansOlder {
+		return nil
+	}
+	return func(seq uint64) { *from = seq }
 }
 
 // print prints nothing if it is certain that there is no such data.
@@ -130,7 +144,8 @@ func newSubjectPlaintextCommand(run *runner, out *printer) *cobra.Command {
 		Use:   "plaintext SUBJECT",
 		Short: "List the versions of a subject's keys that cannot be erased",
 		Long: `Plaintext lists the versions that were written without a subject, for each key
-that has ever had a value of SUBJECT. It scans the keys of the whole ledger.`,
+that has ever had a value of SUBJECT. Segments from before feature level 7 are
+read in full.`,
 		Example: "  scribe put customers/7/address '9 Old St'\n" + subjectExample + "  scribe subject plaintext customer-7",
 		Args:    subject.checkArgs,
 	}
@@ -195,7 +210,7 @@ func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Su
 		return nil, err
 	}
 	found := make(map[string]string) // by the names of the writers
-	for e, err := range c.Entries(ctx, client.EntriesOptions{KeysOnly: true, Filter: &client.Filter{SubjectID: status.ID}}) {
+	for e, err := range c.SubjectRecords(ctx, client.Subject{ID: status.ID}, client.SubjectRecordsOptions{KeysOnly: true}) {
 		if err != nil {
 			return nil, fmt.Errorf("finding the subject's prefixes: %w; --all-prefixes --yes skips this check", err)
 		}

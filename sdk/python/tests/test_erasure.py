@@ -380,6 +380,21 @@ def test_watch_reports_erasures(node: Node, verify: bool) -> None:
         assert [entry.seq for entry in client.plaintext_versions(receipt.subject_id)] == [plain]
 
 
+@pytest.mark.parametrize("verify", [False, True])
+def test_subject_records(node: Node, verify: bool) -> None:
+    name = f"records {verify}/"
+    with Client(node.url, verify=node.verifier_key if verify else None) as client:
+        client.put(name + "a", "erased", subject=name)
+        client.erase(name)
+        client.put(name + "a", "kept", subject=name)
+        client.put(name + "b", "other", subject=name + "2")
+        records = list(client.subject_records(name))
+        assert [(e.value, e.erased) for e in records] == [(None, True), (b"kept", False)]
+        assert all(bool(e.proven) == verify for e in records)
+        by_id = client.subject_records(subject_id=records[0].subject_id, keys_only=True)
+        assert [e.seq for e in by_id] == [e.seq for e in records]
+
+
 def test_add_to_a_subject(client: Client, prefix: str) -> None:
     put, add = scribe.Put(prefix, "1", subject=prefix), scribe.Add(prefix, 1)
     with pytest.raises(scribe.AddRejectedError, match="add_to_subject"):

@@ -410,3 +410,16 @@ test.each([false, true])("a watch reports erasures (verified: %s)", async (verif
   const plain = await c.put(prefix + "a", "v", { noSubject: true });
   expect((await collect(c.plaintextVersions(subjectId))).map((e) => e.seq)).toEqual([plain.seq]);
 });
+
+test.each([false, true])("a subject's records are listed (verifying: %s)", async (verify) => {
+  const [c, name] = [verify ? verifying() : new Client(ledger.url), `Zoë's records ${verify}/`];
+  await c.put(name + "a", "erased", { subject: name });
+  const { subjectId } = await c.erase(name);
+  await c.put(name + "a", "kept", { subject: name });
+  await c.put(name + "b", "other", { subject: name + "2" });
+  const records = await collect(c.subjectRecords(name));
+  expect(records.map((e) => e.erased || e.text())).toEqual([true, "kept"]);
+  expect(records[1].proven).toBe(verify ? "inclusion" : undefined);
+  const byId = await collect(c.subjectRecords({ id: subjectId }, { keysOnly: true }));
+  expect(byId.map((e) => e.seq)).toEqual(records.map((e) => e.seq));
+});

@@ -35,7 +35,7 @@ var stateRoutes = []struct {
 	{needsCurrentKeys, "reader writer admin", "GET /v1/kv/{key}, GET /{key}, POST /v1/get, GET /v1/index/{name}, GET /v1/proof/index/{name}, POST /v1/audits"},
 	{needsCurrentKeys, "writer admin", `PUT /v1/kv/{key}, PUT /{key}, DELETE /v1/kv/{key}, DELETE /{key}, POST /v1/batch,
 		POST /v1/stream, PUT /v1/erasable/{key}, POST /v1/subjects/erased, GET /v1/idempotency/{key}`},
-	{needsCurrentKeys, "reader writer auditor admin", `GET /v1/history/{key}, GET /v1/range, GET /v1/entries, GET /v1/watch,
+	{needsCurrentKeys, "reader writer auditor admin", `GET /v1/history/{key}, GET /v1/range, GET /v1/entries, GET /v1/watch, POST /v1/subjects/records,
 		GET /verify/{key}, GET /v1/proof/consistency, GET /v1/proof/latest/{key}, GET /v1/proof/history/{key},
 		POST /v1/proof/state, POST /v1/proof/answer, GET /v1/proof/access, GET /v1/proof/range, GET /v1/proof/evidence, GET /v1/proof/erasure/{id},
 		GET /checkpoint, GET /checkpoint/key/changes, GET /tile/{tile}, GET /v1/proof/changes, POST /v1/proof/audit`},

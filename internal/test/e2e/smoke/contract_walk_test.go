@@ -244,6 +244,8 @@ func (c *contract) walkSubjects() string {
 	c.send(200, `POST /v1/admin/subjects/release {"subject":"ben"}`)
 	c.send(200, `POST /v1/admin/subjects/erase {"subject":"ann"}`)
 	c.send(410, "GET /v1/kv/p/1")
+	c.send(200, `POST /v1/subjects/records?keys_only=0&json=1&indexed_only=1&limit=1&consistency=stale&max_staleness=1m {"subject":"ann"}`)
+	c.send(200, `POST /v1/subjects/records?cursor=1 {"subject":"ann"}`)
 	c.send(200, `POST /v1/subjects/erased {"subjects":["ann","ben"]}`)
 	c.send(200, "GET /v1/watch?from=0&erasures=1&prefix=none/")
 	c.send(409, "PUT /v1/kv/p/1 again", "X-Scribe-Inherit-Subject", "1")

@@ -66,7 +66,8 @@ from ._stale_reads import StaleReads
 from ._statefile import StateFile
 from ._statement import StatementLine, read_statement
 from ._streams import Source, Spool, ValueStream
-from ._subjects import Subjects
+from ._subject_records import OnSkip, read_records
+from ._subjects import Subjects, to_target
 from ._tenants import Tenant, TenantClosure, TenantRole, Tenants
 from ._transaction import AsyncTransaction, transact
 from ._transport import Transport
@@ -789,14 +790,38 @@ class AsyncClient:
         events = self._reads.watch(prefix, first, after, listing, on_erasure, whole_batches=True)
         return take(events, limit)
 
-    async def plaintext_versions(self, subject_id: str) -> AsyncGenerator[Entry, None]:
+    def subject_records(
+        self,
+        subject: str | None = None,
+        *,
+        subject_id: str | None = None,
+        tenant: str | None = None,
+        keys_only: bool = False,
+        on_skip: OnSkip | None = None,
+    ) -> AsyncGenerator[Entry, None]:
+        """Iterate in seq order over the versions that are encrypted for a person, erased or not.
+
+        A name requires the admin role or a tenant's access key. A verifying client proves each
+        entry, but that the list is complete is the server's claim.
+
+        With `on_skip`, the search skips the segments from before feature level 7, which must be
+        read in full. If there are any, it is called first, with the seq at which the search starts.
+        """
+        target, listing = to_target(subject, subject_id, tenant), Listing(keys_only=keys_only)
+        return read_records(self._transport, self._prover, target, listing, on_skip)
+
+    async def plaintext_versions(
+        self, subject_id: str, *, on_skip: OnSkip | None = None
+    ) -> AsyncGenerator[Entry, None]:
         """Iterate over the puts that have no subject, of the keys that ever had this one.
 
-        No erasure affects them. This lists the keys of the whole ledger, and omits the values.
+        No erasure affects them. The values are omitted. Which keys the subject has is the server's
+        claim. `on_skip` is as in `subject_records`.
         """
         seen: set[str] = set()
-        async for entry in self.entries(keys_only=True):
-            if entry.subject_id == subject_id and entry.key not in seen:
+        target, listing = to_target(None, subject_id, None), Listing(keys_only=True)
+        async for entry in read_records(self._transport, None, target, listing, on_skip):
+            if entry.key not in seen:
                 seen.add(entry.key)
                 async for version in self.history(entry.key, keys_only=True):
                     if not version.deleted and not version.subject_id:

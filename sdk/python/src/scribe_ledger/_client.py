@@ -237,4 +237,5 @@ class Client:
     entries = _iterating(AsyncClient.entries)
     watch = _iterating(AsyncClient.watch)
     watch_batches = _iterating(AsyncClient.watch_batches)
+    subject_records = _iterating(AsyncClient.subject_records)
     plaintext_versions = _iterating(AsyncClient.plaintext_versions)

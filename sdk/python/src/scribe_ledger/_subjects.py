@@ -108,19 +108,25 @@ class Subjects:
     async def _post(
         self, action: str, name: str | None, subject_id: str | None, tenant: str | None
     ) -> dict[str, Any]:
-        if name is not None and subject_id is None:
-            target = {"subject": check_subject(name)}
-        elif name is None and subject_id is not None:
-            target = {"subject_id": _check_id(subject_id)}
-        else:
-            raise TypeError("pass either the name of a subject or subject_id=")
-        if tenant is not None:
-            target["tenant"] = tenant
+        target = to_target(name, subject_id, tenant)
         headers, body = {"Content-Type": "application/json"}, json.dumps(target).encode()
         request = Request("POST", f"/v1/admin/subjects/{action}", headers, body, _MAX_RECEIPT_BYTES)
         response = await self._transport.send(request)
         with parsing("status of a subject"):
             return dict(json.loads(response.body))
+
+
+def to_target(name: str | None, subject_id: str | None, tenant: str | None) -> dict[str, str]:
+    """Return the body of a request about one subject."""
+    if name is not None and subject_id is None:
+        target = {"subject": check_subject(name)}
+    elif name is None and subject_id is not None:
+        target = {"subject_id": _check_id(subject_id)}
+    else:
+        raise TypeError("pass either the name of a subject or subject_id=")
+    if tenant is not None:
+        target["tenant"] = tenant
+    return target
 
 
 def _check_id(subject_id: str) -> str:

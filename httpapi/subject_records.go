@@ -1,0 +1,113 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// listRecords serves POST /v1/subjects/records: the versions that are encrypted for one person, in
+// seq order. The cursor is that of /v1/entries.
+func (h subjectHandler) listRecords(c *call) error {
+	r, err := readSubjectRequest(c, false)
+	if err != nil {
+		return err
+	}
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	p, err := parsePage(c, &q, "keys_only")
+	if err != nil {
+		return err
+	}
+	at, err := q.getResumePoint(0)
+	if err != nil {
+		return err
+	}
+	isIndexedOnly, err := q.getBool("indexed_only")
+	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+	if err := cmp.Or(c.read.checkAvailable(), c.read.checkResumePoint(at)); err != nil {
+		return err
+	}
+	ids, err := h.identifyPerson(c, r, at == nil)
+	if err != nil {
+		return err
+	}
+	var from uint64
+	if at != nil {
+		from = at.Size
+	} else if owner, ok := h.backend.(capability.LedgerOwner); ok && isIndexedOnly {
+		if from, err = owner.Ledger().SubjectsIndexedFrom(); err != nil {
+			return err
+		} else if from > 0 {
+			c.resp.head.addUint("X-Scribe-Searched-From", from)
+		}
+	}
+	f := &listFilter{isNewest: func(e *ledger.Entry) (bool, error) {
+		envelope, ok := erasure.ParseEnvelope(e.ContentType)
+		i := slices.Index(ids, [16]byte(envelope.Key.Subject))
+		return ok && (i == 0 || i > 0 && c.auth.keys.TenantOf(e.Key) == r.tenant), nil
+	}}
+	p.positions, p.isSparse = true, true
+	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
+	walk := feed.OfSubjects(h.backend, ids, f.selectKeys(c), from, h.backend.NextSeq(), !p.values)
+	return sendList(c, &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, order: oldestFirst}, p, func() error { return nil })
+}
+
+// identifyPerson returns the subject of r. For a tenant's name, the subject of that name without a tenant
+// follows, whose values under the tenant's prefixes belong to the same person.
+func (h subjectHandler) identifyPerson(c *call, r *subjectRequest, isFirstPage bool) ([][16]byte, error) {
+	own := c.auth.tenant()
+	switch {
+	case own != "" && r.tenant != "" && r.tenant != own:
+		return nil, forbidden("your access key can list only the subjects of the tenant " + own)
+	case r.name == "":
+		return [][16]byte{r.id}, nil
+	case own == "" && c.auth.principal != nil && !c.auth.principal.May(access.Administer):
+		return nil, forbidden("finding a subject by name requires the admin role or a tenant's access key; give the subject's id")
+	}
+	r.tenant = cmp.Or(own, r.tenant)
+	keys, err := subjectKeys(h.backend)
+	if err != nil || h.backend.Erasure().Revision == 0 { // No value has a subject yet.
+		return [][16]byte{{}}, err
+	}
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	if r.id, err = keys.ComputeID(wait, subject.Qualify(r.tenant, r.name)); err != nil {
+		return nil, err
+	}
+	if r.tenant != "" {
+		shared, err := keys.ComputeID(wait, r.name)
+		return [][16]byte{r.id, shared}, err
+	}
+	if !isFirstPage {
+		return [][16]byte{r.id}, nil
+	}
+	found := h.findNamesakes(wait, c, keys, r, false)
+	var tenants []string
+	for _, n := range found.Subjects {
+		if n.Tenant != "" {
+			tenants = append(tenants, n.Tenant)
+		}
+	}
+	if len(tenants) > 0 {
+		return nil, &problem{status: http.StatusConflict, code: codeSubjectAmbiguous, detail: "these tenants have a subject of this name: " +
+			strings.Join(tenants, ", ") + "; name a tenant, or give the id " + r.id.String() + " for the subject without a tenant"}
+	}
+	return [][16]byte{r.id}, found.failure
+}

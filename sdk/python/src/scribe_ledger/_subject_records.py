@@ -1,0 +1,74 @@
+"""Lists the versions that are encrypted for one person."""
+
+import json
+from collections.abc import Callable
+from contextlib import aclosing
+
+from ._errors import ProtocolError, ServerError, require
+from ._prover import Prover
+from ._reads import Entries, Listing, Reads
+from ._transport import Transport
+from ._values import check_entry
+from ._wire import Params, Request, build_target, parse_entry, parsing
+
+OnSkip = Callable[[int], object]
+
+
+async def read_records(
+    transport: Transport,
+    prover: Prover | None,
+    target: dict[str, str],
+    listing: Listing,
+    on_skip: OnSkip | None,
+) -> Entries:
+    """Yield a subject's records. With a prover, prove each one, but not that none is omitted."""
+    previous = -1
+    async with aclosing(_list_records(transport, target, listing, on_skip)) as entries:
+        async for entry in entries:
+            if entry.seq <= previous:
+                raise ProtocolError("the server listed entries that are out of order")
+            previous = entry.seq
+            if not prover:
+                yield entry
+                continue
+            record, proven = await prover.prove_included(entry.key_bytes, entry.seq)
+            checked = await check_entry(prover, entry, record, proven, listing)
+            own = record.envelope and record.envelope.subject_id
+            is_named = checked.value is None or checked.subject == target.get("subject")
+            is_own = own == target["subject_id"] if "subject_id" in target else own and is_named
+            require(is_own, "an entry is not a value of this subject")
+            yield checked
+
+
+async def _list_records(
+    transport: Transport, target: dict[str, str], listing: Listing, on_skip: OnSkip | None
+) -> Entries:
+    headers, body = {"Content-Type": "application/json"}, json.dumps(target).encode()
+    params: Params = {"limit": 1000, "keys_only": listing.keys_only, "indexed_only": bool(on_skip)}
+    while True:
+        path = build_target("/v1/subjects/records", params=params)
+        try:
+            response = await transport.send(Request("POST", path, headers, body))
+        except ServerError as error:
+            if error.code != "no_route" or "subject_id" not in target or "cursor" in params:
+                raise
+            break
+        with parsing("page of a subject's records"):
+            page = json.loads(response.body)
+            entries = [parse_entry(fields) for fields in page["entries"]]
+            cursor = page.get("next") and response.headers.get("X-Scribe-Position", page["next"])
+            searched_from = int(response.headers.get("X-Scribe-Searched-From", 0))
+        if cursor and cursor == params.get("cursor"):
+            raise ProtocolError("a page of a subject's records makes no progress")
+        if searched_from and on_skip:
+            on_skip(searched_from)
+        for entry in filter(None, entries):
+            yield entry
+        if not cursor:
+            return
+        params |= {"cursor": cursor}
+    # An older node lists the whole ledger.
+    async with aclosing(Reads(transport).entries(b"", 0, None, listing)) as everything:
+        async for entry in everything:
+            if entry.subject_id == target["subject_id"]:
+                yield entry
