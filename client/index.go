@@ -41,9 +41,9 @@ type Index struct {
 
 // IndexCounts counts the versions that an index has seen, including replaced ones.
 type IndexCounts struct {
-	Documents uint64 `json:"documents"` // versions that have rows
+	Documents uint64 `json:"documents"` // versions that have ordinary rows, or a row with a value in clear
 	Rows      uint64 `json:"rows"`
-	// Skipped counts the versions that have no ordinary row, by cause. A supplement accounts for them.
+	// Skipped counts the other versions, by cause. A supplement accounts for them.
 	Skipped struct {
 		NotJSON      uint64 `json:"not_json"`
 		MissingField uint64 `json:"missing_field"`

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // QueryOptions configures [Client.Query]. Values are given as text: a number such as "19.99", or a
@@ -29,9 +32,10 @@ type QueryOptions struct {
 	KeysOnly bool      // omit values
 	// OnCoverage, if set, is called before the first result. It learns whether the answer may omit
 	// documents. If a later page weakens that guarantee, it is called again. Without it, such an
-	// answer is reported to Options.Hint.
+	// answer is reported to Options.Hint, or else logged as a warning, unless it omits only erased documents.
 	OnCoverage func(IndexCoverage)
 	Consistency
+	Paging
 }
 
 // Query iterates over the documents that the named index selects, in the order of their field
@@ -43,34 +47,66 @@ type QueryOptions struct {
 func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
 	if o.OnCoverage == nil {
 		o.OnCoverage = func(v IndexCoverage) {
-			if !v.IsComplete() {
-				c.opts.reportHint("the answer may omit documents that the index " + name + " cannot evaluate")
+			switch hint := "the answer may omit documents that the index " + name + " cannot evaluate"; {
+			case v.IsComplete() || v.OnlyErased:
+			case c.opts.Hint != nil:
+				c.opts.Hint(hint)
+			default:
+				slog.WarnContext(ctx, hint)
 			}
 		}
 	}
+	if err := o.validate(name); err != nil {
+		return failedList(err)
+	}
+	return listOf(func(yield func(*Entry) bool) error { return c.pageQuery(ctx, name, o, yield) })
+}
+
+// Uncovered iterates over the documents that may match a query, but that the index cannot evaluate.
+// Erased ones have Entry.Erased set. The list is not verified, and supports neither Reverse nor Paging.
+func (c *Client) Uncovered(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
+	if o.Paging != (Paging{}) {
+		return failedList(errors.New("client: the list of uncovered documents has no cursors"))
+	} else if err := o.validate(name); err != nil {
+		return failedList(err)
+	}
+	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name: name, o: o, trail: new(trail), uncovered: true} })
+}
+
+func (o *QueryOptions) validate(name string) error {
+	if name == "" {
+		return errNoIndexName
+	} else if o.AsOfSeq != nil && !o.AsOfTime.IsZero() {
+		return errors.New("client: QueryOptions.AsOfSeq cannot be combined with AsOfTime")
+	}
+	return nil
+}
+
+// listQuery implements Query, without its Paging. ctx must carry a trail.
+func (c *Client) listQuery(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
 	switch {
-	case name == "":
-		return failedList(errNoIndexName)
-	case o.AsOfSeq != nil && !o.AsOfTime.IsZero():
-		return failedList(errors.New("client: QueryOptions.AsOfSeq cannot be combined with AsOfTime"))
 	case !c.verifiesReads():
-		return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name: name, o: o} })
+		return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name: name, o: o, trail: trailOf(ctx)} })
 	case o.Filter.isSet() || o.Prefix != "":
 		f, prefix := c.newLocalFilter(cmp.Or(o.Filter, new(Filter)), unordered, o.Limit, o.KeysOnly), o.Prefix
 		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
-		return f.apply(keepEntries(c.Query(ctx, name, o), func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
+		return f.apply(keepEntries(c.listQuery(ctx, name, o), func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
 	}
 	return listOf(func(yield func(*Entry) bool) error { return c.provenQuery(ctx, name, o, yield) })
 }
 
 type queryWalk struct {
-	name string
-	o    QueryOptions
+	name      string
+	o         QueryOptions
+	trail     *trail
+	uncovered bool // list the uncovered documents in place of the results
 
 	reported *IndexCoverage // nil before the first page
 }
 
 func (w *queryWalk) nextTarget(limit uint64, cursor string) string {
+	cursor = cmp.Or(cursor, w.trail.restart)
+	w.trail.beginPage(placePage, cursor, false)
 	var q query
 	for _, value := range w.o.Eq {
 		q.add("eq", value)
@@ -88,6 +124,7 @@ func (w *queryWalk) nextTarget(limit uint64, cursor string) string {
 	}
 	q.addUint("limit", limit)
 	q.addFlag("history", w.o.History)
+	q.addFlag("uncovered", w.uncovered)
 	q.addFlag("reverse", w.o.Reverse)
 	q.addFlag("keys_only", w.o.KeysOnly)
 	w.o.Consistency.addTo(&q)
@@ -96,8 +133,11 @@ func (w *queryWalk) nextTarget(limit uint64, cursor string) string {
 }
 
 func (w *queryWalk) startPage(h http.Header) error {
+	if w.uncovered && strings.Contains(h.Get("X-Scribe-Ignored"), "uncovered") {
+		return errors.New("the node cannot list uncovered documents; upgrade it")
+	}
 	header := h.Get("X-Scribe-Uncovered")
-	if v := parseCoverage(header); w.reported == nil || header != "" && v != *w.reported {
+	if v := parseCoverage(header); !w.uncovered && (w.reported == nil || header != "" && v != *w.reported) {
 		w.reported = &v
 		w.o.OnCoverage(v)
 	}
@@ -119,6 +159,14 @@ type IndexCoverage struct {
 	// Exact is false if there may be more. That is always so for an index without a supplement, which
 	// also omits every document that lacks one of its fields; see [Client.RebuildIndex].
 	Exact bool
+	// Erased counts the uncovered documents that are erased. OnlyErased indicates that all are, so that
+	// no readable document is omitted. Neither is proven, and evidence has neither.
+	Erased     uint64
+	OnlyErased bool
+}
+
+func coverageOf(v verify.Coverage) IndexCoverage {
+	return IndexCoverage{Uncovered: v.Uncovered, Exact: v.Exact}
 }
 
 // IsComplete reports whether the answer has every matching document.

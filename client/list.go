@@ -27,6 +27,7 @@ type RangeOptions struct {
 	// ReadAhead fetches and verifies the next proof while the caller handles the current entries. It
 	// speeds up a long list with Options.Verifiers and without a Limit.
 	ReadAhead bool
+	Paging
 }
 
 // HistoryOptions configures [Client.History].
@@ -38,6 +39,9 @@ type HistoryOptions struct {
 	Consistency
 	InclusionOnly bool    // like Options.InclusionOnly, for this read
 	Filter        *Filter // optional
+	// Reverse lists oldest first. The call then reads all remaining versions before it yields one.
+	Reverse bool
+	Paging
 }
 
 // EntriesOptions configures [Client.Entries].
@@ -79,6 +83,9 @@ func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, er
 	if o.AsOfSeq != nil && !o.AsOfTime.IsZero() {
 		return failedList(errors.New("client: RangeOptions.AsOfSeq cannot be combined with AsOfTime"))
 	}
+	if o.Paging != (Paging{}) {
+		return listOf(func(yield func(*Entry) bool) error { return c.pageRange(ctx, o, yield) })
+	}
 	if c.verifiesReads() && o.IndexRows {
 		return failedList(fmt.Errorf("%w: a proven range has no index entries; list them with Entries", ErrUnprovable))
 	}
@@ -105,6 +112,9 @@ func (d *dispatcher) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*E
 // With Options.Verifiers, the client proves that the list omits no version, or that the key is
 // absent. Entry.Proven describes the proof.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
+	if o.Paging != (Paging{}) || o.Reverse {
+		return listOf(func(yield func(*Entry) bool) error { return c.pageHistory(ctx, key, o, yield) })
+	}
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := c.newLocalFilter(o.Filter, newestFirst, o.Limit, !o.Values)
 		o.Filter, o.Limit, o.Values = nil, 0, f.needsValues()

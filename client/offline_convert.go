@@ -130,7 +130,7 @@ func rangeAttestation(s *verify.Statement) *attestation {
 func indexAttestation(s *verify.IndexStatement) *attestation {
 	c, shown := &s.Claim, s.Describe()
 	answer := &IndexEvidence{Prefix: s.Definition.Prefix, Size: c.Size, CompleteBefore: shown.CompleteBefore,
-		Coverage: IndexCoverage(shown.Coverage), LimitedTo: shown.LimitedTo}
+		Coverage: coverageOf(shown.Coverage), LimitedTo: shown.LimitedTo}
 	for _, f := range s.Definition.Fields {
 		answer.Fields = append(answer.Fields, IndexField{Path: f.Path, Type: string(f.Type)})
 	}

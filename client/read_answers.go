@@ -154,6 +154,8 @@ func (ap *answerProver) query(ctx context.Context, name string, o *QueryOptions,
 	if o.AsOfSeq != nil {
 		q.AsOf = *o.AsOfSeq + 1
 	}
+	t := trailOf(ctx)
+	q.Cursor = []byte(t.restart)
 	var first *answer
 	seen := make(map[uint64]bool) // a version with several rows can be on several pages
 	return ap.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
@@ -163,6 +165,7 @@ func (ap *answerProver) query(ctx context.Context, name string, o *QueryOptions,
 		} else if !bytes.Equal(a.Definition, first.Definition) || a.Supplement != first.Supplement {
 			return false, redefinedError(name)
 		}
+		t.beginPage(placeRow, string(s.answer.Question.Cursor), t.fact("distinct") == "")
 		records = slices.DeleteFunc(records, func(r tlog.Record) (isRepeated bool) {
 			isRepeated, seen[r.Seq] = seen[r.Seq], true
 			return isRepeated

@@ -191,6 +191,11 @@ func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, y
 	pageSize := cmp.Or(o.PageSize, defaultPageSize)
 	p := queryProver{c: c, limit: min(pageSize, cmp.Or(o.Limit, pageSize)), reverse: o.Reverse, consistency: o.Consistency, mayUseState: true,
 		want: evidence.IndexClaim{Index: name, Eq: o.Eq, From: o.From, To: o.To, History: o.History, Values: !o.KeysOnly}}
+	if restart := trailOf(ctx).restart; restart != "" && o.Reverse {
+		p.want.PageEnd = []byte(restart)
+	} else if restart != "" {
+		p.want.PageStart = []byte(restart)
+	}
 	if o.AsOfSeq != nil {
 		p.want.Size = *o.AsOfSeq + 1
 	} else if !o.AsOfTime.IsZero() {
@@ -221,9 +226,11 @@ func (p *queryProver) listFromSegments(ctx context.Context, o *QueryOptions, yie
 			}
 		}
 		if isFirst {
-			o.OnCoverage(IndexCoverage(s.CoverageAsOf(x.unsealed, p.want.Size)))
+			o.OnCoverage(coverageOf(s.CoverageAsOf(x.unsealed, p.want.Size)))
 		}
-		for _, r := range s.ResultsAsOf(x.unsealed, p.want.Size, o.Reverse, seen) {
+		results := s.ResultsAsOf(x.unsealed, p.want.Size, o.Reverse, seen)
+		trailOf(ctx).beginPage(placeRow, string(p.want.PageStart)+string(p.want.PageEnd), len(seen) > 0)
+		for _, r := range results {
 			e, err := p.entryOf(ctx, &r, s.Contents)
 			if err != nil {
 				return err

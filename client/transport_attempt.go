@@ -96,6 +96,7 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		return nil, err
 	}
 	d.reportIgnored(r, resp.Header.Get("X-Scribe-Ignored"))
+	trailOf(ctx).observe(resp.Header.Get("X-Scribe-List"))
 	d.opts.reportHint(resp.Header.Get("X-Scribe-Hint"))
 	return resp, nil
 }

@@ -127,7 +127,7 @@ func (w *world) checkQuery(d client.IndexDefinition) {
 	w.checkAnswer(read+", as evidence", got, file.Index.Coverage, selected)
 	for i, c := range w.clients() {
 		var coverage client.IndexCoverage
-		o.OnCoverage = func(v client.IndexCoverage) { coverage = v }
+		o.OnCoverage = func(v client.IndexCoverage) { coverage.Uncovered, coverage.Exact = v.Uncovered, v.Exact }
 		listed := w.collect(c.Query(w.ctx, d.Name, o))
 		read := fmt.Sprint(read, ", by client ", i)
 		if w.checkAnswer(read, listed, coverage, selected); len(listed) != len(got) || coverage != file.Index.Coverage {

@@ -44,6 +44,7 @@ func (a answerer) answer(o client.QueryOptions) (entries []*client.Entry, covera
 		}
 		lists = append(lists, fmt.Sprint(list, coverage))
 	}
+	coverage.Erased, coverage.OnlyErased = 0, false // Evidence does not state them.
 	for _, neighbors := range []bool{true, false} {
 		made, err := a.verifying.MakeEvidence(a.t.Context(), client.EvidenceOptions{History: o.History, Neighbors: neighbors,
 			Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To}})

@@ -1,0 +1,202 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+)
+
+// Paging splits a query, a range or a history among calls, which may be in different processes and
+// languages. All of them read the state of the first. If a restore or a failover has lost that state,
+// the list fails with CodeHistoryChanged.
+type Paging struct {
+	// After, if set, starts the list after the result with this cursor. It may be untrusted input. The
+	// cursor of another list fails with ErrInvalidCursor.
+	After string
+	// Cursor, if set, receives the cursor of each result before that is yielded. It is safe in a URL.
+	// It is empty for an unverified range or query from a node that predates cursors.
+	Cursor *string
+}
+
+// minReplayPage is the least page size of a query that first repeats some results.
+const minReplayPage = 100
+
+// A pager issues the cursors of one iteration.
+type pager struct {
+	Paging
+	terms []string
+	at    listCursor // that of After, and then that of the last result
+	until time.Time  // the caller's AsOfTime, if After has replaced it
+}
+
+// begin returns a pager, and replaces the requested state with that of the cursor.
+func (g Paging) begin(kind string, reverse bool, terms []string, seq **uint64, at *time.Time) (p *pager, err error) {
+	p = &pager{Paging: g, terms: append([]string{kind, "forward"}, terms...)}
+	if reverse {
+		p.terms[1] = "reverse"
+	}
+	if g.After == "" {
+		return p, nil
+	}
+	if p.at, err = decodeCursor(p.terms, g.After); err != nil || *seq != nil && p.at.size-1 > **seq {
+		return nil, ErrInvalidCursor
+	}
+	p.until, *seq, *at = *at, new(p.at.size-1), time.Time{}
+	return p, nil
+}
+
+// follow returns the context for the requests of a list.
+func (p *pager) follow(ctx context.Context, t *trail) context.Context {
+	if p.After != "" {
+		ctx = withRequiredPosition(ctx, p.at.anchor.String())
+	}
+	return context.WithValue(ctx, trailKey{}, t)
+}
+
+// mark sets the cursor of the result e.
+func (p *pager) mark(e *Entry, t *trail, place string) error {
+	if !p.until.IsZero() && e.Time.After(p.until) {
+		return ErrInvalidCursor
+	}
+	if p.Cursor == nil {
+		return nil
+	}
+	if p.at.size == 0 {
+		end, _ := position.Parse(t.fact("end"))
+		p.at.size, p.at.anchor = cmp.Or(e.Proven.AsOf, t.count("size")), cmp.Or(end, position.After(e.Seq, e.LeafHash))
+	}
+	if p.at.seq, p.at.place, *p.Cursor = e.Seq, place, ""; p.at.size > 0 {
+		*p.Cursor = p.at.encode(p.terms)
+	}
+	return nil
+}
+
+func (c *Client) pageRange(ctx context.Context, o RangeOptions, yield func(*Entry) bool) error {
+	keys := stateproof.PrefixSpan(o.Prefix)
+	start, end := max(o.Prefix, o.Start), cmp.Or(min(string(keys.End), o.End), string(keys.End), o.End)
+	p, err := o.Paging.begin("range", o.Reverse, []string{start, end}, &o.AsOfSeq, &o.AsOfTime)
+	if err != nil {
+		return err
+	}
+	switch last := p.at.place; {
+	case o.After == "":
+	case last == "" || last < start || end != "" && last >= end:
+		return ErrInvalidCursor
+	case o.Reverse:
+		o.End = last
+	default:
+		o.Start = last + "\x00"
+	}
+	o.Paging = Paging{}
+	t := new(trail)
+	for e, err := range c.Range(p.follow(ctx, t), o) {
+		if err == nil {
+			err = p.mark(e, t, e.Key)
+		}
+		if err != nil || !yield(e) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Client) pageHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
+	p, err := o.Paging.begin("history", o.Reverse, []string{key}, new(*uint64), new(time.Time))
+	if err != nil || o.After != "" && o.Before != nil && p.at.size > *o.Before {
+		return ErrInvalidCursor
+	}
+	reverse, limit, last := o.Reverse, o.Limit, p.at.seq
+	if o.After != "" && reverse {
+		o.Before = new(p.at.size)
+	} else if o.After != "" {
+		o.Before = &last
+	}
+	if o.Paging, o.Reverse = (Paging{}), false; reverse {
+		o.Limit = 0
+	}
+	var held []*Entry
+	for e, err := range c.History(p.follow(ctx, nil), key, o) {
+		if err != nil {
+			return err
+		}
+		if p.at.size == 0 { // The state of a history ends with its newest version.
+			p.at.size, p.at.anchor = e.Seq+1, position.After(e.Seq, e.LeafHash)
+		}
+		if !reverse {
+			if err := p.mark(e, nil, ""); err != nil || !yield(e) {
+				return err
+			}
+		} else if p.After != "" && e.Seq <= last {
+			break
+		} else {
+			held = append(held, e)
+		}
+	}
+	slices.Reverse(held)
+	for i, e := range held {
+		if err := p.mark(e, nil, ""); err != nil || !yield(e) || uint64(i+1) == limit {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yield func(*Entry) bool) error {
+	kind, placeKind := "query", placePage
+	if o.History {
+		kind = "versions"
+	}
+	if c.verifiesReads() {
+		placeKind = placeRow
+	}
+	p, err := o.Paging.begin(kind, o.Reverse, append([]string{name, o.From, o.To}, o.Eq...), &o.AsOfSeq, &o.AsOfTime)
+	if err != nil {
+		return err
+	}
+	read := func(t *trail, part QueryOptions) iter.Seq2[*Entry, error] {
+		part.OnCoverage = func(v IndexCoverage) {
+			if v.Uncovered > 0 {
+				v.Erased, v.OnlyErased = t.count("erased"), t.fact("only_erased") != ""
+			}
+			if t.restart == "" {
+				o.OnCoverage(v)
+			}
+		}
+		return c.listQuery(p.follow(ctx, t), name, part)
+	}
+	t, rest, isSkipping, count := new(trail), o, o.After != "", uint64(0)
+	if isSkipping {
+		rest.Limit = 0
+	}
+	if restart, ok := strings.CutPrefix(p.at.place, placeKind); ok {
+		t.restart, rest.PageSize = restart, cmp.Or(o.PageSize, min(max(cmp.Or(o.Limit, defaultPageSize), minReplayPage), defaultPageSize))
+		first := o // Only the first page counts the uncovered documents.
+		first.Filter, first.Prefix, first.Limit, first.KeysOnly = nil, "", 1, true
+		for _, err := range read(new(trail), first) {
+			if err != nil {
+				return err
+			}
+		}
+	}
+	for e, err := range read(t, rest) {
+		if err == nil && isSkipping {
+			isSkipping = e.Seq != p.at.seq
+			continue
+		} else if err == nil {
+			err = p.mark(e, t, t.place)
+		}
+		if count++; err != nil || !yield(e) || count == o.Limit {
+			return err
+		}
+	}
+	if isSkipping {
+		return ErrInvalidCursor
+	}
+	return nil
+}
