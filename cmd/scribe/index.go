@@ -60,9 +60,9 @@ func newIndexStatusCommand(run *runner, out *printer) *cobra.Command {
 		Use:   "status [NAME]",
 		Short: "Show the progress of an index, and what it has skipped",
 		Long: `Status shows the progress and the counts of one index, or of all. Each version of
-a key counts as a document. A skipped document has no ordinary rows. If the index
-has a supplement, a query finds or counts such a document. Otherwise queries omit
-it until you run scribe index rebuild.`,
+a key counts as a document. An encrypted one is skipped unless its first field is
+indexed in clear. If the index has a supplement, a query finds or counts a skipped
+document. Otherwise queries omit it until you run scribe index rebuild.`,
 		Example: `  scribe index status
   scribe index status by-customer --json`,
 		Args: cobra.MaximumNArgs(1),

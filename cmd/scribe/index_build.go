@@ -191,9 +191,13 @@ func describeOmissions(v client.IndexCoverage) string {
 		"(encrypted, not JSON, or without a usable value in a queried field)", count)
 }
 
-// noteOmissions warns if the answer to a query is not complete.
+// noteOmissions warns if the answer to a query may omit a document that is not erased.
 func (pr *printer) noteOmissions(name string, v client.IndexCoverage) {
-	if !v.IsComplete() {
-		fmt.Fprintf(pr.stderr, "scribe: the answer %s; see scribe index status %s\n", describeOmissions(v), name)
+	if v.IsComplete() || v.OnlyErased {
+		return
+	}
+	fmt.Fprintf(pr.stderr, "scribe: the answer %s; see scribe index status %s\n", describeOmissions(v), name)
+	if v.Erased > 0 {
+		fmt.Fprintf(pr.stderr, "scribe: that count includes %s\n", humanize.Count(int(v.Erased), "erased document", "erased documents"))
 	}
 }

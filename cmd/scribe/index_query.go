@@ -15,6 +15,8 @@ type indexQueryCmd struct {
 	exit *exitPolicy
 
 	opts       client.QueryOptions
+	uncovered  bool
+	paging     pagingFlags
 	point      readPointFlags
 	trust      trustFlags
 	conditions filterFlags
@@ -29,7 +31,8 @@ func newIndexQueryCommand(run *runner, env *environment, out *printer, exit *exi
 field values. Each --eq fixes the next field, starting with the first. --from and
 --to bound the field after those. For a time field, a date means midnight UTC.
 
-A warning states if the index cannot evaluate some documents that may match.
+A warning states if the index cannot evaluate some documents that may match, and
+--uncovered lists them.
 With --key, every document is proven, and so is that the index has no other.`,
 		Example: `  scribe index query by-customer --eq 42
   scribe index query by-customer --eq 42 --from 2026-03-01 --to 2026-04-01 --json
@@ -46,6 +49,8 @@ With --key, every document is proven, and so is that the index has no other.`,
 	flags.Uint64Var(&qc.opts.Limit, "limit", 0, "maximum number of documents to list; 0 lists all")
 	flags.BoolVar(&qc.opts.Reverse, "reverse", false, "list in descending order")
 	flags.BoolVar(&qc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
+	flags.BoolVar(&qc.uncovered, "uncovered", false, "list the documents that the index cannot evaluate for this query, without proofs")
+	qc.paging.addFlags(cmd)
 	qc.point.addFlags(cmd)
 	qc.trust.addFlags(cmd)
 	qc.conditions.addAllFlags(cmd)
@@ -63,9 +68,15 @@ func (qc *indexQueryCmd) run(ctx context.Context, c *client.Client, args []strin
 		return err
 	}
 	qc.opts.KeysOnly = qc.opts.KeysOnly || !qc.out.json
+	if qc.uncovered {
+		qc.opts.After = qc.paging.after
+		return qc.out.printEntries(c.Uncovered(ctx, args[0], qc.opts), nil)
+	}
+	qc.opts.Paging = qc.paging.begin(qc.out, qc.opts.Limit)
+	defer qc.paging.report(qc.out, &err)
 	hasUncovered := false
 	qc.opts.OnCoverage = func(v client.IndexCoverage) {
-		hasUncovered = v.Uncovered > 0
+		hasUncovered = v.Uncovered > 0 && !v.OnlyErased
 		qc.out.noteOmissions(args[0], v)
 	}
 	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts), nil); err != nil || !hasUncovered {

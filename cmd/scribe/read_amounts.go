@@ -66,7 +66,9 @@ type changeFinder func(*client.Entry) (balanceChange, error)
 // the finder reads windows of consecutive versions itself.
 func readChanges(ctx context.Context, c *client.Client, listed client.HistoryOptions) changeFinder {
 	o := client.HistoryOptions{Limit: maxAmountWindow, Values: true, InclusionOnly: listed.InclusionOnly}
-	if listed.Limit > 0 {
+	if listed.Reverse { // A window serves only its newest version.
+		o.Limit = 2
+	} else if listed.Limit > 0 {
 		o.Limit = min(listed.Limit, maxAmountWindow-1) + 1
 	}
 	var window []*client.Entry // ends with an empty delete if it has the key's first version
@@ -78,7 +80,7 @@ func readChanges(ctx context.Context, c *client.Client, listed client.HistoryOpt
 		for len(window) > 0 && window[0].Seq > e.Seq {
 			window = window[1:]
 		}
-		if len(window) < 2 {
+		if len(window) < 2 || listed.Reverse {
 			window, o.Before = nil, new(e.Seq+1)
 			for version, err := range c.History(ctx, e.Key, o) {
 				// An auditor's access key reads no values.

@@ -23,6 +23,7 @@ type historyCmd struct {
 
 	opts       client.HistoryOptions
 	before     string
+	paging     pagingFlags
 	trust      trustFlags
 	conditions filterFlags
 }
@@ -50,6 +51,8 @@ show only the former.`,
 	cmd.Flags().BoolVar(&hc.opts.Values, "values", false, "with --json, include the values")
 	hc.conditions.addAllFlags(cmd)
 	hc.trust.addFlags(cmd)
+	cmd.Flags().BoolVar(&hc.opts.Reverse, "reverse", false, "list oldest first")
+	hc.paging.addFlags(cmd)
 	addInclusionFlag(cmd, &hc.opts.InclusionOnly)
 	return run.withClientOrArchive(cmd, hc.run)
 }
@@ -68,6 +71,8 @@ func (hc *historyCmd) run(ctx context.Context, c *client.Client, args []string) 
 	if err := hc.trust.apply(hc.env, hc.exit, c); err != nil {
 		return err
 	}
+	hc.opts.Paging = hc.paging.begin(hc.out, hc.opts.Limit)
+	defer hc.paging.report(hc.out, &err)
 	if err := hc.out.printEntries(c.History(ctx, args[0], hc.opts), readChanges(ctx, c, hc.opts)); err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
@@ -81,6 +86,7 @@ type rangeCmd struct {
 	exit *exitPolicy
 
 	opts       client.RangeOptions
+	paging     pagingFlags
 	point      readPointFlags
 	trust      trustFlags
 	conditions filterFlags
@@ -112,6 +118,7 @@ With --key, every entry is proven, and so is that no key is omitted.`,
 	cmd.Flags().BoolVar(&rc.opts.Reverse, "reverse", false, "list in descending key order")
 	cmd.Flags().BoolVar(&rc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	addIndexRowsFlag(cmd, &rc.opts.IndexRows)
+	rc.paging.addFlags(cmd)
 	rc.point.addFlags(cmd)
 	rc.trust.addFlags(cmd)
 	rc.conditions.addAllFlags(cmd)
@@ -132,6 +139,8 @@ func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (e
 		return err
 	}
 	rc.opts.KeysOnly = rc.opts.KeysOnly || !rc.out.json
+	rc.opts.Paging = rc.paging.begin(rc.out, rc.opts.Limit)
+	defer rc.paging.report(rc.out, &err)
 	return rc.out.printEntries(c.Range(ctx, rc.opts), nil)
 }
 
