@@ -16,6 +16,7 @@ import {
   formatCount,
   useAction,
 } from "../ui/index.js";
+import { Records } from "./records.js";
 
 export const SUBJECTS_PATH = "/v1/admin/subjects";
 
@@ -135,6 +136,10 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
         )}
       </div>
       {download.error !== undefined && <ErrorState title="No receipt" error={download.error} />}
+      <Records
+        key={value.erased_through}
+        target={{ ...target, tenant: value.tenant ?? target.tenant }}
+      />
       {action === "erase" && (
         <ConfirmDialog title={<>Erase {label}?</>} action="Erase" danger {...dialog}>
           <p>
