@@ -3022,7 +3022,7 @@ components:
         expires: {type: string, format: date-time}
         permissions:
           type: array
-          description: Any of inspect, inspect_neighbors, inspect_all, read, write, operate, add_members and administer.
+          description: Any of inspect, inspect_neighbors, inspect_all, read, write, operate, add_members, administer and provision.
           items: {type: string}
     AccessKeys:
       type: object
