@@ -31,7 +31,7 @@ const splitTemplate = {
 const UNUSED_METHODS =
   "statement plaintextVersions putStream add batch transact writer addIndex rebuildIndex " +
   "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
-  "issueAccessKey revokeAccessKey subjectRecords";
+  "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches";
 const UNUSED = [
   "unflushed",
   "writes",
