@@ -1,9 +1,10 @@
-// The audit trails of two tenants in one ledger. Usage: node audit-trail.js URL KEY_FILE
+// The audit trails of three tenants in one ledger. Usage: node audit-trail.js URL KEY_FILE
 import { readFileSync, writeFileSync } from "node:fs";
 import { Client, ConditionFailedError, type Entry, evidenceHtml } from "scribe-ledger";
 import { trustFile } from "scribe-ledger/node";
 
 interface AuditEvent {
+  at: string;
   actor: string;
   action: string;
   amount: number;
@@ -11,21 +12,29 @@ interface AuditEvent {
 
 const [url = "http://127.0.0.1:8001", keyFile = "ledger.key"] = process.argv.slice(2);
 
-/** Opens a tenant's trail with that tenant's own access key. */
-function openTrail(tenant: string) {
-  const ledger = new Client(url, {
-    accessKey: readFileSync(`${tenant}.key`),
+/** Returns a new verifying client that uses the access key in NAME.key. */
+function connect(name: string) {
+  return new Client(url, {
+    accessKey: readFileSync(`${name}.key`),
     verify: readFileSync(keyFile),
-    trust: trustFile(`${tenant}.trust`),
+    trust: trustFile(`${name}.trust`),
   });
-  return { ledger, prefix: `${tenant}/events/` };
 }
-type Trail = ReturnType<typeof openTrail>;
+const [backend, provisioner] = [connect("backend"), connect("signup")];
+
+/** Creates a tenant, and an access key with which it reads its trail and erases its people. */
+async function signUp(tenant: string) {
+  const { prefixes } = await provisioner.createTenant(tenant);
+  const rights = { tenant, role: "reader", manageSubjects: true } as const;
+  writeFileSync(`${tenant}.key`, await provisioner.issueAccessKey(tenant, rights), { mode: 0o600 });
+  console.log(`signed up ${tenant} with the prefix ${prefixes.join()}`);
+}
 
 /** Appends an event, encrypted for its actor. Recording the same id again has no effect. */
-async function record({ ledger, prefix }: Trail, id: string, event: AuditEvent) {
+async function record(tenant: string, id: number, event: AuditEvent) {
+  const options = { subject: event.actor, ifAbsent: true, prove: true };
   try {
-    await ledger.putJson(prefix + id, event, { subject: event.actor, ifAbsent: true, prove: true });
+    await backend.putJson(`${tenant}/events/${id}`, event, options);
   } catch (error) {
     if (!(error instanceof ConditionFailedError)) throw error;
   }
@@ -37,33 +46,49 @@ function describe(entry: Entry) {
   return `${entry.key} ${actor} ${action} ${amount}`;
 }
 
-/** Prints new events. The watch proves each one, and a member signs that none is omitted. */
-async function follow({ ledger, prefix }: Trail, position: string, limit: number) {
-  for await (const entry of ledger.watch({ prefix, after: position, limit })) {
-    console.log(`watch: ${describe(entry)}`);
-    position = entry.position; // A real follower stores this together with what it has derived.
-  }
-  return position;
+/** Returns one page of a day's events, newest first. It keeps no state between pages. */
+async function search(tenant: string, from: string, to: string, after?: string) {
+  const [page, limit] = [[] as Entry[], 2];
+  const options = { from, to, reverse: true, after, limit: limit + 1 };
+  for await (const entry of connect(tenant).query("by-time", options)) page.push(entry);
+  return { events: page.slice(0, limit), next: page.at(limit) && page[limit - 1].cursor };
 }
 
-const [acme, globex] = [openTrail("acme"), openTrail("globex")];
-const [position] = await Promise.all([
-  follow(acme, "start", 1),
-  record(acme, "1", { actor: "alice", action: "charged", amount: 120.1 }),
-]);
-await record(globex, "1", { actor: "alice", action: "charged", amount: 40 });
-await record(acme, "2", { actor: "bob", action: "charged", amount: 9500.2 });
-await record(acme, "3", { actor: "bob", action: "refunded", amount: -20 });
-console.log(`resuming after ${position}`);
-await follow(openTrail("acme"), position, 2);
+await signUp("initech");
+
+// One backend writes for all tenants. An event's key decides whose subject its actor is.
+const at = "2026-03-01T10:00:00Z";
+await record("acme", 1, { at, actor: "alice", action: "charged", amount: 120.1 });
+await record("acme", 2, { at, actor: "bob", action: "charged", amount: 9500.2 });
+await record("acme", 2, { at, actor: "bob", action: "charged", amount: 9500.2 }); // a duplicate
+await record("acme", 3, { at, actor: "alice", action: "refunded", amount: -20 });
+await record("globex", 1, { at, actor: "alice", action: "charged", amount: 40 });
+await record("initech", 1, { at, actor: "carol", action: "charged", amount: 7 });
+
+// The cursor separates events with equal times, and keeps later events out of the search.
+const day = ["2026-03-01", "2026-03-02"] as const;
+const first = await search("acme", ...day);
+await record("acme", 4, { at: "2026-03-01T09:00:00Z", actor: "bob", action: "paid", amount: 5 });
+const second = await search("acme", ...day, first.next);
+for (const [n, { events, next }] of [first, second].entries())
+  console.log(`page ${n + 1}: ${events.map(({ key }) => key).join(", ")}${next ? ", more" : ""}`);
 
 // Anyone who has the verifier key can check this file. It names nothing of another tenant.
-const statement = await acme.ledger.evidence({ prefix: acme.prefix, totals: ["amount"] });
+const acme = connect("acme");
+const statement = await acme.evidence({ prefix: "acme/events/", totals: ["amount"] });
 writeFileSync("statement.html", evidenceHtml(statement));
 console.log(`saved statement.html with ${statement.records.length} events`);
 
-// Each tenant has its own subjects, so the alice of globex is another person.
-console.log(`acme erased ${(await acme.ledger.erase("alice")).subject}`);
-for (const { ledger, prefix } of [acme, globex]) {
-  for await (const entry of ledger.range({ prefix })) console.log(`list: ${describe(entry)}`);
+// Alice asks acme for her data, and then for its erasure. The alice of globex is another person.
+for await (const entry of acme.subjectRecords("alice"))
+  console.log(`access request: ${describe(entry)}`);
+const { subject, complete, left } = await acme.erase("alice");
+console.log(`acme erased ${subject}: ${complete && !left ? "complete" : "incomplete"}`);
+
+const closure = await provisioner.closeTenant("initech");
+console.log(`closed initech: ${JSON.stringify(closure)}`);
+
+for (const tenant of ["acme", "globex", "initech"]) {
+  for await (const entry of backend.range({ prefix: `${tenant}/events/` }))
+    console.log(`list: ${describe(entry)}`);
 }

@@ -108,14 +108,15 @@ test("a git URL runs the quick start and the example", async () => {
   await runQuickStart();
 
   const readme = read("examples/audit-trail/README.md");
-  for (const [, args] of readme.matchAll(/^scribe (key add .*)/gm))
+  for (const [, args] of readme.matchAll(/^scribe ((?:key|index) add .*)/gm))
     await ledger.scribe(...args.split(" "));
-  for (const name of ["acme.key", "globex.key"])
+  for (const name of ["signup.key", "backend.key", "acme.key"])
     cpSync(join(ledger.dir, name), join(project, name));
-  const first = await inProject("npm", "start", "--silent", "--", ledger.url, "ledger.key");
-  expect(first.replace(/\d+-[0-9a-f]{16}/, "…")).toBe(/```text\n([^]*?)```/.exec(readme)?.[1]);
+  const output = await inProject("npm", "start", "--silent", "--", ledger.url, "ledger.key");
+  expect(output).toBe(/```text\n([^]*?)```/.exec(readme)?.[1]);
   await inProject(SCRIBE, "verify", "--proof", "statement.html", "--key", "ledger.key");
-  expect(await inProject("node", "audit-trail.js", ledger.url)).toBe(
-    first.replace("alice charged 120.1", "(erased)"),
-  );
+  const getFirst = (tenant: string, folder: string) =>
+    ledger.scribe("get", `${tenant}/events/1`, "--key-from", join(folder, `${tenant}.key`));
+  expect(await getFirst("globex", ledger.dir)).toContain('"actor":"alice"');
+  await expect(getFirst("initech", project)).rejects.toThrow(/access key/);
 }, 300_000);
