@@ -28,6 +28,12 @@
 // of 1,000 subjects and has erased another. Values have 100 bytes. A ratio is the median of the
 // rounds' ratios. An erasure is timed through the Go client.
 //
+// # Erasure
+//
+// Every entry has a subject and a value of 256 bytes, and one tenant has half of them. All are evicted
+// to a folder. The node is restarted before each run of scribe erase, so its memory caches are empty.
+// The bytes from all files are the process's rchar, which includes sockets and background work.
+//
 // # Wrongkeys
 //
 // Valid clients of a protected node reuse their connections and send at a fixed rate, with latency

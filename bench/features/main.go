@@ -26,6 +26,7 @@ var commands = []command{
 	{paymentFlags, "transfers into one account, beside PostgreSQL (needs postgresql)", 3, 2 * time.Second, runPayments},
 	{proofFlags, "the size and latency of proofs in a large ledger", 3, 2 * time.Second, runProofs},
 	{subjectFlags, "what encryption costs a request, and how long an erasure takes", 15, time.Second / 2, runSubjects},
+	{erasureFlags, "the bytes that erasing a person reads from a large archive", 1, 0, runErasure},
 	{tenantFlags, "verified calls of tenants, beside those of an unlimited access key", 5, 0, runTenants},
 	{floodFlags, "the effect of a flood of invalid access keys on valid clients", 10, 3 * time.Second, runFlood},
 }

@@ -29,13 +29,19 @@ var (
 	subjectValue = bytes.Repeat([]byte("0123456789"), 10)
 )
 
-func runSubjects(ctx context.Context, l *lab) error {
+// writeMasterKey returns the environment variable that gives a node a new master key.
+func (l *lab) writeMasterKey() (string, error) {
 	masterKey, masterFile := make([]byte, 32), filepath.Join(l.dir, "master.key")
 	cryptorand.Read(masterKey)
-	if err := os.WriteFile(masterFile, base64.StdEncoding.AppendEncode(nil, masterKey), 0o600); err != nil {
+	return "SCRIBE_ERASURE_MASTER_KEY_FILE=" + masterFile, os.WriteFile(masterFile, base64.StdEncoding.AppendEncode(nil, masterKey), 0o600)
+}
+
+func runSubjects(ctx context.Context, l *lab) error {
+	masterKey, err := l.writeMasterKey()
+	if err != nil {
 		return err
 	}
-	g, err := l.startLedger(ctx, ledgerOptions{env: []string{"SCRIBE_ERASURE_MASTER_KEY_FILE=" + masterFile}})
+	g, err := l.startLedger(ctx, ledgerOptions{env: []string{masterKey}})
 	if err != nil {
 		return err
 	}
