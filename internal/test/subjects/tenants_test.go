@@ -309,3 +309,17 @@ func TestNamesakesInOlderSegments(t *testing.T) {
 	shop.want(200, "GET /v1/proof/erasure/"+shared)
 	shop.admin(200, "erase", "ann").lacks("left")
 }
+
+func TestNamesakesNeedNoHistory(t *testing.T) {
+	admin, shop, clinic := startTenants(t)
+	shop.put("shop/old", "v", "bob")
+	admin.want(200, "POST /v1/admin/seal")
+	admin.want(200, "POST /v1/admin/tier?evict=1")
+	shop.put("shop/1", "v", "ann")
+	foreign := clinic.put("clinic/1", "v", "ann")
+	admin.isArchiveDown.Store(true)
+	admin.admin(404, "describe", "ann").has("in the tenants clinic, shop")
+	clinic.admin(200, "erase", "ann").lacks("left")
+	shop.want(404, "GET /v1/proof/erasure/"+foreign)
+	admin.admin(502, "erase", "bob").has("cold_unavailable")
+}
