@@ -210,17 +210,27 @@ func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Su
 		return nil, err
 	}
 	found := make(map[string]string) // by the names of the writers
+	add := func(key string) {
+		prefix := key[:min(len(key), access.MaxPrefixBytes)]
+		for prefix != "" && writers[prefix] == nil {
+			prefix = prefix[:len(prefix)-1]
+		}
+		if prefix != "" {
+			names := strings.Join(writers[prefix], " ")
+			found[names] = fmt.Sprintf("%s (%.80s)", humanize.Key(prefix), humanize.Line(names))
+		}
+	}
+	if status.Tenant == "" { // otherwise the records are those of the reached subject
+		if n := findReached(ctx, c, subject); n != nil {
+			add(n.Key)
+		}
+	}
 	for e, err := range c.SubjectRecords(ctx, client.Subject{ID: status.ID}, client.SubjectRecordsOptions{KeysOnly: true}) {
 		if err != nil {
 			return nil, fmt.Errorf("finding the subject's prefixes: %w; --all-prefixes --yes skips this check", err)
 		}
-		prefix := e.Key[:min(len(e.Key), access.MaxPrefixBytes)]
-		for prefix != "" && writers[prefix] == nil {
-			prefix = prefix[:len(prefix)-1]
-		}
-		if prefix != "" && !e.Erased {
-			names := strings.Join(writers[prefix], " ")
-			found[names] = fmt.Sprintf("%s (%.80s)", humanize.Key(prefix), humanize.Line(names))
+		if !e.Erased {
+			add(e.Key)
 		}
 		if len(found) == maxShownPrefixes {
 			break

@@ -16,6 +16,7 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 		t.Helper()
 		e2e.WantOutput(t, []string{"SCRIBE_ENDPOINT=" + s.URL(""), "SCRIBE_KEY_FROM=" + k.File(name)}, status, command, texts...)
 	}
+	as("alice", 0, "put clinic/d shared --subject di")
 	for _, name := range []string{"shop", "clinic"} {
 		as("alice", 0, "put "+name+"/0 shared --subject ann") // before the tenant exists
 		k.Add(name, "--tenant", name, "--append-only", "--allow-adds", "--manage-subjects")
@@ -35,10 +36,12 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 	as("alice", 0, "import "+edited, "1 added")
 	as("alice", 0, "erase bob --yes", "the subject of this name in the tenant shop")
 	as("alice", 0, "delete shop/3")
-	as("alice", 0, "import --dry-run "+edited, "1 erased")
+	as("alice", 0, "import --dry-run "+edited, "1 skipped as erased")
 	as("alice", 1, "erase cy --yes", "nothing was erased", "scribe erase cy --tenant clinic", "scribe erase cy --tenant shop")
 	as("alice", 1, "key add other --tenant other --prefix sh", `overlaps the prefix "shop/" of the tenant shop`)
 	as("alice", 1, "erase ann --yes", "clinic/ (clinic), shop/ (shop)", "--all-prefixes")
+	as("alice", 0, "put shop/d backend --subject di")
+	as("alice", 1, "erase di --yes", "clinic/ (clinic), shop/ (shop)", "--all-prefixes")
 	as("shop", 0, "get shop/0", "shared")
 	as("alice", 0, "erase ann --yes --all-prefixes", "scribe erase ann --tenant clinic")
 	as("clinic", 0, "get clinic/1", "own")
