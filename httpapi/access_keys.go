@@ -185,6 +185,7 @@ func (h keysHandler) revokeKey(c *call) error {
 	if err != nil {
 		return err
 	}
+	hasRecords := c.requireLevel(h.backend, access.LevelTenantRecords, "") == nil
 	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		if held, ok := keys.Named(name); ok {
 			name = held
@@ -192,7 +193,7 @@ func (h keysHandler) revokeKey(c *call) error {
 		switch {
 		case !c.auth.canManageKey(keys, keys.Key(name)):
 			return access.Change{}, access.ErrNoKey
-		case featureLevel(h.backend) >= access.LevelTenantRecords:
+		case hasRecords:
 			return keys.RevokeAndRecord(name)
 		}
 		return keys.Revoke(name)
