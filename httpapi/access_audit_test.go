@@ -24,7 +24,7 @@ func TestAuditEventNames(t *testing.T) {
 		case method == "POST" && slices.Contains(members, path[strings.LastIndex(path, "/")+1:]):
 			want = []string{AuditMember}
 		case slices.Contains(needs, access.Write), slices.Contains(needs, access.Read), strings.HasPrefix(path, "/v1/proof/"), path == "/v1/audits",
-			method == "GET" && !slices.Contains(needs, access.Administer):
+			path == "/v1/subjects/records", method == "GET" && !slices.Contains(needs, access.Administer):
 			want = nil
 		}
 		m := newModel()

@@ -14,7 +14,9 @@ import (
 const everybody = "everybody"
 
 // anyKey lists all access keys in a keyring.
-const anyKey = "reader reader-own writer writer-own auditor auditor-own maintainer operator provisioner admin"
+const anyKey = anyKeyButProvisioner + " provisioner"
+
+const anyKeyButProvisioner = "reader reader-own writer writer-own auditor auditor-own maintainer operator admin"
 
 // accessMatrix specifies the externally visible access rules of a protected ledger: each request
 // with the access keys that are allowed. Other keys get 403, and a missing or invalid key gets 401.
@@ -51,7 +53,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/entries", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/entries?where=a:1", "", "reader reader-own writer writer-own admin"},
 	{"GET /v1/range?where=a:1", "", "reader reader-own writer writer-own admin"},
-	{"GET /v1/index", "", anyKey},
+	{"GET /v1/index", "", anyKeyButProvisioner},
 	{"GET /v1/index/none", "", "reader reader-own writer writer-own admin"},
 	{"HEAD /v1/watch", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"POST /v1/subjects/erased", `{"subjects":["ann"]}`, "writer writer-own admin"},
@@ -75,7 +77,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/proof/answer", "x", "reader writer auditor admin reader-own writer-own auditor-own"},
 	{"POST /v1/proof/audit", "x", "reader writer auditor admin reader-own writer-own auditor-own"},
 	{"POST /v1/audits", "x", "reader writer admin"},
-	{"GET /v1/audits", "", anyKey},
+	{"GET /v1/audits", "", anyKeyButProvisioner},
 	{"POST /v1/proof/extract", "x", "reader-own writer-own auditor-own"},
 	{"GET /v1/proof/changes?prefix=own/&at_least=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/proof/changes?prefix=foreign/&at_least=1", "", "reader writer auditor admin"},

@@ -142,36 +142,43 @@ func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, tenant
 // describeSubject serves POST /v1/admin/subjects/describe.
 func (h subjectHandler) describeSubject(c *call) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		d, err := keys.Describe(ctx, r.id)
-		if err = cmp.Or(r.unknown, err); err != nil && !errors.Is(err, subject.ErrUnknown) {
-			return nil, err
-		}
-		out := descriptionJSON{statusJSON: statusJSON{SubjectID: r.id}}
-		if r.wantsNamesakes || r.isBareName() || err != nil && r.name != "" {
-			found := h.findNamesakes(ctx, c, keys, r, false)
-			if out.Namesakes = found.orNil(); r.wantsNamesakes {
-				out.Namesakes, err = found, nil
-			} else if n := found.findReached(false); n != nil && d.LiveKeys == 0 {
-				out.SubjectID, out.Tenant = n.ID, n.Tenant
-				d, err = keys.Describe(ctx, n.ID)
-			}
-			if err != nil {
-				return nil, found.explainUnknown(err)
-			}
-		}
-		if !d.KeptUntil.IsZero() {
-			out.pendingJSON = newPendingJSON(&subject.PendingError{Until: d.KeptUntil})
-		}
-		out.Status, out.LiveKeys = d.Status, d.LiveKeys
-		out.Hold = d.Hold || errors.Is(keys.CheckNameHold(ctx, out.SubjectID, r.name), subject.ErrHold)
-		return out, err
+		return h.describe(ctx, c, keys, r)
 	})
+}
+
+func (h subjectHandler) describe(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (out descriptionJSON, _ error) {
+	d, err := keys.Describe(ctx, r.id)
+	if err = cmp.Or(r.unknown, err); err != nil && !errors.Is(err, subject.ErrUnknown) {
+		return out, err
+	}
+	out.SubjectID = r.id
+	if r.wantsNamesakes || r.isBareName() || err != nil && r.name != "" {
+		found := h.findNamesakes(ctx, c, keys, r, false)
+		if out.Namesakes = found.orNil(); r.wantsNamesakes {
+			out.Namesakes, err = found, nil
+		} else if n := found.findReached(false); n != nil && d.LiveKeys == 0 {
+			out.SubjectID, out.Tenant = n.ID, n.Tenant
+			d, err = keys.Describe(ctx, n.ID)
+		}
+		if err != nil {
+			return out, found.explainUnknown(err)
+		}
+	}
+	if !d.KeptUntil.IsZero() {
+		out.pendingJSON = newPendingJSON(&subject.PendingError{Until: d.KeptUntil})
+	}
+	out.Status, out.LiveKeys = d.Status, d.LiveKeys
+	out.Hold = d.Hold || errors.Is(keys.CheckNameHold(ctx, out.SubjectID, r.name), subject.ErrHold)
+	return out, err
 }
 
 // eraseSubject serves POST /v1/admin/subjects/erase. The erasure succeeds even if no member can
 // sign its receipt.
 func (h subjectHandler) eraseSubject(c *call) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		if err := h.checkTenantHolds(ctx, c, keys, r); err != nil {
+			return nil, err
+		}
 		left := h.findNamesakes(ctx, c, keys, r, true) // before the erasure destroys the name
 		out, err := h.eraseReached(ctx, c, keys, r, left)
 		if err != nil {
@@ -277,6 +284,10 @@ func (h subjectHandler) setHold(c *call, action string, hold bool) error {
 				return nil, found.explainUnknown(err)
 			}
 			status, err = keys.Replay(ctx, r.id, erasure.Status{Hold: hold}) // accepts an unknown subject
+		}
+		if err == nil && !hold && c.auth.keys.HasTenants() { // The other kind of hold may remain.
+			d, _ := h.describe(ctx, c, keys, r)
+			status.Hold = d.Hold
 		}
 		return statusJSON{r.id, status}, err
 	})

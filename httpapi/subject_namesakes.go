@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -129,6 +131,37 @@ func listNamesakes(ctx context.Context, table *access.Table, keys *subject.Keys,
 		all[0].ID, err = keys.ComputeID(ctx, name)
 	}
 	return owner, all, err
+}
+
+// checkTenantHolds returns a subject.ErrHold if the subject of r has no tenant, and has a readable value under
+// the prefixes of a tenant whose subject of the same name is under a legal hold.
+func (h subjectHandler) checkTenantHolds(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) error {
+	if r.tenant != "" || !c.auth.keys.HasTenants() || !h.backend.Erasure().HasStatuses() {
+		return nil
+	}
+	owner, namesakes, err := listNamesakes(ctx, c.auth.keys, keys, r)
+	if owner != "" || errors.Is(err, subject.ErrUnknown) {
+		return nil
+	}
+	var held []string // prefixes
+	for i := 0; i < len(namesakes) && err == nil; i++ {
+		var status erasure.Status
+		if status, err = h.backend.SubjectStatus(namesakes[i].ID); status.Hold {
+			held = append(held, c.auth.keys.Tenant(namesakes[i].Tenant).Prefixes...)
+		}
+	}
+	if held == nil || err != nil {
+		return err
+	}
+	status, err := h.backend.SubjectStatus(r.id)
+	walk := feed.OfSubjects(h.backend, [][16]byte{r.id}, selectPrefixes(held...), 0, h.backend.NextSeq(), true)
+	defer walk.Close()
+	for ; err == nil && walk.Next(); err = ctx.Err() {
+		if envelope, ok := erasure.ParseEnvelope(walk.Entry().ContentType); ok && envelope.Key.Subject == r.id && !status.IsErased(envelope.Key) {
+			return fmt.Errorf("%w in the tenant %s, whose prefixes have values of it", subject.ErrHold, c.auth.keys.TenantOf(walk.Entry().Key))
+		}
+	}
+	return cmp.Or(err, walk.Err())
 }
 
 // countValues completes n from its values that the caller may read and, unless owner is empty, that are

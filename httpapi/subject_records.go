@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -90,6 +91,11 @@ func (h subjectHandler) identifyPerson(c *call, r *subjectRequest, isFirstPage b
 	defer cancel()
 	if r.id, err = keys.ComputeID(wait, subject.Qualify(r.tenant, r.name)); err != nil {
 		return nil, err
+	}
+	if r.tenant != "" && c.auth.keys.Tenant(r.tenant) == nil { // a typing error, unless it predates the records
+		if _, err := keys.Describe(wait, r.id); errors.Is(err, subject.ErrUnknown) {
+			return nil, keyProblem(access.ErrNoTenant)
+		}
 	}
 	if r.tenant != "" {
 		shared, err := keys.ComputeID(wait, r.name)

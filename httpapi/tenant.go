@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
@@ -151,7 +152,7 @@ func (h tenantHandler) createTenant(c *call) error {
 		}
 		change, err := keys.CreateTenant(t)
 		if err == nil && c.auth.isProvisioner() {
-			err = h.checkNeverWritten(t.Prefixes)
+			err = h.checkUnused(keys, t)
 		}
 		return change, err
 	})
@@ -166,18 +167,24 @@ func hasSamePrefixes(a, b *access.Tenant) bool {
 	return !slices.ContainsFunc(a.Prefixes, lacks(b)) && !slices.ContainsFunc(b.Prefixes, lacks(a))
 }
 
-// walkPrefixes walks the entries under some sorted prefixes from a seq on, without their values.
-func (h tenantHandler) walkPrefixes(prefixes []string, from uint64) *feed.Walk {
-	only := new(ledger.Selection)
-	for _, p := range prefixes {
-		only.Spans = append(only.Spans, ledger.KeySpan{Start: []byte(p), End: access.After(p)})
+// selectPrefixes selects the keys with any of the prefixes.
+func selectPrefixes(prefixes ...string) *ledger.Selection {
+	only, last := new(ledger.Selection), ""
+	for i, p := range slices.Sorted(slices.Values(prefixes)) {
+		if i == 0 || !strings.HasPrefix(p, last) {
+			only.Spans, last = append(only.Spans, ledger.KeySpan{Start: []byte(p), End: access.After(p)}), p
+		}
 	}
-	return feed.Selected(h.subjects.backend, only, from, h.subjects.backend.NextSeq(), true)
+	return only
 }
 
-// checkNeverWritten keeps a provisioner from obtaining existing data, including that of deleted keys.
-func (h tenantHandler) checkNeverWritten(prefixes []string) error {
-	walk := h.walkPrefixes(prefixes, 0)
+// checkUnused keeps a provisioner from obtaining existing data, including that of deleted keys, and the
+// future data of a service that an admin has limited to one of the prefixes.
+func (h tenantHandler) checkUnused(keys *access.Table, t *access.Tenant) error {
+	if slices.ContainsFunc(keys.Keys(), func(k access.Key) bool { return slices.ContainsFunc(k.Prefixes, t.Covers) }) {
+		return fmt.Errorf("%w: another access key has a prefix, so only an admin can give it to a tenant", access.ErrTenantConflict)
+	}
+	walk := feed.Selected(h.subjects.backend, selectPrefixes(t.Prefixes...), 0, h.subjects.backend.NextSeq(), true)
 	defer walk.Close()
 	if walk.Next() {
 		return fmt.Errorf("%w: a prefix has been written before, so only an admin can give it to a tenant", access.ErrTenantConflict)

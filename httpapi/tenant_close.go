@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -76,7 +78,11 @@ func (h tenantHandler) eraseSubjects(c *call, t *access.Tenant, from uint64) (*c
 		return nil, err
 	}
 	defer c.turn.end()
-	walk := h.walkPrefixes(t.Prefixes, from)
+	prefixes, err := h.findAllPrefixes(c, t)
+	if err != nil {
+		return nil, err
+	}
+	walk := feed.Selected(h.subjects.backend, selectPrefixes(prefixes...), from, h.subjects.backend.NextSeq(), true)
 	defer walk.Close()
 	part, seen := &closingPart{Held: []erasure.SubjectID{}, Others: []erasure.SubjectID{}}, make(map[erasure.KeyID]bool)
 	for isFirst := true; walk.Next(); isFirst = false {
@@ -85,12 +91,13 @@ func (h tenantHandler) eraseSubjects(c *call, t *access.Tenant, from uint64) (*c
 			part.Next = strconv.FormatUint(e.Seq, 10)
 			break
 		}
+		owner := c.auth.keys.TenantOf(e.Key)
 		switch envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType); {
-		case !isEncrypted && e.Op == tlog.OpPut:
+		case !isEncrypted && e.Op == tlog.OpPut && (owner == t.Name || owner == ""):
 			part.Unencrypted++
 		case isEncrypted && !seen[envelope.Key]:
 			seen[envelope.Key] = true
-			if err := h.eraseIfOwn(ctx, c, t.Name, envelope.Key, part); err != nil {
+			if err := h.eraseIfOwn(ctx, c, t.Name, owner, envelope.Key, part); err != nil {
 				return nil, err
 			}
 		}
@@ -101,8 +108,26 @@ func (h tenantHandler) eraseSubjects(c *call, t *access.Tenant, from uint64) (*c
 	return part, walk.Err()
 }
 
+// findAllPrefixes returns the tenant's prefixes, and those of its access keys that were revoked before
+// tenants were recorded.
+func (h tenantHandler) findAllPrefixes(c *call, t *access.Tenant) ([]string, error) {
+	prefixes := slices.Clone(t.Prefixes)
+	if t.CreatedBy != "" { // It has always had its record.
+		return prefixes, nil
+	}
+	walk := feed.Selected(h.subjects.backend, selectPrefixes(string(c.auth.keys.EntryKey(""))), 0, h.subjects.backend.NextSeq(), false)
+	defer walk.Close()
+	for walk.Next() {
+		if k := new(access.Key); json.Unmarshal(walk.Entry().Value, k) == nil && k.Tenant == t.Name {
+			prefixes = append(prefixes, k.Prefixes...)
+		}
+	}
+	return prefixes, walk.Err()
+}
+
 // eraseIfOwn erases the subject of a key if it is the tenant's and not erased yet, and counts the result.
-func (h tenantHandler) eraseIfOwn(ctx context.Context, c *call, tenant string, key erasure.KeyID, part *closingPart) error {
+// owner is the present tenant of the entry.
+func (h tenantHandler) eraseIfOwn(ctx context.Context, c *call, tenant, owner string, key erasure.KeyID, part *closingPart) error {
 	id := key.Subject
 	status, err := h.subjects.backend.SubjectStatus(id)
 	if err != nil || status.IsErased(key) || slices.Contains(part.Held, id) || slices.Contains(part.Others, id) {
@@ -128,7 +153,7 @@ func (h tenantHandler) eraseIfOwn(ctx context.Context, c *call, tenant string, k
 		part.Held = append(part.Held, id)
 	case errors.Is(err, subject.ErrUnknown):
 		// A concurrent erasure may have destroyed the name.
-		if status, err = h.subjects.backend.SubjectStatus(id); !status.IsErased(key) {
+		if status, err = h.subjects.backend.SubjectStatus(id); !status.IsErased(key) && (owner == tenant || owner == "") {
 			part.Others = append(part.Others, id)
 		}
 		return err

@@ -300,7 +300,9 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 		list.Keys = append([]client.AccessKey{}, keys...)
 		return kc.out.printResult(list, "")
 	}
-	if len(keys) == 0 {
+	if len(keys) == 0 && whoAmI(ctx, c).Role == string(access.Provisioner) {
+		return kc.out.printResult(nil, "no keys in the tenants of this provisioner")
+	} else if len(keys) == 0 {
 		return kc.out.printResult(nil, "no keys: the ledger is open to everyone who reaches it")
 	}
 	w := tabwriter.NewWriter(kc.out.stdout, 0, 0, 2, ' ', 0)

@@ -125,7 +125,35 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
-	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, r.SubjectID, ec.scansOlder), newNamesakeReport(r.Left, subject))
+	erased := []string{r.SubjectID}
+	if r.Tenant != "" {
+		reached, err := c.DescribeSubject(ctx, client.Subject{Name: subject.Name, Tenant: r.Tenant})
+		if err != nil {
+			return fmt.Errorf("the subject was erased, but what it leaves is unknown: %w; run the command again", err)
+		}
+		erased = slices.Compact(append(erased, reached.ID))
+	}
+	if ec.scansOlder && r.Left != nil && r.Left.Incomplete != "" && subject.Name != "" && (subject.Tenant != "" || whoAmI(ctx, c).Tenant != "") {
+		r.Left = cmp.Or(scanForNamesake(ctx, c, subject, r.SubjectID), r.Left)
+	}
+	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, erased, ec.scansOlder), newNamesakeReport(r.Left, subject))
+}
+
+// scanForNamesake searches all segments for what the erasure of a tenant's subject leaves. It returns nil if it fails.
+func scanForNamesake(ctx context.Context, c *client.Client, subject client.Subject, erasedID string) *client.Namesakes {
+	left := new(client.Namesakes)
+	for e, err := range c.SubjectRecords(ctx, subject, client.SubjectRecordsOptions{KeysOnly: true}) {
+		switch {
+		case err != nil:
+			return nil
+		case e.Erased || e.SubjectID == erasedID:
+		case left.Subjects == nil:
+			left.Subjects = []client.Namesake{{ID: e.SubjectID, Count: 1, Seq: e.Seq, Key: e.Key}}
+		default:
+			left.Subjects[0].Count++
+		}
+	}
+	return left
 }
 
 // confirm shows what an erasure affects, and asks whether to continue.
@@ -146,6 +174,8 @@ func (ec *eraseCmd) confirm(ctx context.Context, c *client.Client, subject clien
 		text += " in the tenant " + humanize.Line(status.Tenant)
 	} else if n := findReached(ctx, c, subject); n != nil {
 		text += fmt.Sprintf(", and %s in the tenant %s", humanize.Count(n.Count, "value", "values"), humanize.Line(n.Tenant))
+	} else if whoAmI(ctx, c).Tenant != "" {
+		text += ", and any under prefixes of the tenant that your access key cannot read"
 	}
 	return ec.prompt.confirmChange(false, text)
 }

@@ -36,16 +36,21 @@ type plaintextReport struct {
 	// SearchedFrom is the seq from which the subject's keys were searched, if older segments were skipped.
 	SearchedFrom uint64 `json:"searched_from,omitempty"`
 
-	failure error // why the search is incomplete
+	subjectIDs []string
+	failure    error // why the search is incomplete
 }
 
 // findPlaintext searches for at most maxCountTime. The erasure has succeeded, so an error only makes
 // the report incomplete.
-func findPlaintext(ctx context.Context, c *client.Client, subjectID string, scansOlder bool) *plaintextReport {
+func findPlaintext(ctx context.Context, c *client.Client, subjectIDs []string, scansOlder bool) *plaintextReport {
 	scan, cancel := context.WithTimeoutCause(ctx, maxCountTime, fmt.Errorf("it takes longer than %s", maxCountTime))
 	defer cancel()
 	r := &plaintextReport{Examples: []*client.Entry{}, ClearFields: make(map[string][]string)}
-	if r.failure = cmp.Or(r.addClearFields(scan, c), r.addVersions(scan, c, subjectID, scansOlder)); r.failure != nil && scan.Err() != nil {
+	r.failure, r.subjectIDs = r.addClearFields(scan, c), subjectIDs
+	for _, id := range subjectIDs {
+		r.failure = cmp.Or(r.failure, r.addVersions(scan, c, id, scansOlder))
+	}
+	if r.failure != nil && scan.Err() != nil {
 		r.failure = context.Cause(scan)
 	}
 	if r.failure == nil && r.SearchedFrom > 0 {
@@ -116,7 +121,7 @@ func skipOlder(scansOlder bool, from *uint64) func(uint64) {
 }
 
 // print prints nothing if it is certain that there is no such data.
-func (r *plaintextReport) print(p *humanize.Printer, subjectID string) {
+func (r *plaintextReport) print(p *humanize.Printer) {
 	for _, name := range slices.Sorted(maps.Keys(r.ClearFields)) {
 		p.Printf("not erased: index %s keeps in clear any values that the subject's documents had in %s\n",
 			humanize.Line(name), humanize.Line(strings.Join(r.ClearFields[name], ", ")))
@@ -134,7 +139,9 @@ func (r *plaintextReport) print(p *humanize.Printer, subjectID string) {
 		p.Printf("not checked: the search for plaintext versions of the subject's keys is incomplete: %s\n", oneLine(r.failure.Error()))
 	}
 	if !r.Complete || r.Count > len(r.Examples) {
-		p.Printf("list them all with: scribe subject plaintext --id %s\n", subjectID)
+		for _, id := range r.subjectIDs {
+			p.Printf("list them all with: scribe subject plaintext --id %s\n", id)
+		}
 	}
 }
 
@@ -165,7 +172,7 @@ const maxShownPrefixes = 10
 // checkPrefixes rejects the erasure of a subject with values under the prefixes of different writers,
 // which may have given one name to different people. With --all-prefixes, it only warns before the prompt.
 func (ec *eraseCmd) checkPrefixes(ctx context.Context, c *client.Client, subject client.Subject) error {
-	if ec.allPrefixes && ec.yes || subject.Tenant != "" || isTenant(ctx, c) {
+	if ec.allPrefixes && ec.yes || subject.Tenant != "" || whoAmI(ctx, c).Tenant != "" {
 		return nil
 	}
 	prefixes, err := findWriterPrefixes(ctx, c, subject)
@@ -180,11 +187,12 @@ func (ec *eraseCmd) checkPrefixes(ctx context.Context, c *client.Client, subject
 	return nil
 }
 
-// isTenant reports whether the client is known to have a tenant's access key.
-func isTenant(ctx context.Context, c *client.Client) bool {
-	var caller struct{ Tenant string }
-	body, err := c.Document(ctx, "/v1/whoami")
-	return err == nil && json.Unmarshal(body, &caller) == nil && caller.Tenant != ""
+// whoAmI describes the client's access key, as far as that is known.
+func whoAmI(ctx context.Context, c *client.Client) (caller struct{ Role, Tenant string }) {
+	if body, err := c.Document(ctx, "/v1/whoami"); err == nil {
+		_ = json.Unmarshal(body, &caller)
+	}
+	return caller
 }
 
 // findWriterPrefixes describes one prefix for each set of writers under whose prefixes the subject has
@@ -193,6 +201,13 @@ func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Su
 	keys, err := c.Keys(ctx)
 	if err != nil {
 		return nil, err
+	}
+	for t, err := range c.Tenants(ctx) { // also those without access keys
+		if err == nil {
+			keys = append(keys, client.AccessKey{Role: string(access.Writer), Tenant: t.Name, Prefixes: t.Prefixes})
+		} else if !client.IsCode(err, client.CodeNoRoute) { // An older node has no such route.
+			return nil, err
+		}
 	}
 	writers := make(map[string][]string) // by prefix
 	for _, k := range keys {

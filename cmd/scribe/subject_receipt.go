@@ -107,7 +107,7 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 		p.Printf("pending: the values can no longer be read, and %s\n", describePending(r.PendingReason, r.DestroyAt))
 	}
 	if plaintext != nil {
-		plaintext.print(&p, r.SubjectID)
+		plaintext.print(&p)
 	}
 	if namesakes != nil {
 		namesakes.print(&p)

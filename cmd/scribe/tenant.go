@@ -133,7 +133,7 @@ func describeClosure(r client.TenantClosure) string {
 		lines = append(lines, "not erased: subject "+humanize.Line(id)+" is under a legal hold")
 	}
 	for _, id := range r.OtherSubjects {
-		lines = append(lines, "not erased: subject "+humanize.Line(id)+" is not the tenant's; an admin can erase it with scribe erase --id")
+		lines = append(lines, "not erased: subject "+humanize.Line(id)+" is not the tenant's, and may have others' values too; see scribe subject records --id")
 	}
 	if r.Unencrypted > 0 {
 		lines = append(lines, "not erased: "+humanize.Count(int(r.Unencrypted), "version", "versions")+" without a subject")

@@ -29,12 +29,13 @@ func TestProvisionerManagesOnlyItsOwnTenants(t *testing.T) {
 	signup, rival := root.as("signup", "provisioner", ""), root.as("rival", "provisioner", "")
 	root.want(201, "PUT /v1/kv/deleted/1")
 	root.want(200, "DELETE /v1/kv/deleted/1")
+	root.as("service", "writer", `,"prefixes":["billing/eu/"]`)
 	root.as("former", "admin", "")
 	root.want(200, "DELETE /v1/admin/keys/former")
 	for range 2 {
 		signup.want(201, `POST /v1/admin/tenants {"name":"acme","prefixes":["b/","a/"]}`).has(`"prefixes":["a/","b/"]`, `"created_by":"signup"`)
 	}
-	for _, body := range []string{`{"name":"deleted"}`, `{"name":"acme"}`, `{"name":"x","prefixes":["a"]}`, `{"name":"scribe"}`} {
+	for _, body := range []string{`{"name":"deleted"}`, `{"name":"billing"}`, `{"name":"acme"}`, `{"name":"x","prefixes":["a"]}`, `{"name":"scribe"}`} {
 		signup.want(409, "POST /v1/admin/tenants "+body)
 	}
 	for _, body := range []string{`{}`, `{"name":"a/b"}`, `{"name":"x","prefixes":[""]}`, `{"name":"x","prefix":"x/"}`} {
@@ -113,4 +114,36 @@ func TestClosingErasesATenantExceptForHolds(t *testing.T) {
 	if got, err := c.CloseTenant(t.Context(), "acme"); err != nil || got.Erased != 1 || !got.Complete {
 		t.Errorf("got %+v, %v", got, err)
 	}
+}
+
+func TestClosingReachesThePrefixOfAKeyRevokedBeforeTheUpgrade(t *testing.T) {
+	admin, _, clinic := startTenants(t, beforeUpgrade)
+	admin.as("old", "writer", `,"tenant":"shop","prefixes":["2025/"]`).put("2025/1", "v", "ann")
+	admin.want(200, "DELETE /v1/admin/keys/old")
+	admin.as("heir", "writer", `,"tenant":"clinic","prefixes":["2025/c/"]`).put("2025/c/1", "v", "ann")
+	clinic.put("clinic/1", "v", "ann")
+	admin.upgrade()
+	if got, err := admin.client().CloseTenant(t.Context(), "shop"); err != nil || got.Erased != 1 || !got.Complete {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	admin.want(410, "GET /v1/kv/2025/1")
+	admin.wantValue("2025/c/1", "v", "ann")
+}
+
+func TestTenantsHoldCoversEarlierValuesUnderItsPrefixes(t *testing.T) {
+	admin, shop, clinic := startTenants(t, beforeUpgrade)
+	earlier := admin.put("shop/1", "v", "ann")
+	admin.want(200, "POST /v1/admin/seal")
+	admin.upgrade()
+	shop.put("shop/2", "v", "ann")
+	clinic.put("clinic/1", "v", "ann")
+	shop.admin(200, "hold", "ann")
+	clinic.admin(200, "hold", "ann")
+	admin.adminByID(409, "erase", earlier).has("legal_hold", "in the tenant shop")
+	admin.admin(409, "erase", "ann")
+	admin.admin(200, "hold", "ann")
+	shop.admin(200, "release", "ann").has(`"hold":true`)
+	admin.admin(200, "release", "ann")
+	admin.adminByID(200, "erase", earlier)
+	admin.want(404, `POST /v1/subjects/records {"subject":"ann","tenant":"Shop"}`).has("tenant_not_found")
 }

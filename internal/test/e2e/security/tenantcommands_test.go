@@ -47,4 +47,10 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 	as("clinic", 0, "get clinic/1", "own")
 	as("alice", 0, "erase ann --yes --tenant clinic")
 	as("clinic", 1, "get clinic/1", "erased")
+	for _, put := range []string{"shop/e plain --no-subject", "shop/e backend --subject eve", "staff/e backend --subject eve"} {
+		as("alice", 0, "put "+put)
+	}
+	as("alice", 0, "erase eve --yes", "1 version in plaintext", "key shop/e")
+	as("alice", 0, "key revoke clinic")
+	as("alice", 1, "erase di --yes", "clinic/ (clinic), shop/ (shop)")
 }
