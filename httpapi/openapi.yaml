@@ -1419,6 +1419,9 @@ paths:
       responses:
         '200':
           description: A page of tenants.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json:
               schema:

@@ -5,7 +5,7 @@ import os
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from itertools import cycle
 from pathlib import Path
 from typing import Any
@@ -98,8 +98,10 @@ def test_cursor_continues_only_its_own_list(clients: Clients, mode: str) -> None
         {"reverse": True},
         {"history": True},
         {"after": ""},
+        {"as_of": first.seq},
+        {"as_of": datetime(2000, 1, 1, tzinfo=timezone.utc)},
     ]
-    for change in *changes, {"as_of": first.seq}, {"as_of": datetime(2000, 1, 1, tzinfo=UTC)}:
+    for change in changes:
         with pytest.raises(ValueError, match=INVALID):
             list(client.query("tags", **{"eq": "m", "after": first.cursor} | change))
 
