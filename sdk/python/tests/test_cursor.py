@@ -101,9 +101,10 @@ def test_cursor_continues_only_its_own_list(clients: Clients, mode: str) -> None
         {"as_of": first.seq},
         {"as_of": datetime(2000, 1, 1, tzinfo=timezone.utc)},
     ]
+    same: dict[str, Any] = {"eq": "m", "after": first.cursor}
     for change in changes:
         with pytest.raises(ValueError, match=INVALID):
-            list(client.query("tags", **{"eq": "m", "after": first.cursor} | change))
+            list(client.query("tags", **same | change))
 
     [first] = client.range(start="a/5", end="a/7", limit=1)
     assert first._cursor
