@@ -144,8 +144,8 @@ func (q *query) parseView() (*stateproof.Held, error) {
 	}
 	b, textErr := base64.RawURLEncoding.DecodeString(text)
 	held, err := stateproof.ParseHeld(b)
-	if textErr != nil || err != nil {
-		return nil, badRequest("view must be the view of a state proof, in unpadded base64url")
+	if err = cmp.Or(textErr, err); err != nil {
+		return nil, badRequest("view must be the view of a state proof, in unpadded base64url: " + err.Error())
 	}
 	return &held, nil
 }

@@ -84,7 +84,7 @@ func (a *Answer) Append(b []byte) []byte {
 	return wire.AppendBytes(wire.AppendBytes(wire.AppendBytes(b, question), a.Claim), a.Signatures)
 }
 
-// DecodeAnswer decodes an answer. The result aliases b. An error wraps ErrMalformed.
+// DecodeAnswer decodes an answer. The result aliases b.
 func DecodeAnswer(b []byte) (*Answer, error) {
 	d := newDecoder(b)
 	p, proofErr := Decode(d.bytes())

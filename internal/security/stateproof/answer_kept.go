@@ -3,7 +3,6 @@ package stateproof
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -28,14 +27,14 @@ func (s *Statement) KeptLine(signatures string) []byte {
 	return append(line, '\n')
 }
 
-// ParseKeptAnswer decodes the result of KeptLine, without checking the signatures. An error is
-// ErrLaterVersion, or wraps ErrMalformed.
+// ParseKeptAnswer decodes the result of KeptLine, without checking the signatures. It returns
+// ErrLaterVersion for a later format.
 func ParseKeptAnswer(line []byte) (_ *Statement, signatures string, _ error) {
 	var k keptAnswer
 	if err := json.Unmarshal(line, &k); k.Format != keptFormat && strings.HasPrefix(k.Format, "scribe-answer-v") {
 		return nil, "", ErrLaterVersion
 	} else if err != nil || k.Format != keptFormat {
-		return nil, "", fmt.Errorf("%w line of an answer log", ErrMalformed)
+		return nil, "", errors.New("malformed line of an answer log")
 	}
 	d := newDecoder(k.Statement)
 	s := &Statement{Checkpoint: tlog.Checkpoint{Origin: d.string(), Size: d.uint()}}

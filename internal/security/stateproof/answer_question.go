@@ -105,7 +105,7 @@ func ParseQuestion(b []byte) (*Question, error) {
 	switch q.Kind {
 	case AskKeys:
 		q.Keys = decodeAtMost(d, MaxLimit, "keys", func() KeyAt { return KeyAt{d.string(), d.uint()} })
-		return q, d.end("question")
+		return q, d.endRequest("question")
 	case AskRange:
 		q.Span = Span{d.bytes(), d.bytes()}
 	case AskHistory:
@@ -117,7 +117,7 @@ func ParseQuestion(b []byte) (*Question, error) {
 		q.From, q.To, q.Cursor = d.string(), d.string(), d.bytes()
 	}
 	q.Limit = d.limit()
-	return q, d.end("question")
+	return q, d.endRequest("question")
 }
 
 // ListedSpan returns the keys that a range, a history or a list of changes can select.
@@ -162,5 +162,5 @@ func ParseAnswerRequest(b []byte) (r AnswerRequest, err error) {
 	r.Included = d.runs()
 	d.atMost(CountSeqs(r.Included), MaxLimit, "included entries")
 	r.Question, err = ParseQuestion(d.bytes())
-	return r, cmp.Or(d.end("request"), err)
+	return r, cmp.Or(d.endRequest("request"), err)
 }

@@ -2,7 +2,6 @@ package stateproof
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
@@ -20,9 +19,6 @@ const (
 	maxSmallItems = 1 << 18
 )
 
-// ErrMalformed is wrapped by the error for bytes that are not in the format.
-var ErrMalformed = errors.New("malformed")
-
 // A decoder reads the types of the format.
 type decoder struct {
 	wire.Decoder
@@ -33,10 +29,17 @@ func newDecoder(b []byte) *decoder { return &decoder{Decoder: wire.NewDecoder(b)
 
 // atMost fails if a number of things exceeds its limit.
 func (d *decoder) atMost(n, most uint64, things string) {
-	if n > most && !d.Failed() {
-		d.exceeded = fmt.Sprintf("it has %d %s, but the limit is %d", n, things, most)
+	if n > most {
+		d.failAtLimit(n, most, things)
 	}
-	d.FailIf(n > most)
+}
+
+// failAtLimit is separate so that atMost is inlined.
+func (d *decoder) failAtLimit(n, most uint64, things string) {
+	if !d.Failed() {
+		d.exceeded = fmt.Sprintf("%d %s, but the limit is %d", n, things, most)
+	}
+	d.Fail()
 }
 
 // limit reads the maximum number of results of a page.
@@ -69,7 +72,8 @@ func (d *decoder) uint() uint64 {
 	start := d.Offset()
 	n := d.Uvarint()
 	length := d.Offset() - start
-	d.FailIf(n > maxUint || length > 1 && n>>(7*(length-1)) == 0)
+	d.atMost(n, maxUint, "as a number")
+	d.FailIf(length > 1 && n>>(7*(length-1)) == 0)
 	return n
 }
 
@@ -95,14 +99,17 @@ func (d *decoder) runs() []Run {
 		r.First = end + d.uint()
 		r.End = r.First + d.uint()
 		end = r.End
-		d.FailIf(end > maxUint)
+		d.atMost(end, maxUint, "as the end of a run")
 	})
 }
 
 // decodeList reads a list whose items take at least minBytes each, which bounds its allocation.
 func decodeList[T any](d *decoder, minBytes int, read func(item *T, i int)) []T {
 	n := d.Count(d.uint(), minBytes)
-	if d.FailIf(minBytes < merkle.HashSize && n > maxSmallItems); n == 0 || d.Failed() {
+	if minBytes < merkle.HashSize {
+		d.atMost(uint64(n), maxSmallItems, "items in a list")
+	}
+	if n == 0 || d.Failed() {
 		return nil
 	}
 	items := make([]T, n)
@@ -112,15 +119,23 @@ func decodeList[T any](d *decoder, minBytes int, read func(item *T, i int)) []T 
 	return items
 }
 
-// end returns an error unless the input was well-formed and has been read completely.
+// end returns an error unless the input was well-formed, within the limits, and read completely.
 func (d *decoder) end(what string) error {
 	if d.exceeded != "" {
-		return fmt.Errorf("%w %s: %s", ErrMalformed, what, d.exceeded)
+		return fmt.Errorf("malformed %s: it has %s", what, d.exceeded)
 	}
 	if !d.Done() {
-		return fmt.Errorf("%w %s at byte %d", ErrMalformed, what, d.Offset())
+		return fmt.Errorf("malformed %s at byte %d", what, d.Offset())
 	}
 	return nil
+}
+
+// endRequest is like end for a request, which can be well-formed and still exceed a limit.
+func (d *decoder) endRequest(what string) error {
+	if d.exceeded != "" {
+		return fmt.Errorf("the %s has %s", what, d.exceeded)
+	}
+	return d.end(what)
 }
 
 func appendUint(b []byte, n uint64) []byte { return binary.AppendUvarint(b, n) }

@@ -118,7 +118,7 @@ func (p *Part) append(b []byte) []byte {
 	return appendHashes(appendUint(b, p.FilterSeq), p.BlockHashes)
 }
 
-// Decode decodes a proof. The result aliases b. An error wraps ErrMalformed.
+// Decode decodes a proof. The result aliases b.
 func Decode(b []byte) (*Proof, error) {
 	d := newDecoder(b)
 	d.FailIf(d.U8() != version)

@@ -100,7 +100,7 @@ func ParseHeld(b []byte) (h Held, _ error) {
 	d := newDecoder(b)
 	h = Held{Pin: d.uint(), Runs: d.runs()}
 	d.atMost(uint64(len(h.Runs)), maxRuns, "runs")
-	return h, d.end("view")
+	return h, d.endRequest("view")
 }
 
 // Append appends the encoding of r to b. Sizes beyond the format's range become its largest number.
@@ -154,7 +154,7 @@ func ParseRequest(b []byte) (r Request, err error) {
 		return x
 	})
 	r.Histories = decodeAtMost(d, MaxRanges, "histories", func() History { return History{key(), d.limit()} })
-	return r, d.end("request")
+	return r, d.endRequest("request")
 }
 
 func decodeAtMost[T any](d *decoder, most uint64, things string, read func() T) (items []T) {

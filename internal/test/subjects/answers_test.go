@@ -1,6 +1,7 @@
 package subjects
 
 import (
+	"encoding/base64"
 	"net/http"
 	"slices"
 	"testing"
@@ -59,6 +60,15 @@ func TestRequestPastALimitNamesIt(t *testing.T) {
 	n := startNode(t)
 	state := stateproof.Request{Keys: slices.Repeat([][]byte{{'a'}}, stateproof.MaxKeys+1)}
 	n.want(400, "POST /v1/proof/state "+string(state.Append(nil)), "Content-Type: "+stateproof.MediaType).has("1001 keys, but the limit is 1000")
-	answer := stateproof.AnswerRequest{Included: []stateproof.Run{{End: 1 << 40}}}
-	n.want(400, "POST /v1/proof/answer "+string(answer.Append(nil)), "Content-Type: "+stateproof.AnswerMediaType).has("included entries, but the limit is 10000")
+	for want, r := range map[string]stateproof.AnswerRequest{
+		"the request has 10001 included entries, but the limit is 10000": {Included: []stateproof.Run{{End: 10001}}},
+		"262145 items in a list, but the limit is 262144":                {Included: make([]stateproof.Run, 1<<18+1)},
+		"as a number, but the limit is 9007199254740991":                 {Held: stateproof.Held{Pin: 1 << 53}},
+		"the question has 10001 results per page":                        {Question: &stateproof.Question{Kind: stateproof.AskRange, Limit: 10001}},
+	} {
+		n.want(400, "POST /v1/proof/answer "+string(r.Append(nil)), "Content-Type: "+stateproof.AnswerMediaType).has(want)
+	}
+	view := stateproof.Held{Runs: make([]stateproof.Run, 4097)}
+	n.as("root", "admin", "").as("app", "reader", `,"prefixes":["a"]`).
+		want(400, "GET /v1/proof/changes?view="+base64.RawURLEncoding.EncodeToString(view.Append(nil))).has("4097 runs, but the limit is 4096")
 }
