@@ -14,18 +14,18 @@ import (
 // A Row is a put, a delete or an erasure. A key or value that is not UTF-8 is in the field for its
 // bytes, and not in the one for its text.
 type Row struct {
-	Seq         int64     `json:"seq" parquet:"seq,delta"`
+	Seq         int64     `json:"seq" parquet:"seq"`
 	Time        time.Time `json:"time" parquet:"time,timestamp(microsecond)"`
-	Op          string    `json:"op" parquet:"op,dict"`
-	Writer      string    `json:"writer,omitempty" parquet:"writer,optional,dict"`
-	Batch       int64     `json:"batch" parquet:"batch,delta"` // the batch's first seq, or else Seq
+	Op          string    `json:"op" parquet:"op"`
+	Writer      string    `json:"writer,omitempty" parquet:"writer,optional"`
+	Batch       int64     `json:"batch" parquet:"batch"` // the batch's first seq, or else Seq
 	Key         string    `json:"key,omitempty" parquet:"key,optional"`
 	KeyBytes    []byte    `json:"key_b64,omitempty" parquet:"key_bytes,optional"`
 	Value       *string   `json:"value,omitempty" parquet:"value,optional"`
 	ValueBytes  []byte    `json:"value_b64,omitempty" parquet:"value_bytes,optional"`
-	ContentType string    `json:"content_type,omitempty" parquet:"content_type,optional,dict"`
+	ContentType string    `json:"content_type,omitempty" parquet:"content_type,optional"`
 	SubjectID   string    `json:"subject_id,omitempty" parquet:"subject_id,optional"`
-	Omitted     string    `json:"omitted,omitempty" parquet:"omitted,optional,dict"` // why a put has no value
+	Omitted     string    `json:"omitted,omitempty" parquet:"omitted,optional"` // why a put has no value
 }
 
 // Size returns the approximate size of the row's data in bytes.

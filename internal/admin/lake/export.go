@@ -56,7 +56,11 @@ func Export(ctx context.Context, c *client.Client, store objstore.Store, o Optio
 		if err := x.state.checkFollows(ctx, c, last, o.NewOrigin); err != nil {
 			return Result{}, fmt.Errorf("cannot continue the export in %s: %w", store.Name(), err)
 		}
-		x.state.Part, reader.Cursor = last.Part+1, last.Cursor
+		x.state.Part, x.state.Plain, reader.Cursor = last.Part+1, last.Plain, last.Cursor
+		if !last.Plain && o.Note != nil {
+			o.Note(store.Name() + " has files from an earlier version of scribe, from which Spark can silently read wrong values; " +
+				"export again to a new destination")
+		}
 	}
 	x.result = Result{TreeSize: reader.Checkpoint.Size, Verified: x.state.Verified}
 	defer x.discardFile()

@@ -29,8 +29,11 @@ type fileWriter struct {
 
 func newFileWriter() *fileWriter {
 	f := new(fileWriter)
-	// Statistics of values would copy whole values into the page headers and the footer.
+	// Plain values in version 1 pages are the most widely read form. Spark 3.5 silently misreads the
+	// library's default encoding of strings. Statistics of values would copy whole values into the
+	// page headers and the footer.
 	f.encoder = parquet.NewGenericWriter[history.Row](&f.out, parquet.Compression(&parquet.Snappy),
+		parquet.DefaultEncoding(&parquet.Plain), parquet.DataPageVersion(1),
 		parquet.DataPageStatistics(false), parquet.SkipPageBounds("value"), parquet.SkipPageBounds("value_bytes"))
 	return f
 }
@@ -84,6 +87,7 @@ func (f *fileWriter) dropColumnIndexes() error {
 		return err
 	}
 	metadata := file.Metadata()
+	metadata.Version = 1 // the library always writes 2, which the format reserves for newer features
 	for _, group := range metadata.RowGroups {
 		for i := range group.Columns {
 			group.Columns[i].ColumnIndexOffset, group.Columns[i].ColumnIndexLength = 0, 0

@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 )
 
-func TestLargeValuesHaveNoBounds(t *testing.T) {
+func TestFileIsPlainAndHasNoBoundsOfValues(t *testing.T) {
 	w := newFileWriter()
 	defer w.out.Close()
 	value := strings.Repeat("x", rowGroupBytes/2)
@@ -34,6 +35,9 @@ func TestLargeValuesHaveNoBounds(t *testing.T) {
 		for _, column := range group.Columns {
 			if column.ColumnIndexOffset != 0 {
 				t.Errorf("%s has a column index", column.MetaData.PathInSchema)
+			}
+			if pages := column.MetaData.EncodingStats; len(pages) != 1 || pages[0].PageType != format.DataPage || pages[0].Encoding != format.Plain {
+				t.Errorf("%s has the pages %v, want only plain ones of version 1", column.MetaData.PathInSchema, pages)
 			}
 		}
 	}

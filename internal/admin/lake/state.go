@@ -37,6 +37,7 @@ type state struct {
 	Scope         []string `json:"access_prefixes,omitempty"`
 	SubjectValues bool     `json:"subject_values"`
 	Verified      bool     `json:"verified"`
+	Plain         bool     `json:"plain"` // this file and all earlier ones have only the plain encoding
 	history.Cursor
 
 	checkpoint string // a signed note
@@ -44,7 +45,7 @@ type state struct {
 
 func newState(r *history.Reader, isVerified bool) state {
 	return state{Version: formatVersion, Prefix: (&url.URL{Path: r.Prefix}).EscapedPath(), Scope: slices.Sorted(slices.Values(r.Scope)),
-		SubjectValues: r.SubjectValues, Verified: isVerified, checkpoint: r.Checkpoint.Note}
+		SubjectValues: r.SubjectValues, Verified: isVerified, Plain: true, checkpoint: r.Checkpoint.Note}
 }
 
 // checkFollows returns an error unless s has the options and the history of last.

@@ -240,6 +240,15 @@ func TestExportRejectsOtherHistoriesAndOptions(t *testing.T) {
 	s.WantOutput("rm out/part-0000000000.parquet; ! "+export, "where part-0000000000.parquet is expected")
 }
 
+func TestExportReportsFilesOfEarlierVersions(t *testing.T) {
+	const export, notice = "scribe export --parquet out", "export again to a new destination"
+	s := newExportSite(t)
+	s.WantOutput("scribe put a 1; " + export + "; ! " + export + " 2>&1 | grep '" + notice + "'")
+	// Earlier versions do not write the field.
+	s.WantOutput(`LC_ALL=C sed -i 's/"plain":true/"other":true/g' out/*.parquet; scribe put b 2; `+export, notice, "1 record")
+	s.WantOutput(export, notice, "0 records")
+}
+
 func TestExportRejectsStagingCopy(t *testing.T) {
 	s := newExportSite(t)
 	s.WantOutput("scribe put a 1; scribe export --parquet out; scribe backup backup; scribe restore backup restored")

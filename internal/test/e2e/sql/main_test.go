@@ -1,6 +1,6 @@
 //go:build sql
 
-// Package sql exchanges data with DuckDB, PostgreSQL and Amazon's Ion library. Run it with make test-sql.
+// Package sql exchanges data with Parquet readers, PostgreSQL and Amazon's Ion library. Run it with make test-sql.
 package sql
 
 import (
