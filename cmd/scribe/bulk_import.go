@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -111,8 +112,10 @@ func (ic *importCmd) run(ctx context.Context, c *client.Client, args []string) e
 		return &usageError{"line numbers start at 1"}
 	case types.IsSet() && file.Key == nil:
 		return &usageError{"--types and --infer-types require --key"}
-	case !types.IsSet() && (types.DecimalMark != "" || types.DateOrder != "" || types.Zone != nil):
-		return &usageError{"--decimal-mark, --date-order and --time-zone require --types or --infer-types"}
+	case !types.IsSet() && (types.DecimalMark != "" || types.DateOrder != "" || types.Century != 0 || types.Zone != nil):
+		return &usageError{"--decimal-mark, --date-order, --century and --time-zone require --types or --infer-types"}
+	case file.UnfinishedLine != datafile.Undecided && !file.Log:
+		return &usageError{"--unfinished-line requires --lines"}
 	case file.Log && file.Subject != nil && file.Key == nil:
 		return &usageError{"--lines with a subject requires --key, because the default keys hold hashes that would outlive an erasure"}
 	}
@@ -169,6 +172,7 @@ func addAmbiguityFlags(cmd *cobra.Command, o *datafile.ReadOptions) {
 	addChoice(&o.Totals, "totals", "skip", "totals, footers and rules", "fail on a labeled sum")
 	addChoice(&o.RepeatedHeaders, "repeated-headers", "skip", "rows that repeat the header", "fail")
 	addChoice(&o.FormulaEscapes, "formula-escapes", "remove", "the ' that export puts before formulas", "keep")
+	addChoice(&o.UnfinishedLine, "unfinished-line", "skip", "a log's last line if it has no line break", "keep")
 	addChoice(&o.Secrets, "secrets", "skip", "a directory's credentials, such as .env", "fail")
 	f.Var(&o.SkipLines, "skip-lines", "ignore these `LINES` of a table or log, such as 2,7-9")
 	f.Var(&o.KeepLines, "keep-lines", "import these `LINES` as data, even if they look like headers or totals")
@@ -251,16 +255,23 @@ func addTypeFlags(cmd *cobra.Command, o *datafile.TypeOptions) {
 		return parseColumnTypes(list, o.Named)
 	})
 	f.BoolVar(&o.Infer, "infer-types", false, "give each column that --types omits the type of its cells")
-	addVariant := func(variant *string, name, what, a, b string) {
-		f.Func(name, fmt.Sprintf("%s: '%s' or '%s' (default from the column's cells)", what, a, b), func(text string) error {
-			if *variant = text; text != a && text != b {
-				return fmt.Errorf("expected '%s' or '%s'", a, b)
+	addVariant := func(variant *string, name, what string, all ...string) {
+		list := "'" + strings.Join(all, "' or '") + "'"
+		f.Func(name, what+": "+list+" (default from the column's cells)", func(text string) error {
+			if *variant = text; !slices.Contains(all, text) {
+				return errors.New("expected " + list)
 			}
 			return nil
 		})
 	}
 	addVariant(&o.DecimalMark, "decimal-mark", "decimal `MARK` in number columns", ".", ",")
-	addVariant(&o.DateOrder, "date-order", "`ORDER` of day and month in date columns", "dmy", "mdy")
+	addVariant(&o.DateOrder, "date-order", "`ORDER` of the parts of dates", "dmy", "mdy", "ymd")
+	f.Func("century", "first `YEAR` of the hundred that two-digit years mean, such as 2000 or 1950", func(text string) (err error) {
+		if o.Century, err = strconv.Atoi(text); err != nil || o.Century < 1000 || o.Century > 9900 {
+			return errors.New("expected a four-digit year, such as 2000 for 2000 to 2099, or 1950 for 1950 to 2049")
+		}
+		return nil
+	})
 	f.Func("time-zone", "`ZONE`, such as UTC or Europe/Paris, of the times in date columns that have none", func(name string) (err error) {
 		o.Zone, err = time.LoadLocation(name)
 		return err

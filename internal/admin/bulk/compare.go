@@ -93,6 +93,8 @@ func (m *importer) skipIfSettled(it *item, e *client.Entry) bool {
 		m.result.Unchanged++
 	case e != nil && (m.KeepExisting || m.File.Log && m.Duplicates == First):
 		m.result.Kept++
+	case e != nil && !e.Erased && m.File.Log && m.File.Key == nil && it.Line == 1: // earlier versions stored a pipe's leading NULs
+		m.result.Kept++
 	case e != nil && e.Erased && !it.Delete && !m.IncludeErased:
 		m.result.Erased++
 	default:

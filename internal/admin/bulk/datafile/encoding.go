@@ -77,8 +77,11 @@ func (r *reader) detectEncoding(in io.Reader) error {
 		if e != unicode.UTF8 && !r.MixedEncodings && r.KeepLines == nil && utf8.Valid(lines) && utf8.RuneCount(lines) < len(lines) {
 			return fmt.Errorf("the file is valid UTF-8, which decoding as %s would garble; omit --encoding, or add --mixed-encodings if only part of it is", r.Encoding)
 		}
-	case len(head) >= 4 && head[1] == 0 && head[3] == 0:
-		return errors.New("the file looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16le")
+	case begins("\x00\x00\x00\x00") && !r.Log:
+		return errors.New("the file starts with NUL bytes, as a log can after a rotation; " + logHint)
+	case begins("\x00\x00\x00\x00"): // readLog skips them
+	case isUTF16LE(head):
+		return errUnmarkedUTF16LE
 	case len(head) >= 4 && head[0] == 0 && head[2] == 0:
 		return errors.New("the file looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16be")
 	}
@@ -89,6 +92,11 @@ func (r *reader) detectEncoding(in io.Reader) error {
 	}
 	return nil
 }
+
+var errUnmarkedUTF16LE = errors.New("the file looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16le")
+
+// isUTF16LE reports whether text starts like two Latin characters in UTF-16LE.
+func isUTF16LE(text []byte) bool { return len(text) >= 4 && text[1] == 0 && text[3] == 0 }
 
 // checkText rejects text that was invalid in the file's encoding. Decoders replace such bytes with
 // U+FFFD.

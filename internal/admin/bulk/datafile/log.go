@@ -46,26 +46,68 @@ func (r *reader) followLog(in io.Reader) error {
 	return errors.Join(err, r.Flush())
 }
 
+// skipHole moves the NULs at the start of in to w, and returns their number. They are the hole that a
+// writer leaves if it keeps its offset after a rotation has truncated the log.
+func skipHole(in *bufio.Reader, w io.Writer) (size int64, _ error) {
+	for {
+		if _, err := in.Peek(1); errors.Is(err, io.EOF) {
+			return size, nil
+		} else if err != nil {
+			return size, err
+		}
+		head, _ := in.Peek(in.Buffered())
+		n := len(head) - len(bytes.TrimLeft(head, "\x00"))
+		_, _ = w.Write(head[:n])
+		_, _ = in.Discard(n)
+		if size += int64(n); n < len(head) {
+			return size, nil
+		}
+	}
+}
+
 // readLog converts each line that is not blank to a record.
 //
 // The default key has a hash of the first line, the line number, and a hash of all lines so far. A
 // log therefore keeps its keys when it grows or is renamed, and two logs share keys only as far as
 // they are identical. This rule must never change, or a repeated import would duplicate its records.
+// Leading NULs are hashed as part of the first line, but are not stored.
 func (r *reader) readLog(in io.Reader) error {
-	lines, chain, line := bufio.NewScanner(in), sha256.New(), 1
+	buffered, chain, line, isFinished := bufio.NewReader(in), sha256.New(), 1, false
+	hole, err := skipHole(buffered, chain)
+	if err != nil {
+		return err
+	} else if hole > 0 {
+		r.notef("skipped the NULs at the start of the log (%d), which a rotation can leave", hole)
+	}
+	lines := bufio.NewScanner(buffered)
 	lines.Buffer(make([]byte, 64<<10), client.MaxWriterValueBytes)
+	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		n, text, err := bufio.ScanLines(data, atEOF)
+		isFinished = n > 0 && data[n-1] == '\n'
+		return n, text, err
+	})
 	var first []byte
 	for ; lines.Scan() && lines.Err() == nil; line++ { // after an error, Scan returns an incomplete line
 		text := bytes.TrimPrefix(lines.Bytes(), []byte(byteOrderMark))
-		if len(bytes.TrimSpace(text)) == 0 {
+		isBlank, isAfterHole := len(bytes.TrimSpace(text)) == 0, line == 1 && hole > 0
+		switch {
+		case isAfterHole && isUTF16LE(text): // the rotation has removed the byte-order mark
+			return errUnmarkedUTF16LE
+		case isBlank && !isAfterHole:
 			continue
+		case isBlank, isFinished, r.UnfinishedLine == Keep:
+		case r.UnfinishedLine == Drop:
+			r.notef("line %d has no line break yet, and is left for a later import", line)
+			continue
+		case !r.SkipLines.has(line):
+			r.notef("line %d has no line break, and is read as it is; if the log is still growing, use --unfinished-line skip", line)
 		}
 		chain.Write(text)
 		chain.Write([]byte{'\n'})
 		if first == nil {
 			first = chain.Sum(nil)
 		}
-		if r.rows = line; r.SkipLines.has(line) {
+		if r.rows = line; isBlank || r.SkipLines.has(line) {
 			continue // it is hashed, so that the other lines keep their keys
 		}
 		rec := Record{Key: fmt.Sprintf("%.6x/%012d-%.8x", first, line, chain.Sum(nil)), Value: text, ContentType: lineType(text), Line: line}

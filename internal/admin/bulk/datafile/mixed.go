@@ -40,8 +40,8 @@ func (r *reader) newDecoder(e encoding.Encoding) io.Reader {
 	return d
 }
 
-// splitAfterBreak splits after each CR or LF. It also splits a long line after a comma, which is
-// never part of a multibyte character.
+// splitAfterBreak splits after each CR or LF. It also splits a long line after a comma or NUL,
+// which is never part of a multibyte character.
 func splitAfterBreak(data []byte, atEOF bool) (int, []byte, error) {
 	n := bytes.IndexAny(data, "\r\n") + 1
 	switch {
@@ -49,7 +49,7 @@ func splitAfterBreak(data []byte, atEOF bool) (int, []byte, error) {
 	case atEOF:
 		n = len(data)
 	case len(data) >= headBytes:
-		n = bytes.LastIndexByte(data, ',') + 1
+		n = bytes.LastIndexAny(data, ",\x00") + 1
 	}
 	if n == 0 {
 		return 0, nil, nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -24,6 +25,7 @@ var notations = []notation{
 	{Number, ",", parseCommaNumber},
 	{Date, "dmy", dateParser("2/1/2006", "2-1-2006", "2.1.2006")},
 	{Date, "mdy", dateParser("1/2/2006", "1-2-2006", "1.2.2006")},
+	{Date, "ymd", dateParser()}, // differs from the others only for two-digit years
 	{Boolean, "", func(text string) string { return booleans[strings.ToLower(text)] }},
 }
 
@@ -101,6 +103,27 @@ func dateParser(regional ...string) func(string) string {
 		}
 		return day + clock + zone
 	}
+}
+
+// These patterns split a date or timestamp around a two-digit year.
+var (
+	shortYearLast  = regexp.MustCompile(`^(\d\d?[-/. ](?:\d\d?|\pL+)[-/. ])(\d\d)([ ,T].*)?$`)
+	shortYearFirst = regexp.MustCompile(`^()(\d\d)([-/.]\d\d?[-/.]\d\d?(?:[ ,T].*)?)$`)
+)
+
+// withCentury returns a date notation that also reads two-digit years, as the hundred years from first.
+func (n notation) withCentury(first int) notation {
+	pattern := shortYearLast
+	if n.variant == "ymd" {
+		pattern = shortYearFirst
+	}
+	return notation{n.of, n.variant, func(text string) string {
+		if match := pattern.FindStringSubmatch(text); match != nil {
+			year, _ := strconv.Atoi(match[2])
+			text = match[1] + strconv.Itoa(first+(year+100-first%100)%100) + match[3]
+		}
+		return n.parse(text)
+	}}
 }
 
 // reformatTime converts text from the first layout that fits, or returns "" if none does.

@@ -69,10 +69,11 @@ type ReadOptions struct {
 	Subject  *Template    // for puts that do not name their own subject; may be nil
 	Note     func(string) // reports assumptions and skipped input; may be nil
 
-	Log            bool  // each line is a record, and Key is optional
-	MixedEncodings bool  // lines that are UTF-8 are not decoded with Encoding
-	KeepLines      Lines // imported as they are, whatever they look like
-	SkipLines      Lines // of a table or log
+	Log            bool   // each line is a record, and Key is optional
+	MixedEncodings bool   // lines that are UTF-8 are not decoded with Encoding
+	KeepLines      Lines  // imported as they are, whatever they look like
+	SkipLines      Lines  // of a table or log
+	UnfinishedLine Choice // a log's last line, if it has no line break
 
 	// These fields apply to directories.
 	AllFiles bool   // include the files of version control systems and file managers

@@ -26,7 +26,8 @@ type TypeOptions struct {
 	Named       map[string]Type // by column name
 	Infer       bool            // give each other column the type that all of its cells have
 	DecimalMark string          // "." or ","; if empty, each column's cells decide
-	DateOrder   string          // "dmy" or "mdy"; if empty, each column's cells decide
+	DateOrder   string          // "dmy", "mdy" or "ymd"; if empty, each column's cells decide
+	Century     int             // the first of the hundred years that two digits can mean; 0 requires four
 	Zone        *time.Location  // of times that have none; may be nil
 }
 
@@ -44,9 +45,36 @@ type columnType struct {
 	hasValues  bool
 	currency   string // the first currency symbol, or unit of a number format
 
-	// The first cell for which the candidates have different values.
-	ambiguous     string
-	ambiguousLine int
+	ambiguities   []ambiguity // at most one for each pair of candidates
+	hasOtherCells bool        // some cell does not look like a date with a two-digit year
+}
+
+// An ambiguity is the first cell of a column for which two notations have different values.
+type ambiguity struct {
+	a, b notation
+	text string
+	line int
+}
+
+// addAmbiguity records x, unless an earlier cell has the same two notations.
+func (c *columnType) addAmbiguity(x ambiguity) {
+	if !slices.ContainsFunc(c.ambiguities, func(y ambiguity) bool { return x.a.variant == y.a.variant && x.b.variant == y.b.variant }) {
+		x.text = strings.Clone(x.text)
+		c.ambiguities = append(c.ambiguities, x)
+	}
+}
+
+// findAmbiguity returns the first ambiguity that no other cell has decided, if there is one.
+func (c *columnType) findAmbiguity() (ambiguity, bool) {
+	remains := func(n notation) bool {
+		return slices.ContainsFunc(c.candidates, func(m notation) bool { return m.variant == n.variant })
+	}
+	for _, x := range c.ambiguities {
+		if remains(x.a) && remains(x.b) {
+			return x, true
+		}
+	}
+	return ambiguity{}, false
 }
 
 // parseCell returns the canonical form of a cell, or "". A workbook's numbers and dates are not
@@ -71,7 +99,10 @@ func (n notation) isEvident(text string, stored xlsx.Value) bool {
 
 // observe drops the candidates that do not fit a cell.
 func (c *columnType) observe(text string, stored xlsx.Value, line int) {
-	if len(c.candidates) == 0 || isMissing(text) && stored.Text == "" {
+	if isMissing(text) && stored.Text == "" {
+		return
+	}
+	if c.hasOtherCells = c.hasOtherCells || !shortYearLast.MatchString(text); len(c.candidates) == 0 {
 		return
 	}
 	c.hasValues = true
@@ -80,17 +111,20 @@ func (c *columnType) observe(text string, stored xlsx.Value, line int) {
 			c.candidates = nil
 		}
 	}
-	first := ""
-	c.candidates = slices.DeleteFunc(c.candidates, func(n notation) bool {
+	fitting, values := c.candidates[:0], make([]string, 0, 4)
+	for _, n := range c.candidates {
 		value := n.parseCell(text, stored)
 		if value == "" || c.named == "" && !n.isEvident(text, stored) {
-			return true
+			continue
 		}
-		if first = cmp.Or(first, value); value != first && c.ambiguous == "" {
-			c.ambiguous, c.ambiguousLine = strings.Clone(text), line
+		for i, other := range values {
+			if other != value {
+				c.addAmbiguity(ambiguity{fitting[i], n, text, line})
+			}
 		}
-		return false
-	})
+		fitting, values = append(fitting, n), append(values, value)
+	}
+	c.candidates = fitting
 }
 
 // result returns the type that all observed cells have.
@@ -129,6 +163,11 @@ func (t *table) initTypes() error {
 	for i := range t.types {
 		c := &t.types[i]
 		for _, n := range notations {
+			if n.of == Date && t.Types.Century != 0 {
+				n = n.withCentury(t.Types.Century)
+			} else if n.variant == "ymd" && t.Types.DateOrder == "" {
+				continue
+			}
 			isInferable := c.named == "" && (n.of != Number || !t.isInKey(i)) // digits in a key are an id
 			if (n.of == c.named || isInferable) && cmp.Or(variants[n.of], n.variant) == n.variant {
 				c.candidates = append(c.candidates, n)
@@ -145,7 +184,7 @@ func (t *table) isTyped(i int) bool {
 
 var typeExamples = map[Type]string{
 	Number:  "one decimal mark and at most one currency or unit per column, as in 1,234.50",
-	Date:    "a four-digit year and one order per column, as in 2026-04-30 or 30/04/2026",
+	Date:    "one order per column, as in 2026-04-30 or 30/04/2026, and --century 2000 or similar for two-digit years",
 	Boolean: "true, false, yes, no, 1 or 0",
 }
 
@@ -167,24 +206,42 @@ func (t *table) observeTypes(r row) error {
 	return nil
 }
 
+// checkAmbiguity fails if column i has two readings, unless convention selects the first candidate: for
+// 01.02.2026, and for 1.234 in a comma-separated file. It then reports that assumption.
+func (t *table) checkAmbiguity(i int) error {
+	x, ok := t.types[i].findAmbiguity()
+	if !ok || !t.isTyped(i) {
+		return nil
+	}
+	flag := map[Type]string{Number: "--decimal-mark", Date: "--date-order"}[x.a.of]
+	err := fmt.Errorf("line %d: %s in the column %q is ambiguous; %s '%s' reads it as %s, and %[4]s '%[7]s' as %s",
+		x.line, quoteExcerpt(x.text), t.fields[i], flag, x.a.variant, x.a.parse(x.text), x.b.variant, x.b.parse(x.text))
+	points := strings.Count(x.text, ".")
+	if isConventional := points > 1 || points == 1 && x.a.of == Number && t.detected == ',' && !t.hasDecimalComma; !isConventional {
+		return err
+	}
+	if t.Note != nil { // notef would report only one column
+		t.Note(fmt.Sprintf("%v; assuming %s '%s'", err, flag, t.types[i].candidates[0].variant))
+	}
+	return nil
+}
+
 // finishTypes fails if a converted column has two readings. Otherwise it reports the inferred types,
-// or the numbers that remain text.
+// or the numbers and dates that remain text.
 func (t *table) finishTypes() error {
 	var inferred []string
-	var untyped, units tally
+	var untyped, undated, units tally
 	for i, c := range t.types {
 		if t.isTyped(i) && c.currency != "" {
 			units.add(fmt.Sprintf("%s in %q", c.currency, t.fields[i]))
 		}
-		// Convention selects the first candidate for 01.02.2026, and for 1.234 in a comma-separated file.
-		points := strings.Count(c.ambiguous, ".")
-		isConventional := points > 1 || points == 1 && c.result() == Number && t.detected == ',' && !t.hasDecimalComma
+		if err := t.checkAmbiguity(i); err != nil {
+			return err
+		}
+		if t.Types.Infer && t.Types.Century == 0 && c.named == "" && c.hasValues && !c.hasOtherCells && c.result() == Text {
+			undated.add(quoteExcerpt(t.fields[i]))
+		}
 		switch {
-		case t.isTyped(i) && len(c.candidates) > 1 && c.ambiguous != "" && !isConventional:
-			a, b := c.candidates[0], c.candidates[1]
-			flag := map[Type]string{Number: "--decimal-mark", Date: "--date-order"}[a.of]
-			return fmt.Errorf("line %d: %s in the column %q is ambiguous; %s '%s' reads it as %s, and %[4]s '%[7]s' as %s",
-				c.ambiguousLine, quoteExcerpt(c.ambiguous), t.fields[i], flag, a.variant, a.parse(c.ambiguous), b.variant, b.parse(c.ambiguous))
 		case c.named != "" || !c.hasValues:
 		case t.Types.Infer:
 			inferred = append(inferred, t.fields[i]+":"+string(c.result()))
@@ -194,6 +251,9 @@ func (t *table) finishTypes() error {
 	}
 	if inferred != nil {
 		t.notef("inferred the types %s; --types overrides them", strings.Join(inferred, ","))
+	}
+	if undated.count > 0 {
+		t.notef("the dates in %s have two-digit years, and are stored as text; --century 2000 or similar stores them as dates", undated)
 	}
 	if units.count > 0 {
 		t.notef("numbers are stored without their currency or unit: %s; --types NAME:text keeps it", units)

@@ -15,6 +15,9 @@ func TestColumnTypes(t *testing.T) {
 	}
 	infer := TypeOptions{Infer: true}
 	named := func(as Type) TypeOptions { return TypeOptions{Named: map[string]Type{"V": as}} }
+	century := func(first int, order string) TypeOptions {
+		return TypeOptions{Infer: true, Century: first, DateOrder: order}
+	}
 	for _, c := range []struct {
 		cells         string // of one column, separated by |
 		o             TypeOptions
@@ -46,7 +49,17 @@ func TestColumnTypes(t *testing.T) {
 		{"1|no", named(Boolean), "true|false", ""},
 		{"01/02/2026|1/30/2026|3 Apr 2026", infer, `"2026-01-02"|"2026-01-30"|"2026-04-03"`, ""},
 		{"01/02/2026", infer, "", "--date-order 'dmy' reads it as 2026-02-01"},
-		{"01.02.2026", infer, `"2026-02-01"`, ""},
+		{"01.02.2026", infer, `"2026-02-01"`, "'mdy' as 2026-01-02; assuming --date-order 'dmy'"},
+		{"30/04/26|", infer, `"30/04/26"|""`, `the dates in "v" have two-digit years, and are stored as text; --century`},
+		{"30/04/26", named(Date), "", "--century"},
+		{"30/04/26", century(2000, ""), "", "'dmy' reads it as 2026-04-30, and --date-order 'ymd' as 2030-04-26"},
+		{"30/04/26 9:30Z|1-Feb-49|1 feb 50|1/2/1926", century(1950, "dmy"), `"2026-04-30T09:30:00Z"|"2049-02-01"|"1950-02-01"|"1926-02-01"`, ""},
+		{"4/30/26", century(2000, ""), `"2026-04-30"`, ""},
+		{"26-04-30", century(2000, "ymd"), `"2026-04-30"`, ""},
+		{"30.04.26", century(2000, ""), `"2026-04-30"`, "assuming --date-order 'dmy'"},
+		{"01/01/26|02/02/99", century(1950, ""), `"2026-01-01"|"1999-02-02"`, ""},
+		{"01/01/26|01/02/99", century(1950, ""), "", `line 3: "01/02/99"`},
+		{"29/02/00", century(1900, "dmy"), `"29/02/00"`, "v:text"},
 		{"01.02.2026", TypeOptions{Infer: true, DateOrder: "mdy"}, `"2026-01-02"`, ""},
 		{"20260401", named(Date), `"2026-04-01"`, ""},
 		{"2026-02-30", named(Date), "", "is not a date"},
@@ -62,6 +75,18 @@ func TestColumnTypes(t *testing.T) {
 	readCase{text: compressed(t, Gzip, "id,v\n30/04/2026,1.234"), o: ReadOptions{Types: infer},
 		want: `30/04/2026={"id":"2026-04-30","v":1.234}`}.check(t, false)
 	readCase{text: zoe, o: ReadOptions{Types: infer}, wantMessage: "only to tables"}.check(t, true)
+}
+
+func TestAssumedDecimalPointIsReported(t *testing.T) {
+	for _, c := range []struct {
+		rows, mark string
+		notices    int
+	}{{"1,12.990,1.500\n2,990,7", "", 2}, {"1,12.990,1.500\n2,9.5,0.125", "", 0}, {"1,12.990,1.500", ".", 0}} {
+		got, notes, err := readCase{text: "id,a,b\n" + c.rows, o: ReadOptions{Types: TypeOptions{Infer: true, DecimalMark: c.mark}}}.read(t)
+		if err != nil || !strings.Contains(got, `"a":12.990,"b":1.500`) || strings.Count(notes, "assuming --decimal-mark '.'") != c.notices {
+			t.Errorf("%+v: got %s, %q and the error %v", c, got, notes, err)
+		}
+	}
 }
 
 func TestFormatsLoseNothing(t *testing.T) {

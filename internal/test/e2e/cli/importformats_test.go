@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
@@ -46,6 +47,23 @@ func TestImportTypesFillIndex(t *testing.T) {
 	d.WantOutput("scribe import a.csv --key 'pay/{id}' --types 'net, EUR:number,n:number'; scribe get pay/07",
 		"0 added, 1 updated", `{"id":"07","net, EUR":1.5,"n":70.25}`)
 	d.WantOutput("scribe index query n --from 10", "pay/07")
+}
+
+func TestImportRotatedLog(t *testing.T) {
+	const command = "scribe import a.log --lines --unfinished-line skip"
+	d := e2e.NewWorkspace(t)
+	d.WantOutput(`printf '\0\0\0\0one\ntw' > a.log; `+command, "1 record: 1 added", "line 2 has no line break yet")
+	// Earlier versions stored the NULs of a pipe, under the same key.
+	d.WantOutput(`printf '\0\0\0\0one' | scribe put "$(scribe export | cut -d'"' -f4)"; echo o >> a.log; `+command,
+		"2 records: 1 added, 0 updated, 0 unchanged, 1 kept")
+}
+
+func TestImportTwoDigitYears(t *testing.T) {
+	d := e2e.NewWorkspace(t)
+	d.WantOutput(`printf 'id,day\n1,99-04-30\n' | scribe import - --key '{id}' --types day:date --century 1950; scribe get 1`, "1999-04-30")
+	for _, flags := range []string{"--infer-types --century 20", "--century 2000", "--unfinished-line skip"} {
+		d.CLI(2, strings.Fields("import - --key {id} "+flags)...)
+	}
 }
 
 func TestImportLog(t *testing.T) {
