@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -142,7 +143,7 @@ func describeHold(s client.SubjectStatus) string {
 }
 
 func newSubjectListCommand(run *runner, out *printer) *cobra.Command {
-	return run.withClient(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List the subjects that were erased or held",
@@ -151,24 +152,33 @@ legal hold. The ledger does not store names. Keep the output of --json apart fro
 your backups: scribe erase --replay repeats it in a restored ledger.`,
 		Example: subjectExample + "  scribe subject hold customer-7\n  scribe subject list",
 		Args:    cobra.NoArgs,
-	}, func(ctx context.Context, c *client.Client, _ []string) error {
-		w := bufio.NewWriter(out.stdout)
-		header := !out.json && out.isTerminal(out.stdout)
-		for s, err := range c.Subjects(ctx) {
-			if err == nil && header {
-				_, err = fmt.Fprintf(w, "%-32s  %-27s  %-4s  %s\n", "ID", "CHANGED", "HOLD", "ERASED")
-			}
-			if header = false; err == nil && out.json {
-				err = json.NewEncoder(w).Encode(s)
-			} else if err == nil {
-				_, err = fmt.Fprintf(w, "%s  %s  %-4s  %s\n", humanize.Line(s.ID), s.Time.Format(humanize.TimeLayout), describeHold(s), describeErasure(s))
-			}
-			if err != nil {
-				return cmp.Or(err, w.Flush())
-			}
+	}
+	output := cmd.Flags().StringP("output", "o", "", "write the JSON to `FILE`, which is replaced only by a complete list")
+	return run.withClient(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
+		if cmd.Flags().Changed("output") {
+			return replaceFile(*output, func(w io.Writer) error { return writeSubjects(ctx, c, w, true, false) })
 		}
-		return w.Flush()
+		return writeSubjects(ctx, c, out.stdout, out.json, !out.json && out.isTerminal(out.stdout))
 	})
+}
+
+// writeSubjects writes one line for each subject that was erased or held.
+func writeSubjects(ctx context.Context, c *client.Client, to io.Writer, asJSON, header bool) error {
+	w := bufio.NewWriter(to)
+	for s, err := range c.Subjects(ctx) {
+		if err == nil && header {
+			_, err = fmt.Fprintf(w, "%-32s  %-27s  %-4s  %s\n", "ID", "CHANGED", "HOLD", "ERASED")
+		}
+		if header = false; err == nil && asJSON {
+			err = json.NewEncoder(w).Encode(s)
+		} else if err == nil {
+			_, err = fmt.Fprintf(w, "%s  %s  %-4s  %s\n", humanize.Line(s.ID), s.Time.Format(humanize.TimeLayout), describeHold(s), describeErasure(s))
+		}
+		if err != nil {
+			return cmp.Or(err, w.Flush())
+		}
+	}
+	return w.Flush()
 }
 
 func newSubjectReceiptCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {

@@ -45,6 +45,8 @@ func TestCLIErasure(t *testing.T) {
 	check(`scribe subject receipt ada --json`, 0, `"complete":true`)
 	check(`scribe subject restore keys.ndjson`, 0, "the key store has 1 live key")
 	check(`scribe subject list --json > list.ndjson; scribe erase --replay list.ndjson --yes`, 0, "1 subject replayed")
+	check(`scribe subject list -o saved.ndjson && cmp list.ndjson saved.ndjson && echo same`, 0, "same")
+	check(`scribe subject list -o saved.ndjson --endpoint "${SCRIBE_ENDPOINT/http:/https:}" || cmp list.ndjson saved.ndjson && echo kept`, 0, "kept")
 	check(`scribe erase --replay keys.ndjson --yes`, 1, "nothing was changed")
 
 	for _, trust := range []string{"", " --key ledger.key"} {
