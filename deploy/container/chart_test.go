@@ -4,7 +4,9 @@ package container
 
 import (
 	"bufio"
+	"crypto/rand"
 	"errors"
+	"flag"
 	"fmt"
 	"os/exec"
 	"strings"
@@ -15,9 +17,30 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
+var olderChart = flag.String("older", "", "the directory of the previous release's chart")
+
 func TestChartRejectsInvalidValues(t *testing.T) {
 	for value, named := range map[string]string{
 		"replicas=2": "replicas", "replica=3": "replica", "storage.size=20GB": "size", "settings.cluster.expect=1": "SCRIBE_CLUSTER_EXPECT",
+
+		`podLabels.app\.kubernetes\.io/name=a`:                        "remove it from podLabels",
+		"secrets.keyStore=a":                                          "requires secrets.masterKey",
+		"secrets.masterKey=a":                                         "all pods share",
+		"secrets.masterKey=a,settings.erasure.backend=s3":             "key store is incomplete",
+		"secrets.masterKey=a,settings.erasure.s3.bucket=a,replicas=1": "key store is incomplete",
+
+		"backup.destination=/backup":                           "destination",
+		"backup.destination=s3://a,backup.pruneAfter=7d":       "pruneAfter",
+		"backup.secrets.accessKey=a":                           "set backup.destination",
+		"backup.destination=s3://a,secrets.adminKey=a":         "set backup.secrets.accessKey",
+		"backup.destination=s3://a,backup.secrets.accessKey=a": "requires secrets.tls",
+		"backup.destination=s3://a,secrets.s3=a":               "set backup.secrets.s3",
+
+		"auditor.verifierKey=ledger.key":                      "verifierKey",
+		"auditor.verifierKey=PRIVATE+KEY+a+01234567+a":        "verifierKey",
+		"auditor.interval=0s":                                 "interval",
+		"auditor.secrets.cosignKey=a":                         "set auditor.verifierKey",
+		"auditor.verifierKey=a+01234567+a,secrets.adminKey=a": "set auditor.secrets.accessKey",
 	} {
 		if _, err := output(exec.Command("helm", "template", "../helm/scribe", "--set", value)); err == nil || !strings.Contains(err.Error(), named) {
 			t.Errorf("%s: %v", value, err)
@@ -28,6 +51,8 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 func TestChart(t *testing.T) {
 	startKubernetes(t)
 	t.Run("secret", testSecretStays)
+	t.Run("upgrade", testUpgrade)
+	t.Run("production", testProduction)
 	t.Run("open", testOpenLedger)
 	t.Run("protected", testProtectedLedger)
 }
@@ -46,8 +71,40 @@ func testSecretStays(t *testing.T) {
 	}
 }
 
-// testOpenLedger starts with one pod and scales to three. A pod loses its volume, and then the
-// ledger gets TLS and an access key.
+// testUpgrade upgrades a release of the previous chart with its values, one of which configures a
+// key store by hand, and then adds the newer values.
+func testUpgrade(t *testing.T) {
+	k := kubernetes{t}
+	const values = `
+secrets: {tls: tls, s3: s3}
+settings: {erasure: {backend: s3, s3: {bucket: keys}}}
+extraEnv: [{name: SCRIBE_ERASURE_MASTER_KEY_FILE, value: /master/master.key}]
+extraVolumes: [{name: master-key, secret: {secretName: master}}]
+extraVolumeMounts: [{name: master-key, mountPath: /master}]
+`
+	const added = `
+podLabels: {team: payments}
+backup: {destination: "s3://backup", secrets: {s3: backup}}
+auditor: {verifierKey: a+01234567+a}`
+	sh(t, `echo "$2" | helm install old "$1" -f -; helm upgrade old ../helm/scribe --reuse-values`, *olderChart, values)
+	if generation := sh(t, `kubectl get statefulset old-scribe -o 'jsonpath={.metadata.generation}'`); generation != "1" {
+		t.Errorf("the upgrade restarts the pods: generation %s", generation)
+	}
+	reused := sh(t, `echo "$1" | helm upgrade old ../helm/scribe --reuse-values -f - >&2; helm get manifest old`, added)
+	k.install("old", values+added)
+	if fresh := sh(t, `helm get manifest old`); reused != fresh {
+		t.Errorf("the defaults in the templates differ from values.yaml:\n%s\n\n%s", reused, fresh)
+	}
+	sh(t, `helm rollback old 1`)
+	const own = `storage: {existingClaim: a}, serviceAccountName: a, podAnnotations: {a: b}, extraEnv: [{name: A, value: b}], resources: {limits: {memory: 1Gi}}`
+	k.install("old", values+`nodeSelector: {a: b}
+backup: {destination: "s3://backup", subjectKeysTo: "s3://keys", pruneAfter: "", deadlineSeconds: 1000000, s3: {region: a}, `+own+`}
+auditor: {verifierKey: a+01234567+a, endpoint: "https://a", `+own+`, sidecars: [{name: a, image: a,
+  securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}]}`)
+}
+
+// testOpenLedger starts with one pod and scales to three. A pod loses its volume, the ledger is
+// backed up, and then it gets TLS and an access key.
 func testOpenLedger(t *testing.T) {
 	k, e := kubernetes{t}, newEngine(t)
 	k.scale(e, "scribe-open", "", 1)
@@ -59,6 +116,9 @@ func testOpenLedger(t *testing.T) {
 	lost.volume("/var/lib/scribe")
 	lost.start()
 	e.awaitLedger()
+	k.startS3()
+	k.install("scribe-open", `backup: {destination: "s3://scribe/backup", secrets: {s3: s3}, s3: {endpoint: "http://s3:7070", path_style: true}}`)
+	k.mustRunJob(e, "scribe-open-backup", "")
 	k.makeKeys(e, "scribe-open")
 	k.scale(e, "scribe-open", "\nsecrets: {tls: tls, adminKey: admin}", 3)
 	lost.must("scribe verify starts/1")
@@ -68,9 +128,8 @@ func testOpenLedger(t *testing.T) {
 }
 
 func testProtectedLedger(t *testing.T) {
-	k, e, s3 := kubernetes{t}, newEngine(t), composeServices(t)["s3"]
+	k, e := kubernetes{t}, newEngine(t)
 	k.makeKeys(e, "scribe")
-	sh(t, `kubectl create secret generic s3 --from-literal access_key_id=scribe --from-literal secret_access_key=$1`, s3.Environment["ROOT_SECRET_KEY"])
 	const values = `
 secrets: {tls: tls, adminKey: admin, s3: s3}
 settings:
@@ -78,9 +137,10 @@ settings:
     backend: s3
     s3: {endpoint: "http://s3:7070", bucket: scribe, path_style: true}
     policy: {fetch_reads: 1000000, pins: [x/, z/]}`
+	bucket := k.startS3()
 	k.install("scribe", values)
 	k.pods(e, "scribe", 3)
-	e.exercise(startS3(t, s3))
+	e.exercise(bucket)
 	k.scale(e, "scribe", values, 5)
 	k.scale(e, "scribe", values, 3)
 	e.folders[0].must("scribe verify cold")
@@ -152,6 +212,18 @@ func (k kubernetes) scale(e *engine, name, values string, replicas int) {
 		testkit.AwaitSuccess(k.T, e.folders[i].ready)
 	}
 	e.awaitLedger()
+}
+
+// startS3 starts an S3 server and creates the Secret s3. It returns the directory of the bucket
+// scribe.
+func (k kubernetes) startS3() string {
+	secret := rand.Text()
+	sh(k.T, `kubectl create secret generic s3 --from-literal access_key_id=scribe --from-literal secret_access_key=$1`, secret)
+	k.Cleanup(func() { sh(k.T, "kubectl delete secret s3") })
+	return startS3(k.T, service{
+		Entrypoint:  []string{"sh", "-c", "mkdir scribe acme-archive acme-keys acme-backup && exec versitygw --port " + hub + ":7070 --quiet posix $PWD"},
+		Environment: map[string]string{"ROOT_ACCESS_KEY": "scribe", "ROOT_SECRET_KEY": secret},
+	})
 }
 
 // makeKeys creates the Secrets tls and admin for a release, as in docs/operations/containers.md.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -17,7 +18,10 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-var archive = flag.String("image", "../../.bin/scribe-image.tar", "the OCI archive to test")
+var (
+	archive  = flag.String("image", "../../.bin/scribe-image.tar", "the OCI archive to test")
+	programs = flag.String("programs", "", "a directory with scribe and scribe-node, to test instead of the image")
+)
 
 // TestMain runs the tests in their own namespaces, so that no packet, mount or process escapes.
 func TestMain(m *testing.M) {
@@ -102,13 +106,24 @@ type engine struct {
 	root    string
 	folders []*sandbox
 	started int
+	claims  map[string]string // directory by the name of a volume claim
 }
 
 func newEngine(t *testing.T) *engine {
 	dir := t.TempDir()
+	if *programs != "" {
+		// Like the image, this root has no shell.
+		sh(t, `umask 022; chmod 755 "$1"; install -D -m 644 scribe.toml "$1/etc/scribe/scribe.toml"
+			install -D -t "$1/usr/bin" "$2/scribe" "$2/scribe-node"; touch "$1/etc/hosts" "$1/etc/resolv.conf"
+			install -d -o 65532 -g 65532 "$1/var/lib/scribe"
+			for library in $(ldd "$1/usr/bin/scribe-node" | grep -o '/[^ ]*'); do install -D $library "$1$library"; done`, dir, *programs)
+		env := regexp.MustCompile(`(?m)^ENV (.*)`).FindStringSubmatch(read(t, "Containerfile"))[1]
+		return &engine{T: t, root: dir, claims: map[string]string{},
+			imageConfig: imageConfig{WorkingDir: "/var/lib/scribe", Env: strings.Fields(env), Entrypoint: []string{"scribe-node"}}}
+	}
 	text := sh(t, `skopeo copy -q "oci-archive:$1" "oci:$2/layout:x"; umoci raw unpack --image "$2/layout:x" "$2/root"
 		touch "$2/root/etc/hosts" "$2/root/etc/resolv.conf"; skopeo inspect --config "oci:$2/layout:x"`, *archive, dir)
-	return &engine{T: t, root: dir + "/root", imageConfig: decode[struct{ Config imageConfig }](t, text).Config}
+	return &engine{T: t, root: dir + "/root", claims: map[string]string{}, imageConfig: decode[struct{ Config imageConfig }](t, text).Config}
 }
 
 // A sandbox is one container: a read-only root, its mounts and a network namespace.
@@ -123,8 +138,13 @@ type sandbox struct {
 	signal  func(os.Signal) error
 }
 
+func (e *engine) newSandbox(names ...string) *sandbox {
+	return &sandbox{e: e, names: names, mounts: map[string]string{"/etc/hosts": "/run/hosts", "/etc/resolv.conf": "/run/resolv.conf"}}
+}
+
+// add adds the container of a node.
 func (e *engine) add(names ...string) *sandbox {
-	f := &sandbox{e: e, names: names, mounts: map[string]string{"/etc/hosts": "/run/hosts", "/etc/resolv.conf": "/run/resolv.conf"}}
+	f := e.newSandbox(names...)
 	e.folders = append(e.folders, f)
 	return f
 }
@@ -150,8 +170,14 @@ func (f *sandbox) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// start runs the entry point at an address that no container has used.
+// start runs the entry point at a new address.
 func (f *sandbox) start() {
+	f.connect()
+	f.signal = background(f.e.T, f.names[0], f.command(f.e.Entrypoint...))
+}
+
+// connect gives the container an address that no container has used.
+func (f *sandbox) connect() {
 	e := f.e
 	e.started++
 	ip, link := fmt.Sprint("192.0.2.", 10+e.started), fmt.Sprint("veth", e.started)
@@ -160,7 +186,6 @@ func (f *sandbox) start() {
 	e.Cleanup(func() { sh(e.T, `ip link del $2; ip netns del $1; ip neigh flush dev hub`, ip, link) })
 	f.ip = ip
 	e.publish()
-	f.signal = background(e.T, f.names[0], f.command(e.Entrypoint...))
 }
 
 // stop stops the container. A killed container loses its network first, so that peers do not see

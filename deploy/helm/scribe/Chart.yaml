@@ -2,6 +2,6 @@ apiVersion: v2
 name: scribe
 description: Scribe Ledger, a distributed, append-only, verifiable key-value store
 type: application
-version: 0.1.0
+version: 0.2.0
 kubeVersion: ">=1.27.0-0"
 home: https://github.com/scribe-ledger/scribe

@@ -38,6 +38,13 @@ secrets:
   # Has access_key_id and secret_access_key. If empty, the AWS SDK finds the credentials, for
   # example from a service account role.
   s3: ""
+  # Has master.key, and allows writes with a subject. settings.erasure names the key store.
+  masterKey: ""
+  # Like s3, but for the key store, which inherits nothing from the cold tier. Both can name one Secret.
+  keyStore: ""
+  # Has signing.key, from `scribe signing keygen`. Set it at installation. If empty, the ledger
+  # generates a key, which exists only on its volumes.
+  signingKey: ""
 
 # Settings from docs/reference/configuration.md, for example:
 #   tier:
@@ -49,6 +56,59 @@ settings:
     drain_time: 10s # for proxies and load balancers to learn that the pod is stopping
   log:
     format: json
+
+# The nightly job of docs/operations/backup.md. It runs if destination is set.
+backup:
+  # s3://bucket/prefix
+  destination: ""
+  # Another s3://bucket/prefix for the subject keys, if the destination has versioning or Object Lock.
+  subjectKeysTo: ""
+  schedule: "0 2 * * *" # in UTC
+  # "" never prunes.
+  pruneAfter: 168h
+  # A run that takes longer fails, so that it does not block the next one.
+  deadlineSeconds: 82800
+  # Keys of [tier.s3] for the destination. region, endpoint, path_style, sse and sse_kms_key_id
+  # default to those in settings.tier.s3.
+  s3: {}
+  secrets:
+    # Has backup.key, an access key with the admin role. Required with secrets.adminKey.
+    accessKey: ""
+    # Like secrets.s3, but for the destination.
+    s3: ""
+  # The volume for the list of erasures. existingClaim names a claim to use instead of a new one.
+  storage: {size: 1Gi, className: "", existingClaim: ""}
+  # The job and the auditor share the nodes' image, podLabels, podSecurityContext, nodeSelector and
+  # tolerations. The following values are their own. If the nodes require client certificates,
+  # add one to the accessKey Secret, which is mounted at /etc/scribe/access, and set
+  # SCRIBE_CERT_FILE and SCRIBE_KEY_FILE in extraEnv.
+  resources: {}
+  serviceAccountName: ""
+  podAnnotations: {}
+  extraEnv: []
+
+# The continuous audit of docs/guides/audit.md. It runs if verifierKey is set.
+auditor:
+  # The ledger's public key, from `scribe checkpoint --key`.
+  verifierKey: ""
+  interval: 5s
+  # The ledger's URLs, separated by commas. If empty, those of this release's pods.
+  endpoint: ""
+  # An existing claim whose directory "logs" has the clients' answer logs, readable by the pod's user.
+  answersClaim: ""
+  secrets:
+    # Has audit.key, an access key with the reader role. Required with secrets.adminKey.
+    accessKey: ""
+    # Has auditor.private, from `scribe audit keygen`. If empty, the auditor confirms nothing.
+    cosignKey: ""
+  # The volume for the state, which needs about 60 bytes per entry.
+  storage: {size: 10Gi, className: "", existingClaim: ""}
+  # More containers, such as an agent that forwards the metrics at 127.0.0.1:9101.
+  sidecars: []
+  resources: {}
+  serviceAccountName: ""
+  podAnnotations: {}
+  extraEnv: []
 
 # Restricts the Raft port to the ledger's own pods.
 networkPolicy: true
@@ -65,6 +125,7 @@ podSecurityContext:
 clusterDomain: cluster.local
 serviceAccountName: ""
 priorityClassName: ""
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

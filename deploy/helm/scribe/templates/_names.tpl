@@ -15,6 +15,15 @@ app.kubernetes.io/name: scribe
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
+{{- define "scribe.podLabels" -}}
+{{- range $label, $value := .Values.podLabels }}
+{{- if hasKey (include "scribe.selector" $ | fromYaml) $label }}
+  {{- fail (print "the chart sets " $label " itself; remove it from podLabels") }}
+{{- end }}
+{{ quote $label }}: {{ quote $value }}
+{{- end }}
+{{- end }}
+
 {{- define "scribe.metadata" -}}
 namespace: {{ quote .Release.Namespace }}
 labels:

@@ -1,6 +1,7 @@
+{{- include "scribe.checkKeyStore" . }}
 {{- $name := include "scribe.name" . }}
 {{- $given := .Values.secrets }}
-{{- $secrets := dict "cluster" (default $name $given.cluster) "tls" $given.tls "admin" $given.adminKey "s3" $given.s3 }}
+{{- $secrets := dict "cluster" (default $name $given.cluster) "tls" $given.tls "admin" $given.adminKey "s3" $given.s3 "master-key" $given.masterKey "key-store" $given.keyStore "signing-key" $given.signingKey }}
 {{- $environment := include "scribe.environment" . | fromYaml }}
 {{- range $variable, $value := include "scribe.settings" (dict "prefix" "SCRIBE" "table" .Values.settings) | fromYaml }}
   {{- if and (hasKey $environment $variable) (ne (get $environment $variable) $value) }}
@@ -26,6 +27,7 @@ spec:
     metadata:
       labels:
         {{- include "scribe.selector" . | nindent 8 }}
+        {{- include "scribe.podLabels" . | nindent 8 }}
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
       automountServiceAccountToken: false

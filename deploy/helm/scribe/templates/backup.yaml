@@ -1,0 +1,81 @@
+{{- $backup := default dict .Values.backup }}
+{{- $secrets := default dict $backup.secrets }}
+{{- if $backup.destination }}
+{{- $name := include "scribe.name" . }}
+{{- if gt (len $name) 45 }}
+  {{- fail (print $name "-backup has more than the 52 characters of a CronJob's name; give the release a shorter name") }}
+{{- end }}
+{{- $inherited := pick (dig "tier" "s3" dict (default dict .Values.settings)) "region" "endpoint" "path_style" "sse" "sse_kms_key_id" }}
+{{- $s3 := mergeOverwrite $inherited (default dict $backup.s3) }}
+{{- if $secrets.s3 }}
+  {{- $s3 = merge (dict "access_key_id_file" "/etc/scribe/s3/access_key_id" "secret_access_key_file" "/etc/scribe/s3/secret_access_key") $s3 }}
+{{- else if and .Values.secrets.s3 (not (or $backup.serviceAccountName $backup.extraEnv)) }}
+  {{- fail "the backup job does not use the nodes' S3 credentials; set backup.secrets.s3 or backup.serviceAccountName" }}
+{{- end }}
+{{- $env := include "scribe.settings" (dict "prefix" "SCRIBE_TIER_S3" "table" $s3) | fromYaml }}
+{{- $client := dict "root" . "role" "backup" "values" $backup "keyFile" "backup.key" "secrets" (dict "s3" $secrets.s3) "claims" dict "env" $env "size" "1Gi" }}
+{{- $schedule := default "0 2 * * *" $backup.schedule }}
+{{- $list := "/var/lib/scribe/erasures.ndjson" -}}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-backup
+  {{- include "scribe.metadata" . | nindent 2 }}
+spec:
+  schedule: {{ quote $schedule }}
+  timeZone: Etc/UTC
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      activeDeadlineSeconds: {{ default 82800 $backup.deadlineSeconds | int }}
+      template:
+        {{- include "scribe.client.pod" $client | nindent 8 }}
+          restartPolicy: Never
+          # The image has no shell, so init containers chain the commands. A restored ledger fails
+          # the first one, so its older list of erasures cannot replace the saved one.
+          initContainers:
+            - name: backup
+              command:
+                - scribe
+                - backup
+                - {{ quote $backup.destination }}
+                {{- with dig "pruneAfter" "168h" $backup }}
+                - --prune-after={{ . }}
+                {{- end }}
+                {{- with $backup.subjectKeysTo }}
+                - {{ print "--subject-keys-to=" . | quote }}
+                {{- end }}
+              {{- include "scribe.client.container" $client | nindent 14 }}
+            - name: erasures
+              command: [scribe, subject, list, --output, {{ $list }}]
+              {{- include "scribe.client.container" $client | nindent 14 }}
+          containers:
+            - name: fsck
+              command: [scribe, fsck, --bucket, {{ quote $backup.destination }}]
+              {{- include "scribe.client.container" $client | nindent 14 }}
+---
+# This job is never scheduled. After a restore, `kubectl create job --from` runs it.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-replay
+  {{- include "scribe.metadata" . | nindent 2 }}
+spec:
+  schedule: {{ quote $schedule }}
+  suspend: true
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      template:
+        {{- include "scribe.client.pod" $client | nindent 8 }}
+          restartPolicy: Never
+          containers:
+            - name: replay
+              command: [scribe, erase, --replay, {{ $list }}, --yes]
+              {{- include "scribe.client.container" $client | nindent 14 }}
+---
+{{ include "scribe.client.claim" $client }}
+{{- else if or $secrets.accessKey $secrets.s3 $backup.subjectKeysTo $backup.s3 $backup.serviceAccountName }}
+  {{- fail "the backup job has no destination; set backup.destination to s3://bucket/prefix" }}
+{{- end }}
