@@ -265,14 +265,18 @@ containers: image $(BIN)/versitygw ## lint the compose file and the chart, and r
 	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
 	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v
 
-.PHONY: test-minio
-test-minio: $(BIN)/minio ## run the S3 store tests against MinIO (the first build takes minutes)
-	$(GO) test ./tier/objstore/s3store -count 1 -timeout 20m -args -s3 minio
+STORES ?= versitygw minio seaweedfs ceph
+STORE_PACKAGES := minio=minio-server=2025.01.20.14.49.07 weed=seaweedfs=4.18
+STORE_PROGRAMS = $(filter minio weed,$(STORES:seaweedfs=weed))
 
-$(BIN)/minio: internal/tools/minio/go.mod
-	@mkdir -p $(BIN)
-	$(GO) build -C internal/tools/minio -o ../../../$(BIN)/minio github.com/minio/minio
-	@touch $@
+# Programs that are not on PATH are installed from conda-forge.
+.PHONY: test-stores
+test-stores: $(BIN)/versitygw ## run the production page's life cycle on each S3 server in STORES (needs micromamba, and Debian's radosgw, ceph-mon and ceph-osd)
+	@set -e; for p in $(foreach p,$(STORE_PROGRAMS),$(filter $p=%,$(STORE_PACKAGES))); do \
+	  dir=$(abspath $(BIN))/stores/$${p%%=*}; PATH="$$PATH:$$dir/bin"; \
+	  command -v $${p%%=*} || micromamba create -y -q -p "$$dir" --override-channels -c conda-forge $${p#*=}; \
+	done; \
+	$(GO) test $(E2E)/docs -run '^TestStores$$' -count 1 -v -timeout 30m -stores '$(STORES)'
 
 .PHONY: e2e
 e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up

@@ -224,8 +224,8 @@ func TestPreflightDetectsMissingCapabilities(t *testing.T) {
 		usable bool
 	}{
 		{deficientStore{}, "lacks Object Lock", false},
-		{deficientStore{overwrites: true}, "lacks conditional puts, conditional completion of uploads, Object Lock", false},
-		{deficientStore{raced: true}, "lacks conditional puts, conditional completion of uploads, Object Lock", false},
+		{deficientStore{overwrites: true}, "lacks conditional puts, Object Lock", false},
+		{deficientStore{raced: true}, "lacks conditional puts, Object Lock", false},
 		{deficientStore{laxMatch: true}, "lacks conditional overwrites, Object Lock", false},
 		{deficientStore{longer: true}, "lacks exact range reads, Object Lock", false},
 		{deficientStore{hides: true}, "lacks consistent listings, Object Lock", false},

@@ -18,7 +18,9 @@ type Locking interface {
 // Probing is implemented by stores whose server may not provide the Store guarantees. All other
 // stores enforce the guarantees themselves.
 type Probing interface {
-	// ProbeChecksum sends a body with the wrong SHA-256 and reports whether the server rejected it.
+	// ProbeChecksum sends a body with a wrong checksum and reports whether the server rejected it.
+	//
+	// Deprecated: Preflight does not test checksums.
 	ProbeChecksum(ctx context.Context, key string) (refused bool, err error)
 	// PutInParts is like Put but always uses a multipart upload.
 	PutInParts(ctx context.Context, key string, body Body, opts PutOptions) (Object, error)
@@ -31,9 +33,10 @@ type Probing interface {
 // by calling sleep, or in real time if sleep is nil.
 func Preflight(ctx context.Context, s Store, token string, wantLock bool, sleep func(context.Context, time.Duration) error,
 ) (Report, error) {
-	p := preflight{s: s, retry: Retry{Tries: 4, Backoff: Backoff{Base: 2 * time.Second}, Sleep: sleep}, dir: ScratchPrefix + token, report: Report{Store: s.Name(), LockWanted: wantLock}}
+	p := preflight{s: s, retry: Retry{Tries: 4, Backoff: probeBackoff, Sleep: sleep}, dir: ScratchPrefix + token,
+		report: Report{Store: s.Name(), Checksums: true, LockWanted: wantLock}}
 	err := CheckKey(p.dir + "/x")
-	for _, step := range []func(context.Context) error{p.checkPuts, p.checkParts, p.checkChecksums, p.checkRanges, p.checkReplace, p.checkList, p.checkObjectLock} {
+	for _, step := range []func(context.Context) error{p.checkPuts, p.checkRanges, p.checkReplace, p.checkList, p.checkObjectLock} {
 		if err == nil {
 			err = step(ctx)
 		}
@@ -44,6 +47,23 @@ func Preflight(ctx context.Context, s Store, token string, wantLock bool, sleep 
 	}
 	return p.report, nil
 }
+
+// ProbeParts reports whether put, which makes multipart uploads to s, never overwrites an object.
+// token and the error are as for Preflight.
+func ProbeParts(ctx context.Context, s Store, put Probing, token string) (bool, error) {
+	p := preflight{s: s, retry: Retry{Tries: 4, Backoff: probeBackoff}, dir: ScratchPrefix + token}
+	defer p.cleanup(ctx)
+	return p.checkWriteOnce(ctx, "parts", put.PutInParts)
+}
+
+// IgnoresConditions puts an existing object again, with its own content, and reports whether the
+// store accepted that.
+func IgnoresConditions(ctx context.Context, s Store, key string, content []byte) bool {
+	_, err := s.Put(ctx, key, BytesBody(content), PutOptions{})
+	return err == nil
+}
+
+var probeBackoff = Backoff{Base: 2 * time.Second}
 
 // preflight holds the state of one Preflight run. Only checkConcurrentPuts uses goroutines.
 type preflight struct {
@@ -66,16 +86,7 @@ type putFunc func(context.Context, string, Body, PutOptions) (Object, error)
 // store is reachable.
 func (p *preflight) checkPuts(ctx context.Context) (err error) {
 	p.report.ConditionalPuts, err = p.checkWriteOnce(ctx, "put", p.s.Put)
-	return err
-}
-
-func (p *preflight) checkParts(ctx context.Context) (err error) {
-	probing, ok := p.s.(Probing)
-	if !ok {
-		p.report.ConditionalParts = p.report.ConditionalPuts
-		return nil
-	}
-	p.report.ConditionalParts, err = p.checkWriteOnce(ctx, "parts", probing.PutInParts)
+	p.report.ConditionalParts = p.report.ConditionalPuts
 	return err
 }
 
@@ -133,19 +144,6 @@ func (p *preflight) checkConcurrentPuts(ctx context.Context, name string, put pu
 		}
 	}
 	return true, ctx.Err()
-}
-
-func (p *preflight) checkChecksums(ctx context.Context) (err error) {
-	probing, ok := p.s.(Probing)
-	if !ok {
-		p.report.Checksums = true
-		return nil
-	}
-	key := p.scratchKey("checksum")
-	return p.retry.Do(ctx, func(ctx context.Context) (err error) {
-		p.report.Checksums, err = probing.ProbeChecksum(ctx, key)
-		return err
-	})
 }
 
 func (p *preflight) checkRanges(ctx context.Context) error {

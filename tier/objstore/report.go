@@ -7,16 +7,18 @@ import (
 
 // Report lists the capabilities of a store. See Preflight.
 type Report struct {
-	Store            string
-	ConditionalPuts  bool // a second put of a key is rejected, even a concurrent one
-	ConditionalParts bool // the same for multipart uploads
-	Checksums        bool // content that does not match its SHA-256 is rejected
-	Ranges           bool // range reads return exactly the requested bytes
-	Replaces         bool // If-Match is enforced on replace
-	Lists            bool // new objects appear in listings
-	ObjectLock       bool // retention is enforced
-	LockWanted       bool
-	Left             []string // scratch objects that could not be deleted
+	Store           string
+	ConditionalPuts bool // a second put of a key is rejected, even a concurrent one
+	// Deprecated: ConditionalParts equals ConditionalPuts, which applies to objects of any size.
+	ConditionalParts bool
+	// Deprecated: Checksums is not tested, and always true.
+	Checksums  bool
+	Ranges     bool // range reads return exactly the requested bytes
+	Replaces   bool // If-Match is enforced on replace
+	Lists      bool // new objects appear in listings
+	ObjectLock bool // retention is enforced
+	LockWanted bool
+	Left       []string // scratch objects that could not be deleted
 }
 
 // Lacks returns the names of the wanted capabilities that the store lacks.
@@ -26,8 +28,7 @@ func (r Report) Lacks() []string {
 		ok   bool
 		what string
 	}{
-		{r.ConditionalPuts, "conditional puts"}, {r.ConditionalParts, "conditional completion of uploads"},
-		{r.Checksums, "SHA-256 checksums"}, {r.Ranges, "exact range reads"}, {r.Replaces, "conditional overwrites"},
+		{r.ConditionalPuts, "conditional puts"}, {r.Ranges, "exact range reads"}, {r.Replaces, "conditional overwrites"},
 		{r.Lists, "consistent listings"}, {r.ObjectLock || !r.LockWanted, "Object Lock"},
 	} {
 		if !c.ok {
@@ -39,9 +40,9 @@ func (r Report) Lacks() []string {
 
 // Usable reports whether the store is safe for segments. It must never overwrite objects and must
 // support range reads. If Object Lock is wanted, the store must support that too. The other
-// capabilities are optional, because reading uploads back compensates for their absence.
+// capabilities are optional.
 func (r Report) Usable() bool {
-	return r.ConditionalPuts && r.ConditionalParts && r.Ranges && (r.ObjectLock || !r.LockWanted)
+	return r.ConditionalPuts && r.Ranges && (r.ObjectLock || !r.LockWanted)
 }
 
 // String returns a one-line summary.

@@ -38,9 +38,12 @@ type Store interface {
 	// Head returns an object's attributes.
 	Head(ctx context.Context, key string) (Object, error)
 
-	// List returns, in key order, up to limit objects whose keys start with prefix and are greater
-	// than the argument after. limit is capped at [MaxListed], and a limit of 0 means MaxListed.
-	// SHA256 and Metadata are not set in the results.
+	// List returns, in key order, up to limit objects whose keys start with prefix and follow the
+	// argument after. limit is capped at [MaxListed], and a limit of 0 means MaxListed. SHA256 and
+	// Metadata are not set in the results.
+	//
+	// Key order is byte order, except that some servers list folder by folder, as if the slash were
+	// the smallest byte. A caller may compare keys only where the two orders agree.
 	List(ctx context.Context, prefix, after string, limit int) (Page, error)
 
 	// Delete permanently removes an object. A missing object is not an error. It returns ErrLocked
@@ -124,8 +127,8 @@ type Object struct {
 	Size int64
 	// ETag changes whenever the object does. It is opaque and is not a content hash.
 	ETag string
-	// SHA256 is the content hash given at upload and verified by the store. It is nil for objects
-	// not written through this package.
+	// SHA256 is the content hash given at upload. It is nil for objects not written
+	// through this package.
 	SHA256   []byte
 	Metadata Metadata
 	Modified time.Time // by the store's clock

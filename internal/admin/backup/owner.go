@@ -74,6 +74,17 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 	return nil
 }
 
+// warnIfUnconditional tests a new location. Only backups that overlap need conditional puts.
+func (t *backupRun) warnIfUnconditional(ctx context.Context) {
+	if t.before != nil {
+		return
+	}
+	content, _, err := objstore.ReadAll(ctx, t.store, objstore.LedgerName, objstore.MaxReplaceBytes)
+	if err == nil && objstore.IgnoresConditions(ctx, t.store, objstore.LedgerName, content) {
+		t.Warn(t.store.Name() + " lacks conditional puts (If-None-Match), so two backups at the same time can corrupt it")
+	}
+}
+
 // A claim is the owner record that a backup will write to one of its stores.
 type claim struct {
 	store      objstore.Store

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -62,5 +63,25 @@ func TestMarkOfRelease(t *testing.T) {
 	}
 	if stores.IsReader = true; marksOf("a", stores) != nil {
 		t.Error("a copy has the owner's mark")
+	}
+}
+
+type overwritingStore struct{ *objstore.Mem }
+
+func (s overwritingStore) Put(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
+	return s.Replace(ctx, key, body, "", opts)
+}
+
+func TestWarnsOfMissingConditionalPuts(t *testing.T) {
+	mem := objstore.NewMem(objstore.MemOptions{})
+	if _, err := mem.Put(t.Context(), objstore.LedgerName, objstore.BytesBody([]byte("{}")), objstore.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	for store, want := range map[objstore.Store]bool{mem: false, overwritingStore{mem}: true} {
+		run, isWarned := backupRun{store: store}, false
+		run.Warn = func(string) { isWarned = true }
+		if run.warnIfUnconditional(t.Context()); isWarned != want {
+			t.Errorf("%T: warned %t", store, isWarned)
+		}
 	}
 }

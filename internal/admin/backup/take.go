@@ -217,6 +217,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	if err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.Claim(ctx, t.store, p.Identity) }); err != nil {
 		return err
 	}
+	t.warnIfUnconditional(ctx)
 	if hasKeys {
 		if err := t.copyKeys(ctx, in, &from); err != nil {
 			return t.keys.leaveOut(err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -133,7 +134,11 @@ func (s *store) hiddenKeys(ctx context.Context, id erasure.SubjectID) (keys []er
 }
 
 // abandonedPuts returns the copies of keys that a crash has left in a folder's temporary files.
+// A bucket has none, because a key is put in one request.
 func (s *store) abandonedPuts(ctx context.Context, id erasure.SubjectID, through uint32) ([]objstore.Upload, error) {
+	if strings.HasPrefix(s.objects.Name(), "s3://") {
+		return nil, nil
+	}
 	page, err := request(ctx, s, readTimeout, func(ctx context.Context) (objstore.UploadPage, error) {
 		return s.objects.Uploads(ctx, subjectPrefix(id), objstore.Upload{}, 0)
 	})

@@ -23,8 +23,11 @@ type Probe struct {
 
 var errRetains = errors.New("it retains deleted objects, so no key could be destroyed; use a bucket without versioning and Object Lock")
 
+var errOverwrites = errors.New("it lacks conditional puts (If-None-Match), so one member could overwrite another's keyring")
+
 // WithProbe stores a probe, calls use, and deletes the probe. It fails if the store has Object Lock,
-// or does not allow the deletion of every version. Its errors do not name the store.
+// overwrites objects, or does not allow the deletion of every version. Its errors do not name the
+// store.
 func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error) {
 	defer func() {
 		if failure, ok := err.(*StoreError); ok {
@@ -51,7 +54,14 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	if err := k.store.putUnchecked(ctx, object, content); err != nil {
 		return err
 	}
-	err = use(p)
+	overwrites, err := request(ctx, &k.store, writeTimeout, func(ctx context.Context) (bool, error) {
+		return objstore.IgnoresConditions(ctx, k.store.objects, object, content), nil
+	})
+	if overwrites {
+		err = errOverwrites
+	} else if err == nil {
+		err = use(p)
+	}
 	cleanup, cancel := objstore.Cleanup(ctx)
 	defer cancel()
 	if failure := k.store.deleteUnchecked(cleanup, object); err == nil {

@@ -190,5 +190,8 @@ func (k *Keys) createKey(ctx context.Context, id erasure.KeyID, name string) (*K
 	}
 	key := &Key{ID: id, Name: plainName(name), secret: newSecret()}
 	rand.Read(key.ID.Random[:])
-	return key, k.store.put(ctx, keyObject(key.ID), r.wrapKey(key))
+	if err = k.store.put(ctx, keyObject(key.ID), r.wrapKey(key)); err == nil {
+		_, err = k.store.get(ctx, keyObject(key.ID)) // verifies the only copy, before a value depends on it
+	}
+	return key, err
 }

@@ -131,7 +131,7 @@ func Write(ctx context.Context, s objstore.Store, was, next Record) (Record, err
 
 // withWrongTag returns a record that Write cannot replace, unless the store ignores conditions.
 func (r Record) withWrongTag() Record {
-	r.etag = `"0"`
+	r.etag = "00000000000000000000000000000000"
 	return r
 }
 

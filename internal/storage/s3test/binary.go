@@ -12,25 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A serverBinary is a server that tests can run: a main package pinned by a tools module.
-type serverBinary struct {
-	name   string // file name in .bin
-	module string // directory of the module
-	main   string // import path
-}
-
-// serverBinaries must not be modified.
-var serverBinaries = map[string]serverBinary{
-	VersityGW: {"versitygw", "internal/tools", "github.com/versity/versitygw/cmd/versitygw"},
-	MinIO:     {"minio", "internal/tools/minio", "github.com/minio/minio"},
-}
-
-// The available servers.
-const (
-	VersityGW = "versitygw"
-	MinIO     = "minio"
-)
-
 // Root returns the root directory of this module, which is the working directory or an ancestor.
 func Root() (string, error) {
 	dir, err := os.Getwd()
@@ -48,27 +29,23 @@ func Root() (string, error) {
 	}
 }
 
-// Binary returns the path of a server's binary in the module's .bin directory, building it if it is
+// buildVersityGW returns the path of versitygw in the module's .bin directory, building it if it is
 // older than the go.mod that pins it. If several test processes call it concurrently, one builds
 // and the others wait.
-func Binary(kind string) (string, error) {
-	p, ok := serverBinaries[kind]
-	if !ok {
-		return "", fmt.Errorf("s3test: unknown server %q", kind)
-	}
+func buildVersityGW() (string, error) {
 	root, err := Root()
 	if err != nil {
 		return "", err
 	}
 	bin := filepath.Join(root, ".bin")
-	path, pin := filepath.Join(bin, p.name), filepath.Join(root, p.module, "go.mod")
+	path, pin := filepath.Join(bin, VersityGW), filepath.Join(root, "internal/tools/go.mod")
 	if isUpToDate(path, pin) {
 		return path, nil
 	}
 	if err := os.MkdirAll(bin, 0o755); err != nil {
 		return "", err
 	}
-	lock, err := waitLock(filepath.Join(bin, "."+p.name+".lock"))
+	lock, err := waitLock(filepath.Join(bin, ".versitygw.lock"))
 	if err != nil {
 		return "", err
 	}
@@ -76,7 +53,7 @@ func Binary(kind string) (string, error) {
 	if isUpToDate(path, pin) { // the previous lock holder built it
 		return path, nil
 	}
-	return path, buildBinary(filepath.Join(root, p.module), p.main, path)
+	return path, buildBinary(filepath.Dir(pin), "github.com/versity/versitygw/cmd/versitygw", path)
 }
 
 // isUpToDate reports whether the binary exists and is not older than the go.mod that pins it.

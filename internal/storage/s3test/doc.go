@@ -1,5 +1,5 @@
 // Package s3test runs a real S3 server for tests, on a loopback port with its data in a test
-// directory. The server is versitygw, pinned by internal/tools/go.mod, or optionally MinIO, pinned
-// by internal/tools/minio/go.mod. The binary is built on demand, which takes a few minutes the
-// first time. If it is unavailable, the test fails rather than skips.
+// directory. The default is versitygw, which internal/tools/go.mod pins. It is built on demand,
+// which takes a few minutes the first time. MinIO, SeaweedFS and Ceph must be on PATH. If a server
+// is unavailable, the test fails rather than skips.
 package s3test

@@ -1,7 +1,6 @@
 package s3test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -31,27 +30,37 @@ type Server struct {
 	Bucket               string // has neither Object Lock nor versioning
 	LockedBucket         string // has Object Lock, and therefore versioning
 
-	cmd  *exec.Cmd
-	log  *bytes.Buffer
-	done chan struct{} // closed when the process has exited
+	kind, address string
+	log           *testkit.Output
+	cmd           *exec.Cmd     // the last process started, which serves S3
+	done          chan struct{} // closed when that process has exited
+	stops         []func()      // one per process
 }
 
 const (
 	startTries   = 5 // another process may take the chosen port first
-	startTimeout = 30 * time.Second
+	startTimeout = 90 * time.Second
 )
+
+var errExited = errors.New("the server exited")
 
 // Start starts a server with empty buckets and stops it when the test ends. It fails the test on
 // error.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	s, err := Run(VersityGW, t.TempDir(), 0)
+	return StartKind(t, VersityGW)
+}
+
+// StartKind is like Start for a server of the given kind.
+func StartKind(t testing.TB, kind string) *Server {
+	t.Helper()
+	s, err := Run(kind, t.TempDir(), 0)
 	if err != nil {
 		t.Fatalf("start S3 server: %v", err)
 	}
 	t.Cleanup(func() {
 		s.Stop()
-		if t.Failed() && s.log.Len() > 0 {
+		if t.Failed() && s.Log() != "" {
 			t.Logf("S3 server output: %s", s.log)
 		}
 	})
@@ -60,65 +69,67 @@ func Start(t testing.TB) *Server {
 
 // Run starts a server of the given kind with its data in the absolute path dir, and creates its
 // buckets. Port 0 selects a free port.
-func Run(kind, dir string, port int) (*Server, error) {
-	binary, err := Binary(kind)
-	if err != nil {
-		return nil, err
+func Run(kind, dir string, port int) (s *Server, err error) {
+	if launchers[kind] == nil {
+		return nil, fmt.Errorf("s3test: unknown server %q", kind)
 	}
-	data, versions := filepath.Join(dir, "data"), filepath.Join(dir, "versions")
-	for _, d := range []string{data, versions} {
-		if err := os.MkdirAll(d, 0o755); err != nil {
+	for _, d := range []string{"data", "versions"} {
+		if err := os.MkdirAll(filepath.Join(dir, d), 0o755); err != nil {
 			return nil, err
 		}
 	}
 	if port != 0 {
-		return startServer(kind, binary, data, versions, port)
+		return startServer(kind, dir, port)
 	}
 	for range startTries {
-		var s *Server
 		if port, err = freePort(); err != nil {
 			return nil, err
 		}
-		if s, err = startServer(kind, binary, data, versions, port); err == nil {
-			return s, nil
+		if s, err = startServer(kind, dir, port); !errors.Is(err, errExited) {
+			break
 		}
 	}
-	return nil, err
+	return s, err
 }
 
 // startServer starts the server and waits until it responds.
-func startServer(kind, binary, data, versions string, port int) (*Server, error) {
-	s := &Server{
-		Endpoint: fmt.Sprintf("http://127.0.0.1:%d", port), AccessKey: "scribe", SecretKey: "scribe-secret",
-		Region: "us-east-1", Bucket: "scribe", LockedBucket: "scribe-locked",
-		log: &bytes.Buffer{}, done: make(chan struct{}),
-	}
+func startServer(kind, dir string, port int) (*Server, error) {
 	address := fmt.Sprintf("127.0.0.1:%d", port)
-	switch kind {
-	case MinIO:
-		s.cmd = exec.Command(binary, "server", "--address", address, "--quiet", data)
-		s.cmd.Env = append(os.Environ(), testkit.NoMetadataService, "MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey,
-			// MINIO_CI_CD allows data on the root disk
-			"MINIO_BROWSER=off", "MINIO_UPDATE=off", "MINIO_CI_CD=1")
-	default:
-		s.cmd = exec.Command(binary, "--port", address, "--region", s.Region, "--quiet", "--keep-alive",
-			"posix", "--versioning-dir", versions, data)
-		s.cmd.Env = append(os.Environ(), "ROOT_ACCESS_KEY="+s.AccessKey, "ROOT_SECRET_KEY="+s.SecretKey, testkit.NoMetadataService)
+	s := &Server{
+		Endpoint: "http://" + address, AccessKey: "scribe", SecretKey: "scribe-secret",
+		Region: "us-east-1", Bucket: "scribe", LockedBucket: "scribe-locked",
+		kind: kind, address: address, log: new(testkit.Output),
 	}
-	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
-	killWithParent(s.cmd)
-	if err := s.cmd.Start(); err != nil {
-		return nil, err
+	err := launchers[kind](s, dir)
+	if err == nil {
+		err = s.waitReady()
 	}
-	go func() { // owned by the Server; Stop waits for it
-		defer close(s.done)
-		_ = s.cmd.Wait() // it is killed by a signal
-	}()
-	if err := s.waitReady(); err != nil {
+	if err != nil {
 		s.Stop()
 		return nil, fmt.Errorf("%w; server output: %s", err, s.log)
 	}
 	return s, nil
+}
+
+// spawn starts a process that runs until Stop.
+func (s *Server) spawn(env []string, program string, args ...string) error {
+	cmd, done := exec.Command(program, args...), make(chan struct{})
+	cmd.Env = append(append(os.Environ(), testkit.NoMetadataService), env...)
+	cmd.Stdout, cmd.Stderr = s.log, s.log
+	killWithParent(cmd)
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	go func() { // owned by the Server; Stop waits for it
+		defer close(done)
+		_ = cmd.Wait() // it is killed by a signal
+	}()
+	s.cmd, s.done = cmd, done
+	s.stops = append(s.stops, func() {
+		_ = cmd.Process.Kill() // it may have exited already
+		<-done
+	})
+	return nil
 }
 
 func freePort() (int, error) {
@@ -141,7 +152,7 @@ func (s *Server) waitReady() error {
 		}
 		select {
 		case <-s.done:
-			return fmt.Errorf("the server exited: %w", err)
+			return fmt.Errorf("%w: %w", errExited, err)
 		case <-ctx.Done():
 			return fmt.Errorf("not ready in %v: %w", startTimeout, err)
 		case <-time.After(10 * time.Millisecond):
@@ -152,6 +163,12 @@ func (s *Server) waitReady() error {
 func (s *Server) makeBuckets(ctx context.Context) error {
 	if err := s.MakeBucket(ctx, s.Bucket, false); err != nil {
 		return err
+	}
+	if s.kind == SeaweedFS { // it accepts requests before it has a volume for their data
+		in := &s3.PutObjectInput{Bucket: &s.Bucket, Key: aws.String("ready"), Body: strings.NewReader("ready")}
+		if _, err := s.Client().PutObject(ctx, in); err != nil {
+			return err
+		}
 	}
 	return s.MakeBucket(ctx, s.LockedBucket, true)
 }
@@ -197,13 +214,14 @@ func (s *Server) Resume() error { return s.cmd.Process.Signal(syscall.SIGCONT) }
 // Done returns a channel that is closed when the server process has exited.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
-// Log returns the server's output. Call it only after the server has exited.
+// Log returns the server's output.
 func (s *Server) Log() string { return s.log.String() }
 
 // Stop kills the server and waits for it to exit. It may be called more than once.
 func (s *Server) Stop() {
-	_ = s.cmd.Process.Kill() // it may have exited already
-	<-s.done
+	for _, stop := range s.stops {
+		stop()
+	}
 }
 
 // Environ returns the NAME=value settings that configure a node to use the server.

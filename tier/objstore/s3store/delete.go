@@ -1,6 +1,7 @@
 package s3store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -24,14 +25,14 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 	}
 	head, err := s.headObject(ctx, key, "")
 	switch {
-	case statusOf(err) == http.StatusNotFound && isDeleteMarker(err):
+	case isDeleteMarker(err):
 		return s.deleteVersions(ctx, key, 0) // hidden by a delete marker but still stored
-	case statusOf(err) == http.StatusNotFound:
-		_, err := s.confirmNotFound(ctx, key)
-		if errors.Is(err, objstore.ErrNotFound) {
+	case mayBeMissing(err):
+		_, failure := s.confirmNotFound(ctx, key)
+		if errors.Is(failure, objstore.ErrNotFound) || failure == nil && statusOf(err) == http.StatusNotFound {
 			return nil
 		}
-		return err
+		return cmp.Or(failure, s.classifyError(ctx, "delete", key, err))
 	case err != nil:
 		return s.classifyError(ctx, "delete", key, err)
 	case aws.ToString(head.VersionId) != "":
@@ -40,7 +41,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 	return s.deleteOne(ctx, key, "")
 }
 
-// isDeleteMarker reports whether a 404 was caused by a delete marker.
+// isDeleteMarker reports whether an error was caused by a delete marker.
 func isDeleteMarker(err error) bool {
 	resp, status := responseOf(err)
 	return status != 0 && resp.Response.Header.Get("X-Amz-Delete-Marker") == "true"

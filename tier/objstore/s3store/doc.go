@@ -8,7 +8,8 @@
 //     [Options.MinBytesPerSecond].
 //   - Bodies and parts are read twice, to hash them and to send them, instead of being buffered, so
 //     an upload's memory use does not depend on the part size. The server rejects content that does
-//     not match the declared SHA-256.
+//     not match its Content-MD5 or the SHA-256 in the signature.
+//   - Multipart uploads are used only after a probe has shown that they never overwrite.
 //   - An object's SHA-256 is stored in its metadata, because S3 does not keep one for multipart
 //     objects. It is the value that the uploader declared, so callers that depend on the content
 //     must read it.

@@ -32,7 +32,7 @@ func proxiedStore(t testing.TB, handler func(w http.ResponseWriter, r *http.Requ
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(target)
 		r.Out.Host = r.In.Host // Host is signed
-	}, ErrorHandler: func(http.ResponseWriter, *http.Request, error) {}}
+	}, ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }}
 	// The server verifies signatures against the Host header, so the proxy's address works too.
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler(w, r, proxy) }))
 	t.Cleanup(front.Close)
@@ -233,7 +233,7 @@ func TestLostResponses(t *testing.T) {
 	s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		done := r.Method == http.MethodPut && !strings.Contains(r.URL.RawQuery, "partNumber") ||
 			r.Method == http.MethodPost && strings.Contains(r.URL.RawQuery, "uploadId")
-		if done && lose.Load() {
+		if done && lose.Load() && !strings.Contains(r.URL.Path, objstore.ScratchPrefix) {
 			next.ServeHTTP(httptest.NewRecorder(), r)
 			panic(http.ErrAbortHandler)
 		}
@@ -261,7 +261,7 @@ func TestLostResponses(t *testing.T) {
 // The server rejects content corrupted in transit, and no object is created.
 func TestCorruptionInTransit(t *testing.T) {
 	s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if r.Method == http.MethodPut {
+		if r.Method == http.MethodPut && !strings.Contains(r.URL.Path, objstore.ScratchPrefix) {
 			b, err := io.ReadAll(r.Body)
 			if err != nil {
 				t.Error(err)
@@ -301,11 +301,12 @@ func TestRequests(t *testing.T) {
 	}
 	put, get := requests[0].Header, requests[1].Header
 	sum := sha256.Sum256(data)
-	if put.Get("If-None-Match") != "*" || put.Get("X-Amz-Checksum-Sha256") == "" ||
+	if put.Get("If-None-Match") != "*" || put.Get("Content-Md5") == "" || strings.Contains(put.Get("Authorization"), "checksum") ||
 		put.Get("X-Amz-Content-Sha256") != hex.EncodeToString(sum[:]) || put.Get("Content-Encoding") != "" {
 		t.Errorf("put: %v", put)
 	}
-	if get.Get("Range") != "bytes=3-7" || get.Get("Accept-Encoding") != "identity" {
+	if get.Get("Range") != "bytes=3-7" || get.Get("Accept-Encoding") != "identity" ||
+		strings.Contains(get.Get("Authorization")+put.Get("Authorization"), "accept-encoding") {
 		t.Errorf("get: %v", get)
 	}
 }
@@ -351,7 +352,7 @@ func TestSlowCompletion(t *testing.T) {
 	defer mock.Close()
 	s := open(t, s3store.Options{Bucket: "b", Endpoint: mock.URL, PathStyle: true, AccessKeyID: "a", SecretAccessKey: "b",
 		PartBytes: 5 << 20, Timeout: timeout, MinBytesPerSecond: 64 << 10})
-	if _, err := s.Put(t.Context(), "k", objstore.BytesBody(make([]byte, 6<<20)), objstore.PutOptions{}); err != nil {
+	if _, err := s.PutInParts(t.Context(), "k", objstore.BytesBody(make([]byte, 6<<20)), objstore.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
 }

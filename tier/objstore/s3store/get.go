@@ -48,7 +48,11 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (*objstore.Re
 		if context.Cause(rctx) == context.DeadlineExceeded {
 			err = objstore.ContextError("get", key, context.DeadlineExceeded)
 		}
+		status := statusOf(err)
 		err = s.classifyError(ctx, "get", key, err)
+		if status == http.StatusForbidden {
+			return nil, s.explainDenial(ctx, key, err)
+		}
 		if errors.Is(err, objstore.ErrRange) && n == objstore.Rest {
 			return s.getEmptyTail(ctx, key, off)
 		}
@@ -147,7 +151,7 @@ func (s *Store) Head(ctx context.Context, key string) (objstore.Object, error) {
 		return objstore.Object{}, permanentError("head", key, err)
 	}
 	out, err := s.headObject(ctx, key, "")
-	if statusOf(err) == http.StatusNotFound {
+	if mayBeMissing(err) {
 		return s.confirmNotFound(ctx, key)
 	}
 	if err != nil {
@@ -166,7 +170,12 @@ func (s *Store) headObject(ctx context.Context, key, version string) (*s3.HeadOb
 	return s.client.HeadObject(rctx, in)
 }
 
-// confirmNotFound disambiguates a 404 from HEAD, which has no body and so no error code. The object
+// mayBeMissing reports whether a failed HEAD needs confirmNotFound.
+func mayBeMissing(err error) bool {
+	return statusOf(err) == http.StatusNotFound || statusOf(err) == http.StatusForbidden
+}
+
+// confirmNotFound disambiguates a failed HEAD, which has no body and so no error code. The object
 // or the bucket may be missing, or the endpoint may not be S3. A GET returns the code.
 func (s *Store) confirmNotFound(ctx context.Context, key string) (objstore.Object, error) {
 	r, err := s.Get(ctx, key, 0, objstore.Rest)

@@ -48,13 +48,15 @@ func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (
 		return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore) // a 200 that is not a listing
 	}
 	var page objstore.Page
-	last := ""
+	last, isByBytes, isByFolders := after, true, true
 	for _, o := range out.Contents {
 		key, ours := strings.CutPrefix(aws.ToString(o.Key), s.prefix)
 		if ours && key == "" {
 			continue // the prefix itself; web consoles create an empty object for a folder
 		}
-		if !ours || !strings.HasPrefix(key, prefix) || key <= after || key <= last {
+		isByBytes = isByBytes && key > last
+		isByFolders = isByFolders && slices.Compare(strings.Split(key, "/"), strings.Split(last, "/")) > 0
+		if !ours || !strings.HasPrefix(key, prefix) || !isByBytes && !isByFolders {
 			// the server ignores the prefix, order or start key
 			return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore)
 		}
@@ -67,12 +69,26 @@ func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (
 		page.Objects = page.Objects[:limit]
 		page.Next = page.Objects[limit-1].Key
 	} else if aws.ToBool(out.IsTruncated) {
-		if page.Next = last; last == "" {
+		if page.Next = last; last == after {
 			// truncated, but with no key to continue from
 			return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore)
 		}
 	}
 	return page, nil
+}
+
+// explainDenial returns ErrNotFound in place of a denied read if a listing shows that the key does
+// not exist. A server reports a missing key as denied unless the caller may list the whole bucket.
+func (s *Store) explainDenial(ctx context.Context, key string, denial error) error {
+	page, err := s.listPage(ctx, key, "", 1)
+	if err == nil && (len(page.Objects) == 0 || page.Objects[0].Key != key) {
+		return replaceCause(denial, objstore.ErrAccessDenied, objstore.ErrNotFound)
+	}
+	err = s.classifyError(ctx, "list", key, err)
+	if _, again := objstore.Temporary(err); again {
+		return err
+	}
+	return denial
 }
 
 // Uploads implements objstore.Store. Servers differ in how they order the uploads of one key, and

@@ -56,6 +56,7 @@ type Options struct {
 const (
 	minPartBytes = 5 << 20 // S3's minimum for all parts but the last
 	maxPartBytes = 64 << 20
+	maxPutBytes  = 5 << 30 // S3's maximum for one request
 	maxParts     = 10_000
 	maxParallel  = 64
 )

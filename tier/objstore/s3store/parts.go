@@ -2,10 +2,7 @@ package s3store
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"fmt"
-	"io"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -16,34 +13,30 @@ import (
 
 // upload is a multipart upload in progress.
 type upload struct {
-	s    *Store
-	key  string
-	id   string
-	body objstore.Body
-	opts objstore.PutOptions
-	// parts and sums have one element per part. readParts sets the sum and the part's goroutine
-	// sets the part. Read them only after both have finished.
-	parts []types.CompletedPart
-	sums  [][sha256.Size]byte
+	s     *Store
+	key   string
+	id    string
+	body  objstore.Body
+	opts  objstore.PutOptions
+	parts []types.CompletedPart // each is set by the goroutine that sends it
 }
 
 // putParts creates an object with a multipart upload. Parts are read once in order and sent in
 // parallel. A failed upload is aborted. If the abort fails too, Uploads lists the abandoned upload.
-func (s *Store) putParts(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
+func (s *Store) putParts(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions, c condition) (objstore.Object, error) {
 	n := max(1, (body.Size+s.opts.PartBytes-1)/s.opts.PartBytes)
 	if n > maxParts {
 		return objstore.Object{}, permanentError("put", key, fmt.Errorf("%w: %d bytes exceeds %d parts of %d bytes",
 			objstore.ErrTooLarge, body.Size, maxParts, s.opts.PartBytes))
 	}
-	u := &upload{s: s, key: key, body: body, opts: opts,
-		parts: make([]types.CompletedPart, n), sums: make([][sha256.Size]byte, n)}
+	u := &upload{s: s, key: key, body: body, opts: opts, parts: make([]types.CompletedPart, n)}
 	if err := u.createUpload(ctx); err != nil {
 		return objstore.Object{}, s.classifyError(ctx, "put", key, err)
 	}
 	err := u.sendParts(ctx)
 	var out *s3.CompleteMultipartUploadOutput
 	if err == nil {
-		out, err = u.completeUpload(ctx)
+		out, err = u.completeUpload(ctx, c)
 	}
 	if err != nil {
 		actx, cancel := objstore.Cleanup(ctx)
@@ -52,17 +45,13 @@ func (s *Store) putParts(ctx context.Context, key string, body objstore.Body, op
 		_ = s.AbortUpload(actx, objstore.Upload{Key: key, ID: u.id})
 		return objstore.Object{}, s.classifyError(ctx, "put", key, err)
 	}
-	if err := u.verifyChecksum(aws.ToString(out.ChecksumSHA256)); err != nil {
-		return objstore.Object{}, permanentError("put", key, err)
-	}
 	return s.createdObject(key, body, opts, out.ETag), nil
 }
 
 func (u *upload) createUpload(ctx context.Context) error {
 	s := u.s
 	in := &s3.CreateMultipartUploadInput{
-		Bucket: s.bucket(), Key: s.fullKey(u.key), ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
-		ChecksumType: types.ChecksumTypeComposite, Metadata: s.objectMetadata(u.body, u.opts),
+		Bucket: s.bucket(), Key: s.fullKey(u.key), Metadata: s.objectMetadata(u.body, u.opts),
 		ServerSideEncryption: types.ServerSideEncryption(s.opts.Encryption), SSEKMSKeyId: s.kmsKey(),
 	}
 	var err error
@@ -103,15 +92,14 @@ func (u *upload) readParts(ctx, stop context.Context, group *errgroup.Group) err
 		if err := u.s.slots.Acquire(stop, 1); err != nil {
 			return err
 		}
-		sum := sha256.New()
-		if err := hashRange(io.MultiWriter(whole, sum), u.body, off, n); err != nil {
+		sums, err := hashRange(whole, u.body, off, n)
+		if err != nil {
 			u.s.slots.Release(1)
 			return permanentError("put", u.key, err)
 		}
-		u.sums[i] = [sha256.Size]byte(sum.Sum(nil))
 		group.Go(func() error {
 			defer u.s.slots.Release(1)
-			return u.sendPart(ctx, i, off, n)
+			return u.sendPart(ctx, i, off, n, sums)
 		})
 	}
 	if !whole.Passed() {
@@ -122,7 +110,7 @@ func (u *upload) readParts(ctx, stop context.Context, group *errgroup.Group) err
 
 // sendPart sends part i. Sending a part is idempotent, so it is retried a few times to avoid
 // restarting a large upload.
-func (u *upload) sendPart(ctx context.Context, i int, off, n int64) error {
+func (u *upload) sendPart(ctx context.Context, i int, off, n int64, sums checksums) error {
 	s, number := u.s, aws.Int32(int32(i+1))
 	retry := objstore.Retry{Tries: s.opts.PartTries}
 	return retry.Do(ctx, func(ctx context.Context) error {
@@ -130,43 +118,22 @@ func (u *upload) sendPart(ctx context.Context, i int, off, n int64) error {
 		defer cancel()
 		out, err := s.client.UploadPart(rctx, &s3.UploadPartInput{
 			Bucket: s.bucket(), Key: s.fullKey(u.key), UploadId: aws.String(u.id), PartNumber: number,
-			Body: requestBody{u.body.Section(off, n)}, ContentLength: aws.Int64(n),
-			ChecksumAlgorithm: types.ChecksumAlgorithmSha256, ChecksumSHA256: encodeChecksum(u.sums[i]),
-		}, payloadHash(u.sums[i]))
+			Body: requestBody{u.body.Section(off, n)}, ContentLength: aws.Int64(n), ContentMD5: &sums.md5,
+		}, payloadHash(sums.sha256))
 		if err != nil {
 			return s.classifyError(ctx, "put", u.key, err)
 		}
-		u.parts[i] = types.CompletedPart{ETag: out.ETag, PartNumber: number, ChecksumSHA256: encodeChecksum(u.sums[i])}
+		u.parts[i] = types.CompletedPart{ETag: out.ETag, PartNumber: number}
 		return nil
 	})
 }
 
-// completeUpload assembles the parts. The request is conditional: the key must not exist or, for a
-// replacement, must have the ETag opts.Instead.
-func (u *upload) completeUpload(ctx context.Context) (*s3.CompleteMultipartUploadOutput, error) {
+// completeUpload assembles the parts.
+func (u *upload) completeUpload(ctx context.Context, c condition) (*s3.CompleteMultipartUploadOutput, error) {
 	rctx, cancel := u.s.requestContext(ctx, u.body.Size) // some servers copy the parts before responding
 	defer cancel()
-	in := &s3.CompleteMultipartUploadInput{
-		Bucket: u.s.bucket(), Key: u.s.fullKey(u.key), UploadId: aws.String(u.id), IfNoneMatch: aws.String("*"),
-		ChecksumType:    types.ChecksumTypeComposite,
+	return u.s.client.CompleteMultipartUpload(rctx, &s3.CompleteMultipartUploadInput{
+		Bucket: u.s.bucket(), Key: u.s.fullKey(u.key), UploadId: aws.String(u.id), IfNoneMatch: c.ifNoneMatch, IfMatch: c.ifMatch,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
-	}
-	if u.opts.Instead != "" {
-		in.IfNoneMatch, in.IfMatch = nil, aws.String(`"`+u.opts.Instead+`"`)
-	}
-	return u.s.client.CompleteMultipartUpload(rctx, in)
-}
-
-// verifyChecksum compares the store's composite checksum, if it returned one, with the expected
-// value.
-func (u *upload) verifyChecksum(got string) error {
-	h := sha256.New()
-	for _, sum := range u.sums {
-		h.Write(sum[:])
-	}
-	want := fmt.Sprintf("%s-%d", base64.StdEncoding.EncodeToString(h.Sum(nil)), len(u.sums))
-	if got != "" && got != want {
-		return fmt.Errorf("%w: computed %s from the parts, the store has %s", objstore.ErrMismatch, want, got)
-	}
-	return nil
+	})
 }

@@ -1,45 +1,53 @@
 package s3store
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"crypto/sha256"
+	"crypto/rand"
 	"errors"
+	"fmt"
+	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 var _ objstore.Probing = (*Store)(nil)
 
-// ProbeChecksum implements [objstore.Probing]. It sends a body with a valid signature and a wrong
-// checksum.
+// canUseParts reports whether to send a large object as a multipart upload. If the server ignores
+// the condition on completion, a slow uploader could overwrite an object that another has verified
+// and recorded. Such a server gets one request, as does one whose policy rejects parts.
+func (s *Store) canUseParts(ctx context.Context, key string, size int64) (bool, error) {
+	if err := s.probeTurn.Acquire(ctx, 1); err != nil {
+		return false, s.classifyError(ctx, "put", key, err)
+	}
+	defer s.probeTurn.Release(1)
+	if s.hasSafeParts == nil || !*s.hasSafeParts && size > maxPutBytes {
+		isSafe, err := objstore.ProbeParts(ctx, s, s, rand.Text())
+		if _, again := objstore.Temporary(err); again || ctx.Err() != nil {
+			return false, s.classifyError(ctx, "put", key, cmp.Or(err, ctx.Err()))
+		}
+		s.hasSafeParts = &isSafe
+	}
+	if !*s.hasSafeParts && size > maxPutBytes {
+		return false, permanentError("put", key, fmt.Errorf("%w: the store lacks conditional multipart uploads, which %d bytes need; "+
+			"set storage.compact_max_bytes to 4GiB",
+			objstore.ErrTooLarge, size))
+	}
+	return *s.hasSafeParts, nil
+}
+
+// ProbeChecksum implements [objstore.Probing].
+//
+// Deprecated: Preflight does not test checksums.
 func (s *Store) ProbeChecksum(ctx context.Context, key string) (bool, error) {
-	if err := objstore.CheckKey(key); err != nil {
-		return false, permanentError("put", key, err)
-	}
-	rctx, cancel := s.requestContext(ctx, 0)
-	defer cancel()
-	data := []byte("these bytes")
-	_, err := s.client.PutObject(rctx, &s3.PutObjectInput{
-		Bucket: s.bucket(), Key: s.fullKey(key), Body: requestBody{bytes.NewReader(data)},
-		ChecksumAlgorithm: types.ChecksumAlgorithmSha256, ChecksumSHA256: encodeChecksum(sha256.Sum256([]byte("others"))),
-	}, payloadHash(sha256.Sum256(data)))
-	if err == nil {
-		return false, nil
-	}
-	if err = s.classifyError(ctx, "put", key, err); errors.Is(err, objstore.ErrMismatch) || !isStoreFailure(err) {
+	body := objstore.BytesBody([]byte("hashed"))
+	body.Again = strings.NewReader("posted")
+	_, err := s.Replace(ctx, key, body, "", objstore.PutOptions{})
+	if errors.Is(err, objstore.ErrMismatch) {
 		return true, nil
 	}
 	return false, err
-}
-
-// isStoreFailure reports whether err is a failure of the store, as opposed to a rejection of the
-// content.
-func isStoreFailure(err error) bool {
-	_, temporary := objstore.Temporary(err)
-	return temporary || errors.Is(err, objstore.ErrAccessDenied) || errors.Is(err, objstore.ErrNoBucket) || errors.Is(err, objstore.ErrNoStore)
 }
 
 // PutInParts implements [objstore.Probing].
@@ -47,6 +55,6 @@ func (s *Store) PutInParts(ctx context.Context, key string, body objstore.Body, 
 	if err := objstore.CheckPut(key, body, opts); err != nil {
 		return objstore.Object{}, permanentError("put", key, err)
 	}
-	o, err := s.putParts(ctx, key, body, opts)
+	o, err := s.putParts(ctx, key, body, opts, condition{ifNoneMatch: aws.String("*")})
 	return o, replaceCause(err, errPrecondition, objstore.ErrExists)
 }

@@ -2,11 +2,11 @@ package s3store
 
 import (
 	"context"
+	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"time"
@@ -24,39 +24,66 @@ func (s *Store) Put(ctx context.Context, key string, body objstore.Body, opts ob
 	if err := objstore.CheckPut(key, body, opts); err != nil {
 		return objstore.Object{}, permanentError("put", key, err)
 	}
-	var o objstore.Object
-	var err error
-	switch {
-	case opts.Instead != "" && body.Size > s.opts.PartBytes:
-		o, err = s.putParts(ctx, key, body, opts)
-		return o, mapChanged(err)
-	case opts.Instead != "":
-		o, err = s.putOne(ctx, "put", key, body, opts, withIfMatch(opts.Instead))
-		return o, mapChanged(err)
-	case body.Size > s.opts.PartBytes:
-		// The condition is enforced on completion. Checking first avoids uploading an object that
-		// exists.
+	isLarge, inParts := body.Size > s.opts.PartBytes, false
+	if isLarge && opts.Instead == "" {
+		// The condition is enforced at the end. Checking first avoids uploading an object that exists.
 		if _, err := s.Head(ctx, key); err == nil {
 			return objstore.Object{}, permanentError("put", key, objstore.ErrExists)
 		} else if !errors.Is(err, objstore.ErrNotFound) {
 			return objstore.Object{}, err
 		}
-		o, err = s.putParts(ctx, key, body, opts)
-	default:
-		o, err = s.putOne(ctx, "put", key, body, opts, func(in *s3.PutObjectInput) { in.IfNoneMatch = aws.String("*") })
 	}
+	if isLarge {
+		var err error
+		if inParts, err = s.canUseParts(ctx, key, body.Size); err != nil {
+			return objstore.Object{}, err
+		}
+	}
+	put := func(c condition) (objstore.Object, error) {
+		if inParts {
+			return s.putParts(ctx, key, body, opts, c)
+		}
+		return s.putOne(ctx, "put", key, body, opts, c)
+	}
+	if opts.Instead != "" {
+		return s.putIfMatch(ctx, key, opts.Instead, put)
+	}
+	o, err := put(condition{ifNoneMatch: aws.String("*")})
 	return o, replaceCause(err, errPrecondition, objstore.ErrExists)
 }
 
-// withIfMatch returns a condition that requires the existing object to have the given ETag.
-func withIfMatch(etag string) func(*s3.PutObjectInput) {
-	return func(in *s3.PutObjectInput) { in.IfMatch = aws.String(`"` + etag + `"`) }
-}
+// A condition holds the conditional headers of a put.
+type condition struct{ ifNoneMatch, ifMatch *string }
 
-// mapChanged converts the error for a failed If-Match to ErrChanged. AWS returns 404 if the object
-// is missing.
-func mapChanged(err error) error {
-	return replaceCause(replaceCause(err, objstore.ErrNotFound, objstore.ErrChanged), errPrecondition, objstore.ErrChanged)
+// The values of Store.ifMatchForm, which is 0 at first.
+const (
+	quotedETag = iota + 1
+	bareETag
+)
+
+// putIfMatch calls put on the condition that the object has an ETag. HTTP requires quotes around it,
+// but Ceph then never finds a match. Other servers may ignore an ETag without quotes, so that form is
+// used only after the server has rejected the object's current ETag in quotes.
+func (s *Store) putIfMatch(ctx context.Context, key, etag string, put func(condition) (objstore.Object, error)) (objstore.Object, error) {
+	known := s.ifMatchForm.Load()
+	form, value := int32(quotedETag), `"`+etag+`"`
+	if known == bareETag {
+		form, value = bareETag, etag
+	}
+	o, err := put(condition{ifMatch: &value})
+	if known == 0 && errors.Is(err, errPrecondition) {
+		if current, failure := s.Head(ctx, key); failure != nil {
+			err = failure
+		} else if current.ETag == etag {
+			form = bareETag
+			o, err = put(condition{ifMatch: &etag})
+		}
+	}
+	if err == nil {
+		s.ifMatchForm.CompareAndSwap(0, form)
+	}
+	// AWS returns 404 if the object is missing.
+	return o, replaceCause(replaceCause(err, objstore.ErrNotFound, objstore.ErrChanged), errPrecondition, objstore.ErrChanged)
 }
 
 // Replace implements objstore.Store.
@@ -65,46 +92,42 @@ func (s *Store) Replace(ctx context.Context, key string, body objstore.Body, ifM
 	if err := objstore.CheckReplace(key, body, opts); err != nil {
 		return objstore.Object{}, permanentError("replace", key, err)
 	}
+	put := func(c condition) (objstore.Object, error) { return s.putOne(ctx, "replace", key, body, opts, c) }
 	if ifMatch == "" {
-		return s.putOne(ctx, "replace", key, body, opts, func(*s3.PutObjectInput) {})
+		return put(condition{})
 	}
-	o, err := s.putOne(ctx, "replace", key, body, opts, withIfMatch(ifMatch))
-	return o, mapChanged(err)
+	return s.putIfMatch(ctx, key, ifMatch, put)
 }
 
 // putOne creates an object in one request.
-func (s *Store) putOne(ctx context.Context, op, key string, body objstore.Body, opts objstore.PutOptions,
-	condition func(*s3.PutObjectInput)) (objstore.Object, error) {
-	if err := s.slots.Acquire(ctx, 1); err != nil {
-		return objstore.Object{}, s.classifyError(ctx, op, key, err)
+func (s *Store) putOne(ctx context.Context, op, key string, body objstore.Body, opts objstore.PutOptions, c condition,
+) (objstore.Object, error) {
+	if body.Size <= s.opts.PartBytes { // a larger body would keep small puts waiting for too long
+		if err := s.slots.Acquire(ctx, 1); err != nil {
+			return objstore.Object{}, s.classifyError(ctx, op, key, err)
+		}
+		defer s.slots.Release(1)
 	}
-	defer s.slots.Release(1)
-	h := sha256.New()
-	if err := hashRange(h, body, 0, body.Size); err != nil {
+	sums, err := hashRange(io.Discard, body, 0, body.Size)
+	if err == nil && sums.sha256 != body.SHA256 {
+		err = objstore.ErrMismatch
+	}
+	if err != nil {
 		return objstore.Object{}, permanentError(op, key, err)
-	}
-	if [sha256.Size]byte(h.Sum(nil)) != body.SHA256 {
-		return objstore.Object{}, permanentError(op, key, objstore.ErrMismatch)
 	}
 	in := &s3.PutObjectInput{
 		Bucket: s.bucket(), Key: s.fullKey(key), Body: requestBody{body.Section(0, body.Size)}, ContentLength: aws.Int64(body.Size),
-		ChecksumAlgorithm: types.ChecksumAlgorithmSha256, ChecksumSHA256: encodeChecksum(body.SHA256),
-		Metadata:             s.objectMetadata(body, opts),
+		ContentMD5: &sums.md5, IfNoneMatch: c.ifNoneMatch, IfMatch: c.ifMatch, Metadata: s.objectMetadata(body, opts),
 		ServerSideEncryption: types.ServerSideEncryption(s.opts.Encryption), SSEKMSKeyId: s.kmsKey(),
 	}
-	var err error
 	if in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate, err = s.sealOptions(ctx, key, opts); err != nil {
 		return objstore.Object{}, err
 	}
-	condition(in)
 	rctx, cancel := s.requestContext(ctx, body.Size)
 	defer cancel()
 	out, err := s.client.PutObject(rctx, in, payloadHash(body.SHA256))
 	if err != nil {
 		return objstore.Object{}, s.classifyError(ctx, op, key, err)
-	}
-	if got := aws.ToString(out.ChecksumSHA256); got != "" && got != *encodeChecksum(body.SHA256) {
-		return objstore.Object{}, permanentError(op, key, fmt.Errorf("%w: the store computed %s", objstore.ErrMismatch, got))
 	}
 	return s.createdObject(key, body, opts, out.ETag), nil
 }
@@ -149,23 +172,27 @@ func (s *Store) kmsKey() *string {
 // early and stops reading.
 type requestBody struct{ io.ReadSeeker }
 
-// hashRange writes n bytes of body at off to w through a small buffer. The bytes are read again for
-// sending, and if they have changed, the server rejects the checksum.
-func hashRange(w io.Writer, body objstore.Body, off, n int64) error {
+// checksums are those of a request's body. The SHA-256 is part of the signature. Content-MD5 is the
+// only checksum that every server accepts, and Object Lock requires one.
+type checksums struct {
+	sha256 [sha256.Size]byte
+	md5    string
+}
+
+// hashRange hashes n bytes of body at off, and writes them to w, through a small buffer. The bytes
+// are read again for sending, and if they have changed, the server rejects the checksums.
+func hashRange(w io.Writer, body objstore.Body, off, n int64) (checksums, error) {
+	strong, weak := sha256.New(), md5.New()
+	w = io.MultiWriter(w, strong, weak)
 	for p, err := range body.Chunks(make([]byte, min(n, objstore.LimiterBytes)), off, n) {
 		if err == nil {
 			_, err = w.Write(p)
 		}
 		if err != nil {
-			return err
+			return checksums{}, err
 		}
 	}
-	return nil
-}
-
-// encodeChecksum formats a checksum for an S3 header.
-func encodeChecksum(sum [sha256.Size]byte) *string {
-	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
+	return checksums{[sha256.Size]byte(strong.Sum(nil)), base64.StdEncoding.EncodeToString(weak.Sum(nil))}, nil
 }
 
 // payloadHash gives the signer the body's SHA-256 so that it does not recompute it.

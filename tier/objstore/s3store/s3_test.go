@@ -22,8 +22,8 @@ import (
 // server is shared by all tests in this package. Each test uses its own prefix.
 var server *s3test.Server
 
-// kind selects the S3 server. make test-minio selects MinIO.
-var kind = flag.String("s3", s3test.VersityGW, "the S3 server to test against: versitygw or minio")
+// kind selects the S3 server.
+var kind = flag.String("s3", s3test.VersityGW, "the S3 server to test against: versitygw, minio, seaweedfs or ceph")
 
 func TestMain(m *testing.M) {
 	flag.Parse()

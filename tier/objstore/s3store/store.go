@@ -15,6 +15,7 @@ import (
 	awscredentials "github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/logging"
+	"github.com/aws/smithy-go/middleware"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -30,6 +31,10 @@ type Store struct {
 	prefix       string                               // key prefix; empty or ending with a slash
 	slots        *semaphore.Weighted                  // one per body or part in flight
 	idle         interface{ CloseIdleConnections() }  // nil if the caller provided the transport
+
+	ifMatchForm  atomic.Int32        // the form of If-Match that has succeeded; see putIfMatch
+	probeTurn    *semaphore.Weighted // guards hasSafeParts
+	hasSafeParts *bool               // nil until probed; see canUseParts
 }
 
 var (
@@ -44,7 +49,7 @@ func New(opts Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("s3: %w", err)
 	}
-	s := &Store{opts: opts, slots: semaphore.NewWeighted(int64(opts.Parallel))}
+	s := &Store{opts: opts, slots: semaphore.NewWeighted(int64(opts.Parallel)), probeTurn: semaphore.NewWeighted(1)}
 	if opts.Prefix != "" {
 		s.prefix = opts.Prefix + "/"
 	}
@@ -58,9 +63,10 @@ func New(opts Options) (*Store, error) {
 		Region:                     opts.Region,
 		UsePathStyle:               opts.PathStyle,
 		Credentials:                aws.CredentialsProviderFunc(s.retrieveCredentials),
-		HTTPClient:                 &http.Client{Transport: round, CheckRedirect: noRedirects},
+		HTTPClient:                 identityClient{&http.Client{Transport: round, CheckRedirect: noRedirects}},
+		APIOptions:                 []func(*middleware.Stack) error{omitAcceptEncoding},
 		Retryer:                    aws.NopRetryer{},
-		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenSupported,
+		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		// S3 has no checksum for a range. Callers verify block checksums or the object's SHA-256.
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
 		// Bodies are small enough to send without Expect: 100-continue.
@@ -100,6 +106,21 @@ func (s *Store) retrieveCredentials(ctx context.Context) (aws.Credentials, error
 		}
 	}
 	return s.signing.Load().Retrieve(ctx)
+}
+
+// omitAcceptEncoding keeps the SDK from setting and signing Accept-Encoding, which some servers and
+// proxies rewrite.
+func omitAcceptEncoding(stack *middleware.Stack) error {
+	_, _ = stack.Finalize.Remove("DisableAcceptEncodingGzip") // not every operation has it
+	return nil
+}
+
+// identityClient requests the stored bytes, after the request is signed.
+type identityClient struct{ client *http.Client }
+
+func (c identityClient) Do(r *http.Request) (*http.Response, error) {
+	r.Header.Set("Accept-Encoding", "identity")
+	return c.client.Do(r)
 }
 
 // noRedirects disables redirects. S3 uses them to name a bucket's region, and following one would

@@ -16,30 +16,47 @@ import (
 var python = flag.String("python", "", "a Python with the client, for the production page's program")
 var verdict = flag.String("verdict", "", "the script that opens an evidence page in Chromium")
 
-// TestProductionPage runs the page's commands in one shell, as a reader does. Only the ports differ.
+const productionPage = "docs/getting-started/production.md"
+
 func TestProductionPage(t *testing.T) {
 	t.Parallel()
-	const page = "docs/getting-started/production.md"
-	ports := e2e.FreePorts(t, 2)
-	script := strings.NewReplacer("http://127.0.0.1:7070", s3test.Start(t).Endpoint,
-		":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1"),
-	).Replace(strings.Join(e2e.Commands(t, page, "production"), "\n"))
-	script += `
+	script := `
 before=$(scribe checkpoint | sed -n 2p)
 for read in 'get shop/balances/ann' 'history shop/customers/ann' 'range shop/'; do scribe $read --key-from shop.key --key ledger.key; done
 echo "the tenant's reads appended $(($(scribe checkpoint | sed -n 2p) - $before)) entries"`
 	wanted := []string{"reads appended 0 entries", "balance 100", "Ann Lee", "Nodes that answered: 3 of 3"}
 	if *python != "" {
-		program := strings.Join(e2e.Commands(t, page, "payment"), "\n")
+		program := strings.Join(e2e.Commands(t, productionPage, "payment"), "\n")
 		script, wanted = script+"\n'"+*python+"' - <<'EOF'\n"+program+"\nEOF", append(wanted, "(30, 70)")
 	}
-	script, wanted = script+"\n"+strings.Join(e2e.Commands(t, page, "statement"), "\n"), append(wanted, "confirmed by auditor acme")
+	script, wanted = script+"\n"+strings.Join(e2e.Commands(t, productionPage, "statement"), "\n"), append(wanted, "confirmed by auditor acme")
 	if *verdict != "" {
 		script, wanted = script+"\nnode '"+*verdict+"' statement.html auditor.key", append(wanted, "Confirmed by auditor acme")
 	}
+	out := runProduction(t, s3test.Start(t), script)
+	for _, want := range wanted {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
+		}
+	}
+}
+
+// runProduction runs the page's commands and then more in one shell, as a reader does, and returns
+// the output. Only the ports differ, and the old and new texts in changes.
+func runProduction(t *testing.T, server *s3test.Server, more string, changes ...string) string {
+	ports := e2e.FreePorts(t, 2)
+	script := strings.Join(e2e.Commands(t, productionPage, "production"), "\n") + more
+	changes = append(changes, "http://127.0.0.1:7070", server.Endpoint,
+		":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1"))
+	for i := 0; i < len(changes); i += 2 {
+		if !strings.Contains(script, changes[i]) {
+			t.Fatalf("the page lacks %q", changes[i])
+		}
+	}
+	script = strings.NewReplacer(changes...).Replace(script)
 	const stopNodes = "trap 'status=$?; set +e; kill -9 $(jobs -p); wait; ((status)) && tail -n 20 *.log; exit $status' EXIT\n"
 
-	ctx, cancel := context.WithTimeout(t.Context(), 4*e2e.WaitTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*e2e.WaitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", stopNodes+script)
 	cmd.Dir = t.TempDir()
@@ -50,9 +67,5 @@ echo "the tenant's reads appended $(($(scribe checkpoint | sed -n 2p) - $before)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, want := range wanted {
-		if !strings.Contains(string(out), want) {
-			t.Errorf("the output lacks %q:\n%s", want, out)
-		}
-	}
+	return string(out)
 }
