@@ -50,16 +50,14 @@ func (r *reader) followLog(in io.Reader) error {
 // writer leaves if it keeps its offset after a rotation has truncated the log.
 func skipHole(in *bufio.Reader, w io.Writer) (size int64, _ error) {
 	for {
-		if _, err := in.Peek(1); errors.Is(err, io.EOF) {
-			return size, nil
-		} else if err != nil {
+		head, err := in.Peek(max(in.Buffered(), 1)) // waits only if nothing has arrived
+		if err != nil && !errors.Is(err, io.EOF) {
 			return size, err
 		}
-		head, _ := in.Peek(in.Buffered())
 		n := len(head) - len(bytes.TrimLeft(head, "\x00"))
 		_, _ = w.Write(head[:n])
 		_, _ = in.Discard(n)
-		if size += int64(n); n < len(head) {
+		if size += int64(n); n < len(head) || err != nil {
 			return size, nil
 		}
 	}

@@ -56,25 +56,12 @@ type ambiguity struct {
 	line int
 }
 
-// addAmbiguity records x, unless an earlier cell has the same two notations.
-func (c *columnType) addAmbiguity(x ambiguity) {
-	if !slices.ContainsFunc(c.ambiguities, func(y ambiguity) bool { return x.a.variant == y.a.variant && x.b.variant == y.b.variant }) {
-		x.text = strings.Clone(x.text)
-		c.ambiguities = append(c.ambiguities, x)
+// isBetween reports whether both notations of x are in list.
+func (x ambiguity) isBetween(list ...notation) bool {
+	has := func(n notation) bool {
+		return slices.ContainsFunc(list, func(m notation) bool { return m.variant == n.variant })
 	}
-}
-
-// findAmbiguity returns the first ambiguity that no other cell has decided, if there is one.
-func (c *columnType) findAmbiguity() (ambiguity, bool) {
-	remains := func(n notation) bool {
-		return slices.ContainsFunc(c.candidates, func(m notation) bool { return m.variant == n.variant })
-	}
-	for _, x := range c.ambiguities {
-		if remains(x.a) && remains(x.b) {
-			return x, true
-		}
-	}
-	return ambiguity{}, false
+	return has(x.a) && has(x.b)
 }
 
 // parseCell returns the canonical form of a cell, or "". A workbook's numbers and dates are not
@@ -118,8 +105,8 @@ func (c *columnType) observe(text string, stored xlsx.Value, line int) {
 			continue
 		}
 		for i, other := range values {
-			if other != value {
-				c.addAmbiguity(ambiguity{fitting[i], n, text, line})
+			if other != value && !slices.ContainsFunc(c.ambiguities, func(x ambiguity) bool { return x.isBetween(fitting[i], n) }) {
+				c.ambiguities = append(c.ambiguities, ambiguity{fitting[i], n, strings.Clone(text), line})
 			}
 		}
 		fitting, values = append(fitting, n), append(values, value)
@@ -209,10 +196,12 @@ func (t *table) observeTypes(r row) error {
 // checkAmbiguity fails if column i has two readings, unless convention selects the first candidate: for
 // 01.02.2026, and for 1.234 in a comma-separated file. It then reports that assumption.
 func (t *table) checkAmbiguity(i int) error {
-	x, ok := t.types[i].findAmbiguity()
-	if !ok || !t.isTyped(i) {
+	c := &t.types[i]
+	at := slices.IndexFunc(c.ambiguities, func(x ambiguity) bool { return x.isBetween(c.candidates...) })
+	if at < 0 || !t.isTyped(i) {
 		return nil
 	}
+	x := c.ambiguities[at]
 	flag := map[Type]string{Number: "--decimal-mark", Date: "--date-order"}[x.a.of]
 	err := fmt.Errorf("line %d: %s in the column %q is ambiguous; %s '%s' reads it as %s, and %[4]s '%[7]s' as %s",
 		x.line, quoteExcerpt(x.text), t.fields[i], flag, x.a.variant, x.a.parse(x.text), x.b.variant, x.b.parse(x.text))
@@ -221,7 +210,7 @@ func (t *table) checkAmbiguity(i int) error {
 		return err
 	}
 	if t.Note != nil { // notef would report only one column
-		t.Note(fmt.Sprintf("%v; assuming %s '%s'", err, flag, t.types[i].candidates[0].variant))
+		t.Note(fmt.Sprintf("%v; assuming %s '%s'", err, flag, c.candidates[0].variant))
 	}
 	return nil
 }
