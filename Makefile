@@ -139,11 +139,16 @@ bench-payments: build $(SQL_TOOLS)/stamp ## measure a tenant's transfers into on
 	$(GO) run ./bench/features payments -tenant -node $(BIN)/scribe-node -python $(SQL_TOOLS)/bin/python
 
 .PHONY: test-sql
-test-sql: $(SQL_TOOLS)/stamp $(BIN)/versitygw ## test the exchange of data with DuckDB, PostgreSQL and Ion (needs Python and Debian's postgresql)
-	$(SQL_TOOLS)/bin/ruff check --no-cache --config sdk/python/pyproject.toml $(SQL_SCRIPTS)
-	$(SQL_TOOLS)/bin/ruff format --no-cache --config sdk/python/pyproject.toml --check $(SQL_SCRIPTS)
+test-sql: $(SQL_TOOLS)/stamp $(BIN)/versitygw ## test the exchange of data with Parquet readers, PostgreSQL and Ion (needs Python and Debian's postgresql)
+	$(SQL_TOOLS)/bin/ruff check --no-cache --config sdk/python/pyproject.toml $(SQL_SCRIPTS) $(E2E)/sql
+	$(SQL_TOOLS)/bin/ruff format --no-cache --config sdk/python/pyproject.toml --check $(SQL_SCRIPTS) $(E2E)/sql
 	$(SQL_TOOLS)/bin/mypy --strict --cache-dir $(SQL_TOOLS)/mypy $(SQL_SCRIPTS)
 	$(GO) test -tags sql -count 1 -parallel 4 $(E2E)/sql
+
+.PHONY: test-spark
+test-spark: $(SQL_TOOLS)/stamp ## compare a Parquet export in Spark and fastparquet (needs Python and Java 17; not in CI)
+	$(SQL_TOOLS)/bin/pip install --quiet --disable-pip-version-check --no-compile -r $(E2E)/sql/requirements-spark.txt
+	$(GO) test -tags sql -count 1 $(E2E)/sql -run '^TestReadersFindEveryValue$$' -readers pyspark,fastparquet
 
 # The console's bundle is committed, so only a change to the console or the SDK needs Node.js.
 CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C internal/server/console/web
