@@ -31,13 +31,13 @@ const splitTemplate = {
 const UNUSED_METHODS =
   "statement plaintextVersions putStream add batch transact writer addIndex rebuildIndex " +
   "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
-  "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches";
+  "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches " +
+  "getStream #writeBatch #subjects";
 const UNUSED = [
   "unflushed",
-  "writes",
-  "calls",
   "http.stale",
   "http.upload",
+  "proven.feed",
   "proven.writes",
   "proven.signedtime",
   "proven.audits",
@@ -48,7 +48,7 @@ const omitUnused = {
   setup({ onLoad }) {
     onLoad({ filter: /typescript.src.client\.ts$/ }, ({ path }) => {
       const names = UNUSED_METHODS.replaceAll(" ", "|");
-      const method = new RegExp(`^  (async )?\\*?(${names})[(<][^]*?^  }$`, "gm");
+      const method = new RegExp(`^  (async |get )?\\*?(${names})[(<][^]*?^  }$`, "gm");
       return { contents: readFileSync(path, "utf8").replace(method, ""), loader: "ts" };
     });
     // The console's lists need no cursors.
