@@ -37,7 +37,6 @@ const UNUSED = [
   "unflushed",
   "http.stale",
   "http.upload",
-  "proven.feed",
   "proven.writes",
   "proven.signedtime",
   "proven.audits",
@@ -49,8 +48,14 @@ const omitUnused = {
     onLoad({ filter: /typescript.src.client\.ts$/ }, ({ path }) => {
       const names = UNUSED_METHODS.replaceAll(" ", "|");
       const method = new RegExp(`^  (async |get )?\\*?(${names})[(<][^]*?^  }$`, "gm");
-      return { contents: readFileSync(path, "utf8").replace(method, ""), loader: "ts" };
+      const source = readFileSync(path, "utf8").replace(method, "");
+      // The type checker already checks the names of the console's options.
+      return { contents: source.replace(/^ *checkOptions\(.*\);$/gm, ""), loader: "ts" };
     });
+    onLoad({ filter: /typescript.src.options\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, "utf8").replace(/^export const KNOWN = [^]*?^}.*$/m, ""),
+      loader: "ts",
+    }));
     // The console's lists need no cursors.
     onLoad({ filter: /typescript.src.cursor\.ts$/ }, () => ({
       contents: "export const withCursors = (reader) => reader;",
