@@ -265,11 +265,6 @@ fuzz: ## run every fuzz target for FUZZTIME (60s)
 packages: ## test the .deb and .rpm under systemd in a new Debian root (needs root, debootstrap, systemd-container, iproute2); PACKAGES takes flags
 	CGO_ENABLED=0 $(GO) test -C internal/tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
 
-.PHONY: containers
-containers: image $(BIN)/versitygw ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
-	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
-	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v
-
 STORES ?= versitygw minio seaweedfs ceph
 STORE_PACKAGES := minio=minio-server=2025.01.20.14.49.07 weed=seaweedfs=4.18
 STORE_PROGRAMS = $(filter minio weed,$(STORES:seaweedfs=weed))
@@ -328,6 +323,18 @@ OLDER ?= $(RELEASE)
 .PHONY: upgrade
 upgrade: $(BIN)/older/$(OLDER)/scribe-node ## upgrade the previous release node by node and back under load; UPGRADE=-quiet also checks pauses
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
+
+TEST_CONTAINERS = PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v \
+  -older $(abspath $|)/deploy/helm/scribe
+
+.PHONY: containers
+containers: image $(BIN)/versitygw | $(BIN)/release/$(OLDER) ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
+	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
+	$(TEST_CONTAINERS)
+
+.PHONY: test-chart
+test-chart: build $(BIN)/versitygw | $(BIN)/release/$(OLDER) ## install and upgrade the chart on an API server, and run its pods' commands (needs root, helm, kubectl, kube-apiserver and etcd)
+	$(TEST_CONTAINERS) -run '^TestChart' -programs $(abspath $(BIN))
 
 OUTAGE ?= 5m
 
