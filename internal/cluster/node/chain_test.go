@@ -17,11 +17,11 @@ func beginChain(t *testing.T, n *Node, length int) []*proposal {
 	for i := range cmds {
 		cmds[i] = &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("key"), Value: []byte{byte(i)}}}}
 	}
-	chain, err := n.submitter.enqueueChain(t.Context(), cmds)
-	if err != nil {
-		t.Fatal(err)
+	var a writeAttempt
+	if err := n.submitter.propose(t.Context(), &a, cmds, true, n.submitter.awaitAdmission); err != nil || a.failure != nil {
+		t.Fatal(err, a.failure)
 	}
-	return chain
+	return a.proposals
 }
 
 // TestChainIsForwardedWhole checks that two chains that do not fit in one batch are sent as two

@@ -126,7 +126,7 @@ func (r *filterRecorder) recordFilters() error {
 		return err
 	}
 	_, err = r.submitter.submitFresh(ctx, func() (*proposal, error) { return r.prepareRecords(roots) })
-	if _, isDuplicate := errors.AsType[*ledger.NotFoundError](err); err != nil && !isDuplicate && err != errResolved {
+	if _, isDuplicate := errors.AsType[*ledger.NotFoundError](err); err != nil && !isDuplicate && err != errNoFiltersLeft {
 		return err
 	}
 	if err := r.submitter.barrier(ctx); err != nil {
@@ -136,12 +136,14 @@ func (r *filterRecorder) recordFilters() error {
 	return err
 }
 
+var errNoFiltersLeft = errors.New("node: all filters are recorded")
+
 // prepareRecords returns the proposal that records the agreed filters. It disputes those for which the
 // majority has another root.
 func (r *filterRecorder) prepareRecords(roots memberRoots) (*proposal, error) {
 	unrecorded, size, err := r.ledger.UnrecordedFilters()
 	if len(unrecorded) == 0 && err == nil {
-		return nil, errResolved
+		return nil, errNoFiltersLeft
 	}
 	if r.ledger.IsIdleSinceCapture() { // the barrier may have revealed a backup
 		return nil, errIdleSinceBackup

@@ -208,7 +208,7 @@ func TestForwardQueueIsBounded(t *testing.T) {
 		f.id++
 		f.commands = nil
 		for i := range 20 {
-			p, err := lead.submitter.prepareWrite(t.Context(), put(fmt.Sprint(f.id, i), "value"), nil)
+			p, err := lead.submitter.encode(t.Context(), put(fmt.Sprint(f.id, i), "value"), nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -14,6 +15,19 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
+
+// encryptChain runs the stages of the write path that precede the encoding.
+func encryptChain(t *testing.T, n *Node, cmds ...*ledger.Command) []writeplan.Write {
+	var plan writeplan.Plan
+	plan.Read(n.submitter.planner, n.submitter.level(), len(cmds))
+	for _, cmd := range cmds {
+		facts, err := plan.LookUp(t.Context(), cmd)
+		testkit.NoError(t, err)
+		plan.Decide(cmd, facts)
+	}
+	testkit.NoError(t, plan.Encrypt(t.Context()))
+	return plan.Writes
+}
 
 // TestGuardRejectsOvertakenWrites applies other commands between the preparation of a write and its
 // proposal.
@@ -26,9 +40,7 @@ func TestGuardRejectsOvertakenWrites(t *testing.T) {
 	}
 	overtake := func(cmd *ledger.Command, want error, between func()) {
 		t.Helper()
-		planned, err := n.submitter.encrypter.prepare(t.Context(), []*ledger.Command{cmd})
-		testkit.NoError(t, err)
-		p, err := n.submitter.prepareWrite(t.Context(), planned[0].cmd, n.Ledger().Indexes())
+		p, err := n.submitter.encode(t.Context(), encryptChain(t, n, cmd)[0].Cmd, n.Ledger().Indexes())
 		testkit.NoError(t, err)
 		between()
 		if r, err := n.submitter.submit(t.Context(), p); err != nil || !errors.Is(r.Err, want) {
@@ -41,9 +53,7 @@ func TestGuardRejectsOvertakenWrites(t *testing.T) {
 	}
 	write(&ledger.Command{Ops: put("first", "v").Ops, IsBatch: true}) // waits for the feature level
 
-	planned, err := n.submitter.encrypter.prepare(t.Context(), []*ledger.Command{put("k", "v")})
-	testkit.NoError(t, err)
-	guarded, _ := command.EncodeWrite(planned[0].cmd)
+	guarded, _ := command.EncodeWrite(encryptChain(t, n, put("k", "v"))[0].Cmd)
 	if plain, _ := command.EncodeWrite(put("k", "v")); len(guarded) != len(plain) {
 		t.Errorf("before the first subject, a put has %d bytes instead of %d", len(guarded), len(plain))
 	}
@@ -96,7 +106,7 @@ func TestNoPlaintextFollowsASubject(t *testing.T) {
 	var writers errgroup.Group
 	for id := range uint64(3) {
 		n := h.node(id + 1)
-		testkit.Await(t, "the feature level", func() bool { return n.submitter.encrypter.level() >= command.LevelGuard })
+		testkit.Await(t, "the feature level", func() bool { return n.submitter.level() >= command.LevelGuard })
 	}
 	for i := range keys {
 		key := fmt.Sprint(i)

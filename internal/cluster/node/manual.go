@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -50,14 +51,19 @@ func (p *Pending) poll() {
 	}
 }
 
-// Begin is the non-blocking form of Write, for manual mode. It does not support subjects. A zero
-// deadline means no deadline.
+// Begin makes one attempt at a Write, and does not wait for its outcome. A zero deadline means no deadline.
 func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
-	p, err := n.submitter.prepareWrite(context.Background(), cmd, n.ledger.Indexes())
+	var a writeAttempt
+	err := n.submitter.propose(context.Background(), &a, []*ledger.Command{cmd}, true, func(_ context.Context, chain ...*proposal) {
+		n.submitter.setDeadline(chain[0], deadline)
+	})
+	if err == nil {
+		err = cmp.Or(a.plan.Writes[0].Err, a.failure)
+	}
 	if err != nil {
 		return &Pending{done: true, err: err}
 	}
-	return n.submitter.begin(p, deadline)
+	return &Pending{write: a.proposals[0]}
 }
 
 // BeginTree proposes an in-memory tree that covers the applied entries, for manual mode.

@@ -319,13 +319,11 @@ func TestNoJoinWithPrivateKeyStore(t *testing.T) {
 
 func TestErasureRejectsOnlyTheWritesThatItOvertakes(t *testing.T) {
 	n := openWithKeys(t, vfs.NewMem(), keyStoreOn(t, newObjects(), "a"))
-	chain, err := n.submitter.encrypter.encrypt(t.Context(),
-		[]*ledger.Command{putFor("bob", "b", "v"), putFor("alice", "a", "v"), put("plain", "v")}, nil)
-	testkit.NoError(t, err)
+	chain := encryptChain(t, n, putFor("bob", "b", "v"), putFor("alice", "a", "v"), put("plain", "v"))
 	testkit.NoError(t, eraseSubject(t.Context(), n, "alice"))
 	apply := func(i int, want error) {
 		t.Helper()
-		p, err := n.submitter.prepareWrite(t.Context(), chain[i], n.Ledger().Indexes())
+		p, err := n.submitter.encode(t.Context(), chain[i].Cmd, n.Ledger().Indexes())
 		testkit.NoError(t, err)
 		if r, err := n.submitter.submit(t.Context(), p); err != nil || r.Err != want {
 			t.Errorf("command %d: got %v, %v; want %v", i, r.Err, err, want)
@@ -335,7 +333,7 @@ func TestErasureRejectsOnlyTheWritesThatItOvertakes(t *testing.T) {
 	apply(2, nil)
 	apply(1, ledger.ErrStaleLookups)
 	apply(2, ledger.ErrStaleLookups)
-	_, err = n.Seal(t.Context())
+	_, err := n.Seal(t.Context())
 	testkit.NoError(t, err)
 	apply(1, ledger.ErrStaleLookups) // the applier no longer knows which subject was erased
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -63,7 +64,7 @@ func (n *Node) createComponents() {
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
-		encrypter:    &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier, status: &n.status, isStrict: n.opts.StrictInheritance},
+		planner:      &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, IsStrict: n.opts.StrictInheritance},
 		initialLevel: &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
 	}
 	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter, countWaiting: n.CountWaitingWrites}

@@ -111,6 +111,7 @@ var layers = []map[string]string{
 		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
 		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi raft",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
+		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
 		"internal/security/signer": `clock command cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign tlog vfs wire`,
 		"internal/server/capability": "access ledger sign subject",
@@ -125,7 +126,7 @@ var layers = []map[string]string{
 	{
 		"internal/cluster/node": `access archive bootstrap catchup clock command condition
 			erasure failover identity index keybackup ledger membership merkle metricset nodeapi objstore ownership raft regions sign
-			signer stateproof subject tier tlog vfs wal wire`,
+			signer stateproof subject tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 	},

@@ -1,8 +1,7 @@
-package node
+package writeplan
 
 import (
 	"context"
-	"errors"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -31,8 +30,8 @@ func (t subjectTenants) qualify(cmd *ledger.Command, op *ledger.WriteOp) string 
 
 // findGuestPuts returns the indexes of the puts that name a subject under a tenant's prefix, if the
 // writer has no tenant.
-func (e *encrypter) findGuestPuts(cmd *ledger.Command) (puts []int) {
-	if table := e.ledger.Access(); cmd.Tenant == "" && e.keys != nil && table.HasTenants() {
+func (p *Planner) findGuestPuts(cmd *ledger.Command) (puts []int) {
+	if table := p.Ledger.Access(); cmd.Tenant == "" && p.Keys != nil && table.HasTenants() {
 		for i := range cmd.Ops {
 			if op := &cmd.Ops[i]; op.Subject != "" && table.TenantOf(op.Key) != "" {
 				puts = append(puts, i)
@@ -44,12 +43,12 @@ func (e *encrypter) findGuestPuts(cmd *ledger.Command) (puts []int) {
 
 // keepIfSame gives op the tenant of its key if stored, which may be zero or erased, is a key of that
 // tenant's subject of the same name.
-func (t *subjectTenants) keepIfSame(ctx context.Context, e *encrypter, op *ledger.WriteOp, stored erasure.KeyID) error {
+func (t *subjectTenants) keepIfSame(ctx context.Context, p *Planner, op *ledger.WriteOp, stored erasure.KeyID) error {
 	if stored.Generation == 0 {
 		return nil
 	}
-	tenant := e.ledger.Access().TenantOf(op.Key)
-	id, err := e.keys.ComputeID(ctx, subject.Qualify(tenant, op.Subject))
+	tenant := p.Ledger.Access().TenantOf(op.Key)
+	id, err := p.Keys.ComputeID(ctx, subject.Qualify(tenant, op.Subject))
 	if err == nil && id == stored.Subject {
 		if t.kept == nil {
 			t.kept = make(map[namedPut]string)
@@ -59,11 +58,10 @@ func (t *subjectTenants) keepIfSame(ctx context.Context, e *encrypter, op *ledge
 	return err
 }
 
-// chooseTenants adds the tenants of the subjects of cmd to the plan. Below subject.LevelTenantOfKey, a
-// writer without a tenant names a tenant's subject only by updating one of that subject's keys.
-func (p *subjectPlan) chooseTenants(ctx context.Context, cmd *ledger.Command) error {
-	if p.level() >= subject.LevelTenantOfKey {
-		p.tenants.table = p.ledger.Access()
+// findTenants looks up the tenants of the subjects of cmd below subject.LevelTenantOfKey, where a writer
+// without a tenant names a tenant's subject only by updating one of that subject's keys.
+func (p *Plan) findTenants(ctx context.Context, cmd *ledger.Command) error {
+	if p.level >= subject.LevelTenantOfKey {
 		return nil
 	}
 	var keys [][]byte
@@ -71,27 +69,9 @@ func (p *subjectPlan) chooseTenants(ctx context.Context, cmd *ledger.Command) er
 	for _, i := range puts {
 		keys, p.guard.HasSubjects = append(keys, cmd.Ops[i].Key), true
 	}
-	stored, err := p.ledger.FindSubjects(ctx, keys, p.size)
+	stored, err := p.Ledger.FindSubjects(ctx, keys, p.size)
 	for i := 0; i < len(puts) && err == nil; i++ {
-		err = p.tenants.keepIfSame(ctx, p.encrypter, &cmd.Ops[puts[i]], stored[i].Key)
+		err = p.tenants.keepIfSame(ctx, p.Planner, &cmd.Ops[puts[i]], stored[i].Key)
 	}
 	return err
-}
-
-// findFirstTenants returns the tenants that the subjects of cmd got in its first attempt, which may
-// precede the tenant or the feature level.
-func (e *encrypter) findFirstTenants(ctx context.Context, cmd *ledger.Command, first *ledger.Outcome) (t subjectTenants, _ error) {
-	for _, i := range e.findGuestPuts(cmd) {
-		stored, err := e.ledger.Peek(cmd.Ops[i].Key, ledger.Selector{Kind: ledger.BySeq, Seq: first.FirstSeq + uint64(i)})
-		if errors.Is(err, ledger.ErrVersionNotFound) {
-			return t, ledger.ErrIdempotencyMismatch
-		} else if err != nil {
-			return t, err
-		}
-		envelope, _ := erasure.ParseEnvelope(stored.ContentType)
-		if err := t.keepIfSame(ctx, e, &cmd.Ops[i], envelope.Key); err != nil {
-			return t, err
-		}
-	}
-	return t, nil
 }

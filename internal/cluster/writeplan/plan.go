@@ -1,0 +1,130 @@
+package writeplan
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// A Planner has what the plans of one node depend on. It is safe for concurrent use.
+type Planner struct {
+	Ledger *ledger.Ledger
+	Keys   *subject.Keys // nil without a key store
+	// IsStrict rejects every put that would lose its key's subject because its client predates
+	// inheritance. Otherwise only those under a tenant's prefix are rejected.
+	IsStrict bool
+}
+
+// A Plan covers a prefix of a chain of writes, as of one state of the ledger.
+type Plan struct {
+	Writes []Write
+
+	*Planner
+	level          uint16 // the cluster's feature level
+	revision, size uint64 // of the erasures, and of the ledger
+	access         *access.Table
+
+	chainLength  int
+	guard        command.Guard                    // for the whole chain
+	chosen       map[string]bool                  // the keys whose subjects the planned writes choose
+	inherited    map[*ledger.WriteOp]*subject.Key // not by name, which tenants can have in common
+	tenants      subjectTenants
+	checksErased bool // a write requires that its subjects were never erased
+	hasEnded     bool // the remaining writes need another plan
+}
+
+// A Write is a client's write, and what a Plan has decided about it.
+type Write struct {
+	Cmd      *ledger.Command // to propose, unless Err is set
+	Err      error           // ErrRetry, or why the write is rejected
+	Inherits bool            // a put of Cmd has inherited its subject
+}
+
+// IsRejected reports whether the write has failed a rule of subjects.
+func (w Write) IsRejected() bool {
+	return w.Err != nil && (errors.As(w.Err, new(*ledger.SubjectError)) || errors.As(w.Err, new(*ledger.ErasedError)) ||
+		errors.As(w.Err, new(*ledger.AddError)))
+}
+
+// Read starts a plan for a chain of the given length. It reuses the memory of p.
+func (p *Plan) Read(planner *Planner, level uint16, chainLength int) {
+	// With the revision 0, the size must precede the first encrypted value. With any other, it must
+	// include the statuses of that revision.
+	*p = Plan{Writes: p.Writes[:0], Planner: planner, level: level, chainLength: chainLength,
+		size: planner.Ledger.NextSeq(), revision: planner.Ledger.Erasure().Revision, access: planner.Ledger.Access()}
+	if p.revision > 0 {
+		p.size = p.Ledger.NextSeq()
+	}
+	if level >= subject.LevelTenantOfKey {
+		p.tenants.table = p.access
+	}
+}
+
+// hasNoSubjects reports whether neither this node nor the ledger has a key store.
+func (p *Plan) hasNoSubjects() bool { return p.Keys == nil && p.revision == 0 }
+
+// CanAdd reports whether the plan can cover the next command of the chain. It cannot if the command's
+// subjects depend on the outcome of an earlier one.
+func (p *Plan) CanAdd(cmd *ledger.Command) bool {
+	return !p.hasEnded && (p.chosen == nil ||
+		!slices.ContainsFunc(cmd.Ops, func(op ledger.WriteOp) bool { return op.CanInherit() && p.chosen[string(op.Key)] }))
+}
+
+// ConfirmRejections returns ledger.ErrStaleLookups if the plan rejects a write and this member may lag. Otherwise
+// it gives precedence to a failed condition of such a write, as in creating a key that exists.
+func (p *Plan) ConfirmRejections(ctx context.Context, isCurrent bool) error {
+	for i, w := range p.Writes {
+		if !w.IsRejected() {
+			continue
+		} else if !isCurrent {
+			return ledger.ErrStaleLookups
+		}
+		if _, err := p.Ledger.EvaluateWrite(ctx, w.Cmd); err != nil {
+			p.Writes[i].Err = LookupError(ctx, err)
+		}
+	}
+	return nil
+}
+
+// CountProposals returns the number of writes to propose.
+func (p *Plan) CountProposals() (n int) {
+	for _, w := range p.Writes {
+		if w.Err == nil {
+			n++
+		}
+	}
+	return n
+}
+
+// LookupError converts an error from the lookups for a write.
+func LookupError(ctx context.Context, err error) error {
+	if ctx.Err() != nil && !errors.As(err, new(*ledger.ColdError)) {
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+			Detail: "the write's preconditions could not be looked up in time; it was not proposed"}
+	}
+	return err
+}
+
+func hasSubject(ops []ledger.WriteOp) bool {
+	for i := range ops {
+		if ops[i].Subject != "" {
+			return true
+		}
+	}
+	return false
+}
+
+func canInherit(ops []ledger.WriteOp) bool {
+	for i := range ops {
+		if ops[i].CanInherit() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,162 @@
+package writeplan
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// ErrRetry indicates that a write's idempotency key is in use. CompareRetry has its result.
+var ErrRetry = errors.New("writeplan: the write is a retry")
+
+// dependsOnSubjects reports whether the subjects that cmd gets depend on those that its keys have.
+func (p *Planner) dependsOnSubjects(cmd *ledger.Command) bool {
+	return canInherit(cmd.Ops) || p.findGuestPuts(cmd) != nil
+}
+
+// IsLateRetry reports whether applying cmd has found its idempotency key in use, and r is not the last
+// word. The request hash does not cover plaintext, and the plan may have chosen other subjects than the
+// first attempt did.
+func (p *Planner) IsLateRetry(cmd *ledger.Command, r *ledger.Result) bool {
+	return p.Keys != nil && cmd.IdempotencyKey != "" && (r.Receipt.Replayed && (r.Receipt.Inherited || hasSubject(cmd.Ops)) ||
+		errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && p.dependsOnSubjects(cmd))
+}
+
+// CompareRetry returns the receipt of the first attempt with the idempotency key of cmd, or
+// ledger.ErrIdempotencyMismatch if that was another request. r is the result so far. This member must
+// have applied the first attempt.
+func (p *Planner) CompareRetry(ctx context.Context, cmd *ledger.Command, r ledger.Result) ledger.Result {
+	first, err := p.Ledger.FindOutcome(cmd.IdempotencyKey)
+	switch {
+	case errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && (first == nil || p.Ledger.Erasure().Revision == 0):
+		return r
+	case err == nil && first == nil:
+		err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the idempotency key expired while its retry was compared"}
+	case err == nil && (hasSubject(cmd.Ops) || !bytes.HasPrefix(cmd.RequestHash[:], first.Request[:])):
+		err = p.compareEncrypted(ctx, cmd, first)
+	}
+	if err != nil {
+		return ledger.Result{Err: err}
+	}
+	first.Replayed = true
+	return ledger.Result{Receipt: first.Receipt}
+}
+
+// compareEncrypted compares cmd with first, a write with encrypted values, under the subjects that those
+// got. An erased value matches any value of its length. It sets first.Inherited.
+func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, first *ledger.Outcome) error {
+	at := func(i int) ledger.Selector {
+		return ledger.Selector{Kind: ledger.BySeq, Seq: first.FirstSeq + uint64(i)}
+	}
+	stored := make([]erasure.Envelope, len(cmd.Ops)) // zero unless the op's first attempt was encrypted here
+	for i := range cmd.Ops {
+		if op := &cmd.Ops[i]; op.Subject != "" || op.CanInherit() && !cmd.CannotInherit {
+			e, err := p.Ledger.Peek(op.Key, at(i))
+			if errors.Is(err, ledger.ErrVersionNotFound) || errors.As(err, new(*ledger.NotFoundError)) {
+				return ledger.ErrIdempotencyMismatch
+			} else if err != nil {
+				return err
+			}
+			stored[i], _ = erasure.ParseEnvelope(e.ContentType)
+		}
+	}
+
+	var tenants subjectTenants // The first attempt may precede the tenant or the feature level.
+	for _, i := range p.findGuestPuts(cmd) {
+		if err := tenants.keepIfSame(ctx, p, &cmd.Ops[i], stored[i].Key); err != nil {
+			return err
+		}
+	}
+	names, err := appendSubjects(nil, cmd, tenants)
+	if err != nil {
+		return err
+	}
+	keys, err := p.Keys.Placeholders(ctx, names)
+	if err != nil {
+		return err
+	}
+	encrypted, _ := encryptCommand(cmd, keys)
+	ops := slices.Clone(encrypted.Ops)
+	for i, envelope := range stored {
+		if envelope.Key.Generation > 0 && cmd.Ops[i].Subject == "" {
+			envelope.ContentType = ops[i].ContentType
+			ops[i].ContentType, first.Inherited = envelope.Encode(), true
+		}
+	}
+	if hash := hashEncrypted(ops, cmd.Checks); !bytes.HasPrefix(hash[:], first.Request[:]) {
+		return ledger.ErrIdempotencyMismatch
+	}
+
+	reader := p.Keys.NewReader(false)
+	for i := range stored {
+		if stored[i].Key.Generation == 0 {
+			continue // the request hash covers this value
+		}
+		e, err := p.Ledger.Get(cmd.Ops[i].Key, at(i))
+		if err != nil {
+			return err
+		}
+		switch plain, err := reader.Decrypt(ctx, e.Key, &stored[i], e.Value); {
+		case errors.Is(err, subject.ErrErased):
+		case err != nil:
+			return err
+		case !bytes.Equal(plain.Value, cmd.Ops[i].Value):
+			return ledger.ErrIdempotencyMismatch
+		}
+	}
+	return nil
+}
+
+// hashEncrypted returns the request hash of a write with encrypted values. It covers their lengths,
+// content types and subject IDs, so it is the same for every encryption of the request.
+func hashEncrypted(ops []ledger.WriteOp, checks []ledger.Check) (sum merkle.Hash) {
+	h := sha256.New()
+	b := binary.AppendUvarint(append(make([]byte, 0, 256), "scribe-encrypted-request-v1\n"...), uint64(len(ops)))
+	for i := range ops {
+		op := &ops[i]
+		e, isEncrypted := erasure.ParseEnvelope(op.ContentType)
+		value := op.Value
+		if isEncrypted {
+			value = nil
+		} else {
+			e = erasure.Envelope{ContentType: op.ContentType}
+		}
+		if op.Add != nil {
+			b = op.Add.Append(append(b, 0)) // no op is 0
+		}
+		b = appendField(appendField(append(append(b, byte(op.Op)), e.Key.Subject[:]...), op.Key), e.ContentType)
+		h.Write(binary.AppendUvarint(appendConditions(b, op.Conditions...), uint64(len(op.Value))))
+		h.Write(value)
+		b = b[:0]
+	}
+	for _, c := range checks {
+		h.Write(appendConditions(appendField(appendField(wire.AppendBool(b, c.IsRange), c.Key), c.End), c.Condition))
+	}
+	h.Sum(sum[:0])
+	return sum
+}
+
+func appendField[T string | []byte](b []byte, field T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
+}
+
+func appendConditions(b []byte, conditions ...ledger.Condition) []byte {
+	b = append(b, byte(len(conditions)))
+	for _, c := range conditions {
+		b = binary.AppendUvarint(wire.AppendBool(append(b, byte(c.Kind)), c.Any), uint64(len(c.Seqs)))
+		for _, seq := range c.Seqs {
+			b = binary.AppendUvarint(b, seq)
+		}
+	}
+	return b
+}
