@@ -36,6 +36,12 @@ const LevelRegions = 4
 // LevelSigned is the feature level that adds signed checkpoints and configurable origins.
 const LevelSigned = 3
 
+// LevelKeys is the feature level that adds writes under the reserved prefix, and therefore access keys.
+const LevelKeys = 2
+
+// LevelSegmentNames is the feature level from which a segment's object can have a numbered name.
+const LevelSegmentNames = 1
+
 // levelRecovered is the feature level required to open a recovered directory.
 const levelRecovered = 1
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -79,7 +80,7 @@ type authState struct {
 	failover  *failover.Agent
 	lifecycle *lifecycle
 	raft      *raftState
-	identity  *identityStore
+	identity  *datadir.Dir
 	health    *health
 
 	opened time.Time // set by Open
@@ -147,7 +148,7 @@ func (a *authState) checkFresh(keys *access.Table) error {
 	}
 	if !keys.Protected() {
 		switch {
-		case a.newestRevision.Load() > 0, a.identity.mayHoldKeys.Load() && !a.lifecycle.caughtUp.Load():
+		case a.newestRevision.Load() > 0, a.identity.MayHoldKeys() && !a.lifecycle.caughtUp.Load():
 			return reject(nodeapi.NotReady, "the ledger is protected, but this node does not have its access keys yet")
 		case a.justJoined.Load() && !a.lifecycle.caughtUp.Load():
 			return reject(nodeapi.NotReady,

@@ -25,7 +25,7 @@ func newKeyedCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 	}
 	c.until("all members reach the level for access keys", func() bool {
 		for _, m := range c.nodes {
-			if m.node.Status().Level < levelKeys {
+			if m.node.Status().Level < identity.LevelKeys {
 				return false
 			}
 		}
@@ -94,7 +94,7 @@ func TestProtectionAppliesToAllNodes(t *testing.T) {
 // member runs an older version, and that the rejection names that member.
 func TestKeysWaitForLastMember(t *testing.T) {
 	c := newCluster(t, 3, nil)
-	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: levelKeys - 1}
+	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.LevelKeys - 1}
 	c.leader()
 	c.tick(50)
 	var rejection *nodeapi.Unavailable
@@ -204,7 +204,7 @@ func TestNeverTreatedAsUnprotected(t *testing.T) {
 		t.Errorf("a member was removed without a key: %+v", lead.Status().Members)
 	}
 
-	c.until("the first key is in the node's log", func() bool { return c.node(id).identity.mayHoldKeys.Load() })
+	c.until("the first key is in the node's log", func() bool { return c.node(id).identity.MayHoldKeys() })
 	c.kill(id)
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
 	c.restart(id)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -43,7 +44,7 @@ type backfiller struct {
 	metrics   *metrics
 	submitter *submitter
 	keys      *subject.Keys // nil without a key store
-	restorer  *keyRestorer
+	keyStore  *keystore.Maintainer
 
 	wakeup chan struct{} // capacity 1
 
@@ -152,7 +153,7 @@ func (b *backfiller) newDecrypter() func(*ledger.Entry) ([]byte, error) {
 		if !ok {
 			return nil, nil
 		}
-		if !b.restorer.isSettled() {
+		if b.keyStore.Restoring() != nil {
 			return nil, errors.New("the subject keys of a backup are still being restored")
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), backfillKeyTimeout)

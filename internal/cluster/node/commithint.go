@@ -10,6 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -36,7 +37,7 @@ type commitHint struct {
 	opts        *Options
 	log         *wal.Log
 	descriptors *descriptorMonitor
-	identity    *identityStore
+	identity    *datadir.Dir
 
 	// Owned by the log writer, and by Close once the log writer has stopped.
 	file      vfs.File // nil before the first write
@@ -57,7 +58,7 @@ func (h *commitHint) write(index uint64, now time.Time) {
 	if err != nil {
 		return // the entry is already in a segment
 	}
-	cluster, err := raft.ParseClusterID(h.identity.record.ClusterID)
+	cluster, err := raft.ParseClusterID(h.identity.Record.ClusterID)
 	if err == nil && h.file == nil {
 		h.file, err = openOrCreate(h.opts.FS, path.Join(h.opts.Dir, commitHintName))
 	}

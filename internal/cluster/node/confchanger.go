@@ -8,7 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -19,24 +21,24 @@ import (
 // confChanger carries out cluster changes. On a follower it forwards them to the leader. On the
 // leader it also makes automatic changes. It runs on the raft loop.
 type confChanger struct {
-	opts            *Options
-	ledger          *ledger.Ledger
-	metrics         *metrics
-	status          *atomic.Pointer[raft.Status]
-	applied         *appliedPosition
-	failover        *failover.Agent
-	regions         *regions.Monitor
-	net             *peerNetwork
-	raft            *raftState
-	clock           *clusterClock
-	identity        *identityStore
-	peers           *peerTracker
-	keyHolders      *keyHolders
-	keyStoreHolders *keyStoreHolders
-	introducer      *introducer
-	reads           *readIndexer
-	cleaner         *logCleaner
-	publisher       *statusPublisher
+	opts       *Options
+	ledger     *ledger.Ledger
+	metrics    *metrics
+	status     *atomic.Pointer[raft.Status]
+	applied    *appliedPosition
+	failover   *failover.Agent
+	regions    *regions.Monitor
+	net        *peerNetwork
+	raft       *raftState
+	clock      *clusterClock
+	identity   *datadir.Dir
+	peers      *peerTracker
+	keyHolders *keyHolders
+	keyStore   *keystore.Maintainer
+	introducer *introducer
+	reads      *readIndexer
+	cleaner    *logCleaner
+	publisher  *statusPublisher
 
 	// Owned by the raft loop.
 	waiting    []*confChange // in arrival order
@@ -271,7 +273,7 @@ func (cc *confChanger) forwardChange(c *confChange, st *raft.Status) (rejection 
 // entries of earlier terms.
 func (cc *confChanger) authorizeChange(c *confChange, st *raft.Status) (wait bool, rejection error) {
 	switch {
-	case c.Keyed || c.authorized || !cc.identity.mayHoldKeys.Load():
+	case c.Keyed || c.authorized || !cc.identity.MayHoldKeys():
 		return false, nil
 	case cc.applied.term.Load() != st.Term:
 		return true, nil
@@ -354,7 +356,7 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 	case target.Equal(st.Members):
 		return cc.confirmOutcome(c, st, nil)
 	case c.Op == membership.Join && cc.opts.KeyStore != nil && cc.opts.KeyStore.IsPrivate && cc.ledger.Erasure().Revision > 0:
-		return true, errJoinPrivateKeyStore
+		return true, keystore.ErrJoinPrivate
 	case c.Op == membership.Join:
 		// Wait until a new cluster has recorded its voters' regions, because the regions determine
 		// which members may fail over.
@@ -386,7 +388,7 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		}
 		return true, rejection
 	}
-	if wait, rejection := cc.keyStoreHolders.checkChange(c, st, target, time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat); wait || rejection != nil {
+	if wait, rejection := cc.keyStore.CheckChange(&c.Change, &c.keyStoreSurvey, target, st, time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat); wait || rejection != nil {
 		return rejection != nil, rejection
 	}
 	if objection := cc.failover.ApproveChange(st, target); objection != nil {

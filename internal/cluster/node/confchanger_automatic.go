@@ -69,7 +69,7 @@ func (cc *confChanger) updateIsNewLedger() {
 
 // nextLevel returns the feature level to which this leader raises the cluster automatically.
 func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
-	granted := uint16(cc.identity.level.Load())
+	granted := cc.identity.Level()
 	if cc.isNewLedger && cc.net.levels().StaysNew(st.Members) {
 		granted = cmp.Or(cc.opts.MembershipPolicy.InitialLevel, identity.Level)
 	}
@@ -80,10 +80,10 @@ func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
 // current level. The log cleaner must first mark the leader's own directory. If the log writer had
 // to mark the directory on a full disk, it would block all writes.
 func (cc *confChanger) prepareLevel(members raft.Membership, level uint16) uint16 {
-	if uint32(level) <= cc.identity.level.Load() {
+	if level <= cc.identity.Level() {
 		return level
 	}
-	if cc.identity.requestedLevel.Swap(uint32(level)) != uint32(level) {
+	if cc.identity.RequestLevel(level) {
 		cc.cleaner.wake()
 	}
 	return members.Level

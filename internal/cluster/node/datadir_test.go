@@ -28,7 +28,7 @@ func newUsedDirectory(t *testing.T, id uint64) (*vfs.Mem, *identity.Record) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return fsys, n.identity.record
+	return fsys, n.identity.Record
 }
 
 // moveLog replaces the log in to with the log in from.

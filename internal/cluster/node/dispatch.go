@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -138,7 +139,7 @@ type statusPublisher struct {
 	status   *atomic.Pointer[raft.Status]
 	waiters  *waiters
 	raft     *raftState
-	identity *identityStore
+	identity *datadir.Dir
 	health   *health
 	queue    *proposalQueue
 	peers    *peerTracker
@@ -153,8 +154,8 @@ func (p *statusPublisher) publish() {
 	p.peers.updatePeers(&st)
 	// An initial member has held its ID from the start. A member that joined later may still be
 	// replaying configurations in which another node had its ID.
-	if m, ok := st.Members.Get(p.opts.NodeID); ok && m.Instance != 0 && m.Instance != p.identity.instance() &&
-		len(p.identity.record.Founding) > 0 && !m.Role.IsNonVoting() {
+	if m, ok := st.Members.Get(p.opts.NodeID); ok && m.Instance != 0 && m.Instance != p.identity.Instance() &&
+		len(p.identity.Record.Founding) > 0 && !m.Role.IsNonVoting() {
 		p.health.setRejected(wipedReason(p.opts.NodeID))
 	}
 	if st.Removed && !p.health.removed.Swap(true) {

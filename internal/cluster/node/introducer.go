@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -79,7 +80,7 @@ type introducer struct {
 	status   *atomic.Pointer[raft.Status]
 	net      *peerNetwork
 	raft     *raftState
-	identity *identityStore
+	identity *datadir.Dir
 	health   *health
 	fail     func(error)
 
@@ -108,7 +109,7 @@ func (in *introducer) reset() {
 func (in *introducer) introduce() {
 	leader := in.raft.core.SoftState().Leader
 	members := in.status.Load().Members
-	self := introduction{in.identity.instance(), in.opts.RaftAddr, in.opts.HTTPAddr, in.opts.Region}
+	self := introduction{in.identity.Instance(), in.opts.RaftAddr, in.opts.HTTPAddr, in.opts.Region}
 	self = self.forLevel(members.Level)
 	m, ok := members.Get(in.opts.NodeID)
 	if ok && leader != 0 && self.matches(m) && in.raft.ticks >= in.rolledBackUntil {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -69,7 +70,7 @@ type keyChanger struct {
 
 // changeAccessKeys implements [Node.ChangeKeys].
 func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, change func(*access.Table) (access.Change, error)) error {
-	if err := kc.awaitLevel(ctx, levelKeys, "access keys"); err != nil {
+	if err := kc.awaitLevel(ctx, identity.LevelKeys, "access keys"); err != nil {
 		return err
 	}
 	for {
@@ -103,8 +104,8 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 
 // beginAccessKeyChange implements [Node.BeginKeys].
 func (kc *keyChanger) beginAccessKeyChange(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
-	_, reason := kc.net.levels().Blocker(kc.status.Load().Members, levelKeys)
-	if kc.status.Load().Members.Level < levelKeys {
+	_, reason := kc.net.levels().Blocker(kc.status.Load().Members, identity.LevelKeys)
+	if kc.status.Load().Members.Level < identity.LevelKeys {
 		return &Pending{done: true, err: unsupportedError("access keys", reason)}
 	}
 	p, err := kc.prepareChange(principal, change)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -26,7 +27,7 @@ type keyHolders struct {
 	detector *membership.Detector
 	signer   *signer.Daemon
 	net      *peerNetwork
-	identity *identityStore
+	identity *datadir.Dir
 
 	shortTicks int                                // consecutive ticks with too few holders
 	published  atomic.Pointer[nodeapi.KeyHolders] // nil while the holders are unknown
@@ -47,7 +48,7 @@ func (k *keyHolders) holding(id uint64) membership.Holding {
 // a version below level.
 func (k *keyHolders) isTracked(members raft.Membership, level uint16) bool {
 	state := k.ledger.Signing()
-	return state != nil && !state.Inherited(k.identity.record.ClusterID) &&
+	return state != nil && !state.Inherited(k.identity.Record.ClusterID) &&
 		!slices.ContainsFunc(members.Members, func(m raft.Member) bool {
 			has, isKnown := k.net.peerLevel(m.ID)
 			return isKnown && has < level

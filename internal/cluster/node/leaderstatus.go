@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
@@ -37,7 +38,7 @@ func (ls *leaderStatus) encode(level uint16) []byte {
 		b = wire.AppendBool(binary.BigEndian.AppendUint64(b, m.Match), m.Active && !m.Lost)
 		b = wire.AppendBool(b, i < len(ls.memberDiskLow) && ls.memberDiskLow[i])
 	}
-	if level >= levelKeys {
+	if level >= identity.LevelKeys {
 		b = binary.BigEndian.AppendUint64(b, ls.keyRevision)
 	}
 	return b

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -32,7 +33,7 @@ type logCleaner struct {
 	rebuilding *atomic.Bool
 	space      *diskSpace
 	lifecycle  *lifecycle
-	identity   *identityStore
+	identity   *datadir.Dir
 	disk       *diskMonitor
 	fail       func(error)
 
@@ -96,10 +97,8 @@ func (c *logCleaner) refreshFreeSpace() { c.disk.refreshFreeSpace(c.reclaimSpace
 
 // updateIdentity brings the IDENTITY file up to date with the membership and the feature level.
 func (c *logCleaner) updateIdentity() {
-	c.identity.pruneMovedAddresses(c.status.Load())
-	c.identity.updateContacts(c.status.Load())
-	c.identity.location.update(c.status.Load())
-	if err := c.identity.markRequestedLevel(); err != nil && !vfs.IsShortage(err) {
+	c.identity.NoteMembers(c.status.Load())
+	if err := c.identity.MarkRequestedLevel(); err != nil && !vfs.IsShortage(err) {
 		c.fail(err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/raft"
@@ -39,7 +40,7 @@ type logWriter struct {
 	copier     *catchup.Copier
 	lifecycle  *lifecycle
 	net        *peerNetwork
-	identity   *identityStore
+	identity   *datadir.Dir
 	disk       *diskMonitor
 	commitHint *commitHint
 	cleaner    *logCleaner
@@ -205,7 +206,7 @@ func (w *logWriter) persist(g *writeGroup) error {
 		return ErrBlocked
 	}
 	began := w.opts.Now()
-	err := w.identity.markEntries(g.entries)
+	err := w.identity.MarkEntries(g.entries)
 	if err == nil {
 		err = w.log.Append(g.hard, g.entries)
 	}

@@ -21,8 +21,8 @@ func (n *Node) Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinRes
 	if err := n.changeSubmitter.submit(ctx, c); err != nil {
 		return nodeapi.JoinResult{}, err
 	}
-	out := nodeapi.JoinResult{NodeID: c.IDIn(c.members), ClusterID: n.identity.record.ClusterID,
-		LedgerID: n.identity.record.LedgerID()}
+	out := nodeapi.JoinResult{NodeID: c.IDIn(c.members), ClusterID: n.identity.Record.ClusterID,
+		LedgerID: n.identity.Record.LedgerID()}
 	if out.NodeID == 0 {
 		return out, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: "the node joined but has since been removed"}

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -54,7 +56,7 @@ type Node struct {
 	inbox       *inbox
 	raft        *raftState
 	descriptors *descriptorMonitor
-	identity    *identityStore
+	identity    *datadir.Dir
 	repairer    *segmentRepairer
 	rebuilder   *rebuilder
 	queries     *queryExchange
@@ -66,6 +68,7 @@ type Node struct {
 	tier     *tier.Daemon    // nil without Options.Tier
 	scrubber *tier.Scrubber
 	owners   *storeOwners
+	keyStore *keystore.Maintainer
 	signer   *signer.Daemon
 	failover *failover.Agent
 	regions  *regions.Monitor
@@ -92,42 +95,39 @@ type Node struct {
 	indexChanger      *indexChanger
 	peers             *peerTracker
 	keyHolders        *keyHolders
-	keyStoreHolders   *keyStoreHolders
 	leaderStatus      *leaderStatusExchange
 	reporter          *statusReporter
 	installer         *snapshotInstaller
 	commitHint        *commitHint
 
 	// Components that run a goroutine.
-	loop        *raftLoop
-	writer      *logWriter
-	applier     *applier
-	backfiller  *backfiller
-	eraser      *eraser
-	backupTime  backupTime
-	keyRestorer *keyRestorer
-	cleaner     *logCleaner
+	loop       *raftLoop
+	writer     *logWriter
+	applier    *applier
+	backfiller *backfiller
+	backupTime backupTime
+	cleaner    *logCleaner
 }
 
 // Ledger returns the applied state, for reading.
 func (n *Node) Ledger() *ledger.Ledger { return n.ledger }
 
 // ClusterID returns the ID of the cluster that this node belongs to.
-func (n *Node) ClusterID() string { return n.identity.record.ClusterID }
+func (n *Node) ClusterID() string { return n.identity.Record.ClusterID }
 
 // LedgerID returns the ID of this node's ledger, which is the ID of the cluster that created the
 // ledger. It outlives that cluster: a restored cluster keeps the ledger ID of the original.
-func (n *Node) LedgerID() string { return n.identity.record.LedgerID() }
+func (n *Node) LedgerID() string { return n.identity.Record.LedgerID() }
 
 // Instance returns the random number that distinguishes this node's data from any other data with
 // the same node ID, past or future.
-func (n *Node) Instance() uint64 { return n.identity.instance() }
+func (n *Node) Instance() uint64 { return n.identity.Instance() }
 
 // Ready returns a channel that is closed when the node first has a leader and has caught up with
 // it. After a restore, the node also waits for its subject keys to reach the key store.
 func (n *Node) Ready() <-chan struct{} {
-	if !n.keyRestorer.isSettled() {
-		return n.keyRestorer.settled // closed after lifecycle.ready
+	if restoring := n.keyStore.Restoring(); restoring != nil {
+		return restoring
 	}
 	return n.lifecycle.ready
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -48,15 +49,12 @@ func newRand(opts *Options) *rand.Rand {
 }
 
 // open opens the log, the ledger, the daemons and the core, in dependency order.
-func (n *Node) open() error {
+func (n *Node) open() (err error) {
 	opts := n.opts
-	opener := &dirOpener{opts: &n.opts, rand: n.rand, identity: n.identity}
-	id, err := opener.open()
-	n.log = opener.log // may be open even after an error
-	if err != nil {
+	if n.identity, n.log, err = datadir.Open(opts.DataDir(), n.rand); err != nil {
 		return err
 	}
-	n.identity.load(id)
+	id := n.identity.Record
 	n.rebuilder = &rebuilder{
 		opts: &n.opts, log: n.log, ledger: n.Ledger, rebuilding: &n.rebuilding,
 		descriptors: n.descriptors, identity: n.identity,
@@ -70,7 +68,7 @@ func (n *Node) open() error {
 	lo.Now, lo.Logger, lo.Registerer, lo.Manual = opts.Now, opts.Logger, opts.Registerer, opts.Manual
 	lo.TimeOfDay, lo.Overdue = n.clock.timeOfDay, n.clock.overdue
 	if lo.FeatureLevel == nil {
-		lo.FeatureLevel = func() uint16 { return uint16(n.identity.level.Load()) } // known before the log is replayed
+		lo.FeatureLevel = n.identity.Level // known before the log is replayed
 	}
 	lo.Superseded, lo.Notify = n.applyQueue.hasSnapshot, n.handleLedgerChange
 	lo.OnCorruptFile, lo.OnCorruptObject = n.repairer.reportCorruption, n.scrubber.ReportCorruptObject
@@ -85,7 +83,7 @@ func (n *Node) open() error {
 		return err
 	}
 	if !n.rebuilding.Load() {
-		if err := checkOrigin(&n.opts, n.ledger, id); err != nil {
+		if err := n.identity.CheckOrigin(n.ledger); err != nil {
 			return err
 		}
 		if problem := n.tier.CheckStore(); problem != "" {
@@ -177,13 +175,13 @@ func (n *Node) openCore() error {
 	if len(encoded) > 0 {
 		members, err = raft.ParseMembership(encoded)
 	} else {
-		members, err = n.identity.record.Membership()
+		members, err = n.identity.Record.Membership()
 	}
 	if err != nil {
 		return err
 	}
 	n.ledger.SetMembers(raft.AppendMembership(nil, members))
-	cluster, err := raft.ParseClusterID(n.identity.record.ClusterID)
+	cluster, err := raft.ParseClusterID(n.identity.Record.ClusterID)
 	if err != nil {
 		return err
 	}
@@ -201,8 +199,8 @@ func (n *Node) openCore() error {
 	n.raft.incarnation = n.rand.Uint64() &^ largeBatchBit
 	n.applied.index.Store(index)
 	n.clock.inheritAges()
-	n.auth.justJoined.Store(len(n.identity.record.Founding) == 0 && n.log.LastIndex() == 0)
-	n.loop.confChanger.isNewLedger = isUnusedLog(n.log, index) && n.identity.isInitialMembership(members)
+	n.auth.justJoined.Store(len(n.identity.Record.Founding) == 0 && n.log.LastIndex() == 0)
+	n.loop.confChanger.isNewLedger = isUnusedLog(n.log, index) && n.identity.IsInitialMembership(members)
 	n.owners.isFirstStart.Store(n.loop.confChanger.isNewLedger)
 	n.undecided.through.Store(n.log.LastIndex())
 	n.loop.publisher.publish()
@@ -238,8 +236,7 @@ func (n *Node) startLoops() {
 	l.goroutines.Go(func() { l.runSteps(n.ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
 	l.goroutines.Go(func() { l.runSteps(n.BackfillStep, n.backfiller.wakeup, n.backfiller.pause) })
 	n.startKeepers()
-	n.keyRestorer.start(&n.opts, l, n.subjects)
-	n.eraser.start()
+	n.keyStore.Start()
 	n.loadBackupTime()
 	l.startAfter(l.ready, n.shareBackupTime)
 	l.goroutines.Go(n.loop.run)

@@ -15,8 +15,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
-	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -202,33 +200,5 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// bootstrapsAlone reports whether a new directory becomes the only initial member of a cluster,
-// whose ID is then random.
-func (o *Options) bootstrapsAlone() bool { return o.Join == nil && len(o.Initial) <= 1 }
-
-// Plan returns the bootstrap plan that the initial members of a new cluster must agree on.
-func (o *Options) Plan() bootstrap.Plan {
-	members, restored := o.Initial, merkle.Hash{}
-	if len(members) == 0 {
-		members = []Founder{{NodeID: o.NodeID, RaftAddr: o.RaftAddr}}
-	}
-	if o.Restore != nil {
-		restored = o.Restore.SHA256
-	}
-	return bootstrap.NewPlan(members, restored)
-}
-
 // A Founder is an initial member of a cluster.
 type Founder = bootstrap.InitialMember
-
-// JoinInfo is what a joining node needs to know about the cluster. It comes from the result of Join
-// on an existing member.
-type JoinInfo struct {
-	ClusterID string
-	LedgerID  string // defaults to ClusterID
-	// The peers to use until the log provides the membership; only NodeID and RaftAddr are used.
-	Members []nodeapi.View
-	// Instance is the instance, from NewInstance, that the join request declared for this node's
-	// data, or 0 if it declared none.
-	Instance uint64
-}

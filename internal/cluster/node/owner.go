@@ -51,8 +51,8 @@ func (n *Node) openOwners() {
 		Root:   func() (uint64, merkle.Hash) { return n.ledger.Root() },
 		RootAt: func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
 		HasReplaced: func(cluster string) bool {
-			f := n.identity.record.Failover
-			return f != nil && f.Cluster == n.ClusterID() && n.identity.descendsFrom(cluster)
+			f := n.identity.Record.Failover
+			return f != nil && f.Cluster == n.ClusterID() && n.identity.DescendsFrom(cluster)
 		},
 		IsVoid: func(cluster string) bool { return n.failover.IsVoidCluster(cluster) },
 	}
@@ -160,16 +160,6 @@ func (s *storeOwners) status() (out []nodeapi.StoreOwner) {
 		out = append(out, o)
 	}
 	return out
-}
-
-// keyStoreWarning reports a key store that this cluster cannot change.
-func (s *storeOwners) keyStoreWarning() condition.Report {
-	if s.keys != nil {
-		if rejected, ok := errors.AsType[*ownership.Error](s.keys.State().Err); ok && rejected.IsProblem() {
-			return condition.Report{Code: condition.KeyStoreUnavailable, Message: rejected.Message}
-		}
-	}
-	return condition.Report{}
 }
 
 // failures reports each store whose record cannot be read or renewed.

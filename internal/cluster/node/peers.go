@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
@@ -24,7 +25,7 @@ type peerTracker struct {
 	signer     *signer.Daemon
 	failover   *failover.Agent
 	net        *peerNetwork
-	identity   *identityStore
+	identity   *datadir.Dir
 	keyHolders *keyHolders
 
 	// Owned by the raft loop.
@@ -40,11 +41,11 @@ func (t *peerTracker) updatePeers(st *raft.Status) {
 	known := st.Known()
 	for _, m := range known {
 		if m.ID != t.opts.NodeID {
-			peers = append(peers, t.identity.recovered.Load().Moved(m))
+			peers = append(peers, t.identity.Moved(m))
 		}
 	}
 	if len(known) == 0 {
-		for _, c := range t.identity.record.Contacts {
+		for _, c := range t.identity.Record.Contacts {
 			peers = append(peers, raft.Member{ID: c.NodeID, Role: raft.Learner, RaftAddr: c.RaftAddr})
 		}
 	}

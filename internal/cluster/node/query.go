@@ -29,6 +29,29 @@ func (n *Node) QueryMember(ctx context.Context, id uint64, query string) ([]byte
 	return n.queries.sendQuery(ctx, id, query)
 }
 
+// Members of release 835182a send describeQuery. They reject tenants and adds unless every other
+// member responds with description.
+const (
+	describeQuery = "describe"
+	description   = `{"tenants":true,"adds":true}`
+)
+
+// serveQuery responds to another member's query.
+func (n *Node) serveQuery(ctx context.Context, query string) []byte {
+	switch query {
+	case describeQuery:
+		return []byte(description)
+	case backupTimeQuery:
+		return n.encodeBackupTime()
+	case filtersQuery:
+		return n.filterRoots()
+	}
+	if result, isKnown := n.keyStore.ServeQuery(ctx, query); isKnown || n.opts.ServeQuery == nil {
+		return result
+	}
+	return n.opts.ServeQuery(ctx, query)
+}
+
 // queryExchange sends diagnostic queries to other members and serves theirs. It bypasses the raft
 // loop, so that a failed or rebuilding node still responds. It is safe for concurrent use. A query
 // and its result are both encoded as:

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
@@ -41,7 +42,7 @@ type rebuilder struct {
 	ledger      func() *ledger.Ledger
 	rebuilding  *atomic.Bool
 	descriptors *descriptorMonitor
-	identity    *identityStore
+	identity    *datadir.Dir
 
 	// minIndex is the lowest snapshot index that can replace the untrusted state. Any goroutine may
 	// use it.
@@ -177,7 +178,7 @@ func (r *rebuilder) knownPeers() []raft.Member {
 	var out []raft.Member
 	for _, m := range members {
 		if m.ID != r.opts.NodeID && m.RaftAddr != "" {
-			out = append(out, r.identity.recovered.Load().Moved(m))
+			out = append(out, r.identity.Moved(m))
 		}
 	}
 	slices.SortFunc(out, func(a, b raft.Member) int { return cmp.Compare(a.ID, b.ID) })
@@ -202,12 +203,12 @@ func (r *rebuilder) lastKnownMembers() []raft.Member {
 			}
 		}
 	}
-	if m, err := r.identity.record.Membership(); err == nil && len(m.Members) > 0 &&
-		len(r.identity.record.Contacts) == 0 {
+	if m, err := r.identity.Record.Membership(); err == nil && len(m.Members) > 0 &&
+		len(r.identity.Record.Contacts) == 0 {
 		return m.Members
 	}
-	out := make([]raft.Member, 0, len(r.identity.record.Contacts))
-	for _, c := range r.identity.record.Contacts {
+	out := make([]raft.Member, 0, len(r.identity.Record.Contacts))
+	for _, c := range r.identity.Record.Contacts {
 		out = append(out, raft.Member{ID: c.NodeID, Role: raft.Voter, RaftAddr: c.RaftAddr})
 	}
 	return out

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -27,7 +28,7 @@ func exampleRequests() [][]byte {
 	view := leaderStatus{term: 3, last: 9, low: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
 		memberDiskLow: []bool{false, true}, keyRevision: 7}
 	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5}
-	all := [][]byte{view.encode(levelKeys), disk.encode(), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(levelKeys), transfer.Encode(levelKeys),
+	all := [][]byte{view.encode(identity.LevelKeys), disk.encode(), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(identity.LevelKeys), transfer.Encode(identity.LevelKeys),
 		report.encode(), (&rootReport{}).encode()}
 	for _, err := range []error{nil, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "no"}, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "full"}, errNotLeader} {
 		c := changeResponse{incarnation: 1, number: 2, err: err}
@@ -79,7 +80,7 @@ func reencode(b []byte) []byte {
 		}
 	case requestChange:
 		if c, err := membership.ParseChange(b); err == nil {
-			return c.Encode(levelKeys)
+			return c.Encode(identity.LevelKeys)
 		}
 	case requestChangeResponse:
 		if c, err := parseChangeResponse(b); err == nil {
@@ -91,7 +92,7 @@ func reencode(b []byte) []byte {
 		}
 	case requestLeaderStatus:
 		if o, err := parseLeaderStatus(b); err == nil {
-			return o.encode(levelKeys)
+			return o.encode(identity.LevelKeys)
 		}
 	case requestRoots:
 		if r, err := parseRootReport(b); err == nil {

@@ -83,7 +83,7 @@ func (in *introducer) supportsRollbackNotice(id uint64) bool {
 // handleRollbackNotice processes the leader's notice that this node has lost entries.
 func (in *introducer) handleRollbackNotice(from uint64, payload []byte) error {
 	p, err := parseRollbackNotice(payload)
-	if err != nil || from != in.raft.core.SoftState().Leader || p.instance != in.identity.instance() {
+	if err != nil || from != in.raft.core.SoftState().Leader || p.instance != in.identity.Instance() {
 		return err
 	}
 	// The leader repeats the notice before this period ends.
@@ -92,7 +92,7 @@ func (in *introducer) handleRollbackNotice(from uint64, payload []byte) error {
 	if !p.renew || !in.hasAppliedDemotion() {
 		return nil
 	}
-	err = in.identity.update(func(id *identity.Record) {
+	err = in.identity.Update(func(id *identity.Record) {
 		id.Instance = identity.NewInstance(in.rand)
 	})
 	if err != nil {
@@ -138,7 +138,7 @@ func (in *introducer) demoteRolledBack(st *raft.Status) raft.Membership {
 // reclaimID asks the leader to assign the joining member m to this node. The membership still
 // records the instance that this node had before the rollback.
 func (in *introducer) reclaimID(leader uint64, m raft.Member) {
-	c := newJoin(nodeapi.JoinRequest{NodeID: m.ID, Instance: in.identity.instance(),
+	c := newJoin(nodeapi.JoinRequest{NodeID: m.ID, Instance: in.identity.Instance(),
 		RaftAddr: in.opts.RaftAddr, HTTPAddr: in.opts.HTTPAddr})
 	c.Incarnation, c.Number = in.raft.incarnation, in.reclaimNumber
 	c.Keyed = true // not a client request, so it needs no access key

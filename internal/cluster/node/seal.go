@@ -41,7 +41,7 @@ func (n *Node) Scrub(ctx context.Context) (nodeapi.ScrubResult, error) {
 	}
 	result, err := n.scrubber.Pass(ctx)
 	if err == nil {
-		result.Findings = append(result.Findings, n.scrubKeys(ctx)...)
+		result.Findings = append(result.Findings, n.keyStore.Scrub(ctx)...)
 	}
 	return result, err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -38,7 +39,7 @@ type snapshotInstaller struct {
 	steps       *stepCounters
 	copier      *catchup.Copier
 	descriptors *descriptorMonitor
-	identity    *identityStore
+	identity    *datadir.Dir
 	rebuilder   *rebuilder
 	fail        func(error)
 }
@@ -59,10 +60,10 @@ func (si *snapshotInstaller) install(snap raft.Snapshot) error {
 // markDirectory marks the directory for the feature level and the access keys of the staged
 // snapshot.
 func (si *snapshotInstaller) markDirectory(snap raft.Snapshot) error {
-	if err := si.identity.markLevel(snap.Members.Level); err != nil || !si.copier.StagedProtected() {
+	if err := si.identity.MarkLevel(snap.Members.Level); err != nil || !si.copier.StagedProtected() {
 		return err
 	}
-	return si.identity.markKeys()
+	return si.identity.MarkKeys()
 }
 
 // minUsefulIndex returns the lowest snapshot index that is useful to this node.

@@ -9,7 +9,9 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -48,14 +50,13 @@ type statusReporter struct {
 	regions      *regions.Monitor
 	net          *peerNetwork
 	clock        *clusterClock
-	identity     *identityStore
+	identity     *datadir.Dir
 	health       *health
 	admission    *admission
 	peers        *peerTracker
 	leaderStatus *leaderStatusExchange
-	eraser       *eraser
+	keyStore     *keystore.Maintainer
 	owners       *storeOwners
-	keyRestorer  *keyRestorer
 	backfiller   *backfiller
 }
 
@@ -65,8 +66,8 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	size, root := r.ledger.Root()
 	out := nodeapi.Status{
 		NodeID:       r.opts.NodeID,
-		ClusterID:    r.identity.record.ClusterID,
-		LedgerID:     r.identity.record.LedgerID(),
+		ClusterID:    r.identity.Record.ClusterID,
+		LedgerID:     r.identity.Record.LedgerID(),
 		Role:         roleName(st, r.opts.NodeID),
 		Leader:       st.Leader,
 		Term:         st.Term,
@@ -76,7 +77,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 		LastIndex:    max(st.Last, r.log.LastIndex()),
 		TreeSize:     size,
 		Root:         root,
-		Ready:        r.health.isReady() && r.keyRestorer.isSettled(),
+		Ready:        r.health.isReady() && r.keyStore.Restoring() == nil,
 		Level:        st.Members.Level,
 		Regions:      r.regionView(),
 	}
@@ -84,8 +85,8 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
 	otherLedger, _ := r.failover.OtherLedger()
-	warnings := slices.Concat([]condition.Report{otherLedger}, r.admission.warnings(), []condition.Report{r.owners.keyStoreWarning(), r.keyRestorer.warning()},
-		r.eraser.warnings(out.Ready), []condition.Report{r.backfiller.warning()})
+	warnings := slices.Concat([]condition.Report{otherLedger}, r.admission.warnings(),
+		r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
 	warning := cmp.Or(warnings...)
 	out.Problems = condition.Present(slices.Concat(warnings, r.tier.Problems(), r.owners.failures())...)
 	out.FaultCode, out.Fault = fault.Code, fault.Message

@@ -5,13 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"path/filepath"
+	"strings"
+	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // Subjects returns the keys of the ledger's subjects, or nil without Options.KeyStore.
@@ -20,54 +25,46 @@ func (n *Node) Subjects() *subject.Keys { return n.subjects }
 // openSubjects creates the keys of subjects. It runs before the ledger is opened, because the ledger
 // reports changes to them.
 func (n *Node) openSubjects(lo *ledger.Options) {
-	if n.opts.KeyStore == nil {
-		return
+	o, l := &n.opts, n.lifecycle
+	host := &keystore.Host{NodeID: o.NodeID, ClusterID: n.ClusterID(), LedgerID: n.LedgerID(), FS: o.FS, Dir: o.Dir, KeyStore: o.KeyStore,
+		Manual: o.Manual, Heartbeat: o.Heartbeat, Now: o.Now, Logger: o.Logger, Owner: n.owners.keys, ArchiveOwner: n.owners.archive,
+		Ledger: n.Ledger, Status: n.status.Load, PeerLevel: n.net.peerLevel, Query: n.queries.sendQuery,
+		Ready: l.ready, Sleep: l.sleep, Go: l.goroutines.Go, StartAfter: l.startAfter,
+		IsSilent: func(id uint64) bool {
+			liveness, _ := n.detector.Liveness(id, time.Time{})
+			return id != o.NodeID && liveness.State == nodeapi.Silent
+		},
+		AwaitLevel: func(ctx context.Context, level uint16, feature string) error {
+			return n.keyChanger.awaitLevel(ctx, level, feature)
+		},
+		CountFailure: func() { n.metrics.erasureFailures.Inc() },
 	}
-	checker := &keyStoreChecker{opts: &n.opts, status: &n.status, queries: n.queries}
-	var owner subject.Owner
-	if n.owners.keys != nil {
-		owner = keyStoreOwner{n, n.owners.keys}
+	if o.Tier != nil {
+		host.Archive = o.Tier.Store
 	}
-	n.subjects = subject.New(subject.Options{Ledger: subjectLedger{n}, Owner: owner, Store: *n.opts.KeyStore,
-		CheckStore: checker.checkStore, CheckRotation: checker.checkRotation,
-		CheckWrite: n.owners.checkKeyWrite, CheckDestroy: n.owners.checkKeyDestroy,
-		CheckLoss:  func(ctx context.Context, isWholeStore bool) error { return n.checkLoss(ctx, checker, isWholeStore) },
-		HasTenants: func() bool { return n.ledger.Access().HasTenants() },
-		Index:      subject.IndexOptions{History: subjectLedger{n}, FS: n.opts.FS, Dir: path.Join(n.opts.Dir, "cache")}})
-	checker.keys, lo.OnSubjectChange = n.subjects, n.subjects.Forget
+	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, HasTenants: func() bool { return n.ledger.Access().HasTenants() },
+		Index: subject.IndexOptions{History: subjectLedger{n}, FS: o.FS, Dir: path.Join(o.Dir, "cache")}})
+	if n.subjects = n.keyStore.Keys; n.subjects != nil {
+		lo.OnSubjectChange = n.subjects.Forget
+	}
 }
 
-// checkLoss implements subject.Options.CheckLoss. One member's wrong settings must not make the
-// cluster give up a store that the others still use.
-func (n *Node) checkLoss(ctx context.Context, checker *keyStoreChecker, isWholeStore bool) error {
-	if err := n.keyChanger.awaitLevel(ctx, command.LevelLoss, "records of lost keys"); err != nil || !isWholeStore {
-		return err
+// keyStoreRisk returns a message if the archive would survive the loss of this node's disk, but the
+// keys of its values would not.
+func keyStoreRisk(opts *Options, state *erasure.State) string {
+	isOnDisk := func(store objstore.Store) bool {
+		dir, isDir := strings.CutPrefix(store.Name(), "dir:")
+		dir, _ = filepath.Abs(dir)
+		data, _ := filepath.Abs(opts.Dir)
+		rel, err := filepath.Rel(data, dir)
+		return isDir && err == nil && filepath.IsLocal(rel)
 	}
-	if err := n.keyStoreHolders.checkNoHolder(ctx); err != nil {
-		return err
+	if state.Revision == 0 || opts.KeyStore == nil || opts.Tier == nil || opts.Tier.Private || opts.Tier.Backup ||
+		!opts.KeyStore.IsPrivate && !isOnDisk(opts.KeyStore.Objects) || isOnDisk(opts.Tier.Store) {
+		return ""
 	}
-	if err := checker.probe(ctx, n.status.Load().Members.Members, false); err != nil {
-		return &subject.StoreError{Store: n.opts.KeyStore.Objects.Name(), Err: err}
-	}
-	return nil
-}
-
-// scrubKeys reads every key that a value needs. It returns a finding if any cannot be read.
-func (n *Node) scrubKeys(ctx context.Context) []nodeapi.ScrubFinding {
-	switch {
-	case n.ledger.Erasure().Revision == 0:
-		return nil
-	case n.subjects == nil:
-		return []nodeapi.ScrubFinding{{File: "key store", Reason: "this node cannot check it: " + noMasterKey}}
-	}
-	missing, err := n.subjects.FindMissing(ctx, subject.Reading)
-	reason := missing.Problem()
-	if err != nil {
-		reason = "the keys of subjects cannot be checked: " + err.Error()
-	} else if reason == "" {
-		return nil
-	}
-	return []nodeapi.ScrubFinding{{File: n.opts.KeyStore.Objects.Name(), Reason: reason}}
+	return "the key store is in this node's data directory, so no value that has a subject could be restored from the archive " +
+		"after the loss of this disk; move the key store off the disk, and set erasure.dir or erasure.s3"
 }
 
 // subjectLedger implements subject.Ledger and subject.History.

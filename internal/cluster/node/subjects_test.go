@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -312,7 +313,7 @@ func TestNoJoinWithPrivateKeyStore(t *testing.T) {
 	keys.IsPrivate = true
 	n := openWithKeys(t, vfs.NewMem(), keys)
 	writeFor(t, n, "alice", "k")
-	if _, err := n.Join(t.Context(), nodeapi.JoinRequest{NodeID: 2, RaftAddr: raftAddr(2), HTTPAddr: httpAddr(2)}); err != errJoinPrivateKeyStore {
+	if _, err := n.Join(t.Context(), nodeapi.JoinRequest{NodeID: 2, RaftAddr: raftAddr(2), HTTPAddr: httpAddr(2)}); err != keystore.ErrJoinPrivate {
 		t.Errorf("got %v", err)
 	}
 }

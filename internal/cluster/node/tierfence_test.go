@@ -401,7 +401,7 @@ func TestArchiveIsTakenOverOnce(t *testing.T) {
 	if !c.allReportTakeover() || c.latest() != then {
 		t.Fatalf("%+v, was %+v", c.latest(), then)
 	}
-	if id := c.leader().identity.record; id.Restored == nil || id.Restored.Version != p.Version || id.Restored.Manifest == (merkle.Hash{}) {
+	if id := c.leader().identity.Record; id.Restored == nil || id.Restored.Version != p.Version || id.Restored.Manifest == (merkle.Hash{}) {
 		t.Fatalf("%+v", id.Restored)
 	}
 }

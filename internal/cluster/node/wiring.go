@@ -31,7 +31,6 @@ func newNode(opts Options) *Node {
 	n.inbox = &inbox{wakeup: make(chan struct{}, 1)}
 	n.raft = &raftState{opts: &n.opts}
 	n.descriptors = &descriptorMonitor{opts: &n.opts, lifecycle: n.lifecycle}
-	n.identity = &identityStore{opts: &n.opts, location: locationKeeper{opts: &n.opts}}
 	n.repairer = &segmentRepairer{opts: &n.opts}
 	n.queries = &queryExchange{serve: n.serveQuery, status: &n.status, net: n.net, lifecycle: n.lifecycle,
 		pending: map[queryID]chan []byte{}}
@@ -105,17 +104,7 @@ func (n *Node) createComponents() {
 	n.indexChanger = &indexChanger{
 		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,
 	}
-	n.keyRestorer = newKeyRestorer(&n.opts, n.owners.keys)
-	n.keyStoreHolders = &keyStoreHolders{
-		opts: &n.opts, ledger: n.ledger, status: &n.status, detector: &n.detector, net: n.net, queries: n.queries,
-		lifecycle: n.lifecycle, keys: n.subjects, wakeup: make(chan struct{}, 1), found: map[uint64]keyStoreAccess{},
-	}
-	n.opts.MembershipPolicy.KeyStore = n.keyStoreHolders.holding
-	n.eraser = &eraser{
-		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, lifecycle: n.lifecycle,
-		keys: n.subjects, holders: n.keyStoreHolders, owners: n.owners, restored: n.keyRestorer.settled,
-		removeBackupKeys: n.removeBackupKeys,
-	}
+	n.opts.MembershipPolicy.KeyStore = n.keyStore.Holding
 
 	// The view of the cluster.
 	n.keyHolders = &keyHolders{
@@ -132,15 +121,14 @@ func (n *Node) createComponents() {
 	}
 	n.backfiller = &backfiller{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
-		keys: n.subjects, restorer: n.keyRestorer, wakeup: make(chan struct{}, 1), failures: make(map[uint32]backfillFailure),
+		keys: n.subjects, keyStore: n.keyStore, wakeup: make(chan struct{}, 1), failures: make(map[uint32]backfillFailure),
 	}
 	n.reporter = &statusReporter{
 		opts: &n.opts, log: n.log, ledger: n.ledger, status: &n.status, applied: &n.applied,
 		detector: &n.detector, copier: n.copier, tier: n.tier, failover: n.failover,
 		regions: n.regions, net: n.net, clock: n.clock, identity: n.identity, health: n.health,
-		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, eraser: n.eraser, owners: n.owners,
-		keyRestorer: n.keyRestorer,
-		backfiller:  n.backfiller,
+		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, keyStore: n.keyStore, owners: n.owners,
+		backfiller: n.backfiller,
 	}
 
 	// The goroutines.
@@ -170,7 +158,7 @@ func (n *Node) createComponents() {
 		failover: n.failover, lifecycle: n.lifecycle, clock: n.clock, health: n.health,
 		queue: n.queue, submitter: n.submitter, reads: n.reads, writer: n.writer,
 		installer: n.installer, backfiller: n.backfiller, subjects: n.subjects, inbox: n.inbox, fail: n.fail,
-		recovered: &recoveredEnd{endorsement: n.identity.record.Endorsement(), ledger: n.Ledger},
+		recovered: &recoveredEnd{endorsement: n.identity.Record.Endorsement(), ledger: n.Ledger},
 		wakeup:    make(chan struct{}, 1),
 	}
 	n.loop = n.newRaftLoop()
@@ -224,7 +212,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		applied: &n.applied, failover: n.failover, regions: n.regions, net: n.net, raft: n.raft,
 		clock: n.clock, identity: n.identity, peers: n.peers, introducer: l.introducer,
 		cleaner: n.cleaner, publisher: l.publisher, keyHolders: n.keyHolders, reads: n.reads,
-		keyStoreHolders: n.keyStoreHolders,
+		keyStore: n.keyStore,
 	}
 	l.tierMessenger = &tierMessenger{
 		opts: &n.opts, status: &n.status, tier: n.tier, tierHost: n.tierHost, net: n.net,
@@ -275,12 +263,12 @@ func (n *Node) openTier() {
 		FreeBytes:      n.space.spareBytes,
 		MissingBytes:   func() uint64 { return uint64(n.space.missing.Load()) },
 		ReleaseSpace:   func() bool { return n.log.RemoveSpares() > 0 },
-		NumberedNames:  func() bool { return n.status.Load().Members.Level >= levelSegmentNames },
-		RestoredFrom:   n.identity.isRestoredFrom,
+		NumberedNames:  func() bool { return n.status.Load().Members.Level >= identity.LevelSegmentNames },
+		RestoredFrom:   n.identity.IsRestoredFrom,
 		MayTakeOver: func(l *archive.Latest) bool {
-			return n.identity.canTakeOver(l) || n.failover.IsVoidCluster(l.Owner.Cluster)
+			return n.identity.CanTakeOver(l) || n.failover.IsVoidCluster(l.Owner.Cluster)
 		},
-		FailedOver:     n.identity.record.Failover != nil,
+		FailedOver:     n.identity.Record.Failover != nil,
 		AwaitedMembers: func() []uint64 { return n.failover.AwaitedMembers() },
 		Checkpoint:     n.ArchiveCheckpoint,
 		SignedTime:     func(size uint64) (string, error) { return n.signer.TimeForArchive(size) },
@@ -312,15 +300,15 @@ func (n *Node) openFailover() {
 	if o.Seed != 0 {
 		rng = rand.New(rand.NewPCG(o.NodeID, ^o.Seed))
 	}
-	if n.identity.record.Failover != nil {
+	if n.identity.Record.Failover != nil {
 		o.Signing.LastCheckpoint = "" // the former cluster may still sign under its origin
 	}
 	n.failover = failover.New(failover.Host{
-		Identity: *n.identity.record, HTTPAddr: o.HTTPAddr, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
+		Identity: *n.identity.Record, HTTPAddr: o.HTTPAddr, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
 		NewCluster: func() raft.ClusterID { return identity.NewClusterID(rng) },
 		Ledger:     n.ledger, Status: n.status.Load, Signing: n.SigningStatus, AppliedTerm: n.applied.term.Load,
 		Ready: func() bool { return n.health.isReady() }, Access: n.Access,
-		LogTerm: n.raft.durableTerm, Amend: n.identity.update, Fail: n.fail,
+		LogTerm: n.raft.durableTerm, Amend: n.identity.Update, Fail: n.fail,
 		Call: func(to uint64, addr string, payload []byte, done func([]byte)) {
 			n.net.call(to, addr, payload, done, n.inbox.wake)
 		},
@@ -358,7 +346,7 @@ func (n *Node) openCopier() {
 func (n *Node) openSigner() {
 	o := &n.opts
 	var lastFailover signer.Failover
-	if f := n.identity.record.Failover; f != nil && f.Cluster == n.ClusterID() {
+	if f := n.identity.Record.Failover; f != nil && f.Cluster == n.ClusterID() {
 		lastFailover = signer.Failover{Former: f.Former, Size: f.Size, Root: f.Root}
 	}
 	n.signer = signer.New(&signer.Host{

@@ -108,6 +108,7 @@ var layers = []map[string]string{
 	{
 		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
 			wire`,
+		"internal/cluster/datadir":    "archive bootstrap command identity index ledger merkle nodeapi raft sign vfs wal",
 		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
 		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi raft",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
@@ -120,12 +121,13 @@ var layers = []map[string]string{
 			objstore ownership quota raft segfile sstable tlog vfs wire`,
 	},
 	{
-		"internal/admin/history":   "access client erasure system",
-		"internal/cluster/regions": "humanize membership nodeapi raft transport wire",
+		"internal/admin/history":    "access client erasure system",
+		"internal/cluster/keystore": "command condition erasure identity keybackup ledger membership nodeapi objstore ownership raft subject vfs",
+		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
 	},
 	{
-		"internal/cluster/node": `access archive bootstrap catchup clock command condition
-			erasure failover identity index keybackup ledger membership merkle metricset nodeapi objstore ownership raft regions sign
+		"internal/cluster/node": `access archive bootstrap catchup clock command condition datadir
+			erasure failover identity index keystore ledger membership merkle metricset nodeapi objstore ownership raft regions sign
 			signer stateproof subject tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,

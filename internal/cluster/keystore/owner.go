@@ -1,37 +1,38 @@
-package node
+package keystore
 
 import (
 	"context"
 	"errors"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 )
 
 // checkKeyWrite implements subject.Options.CheckWrite.
-func (s *storeOwners) checkKeyWrite(ctx context.Context) error {
-	if s.keys == nil {
+func (h *Host) checkKeyWrite(ctx context.Context) error {
+	if h.Owner == nil {
 		return nil
 	}
-	if last := s.keys.State(); last.Err == nil && last.Record.Cluster == "" {
+	if last := h.Owner.State(); last.Err == nil && last.Record.Cluster == "" {
 		// A new leader must write the record first, or it would take this key for a former owner's.
-		return ownership.Await(ctx, s.keys.Check)
+		return ownership.Await(ctx, h.Owner.Check)
 	}
-	return ownership.Await(ctx, s.keys.CheckRecent)
+	return ownership.Await(ctx, h.Owner.CheckRecent)
 }
 
 // checkKeyDestroy implements subject.Options.CheckDestroy.
-func (s *storeOwners) checkKeyDestroy(ctx context.Context) error {
-	if s.keys == nil {
+func (h *Host) checkKeyDestroy(ctx context.Context) error {
+	if h.Owner == nil {
 		return nil
 	}
-	return ownership.Await(ctx, s.keys.CheckDelete)
+	return ownership.Await(ctx, h.Owner.CheckDelete)
 }
 
 // keyStoreOwner implements subject.Owner.
 type keyStoreOwner struct {
-	n      *Node
+	host   *Host
 	keeper *ownership.Keeper
 }
 
@@ -55,18 +56,28 @@ func (o keyStoreOwner) KeptUntil(written time.Time) (time.Time, error) {
 
 // Deadline ends a series of takeovers. The former owner of any later takeover knows the erasure.
 func (o keyStoreOwner) Deadline(key erasure.KeyID) (time.Time, error) {
-	erasedAt, err := o.n.ledger.ErasedAt(key)
+	erasedAt, err := o.host.Ledger().ErasedAt(key)
 	return erasedAt.Add(ownership.FormerRetention), err
 }
 
-func (o keyStoreOwner) Now() time.Time { return o.n.opts.Now() }
+func (o keyStoreOwner) Now() time.Time { return o.host.Now() }
 
 func (o keyStoreOwner) Successor() string {
-	if o.n.LedgerID() == o.n.ClusterID() {
+	if o.host.LedgerID == o.host.ClusterID {
 		return ""
 	}
-	return o.n.ClusterID()
+	return o.host.ClusterID
 }
 
 // ownsKeyStore reports whether this cluster owned its key store at the last check.
-func (s *storeOwners) ownsKeyStore() bool { return s.keys == nil || s.keys.State().Err == nil }
+func (h *Host) ownsKeyStore() bool { return h.Owner == nil || h.Owner.State().Err == nil }
+
+// ownerWarning reports a key store that this cluster cannot change.
+func (h *Host) ownerWarning() condition.Report {
+	if h.Owner != nil {
+		if rejected, ok := errors.AsType[*ownership.Error](h.Owner.State().Err); ok && rejected.IsProblem() {
+			return condition.Report{Code: condition.KeyStoreUnavailable, Message: rejected.Message}
+		}
+	}
+	return condition.Report{}
+}

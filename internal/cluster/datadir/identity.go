@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"fmt"
@@ -12,28 +12,16 @@ import (
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
-// The cluster's feature level, which is part of its membership, determines what a member may log or
-// send that older versions cannot read. The leader raises the level once every member supports the
-// new level and package membership allows it.
-const (
-	// levelSegmentNames is the level from which a segment's object can have a numbered name
-	// (objstore.SegmentNameN).
-	levelSegmentNames = 1
-	// levelKeys is the level from which the log can contain writes under the reserved prefix, and
-	// therefore access keys.
-	levelKeys = 2
-)
-
-// identityStore owns the IDENTITY file and the marker for access keys. It is safe for concurrent
+// A Dir is an open data directory. It is safe for concurrent
 // use.
 //
 // IDENTITY records a feature level before the log contains anything of that level. An older version
 // therefore rejects the directory at startup instead of failing in the middle of the log.
-type identityStore struct {
+type Dir struct {
 	opts     *Options
 	location locationKeeper
 
-	record *identity.Record // the identity at the time of Open; immutable
+	Record *identity.Record // the identity at the time of Open; immutable
 
 	mu        sync.Mutex                         // held while the file is written
 	current   identity.Record                    // the content of the file; guarded by mu
@@ -45,19 +33,11 @@ type identityStore struct {
 	mayHoldKeys    atomic.Bool   // the access key marker (identity.KeysName) exists
 }
 
-// load initializes the store with the identity that Open has read or created.
-func (s *identityStore) load(id *identity.Record) {
-	s.record = id
-	s.level.Store(uint32(id.Level()))
-	s.current = *id
-	s.recovered.Store(id.Recovered)
-}
+// Instance returns the random number that distinguishes this data from any other with the same node ID.
+func (s *Dir) Instance() uint64 { return uint64(s.Record.Instance) }
 
-// instance implements [Node.Instance].
-func (s *identityStore) instance() uint64 { return uint64(s.record.Instance) }
-
-// update applies edit to the IDENTITY file. s.record does not change.
-func (s *identityStore) update(edit func(*identity.Record)) error {
+// Update applies edit to the IDENTITY file. s.Record does not change.
+func (s *Dir) Update(edit func(*identity.Record)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := s.current
@@ -70,8 +50,8 @@ func (s *identityStore) update(edit func(*identity.Record)) error {
 }
 
 // pruneMovedAddresses removes the pre-recovery addresses that the committed configuration has
-// replaced. The log cleaner calls it.
-func (s *identityStore) pruneMovedAddresses(st *raft.Status) {
+// replaced.
+func (s *Dir) pruneMovedAddresses(st *raft.Status) {
 	was := s.recovered.Load()
 	if was == nil || st == nil || st.MembersPending {
 		return
@@ -80,7 +60,7 @@ func (s *identityStore) pruneMovedAddresses(st *raft.Status) {
 	if next == was {
 		return
 	}
-	if err := s.update(func(id *identity.Record) { id.Recovered = next }); err != nil {
+	if err := s.Update(func(id *identity.Record) { id.Recovered = next }); err != nil {
 		s.opts.Logger.Warn("failed to record the new addresses of members; will retry", "error", err)
 		return
 	}
@@ -89,9 +69,8 @@ func (s *identityStore) pruneMovedAddresses(st *raft.Status) {
 
 // updateContacts records the other members in IDENTITY. It skips the write if they are the initial
 // members, which IDENTITY already lists. A node needs these contacts to find its peers if the
-// membership has been trimmed from its log and its manifest is unreadable. The log cleaner calls
-// updateContacts.
-func (s *identityStore) updateContacts(st *raft.Status) {
+// membership has been trimmed from its log and its manifest is unreadable.
+func (s *Dir) updateContacts(st *raft.Status) {
 	if st.MembersPending || st.Removed || len(st.Members.Members) == 0 {
 		return
 	}
@@ -117,20 +96,20 @@ func (s *identityStore) updateContacts(st *raft.Status) {
 	if slices.Equal(known, contacts) {
 		return
 	}
-	if err := s.update(func(id *identity.Record) { id.Contacts = contacts }); err != nil {
+	if err := s.Update(func(id *identity.Record) { id.Contacts = contacts }); err != nil {
 		s.opts.Logger.Debug("failed to record the other members; will retry", "error", err)
 	}
 }
 
-// markLevel durably records that the directory may contain data of the given feature level. It must
+// MarkLevel durably records that the directory may contain data of the given feature level. It must
 // be called before such data is written.
-func (s *identityStore) markLevel(level uint16) error {
+func (s *Dir) MarkLevel(level uint16) error {
 	s.levelMu.Lock()
 	defer s.levelMu.Unlock()
 	if uint32(level) <= s.level.Load() {
 		return nil
 	}
-	if err := s.update(func(id *identity.Record) { id.Format = identity.FormatOf(level) }); err != nil {
+	if err := s.Update(func(id *identity.Record) { id.Format = identity.FormatOf(level) }); err != nil {
 		return err
 	}
 	s.level.Store(uint32(level))
@@ -138,14 +117,36 @@ func (s *identityStore) markLevel(level uint16) error {
 	return nil
 }
 
-// markRequestedLevel marks the directory for the level that the raft loop has requested.
-func (s *identityStore) markRequestedLevel() error {
-	return s.markLevel(uint16(s.requestedLevel.Load()))
+// Level returns the feature level in IDENTITY.
+func (s *Dir) Level() uint16 { return uint16(s.level.Load()) }
+
+// RequestLevel asks MarkRequestedLevel for a level, and reports whether the request is new.
+func (s *Dir) RequestLevel(level uint16) bool {
+	return s.requestedLevel.Swap(uint32(level)) != uint32(level)
 }
 
-// markKeys durably records that the ledger may be protected, before the first access key is
+// MayHoldKeys reports whether the marker for access keys exists.
+func (s *Dir) MayHoldKeys() bool { return s.mayHoldKeys.Load() }
+
+// Moved returns m with the address that a recovery has given it, if any.
+func (s *Dir) Moved(m raft.Member) raft.Member { return s.recovered.Load().Moved(m) }
+
+// NoteMembers records what has changed in the committed membership: the members' addresses, and this
+// node's location. Only one goroutine may call it. Failures are retried by the next call.
+func (s *Dir) NoteMembers(st *raft.Status) {
+	s.pruneMovedAddresses(st)
+	s.updateContacts(st)
+	s.location.update(st)
+}
+
+// MarkRequestedLevel marks the directory for the level that the raft loop has requested.
+func (s *Dir) MarkRequestedLevel() error {
+	return s.MarkLevel(uint16(s.requestedLevel.Load()))
+}
+
+// MarkKeys durably records that the ledger may be protected, before the first access key is
 // written. The node then never treats the ledger as unprotected, even if it loses its state.
-func (s *identityStore) markKeys() error {
+func (s *Dir) MarkKeys() error {
 	if s.mayHoldKeys.Load() {
 		return nil
 	}
@@ -156,12 +157,12 @@ func (s *identityStore) markKeys() error {
 	return nil
 }
 
-// markEntries calls markLevel and markKeys as needed for entries that are about to be appended to
+// MarkEntries calls MarkLevel and MarkKeys as needed for entries that are about to be appended to
 // the log.
-func (s *identityStore) markEntries(entries []raft.Entry) error {
+func (s *Dir) MarkEntries(entries []raft.Entry) error {
 	for i := range entries {
 		if entries[i].Kind == raft.EntryNormal && command.IsReserved(entries[i].Data) {
-			if err := s.markKeys(); err != nil {
+			if err := s.MarkKeys(); err != nil {
 				return err
 			}
 		}
@@ -172,36 +173,36 @@ func (s *identityStore) markEntries(entries []raft.Entry) error {
 		if err != nil {
 			return err
 		}
-		if err := s.markLevel(m.Level); err != nil {
+		if err := s.MarkLevel(m.Level); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// isInitialMembership reports whether this node is an initial member and no leader has changed the
+// IsInitialMembership reports whether this node is an initial member and no leader has changed the
 // membership yet.
-func (s *identityStore) isInitialMembership(members raft.Membership) bool {
-	initial, err := s.record.Membership()
+func (s *Dir) IsInitialMembership(members raft.Membership) bool {
+	initial, err := s.Record.Membership()
 	return err == nil && len(initial.Members) > 0 && slices.Equal(members.Members, initial.Members)
 }
 
-// isRestoredFrom reports whether this ledger was restored from exactly this publication.
-func (s *identityStore) isRestoredFrom(latest *archive.Latest) bool {
-	r := s.record.Restored
+// IsRestoredFrom reports whether this ledger was restored from exactly this publication.
+func (s *Dir) IsRestoredFrom(latest *archive.Latest) bool {
+	r := s.Record.Restored
 	return r != nil && r.Version == latest.Version && r.Manifest == latest.ManifestSHA256
 }
 
-// canTakeOver reports whether this cluster may take over the archive as published. That is allowed
+// CanTakeOver reports whether this cluster may take over the archive as published. That is allowed
 // if the cluster was restored from exactly this publication. It is also allowed if the cluster's
 // members belonged to the cluster that owns the archive.
-func (s *identityStore) canTakeOver(latest *archive.Latest) bool {
-	return s.isRestoredFrom(latest) || s.descendsFrom(latest.Owner.Cluster)
+func (s *Dir) CanTakeOver(latest *archive.Latest) bool {
+	return s.IsRestoredFrom(latest) || s.DescendsFrom(latest.Owner.Cluster)
 }
 
-// descendsFrom reports whether recoveries or failovers have made this cluster out of another. A
+// DescendsFrom reports whether recoveries or failovers have made this cluster out of another. A
 // member that has failed back knows all but the last failover only from EarlierFailovers.
-func (s *identityStore) descendsFrom(cluster string) bool {
-	return slices.Contains(s.record.Former(), cluster) ||
-		slices.ContainsFunc(s.record.EarlierFailovers, func(f *identity.Failover) bool { return f.Former == cluster })
+func (s *Dir) DescendsFrom(cluster string) bool {
+	return slices.Contains(s.Record.Former(), cluster) ||
+		slices.ContainsFunc(s.Record.EarlierFailovers, func(f *identity.Failover) bool { return f.Former == cluster })
 }

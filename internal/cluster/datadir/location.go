@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"errors"
@@ -132,7 +132,7 @@ func (k *locationKeeper) record(l identity.Location) {
 // RejectCopy handles a peer's report that this node's identity is in use at another address, and
 // returns the *identity.CopyError with which the node must stop. It marks the directory as a copy,
 // unless the directory is at its recorded address. The node must be closed.
-func RejectCopy(opts Options, original string) error {
+func RejectCopy(opts *Options, original string) error {
 	refusal := identity.NewCopyError(opts.Dir, original)
 	id, err := identity.Read(opts.FS, opts.Dir)
 	if err != nil || id == nil {
@@ -147,7 +147,7 @@ func RejectCopy(opts Options, original string) error {
 			"directories. Stop the copy, let the other members elect a leader, and start this node again"
 		return refusal
 	}
-	marked := locationOf(&opts, id)
+	marked := locationOf(opts, id)
 	marked.RaftAddr, marked.Original = original, original
 	return errors.Join(refusal, marked.Write(opts.FS, opts.Dir))
 }

@@ -1,4 +1,4 @@
-package node
+package keystore
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -30,17 +29,9 @@ const (
 // this node is the leader. On every member, it checks that the master keys open the store. Each task
 // has a goroutine, so that a long sweep delays no erasure.
 type eraser struct {
-	opts      *Options
-	ledger    *ledger.Ledger
-	status    *atomic.Pointer[raft.Status]
-	metrics   *metrics
-	lifecycle *lifecycle
-	keys      *subject.Keys // nil without a key store
-	holders   *keyStoreHolders
-	owners    *storeOwners
-	// removeBackupKeys is Node.removeBackupKeys.
-	removeBackupKeys func(context.Context) (isDone bool, _ error)
-	restored         <-chan struct{} // see keyRestorer.settled; the tasks would report the keys as missing
+	host    *Host
+	keys    *subject.Keys // nil without a key store
+	holders *keyStoreHolders
 
 	resumeFailure, sweepFailure, masterFailure, searchFailure, strayFailure atomic.Pointer[error] // of the last attempt, or nil
 
@@ -60,25 +51,23 @@ type eraser struct {
 	mustSearch   bool
 }
 
-func (e *eraser) start() { e.lifecycle.startAfter(e.restored, e.startTasks) }
-
 func (e *eraser) startTasks(ctx context.Context) {
-	e.lifecycle.goroutines.Go(func() { e.holders.run(ctx) })
+	e.host.Go(func() { e.holders.run(ctx) })
 	if e.keys == nil {
 		return
 	}
-	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.search, "search for missing subject keys", &e.searchFailure) })
-	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.removeStrayKeys, "remove a backup's subject keys", &e.strayFailure) })
-	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.resume, "complete an erasure", &e.resumeFailure) })
-	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.sweep, "sweep the key store", &e.sweepFailure) })
-	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.checkMaster, "open the key store", &e.masterFailure) })
+	e.host.Go(func() { e.repeat(ctx, e.search, "search for missing subject keys", &e.searchFailure) })
+	e.host.Go(func() { e.repeat(ctx, e.removeStrayKeys, "remove a backup's subject keys", &e.strayFailure) })
+	e.host.Go(func() { e.repeat(ctx, e.resume, "complete an erasure", &e.resumeFailure) })
+	e.host.Go(func() { e.repeat(ctx, e.sweep, "sweep the key store", &e.sweepFailure) })
+	e.host.Go(func() { e.repeat(ctx, e.checkMaster, "open the key store", &e.masterFailure) })
 }
 
 // repeat runs a task once the node is ready, and then at intervals until the node ends.
 func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, name string, failure *atomic.Pointer[error]) {
-	interval := eraserTicks * e.opts.Heartbeat
+	interval := eraserTicks * e.host.Heartbeat
 	select {
-	case <-e.lifecycle.ready:
+	case <-e.host.Ready:
 	case <-ctx.Done():
 		return
 	}
@@ -92,24 +81,24 @@ func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, n
 		}
 		pause = min(max(2*pause, interval), maxEraserPause)
 		failure.Store(&err)
-		e.metrics.erasureFailures.Inc()
-		e.opts.Logger.Warn("cannot "+name, "error", err, "retry_in", pause)
+		e.host.CountFailure()
+		e.host.Logger.Warn("cannot "+name, "error", err, "retry_in", pause)
 	}
 }
 
 // sleep waits for pause, and reports whether the node still runs. It returns early once the key store
 // was opened or a loss was recorded, so that a failure is not reported for long after its remedy.
 func (e *eraser) sleep(pause, interval time.Duration) bool {
-	wasOpen, losses := e.keys.IsOpen(), e.ledger.Erasure().Losses
-	for ; pause > interval && (wasOpen || !e.keys.IsOpen()) && losses == e.ledger.Erasure().Losses; pause -= interval {
-		if !e.lifecycle.sleep(interval) {
+	wasOpen, losses := e.keys.IsOpen(), e.host.Ledger().Erasure().Losses
+	for ; pause > interval && (wasOpen || !e.keys.IsOpen()) && losses == e.host.Ledger().Erasure().Losses; pause -= interval {
+		if !e.host.Sleep(interval) {
 			return false
 		}
 	}
-	return e.lifecycle.sleep(min(pause, interval))
+	return e.host.Sleep(min(pause, interval))
 }
 
-func (e *eraser) isLeader() bool { return e.status.Load().Role == raft.Leader }
+func (e *eraser) isLeader() bool { return e.host.Status().Role == raft.Leader }
 
 func (e *eraser) checkMaster(ctx context.Context) error {
 	if err := e.keys.Refresh(ctx); err != nil {
@@ -122,13 +111,13 @@ func (e *eraser) checkMaster(ctx context.Context) error {
 
 func (e *eraser) removeStrayKeys(ctx context.Context) (err error) {
 	if e.isLeader() && !e.hasNoStrayKeys {
-		e.hasNoStrayKeys, err = e.removeBackupKeys(ctx)
+		e.hasNoStrayKeys, err = e.host.removeBackupKeys(ctx)
 	}
 	return err
 }
 
 func (e *eraser) resume(ctx context.Context) error {
-	if !e.isLeader() || len(e.ledger.Erasure().Pending) == 0 {
+	if !e.isLeader() || len(e.host.Ledger().Erasure().Pending) == 0 {
 		return nil
 	}
 	return e.keys.Resume(ctx)
@@ -137,22 +126,22 @@ func (e *eraser) resume(ctx context.Context) error {
 // sweep sweeps the key store once in each term, and then daily. A restore or a failover starts a
 // new term, so each is followed by a sweep. So is becoming the store's owner.
 func (e *eraser) sweep(ctx context.Context) error {
-	term, isOwner := e.status.Load().Term, e.owners.ownsKeyStore()
-	if !e.isLeader() || term == e.sweptTerm && (e.sweptAsOwner || !isOwner) && e.opts.Now().Sub(e.sweptAt) < sweepInterval {
+	term, isOwner := e.host.Status().Term, e.host.ownsKeyStore()
+	if !e.isLeader() || term == e.sweptTerm && (e.sweptAsOwner || !isOwner) && e.host.Now().Sub(e.sweptAt) < sweepInterval {
 		return nil
 	}
 	r, err := e.keys.Sweep(ctx)
 	e.sweepTerm.Store(term)
 	if r.Destroyed+r.Recorded+r.Held > 0 {
-		e.opts.Logger.Warn("the ledger and the key store disagreed about erasures, as they do after a restore or a failover",
+		e.host.Logger.Warn("the ledger and the key store disagreed about erasures, as they do after a restore or a failover",
 			"subjects_destroyed_again", r.Destroyed, "erasures_recorded", r.Recorded, "not_recorded_because_of_holds", r.Held)
 	}
 	if r.Withdrawn > 0 {
-		e.opts.Logger.Warn("another copy of this ledger ordered erasures while it owned the key store; their keys are intact, "+
+		e.host.Logger.Warn("another copy of this ledger ordered erasures while it owned the key store; their keys are intact, "+
 			"and this ledger does not erase them unless you repeat the erasures", "subjects", r.Withdrawn)
 	}
 	if err == nil {
-		e.sweptTerm, e.sweptAt, e.sweptAsOwner = term, e.opts.Now(), isOwner
+		e.sweptTerm, e.sweptAt, e.sweptAsOwner = term, e.host.Now(), isOwner
 	}
 	return err
 }
@@ -163,9 +152,9 @@ func (e *eraser) sweep(ctx context.Context) error {
 func (e *eraser) search(ctx context.Context) error {
 	isIncomplete, err := e.keys.RecheckMissing(ctx)
 	e.mustSearch = e.mustSearch || isIncomplete
-	term, began := e.status.Load().Term, time.Now()
+	term, began := e.host.Status().Term, time.Now()
 	isDue := e.isLeader() && term == e.sweepTerm.Load() && (term != e.searchedTerm || began.After(e.searchAt))
-	if !e.isLeader() && began.After(e.searchAt) && e.ledger.Erasure().Revision > 0 {
+	if !e.isLeader() && began.After(e.searchAt) && e.host.Ledger().Erasure().Revision > 0 {
 		_ = e.keys.UpdateIndex(ctx) // other conditions report an unreadable ledger
 		e.searchAt = nextSearch(began)
 	}
@@ -177,7 +166,7 @@ func (e *eraser) search(ctx context.Context) error {
 		return err
 	}
 	if missing.Keys > 0 {
-		e.opts.Logger.Error(missing.Problem())
+		e.host.Logger.Error(missing.Problem())
 	}
 	e.searchedTerm, e.searchAt, e.mustSearch = term, nextSearch(began), false
 	return nil
@@ -220,7 +209,7 @@ func (e *eraser) warnings(isReady bool) []condition.Report {
 
 // taskFailures returns the reasons why this node cannot open, sweep or erase from the store.
 func (e *eraser) taskFailures() (out []condition.Report) {
-	pending, cause := len(e.ledger.Erasure().Pending), e.resumeFailure.Load()
+	pending, cause := len(e.host.Ledger().Erasure().Pending), e.resumeFailure.Load()
 	if e.keys == nil {
 		cause = &nodeapi.ErrNoErasure
 	}

@@ -1,7 +1,6 @@
-package node
+package datadir
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -37,11 +36,11 @@ import (
 // writeRestoredState writes the published state into a new directory.
 func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 	p := d.opts.Restore
-	if err := checkRestore(d.opts, p, id); err != nil {
+	if err := CheckRestore(d.opts, p, id); err != nil {
 		return err
 	}
 	setOrigin(id, p.Identity.Origin)
-	if d.opts.Tier != nil {
+	if d.opts.HasTier {
 		id.Restored = &identity.Publication{Version: p.Version, Manifest: p.SHA256}
 	}
 	members, err := id.Membership()
@@ -49,8 +48,8 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 		return err
 	}
 	if len(p.State.Access) > 0 { // older versions cannot read this manifest
-		members.Level, id.Format = levelKeys, max(id.Format, identity.FormatOf(levelKeys))
-		if err := d.identity.markKeys(); err != nil {
+		members.Level, id.Format = identity.LevelKeys, max(id.Format, identity.FormatOf(identity.LevelKeys))
+		if err := d.identity.MarkKeys(); err != nil {
 			return err
 		}
 	}
@@ -68,16 +67,16 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 	return nil
 }
 
-// checkRestore returns an error if the directory cannot be restored from p. It also sets the ledger
+// CheckRestore returns an error if the directory cannot be restored from p. It also sets the ledger
 // ID in id.
-func checkRestore(opts *Options, p *archive.Published, id *identity.Record) error {
+func CheckRestore(opts *Options, p *archive.Published, id *identity.Record) error {
 	reject := func(format string, args ...any) error {
-		return &RefusedError{Dir: opts.Dir, Reason: "the ledger cannot be restored: " + fmt.Sprintf(format, args...)}
+		return &identity.RefusedError{Dir: opts.Dir, Reason: "the ledger cannot be restored: " + fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case opts.Join != nil:
 		return reject("a joining node gets its state from the cluster")
-	case opts.Ledger.Cold == nil && opts.Tier == nil && p.State.Segments[0].Object.Exists():
+	case !opts.HasStore && p.State.Segments[0].Object.Exists():
 		return reject("the segments are in an object store, but none is configured")
 	case len(p.Identity.LedgerID) > identity.MaxLedgerIDBytes:
 		return reject("the archive's ledger ID %.80q… is longer than %d bytes", p.Identity.LedgerID,
@@ -86,23 +85,10 @@ func checkRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 	if id.FirstCluster = p.Identity.LedgerID; id.FirstCluster == id.ClusterID {
 		id.FirstCluster = ""
 	}
-	if origin := opts.Ledger.Origin; origin != "" && origin != p.Identity.Origin {
+	if origin := opts.Origin; origin != "" && origin != p.Identity.Origin {
 		return reject("the archive's checkpoints have the origin %.200q, but the configuration specifies "+
 			"%.200q; omit signing.origin",
 			p.Identity.Origin, origin)
 	}
 	return nil
-}
-
-// ReadArchive returns the state that is published in the store of opts.Tier, without changing the
-// store. It returns a *RefusedError if the state cannot be restored, or an error from archive.Read.
-func ReadArchive(ctx context.Context, opts Options) (*archive.Published, error) {
-	p, err := archive.Read(ctx, opts.Tier.Store)
-	if err == nil {
-		err = checkRestore(&opts, p, &identity.Record{})
-	}
-	if err != nil {
-		return nil, err
-	}
-	return p, nil
 }

@@ -1,11 +1,10 @@
-package node
+package keystore
 
 import (
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,7 +16,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 const (
@@ -46,17 +44,16 @@ const shareKeyStore = "move it to a shared folder or a bucket, and set erasure.d
 var (
 	errPrivateKeyStore = errors.New("it is in this node's data directory, which other members cannot reach; " + shareKeyStore)
 
-	errJoinPrivateKeyStore = &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+	// ErrJoinPrivate rejects a new member.
+	ErrJoinPrivate = &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 		Reason: "the key store is in the leader's data directory, which a new member cannot reach; " + shareKeyStore}
 )
 
 // keyStoreChecker verifies that keys are safe in the key store: the store can destroy them, and
 // they survive the loss of this node. It is safe for concurrent use.
 type keyStoreChecker struct {
-	opts    *Options
-	status  *atomic.Pointer[raft.Status]
-	queries *queryExchange
-	keys    *subject.Keys
+	host *Host
+	keys *subject.Keys
 
 	checking singleflight.Group
 	passed   atomic.Pointer[[]raft.Member] // the members when the check last passed
@@ -64,7 +61,7 @@ type keyStoreChecker struct {
 
 // checkStore implements subject.Options.CheckStore. It probes the store once for each membership.
 func (c *keyStoreChecker) checkStore(ctx context.Context) error {
-	members := c.status.Load().Members.Members
+	members := c.host.Status().Members.Members
 	if passed := c.passed.Load(); passed != nil && slices.Equal(*passed, members) {
 		return nil
 	}
@@ -80,14 +77,14 @@ func (c *keyStoreChecker) checkStore(ctx context.Context) error {
 
 // checkRotation implements subject.Options.CheckRotation.
 func (c *keyStoreChecker) checkRotation(ctx context.Context) error {
-	return c.probe(ctx, c.status.Load().Members.Members, true)
+	return c.probe(ctx, c.host.Status().Members.Members, true)
 }
 
 func (c *keyStoreChecker) probe(ctx context.Context, members []raft.Member, isRotation bool) error {
 	switch {
 	case len(members) == 0:
 		return errors.New("this node does not know the members that must reach it yet")
-	case len(members) > 1 && c.opts.KeyStore.IsPrivate:
+	case len(members) > 1 && c.host.KeyStore.IsPrivate:
 		return errPrivateKeyStore
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
@@ -142,10 +139,10 @@ func (c *keyStoreChecker) askMembers(ctx context.Context, p *subject.Probe, memb
 
 func (c *keyStoreChecker) askMember(ctx context.Context, p *subject.Probe, m raft.Member, needsFirstMaster bool) probeResult {
 	r := probeResult{Member: m}
-	if m.ID == c.opts.NodeID {
+	if m.ID == c.host.NodeID {
 		return r
 	}
-	result, err := c.queries.sendQuery(ctx, m.ID, probeQuery+p.Name)
+	result, err := c.host.Query(ctx, m.ID, probeQuery+p.Name)
 	if err != nil {
 		r.isSilent, r.problem = true, "it did not respond"
 		return r
@@ -159,40 +156,29 @@ func (c *keyStoreChecker) askMember(ctx context.Context, p *subject.Probe, m raf
 	return r
 }
 
-// serveQuery responds to another member's query.
-func (n *Node) serveQuery(ctx context.Context, query string) []byte {
-	if query == describeQuery {
-		return []byte(description)
-	}
-	if query == backupTimeQuery {
-		return n.encodeBackupTime()
-	}
-	if query == filtersQuery {
-		return n.filterRoots()
-	}
+// ServeQuery responds to another member's query, and reports whether that concerns the key store.
+func (m *Maintainer) ServeQuery(ctx context.Context, query string) (result []byte, isKnown bool) {
 	if text, ok := strings.CutPrefix(query, opensQuery); ok {
 		id, err := hex.DecodeString(text)
 		if err != nil || len(id) != len(erasure.StoreID{}) {
-			return nil
+			return nil, true
 		}
-		return checkOpens(ctx, n.subjects, erasure.StoreID(id))
+		return checkOpens(ctx, m.Keys, erasure.StoreID(id)), true
 	}
 	name, isProbe := strings.CutPrefix(query, probeQuery)
 	switch {
-	case !isProbe && n.opts.ServeQuery == nil:
-		return nil
 	case !isProbe:
-		return n.opts.ServeQuery(ctx, query)
-	case n.subjects == nil:
-		return []byte(probeFailed + noMasterKey)
+		return nil, false
+	case m.Keys == nil:
+		return []byte(probeFailed + noMasterKey), true
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	secret, err := n.subjects.ReadProbe(ctx, name)
+	secret, err := m.Keys.ReadProbe(ctx, name)
 	if err != nil {
-		return []byte(probeFailed + err.Error())
+		return []byte(probeFailed + err.Error()), true
 	}
-	return append([]byte(probeRead), secret...)
+	return append([]byte(probeRead), secret...), true
 }
 
 // checkOpens returns the result of an opensQuery. keys may be nil. The zero ID stands for a ledger
@@ -207,22 +193,4 @@ func checkOpens(ctx context.Context, keys *subject.Keys, id erasure.StoreID) []b
 		return []byte(probeFailed + err.Error())
 	}
 	return []byte(probeRead)
-}
-
-// keyStoreRisk returns a message if the archive would survive the loss of this node's disk, but the
-// keys of its values would not.
-func keyStoreRisk(opts *Options, state *erasure.State) string {
-	isOnDisk := func(store objstore.Store) bool {
-		dir, isDir := strings.CutPrefix(store.Name(), "dir:")
-		dir, _ = filepath.Abs(dir)
-		data, _ := filepath.Abs(opts.Dir)
-		rel, err := filepath.Rel(data, dir)
-		return isDir && err == nil && filepath.IsLocal(rel)
-	}
-	if state.Revision == 0 || opts.KeyStore == nil || opts.Tier == nil || opts.Tier.Private || opts.Tier.Backup ||
-		!opts.KeyStore.IsPrivate && !isOnDisk(opts.KeyStore.Objects) || isOnDisk(opts.Tier.Store) {
-		return ""
-	}
-	return "the key store is in this node's data directory, so no value that has a subject could be restored from the archive " +
-		"after the loss of this disk; move the key store off the disk, and set erasure.dir or erasure.s3"
 }

@@ -1,4 +1,4 @@
-package node
+package keystore
 
 import (
 	"context"
@@ -16,7 +16,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -33,14 +32,8 @@ const (
 // keyStoreHolders tracks which members can open the key store with their master key. Every member
 // surveys all others, so a new leader already knows them. It is safe for concurrent use.
 type keyStoreHolders struct {
-	opts      *Options
-	ledger    *ledger.Ledger
-	status    *atomic.Pointer[raft.Status]
-	detector  *membership.Detector
-	net       *peerNetwork
-	queries   *queryExchange
-	lifecycle *lifecycle
-	keys      *subject.Keys // nil without a key store
+	host *Host
+	keys *subject.Keys // nil without a key store
 
 	wakeup            chan struct{} // capacity 1
 	started, finished atomic.Uint64 // surveys
@@ -61,11 +54,11 @@ type keyStoreAccess struct {
 // run surveys the members until the node ends.
 func (h *keyStoreHolders) run(ctx context.Context) {
 	select {
-	case <-h.lifecycle.ready:
+	case <-h.host.Ready:
 	case <-ctx.Done():
 		return
 	}
-	interval := eraserTicks * h.opts.Heartbeat
+	interval := eraserTicks * h.host.Heartbeat
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	var surveyed string
@@ -96,30 +89,25 @@ func (h *keyStoreHolders) run(ctx context.Context) {
 
 // describeInputs returns a text that changes whenever the result of a survey is likely to.
 func (h *keyStoreHolders) describeInputs() string {
-	text := fmt.Sprint(h.ledger.Erasure().Store)
+	text := fmt.Sprint(h.host.Ledger().Erasure().Store)
 	if h.keys != nil {
-		text += fmt.Sprintf(" %p %t", h.opts.KeyStore.Master(), h.keys.IsOpen())
+		text += fmt.Sprintf(" %p %t", h.host.KeyStore.Master(), h.keys.IsOpen())
 	}
-	for _, m := range h.status.Load().Members.Members {
-		text += fmt.Sprint(" ", m.ID, m.Instance, h.isSilent(m.ID))
+	for _, m := range h.host.Status().Members.Members {
+		text += fmt.Sprint(" ", m.ID, m.Instance, h.host.IsSilent(m.ID))
 	}
 	return text
-}
-
-func (h *keyStoreHolders) isSilent(id uint64) bool {
-	l, _ := h.detector.Liveness(id, time.Time{})
-	return id != h.opts.NodeID && l.State == nodeapi.Silent
 }
 
 // survey examines the members that are up, and reports whether all of them are holders. A member is a
 // holder if it opens the ledger's keyring and, since a copy of the store would too, reads a probe.
 func (h *keyStoreHolders) survey(ctx context.Context) (isWell bool) {
-	state, members := h.ledger.Erasure(), h.status.Load().Members
+	state, members := h.host.Ledger().Erasure(), h.host.Status().Members
 	if h.keys == nil && state.Revision == 0 {
 		return true
 	}
 	own := parseAccess(checkOpens(ctx, h.keys, state.Store))
-	isWell = h.record(members, state, map[uint64]keyStoreAccess{h.opts.NodeID: own}, false)
+	isWell = h.record(members, state, map[uint64]keyStoreAccess{h.host.NodeID: own}, false)
 	isSurveyed := false
 	askOthers := func(p *subject.Probe) error {
 		isOutage := own.holding == membership.MayHold
@@ -127,7 +115,7 @@ func (h *keyStoreHolders) survey(ctx context.Context) (isWell bool) {
 		return nil
 	}
 	var unusable error
-	if own.holding == membership.Holds && !h.opts.KeyStore.IsPrivate {
+	if own.holding == membership.Holds && !h.host.KeyStore.IsPrivate {
 		unusable = h.keys.WithProbe(ctx, askOthers)
 	}
 	if !isSurveyed && state.Revision > 0 {
@@ -149,7 +137,7 @@ func (h *keyStoreHolders) askOthers(ctx context.Context, members raft.Membership
 	var mu sync.Mutex
 	var group sync.WaitGroup
 	for _, m := range members.Members {
-		if m.ID != h.opts.NodeID && m.Instance != 0 && !h.isSilent(m.ID) {
+		if m.ID != h.host.NodeID && m.Instance != 0 && !h.host.IsSilent(m.ID) {
 			group.Go(func() {
 				access := h.askMember(ctx, m.ID, state, p)
 				mu.Lock()
@@ -164,8 +152,8 @@ func (h *keyStoreHolders) askOthers(ctx context.Context, members raft.Membership
 
 // askMember returns the zero keyStoreAccess if the member does not respond.
 func (h *keyStoreHolders) askMember(ctx context.Context, id uint64, state *erasure.State, p *subject.Probe) (access keyStoreAccess) {
-	if level, _ := h.net.peerLevel(id); level >= identity.LevelStores && state.Revision > 0 {
-		result, err := h.queries.sendQuery(ctx, id, opensQuery+hex.EncodeToString(state.Store[:]))
+	if level, _ := h.host.PeerLevel(id); level >= identity.LevelStores && state.Revision > 0 {
+		result, err := h.host.Query(ctx, id, opensQuery+hex.EncodeToString(state.Store[:]))
 		if err != nil {
 			return keyStoreAccess{}
 		}
@@ -176,7 +164,7 @@ func (h *keyStoreHolders) askMember(ctx context.Context, id uint64, state *erasu
 	if p == nil {
 		return access
 	}
-	result, err := h.queries.sendQuery(ctx, id, probeQuery+p.Name)
+	result, err := h.host.Query(ctx, id, probeQuery+p.Name)
 	if err != nil {
 		return keyStoreAccess{}
 	}
@@ -207,7 +195,7 @@ func (h *keyStoreHolders) record(members raft.Membership, state *erasure.State, 
 	isWell := true
 	for id, access := range results {
 		isWell = isWell && access.holding == membership.Holds
-		if access.holding == membership.MayHold && (access.problem == "" || isOutage || id == h.opts.NodeID) {
+		if access.holding == membership.MayHold && (access.problem == "" || isOutage || id == h.host.NodeID) {
 			access.holding = h.found[id].holding
 			if access.problem == "" {
 				continue
@@ -222,19 +210,23 @@ func (h *keyStoreHolders) record(members raft.Membership, state *erasure.State, 
 
 // accessOf returns what is known about a current member and the current store.
 func (h *keyStoreHolders) accessOf(id uint64) keyStoreAccess {
-	m, _ := h.status.Load().Members.Get(id)
+	m, _ := h.host.Status().Members.Get(id)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if access := h.found[id]; access.instance == m.Instance && access.store == h.ledger.Erasure().Store {
+	if access := h.found[id]; access.instance == m.Instance && access.store == h.host.Ledger().Erasure().Store {
 		return access
 	}
 	return keyStoreAccess{}
 }
 
 // isTracked reports whether the ledger has subjects, and this node runs surveys.
-func (h *keyStoreHolders) isTracked() bool { return h.ledger.Erasure().Revision > 0 && !h.opts.Manual }
+func (h *keyStoreHolders) isTracked() bool {
+	return h.host.Ledger().Erasure().Revision > 0 && !h.host.Manual
+}
 
-// holding implements membership.Holdings.
+// Holding implements membership.Holdings.
+func (m *Maintainer) Holding(id uint64) membership.Holding { return m.holders.holding(id) }
+
 func (h *keyStoreHolders) holding(id uint64) membership.Holding {
 	if !h.isTracked() {
 		return membership.Holds
@@ -252,10 +244,11 @@ func (h *keyStoreHolders) requestSurvey() uint64 {
 	return number
 }
 
-// checkChange decides on a change that has waited for the given time and would result in target. It
-// rejects the removal of the last holder, and the promotion of a member that is not one. It runs on
-// the raft loop.
-func (h *keyStoreHolders) checkChange(c *confChange, st *raft.Status, target raft.Membership, waited time.Duration) (wait bool, rejection error) {
+// CheckChange decides on a change that has waited for the given time and would result in target. It
+// rejects the removal of the last holder, and the promotion of a member that is not one. survey must be
+// zero at the first call for a change, and be passed again while that waits. It does not block.
+func (m *Maintainer) CheckChange(c *membership.Change, survey *uint64, target raft.Membership, st *raft.Status, waited time.Duration) (wait bool, rejection error) {
+	h := m.holders
 	removes := slices.ContainsFunc(st.Members.Members, func(m raft.Member) bool {
 		next, _ := target.Get(m.ID)
 		return m.Instance != 0 && next.Instance != m.Instance
@@ -263,10 +256,10 @@ func (h *keyStoreHolders) checkChange(c *confChange, st *raft.Status, target raf
 	if !h.isTracked() || c.Op.IsForced() || !removes && c.Op != membership.Promote {
 		return false, nil
 	}
-	if c.keyStoreSurvey == 0 {
-		c.keyStoreSurvey = h.requestSurvey()
+	if *survey == 0 {
+		*survey = h.requestSurvey()
 	}
-	if h.finished.Load() < c.keyStoreSurvey && waited < surveyWait {
+	if h.finished.Load() < *survey && waited < surveyWait {
 		return true, nil
 	}
 	holdings, reason := membership.Holdings(h.holding), ""
@@ -284,13 +277,13 @@ func (h *keyStoreHolders) checkChange(c *confChange, st *raft.Status, target raf
 // checkNoHolder returns an error if a new survey finds a running member that opens the key store.
 func (h *keyStoreHolders) checkNoHolder(ctx context.Context) error {
 	for number := h.requestSurvey(); h.finished.Load() < number; {
-		if !h.lifecycle.sleep(h.opts.Heartbeat) || ctx.Err() != nil {
+		if !h.host.Sleep(h.host.Heartbeat) || ctx.Err() != nil {
 			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the members could not be asked about the key store in time"}
 		}
 	}
-	for _, m := range h.status.Load().Members.Members {
-		if h.holding(m.ID) == membership.Holds && !h.isSilent(m.ID) {
-			return &subject.StoreError{Store: h.opts.KeyStore.Objects.Name(),
+	for _, m := range h.host.Status().Members.Members {
+		if h.holding(m.ID) == membership.Holds && !h.host.IsSilent(m.ID) {
+			return &subject.StoreError{Store: h.host.KeyStore.Objects.Name(),
 				Err: fmt.Errorf("it is not lost, because node %d can open it; %s", m.ID, sameSettings)}
 		}
 	}
@@ -299,19 +292,19 @@ func (h *keyStoreHolders) checkNoHolder(ctx context.Context) error {
 
 // warning returns the reason why subjects do not work on some member, if there is one.
 func (h *keyStoreHolders) warning() condition.Report {
-	members := h.status.Load().Members.Members
+	members := h.host.Status().Members.Members
 	h.mu.Lock()
 	unusable := h.unusable
 	h.mu.Unlock()
-	switch own := h.accessOf(h.opts.NodeID); {
-	case h.keys != nil && h.opts.KeyStore.IsPrivate && len(members) > 1:
+	switch own := h.accessOf(h.host.NodeID); {
+	case h.keys != nil && h.host.KeyStore.IsPrivate && len(members) > 1:
 		return condition.Report{Code: condition.KeyStoreNotShared,
 			Message: "writes with a subject are rejected because of the key store: " + errPrivateKeyStore.Error()}
 	case own.problem != "":
 		return condition.Report{Code: condition.KeyStoreUnavailable, Message: "this node cannot read values that have a subject: " + own.problem}
 	case unusable != nil:
 		return condition.Report{Code: condition.KeyStoreUnavailable,
-			Message: fmt.Sprintf("subjects cannot be written or erased in the key store %s: %v", h.opts.KeyStore.Objects.Name(), unusable)}
+			Message: fmt.Sprintf("subjects cannot be written or erased in the key store %s: %v", h.host.KeyStore.Objects.Name(), unusable)}
 	}
 	var problems []string
 	for _, m := range members {

@@ -1,4 +1,4 @@
-package node
+package keystore
 
 import (
 	"context"
@@ -19,18 +19,18 @@ var errStrayKeys = errors.New("the archive was a backup, and no erasure reaches 
 
 // removeBackupKeys deletes the subject keys that the archive has from its time as a backup. It reports
 // whether there are none.
-func (n *Node) removeBackupKeys(ctx context.Context) (isDone bool, _ error) {
-	owner := n.owners.archive
-	if owner == nil || n.LedgerID() == n.ClusterID() {
+func (h *Host) removeBackupKeys(ctx context.Context) (isDone bool, _ error) {
+	owner := h.ArchiveOwner
+	if owner == nil || h.LedgerID == h.ClusterID {
 		return true, nil
 	}
-	if state := owner.State(); state.Err != nil || state.Record.Cluster != n.ClusterID() {
+	if state := owner.State(); state.Err != nil || state.Record.Cluster != h.ClusterID {
 		return false, nil // they are the owner's concern
 	}
 	if !owner.KeptUntil(time.Time{}).IsZero() {
 		return false, nil
 	}
-	archive := n.opts.Tier.Store
+	archive := h.Archive
 	record, err := keybackup.ReadRecord(ctx, archive)
 	if err != nil || record.Format == 0 {
 		return err == nil, nil // the tier daemon reports a failing store
@@ -39,7 +39,7 @@ func (n *Node) removeBackupKeys(ctx context.Context) (isDone bool, _ error) {
 		return false, fmt.Errorf("%w; delete %s, and then %s/%s", errStrayKeys, record.Place, archive.Name(), keybackup.RecordName)
 	}
 	if err = owner.CheckDelete(ctx); err == nil {
-		err = n.deleteBackupKeys(ctx)
+		err = h.deleteBackupKeys(ctx)
 	}
 	if err != nil {
 		return false, fmt.Errorf("%w: %w", errStrayKeys, err)
@@ -47,8 +47,8 @@ func (n *Node) removeBackupKeys(ctx context.Context) (isDone bool, _ error) {
 	return true, nil
 }
 
-func (n *Node) deleteBackupKeys(ctx context.Context) error {
-	archive := n.opts.Tier.Store
+func (h *Host) deleteBackupKeys(ctx context.Context) error {
+	archive := h.Archive
 	place, err := keybackup.Opener(nil).Store(archive, "")
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (n *Node) deleteBackupKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	own, err := subject.OpenCopy(ctx, n.opts.KeyStore.Objects)
+	own, err := subject.OpenCopy(ctx, h.KeyStore.Objects)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package node
+package keystore
 
 import (
 	"context"
@@ -33,9 +33,9 @@ type keyRestorer struct {
 }
 
 // newKeyRestorer returns a keyRestorer that is settled unless it has work.
-func newKeyRestorer(opts *Options, owner *ownership.Keeper) *keyRestorer {
-	r := &keyRestorer{settled: make(chan struct{}), owner: owner}
-	if opts.Manual || opts.KeyStore == nil || !keybackup.IsStaged(opts.FS, opts.Dir) {
+func newKeyRestorer(host *Host) *keyRestorer {
+	r := &keyRestorer{settled: make(chan struct{}), owner: host.Owner}
+	if host.Manual || host.KeyStore == nil || !keybackup.IsStaged(host.FS, host.Dir) {
 		close(r.settled)
 	}
 	return r
@@ -51,40 +51,40 @@ func (r *keyRestorer) isSettled() bool {
 }
 
 // start restores the keys once the node has caught up. keys is nil without a key store.
-func (r *keyRestorer) start(opts *Options, l *lifecycle, keys *subject.Keys) {
-	if keys == nil && keybackup.IsStaged(opts.FS, opts.Dir) {
+func (r *keyRestorer) start(host *Host, keys *subject.Keys) {
+	if keys == nil && keybackup.IsStaged(host.FS, host.Dir) {
 		r.failure.Store(&nodeapi.ErrNoErasure)
 	}
 	if r.isSettled() {
 		return
 	}
-	l.startAfter(l.ready, func(ctx context.Context) { r.run(ctx, opts, l, keys) })
+	host.StartAfter(host.Ready, func(ctx context.Context) { r.run(ctx, host, keys) })
 }
 
-func (r *keyRestorer) run(ctx context.Context, opts *Options, l *lifecycle, keys *subject.Keys) {
+func (r *keyRestorer) run(ctx context.Context, host *Host, keys *subject.Keys) {
 	for try, pause := 1, minKeyRestorePause; ; try, pause = try+1, min(2*pause, maxKeyRestorePause) {
-		result, err := subject.RestoreResult{}, r.awaitOwnerRecord(ctx, l)
+		result, err := subject.RestoreResult{}, r.awaitOwnerRecord(ctx, host)
 		if err == nil {
-			result, err = keys.RestoreMissing(ctx, keybackup.ReadStaged(opts.FS, opts.Dir))
+			result, err = keys.RestoreMissing(ctx, keybackup.ReadStaged(host.FS, host.Dir))
 		}
 		if err == nil {
-			err = keybackup.RemoveStaged(opts.FS, opts.Dir)
+			err = keybackup.RemoveStaged(host.FS, host.Dir)
 		}
 		switch {
 		case err == nil:
 			r.failure.Store(nil)
-			opts.Logger.Info("the key store has the subject keys of the backup", "objects_added", result.Restored)
+			host.Logger.Info("the key store has the subject keys of the backup", "objects_added", result.Restored)
 			if result.Rejected > 0 {
-				opts.Logger.Warn("skipped subject keys of the backup that are corrupt or belong to another key store", "keys", result.Rejected)
+				host.Logger.Warn("skipped subject keys of the backup that are corrupt or belong to another key store", "keys", result.Rejected)
 			}
 		case try >= keyRestoreTries && !errors.Is(err, context.Canceled):
 			r.failure.Store(&err)
-			opts.Logger.Warn("cannot restore the subject keys of the backup", "error", err, "retry_in", pause)
+			host.Logger.Warn("cannot restore the subject keys of the backup", "error", err, "retry_in", pause)
 		}
 		if (err == nil || try == keyRestoreTries) && !r.isSettled() {
 			close(r.settled)
 		}
-		if err == nil || !l.sleep(pause) {
+		if err == nil || !host.Sleep(pause) {
 			return
 		}
 	}
@@ -92,7 +92,7 @@ func (r *keyRestorer) run(ctx context.Context, opts *Options, l *lifecycle, keys
 
 // awaitOwnerRecord waits until the key store has an owner, whichever it is. If keys came first, the
 // leader would take them for those of another cluster, and could erase none.
-func (r *keyRestorer) awaitOwnerRecord(ctx context.Context, l *lifecycle) error {
+func (r *keyRestorer) awaitOwnerRecord(ctx context.Context, host *Host) error {
 	for waited := time.Duration(0); r.owner != nil; waited += ownerPollInterval {
 		err := r.owner.Check(ctx)
 		switch {
@@ -100,7 +100,7 @@ func (r *keyRestorer) awaitOwnerRecord(ctx context.Context, l *lifecycle) error 
 			return nil
 		case err != nil && !ownership.IsWaiting(err):
 			return err
-		case waited > maxKeyRestorePause || !l.sleep(ownerPollInterval):
+		case waited > maxKeyRestorePause || !host.Sleep(ownerPollInterval):
 			return errors.New("the leader has not become the owner of the key store")
 		}
 	}
