@@ -57,10 +57,10 @@ func newOfflineCLI(t *testing.T) (*vfs.Mem, *testCLI) {
 		case 14:
 			op = ledger.WriteOp{Op: tlog.OpDelete, Key: []byte("key-1")}
 		}
-		p := n.Begin(&ledger.Command{Ops: []ledger.WriteOp{op}}, time.Time{})
+		p := n.Driver().Begin(&ledger.Command{Ops: []ledger.WriteOp{op}}, time.Time{})
 		for _, err, done := p.Outcome(); !done; _, err, done = p.Outcome() {
 			if err == nil {
-				err = n.Tick()
+				err = n.Driver().Tick()
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -37,7 +37,7 @@ func newKeyedCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 // addKey adds an access key through n on behalf of principal.
 func (c *cluster) addKey(n *Node, principal, name string, role access.Role) error {
 	c.t.Helper()
-	_, err := c.awaitOutcome(n.BeginKeys(principal, c.now.Add(10*time.Second), func(t *access.Table) (access.Change, error) {
+	_, err := c.awaitOutcome(n.Driver().BeginKeys(principal, c.now.Add(10*time.Second), func(t *access.Table) (access.Change, error) {
 		return t.Add(access.Key{Name: name, Role: role, Secrets: []access.Secret{{SHA256: access.Hash{byte(len(t.Keys()) + 1)}}}}, "", c.now)
 	}))
 	return err
@@ -54,7 +54,7 @@ func (c *cluster) writeAs(n *Node, principal, key string) error {
 	c.t.Helper()
 	cmd := put(key, "v")
 	cmd.Principal = principal
-	_, err := c.awaitOutcome(n.Begin(cmd, c.now.Add(10*time.Second)))
+	_, err := c.awaitOutcome(n.Driver().Begin(cmd, c.now.Add(10*time.Second)))
 	return err
 }
 
@@ -170,7 +170,7 @@ func TestKeysAfterSlowStart(t *testing.T) {
 	c.kill(1)
 	c.restart(1)
 	c.now = c.now.Add(time.Minute)
-	if err := c.node(1).Tick(); err != nil {
+	if err := c.node(1).Driver().Tick(); err != nil {
 		t.Fatal(err)
 	}
 	c.settle()
@@ -199,7 +199,7 @@ func TestNeverTreatedAsUnprotected(t *testing.T) {
 
 	// The leader rejects a removal that was requested on a node that still saw an unprotected
 	// ledger.
-	gone := c.node(id).BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
+	gone := c.node(id).Driver().BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
 	if rejection := (*nodeapi.Unavailable)(nil); !errors.As(c.awaitChange(gone), &rejection) || len(lead.Status().Members) != 3 {
 		t.Errorf("a member was removed without a key: %+v", lead.Status().Members)
 	}
@@ -216,7 +216,7 @@ func TestNeverTreatedAsUnprotected(t *testing.T) {
 	c.lost = nil
 	c.awaitEqualLedgers()
 	c.until("the node has the keys", func() bool { keys, err := c.node(id).Access(); return err == nil && keys.Protected() })
-	if err := c.awaitChange(c.node(id).BeginTransfer(id, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(c.node(id).Driver().BeginTransfer(id, c.now.Add(10*time.Second))); err != nil {
 		t.Errorf("authenticated transfer: %v", err)
 	}
 }

@@ -58,7 +58,7 @@ func newLaggingCluster(t *testing.T) (c *cluster, had int) {
 	c.leader()
 	if c.node(3).raft.core.SoftState().Leader == 3 {
 		// A leader's log may be longer than those of the others.
-		c.awaitChange(c.node(3).BeginTransfer(1, c.now.Add(time.Minute)))
+		c.awaitChange(c.node(3).Driver().BeginTransfer(1, c.now.Add(time.Minute)))
 	}
 	c.fillSegments(2)
 	c.awaitEqualLedgers()
@@ -116,7 +116,7 @@ func TestClusterCatchesUp(t *testing.T) {
 		return n.writer.isAwaitingInstall()
 	})
 	for n.copier.Installed() == 0 {
-		if _, err := n.ApplyStep(); err != nil {
+		if _, err := n.Driver().ApplyStep(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -156,7 +156,7 @@ func TestWriteInSnapshotIsUnknown(t *testing.T) {
 	c.fillSegments(1)
 	id := old.opts.NodeID
 	c.lost = func(p packet) bool { return p.to == id }
-	write := old.Begin(put("w", "once"), c.now.Add(time.Hour))
+	write := old.Driver().Begin(put("w", "once"), c.now.Add(time.Hour))
 	c.settle()
 	c.lost = func(p packet) bool { return p.to == id || p.from == id }
 	var lead *Node
@@ -354,10 +354,10 @@ func TestClusterRebuilds(t *testing.T) {
 			if st := n.Status(); !strings.Contains(st.Fault, "rebuilding from peers") || st.Ready {
 				t.Fatalf("the node is not rebuilding: %+v", st)
 			}
-			if _, err, done := n.Begin(put("k", "v"), c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
+			if _, err, done := n.Driver().Begin(put("k", "v"), c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
 				t.Fatalf("write during a rebuild: %v", err)
 			}
-			if _, err, done := n.BeginBarrier(c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
+			if _, err, done := n.Driver().BeginBarrier(c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
 				t.Fatalf("read during a rebuild: %v", err)
 			}
 			if _, err := n.ledger.Get([]byte("k/1"), ledger.Selector{}); !errors.Is(err, ledger.ErrRebuilding) {

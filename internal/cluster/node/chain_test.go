@@ -32,7 +32,7 @@ func TestChainIsForwardedWhole(t *testing.T) {
 	c.mustWrite(n, "key", "v")
 	const length = maxBatchProposals/2 + 1
 	all := append(beginChain(t, n, length), beginChain(t, n, length)...)
-	if _, err := n.Turn(); err != nil {
+	if _, err := n.Driver().Turn(); err != nil {
 		t.Fatal(err)
 	}
 	if sent := n.loop.forwarder.inFlight; len(sent) != 2 || len(sent[0].batch) != length {

@@ -33,7 +33,7 @@ func TestForwardedChecks(t *testing.T) {
 	c.until("the level rises", func() bool { return n.Status().Level >= ledger.LevelExtended })
 	c.awaitEqualLedgers()
 	size, deadline := n.Ledger().NextSeq(), c.now.Add(10*time.Second)
-	first, second := n.Begin(checkedPut("b", size), deadline), n.Begin(checkedPut("c", size), deadline)
+	first, second := n.Driver().Begin(checkedPut("b", size), deadline), n.Driver().Begin(checkedPut("c", size), deadline)
 	if _, err := c.awaitOutcome(first); err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ func TestWriteDisplacedAfterDeadlineIsResolved(t *testing.T) {
 	old := c.leader()
 	id := old.opts.NodeID
 	c.lost = func(p packet) bool { return p.from == id || p.to == id }
-	p := old.Begin(put("key", ""), c.now.Add(time.Second))
+	p := old.Driver().Begin(put("key", ""), c.now.Add(time.Second))
 	c.settle()
 	c.member(id).suspended["tick"] = true
 	c.tick(30)
@@ -66,7 +66,7 @@ func TestDeadlinesIgnoreClockJumps(t *testing.T) {
 		c := newCluster(t, 1, walls.install)
 		n := c.leader()
 		c.member(1).suspended["persist"] = true
-		p := n.Begin(put("key", ""), c.now.Add(2*time.Second))
+		p := n.Driver().Begin(put("key", ""), c.now.Add(2*time.Second))
 		c.tick(1)
 		leap(c, walls)
 		for _, want := range []bool{false, true} {
@@ -124,11 +124,11 @@ func TestNewLeaderWaitsForOtherClocks(t *testing.T) {
 	c.lost = isClockPacket
 	walls[1] = oneDay
 	if c.leader() != c.node(1) {
-		if err := c.awaitChange(c.leader().BeginTransfer(1, time.Time{})); err != nil {
+		if err := c.awaitChange(c.leader().Driver().BeginTransfer(1, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.leader().Begin(put("first", ""), time.Time{})
+	c.leader().Driver().Begin(put("first", ""), time.Time{})
 	c.tick(1)
 	c.lost = nil
 	c.expectEntryTime(c.node(1), 0)
@@ -190,11 +190,11 @@ func TestAgesSurviveRestarts(t *testing.T) {
 func TestWriteLongAfterElectionDoesNotWaitForClocks(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.lost = isClockPacket // like members of an older version
-	if err := c.awaitChange(c.leader().BeginTransfer(c.follower().opts.NodeID, time.Time{})); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginTransfer(c.follower().opts.NodeID, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(20)
-	p := c.leader().Begin(put("key", ""), time.Time{})
+	p := c.leader().Driver().Begin(put("key", ""), time.Time{})
 	c.settle()
 	if _, err, done := p.Outcome(); !done || err != nil {
 		t.Errorf("done = %t: %v", done, err)

@@ -305,7 +305,7 @@ func (c *cluster) tick(ticks int) {
 		c.now = c.now.Add(100 * time.Millisecond)
 		for _, m := range c.nodes {
 			if m.node != nil && m.node.Err() == nil && !m.suspended["tick"] {
-				if err := m.node.Tick(); err != nil && m.node.Err() == nil {
+				if err := m.node.Driver().Tick(); err != nil && m.node.Err() == nil {
 					c.t.Fatalf("node %d: tick: %v", m.id, err)
 				}
 			}
@@ -381,7 +381,7 @@ func (c *cluster) follower() *Node {
 // write writes through a node and waits for the outcome.
 func (c *cluster) write(n *Node, key, value string) (ledger.Receipt, error) {
 	c.t.Helper()
-	return c.awaitOutcome(n.Begin(put(key, value), c.now.Add(10*time.Second)))
+	return c.awaitOutcome(n.Driver().Begin(put(key, value), c.now.Add(10*time.Second)))
 }
 
 func (c *cluster) awaitOutcome(p *Pending) (ledger.Receipt, error) {
@@ -403,7 +403,7 @@ func (c *cluster) mustWrite(n *Node, key, value string) ledger.Receipt {
 // read performs a linearizable read through n.
 func (c *cluster) read(n *Node, key string) (string, error) {
 	c.t.Helper()
-	if _, err := c.awaitOutcome(n.BeginBarrier(c.now.Add(10 * time.Second))); err != nil {
+	if _, err := c.awaitOutcome(n.Driver().BeginBarrier(c.now.Add(10 * time.Second))); err != nil {
 		return "", err
 	}
 	e, err := n.Ledger().Get([]byte(key), ledger.Selector{})

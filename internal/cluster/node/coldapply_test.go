@@ -136,8 +136,8 @@ func TestPreconditionsOnColdSegments(t *testing.T) {
 	deadline := c.now.Add(10 * time.Second)
 	// Two writes, through the leader and through a follower, are looked up while the store is up
 	// and applied while it is down. A third write conflicts with the first.
-	first, second := lead.Begin(ifSeq("a", a.FirstSeq), deadline), through.Begin(ifSeq("b", b.FirstSeq), deadline)
-	third := through.Begin(ifSeq("a", a.FirstSeq), deadline)
+	first, second := lead.Driver().Begin(ifSeq("a", a.FirstSeq), deadline), through.Driver().Begin(ifSeq("b", b.FirstSeq), deadline)
+	third := through.Driver().Begin(ifSeq("a", a.FirstSeq), deadline)
 	s.down = true
 	if _, err := c.awaitOutcome(first); err != nil {
 		t.Fatal(err)
@@ -151,7 +151,7 @@ func TestPreconditionsOnColdSegments(t *testing.T) {
 	}
 	c.awaitEqualLedgers()
 	for _, n := range []*Node{lead, through} {
-		if _, err := c.awaitOutcome(n.Begin(ifSeq("b", 1), deadline)); !errors.As(err, &failed) {
+		if _, err := c.awaitOutcome(n.Driver().Begin(ifSeq("b", 1), deadline)); !errors.As(err, &failed) {
 			t.Fatalf("a precondition on a memtable entry must not need the store: %v", err)
 		}
 		if _, err := c.write(n, "c", "an unconditional write"); err != nil {
@@ -165,7 +165,7 @@ func TestPreconditionsOnColdSegments(t *testing.T) {
 	before := c.leader().ledger.AppliedIndex()
 	for _, n := range []*Node{lead, through} {
 		var cold *ledger.ColdError
-		if _, err := c.awaitOutcome(n.Begin(ifSeq("d", 1), deadline)); !errors.As(err, &cold) || !errors.Is(err, errStoreDown) {
+		if _, err := c.awaitOutcome(n.Driver().Begin(ifSeq("d", 1), deadline)); !errors.As(err, &cold) || !errors.Is(err, errStoreDown) {
 			t.Fatalf("write with a failed lookup: %v", err)
 		}
 	}
@@ -271,7 +271,7 @@ func TestApplyWaitsForStore(t *testing.T) {
 		}
 	}
 	for _, m := range c.nodes {
-		if worked, err := m.node.ApplyStep(); worked || !errors.Is(err, ErrBlocked) || m.node.Err() != nil {
+		if worked, err := m.node.Driver().ApplyStep(); worked || !errors.Is(err, ErrBlocked) || m.node.Err() != nil {
 			t.Fatalf("node %d: %v, %v, %v", m.id, worked, err, m.node.Err())
 		}
 	}

@@ -26,7 +26,7 @@ func TestChangeWithoutLeader(t *testing.T) {
 	c.until("the leader steps down", func() bool { return left.Status().Leader == 0 })
 	noLeaderTicks := uint64(noLeaderTimeouts * left.opts.ElectionMaxTicks)
 	began := left.raft.ticks
-	p := left.BeginLeave(9, c.now.Add(time.Minute))
+	p := left.Driver().BeginLeave(9, c.now.Add(time.Minute))
 	var unavailable *nodeapi.Unavailable
 	if err := c.awaitChange(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NoLeader {
 		t.Fatalf("%v", err)
@@ -41,15 +41,15 @@ func TestChangeWithoutLeader(t *testing.T) {
 func TestChangePastDeadline(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for _, through := range []*Node{c.leader(), c.follower()} {
-		before := through.Probe().Members
-		p := through.BeginLeave(before.Members[0].ID, c.now.Add(time.Second))
+		before := through.Driver().Probe().Members
+		p := through.Driver().BeginLeave(before.Members[0].ID, c.now.Add(time.Second))
 		c.now = c.now.Add(time.Minute)
 		var unavailable *nodeapi.Unavailable
 		if err := c.awaitChange(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NotReady {
 			t.Fatalf("node %d: %v", through.opts.NodeID, err)
 		}
 		c.tick(20)
-		if after := through.Probe().Members; !after.Equal(before) {
+		if after := through.Driver().Probe().Members; !after.Equal(before) {
 			t.Errorf("node %d: %+v, before %+v", through.opts.NodeID, after, before)
 		}
 	}
@@ -137,16 +137,16 @@ func TestChangeThatCostsTheQuorum(t *testing.T) {
 		dead := 6 - leader.opts.NodeID - live
 		c.kill(dead)
 		c.tick(silentTicks)
-		before := leader.Probe().Members
+		before := leader.Driver().Probe().Members
 		for _, change := range []*confChange{newChange(membership.Leave, live), newChange(membership.ForceLeave, live),
 			newChange(membership.Demote, live), newChange(membership.Leave, leader.opts.NodeID)} {
 			err := c.awaitChange(leader.changeSubmitter.begin(change, c.now.Add(time.Minute)))
 			if e, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || e.Problem != nodeapi.Conflict ||
-				!strings.Contains(e.Reason, fmt.Sprintf("catching up: node %d)", dead)) || !leader.Probe().Members.Equal(before) {
+				!strings.Contains(e.Reason, fmt.Sprintf("catching up: node %d)", dead)) || !leader.Driver().Probe().Members.Equal(before) {
 				t.Fatalf("op %d of node %d after %d ticks: %v", change.Op, change.NodeID, silentTicks, err)
 			}
 		}
-		if err := c.awaitChange(leader.BeginLeave(dead, c.now.Add(time.Minute))); err != nil {
+		if err := c.awaitChange(leader.Driver().BeginLeave(dead, c.now.Add(time.Minute))); err != nil {
 			t.Errorf("removing the dead voter: %v", err)
 		}
 	}
@@ -167,14 +167,14 @@ func TestChangeWhileAVoterDrains(t *testing.T) {
 		}
 		draining.Drain()
 		c.tick(1)
-		err := c.awaitChange(leader.BeginForceLeave(other, c.now.Add(time.Minute)))
+		err := c.awaitChange(leader.Driver().BeginForceLeave(other, c.now.Add(time.Minute)))
 		if e, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || !strings.Contains(e.Reason, fmt.Sprintf("node %d)", draining.opts.NodeID)) {
 			t.Fatalf("removing a voter while node %d drains: %v", draining.opts.NodeID, err)
 		}
 		if !c.node(other).Status().Members[draining.opts.NodeID-1].Draining {
 			t.Error("the status does not show the draining voter")
 		}
-		if err := c.awaitChange(leader.BeginForceLeave(draining.opts.NodeID, c.now.Add(time.Minute))); err != nil {
+		if err := c.awaitChange(leader.Driver().BeginForceLeave(draining.opts.NodeID, c.now.Add(time.Minute))); err != nil {
 			t.Errorf("removing the draining voter: %v", err)
 		}
 	}
@@ -190,8 +190,8 @@ func TestPromotionOfALearnerThatJustStopped(t *testing.T) {
 	c.kill(c.follower().opts.NodeID)
 	c.kill(4)
 	err := c.awaitChange(leader.changeSubmitter.begin(newChange(membership.Promote, 4), c.now.Add(time.Minute)))
-	if _, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || leader.Probe().Members.IsVoter(4) {
-		t.Errorf("%v, %+v", err, leader.Probe().Members)
+	if _, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || leader.Driver().Probe().Members.IsVoter(4) {
+		t.Errorf("%v, %+v", err, leader.Driver().Probe().Members)
 	}
 }
 
@@ -216,8 +216,8 @@ func TestDeposedLeaderConfirmsOutcomes(t *testing.T) {
 			if err := c.awaitChange(p); err != nil {
 				t.Fatal(err)
 			}
-			if _, isMember := c.leader().Probe().Members.Get(4); isMember != (op != membership.Leave) {
-				t.Errorf("%+v", c.leader().Probe().Members)
+			if _, isMember := c.leader().Driver().Probe().Members.Get(4); isMember != (op != membership.Leave) {
+				t.Errorf("%+v", c.leader().Driver().Probe().Members)
 			}
 		})
 	}
@@ -237,7 +237,7 @@ func TestJoinWaitsForVoterRegions(t *testing.T) {
 		leader := c.makeLeader(1)
 		c.tick(50)
 		began, limit := leader.raft.ticks, uint64(3*leader.opts.ElectionTicks)
-		err := c.awaitChange(leader.BeginJoin(nodeapi.JoinRequest{NodeID: 4, Instance: 7, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)},
+		err := c.awaitChange(leader.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, Instance: 7, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)},
 			c.now.Add(time.Minute)))
 		if took := leader.raft.ticks - began; err != nil || took >= limit != lacksRegion || took > 2*limit {
 			t.Errorf("a voter lacks its region: %v; joined after %d ticks: %v", lacksRegion, took, err)

@@ -146,9 +146,9 @@ func TestWitnessesAreCalledUnderLoad(t *testing.T) {
 	before := n.ledger.Signing().Shown.Size
 	c.nodes[n.opts.NodeID-1].suspended["sign"] = true
 	for range 30 {
-		n.BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
+		n.Driver().BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
 		c.tick(1)
-		if _, err := n.SignStep(); err != nil {
+		if _, err := n.Driver().SignStep(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -163,7 +163,7 @@ func TestCallerWaitsForWitnesses(t *testing.T) {
 	c, w := newCosignedCluster(t, true)
 	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
 	n := c.follower()
-	p := n.BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
+	p := n.Driver().BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
 	c.now = c.now.Add(1500 * time.Millisecond)
 	if _, err, done := p.Outcome(); done {
 		t.Errorf("the call completed early: %v", err)

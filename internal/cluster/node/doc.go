@@ -1,12 +1,16 @@
 // Package node runs one member of a cluster. It owns the Raft core and moves work between the core,
 // the write-ahead log, the ledger and the other members.
 //
-//	Write → inbox → raft loop ── Ready ──→ log writer (group commit: one sync per group)
+//	Write → plan, encrypt, encode
+//	          ↓
+//	        inbox → raft loop ── Ready ──→ log writer (group commit: one sync per group)
 //	          ↑      ↑  │   └─ messages ─→ network      │ sends acknowledgements after the sync
 //	    Receive…     │  └── committed ──→ apply loop    │
 //	                 │       (applies to the ledger     │
 //	                 │        and resolves waiters)     │
 //	                 └───────── progress ───┴───────────┘
+//
+// The stages before the inbox run on the caller's goroutine. submitter.propose (write.go) has them all.
 //
 // # Components
 //
@@ -28,7 +32,7 @@
 //     leader's view with the followers.
 //   - Segments: maintenanceProposer proposes seals and compactions, and rootAgreement collects a
 //     quorum for each Merkle root. manualMaintenance runs seals and compactions on request.
-//   - Disk: identityStore owns the IDENTITY file, and logCleaner trims the log. diskMonitor,
+//   - Disk: logCleaner trims the log. diskMonitor,
 //     memberDisks and descriptorMonitor track free space and file descriptors.
 //   - Recovery: snapshotInstaller installs another member's state on a member that lags behind the
 //     log. rebuilder does the same at startup if the local state is corrupt or has diverged.
@@ -38,12 +42,13 @@
 //
 // Other packages provide the daemons, which see the node only through callbacks: catchup copies
 // state and segments between members, tier moves sealed segments to an object store and scrubs all
-// copies, signer signs checkpoints, and failover coordinates regional failovers.
+// copies, signer signs checkpoints, keystore maintains the keys of subjects, and failover coordinates
+// regional failovers. Package datadir opens the data directory, and writeplan applies the rules of subjects.
 //
 // # Steps and goroutines
 //
-// The node does all its work in steps, such as Tick, Turn and PersistStep (steps.go lists them
-// all). Steps block only on the disk and, if they access it (see Invariants), on the object store.
+// The node does all its work in steps, such as Tick, Turn and PersistStep, which are methods of
+// [Driver]. Steps block only on the disk and, if they access it (see Invariants), on the object store.
 // TierStep blocks on the store only in manual mode. Steps depend only on the node's inputs,
 // Options.Now and Options.Seed. With Options.Manual, the caller runs all steps from one goroutine,
 // so a test can run a whole cluster deterministically. Otherwise Open starts the following
@@ -61,8 +66,7 @@
 //   - The scrubber (ScrubStep) verifies copies of segments and schedules repairs.
 //   - The backfiller (BackfillStep) indexes the documents that were written before an index was
 //     added.
-//   - The eraser completes pending erasures and sweeps the key store, if there is one. It has no
-//     step for manual mode.
+//   - Package keystore runs its own tasks, which have no steps for manual mode.
 //
 // The core's limits bound the queues between these goroutines: MaxUncommittedBytes for the log
 // writer, and MaxApplyingBytes for the apply loop. Input from clients and peers waits in the inbox,

@@ -20,7 +20,7 @@ type trackedWrite struct {
 
 // beginWrite starts a write of a unique key through n.
 func (c *cluster) beginWrite(n *Node, key string) trackedWrite {
-	return trackedWrite{key, n.Begin(put(key, "value of "+key), c.now.Add(5*time.Second))}
+	return trackedWrite{key, n.Driver().Begin(put(key, "value of "+key), c.now.Add(5*time.Second))}
 }
 
 // checkWrites compares the clients' outcomes with the ledger. An acknowledged write must be present
@@ -223,7 +223,7 @@ func TestForwardQueueIsBounded(t *testing.T) {
 	if n := len(lead.inbox.batch.frames); n > 1000 || lead.inbox.frameBytes > 1<<20 {
 		t.Errorf("the inbox holds %d frames of %d bytes", n, lead.inbox.frameBytes)
 	}
-	if _, err := lead.Turn(); err != nil {
+	if _, err := lead.Driver().Turn(); err != nil {
 		t.Fatal(err)
 	}
 	if n := lead.queue.count.Load(); n > 100 {
@@ -271,7 +271,7 @@ func TestOutcomesUnderFaults(t *testing.T) {
 				c.now = c.now.Add(100 * time.Millisecond)
 				for _, m := range c.nodes {
 					if m.node != nil && rng.IntN(4) > 0 {
-						m.node.Tick()
+						m.node.Driver().Tick()
 					}
 				}
 			}
@@ -305,7 +305,7 @@ func TestIsolatedLeader(t *testing.T) {
 	alone := func(p packet) bool { return p.from == old.opts.NodeID || p.to == old.opts.NodeID }
 	c.lost = alone
 	all := []trackedWrite{c.beginWrite(old, "a"), c.beginWrite(old, "b")}
-	hasty := trackedWrite{"hasty", old.Begin(put("hasty", ""), c.now.Add(200*time.Millisecond))}
+	hasty := trackedWrite{"hasty", old.Driver().Begin(put("hasty", ""), c.now.Add(200*time.Millisecond))}
 	c.settle()
 	c.tick(3)
 	var u *nodeapi.Unavailable
@@ -321,7 +321,7 @@ func TestIsolatedLeader(t *testing.T) {
 		return i >= 0
 	})
 	c.mustWrite(other, "key", "2")
-	stale := old.BeginBarrier(c.now.Add(time.Second))
+	stale := old.Driver().BeginBarrier(c.now.Add(time.Second))
 	c.settle()
 	if _, err, done := stale.Outcome(); done && err == nil {
 		t.Error("a deposed leader served a read")
@@ -355,7 +355,7 @@ func TestPausedLeader(t *testing.T) {
 	c.pause(old.opts.NodeID)
 	c.tick(30)
 	c.mustWrite(c.leader(), "key", "2")
-	read, write := old.BeginBarrier(c.now.Add(10*time.Second)), c.beginWrite(old, "late")
+	read, write := old.Driver().BeginBarrier(c.now.Add(10*time.Second)), c.beginWrite(old, "late")
 	if _, err, done := read.Outcome(); done && err == nil {
 		t.Fatal("the old leader served a read without contacting a quorum")
 	}

@@ -79,7 +79,7 @@ func TestWriteThroughLaggingFollower(t *testing.T) {
 // leader's outcome.
 func TestWriteThroughRemovedNode(t *testing.T) {
 	c, through, w := beginConfirmedWrite(t)
-	if err := c.awaitChange(c.leader().BeginLeave(through.opts.NodeID, time.Time{})); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginLeave(through.opts.NodeID, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.until("the follower has no leader", func() bool { return through.Status().Leader == 0 })

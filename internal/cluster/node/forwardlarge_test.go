@@ -22,7 +22,7 @@ func TestSmallForwardsOvertakeLargeOne(t *testing.T) {
 		late = p
 		return true
 	}
-	w := trackedWrite{"large", through.Begin(put("large", string(make([]byte, raft.LargeBytes))), c.now.Add(10*time.Second))}
+	w := trackedWrite{"large", through.Driver().Begin(put("large", string(make([]byte, raft.LargeBytes))), c.now.Add(10*time.Second))}
 	c.settle()
 	if late.request == nil {
 		t.Fatal("the large write was not forwarded")
@@ -54,10 +54,10 @@ func TestLargeForwardWaitsForCapacity(t *testing.T) {
 		tries = append(tries, &p.request[0])
 		return true
 	}
-	w := trackedWrite{"large", through.Begin(put("large", string(make([]byte, raft.LargeBytes))), c.now.Add(10*time.Second))}
+	w := trackedWrite{"large", through.Driver().Begin(put("large", string(make([]byte, raft.LargeBytes))), c.now.Add(10*time.Second))}
 	for tick := 1; tick <= 5; tick++ {
 		for i := range 20 {
-			through.BeginBarrier(c.now.Add(time.Second)) // make the loop run a turn
+			through.Driver().BeginBarrier(c.now.Add(time.Second)) // make the loop run a turn
 			c.settle()
 			if len(tries) != tick || tries[0] != tries[tick-1] {
 				t.Fatalf("tick %d, after at least %d turns: the write was encoded %d times, into buffers %v", tick, i, len(tries),

@@ -40,16 +40,16 @@ func (n *Node) DropIndex(ctx context.Context, principal, name string) error {
 // rebuild it if it has an ID. If d is nil, it drops the named index instead. Its outcome is
 // ledger.ErrStaleLookups if another change was applied first. It writes no audit trail entry. A zero
 // deadline means no deadline.
-func (n *Node) BeginIndexChange(principal, name string, d *index.Definition, deadline time.Time) *Pending {
-	c, level := indexChange{principal: principal, add: d, name: name}, n.status.Load().Members.Level
+func (d Driver) BeginIndexChange(principal, name string, d *index.Definition, deadline time.Time) *Pending {
+	c, level := indexChange{principal: principal, add: d, name: name}, d.n.status.Load().Members.Level
 	if needed, feature := c.needsLevel(); level < needed {
 		return &Pending{done: true, err: unsupportedError(feature, fmt.Sprint("this node is at feature level ", level))}
 	}
-	data, err := c.encode(n.ledger, level)
+	data, err := c.encode(d.n.ledger, level)
 	if data == nil {
 		return &Pending{done: true, err: err}
 	}
-	return n.submitter.begin(newProposal(data), deadline)
+	return d.n.submitter.begin(newProposal(data), deadline)
 }
 
 // An indexChange adds, rebuilds or drops the named index.

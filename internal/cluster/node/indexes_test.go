@@ -224,7 +224,7 @@ func TestBackfillWaitsForTheStore(t *testing.T) {
 		t.Fatalf("%d segments are evicted: %v", c.coldCount(n), err)
 	}
 	c.faults = func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Overloaded} }
-	if _, err := c.awaitOutcome(n.BeginIndexChange("", "all", new(define(t, "all", "", "a")), time.Time{})); err != nil {
+	if _, err := c.awaitOutcome(n.Driver().BeginIndexChange("", "all", new(define(t, "all", "", "a")), time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.until("a warning", func() bool { return strings.Contains(log.String(), "cannot index the existing documents") })

@@ -31,8 +31,8 @@ func (n *Node) ChangeKeys(ctx context.Context, principal string, change func(*ac
 
 // BeginKeys makes one non-blocking attempt at ChangeKeys, for manual mode. Its outcome is
 // ledger.ErrKeysChanged if another change was applied first. A zero deadline means no deadline.
-func (n *Node) BeginKeys(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
-	return n.keyChanger.beginAccessKeyChange(principal, deadline, change)
+func (d Driver) BeginKeys(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
+	return d.n.keyChanger.beginAccessKeyChange(principal, deadline, change)
 }
 
 // Record writes an audit trail entry, such as members/3, under the reserved prefix. It does nothing

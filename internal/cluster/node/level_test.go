@@ -92,7 +92,7 @@ func TestDirectoryIsMarkedFirst(t *testing.T) {
 		if i == 1000 {
 			t.Fatal("the node never tried to raise the level")
 		}
-		_ = n.Tick() // errors are checked through Err
+		_ = n.Driver().Tick() // errors are checked through Err
 		_, _ = AllSteps().Without("flush", "compact", "fetch", "serve", "tier", "sign", "backfill", "scrub").Run(n)
 	}
 	if err := n.Close(); err != nil {

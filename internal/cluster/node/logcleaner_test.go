@@ -148,7 +148,7 @@ func TestJoinsBySnapshot(t *testing.T) {
 	c.awaitEqualLedgers()
 	m := c.addMachine(4)
 	trimEarly(&m.opts)
-	change := c.leader().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, c.now.Add(time.Minute))
+	change := c.leader().Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, c.now.Add(time.Minute))
 	if err := c.awaitChange(change); err != nil {
 		t.Fatal(err)
 	}

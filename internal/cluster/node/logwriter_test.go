@@ -38,10 +38,10 @@ func TestVoteIsSentAfterSync(t *testing.T) {
 		}
 		armed = fails
 		n.Receive(raft.Message{Kind: raft.MsgVote, ClusterID: id, From: 2, To: 1, Instance: initialInstance(opts.Seed, 2), Term: 7})
-		if _, err := n.Turn(); err != nil || voted() {
+		if _, err := n.Driver().Turn(); err != nil || voted() {
 			t.Fatalf("before the sync: voted %t, %v", voted(), err)
 		}
-		if _, err := n.PersistStep(); (err != nil) != fails || voted() == fails {
+		if _, err := n.Driver().PersistStep(); (err != nil) != fails || voted() == fails {
 			t.Errorf("sync fails: %t, voted: %t, %v", fails, voted(), err)
 		}
 		n.Close()

@@ -27,7 +27,7 @@ func TestFreeIDs(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.awaitIntroductions()
 	ask := func(n *Node, instance uint64) *PendingChange {
-		return n.BeginJoin(nodeapi.JoinRequest{Instance: instance, RaftAddr: raftAddr(instance)}, time.Time{})
+		return n.Driver().BeginJoin(nodeapi.JoinRequest{Instance: instance, RaftAddr: raftAddr(instance)}, time.Time{})
 	}
 	c.levels = map[uint64]uint16{c.leader().opts.NodeID: membership.Level - 1}
 	if err := c.awaitChange(ask(c.follower(), 100)); err == nil || !strings.Contains(err.Error(), "set node.id") {
@@ -40,11 +40,11 @@ func TestFreeIDs(t *testing.T) {
 	}
 	for _, p := range joins {
 		err := c.awaitChange(p)
-		if m, _ := c.leader().Probe().Members.Get(p.change.IDIn(p.change.members)); err != nil || m.Instance != p.change.Instance {
+		if m, _ := c.leader().Driver().Probe().Members.Get(p.change.IDIn(p.change.members)); err != nil || m.Instance != p.change.Instance {
 			t.Errorf("instance %d was given the ID of %+v, %v", p.change.Instance, m, err)
 		}
 	}
-	if all := memberIDs(c.leader().Probe().Members.Members); !slices.Equal(all, []uint64{1, 2, 3, 4, 5, 6, 7}) {
+	if all := memberIDs(c.leader().Driver().Probe().Members.Members); !slices.Equal(all, []uint64{1, 2, 3, 4, 5, 6, 7}) {
 		t.Errorf("members %v", all)
 	}
 }
@@ -164,7 +164,7 @@ func newReplacingCluster(t *testing.T) *cluster {
 // addStandby starts a node that has joined with a free ID.
 func (c *cluster) addStandby(id uint64, addr string) error {
 	lead := c.leader()
-	if err := c.awaitChange(lead.BeginJoin(nodeapi.JoinRequest{Instance: 100 + id, RaftAddr: addr}, time.Time{})); err != nil {
+	if err := c.awaitChange(lead.Driver().BeginJoin(nodeapi.JoinRequest{Instance: 100 + id, RaftAddr: addr}, time.Time{})); err != nil {
 		return err
 	}
 	m := c.addMachine(id)

@@ -65,7 +65,7 @@ func (c *cluster) join(through *Node, id uint64, learner bool) *machine {
 	c.t.Helper()
 	m := c.addMachine(id)
 	instance := uint64(identity.NewInstance(identity.SystemRand()))
-	p := through.BeginJoin(nodeapi.JoinRequest{NodeID: id, Instance: instance, RaftAddr: raftAddr(id), HTTPAddr: httpAddr(id),
+	p := through.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: id, Instance: instance, RaftAddr: raftAddr(id), HTTPAddr: httpAddr(id),
 		Learner: learner}, c.now.Add(10*time.Second))
 	if err := c.awaitChange(p); err != nil {
 		c.t.Fatalf("join of node %d: %v", id, err)
@@ -89,7 +89,7 @@ func (c *cluster) join(through *Node, id uint64, learner bool) *machine {
 func TestNoPromotionBeforeResponse(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	lead := c.leader()
-	p := lead.BeginJoin(nodeapi.JoinRequest{NodeID: 4, Instance: 7, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, c.now.Add(10*time.Second))
+	p := lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, Instance: 7, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, c.now.Add(10*time.Second))
 	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestNoPromotionBeforeResponse(t *testing.T) {
 	if got := voters(c.leader()); len(got) != 3 {
 		t.Errorf("voters are %v although node 4 never responded", got)
 	}
-	if err := c.awaitChange(lead.BeginPromote(4, c.now.Add(10*time.Second))); err == nil {
+	if err := c.awaitChange(lead.Driver().BeginPromote(4, c.now.Add(10*time.Second))); err == nil {
 		t.Error("an explicit promotion succeeded")
 	}
 }
@@ -121,11 +121,11 @@ func TestLateLeave(t *testing.T) {
 		}
 		return p
 	}
-	if err := c.awaitChange(through.BeginLeave(gone, c.now.Add(10*time.Second))); err != nil || late == nil {
+	if err := c.awaitChange(through.Driver().BeginLeave(gone, c.now.Add(10*time.Second))); err != nil || late == nil {
 		t.Fatal(err)
 	}
 	c.edit = nil
-	p := lead.BeginJoin(nodeapi.JoinRequest{NodeID: gone, Instance: 7, RaftAddr: raftAddr(gone), HTTPAddr: httpAddr(gone)}, c.now.Add(10*time.Second))
+	p := lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: gone, Instance: 7, RaftAddr: raftAddr(gone), HTTPAddr: httpAddr(gone)}, c.now.Add(10*time.Second))
 	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +170,7 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 	for range 2 {
 		lead := c.leader()
-		p := c.follower().BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
+		p := c.follower().Driver().BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
 		writes()
 		if err := c.awaitChange(p); err != nil {
 			t.Fatalf("remove the leader, node %d: %v\n%s", lead.opts.NodeID, err, c)
@@ -213,17 +213,17 @@ func TestChangesAreIdempotent(t *testing.T) {
 			p    *PendingChange
 			want nodeapi.Problem
 		}{
-			{"join again", through.BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, deadline), 0},
-			{"join at a different address", through.BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: "other:1"}, deadline), nodeapi.Conflict},
-			{"join at another member's address", through.BeginJoin(nodeapi.JoinRequest{NodeID: 9, RaftAddr: raftAddr(1)}, deadline), nodeapi.Conflict},
-			{"join without an address", through.BeginJoin(nodeapi.JoinRequest{NodeID: 9}, deadline), nodeapi.Invalid},
-			{"join as 0", through.BeginJoin(nodeapi.JoinRequest{RaftAddr: "x:1"}, deadline), nodeapi.Invalid},
-			{"remove an unknown node", through.BeginLeave(77, deadline), 0},
-			{"promote an unknown node", through.BeginPromote(77, deadline), nodeapi.Unknown},
-			{"promote a voter", through.BeginPromote(1, deadline), 0},
-			{"transfer to an unknown node", through.BeginTransfer(77, deadline), nodeapi.Unknown},
-			{"transfer to a learner", through.BeginTransfer(4, deadline), nodeapi.Conflict},
-			{"transfer to the leader", through.BeginTransfer(lead.opts.NodeID, deadline), 0},
+			{"join again", through.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, deadline), 0},
+			{"join at a different address", through.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: "other:1"}, deadline), nodeapi.Conflict},
+			{"join at another member's address", through.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 9, RaftAddr: raftAddr(1)}, deadline), nodeapi.Conflict},
+			{"join without an address", through.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 9}, deadline), nodeapi.Invalid},
+			{"join as 0", through.Driver().BeginJoin(nodeapi.JoinRequest{RaftAddr: "x:1"}, deadline), nodeapi.Invalid},
+			{"remove an unknown node", through.Driver().BeginLeave(77, deadline), 0},
+			{"promote an unknown node", through.Driver().BeginPromote(77, deadline), nodeapi.Unknown},
+			{"promote a voter", through.Driver().BeginPromote(1, deadline), 0},
+			{"transfer to an unknown node", through.Driver().BeginTransfer(77, deadline), nodeapi.Unknown},
+			{"transfer to a learner", through.Driver().BeginTransfer(4, deadline), nodeapi.Conflict},
+			{"transfer to the leader", through.Driver().BeginTransfer(lead.opts.NodeID, deadline), 0},
 		} {
 			err := c.awaitChange(x.p)
 			var rejected *nodeapi.ChangeError
@@ -232,7 +232,7 @@ func TestChangesAreIdempotent(t *testing.T) {
 			}
 		}
 	}
-	if err := c.awaitChange(c.follower().BeginPromote(4, deadline)); err != nil {
+	if err := c.awaitChange(c.follower().Driver().BeginPromote(4, deadline)); err != nil {
 		t.Errorf("promote a learner: %v", err)
 	}
 	if got := voters(c.leader()); len(got) != 4 {
@@ -244,10 +244,10 @@ func TestLastVoterStays(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	n := c.leader()
 	var rejected *nodeapi.ChangeError
-	if err := c.awaitChange(n.BeginLeave(1, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
+	if err := c.awaitChange(n.Driver().BeginLeave(1, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
 		t.Errorf("remove the last voter: %v", err)
 	}
-	if err := c.awaitChange(n.BeginTransfer(0, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
+	if err := c.awaitChange(n.Driver().BeginTransfer(0, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
 		t.Errorf("transfer from the only voter: %v", err)
 	}
 }
@@ -260,7 +260,7 @@ func TestTransfer(t *testing.T) {
 	var all []trackedWrite
 	for i, m := range c.nodes {
 		through := c.nodes[(i+1)%3].node
-		p := through.BeginTransfer(m.id, c.now.Add(10*time.Second))
+		p := through.Driver().BeginTransfer(m.id, c.now.Add(10*time.Second))
 		for j, x := range c.nodes {
 			all = append(all, c.beginWrite(x.node, fmt.Sprintf("key-%d-%d", i, j)))
 		}
@@ -294,7 +294,7 @@ func TestTransferToRequester(t *testing.T) {
 			if m.id == before {
 				continue
 			}
-			if err := c.awaitChange(m.node.BeginTransfer(0, c.now.Add(10*time.Second))); err != nil {
+			if err := c.awaitChange(m.node.Driver().BeginTransfer(0, c.now.Add(10*time.Second))); err != nil {
 				t.Fatal(err)
 			}
 			c.tick(20)
@@ -361,11 +361,11 @@ func TestWipedInitialMember(t *testing.T) {
 	}
 	// Remove the node and join it again with another empty disk.
 	other := c.node(1 + wiped%3)
-	if err := c.awaitChange(other.BeginLeave(wiped, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(other.Driver().BeginLeave(wiped, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	m.node = nil
-	p := other.BeginJoin(nodeapi.JoinRequest{NodeID: wiped, RaftAddr: raftAddr(wiped), HTTPAddr: httpAddr(wiped)}, c.now.Add(10*time.Second))
+	p := other.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: wiped, RaftAddr: raftAddr(wiped), HTTPAddr: httpAddr(wiped)}, c.now.Add(10*time.Second))
 	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}
@@ -394,7 +394,7 @@ func TestRemovedNodeDoesNotDisrupt(t *testing.T) {
 	gone := c.follower().opts.NodeID
 	c.kill(gone)
 	lead := c.leader()
-	if err := c.awaitChange(lead.BeginLeave(gone, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.Driver().BeginLeave(gone, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(30)
@@ -424,7 +424,7 @@ func TestFullLeaderTransfersLeadership(t *testing.T) {
 			t.Fatalf("a leader without space did not transfer leadership\n%s", c)
 		}
 		key := fmt.Sprintf("key-%03d", i)
-		all = append(all, trackedWrite{key, full.Begin(put(key, strings.Repeat("x", 2000)), c.now.Add(5*time.Second))})
+		all = append(all, trackedWrite{key, full.Driver().Begin(put(key, strings.Repeat("x", 2000)), c.now.Add(5*time.Second))})
 		c.tick(1)
 	}
 	c.mustWrite(c.leader(), "after", "")
@@ -448,18 +448,18 @@ func TestAdmit(t *testing.T) {
 	if away.Admit(out, before) != nil || away.Admit(out, before+1) != nil {
 		t.Error("a peer that was not removed was rejected")
 	}
-	if err := c.awaitChange(lead.BeginLeave(out, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.Driver().BeginLeave(out, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(5)
 	if away.Admit(out, before) == nil || away.Admit(out, before+1) != nil {
 		t.Error("the removed instance must be rejected and a new instance admitted")
 	}
-	p := lead.BeginJoin(nodeapi.JoinRequest{NodeID: out, Instance: before, RaftAddr: raftAddr(out)}, c.now.Add(10*time.Second))
+	p := lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: out, Instance: before, RaftAddr: raftAddr(out)}, c.now.Add(10*time.Second))
 	if err := c.awaitChange(p); err == nil {
 		t.Error("a removed instance joined again")
 	}
-	p = lead.BeginJoin(nodeapi.JoinRequest{NodeID: out, Instance: before + 1, RaftAddr: raftAddr(out)}, c.now.Add(10*time.Second))
+	p = lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: out, Instance: before + 1, RaftAddr: raftAddr(out)}, c.now.Add(10*time.Second))
 	if err := c.awaitChange(p); err != nil {
 		t.Fatal(err)
 	}

@@ -212,8 +212,8 @@ func (n *Node) openCore() error {
 
 // start starts the node's goroutines.
 func (n *Node) start() {
-	n.lifecycle.startBackground(n.FetchStep, n.copier.FetchWoken(), n.copier.FetchWait)
-	n.lifecycle.startBackground(n.ServeStep, n.copier.ServeWoken(), n.copier.ServeWait)
+	n.lifecycle.startBackground(n.Driver().FetchStep, n.copier.FetchWoken(), n.copier.FetchWait)
+	n.lifecycle.startBackground(n.Driver().ServeStep, n.copier.ServeWoken(), n.copier.ServeWait)
 	if !n.rebuilding.Load() { // otherwise finishRebuild starts them
 		n.startLoops()
 	}
@@ -223,18 +223,18 @@ func (n *Node) start() {
 func (n *Node) startLoops() {
 	l := n.lifecycle
 	if n.tier != nil {
-		l.goroutines.Go(func() { l.runSteps(n.TierStep, n.tier.Woken(), n.tier.Wait) })
+		l.goroutines.Go(func() { l.runSteps(n.Driver().TierStep, n.tier.Woken(), n.tier.Wait) })
 	}
 	l.goroutines.Go(func() {
-		l.runSteps(n.SignStep, n.signer.Woken(), func() time.Duration {
+		l.runSteps(n.Driver().SignStep, n.signer.Woken(), func() time.Duration {
 			if n.failover.Halted() {
 				return time.Second // the signer's last pause may have been very short
 			}
 			return n.signer.Wait()
 		})
 	})
-	l.goroutines.Go(func() { l.runSteps(n.ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
-	l.goroutines.Go(func() { l.runSteps(n.BackfillStep, n.backfiller.wakeup, n.backfiller.pause) })
+	l.goroutines.Go(func() { l.runSteps(n.Driver().ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
+	l.goroutines.Go(func() { l.runSteps(n.Driver().BackfillStep, n.backfiller.wakeup, n.backfiller.pause) })
 	n.startKeepers()
 	n.keyStore.Start()
 	n.loadBackupTime()

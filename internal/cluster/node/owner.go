@@ -105,9 +105,9 @@ func (n *Node) admitKeyStore(ctx context.Context) (hasFormer bool, err error) {
 
 // OwnStep checks the owner record of each store for which a check is due. On the leader, that also
 // acquires or renews the record.
-func (n *Node) OwnStep() (worked bool, err error) {
-	for _, k := range n.owners.all {
-		did, err := n.stepKeeper(k)
+func (d Driver) OwnStep() (worked bool, err error) {
+	for _, k := range d.n.owners.all {
+		did, err := d.n.stepKeeper(k)
 		if worked = worked || did; err != nil {
 			return worked, err
 		}

@@ -21,16 +21,16 @@ func TestQueueIsBounded(t *testing.T) {
 		return done && errors.As(err, &rejection) && rejection.Reason == nodeapi.Overloaded
 	}
 	for i := range 2 * few {
-		if rejected := overloaded(n.Begin(put("key", "value"), time.Time{})); rejected != (i >= few) {
+		if rejected := overloaded(n.Driver().Begin(put("key", "value"), time.Time{})); rejected != (i >= few) {
 			t.Errorf("write %d with a limit of %d: rejected=%t", i+1, few, rejected)
 		}
-		if rejected := overloaded(n.BeginBarrier(time.Time{})); rejected != (i >= few) {
+		if rejected := overloaded(n.Driver().BeginBarrier(time.Time{})); rejected != (i >= few) {
 			t.Errorf("read %d with a limit of %d: rejected=%t", i+1, few, rejected)
 		}
 	}
 	n = c.node(2)
 	for i, size := range []int{2 * bytes, 1} {
-		if rejected := overloaded(n.Begin(put("key", strings.Repeat("x", size)), time.Time{})); rejected != (i > 0) {
+		if rejected := overloaded(n.Driver().Begin(put("key", strings.Repeat("x", size)), time.Time{})); rejected != (i > 0) {
 			t.Errorf("write %d of %d bytes: rejected=%t", i+1, size, rejected)
 		}
 	}

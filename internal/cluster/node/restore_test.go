@@ -116,7 +116,7 @@ func newArchivedCluster(t *testing.T) (*cluster, *objstore.Mem, *archive.Publish
 	lead := c.leader()
 	for i := range 3 {
 		c.writeSealed(lead, fmt.Sprintf("part %d", i), 20)
-		if _, err := c.awaitOutcome(lead.Begin(&ledger.Command{IdempotencyKey: fmt.Sprintf("once %d", i),
+		if _, err := c.awaitOutcome(lead.Driver().Begin(&ledger.Command{IdempotencyKey: fmt.Sprintf("once %d", i),
 			Ops: put("idempotent", fmt.Sprint(i)).Ops}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
@@ -188,7 +188,7 @@ func TestRestoreCluster(t *testing.T) {
 				t.Fatalf("%s is %q, was %q: %v", key, got, value, err)
 			}
 		}
-		r, err := c.awaitOutcome(lead.Begin(&ledger.Command{IdempotencyKey: "once 1", Ops: put("idempotent", "1").Ops}, time.Time{}))
+		r, err := c.awaitOutcome(lead.Driver().Begin(&ledger.Command{IdempotencyKey: "once 1", Ops: put("idempotent", "1").Ops}, time.Time{}))
 		if err != nil || !r.Replayed || r.FirstSeq >= published.Checkpoint.Size {
 			t.Fatalf("replay of a write from before the restore: %+v, %v", r, err)
 		}
@@ -212,7 +212,7 @@ func TestRestoreCluster(t *testing.T) {
 		for _, m := range c.nodes[:3] {
 			j.opts.Join.Members = append(j.opts.Join.Members, nodeapi.View{NodeID: m.id, RaftAddr: raftAddr(m.id)})
 		}
-		if err := c.awaitChange(lead.BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, time.Time{})); err != nil {
+		if err := c.awaitChange(lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 		c.open(j)
@@ -310,7 +310,7 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 			n.LedgerID() != published.Identity.LedgerID {
 			t.Fatalf("%s: ledger %s with %d entries: %v", when, n.LedgerID(), n.ledger.NextSeq(), err)
 		}
-		p := n.Begin(put("more", "value"), time.Time{})
+		p := n.Driver().Begin(put("more", "value"), time.Time{})
 		for range 1000 {
 			if _, err := AllSteps().Without("compact", "fetch", "serve", "tier", "sign", "backfill", "scrub").Run(n); err != nil {
 				t.Fatalf("%s: %v", when, err)

@@ -96,7 +96,7 @@ func testQuorumDisagrees(t *testing.T, edit func(*Options)) {
 		if lead.Err() != nil {
 			break
 		}
-		lead.Begin(put(fmt.Sprint("key-", i), string(make([]byte, 1000))), c.now)
+		lead.Driver().Begin(put(fmt.Sprint("key-", i), string(make([]byte, 1000))), c.now)
 		c.tick(1)
 	}
 	var diverged *ledger.DivergedError

@@ -18,7 +18,7 @@ func newGridCluster(t *testing.T) *cluster {
 	c := newCluster(t, 3, func(o *Options) { o.Ledger.SealBytes = 1 << 20 })
 	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
 	c.until("the feature level", func() bool { return c.leader().status.Load().Members.Level == identity.Level })
-	if _, err := c.awaitOutcome(c.leader().BeginIndexChange("", "grid", new(define(t, "grid", "", "x", "y")), time.Time{})); err != nil {
+	if _, err := c.awaitOutcome(c.leader().Driver().BeginIndexChange("", "grid", new(define(t, "grid", "", "x", "y")), time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.until("the index is ready", func() bool { return c.leader().ledger.Indexes().Building() == nil })
@@ -49,7 +49,7 @@ func TestLeaderDelaysRows(t *testing.T) {
 	lead := c.leader()
 	suspended, before := c.member(lead.opts.NodeID).suspended, lead.ledger.UnflushedBytes()
 	suspended["apply"], suspended["flush"] = true, true
-	writes := []*Pending{lead.Begin(gridRows(0), time.Time{}), lead.Begin(gridRows(1), time.Time{}), c.follower().Begin(gridRows(2), time.Time{})}
+	writes := []*Pending{lead.Driver().Begin(gridRows(0), time.Time{}), lead.Driver().Begin(gridRows(1), time.Time{}), c.follower().Driver().Begin(gridRows(2), time.Time{})}
 	c.settle()
 	charged := lead.waiters.rowMemory.Load()
 	suspended["apply"] = false
@@ -78,7 +78,7 @@ func TestLaggingFollowerAppliesRowsAsFastAsItFlushes(t *testing.T) {
 	slow := c.member(c.follower().opts.NodeID)
 	slow.suspended["apply"], slow.suspended["flush"] = true, true
 	for i := range 3 {
-		if _, err := c.awaitOutcome(c.leader().Begin(gridRows(i), time.Time{})); err != nil {
+		if _, err := c.awaitOutcome(c.leader().Driver().Begin(gridRows(i), time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -544,7 +544,7 @@ func TestRepairKeepsItsFile(t *testing.T) {
 	c.faults, c.onRequest = nil, nil
 	c.until("the object is repaired", func() bool {
 		c.tick(20)
-		n.ScrubStep()
+		n.Driver().ScrubStep()
 		return !n.scrubber.HasCorruptObject(id)
 	})
 	c.checkAll()
@@ -583,7 +583,7 @@ func TestRepairRetryAfterObjectMarkedGood(t *testing.T) {
 	}
 	for range 200 {
 		c.tick(10)
-		n.ScrubStep()
+		n.Driver().ScrubStep()
 	}
 	c.faults = nil
 	c.expectCleanScrub()
@@ -615,7 +615,7 @@ func TestScrubRepairsObjectsOfEvictedSegments(t *testing.T) {
 		return objstore.Fault{}
 	}
 	for range 10 {
-		if _, err := lead.ScrubStep(); err != nil {
+		if _, err := lead.Driver().ScrubStep(); err != nil {
 			t.Fatal(err)
 		}
 		c.tick(1)
@@ -709,7 +709,7 @@ func TestReadCorruptionTriggersRepair(t *testing.T) {
 	step := func() {
 		t.Helper()
 		for range 5 {
-			if _, err := n.ScrubStep(); err != nil {
+			if _, err := n.Driver().ScrubStep(); err != nil {
 				t.Fatal(err)
 			}
 			c.tick(1)
@@ -772,7 +772,7 @@ func TestScrubRespectsRate(t *testing.T) {
 	for c.now.Sub(begun) < 120*time.Second {
 		for worked := true; worked; {
 			var err error
-			if worked, err = n.ScrubStep(); err != nil {
+			if worked, err = n.Driver().ScrubStep(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -802,7 +802,7 @@ func TestScrubStepFindsCorruption(t *testing.T) {
 		c.store.Tamper(name, func(b []byte) []byte { b[50] ^= 4; return b })
 		var log strings.Builder
 		for range 40 {
-			worked, err := n.ScrubStep()
+			worked, err := n.Driver().ScrubStep()
 			fmt.Fprintln(&log, worked, err, n.scrubber.Wait())
 			c.tick(1)
 		}
@@ -830,7 +830,7 @@ func TestMissingObjectIsNoticedWithoutRead(t *testing.T) {
 		c.until(fmt.Sprint(want, " nodes report the object"), func() bool {
 			reports := 0
 			for _, m := range c.nodes {
-				if _, err := m.node.ScrubStep(); err != nil {
+				if _, err := m.node.Driver().ScrubStep(); err != nil {
 					t.Fatal(err)
 				}
 				if slices.ContainsFunc(m.node.Status().Damaged, func(d nodeapi.Damage) bool { return d.What == whatObject }) {

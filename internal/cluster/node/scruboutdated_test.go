@@ -64,7 +64,7 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 			}
 			clear(c.member(id).suspended)
 			for range 5 {
-				lagging.ScrubStep()
+				lagging.Driver().ScrubStep()
 				c.tick(1)
 			}
 			if err := lagging.Err(); err != nil {
@@ -75,7 +75,7 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 			test.corrupt(c.store, outdated.Object.Name)
 			c.until("the node fails", func() bool {
 				if lagging.Err() == nil {
-					lagging.ScrubStep()
+					lagging.Driver().ScrubStep()
 				}
 				c.tick(10)
 				return lagging.Err() != nil
@@ -121,7 +121,7 @@ func TestLaggingCompactionUsesOutputObject(t *testing.T) {
 		t.Fatal("no read hit the missing object")
 	}
 	for range 10 {
-		lagging.ScrubStep()
+		lagging.Driver().ScrubStep()
 		c.tick(1)
 	}
 	if err := lagging.Err(); err != nil {
@@ -141,7 +141,7 @@ func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 	lagging := c.followerBehindCompaction()
 	id := lagging.opts.NodeID
 	outdated := lagging.ledger.Placements()[0].Segment
-	if err := c.awaitChange(c.leader().BeginTransfer(id, c.now.Add(1e10))); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginTransfer(id, c.now.Add(1e10))); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.store.Delete(t.Context(), outdated.Object.Name); err != nil {
@@ -159,7 +159,7 @@ func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 	}
 	c.until("the node fails", func() bool {
 		if lagging.Err() == nil {
-			lagging.ScrubStep()
+			lagging.Driver().ScrubStep()
 		}
 		c.tick(10)
 		return lagging.Err() != nil
@@ -201,7 +201,7 @@ func TestFollowerWithCorruptCompactionOutput(t *testing.T) {
 			for key := range c.wrote {
 				lagging.ledger.Get([]byte(key), ledger.Selector{})
 			}
-			if _, err := lagging.ScrubStep(); err != nil {
+			if _, err := lagging.Driver().ScrubStep(); err != nil {
 				t.Fatal(err)
 			}
 			c.tick(10)

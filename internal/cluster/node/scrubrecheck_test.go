@@ -18,7 +18,7 @@ func TestFollowerDetectsRepair(t *testing.T) {
 	isCorruptAfter := func(d time.Duration) bool {
 		c.now = c.now.Add(d)
 		for range 5 {
-			if _, err := n.ScrubStep(); err != nil {
+			if _, err := n.Driver().ScrubStep(); err != nil {
 				t.Fatal(err)
 			}
 			c.tick(1)

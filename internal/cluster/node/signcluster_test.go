@@ -66,7 +66,7 @@ func testKey(t testing.TB, origin string, seed byte) *sign.Key {
 // covering requests a signed checkpoint through n.
 func (c *cluster) covering(n *Node, size uint64) (sign.Signed, error) {
 	c.t.Helper()
-	p := n.BeginCovering(size, time.Time{})
+	p := n.Driver().BeginCovering(size, time.Time{})
 	c.until("the outcome of BeginCovering", func() bool { _, _, done := p.Outcome(); return done })
 	s, err, _ := p.Outcome()
 	return s, err
@@ -119,7 +119,7 @@ func (c *cluster) makeLeader(id uint64) *Node {
 	c.until("another leader", func() bool {
 		lead := c.leader()
 		if lead.opts.NodeID != id {
-			_ = c.awaitChange(lead.BeginTransfer(id, time.Time{}))
+			_ = c.awaitChange(lead.Driver().BeginTransfer(id, time.Time{}))
 		}
 		return c.leader().opts.NodeID == id
 	})
@@ -145,7 +145,7 @@ func TestFollowerSignsForLeader(t *testing.T) {
 		if _, err := c.covering(n, size); !errors.Is(err, sign.ErrNoSigner) || c.now.Sub(began) > 1100*time.Millisecond {
 			t.Errorf("node %d: %v after %v", n.opts.NodeID, err, c.now.Sub(began))
 		}
-		if _, err, done := n.BeginCovering(size, time.Time{}).Outcome(); !done || !errors.Is(err, sign.ErrNoSigner) {
+		if _, err, done := n.Driver().BeginCovering(size, time.Time{}).Outcome(); !done || !errors.Is(err, sign.ErrNoSigner) {
 			t.Errorf("node %d: second call returned %v, done=%t; want an immediate error", n.opts.NodeID, err, done)
 		}
 		if n.SigningStatus().Problem == "" {
@@ -267,7 +267,7 @@ func TestCallersWaitForNewLeader(t *testing.T) {
 		t.Fatalf("without the key: %v", err)
 	}
 	c.makeLeader(1 + 2 + 3 - holder - other.opts.NodeID)
-	if _, err, done := other.BeginCovering(size, time.Time{}).Outcome(); done {
+	if _, err, done := other.Driver().BeginCovering(size, time.Time{}).Outcome(); done {
 		t.Errorf("the caller did not wait for the new leader: %v", err)
 	}
 }

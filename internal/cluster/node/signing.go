@@ -48,8 +48,8 @@ func (n *Node) CountWaitingWrites(entries uint64) { n.signer.CountWaitingWrites(
 
 // BeginCovering is the non-blocking form of Covering, for manual mode. A zero deadline means no
 // deadline.
-func (n *Node) BeginCovering(size uint64, deadline time.Time) *signer.Pending {
-	return n.signer.Begin(size, deadline)
+func (d Driver) BeginCovering(size uint64, deadline time.Time) *signer.Pending {
+	return d.n.signer.Begin(size, deadline)
 }
 
 // ArchiveCheckpoint returns a checkpoint that covers exactly the first size entries. It waits for a

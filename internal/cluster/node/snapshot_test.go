@@ -22,7 +22,7 @@ func newStaleLogCluster(t *testing.T) (c *cluster, id uint64) {
 	c.awaitEqualLedgers()
 	c.lost = func(p packet) bool { return p.to == id || p.from == id }
 	for i := range 120 {
-		old.Begin(put(fmt.Sprint("never/", i), strings.Repeat("n", 3000)), c.now.Add(time.Hour))
+		old.Driver().Begin(put(fmt.Sprint("never/", i), strings.Repeat("n", 3000)), c.now.Add(time.Hour))
 		c.settle()
 	}
 	var lead *Node

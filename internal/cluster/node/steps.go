@@ -14,7 +14,7 @@ import (
 // A Step is a named kind of work that a node does.
 type Step struct {
 	Name string
-	Run  func(*Node) (worked bool, err error)
+	Run  func(Driver) (worked bool, err error)
 }
 
 // A StepList is a sequence of steps.
@@ -24,19 +24,19 @@ type StepList []Step
 // by default.
 func AllSteps() StepList {
 	return StepList{
-		{"turn", (*Node).Turn},
-		{"persist", (*Node).PersistStep},
-		{"apply", (*Node).ApplyStep},
-		{"clean", (*Node).CleanLogStep},
-		{"flush", (*Node).FlushStep},
-		{"compact", (*Node).CompactStep},
-		{"fetch", (*Node).FetchStep},
-		{"serve", (*Node).ServeStep},
-		{"own", (*Node).OwnStep},
-		{"tier", (*Node).TierStep},
-		{"sign", (*Node).SignStep},
-		{"backfill", (*Node).BackfillStep},
-		{"scrub", (*Node).ScrubStep},
+		{"turn", Driver.Turn},
+		{"persist", Driver.PersistStep},
+		{"apply", Driver.ApplyStep},
+		{"clean", Driver.CleanLogStep},
+		{"flush", Driver.FlushStep},
+		{"compact", Driver.CompactStep},
+		{"fetch", Driver.FetchStep},
+		{"serve", Driver.ServeStep},
+		{"own", Driver.OwnStep},
+		{"tier", Driver.TierStep},
+		{"sign", Driver.SignStep},
+		{"backfill", Driver.BackfillStep},
+		{"scrub", Driver.ScrubStep},
 	}
 }
 
@@ -71,7 +71,7 @@ func (l StepList) Split(names ...string) (named, rest StepList) {
 // Run runs each step once, and reports whether any did work. It stops at the first error.
 func (l StepList) Run(n *Node) (worked bool, err error) {
 	for _, s := range l {
-		did, err := s.Run(n)
+		did, err := s.Run(n.Driver())
 		if worked = worked || did; err != nil {
 			return worked, err
 		}
@@ -88,60 +88,60 @@ var ErrBlocked = errors.New("node: cannot proceed until disk space is freed or t
 
 // Tick advances the node's logical clock by one heartbeat interval. The next Turn carries out the
 // resulting work.
-func (n *Node) Tick() error { return n.loop.tick() }
+func (d Driver) Tick() error { return d.n.loop.tick() }
 
 // Turn runs one step of the raft loop. It processes the inbox, proposes pending writes and
 // dispatches the core's output.
-func (n *Node) Turn() (worked bool, err error) { return n.loop.step() }
+func (d Driver) Turn() (worked bool, err error) { return d.n.loop.step() }
 
 // PersistStep runs one step of the log writer. It makes the queued entries durable with a single
 // sync, and then sends the messages that acknowledge them. It returns ErrBlocked if there is no
 // disk space or no file descriptor.
-func (n *Node) PersistStep() (worked bool, err error) { return n.writer.step() }
+func (d Driver) PersistStep() (worked bool, err error) { return d.n.writer.step() }
 
 // ApplyStep runs one step of the apply loop, which applies the next batch of committed entries.
-func (n *Node) ApplyStep() (worked bool, err error) { return n.applier.step() }
+func (d Driver) ApplyStep() (worked bool, err error) { return d.n.applier.step() }
 
 // CleanLogStep runs one step of the log cleaner, which removes obsolete log files and preallocates
 // the next one.
-func (n *Node) CleanLogStep() (worked bool, err error) { return n.cleaner.step() }
+func (d Driver) CleanLogStep() (worked bool, err error) { return d.n.cleaner.step() }
 
 // FlushStep builds or installs the next segment. In production, the ledger's own flusher does this.
-func (n *Node) FlushStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+func (d Driver) FlushStep() (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return n.runLedgerStep(n.ledger.FlushStep)
+	return d.runLedgerStep(d.n.ledger.FlushStep)
 }
 
 // CompactStep removes, installs or builds the next compacted segment. In production, the ledger's
 // own compactor does this.
-func (n *Node) CompactStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+func (d Driver) CompactStep() (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return n.runLedgerStep(n.ledger.CompactStep)
+	return d.runLedgerStep(d.n.ledger.CompactStep)
 }
 
 // runLedgerStep runs a flush or compaction step. It ignores errors, because the step is retried,
 // unless they show that this replica has diverged.
-func (n *Node) runLedgerStep(step func() (bool, error)) (worked bool, err error) {
+func (d Driver) runLedgerStep(step func() (bool, error)) (worked bool, err error) {
 	worked, err = step()
 	if isDiverged(err) {
-		n.fail(err)
+		d.n.fail(err)
 		return worked, err
 	}
 	return worked && err == nil, nil
 }
 
 // FetchStep continues fetching the parts of a snapshot that this node is missing, if any.
-func (n *Node) FetchStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+func (d Driver) FetchStep() (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	worked = n.copier.FetchStep()
-	if n.rebuilding.Load() {
-		if done, err := n.finishRebuild(); done || err != nil {
+	worked = d.n.copier.FetchStep()
+	if d.n.rebuilding.Load() {
+		if done, err := d.n.finishRebuild(); done || err != nil {
 			return true, err
 		}
 	}
@@ -149,43 +149,43 @@ func (n *Node) FetchStep() (worked bool, err error) {
 }
 
 // ServeStep serves one pending snapshot request from a peer, if there is one.
-func (n *Node) ServeStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+func (d Driver) ServeStep() (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return n.copier.ServeStep(), nil
+	return d.n.copier.ServeStep(), nil
 }
 
 // SignStep does the outstanding work for the next signed checkpoint.
-func (n *Node) SignStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+func (d Driver) SignStep() (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return !n.rebuilding.Load() && !n.failover.Halted() && n.signer.Step(), nil
+	return !d.n.rebuilding.Load() && !d.n.failover.Halted() && d.n.signer.Step(), nil
 }
 
 // TierStep starts the tier daemon's next task. With Options.Manual, it also completes the task.
-func (n *Node) TierStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+func (d Driver) TierStep() (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return n.tier != nil && !n.rebuilding.Load() && !n.failover.Halted() && n.tier.Step(), nil
+	return d.n.tier != nil && !d.n.rebuilding.Load() && !d.n.failover.Halted() && d.n.tier.Step(), nil
 }
 
 // BackfillStep proposes, on the leader, the index rows for the next documents that were written
 // before their index was added.
-func (n *Node) BackfillStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+func (d Driver) BackfillStep() (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return !n.rebuilding.Load() && !n.failover.Halted() && n.backfiller.step(), nil
+	return !d.n.rebuilding.Load() && !d.n.failover.Halted() && d.n.backfiller.step(), nil
 }
 
 // ScrubStep verifies the next copy that is scheduled. The copy is a local file, or may be an object
 // on the leader. It reads the whole copy. The rate limit determines when the next copy is read.
-func (n *Node) ScrubStep() (worked bool, err error) {
-	if err := n.Err(); err != nil {
+func (d Driver) ScrubStep() (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return !n.rebuilding.Load() && n.scrubber.Step(), nil
+	return !d.n.rebuilding.Load() && d.n.scrubber.Step(), nil
 }

@@ -23,18 +23,18 @@ import (
 // work in progress continues.
 func (n *Node) Tier(ctx context.Context, evict bool) (nodeapi.TierResult, error) {
 	deadline, _ := ctx.Deadline()
-	return n.BeginTier(evict, deadline).Wait(ctx)
+	return n.Driver().BeginTier(evict, deadline).Wait(ctx)
 }
 
 // BeginTier is the non-blocking form of Tier, for manual mode. A zero deadline means no deadline.
-func (n *Node) BeginTier(evict bool, deadline time.Time) *tier.Pending {
-	if n.tier == nil {
+func (d Driver) BeginTier(evict bool, deadline time.Time) *tier.Pending {
+	if d.n.tier == nil {
 		return tier.Rejected(ledger.ErrNoCold)
 	}
-	if err := n.health.checkDaemonsAvailable(); err != nil {
+	if err := d.n.health.checkDaemonsAvailable(); err != nil {
 		return tier.Rejected(err)
 	}
-	return n.tier.Begin(evict, deadline)
+	return d.n.tier.Begin(evict, deadline)
 }
 
 // TierStatus returns this node's view of the cold tier, or the zero value without Options.Tier. It

@@ -30,7 +30,7 @@ func TestTierUploadsOnce(t *testing.T) {
 	puts := c.store.Count(objstore.OpPut)
 	lead := c.leader()
 	other := c.follower()
-	if err := c.awaitChange(lead.BeginTransfer(other.opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.Driver().BeginTransfer(other.opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.until("the other node is the leader", func() bool { return other.tier.IsLeader() })
@@ -82,7 +82,7 @@ func TestTierRounds(t *testing.T) {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	c.checkAll()
-	if _, err, _ := (&Node{}).BeginTier(true, time.Time{}).Outcome(); !errors.Is(err, ledger.ErrNoCold) {
+	if _, err, _ := (&Node{}).Driver().BeginTier(true, time.Time{}).Outcome(); !errors.Is(err, ledger.ErrNoCold) {
 		t.Fatal(err)
 	}
 }

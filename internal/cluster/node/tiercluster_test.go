@@ -258,7 +258,7 @@ func (c *tierCluster) writeSome(keys int) {
 		value := strings.Repeat(fmt.Sprintf("%s-%d ", key, c.serial), 20)
 		cmd.Ops = append(cmd.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: []byte(key), Value: []byte(value)})
 	}
-	if _, err := c.awaitOutcome(c.leader().Begin(&cmd, c.now.Add(10*time.Second))); err != nil {
+	if _, err := c.awaitOutcome(c.leader().Driver().Begin(&cmd, c.now.Add(10*time.Second))); err != nil {
 		c.t.Fatalf("write: %v\n%s", err, c)
 	}
 	for _, op := range cmd.Ops {
@@ -341,7 +341,7 @@ func (c *tierCluster) coldCount(n *Node) (cold int) {
 // runRound runs a tiering round on n.
 func (c *tierCluster) runRound(n *Node, evict bool) (nodeapi.TierResult, error) {
 	c.t.Helper()
-	p := n.BeginTier(evict, c.now.Add(time.Minute))
+	p := n.Driver().BeginTier(evict, c.now.Add(time.Minute))
 	c.until("the outcome of a round", func() bool { _, _, done := p.Outcome(); return done })
 	r, err, _ := p.Outcome()
 	return r, err

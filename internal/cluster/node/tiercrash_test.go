@@ -175,7 +175,7 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 	}
 	first := c.leader()
 	if first.opts.NodeID != lead {
-		if err := c.awaitChange(first.BeginTransfer(lead, c.now.Add(1e10))); err != nil {
+		if err := c.awaitChange(first.Driver().BeginTransfer(lead, c.now.Add(1e10))); err != nil {
 			t.Fatal(err)
 		}
 	}

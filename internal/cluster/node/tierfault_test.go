@@ -155,7 +155,7 @@ func TestTierSweepsCompactionInputs(t *testing.T) {
 			continue
 		}
 		lead := c.leader()
-		if err := c.awaitChange(lead.BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+		if err := c.awaitChange(lead.Driver().BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 			t.Fatal(err)
 		}
 		hours(3)

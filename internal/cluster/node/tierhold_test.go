@@ -63,7 +63,7 @@ func TestSweepWaitsForAbsentMember(t *testing.T) {
 				c.lost = nil
 			} else {
 				c.kill(id)
-				if err := c.awaitChange(leader().BeginForceLeave(id, c.now.Add(10*time.Second))); err != nil {
+				if err := c.awaitChange(leader().Driver().BeginForceLeave(id, c.now.Add(10*time.Second))); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -155,7 +155,7 @@ func TestTierDuringStalledUpload(t *testing.T) {
 	}
 	stalled.Store(true)
 	write("second")
-	p := n.BeginTier(false, time.Now().Add(50*time.Millisecond))
+	p := n.Driver().BeginTier(false, time.Now().Add(50*time.Millisecond))
 	for _, _, done := p.Outcome(); !done; _, _, done = p.Outcome() {
 		if ctx.Err() != nil {
 			t.Fatal("the round does not end while an upload stalls")

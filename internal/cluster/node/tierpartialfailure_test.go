@@ -152,7 +152,7 @@ func TestEvictionTriggersRepair(t *testing.T) {
 	}
 	n.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
 	c.until("the other files are evicted", func() bool { return c.coldCount(n) >= 4 })
-	if worked, err := n.ScrubStep(); !worked || err != nil {
+	if worked, err := n.Driver().ScrubStep(); !worked || err != nil {
 		t.Fatal("the scrubber did not check the missing object:", err)
 	}
 	c.until("the repaired segment is evicted", func() bool { c.now = c.now.Add(time.Second); return c.coldCount(n) == 5 })
@@ -175,7 +175,7 @@ func TestScrubPastUnreadableObjects(t *testing.T) {
 	}
 	scrub := func(d time.Duration) {
 		for end := c.now.Add(d); c.now.Before(end); c.now = c.now.Add(10 * time.Second) {
-			if _, err := n.ScrubStep(); err != nil {
+			if _, err := n.Driver().ScrubStep(); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -63,7 +63,7 @@ func TestPrivateStore(t *testing.T) {
 	c.until("the node is ready", func() bool { return first.node.Status().Ready })
 	c.tick(30)
 	withheld("after a restart")
-	if err := c.awaitChange(c.leader().BeginTransfer(second.id, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginTransfer(second.id, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.until("the other member is the leader", func() bool { return c.leader() == second.node })
@@ -74,7 +74,7 @@ func TestPrivateStore(t *testing.T) {
 	c.onRequest = nil // the following code sends requests from several goroutines
 	c.checkAll()
 
-	if err := c.awaitChange(first.node.BeginLeave(second.id, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(first.node.Driver().BeginLeave(second.id, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.kill(second.id)
@@ -115,7 +115,7 @@ func TestPrivateStoreIsReplaced(t *testing.T) {
 	c.until("the store is open", func() bool { return c.leader().TierStatus().Usable })
 	c.scrub(c.leader())
 	c.until("all objects", func() bool {
-		if _, err := c.leader().ScrubStep(); err != nil {
+		if _, err := c.leader().Driver().ScrubStep(); err != nil {
 			t.Fatal(err)
 		}
 		return slices.Equal(c.objects(), objects)

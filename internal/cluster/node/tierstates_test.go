@@ -37,7 +37,7 @@ func TestTierSweepsStates(t *testing.T) {
 	if now := listed(objstore.ManifestPrefix); !slices.Equal(now, states) {
 		t.Fatalf("swept too early: %q of %q remain", now, states)
 	}
-	if err := c.awaitChange(c.leader().BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.now = c.now.Add(2 * time.Hour)

@@ -127,7 +127,7 @@ func (w *World) checkWithoutQuorum() {
 	for _, r := range w.nodes {
 		if r.node != nil {
 			put := ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("late"), Value: []byte("no")}}}
-			asked = append(asked, r.node.Begin(&put, r.clock().Add(requestTimeout)), r.node.BeginBarrier(r.clock().Add(requestTimeout)))
+			asked = append(asked, r.node.Driver().Begin(&put, r.clock().Add(requestTimeout)), r.node.Driver().BeginBarrier(r.clock().Add(requestTimeout)))
 			of = append(of, r, r)
 			r.scheduleStep(evTurn)
 		}

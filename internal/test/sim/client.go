@@ -144,7 +144,7 @@ func (c *client) sendAttempt() {
 		o.begin, o.observedSize = w.now, w.history.observedSize
 	}
 	if o.kind == opStale {
-		if r.node.Probe().Rebuilding {
+		if r.node.Driver().Probe().Rebuilding {
 			c.sleep(w.drawExp(backoff))
 			return
 		}
@@ -155,9 +155,9 @@ func (c *client) sendAttempt() {
 	w.history.attempts = append(w.history.attempts, a)
 	deadline := r.clock().Add(requestTimeout)
 	if o.kind == opGet {
-		a.request = r.node.BeginBarrier(deadline)
+		a.request = r.node.Driver().BeginBarrier(deadline)
 	} else {
-		a.request = r.node.Begin(w.history.buildCommand(a), deadline)
+		a.request = r.node.Driver().Begin(w.history.buildCommand(a), deadline)
 		r.observed.writes = append(r.observed.writes, timedWrite{attempt: a, deadline: deadline})
 	}
 	c.open = a

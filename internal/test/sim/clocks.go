@@ -82,7 +82,7 @@ func (r *replica) excuseClock() {
 	if r.wall.wrong <= 0 {
 		return
 	}
-	if soft, _, _ := r.node.QuickProbe(); soft.Role == raft.Leader && r.node.Clock().Others == 0 {
+	if soft, _, _ := r.node.Driver().QuickProbe(); soft.Role == raft.Leader && r.node.Clock().Others == 0 {
 		r.w.clocks.excused = true
 	}
 }

@@ -69,9 +69,9 @@ func (w *World) checkAllServe() bool {
 	asked := make([]*node.Node, len(w.nodes)) // the process that received the requests
 	ask := func(i int, r *replica) {
 		asked[i] = r.node
-		writes[i] = r.node.Begin(&ledger.Command{Principal: "heal", Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("healed/" +
+		writes[i] = r.node.Driver().Begin(&ledger.Command{Principal: "heal", Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("healed/" +
 			strconv.FormatUint(r.id, 10)), Value: []byte("yes")}}}, r.clock().Add(requestTimeout))
-		reads[i] = r.node.BeginBarrier(r.clock().Add(requestTimeout))
+		reads[i] = r.node.Driver().BeginBarrier(r.clock().Add(requestTimeout))
 		r.scheduleStep(evTurn)
 	}
 	for i, r := range w.nodes {
@@ -148,7 +148,7 @@ func (w *World) hasConverged() bool {
 		if r.node == nil || r.pausedUntil > w.now {
 			return false
 		}
-		p := r.node.Probe()
+		p := r.node.Driver().Probe()
 		if first.Last == 0 {
 			first = p
 		}
@@ -183,7 +183,7 @@ func (w *World) describe() string {
 			out = fmt.Appendf(out, "node %d is down; ", r.id)
 			continue
 		}
-		p := r.node.Probe()
+		p := r.node.Driver().Probe()
 		out = fmt.Appendf(out, "node %d: %s of term %d, leader %d, commit %d, applied %d, last %d, fault %q; ", r.id, p.Role,
 			p.Term, p.Leader, p.Commit, p.Applied, p.Last, r.node.Status().Fault)
 		for _, s := range r.node.Status().Stores {

@@ -92,7 +92,7 @@ func (h *keyAdmin) poll() {
 		return
 	}
 	w.runAfter(time.Duration(h.rand.ExpFloat64()*float64(w.plan.Protect.Every)), h.poll)
-	if r := w.nodes[h.rand.IntN(len(w.nodes))]; r.node != nil && !r.node.Probe().Rebuilding {
+	if r := w.nodes[h.rand.IntN(len(w.nodes))]; r.node != nil && !r.node.Driver().Probe().Rebuilding {
 		h.sendRequest(r)
 		r.scheduleStep(evTurn)
 	}
@@ -103,7 +103,7 @@ func (h *keyAdmin) sendRequest(r *replica) {
 	d := keyRequest{at: r, incarnation: r.incarnation, forbidden: h.protected}
 	deadline := r.clock().Add(requestTimeout)
 	write := func(principal, key string) *node.Pending {
-		return r.node.Begin(&ledger.Command{Principal: principal, Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key)}}}, deadline)
+		return r.node.Driver().Begin(&ledger.Command{Principal: principal, Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key)}}}, deadline)
 	}
 	switch k := h.rand.IntN(8); {
 	case k == 0:
@@ -118,7 +118,7 @@ func (h *keyAdmin) sendRequest(r *replica) {
 			principal = ""
 		}
 		d.forbidden, d.change = false, true
-		d.request = r.node.BeginKeys(principal, deadline, func(t *access.Table) (access.Change, error) {
+		d.request = r.node.Driver().BeginKeys(principal, deadline, func(t *access.Table) (access.Change, error) {
 			c, err := h.drawChange(t, number)
 			h.revisions[number] = c.Basis
 			return c, err

@@ -130,7 +130,7 @@ func (w *World) pickRunning() *replica {
 func (w *World) leader() *replica {
 	for _, r := range w.nodes {
 		if r.node != nil {
-			if soft, _, _ := r.node.QuickProbe(); soft.Role == raft.Leader {
+			if soft, _, _ := r.node.Driver().QuickProbe(); soft.Role == raft.Leader {
 				return r
 			}
 		}

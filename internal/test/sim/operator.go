@@ -92,7 +92,7 @@ func (w *World) members() raft.Membership {
 	var newest node.Probe
 	for _, r := range w.nodes {
 		if r.node != nil {
-			if p := r.node.Probe(); p.Applied >= newest.Applied && len(p.Members.Members) > 0 {
+			if p := r.node.Driver().Probe(); p.Applied >= newest.Applied && len(p.Members.Members) > 0 {
 				newest = p
 			}
 		}
@@ -185,7 +185,7 @@ func (o *operator) planJoin(id uint64, learner bool) {
 	request := nodeapi.JoinRequest{NodeID: id, Instance: instance, RaftAddr: address(id, "raft"), HTTPAddr: address(id, "http"), Learner: learner,
 		Region: w.plan.regionOf(id)}
 	join := task{name: "join", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-		return n.BeginJoin(request, deadline)
+		return n.Driver().BeginJoin(request, deadline)
 	}}
 	if w.rand.IntN(2) == 0 {
 		o.addTasks(start, join)
@@ -200,7 +200,7 @@ func (o *operator) addMember(id uint64, learner bool) {
 	o.planJoin(id, learner)
 	if learner && w.rand.IntN(2) == 0 {
 		o.addTasks(task{name: "promote", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-			return n.BeginPromote(id, deadline)
+			return n.Driver().BeginPromote(id, deadline)
 		}})
 	}
 	if !learner {
@@ -232,7 +232,7 @@ func (o *operator) planRemoval(id uint64) {
 	w := o.w
 	stays := w.now + w.upTo(5*time.Second)
 	o.addTasks(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-		return n.BeginForceLeave(id, deadline) // the member may be the only key holder
+		return n.Driver().BeginForceLeave(id, deadline) // the member may be the only key holder
 	}}, task{name: "decommission", do: func() bool {
 		r := w.replica(id)
 		if r != nil && w.now < stays {
@@ -262,7 +262,7 @@ func (o *operator) planReplacement(id uint64, voters int) {
 		}})
 	}
 	o.addTasks(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-		return n.BeginForceLeave(id, deadline) // the member may be the only key holder
+		return n.Driver().BeginForceLeave(id, deadline) // the member may be the only key holder
 	}})
 	o.addMember(id, false)
 	o.addTasks(task{name: "decommission the old machine", do: func() bool {
@@ -283,15 +283,15 @@ func (o *operator) rollBackDisk(r *replica) {
 	if !o.isIdle() || r.old || w.countVoters() < 3 || !w.canLoseDisk(r) || w.bucket.hasCorruptObject() {
 		return
 	}
-	if r.node.Probe().Leader == 0 {
+	if r.node.Driver().Probe().Leader == 0 {
 		return // it may still vote in this term
 	}
-	term, life := r.node.Probe().Term, r.incarnation
+	term, life := r.node.Driver().Probe().Term, r.incarnation
 	copied := r.disk.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
 	until := w.now + w.upTo(3*time.Second)
 	o.addTasks(task{name: "roll back", do: func() bool {
 		switch {
-		case r.incarnation != life || r.node.Probe().Term != term || w.now > until+10*time.Second:
+		case r.incarnation != life || r.node.Driver().Probe().Term != term || w.now > until+10*time.Second:
 			return true // skip the rollback
 		case w.now < until || !w.canLoseDisk(r) || !w.isFullyReplicated(r):
 			return false
@@ -323,7 +323,7 @@ func (o *operator) transferLeadership() {
 		to.ID = 0
 	}
 	t := task{name: "transfer", until: w.now + 5*time.Second}
-	t.change = func(n *node.Node, deadline time.Time) *node.PendingChange { return n.BeginTransfer(to.ID, deadline) }
+	t.change = func(n *node.Node, deadline time.Time) *node.PendingChange { return n.Driver().BeginTransfer(to.ID, deadline) }
 	o.addTasks(t)
 }
 
@@ -357,14 +357,14 @@ func (o *operator) wipe(r *replica) {
 // isFullyReplicated reports whether all members have r's last entry on disk. r's acknowledgement
 // may have committed an entry that no node has applied yet.
 func (w *World) isFullyReplicated(r *replica) bool {
-	last := r.node.Probe().Last
-	term, err := r.node.LogReader().Term(last)
+	last := r.node.Driver().Probe().Last
+	term, err := r.node.Driver().LogReader().Term(last)
 	for _, m := range w.members().Members {
 		if err != nil {
 			return false
 		}
 		var its uint64
-		if its, err = w.replica(m.ID).node.LogReader().Term(last); its != term {
+		if its, err = w.replica(m.ID).node.Driver().LogReader().Term(last); its != term {
 			return false
 		}
 	}
@@ -385,7 +385,7 @@ func (w *World) canLoseDisk(gone *replica) bool {
 		if r == nil || r.node == nil || r.hasBitRot || r.disk.bad.active || r.wiped || r.rolledBack {
 			return false
 		}
-		p := r.node.Probe()
+		p := r.node.Driver().Probe()
 		known, ok := p.Members.Get(gone.id)
 		if p.Applied < most || !p.Members.Equal(members) || !ok || known.Instance != gone.node.Instance() || m.Role.IsNonVoting() {
 			return false

@@ -116,7 +116,7 @@ func (c *raftCheck) observe(w *World, r *replica) {
 		return
 	}
 	o := &r.observed
-	soft, applied, rebuilding := r.node.QuickProbe()
+	soft, applied, rebuilding := r.node.Driver().QuickProbe()
 	if rebuilding {
 		if !o.rebuilding {
 			w.stats.Rebuilds++
@@ -142,7 +142,7 @@ func (c *raftCheck) observe(w *World, r *replica) {
 	if soft.Role == raft.Leader && o.leaderTerm != soft.Term {
 		o.leaderTerm = soft.Term
 		w.stats.Elections++
-		c.checkElected(w, r, soft.Term, r.node.Probe().Last)
+		c.checkElected(w, r, soft.Term, r.node.Driver().Probe().Last)
 	}
 	if applied > o.applied {
 		c.checkApplied(w, r, o.applied, applied)
@@ -171,7 +171,7 @@ func (c *raftCheck) checkElected(w *World, r *replica, term, last uint64) {
 			r.id, term, last, index, c.term[i-1], c.appliedIn[i-1])
 		return
 	}
-	t, err := r.node.LogReader().Term(index)
+	t, err := r.node.Driver().LogReader().Term(index)
 	if err == nil && t != c.term[i-1] {
 		w.failf("leader completeness: node %d leads term %d with entry %d of term %d, and one of term %d was applied",
 			r.id, term, index, t, c.term[i-1])
@@ -181,7 +181,7 @@ func (c *raftCheck) checkElected(w *World, r *replica, term, last uint64) {
 // checkApplied compares the entries in (from, to] that a node applied with those of other nodes.
 // Entries received in a snapshot are not in its log and are skipped.
 func (c *raftCheck) checkApplied(w *World, r *replica, from, to uint64) {
-	log := r.node.LogReader()
+	log := r.node.Driver().LogReader()
 	lo := from + 1
 	if seal, _, _ := r.node.Ledger().SealPoint(); seal >= lo {
 		w.stats.Installs++ // installed from a snapshot; the log is unreliable until it is reset

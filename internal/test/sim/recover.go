@@ -21,7 +21,7 @@ import (
 
 // copyDisk saves a copy of a member's disk during the run.
 func (s *signatures) copyDisk() {
-	if r := s.w.pickRunning(); r != nil && s.w.isMember(r) && !r.hasBitRot && !r.disk.bad.active && !r.node.Probe().Rebuilding && r.node.Probe().Last > 0 {
+	if r := s.w.pickRunning(); r != nil && s.w.isMember(r) && !r.hasBitRot && !r.disk.bad.active && !r.node.Driver().Probe().Rebuilding && r.node.Driver().Probe().Last > 0 {
 		copied := r.disk.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
 		if isRecoverable(copied) {
 			s.copied, s.copiedFrom = copied, r.id
@@ -105,7 +105,7 @@ func (l *soloNode) runUntil(what string, holds func() bool) {
 			return
 		}
 		l.now = l.now.Add(heartbeat)
-		if err := l.n.Tick(); err != nil {
+		if err := l.n.Driver().Tick(); err != nil {
 			l.w.failf("the solo node fails: %w", err)
 			return
 		}
@@ -118,7 +118,7 @@ func (l *soloNode) writeKey(key string) (seq uint64) {
 	var write *node.Pending
 	l.runUntil("accept a write", func() bool {
 		if write == nil {
-			write = l.n.Begin(&ledger.Command{Principal: "heal", Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key), Value: []byte("yes")}}},
+			write = l.n.Driver().Begin(&ledger.Command{Principal: "heal", Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key), Value: []byte("yes")}}},
 				time.Time{})
 		}
 		receipt, err, done := write.Outcome()

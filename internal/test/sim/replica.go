@@ -235,14 +235,14 @@ func (r *replica) step(kind eventKind) {
 	case evTick:
 		r.scheduled[evTick] = true
 		r.w.schedule(time.Duration(float64(heartbeat)/r.rate), evTick, r, 0)
-		err = r.node.Tick()
+		err = r.node.Driver().Tick()
 		r.scheduleStep(evTurn)
 		r.scheduleStep(evPersist)
 		r.scheduleStep(evFetch)
 		r.scheduleStep(evServe)
 		r.scheduleStep(evMaintain)
 	case evTurn:
-		if worked, err = r.node.Turn(); worked {
+		if worked, err = r.node.Driver().Turn(); worked {
 			r.scheduleStep(evPersist)
 			r.scheduleStep(evApply)
 		}
@@ -251,14 +251,14 @@ func (r *replica) step(kind eventKind) {
 		if r.logBlocked {
 			return
 		}
-		if worked, err = r.node.PersistStep(); errors.Is(err, node.ErrBlocked) {
+		if worked, err = r.node.Driver().PersistStep(); errors.Is(err, node.ErrBlocked) {
 			err = nil
 			r.w.stats.Waits++
 			r.w.schedule(blockedRetry, evPersist, r, 0)
 			r.scheduled[evPersist] = true
 		}
 	case evApply:
-		if worked, err = r.node.ApplyStep(); errors.Is(err, node.ErrBlocked) {
+		if worked, err = r.node.Driver().ApplyStep(); errors.Is(err, node.ErrBlocked) {
 			err = nil
 			r.w.stats.Waits++
 			r.w.schedule(blockedRetry, evApply, r, 0)
@@ -267,11 +267,11 @@ func (r *replica) step(kind eventKind) {
 	case evMaintain:
 		worked, err = maintenanceSteps.Run(r.node)
 	case evFetch:
-		worked, err = r.node.FetchStep()
+		worked, err = r.node.Driver().FetchStep()
 	case evServe:
-		worked, err = r.node.ServeStep()
+		worked, err = r.node.Driver().ServeStep()
 	case evSign:
-		worked, err = r.node.SignStep()
+		worked, err = r.node.Driver().SignStep()
 	case evTier:
 		for i := 0; i < len(storeSteps) && err == nil && !worked; i++ {
 			worked, err = storeSteps[i].Run(r.node)

@@ -61,7 +61,7 @@ func (s *signatures) drawPause() time.Duration {
 func (s *signatures) poll() {
 	w := s.w
 	s.pending = slices.DeleteFunc(s.pending, func(d checkpointRequest) bool {
-		if d.at.incarnation != d.incarnation || d.at.node == nil || d.at.node.Probe().Rebuilding {
+		if d.at.incarnation != d.incarnation || d.at.node == nil || d.at.node.Driver().Probe().Rebuilding {
 			return true
 		}
 		signed, err, done := d.request.Outcome()
@@ -81,10 +81,10 @@ func (s *signatures) poll() {
 		return
 	}
 	w.runAfter(s.drawPause(), s.poll)
-	if r := w.nodes[s.rand.IntN(len(w.nodes))]; r.node != nil && !r.node.Probe().Rebuilding {
+	if r := w.nodes[s.rand.IntN(len(w.nodes))]; r.node != nil && !r.node.Driver().Probe().Rebuilding {
 		size := r.node.Ledger().NextSeq()
 		size -= s.rand.Uint64N(min(size, 20) + 1)
-		s.pending = append(s.pending, checkpointRequest{at: r, incarnation: r.incarnation, size: size, request: r.node.BeginCovering(size, time.Time{})})
+		s.pending = append(s.pending, checkpointRequest{at: r, incarnation: r.incarnation, size: size, request: r.node.Driver().BeginCovering(size, time.Time{})})
 		r.scheduleStep(evSign)
 	}
 }
@@ -95,7 +95,7 @@ func (s *signatures) observe(r *replica) {
 	if r.node == nil || s.w.failed != nil {
 		return
 	}
-	soft, applied, rebuilding := r.node.QuickProbe()
+	soft, applied, rebuilding := r.node.Driver().QuickProbe()
 	if rebuilding {
 		return
 	}
@@ -129,7 +129,7 @@ func (s *signatures) observeCheckpoint(r *replica, signed sign.Signed) {
 	if size := signed.Size; size < uint64(len(w.raft.roots)) && w.raft.roots[size] != (merkle.Hash{}) && w.raft.roots[size] != signed.Root {
 		w.failf("node %d serves %d entries with root %v, want %v", r.id, size, signed.Root, w.raft.roots[size])
 	}
-	soft, _, _ := r.node.QuickProbe()
+	soft, _, _ := r.node.Driver().QuickProbe()
 	s.terms[soft.Term] = max(s.terms[soft.Term], signed.Size)
 	if signed.Size >= s.last.Size {
 		s.last = signed
@@ -191,7 +191,7 @@ func (s *signatures) checkLedger(l *ledger.Ledger) error {
 func (s *signatures) allSigned() bool {
 	able, all := false, true
 	for _, r := range s.w.nodes {
-		if r.node == nil || r.node.Probe().Rebuilding {
+		if r.node == nil || r.node.Driver().Probe().Rebuilding {
 			continue
 		}
 		st := r.node.SigningStatus()

@@ -200,7 +200,7 @@ func (b *bucket) injectFault(c Class, r *replica) {
 		}
 		w.countFault(c)
 		w.traceFault("a tiering round is requested on node %d", r.id)
-		r.node.BeginTier(w.rand.IntN(2) == 0, r.clock().Add(10*time.Second))
+		r.node.Driver().BeginTier(w.rand.IntN(2) == 0, r.clock().Add(10*time.Second))
 		r.scheduleStep(evTier)
 	}
 }

@@ -27,7 +27,7 @@ func (w *World) awaitOwnership() {
 	}
 	w.await(w.now+healTime, "discard its former objects", func() bool {
 		for _, r := range w.nodes {
-			if r.node == nil || r.isExcluded() || r.node.Probe().Role != raft.Leader || !w.ownsStore() {
+			if r.node == nil || r.isExcluded() || r.node.Driver().Probe().Role != raft.Leader || !w.ownsStore() {
 				continue
 			}
 			if !r.node.Status().Stores[0].KeepsFormer {

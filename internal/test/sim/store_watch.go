@@ -212,7 +212,7 @@ func (b *bucket) recordedSegments() []manifest.Recorded {
 		if r.node == nil {
 			continue
 		}
-		if _, _, rebuilding := r.node.QuickProbe(); rebuilding {
+		if _, _, rebuilding := r.node.Driver().QuickProbe(); rebuilding {
 			continue
 		}
 		if most == nil || r.node.Ledger().NextSeq() > most.node.Ledger().NextSeq() {

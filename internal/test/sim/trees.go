@@ -19,8 +19,8 @@ func (w *World) requestTrees(random *rand.Rand) {
 	}
 	w.runAfter(time.Duration(random.ExpFloat64()*float64(treeInterval)), func() { w.requestTrees(random) })
 	r := w.nodes[random.IntN(len(w.nodes))]
-	if r.node != nil && !r.node.Probe().Rebuilding && r.node.Status().Level >= identity.LevelProofs {
-		r.node.BeginTree(r.clock().Add(requestTimeout))
+	if r.node != nil && !r.node.Driver().Probe().Rebuilding && r.node.Status().Level >= identity.LevelProofs {
+		r.node.Driver().BeginTree(r.clock().Add(requestTimeout))
 		r.scheduleStep(evTurn)
 	}
 }

@@ -86,7 +86,7 @@ func (o *operator) regainLease() {
 	for _, leader := range o.running(func(p *process) bool {
 		return p.ClusterID() == o.cluster && p.Status().WritesFaultCode == condition.LeaseExpired
 	}) {
-		for _, m := range leader.Probe().Members.Members {
+		for _, m := range leader.Driver().Probe().Members.Members {
 			if p := o.machineAt(m.RaftAddr); p.Node != nil && p.Status().Fenced != nil {
 				o.forceRemove(leader, p)
 				p.start()
@@ -116,7 +116,7 @@ func (o *operator) failBack() {
 		return s.Do(ctx, plan, func(string) {})
 	})
 	o.count(failedBack)
-	for _, m := range o.awaitLeader().Probe().Members.Members {
+	for _, m := range o.awaitLeader().Driver().Probe().Members.Members {
 		p := o.machineAt(m.RaftAddr)
 		if was := slices.Contains(o.voters, p); was != (m.Role == raft.Voter) {
 			o.must(fmt.Errorf("after the failback, %v has the role %v (voter before: %t)", p, m.Role, was))
@@ -170,7 +170,7 @@ func (o *operator) reconcile() {
 // member that was cut off while it joined may not, and must be replaced instead of returned.
 func (p *process) servesCommands() bool {
 	_, err := p.Access()
-	return err == nil && p.Probe().Last > 0
+	return err == nil && p.Driver().Probe().Last > 0
 }
 
 // isAncestor reports whether the surviving cluster descends from another by this incident's failovers.

@@ -194,7 +194,7 @@ func TestPausedRegionChecksForFailover(t *testing.T) {
 		leader := w.all[w.eu[0].Status().Leader-1]
 		put := func(key string) *node.Pending {
 			leader.woken = true
-			return leader.Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key)}}}, w.clock().Add(time.Hour))
+			return leader.Driver().Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key)}}}, w.clock().Add(time.Hour))
 		}
 		inFlight := put("before")
 		w.runFor(timeStep) // the leader appends the write, but cannot commit it yet
@@ -285,7 +285,7 @@ func TestRestartedVoterAwaitsLease(t *testing.T) {
 	w := newWorld(t, 1, 2*time.Second)
 	p := w.eu[0]
 	for _, other := range w.eu[1:] {
-		w.must(w.awaitChange(p, func(deadline time.Time) *node.PendingChange { return p.BeginLeave(other.id, deadline) }))
+		w.must(w.awaitChange(p, func(deadline time.Time) *node.PendingChange { return p.Driver().BeginLeave(other.id, deadline) }))
 	}
 	w.awaitVoters("eu", append([]*process{p}, w.survivors...)...)
 	w.cutOff()
@@ -294,9 +294,9 @@ func TestRestartedVoterAwaitsLease(t *testing.T) {
 	p.phase = w.now % heartbeat // its first tick is as late as possible
 	p.start()
 	deadline := w.clock().Add(time.Second)
-	write := p.Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("late")}}}, deadline)
+	write := p.Driver().Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("late")}}}, deadline)
 	w.runFor(3 * timeStep)
-	read := p.BeginBarrier(deadline)
+	read := p.Driver().BeginBarrier(deadline)
 	w.runFor(2 * time.Second)
 	for name, request := range map[string]*node.Pending{"write": write, "read": read} {
 		if _, err, done := request.Outcome(); done && err == nil {

@@ -48,7 +48,7 @@ func (w *world) startClients() {
 				}
 			case w.rand.IntN(8) == 0:
 				key, running, p.woken = fmt.Sprint(p.id, "/", w.now), p.Node, true
-				write = p.Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key)}}}, w.clock().Add(2*time.Second))
+				write = p.Driver().Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key)}}}, w.clock().Add(2*time.Second))
 			}
 		}
 		step()

@@ -24,7 +24,7 @@ func (o *operator) makeMistakes() {
 // loseRegion partitions the network, changes members on both sides, and usually fails over once or
 // twice. The object store stays reachable from every side.
 func (o *operator) loseRegion() {
-	members := o.awaitLeader().Probe().Members
+	members := o.awaitLeader().Driver().Probe().Members
 	o.voters = slices.DeleteFunc(o.members(), func(p *process) bool { return !members.IsVoter(p.id) })
 	if o.rand.IntN(5) == 0 {
 		if p := pick(o.rand, o.running(func(p *process) bool { return p.region != o.home })); p != nil {
@@ -72,7 +72,7 @@ func (o *operator) failOver(side int) (region string) {
 	var here []*process
 	o.runAtMost(5*time.Second, func() bool {
 		here = o.running(func(p *process) bool { return p.side == side && !p.isCopy })
-		return !slices.ContainsFunc(here, func(p *process) bool { return p.Probe().Leader != 0 })
+		return !slices.ContainsFunc(here, func(p *process) bool { return p.Driver().Probe().Leader != 0 })
 	})
 	p := pick(o.rand, here)
 	if p == nil {
@@ -93,7 +93,7 @@ func (o *operator) failOver(side int) (region string) {
 
 // pickLeader returns the leader of any cluster on any side, or nil.
 func (o *operator) pickLeader() *process {
-	return pick(o.rand, o.running(func(p *process) bool { return !p.isCopy && p.Probe().Role == raft.Leader }))
+	return pick(o.rand, o.running(func(p *process) bool { return !p.isCopy && p.Driver().Probe().Role == raft.Leader }))
 }
 
 // addReplica joins a replica of another region to either side of a partition.
@@ -112,7 +112,7 @@ func (o *operator) removeUnreachable() {
 	if leader == nil {
 		return
 	}
-	for _, m := range leader.Probe().Members.Members {
+	for _, m := range leader.Driver().Probe().Members.Members {
 		if p := o.machineAt(m.RaftAddr); p.side != leader.side && leader.Node != nil {
 			o.count(removedInPartition)
 			_ = o.remove(leader, p) // any outcome is allowed
@@ -128,7 +128,7 @@ func (o *operator) replaceUnreachable() {
 	if leader == nil {
 		return
 	}
-	for _, m := range leader.Probe().Members.Members {
+	for _, m := range leader.Driver().Probe().Members.Members {
 		if p := o.machineAt(m.RaftAddr); p.side != leader.side && m.Role == raft.Learner && leader.Node != nil {
 			o.count(reusedIDInPartition)
 			was := p.removedFrom
@@ -178,7 +178,7 @@ func (o *operator) reuseID() {
 	leader, p := o.awaitLeader(), pick(o.rand, o.members())
 	o.count(reusedID)
 	_ = o.join(leader, o.newMachine(p.id, p.region), p.region != o.home) // checked below
-	if m, _ := o.awaitLeader().Probe().Members.Get(p.id); m.Instance != p.Instance() {
+	if m, _ := o.awaitLeader().Driver().Probe().Members.Get(p.id); m.Instance != p.Instance() {
 		o.must(fmt.Errorf("a new machine has taken the place of %v, which is running", p))
 	}
 }
@@ -218,7 +218,7 @@ func (o *operator) startWiped(p *process) {
 func (o *operator) removeLiveVoter() {
 	o.awaitConvergence()
 	leader := o.awaitLeader()
-	voters := o.running(func(p *process) bool { return o.isMember(p) && p != leader && leader.Probe().Members.IsVoter(p.id) })
+	voters := o.running(func(p *process) bool { return o.isMember(p) && p != leader && leader.Driver().Probe().Members.IsVoter(p.id) })
 	if len(voters) < 2 {
 		return
 	}
@@ -239,7 +239,7 @@ func (o *operator) moveMember() {
 	o.awaitConvergence()
 	p := o.move(pick(o.rand, o.members()))
 	o.runUntil("the record of the new address", func() bool {
-		m, _ := o.awaitLeader().Probe().Members.Get(p.id)
+		m, _ := o.awaitLeader().Driver().Probe().Members.Get(p.id)
 		return m.RaftAddr == p.raftAddr
 	})
 }

@@ -64,7 +64,7 @@ func runIndexes(t *testing.T, seed int, total counts) {
 	o := newOperator(t, seed, false)
 	load := &indexLoad{operator: o}
 	load.repeat(400*time.Millisecond, load.writeDocuments)
-	load.repeat(2*time.Second, func(p *process) { p.BeginTree(load.deadline()) })
+	load.repeat(2*time.Second, func(p *process) { p.Driver().BeginTree(load.deadline()) })
 	o.runFor(2 * time.Second)
 	load.killDuringBackfill()
 	if size := o.awaitLeader().Ledger().NextSeq(); seed%8 == 2 { // the restore that follows then has the index
@@ -132,7 +132,7 @@ func (l *indexLoad) writeDocuments(p *process) {
 		}
 		l.sent = append(l.sent, cmd)
 	}
-	p.Begin(&cmd, l.deadline())
+	p.Driver().Begin(&cmd, l.deadline())
 }
 
 // An encrypted document has a valid envelope. Its ciphertext is not JSON, but the oracle can read it.
@@ -182,11 +182,11 @@ func (l *indexLoad) changeIndex(p *process) {
 	if x := p.Ledger().Indexes().Find(name); x != nil && x.Supplement.Clear < len(x.Fields) && l.rand.IntN(2) == 0 {
 		d := *x.Definition
 		d.Clear = x.Supplement.Clear + 1
-		p.BeginIndexChange("", name, &d, l.deadline())
+		p.Driver().BeginIndexChange("", name, &d, l.deadline())
 	} else if x != nil {
-		p.BeginIndexChange("", name, nil, l.deadline())
+		p.Driver().BeginIndexChange("", name, nil, l.deadline())
 	} else {
-		p.BeginIndexChange("", name, l.drawDefinition(name), l.deadline())
+		p.Driver().BeginIndexChange("", name, l.drawDefinition(name), l.deadline())
 	}
 }
 
@@ -197,7 +197,7 @@ func (l *indexLoad) setIndex(d *index.Definition) {
 		if (p.Ledger().Indexes().Find("first") != nil) == (d != nil) {
 			return true
 		}
-		p.BeginIndexChange("", "first", d, l.deadline())
+		p.Driver().BeginIndexChange("", "first", d, l.deadline())
 		p.woken = true
 		return false
 	})
@@ -209,7 +209,7 @@ func (l *indexLoad) killDuringBackfill() {
 	for range 2 {
 		l.runFor(l.upTo(500 * time.Millisecond))
 		p := l.awaitLeader()
-		if x := p.Ledger().Indexes().Building(); x != nil && x.Backfilled > 0 && p.Probe().Role == raft.Leader {
+		if x := p.Ledger().Indexes().Building(); x != nil && x.Backfilled > 0 && p.Driver().Probe().Role == raft.Leader {
 			l.count(killedInBackfill)
 		}
 		crash(p)

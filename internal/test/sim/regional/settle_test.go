@@ -44,7 +44,7 @@ func (o *operator) expectedSurvivor() string {
 		}
 		former := o.running(func(p *process) bool { return p.ClusterID() == cluster })
 		if len(former) > 0 {
-			members := slices.MaxFunc(former, func(a, b *process) int { return cmp.Compare(a.Probe().Last, b.Probe().Last) }).Probe().Members
+			members := slices.MaxFunc(former, func(a, b *process) int { return cmp.Compare(a.Driver().Probe().Last, b.Driver().Probe().Last) }).Driver().Probe().Members
 			if !slices.ContainsFunc(f.Survivors, func(s failover.Survivor) bool {
 				return members.HasInstance(s.NodeID, o.machineAt(s.RaftAddr).instance)
 			}) {
@@ -64,7 +64,7 @@ func (o *operator) leader() (leader *process) {
 		if p.Node == nil || p.isCopy || p.ClusterID() != o.cluster {
 			continue
 		}
-		if st, _, _ := p.QuickProbe(); st.Role == raft.Leader && st.Term >= term && p.Status().Ready {
+		if st, _, _ := p.Driver().QuickProbe(); st.Role == raft.Leader && st.Term >= term && p.Status().Ready {
 			leader, term = p, st.Term
 		}
 	}
@@ -86,7 +86,7 @@ func (o *operator) isMember(p *process) bool {
 	if leader == nil || p.isCopy || p.ClusterID() != o.cluster {
 		return false
 	}
-	m, ok := leader.Probe().Members.Get(p.id)
+	m, ok := leader.Driver().Probe().Members.Get(p.id)
 	return ok && m.Instance == p.Instance()
 }
 
@@ -114,7 +114,7 @@ func isRejection(err error) bool { return errors.As(err, new(*nodeapi.ChangeErro
 func (o *operator) join(contact, p *process, learner bool) error {
 	r := nodeapi.JoinRequest{NodeID: p.id, Instance: o.rand.Uint64() | 1, RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr, Region: p.region, Learner: learner}
 	p.contact, p.side, p.retired = contact, contact.side, true
-	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.BeginJoin(r, deadline) })
+	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.Driver().BeginJoin(r, deadline) })
 	if o.logf("%v joins at %v: %v", p, contact, err); err == nil {
 		s := contact.Status()
 		p.join, p.retired = &node.JoinInfo{ClusterID: s.ClusterID, LedgerID: s.LedgerID, Members: s.Members, Instance: r.Instance}, false
@@ -127,7 +127,7 @@ func (o *operator) join(contact, p *process, learner bool) error {
 func (o *operator) remove(contact, p *process) error {
 	was := p.removedFrom
 	p.removedFrom = append(slices.Clip(was), contact.ClusterID())
-	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.BeginLeave(p.id, deadline) })
+	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.Driver().BeginLeave(p.id, deadline) })
 	if o.logf("%v removes %v: %v", contact, p, err); isRejection(err) {
 		p.removedFrom = was
 	}
@@ -137,7 +137,7 @@ func (o *operator) remove(contact, p *process) error {
 // forceRemove stops a member and removes it by force, which is safe only for a stopped member.
 func (o *operator) forceRemove(contact, p *process) {
 	crash(p)
-	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.BeginSplitLeave(p.id, deadline) })
+	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.Driver().BeginSplitLeave(p.id, deadline) })
 	o.logf("%v removes %v by force: %v", contact, p, err)
 }
 
@@ -161,7 +161,7 @@ func (o *operator) repairMembers() {
 // repairMember attempts the next repair, and reports whether one was needed.
 func (o *operator) repairMember() bool {
 	leader := o.awaitLeader()
-	members, have := leader.Probe().Members, map[string]int{}
+	members, have := leader.Driver().Probe().Members, map[string]int{}
 	var surplus *process
 	for _, m := range members.Members {
 		switch p := o.machineAt(m.RaftAddr); {

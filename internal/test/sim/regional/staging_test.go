@@ -49,7 +49,7 @@ func (w *world) observeProduction() {
 		if p.Node == nil || p.isCopy {
 			return false
 		}
-		st, _, _ := p.QuickProbe()
+		st, _, _ := p.Driver().QuickProbe()
 		return st.Role == raft.Leader
 	}) {
 		s.ledAt = w.now
@@ -186,7 +186,7 @@ func (o *operator) useStaging(p *process) {
 	case o.rand.IntN(100) == 0:
 		pick(o.rand, []func(...*process){crash, stop})(p)
 	default:
-		p.Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: fmt.Append(nil, "staging/", o.rand.IntN(12)),
+		p.Driver().Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: fmt.Append(nil, "staging/", o.rand.IntN(12)),
 			Value: make([]byte, 600)}}}, o.clock().Add(writeTimeout))
 		p.woken = true
 	}

@@ -89,7 +89,7 @@ var (
 func (s *supervisor) runSteps(p *process) {
 	steps := allSteps
 	if s.w.now%(2*s.w.step) == 0 { // slowly, so that incidents interrupt a backfill
-		worked, _ := p.BackfillStep()
+		worked, _ := p.Driver().BackfillStep()
 		p.woken = p.woken || worked
 	}
 	switch since := s.w.now - p.phase; {

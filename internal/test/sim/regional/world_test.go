@@ -100,7 +100,7 @@ func newWorld(t *testing.T, seed int, lease time.Duration) *world {
 	w.awaitReady(first)
 	for _, p := range w.all[1:] {
 		r := nodeapi.JoinRequest{NodeID: p.id, Instance: p.id, RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr, Learner: p.region != "eu"}
-		join := first.BeginJoin(r, time.Time{})
+		join := first.Driver().BeginJoin(r, time.Time{})
 		w.runUntil("a join", func() bool {
 			err, done := join.Outcome()
 			w.must(err)
@@ -255,7 +255,7 @@ func (p *process) runSteps() {
 		return
 	}
 	if p.w.now%p.w.heartbeat == p.phase {
-		p.woken = p.Tick() == nil
+		p.woken = p.Driver().Tick() == nil
 	}
 	if p.w.supervisor != nil {
 		p.w.supervisor.runSteps(p)

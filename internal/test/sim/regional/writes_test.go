@@ -97,7 +97,7 @@ func (l *workload) writeOf(value []byte) *write {
 // send sends a write to a machine. One response in four is lost on its way to the client.
 func (l *workload) send(p *process, x *write) {
 	w, running, began, cmd := l.w, p.Node, l.w.now, x.cmd
-	pending := p.Begin(&cmd, w.clock().Add(writeTimeout))
+	pending := p.Driver().Begin(&cmd, w.clock().Add(writeTimeout))
 	p.woken = true
 	var poll func()
 	poll = func() {

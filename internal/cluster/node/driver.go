@@ -12,7 +12,12 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// This file contains the non-blocking API for nodes in manual mode (see Options.Manual).
+// A Driver runs the steps of a node (steps.go), and starts operations without blocking. With
+// Options.Manual, the caller uses it in place of the node's goroutines and blocking methods.
+type Driver struct{ n *Node }
+
+// Driver returns the node's driver.
+func (n *Node) Driver() Driver { return Driver{n} }
 
 // A Pending is a write or a read in flight, whose outcome the caller polls.
 type Pending struct {
@@ -52,10 +57,10 @@ func (p *Pending) poll() {
 }
 
 // Begin makes one attempt at a Write, and does not wait for its outcome. A zero deadline means no deadline.
-func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
+func (d Driver) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
 	var a writeAttempt
-	err := n.submitter.propose(context.Background(), &a, []*ledger.Command{cmd}, true, func(_ context.Context, chain ...*proposal) {
-		n.submitter.setDeadline(chain[0], deadline)
+	err := d.n.submitter.propose(context.Background(), &a, []*ledger.Command{cmd}, true, func(_ context.Context, chain ...*proposal) {
+		d.n.submitter.setDeadline(chain[0], deadline)
 	})
 	if err == nil {
 		err = cmp.Or(a.plan.Writes[0].Err, a.failure)
@@ -67,13 +72,13 @@ func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
 }
 
 // BeginTree proposes an in-memory tree that covers the applied entries, for manual mode.
-func (n *Node) BeginTree(deadline time.Time) *Pending {
-	return n.submitter.begin(newProposal(command.EncodeTree(n.ledger.NextSeq())), deadline)
+func (d Driver) BeginTree(deadline time.Time) *Pending {
+	return d.n.submitter.begin(newProposal(command.EncodeTree(d.n.ledger.NextSeq())), deadline)
 }
 
 // BeginBarrier is the non-blocking form of Barrier, for manual mode. A zero deadline means no
 // deadline.
-func (n *Node) BeginBarrier(deadline time.Time) *Pending { return n.reads.begin(deadline, nil) }
+func (d Driver) BeginBarrier(deadline time.Time) *Pending { return d.n.reads.begin(deadline, nil) }
 
 // A PendingChange is a cluster change in flight, whose outcome the caller polls.
 type PendingChange struct {
@@ -96,33 +101,33 @@ func (p *PendingChange) Outcome() (err error, done bool) {
 }
 
 // BeginJoin is the non-blocking form of Join, for manual mode. A zero deadline selects the default.
-func (n *Node) BeginJoin(r nodeapi.JoinRequest, deadline time.Time) *PendingChange {
-	return n.changeSubmitter.begin(newJoin(r), deadline)
+func (d Driver) BeginJoin(r nodeapi.JoinRequest, deadline time.Time) *PendingChange {
+	return d.n.changeSubmitter.begin(newJoin(r), deadline)
 }
 
 // BeginSplitLeave is the non-blocking form of SplitLeave.
-func (n *Node) BeginSplitLeave(id uint64, deadline time.Time) *PendingChange {
-	return n.changeSubmitter.begin(newChange(membership.SplitLeave, id), deadline)
+func (d Driver) BeginSplitLeave(id uint64, deadline time.Time) *PendingChange {
+	return d.n.changeSubmitter.begin(newChange(membership.SplitLeave, id), deadline)
 }
 
 // BeginForceLeave is the non-blocking form of ForceLeave.
-func (n *Node) BeginForceLeave(id uint64, deadline time.Time) *PendingChange {
-	return n.changeSubmitter.begin(newChange(membership.ForceLeave, id), deadline)
+func (d Driver) BeginForceLeave(id uint64, deadline time.Time) *PendingChange {
+	return d.n.changeSubmitter.begin(newChange(membership.ForceLeave, id), deadline)
 }
 
 // BeginLeave is the non-blocking form of Leave.
-func (n *Node) BeginLeave(id uint64, deadline time.Time) *PendingChange {
-	return n.changeSubmitter.begin(newChange(membership.Leave, id), deadline)
+func (d Driver) BeginLeave(id uint64, deadline time.Time) *PendingChange {
+	return d.n.changeSubmitter.begin(newChange(membership.Leave, id), deadline)
 }
 
 // BeginPromote is the non-blocking form of Promote.
-func (n *Node) BeginPromote(id uint64, deadline time.Time) *PendingChange {
-	return n.changeSubmitter.begin(newChange(membership.Promote, id), deadline)
+func (d Driver) BeginPromote(id uint64, deadline time.Time) *PendingChange {
+	return d.n.changeSubmitter.begin(newChange(membership.Promote, id), deadline)
 }
 
 // BeginTransfer is the non-blocking form of Transfer.
-func (n *Node) BeginTransfer(id uint64, deadline time.Time) *PendingChange {
-	return n.changeSubmitter.begin(newChange(membership.Transfer, id), deadline)
+func (d Driver) BeginTransfer(id uint64, deadline time.Time) *PendingChange {
+	return d.n.changeSubmitter.begin(newChange(membership.Transfer, id), deadline)
 }
 
 // A Probe is the state that a caller in manual mode can inspect after each step, to check the
@@ -141,22 +146,22 @@ type Probe struct {
 
 // Probe returns the state of the core. It may be called only in manual mode, because otherwise the
 // raft loop owns the core.
-func (n *Node) Probe() Probe {
-	if n.raft.core == nil {
+func (d Driver) Probe() Probe {
+	if d.n.raft.core == nil {
 		return Probe{Rebuilding: true}
 	}
-	st := n.raft.core.Status()
-	return Probe{Term: st.Term, Role: st.Role, Leader: st.Leader, Commit: st.Commit, Applied: n.applied.index.Load(),
+	st := d.n.raft.core.Status()
+	return Probe{Term: st.Term, Role: st.Role, Leader: st.Leader, Commit: st.Commit, Applied: d.n.applied.index.Load(),
 		Last: st.Last, Members: st.Members}
 }
 
 // QuickProbe returns a cheap subset of Probe: the core's soft state and the ledger's applied index.
-func (n *Node) QuickProbe() (soft raft.SoftState, applied uint64, rebuilding bool) {
-	if n.raft.core == nil {
+func (d Driver) QuickProbe() (soft raft.SoftState, applied uint64, rebuilding bool) {
+	if d.n.raft.core == nil {
 		return soft, 0, true
 	}
-	return n.raft.core.SoftState(), n.applied.index.Load(), false
+	return d.n.raft.core.SoftState(), d.n.applied.index.Load(), false
 }
 
 // LogReader returns the on-disk log. It may be called only in manual mode.
-func (n *Node) LogReader() raft.LogReader { return n.log }
+func (d Driver) LogReader() raft.LogReader { return d.n.log }
