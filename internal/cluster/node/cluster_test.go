@@ -265,7 +265,7 @@ func (c *cluster) step(m *machine) (worked bool) {
 		if c.before != nil {
 			c.before(m, s.Name)
 		}
-		did, err := s.Run(n)
+		did, err := s.Run(n.Driver())
 		if m.down {
 			c.kill(m.id)
 			return true

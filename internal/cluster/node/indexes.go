@@ -36,12 +36,12 @@ func (n *Node) DropIndex(ctx context.Context, principal, name string) error {
 	return n.indexChanger.change(ctx, indexChange{principal: principal, name: name})
 }
 
-// BeginIndexChange, for manual mode, makes one non-blocking attempt to add the index d, or to
-// rebuild it if it has an ID. If d is nil, it drops the named index instead. Its outcome is
+// BeginIndexChange, for manual mode, makes one non-blocking attempt to add an index, or to
+// rebuild it if it has an ID. If add is nil, it drops the named index instead. Its outcome is
 // ledger.ErrStaleLookups if another change was applied first. It writes no audit trail entry. A zero
 // deadline means no deadline.
-func (d Driver) BeginIndexChange(principal, name string, d *index.Definition, deadline time.Time) *Pending {
-	c, level := indexChange{principal: principal, add: d, name: name}, d.n.status.Load().Members.Level
+func (d Driver) BeginIndexChange(principal, name string, add *index.Definition, deadline time.Time) *Pending {
+	c, level := indexChange{principal: principal, add: add, name: name}, d.n.status.Load().Members.Level
 	if needed, feature := c.needsLevel(); level < needed {
 		return &Pending{done: true, err: unsupportedError(feature, fmt.Sprint("this node is at feature level ", level))}
 	}

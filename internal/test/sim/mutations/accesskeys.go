@@ -58,7 +58,7 @@ func accessKeyMutations() []Mutation {
 		{Bug: 82, Name: "started-open",
 			What: "a node that starts with the first access key unapplied in its log is unprotected",
 			Edits: []Edit{{File: "internal/cluster/node/auth.go", In: "func (a *authState) checkFresh(",
-				Old: ", a.identity.mayHoldKeys.Load() && !a.lifecycle.caughtUp.Load()", New: ""}},
+				Old: ", a.identity.MayHoldKeys() && !a.lifecycle.caughtUp.Load()", New: ""}},
 			Tests: []string{"./internal/cluster/node"}, SkipSim: noAuthorization},
 		{Bug: 82, Name: "stale-keys-never-expire", What: "a node without leader contact uses its key table forever",
 			Edits: []Edit{{File: "internal/cluster/node/auth.go", In: "func (a *authState) checkFresh(",

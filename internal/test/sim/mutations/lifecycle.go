@@ -47,7 +47,7 @@ func lifecycleMutations() []Mutation {
 		{Bug: 69, Name: "unmarked",
 			What: "the log holds an entry of a new feature level before IDENTITY records that level",
 			Edits: []Edit{{File: "internal/cluster/node/logwriter.go", In: "func (w *logWriter) persist(",
-				Old: "err := w.identity.markEntries(g.entries)", New: "var err error"}},
+				Old: "err := w.identity.MarkEntries(g.entries)", New: "var err error"}},
 			Tests: []string{"./internal/cluster/node"}, SkipSim: sameBinary},
 		{Bug: 69, Name: "level-of-some",
 			What: "the cluster enables a feature level as soon as one member reports it",

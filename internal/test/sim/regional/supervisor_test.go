@@ -101,7 +101,7 @@ func (s *supervisor) runSteps(p *process) {
 	for p.woken && p.Err() == nil {
 		p.woken = false
 		for _, step := range steps {
-			worked, _ := step.Run(p.Node) // checked through Err below
+			worked, _ := step.Run(p.Driver()) // checked through Err below
 			if p.woken = p.woken || worked; !p.wasReady && isClosed(p.Ready()) {
 				p.wasReady = true
 				synctest.Wait() // requests that have waited for the node enter its queues

@@ -265,7 +265,7 @@ func (p *process) runSteps() {
 	for p.woken && p.Err() == nil {
 		p.woken = false
 		for _, step := range storelessSteps {
-			worked, _ := step.Run(p.Node) // checked through Err below
+			worked, _ := step.Run(p.Driver()) // checked through Err below
 			p.woken = p.woken || worked
 		}
 	}
