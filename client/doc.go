@@ -3,7 +3,7 @@
 //
 // # Everyday use
 //
-// [New] connects to a node or a cluster. With the ledger's verifier key (scribe checkpoint --key),
+// [New] connects to a node or a cluster. With the ledger's verifier key (scribe checkpoint --verifier-key),
 // every read is proven:
 //
 //	c, err := client.New([]string{"http://127.0.0.1:8001"}, client.Options{Verifiers: []string{key}})

@@ -109,7 +109,7 @@ func (c *Client) FetchVerifiers(ctx context.Context) ([]string, error) {
 }
 
 // ParseVerifiers parses verifier keys, one per line, as printed by GET /checkpoint/key and scribe
-// checkpoint --key. Its errors never quote the input, which could be a private key.
+// checkpoint --verifier-key. Its errors never quote the input, which could be a private key.
 func ParseVerifiers(text string) ([]string, error) {
 	keys := strings.Fields(text)
 	if len(keys) == 0 || len(keys) > sign.MaxKeys {

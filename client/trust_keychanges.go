@@ -135,7 +135,7 @@ func (t *trustedKeys) applyKeyChanges(changes []string) error {
 		if end, ok := change.End(); ok {
 			why = fmt.Errorf("the ledger reports a failover that kept the first %d entries of %s and continues as "+
 				"%s, but no trusted key signed that: ask its operator for the new verifier key (scribe "+
-				"checkpoint --key)", end.Size, end.Origin, change.Origin)
+				"checkpoint --verifier-key)", end.Size, end.Origin, change.Origin)
 		} else if change.Former.Origin != "" {
 			why = fmt.Errorf("the ledger reports that it was restored and continues as %s; it may have lost the data of %s "+
 				"after the first %d entries: ask the ledger's operator",

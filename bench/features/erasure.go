@@ -52,7 +52,7 @@ func runErasure(ctx context.Context, l *lab) error {
 	for person, c := range []struct {
 		name, key string
 		args      []string
-	}{{"admin", o.key, []string{"--tenant", "t00000"}}, {"verifying tenant", own, []string{"--key", g.verifiers[0]}}} {
+	}{{"admin", o.key, []string{"--tenant", "t00000"}}, {"verifying tenant", own, []string{"--verifier-key", g.verifiers[0]}}} {
 		l.nodes.Stop() // empties the caches
 		if g, err = l.startLedger(ctx, o); err != nil {
 			return err

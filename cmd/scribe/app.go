@@ -79,7 +79,7 @@ Exit status:
   0  success
   1  failure, including not found and failed verification
   2  usage error
-  5  fsck or scrub found corruption, or audit or verify --key found a violation
+  5  fsck or scrub found corruption, or audit or verify --verifier-key found a violation
 
 With --detailed-exit-codes, these replace status 1:
   3  not found
@@ -90,7 +90,7 @@ With --detailed-exit-codes, these replace status 1:
   scribe get greeting
   scribe history greeting
   scribe verify greeting --state ledger.trust
-  scribe checkpoint --key
+  scribe checkpoint --verifier-key
   scribe get greeting --bucket s3://archive/ledger
   SCRIBE_ENDPOINT=http://10.0.0.1:8001,http://10.0.0.2:8001 scribe range --prefix logs/`,
 		Version:           diag.ReadBuildInfo().String(),
@@ -106,9 +106,9 @@ With --detailed-exit-codes, these replace status 1:
 	flags.StringVar(&a.conn.tls.CA, "ca-file", "",
 		"PEM `FILE` with the CA that issued the nodes' certificates (default $"+caFileEnv+", or the system CAs)")
 	flags.StringVar(&a.conn.tls.Cert, "cert-file", "", "PEM `FILE` with the client certificate (default $"+certFileEnv+")")
-	flags.StringVar(&a.conn.tls.Key, "key-file", "",
+	flags.StringVar(&a.conn.tls.Key, "cert-key-file", "",
 		"PEM `FILE` with the client certificate's private key (default $"+keyFileEnv+")")
-	flags.StringVar(&a.conn.keyFrom, "key-from", "",
+	flags.StringVar(&a.conn.keyFrom, "access-key-file", "",
 		"`FILE` with the access key, or - for standard input (default $"+keyFromEnv+", or the key itself in $"+keyEnv+")")
 	flags.BoolVar(&a.conn.keyInClear, "key-in-clear", false,
 		"allow sending the access key to other machines over unencrypted HTTP")
@@ -119,6 +119,7 @@ With --detailed-exit-codes, these replace status 1:
 	a.addCommands(root)
 	root.PersistentPreRunE = a.checkGlobalFlags
 	root.SetFlagErrorFunc(flagError)
+	root.SetGlobalNormalizationFunc(renameFlag)
 	a.addBuiltins(root)
 	a.addCompletions(root)
 	return root

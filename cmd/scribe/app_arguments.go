@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -59,6 +60,21 @@ func protectDashArgs(root *cobra.Command, args []string) []string {
 	return slices.Concat(words[:1], flags, []string{"--"}, words[1:])
 }
 
+// renameFlag returns the present name of a flag, so that its earlier name keeps working.
+func renameFlag(flags *pflag.FlagSet, name string) pflag.NormalizedName {
+	switch {
+	case name == "key-from":
+		name = "access-key-file"
+	case name == "former-key-from":
+		name = "former-access-key-file"
+	case name == "key-file":
+		name = "cert-key-file"
+	case name == "key" && flags.Lookup("verifier-key") != nil: // elsewhere it is the key of an entry
+		name = "verifier-key"
+	}
+	return pflag.NormalizedName(name)
+}
+
 // flagError adds a hint on how to pass an access key, or an argument that looks like a flag.
 func flagError(cmd *cobra.Command, err error) error {
 	switch {
@@ -74,8 +90,10 @@ func flagError(cmd *cobra.Command, err error) error {
 // errors have no types, so they are recognized by their text.
 func explainUsage(cmd *cobra.Command, args []string, err error) error {
 	for i, arg := range args {
-		if (strings.HasPrefix(arg, "--key=") || i > 0 && args[i-1] == "--key") && hasAccessKey(arg) {
-			return &usageError{"--key does not accept an access key" + accessKeyHint}
+		for _, flag := range []string{"--key", "--verifier-key"} {
+			if (strings.HasPrefix(arg, flag+"=") || i > 0 && args[i-1] == flag) && hasAccessKey(arg) {
+				return &usageError{flag + " does not accept an access key" + accessKeyHint}
+			}
 		}
 	}
 	if !cmd.HasSubCommands() && strings.HasPrefix(err.Error(), "unknown command") { // from cobra.NoArgs
@@ -102,7 +120,7 @@ func (cn *connector) completeKey(cmd *cobra.Command, args []string, typed string
 	if len(args) > 0 || cmd.Flags().Changed("bucket") {
 		return nil, directive
 	}
-	cn.env.stdin = strings.NewReader("") // the shell owns the terminal, so --key-from - must not read it
+	cn.env.stdin = strings.NewReader("") // the shell owns the terminal, so --access-key-file - must not read it
 	c, err := cn.newClient(client.Options{Rounds: 1})
 	if err != nil {
 		return nil, directive

@@ -123,7 +123,7 @@ func detailedExitCode(err error) int {
 
 const (
 	storeHint     = "; check that the object store is reachable and SCRIBE_TIER_S3_ENDPOINT is correct"
-	accessKeyHint = "; provide an access key with --key-from FILE, " + keyEnv + " or scribe login"
+	accessKeyHint = "; provide an access key with --access-key-file FILE, " + keyEnv + " or scribe login"
 	portHint      = "; if this persists, check that the endpoint is the node's HTTP port (8001 by default), not its Raft port (9001)"
 )
 
@@ -160,7 +160,7 @@ func (ep *exitPolicy) hintFor(err error) string {
 	case errors.As(err, &dial) && dial.Op == "dial":
 		return "; is the node running? Specify another with --endpoint or " + endpointEnv
 	case client.IsCode(err, client.CodeUnauthenticated):
-		return "; provide a valid access key with --key-from, " + keyEnv + " or scribe login"
+		return "; provide a valid access key with --access-key-file, " + keyEnv + " or scribe login"
 	case errors.As(err, &response) && response.Code == client.CodeBoundViolated && !response.Final:
 		return "; below feature level 7, an earlier attempt with the same idempotency key may still be applied"
 	case client.IsCode(err, client.CodePreconditionFailed):
@@ -226,7 +226,7 @@ func tlsHint(err error) string {
 		if !isCertificateAlert(remote.Err) {
 			return "; the server closed the TLS connection, see its log"
 		}
-		return "; the node requires a client certificate from its CA: provide one with --cert-file and --key-file"
+		return "; the node requires a client certificate from its CA: provide one with --cert-file and --cert-key-file"
 	case errors.As(err, &response) && response.Code == "" && response.Status == http.StatusBadRequest:
 		return "; check the endpoint, and whether it uses http:// or https://"
 	}

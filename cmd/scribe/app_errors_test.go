@@ -52,7 +52,7 @@ func TestKeyAndValueCannotShareStdin(t *testing.T) {
 	c.stdin = client.DrawSecret()
 	for _, line := range []string{"put a", "put a -", "batch", "import -"} {
 		code, _, stderr := c.run(strings.Fields(line + " --key-from -")...)
-		if code != exitUsage || !strings.Contains(stderr, "--key-from FILE") || l.last != nil {
+		if code != exitUsage || !strings.Contains(stderr, "--access-key-file FILE") || l.last != nil {
 			t.Errorf("%s: exit %d, %s", line, code, stderr)
 		}
 	}

@@ -48,7 +48,7 @@ func readLimited(name string, limit int) ([]byte, error) {
 func publicText(name string, b []byte, limit int) (string, error) {
 	text := plainText(b, limit)
 	if strings.HasPrefix(strings.TrimSpace(text), privateKeyMark) {
-		return "", fmt.Errorf("%s contains a private key, which only a node needs; scribe checkpoint --key prints the public key", name)
+		return "", fmt.Errorf("%s contains a private key, which only a node needs; scribe checkpoint --verifier-key prints the public key", name)
 	}
 	return text, nil
 }

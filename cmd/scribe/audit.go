@@ -57,8 +57,8 @@ verifier key and the results of earlier audits. It checks that:
   - key filters, indexes, extracts and subjects' statuses are true.
 Each violation is reported with its segment, file, block, entry and key.
 
---key is the verifier key that the ledger's operator has published, or a file
-that contains it. Without --key, the key that the source presents is trusted on
+--verifier-key is the verifier key that the ledger's operator has published, or a file
+that contains it. Without --verifier-key, the key that the source presents is trusted on
 first use. A new key is trusted if the previous key signed the change. After a
 lost key or a restore, the audit exits with 1 until you pass the new key, and
 accept any lost entries with scribe trust accept-loss.
@@ -88,13 +88,13 @@ The catalog needs about 60 bytes per entry; without --state it is in $TMPDIR.
 
 Exit status: 0 if all checks pass, 5 for a violation, 1 if the audit could not
 be completed, 2 for a usage error.`,
-		Example: `  scribe checkpoint --key > ledger.key
-  scribe audit --key ledger.key --state ledger.audit
+		Example: `  scribe checkpoint --verifier-key > ledger.key
+  scribe audit --verifier-key ledger.key --state ledger.audit
   scribe audit --state ledger.audit --follow 1m --metrics 127.0.0.1:9101
   scribe audit keygen example.com --to auditor.private > auditor.key
   scribe audit --state ledger.audit --cosign auditor.private
-  scribe audit --bucket s3://archive/ledger --key ledger.key --json
-  scribe audit --data-dir /backup/scribe-data --key ledger.key`,
+  scribe audit --bucket s3://archive/ledger --verifier-key ledger.key --json
+  scribe audit --data-dir /backup/scribe-data --verifier-key ledger.key`,
 		Args: cobra.NoArgs,
 	}
 	f := cmd.Flags()

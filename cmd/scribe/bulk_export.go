@@ -73,12 +73,12 @@ writer and batch. --parquet writes that history to a directory or bucket, and
 continues where the last run ended. Both leave out the values that have a
 subject, unless --subject-values is given.
 
-With --key, every entry is proven before it is written, and so is that none is
+With --verifier-key, every entry is proven before it is written, and so is that none is
 omitted.`,
 		Example: `  scribe export > all.ndjson
   scribe export orders/ --csv --exact
   scribe export orders/ --output orders.csv --separator ';' --bom
-  scribe export orders/ --parquet orders --key ledger.pub`,
+  scribe export orders/ --parquet orders --verifier-key ledger.pub`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	f := cmd.Flags()

@@ -142,7 +142,7 @@ func (cn *connector) explicitKey() (key, file string, err error) {
 			cn.env.stdin = consumedStdin{}
 		}
 		if key = plaintext.Decode(b); err == nil && strings.TrimSpace(key) == "" {
-			err = errors.New("no access key on standard input; pipe the key in, or use --key-from FILE")
+			err = errors.New("no access key on standard input; pipe the key in, or use --access-key-file FILE")
 		}
 		return key, "", err
 	}
@@ -155,7 +155,7 @@ func (cn *connector) explicitKey() (key, file string, err error) {
 type consumedStdin struct{}
 
 func (consumedStdin) Read([]byte) (int, error) {
-	return 0, &usageError{"already used for the access key, so it cannot also supply data; use --key-from FILE or " + keyEnv}
+	return 0, &usageError{"already used for the access key, so it cannot also supply data; use --access-key-file FILE or " + keyEnv}
 }
 
 // clientOptions adds the access key and TLS settings to o.
@@ -164,8 +164,8 @@ func (r *target) clientOptions(o client.Options) (client.Options, error) {
 	// A certificate may be given without its key, because a renewed certificate may match the TLS
 	// key in the saved login.
 	if (r.files.Cert == "") != (r.files.Key == "") && (r.files.Cert == "" || r.saved.CertKey == "") {
-		return o, &usageError{"--cert-file and --key-file (" + certFileEnv + ", " + keyFileEnv + ") must be given together; " +
-			"to give an access key, use --key-from"}
+		return o, &usageError{"--cert-file and --cert-key-file (" + certFileEnv + ", " + keyFileEnv + ") must be given together; " +
+			"to give an access key, use --access-key-file"}
 	}
 	if r.files == (certs.Files{}) && !r.saved.hasTLS() {
 		return o, nil

@@ -52,7 +52,7 @@ before it writes the file. It trusts and remembers the ledger as scribe verify d
 		Example: `  scribe evidence --prefix customers/42/ --total amount -o statement.html
   scribe evidence --prefix customers/42/ --history --from-time 2026-03-01 --to-time 2026-04-01 -o march.html
   scribe evidence --prefix orders/ --as-of-time 2026-03-31T23:59:59Z --no-values -o orders.json
-  scribe verify --proof statement.html --key ledger.key`,
+  scribe verify --proof statement.html --verifier-key ledger.key`,
 		Args: cobra.NoArgs,
 	}
 	ec := &evidenceCmd{evidenceSaver: evidenceSaver{out, newLedgerTrust(cmd, run)}}

@@ -33,7 +33,7 @@ field values. Each --eq fixes the next field, starting with the first. --from an
 
 A warning states if the index cannot evaluate some documents that may match, and
 --uncovered lists them.
-With --key, every document is proven, and so is that the index has no other.`,
+With --verifier-key, every document is proven, and so is that the index has no other.`,
 		Example: `  scribe index query by-customer --eq 42
   scribe index query by-customer --eq 42 --from 2026-03-01 --to 2026-04-01 --json
   scribe index query by-customer --eq 42 --reverse --limit 10

@@ -35,7 +35,7 @@ Roles:
 A provisioner only creates tenants, and manages those and their access keys.
 The first three roles can be restricted to key prefixes.
 
-Commands get their access key from --key-from FILE, $` + keyFromEnv + `, $` + keyEnv + `
+Commands get their access key from --access-key-file FILE, $` + keyFromEnv + `, $` + keyEnv + `
 or scribe login.`,
 		Example: `  scribe key add alice --role admin --to alice.key
   scribe key add orders --role writer --prefix orders/ --expires 90d

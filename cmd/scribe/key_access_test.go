@@ -121,7 +121,7 @@ func TestKeys(t *testing.T) {
 	if info, err := os.Stat(admin); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v", info, err)
 	}
-	if code, _, errs := c.run("key", "list"); code != exitFailure || !strings.Contains(errs, "--key-from") {
+	if code, _, errs := c.run("key", "list"); code != exitFailure || !strings.Contains(errs, "--access-key-file") {
 		t.Errorf("without a key: %d, %s", code, errs)
 	}
 	c.env[keyFromEnv] = admin
@@ -203,7 +203,7 @@ func TestKeyErrors(t *testing.T) {
 		{"list --key-from " + loose, exitFailure, "chmod 600"},
 		{"list --key-from " + dir + "/none", exitFailure, "does not exist"},
 		{"list --key-from -", exitFailure, "standard input"},
-		{"list --key-file " + taken, exitUsage, "--key-from"},
+		{"list --key-file " + taken, exitUsage, "--access-key-file"},
 	} {
 		code, out, errs := c.run(append([]string{"key"}, strings.Fields(tc.args)...)...)
 		if code != tc.code || out != "" || !strings.Contains(errs, tc.wantErr) || strings.Contains(errs, "something") {

@@ -18,7 +18,7 @@ func newSigningCommand(run *runner, env *environment, out *printer, exit *exitPo
 		Short: "Generate and rotate the key that signs checkpoints",
 		Long: `Signing manages the ledger's signing key, whose public part lets anyone verify
 checkpoints and proofs. A new ledger generates one automatically, and scribe
-checkpoint --key shows its public part. To manage access keys, use scribe key.`,
+checkpoint --verifier-key shows its public part. To manage access keys, use scribe key.`,
 		Example: `  scribe signing keygen example.com/ledger signing.key
   scribe signing rotate --overlap 30d`,
 		Args: cobra.NoArgs,
@@ -128,7 +128,7 @@ func (sc *signingRotateCmd) run(ctx context.Context, c *client.Client, _ []strin
 	}
 	made, err := c.RotateSigningKey(ctx, sc.request)
 	if errors.As(err, new(*client.OutcomeUnknownError)) {
-		return fmt.Errorf("%w; scribe checkpoint --key shows whether the key has changed", err)
+		return fmt.Errorf("%w; scribe checkpoint --verifier-key shows whether the key has changed", err)
 	}
 	if err != nil {
 		return err

@@ -42,7 +42,7 @@ func newGetCommand(run *runner, env *environment, out *printer, exit *exitPolicy
 standard output or a file. With --json, it prints an object with the seq, time,
 key, size, content type and, unless --output is given, the value.
 
-With --key, a proof shows that the value is the newest one, or was at the given
+With --verifier-key, a proof shows that the value is the newest one, or was at the given
 seq or time, or that there is none. With --inclusion-only, it shows only that
 the value is a version of KEY. The field
 "proven" of --json says which. If --max-staleness is also given, a signed time

@@ -36,7 +36,7 @@ func newHistoryCommand(run *runner, env *environment, out *printer, exit *exitPo
 		Long: `History lists all versions of KEY, newest first, including tombstones. A version
 that is a balance also shows its amount: the difference from the preceding one.
 
-With --key, proofs show that every version is in the ledger and that none is
+With --verifier-key, proofs show that every version is in the ledger and that none is
 missing. With --inclusion-only, or with an access key that has prefixes, they
 show only the former.`,
 		Example: `  scribe history greeting
@@ -102,7 +102,7 @@ func newRangeCommand(run *runner, env *environment, out *printer, exit *exitPoli
 in the range from --start up to, but not including, --end. All results come from
 one consistent snapshot, however long the scan takes.
 
-With --key, every entry is proven, and so is that no key is omitted.`,
+With --verifier-key, every entry is proven, and so is that no key is omitted.`,
 		Example: `  scribe range logs/
   scribe range orders/ --where status:open
   scribe range orders/ --filter 'amount > 10 and status != "paid"'
@@ -161,7 +161,7 @@ func newEntriesCommand(run *runner, env *environment, out *printer, exit *exitPo
 		Use:   "entries",
 		Short: "List entries in seq order",
 		Long: `Entries lists the ledger's entries in seq order, including the entries that
-record segments and, unless it is filtered, those that store indexes. With --key,
+record segments and, unless it is filtered, those that store indexes. With --verifier-key,
 every entry is proven, and so is that none is omitted.`,
 		Example: `  scribe entries --limit 20
   scribe entries --from-time 2026-03-01 --to-time 2026-04-01 --where user.id:42

@@ -41,7 +41,7 @@ func newWatchCommand(run *runner, env *environment, out *printer, exit *exitPoli
 it is interrupted. With --from or --from-time, it starts with existing entries.
 If the node becomes unavailable, it resumes at the next endpoint, or waits for
 one. It fails if a restore or failover has lost an entry that it has passed.
-With --key, every entry is proven before it is printed, and so is that no
+With --verifier-key, every entry is proven before it is printed, and so is that no
 earlier one is omitted.
 
 With --whole-batches, a batch is printed only once all of it has arrived. A

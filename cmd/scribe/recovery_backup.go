@@ -141,7 +141,7 @@ type backupJSON struct {
 	Entries  uint64 `json:"entries"`
 	Root     string `json:"root"`
 	Segments int    `json:"segments"`
-	Signed   bool   `json:"signed"` // the checkpoint has a signature; scribe verify --key checks it
+	Signed   bool   `json:"signed"` // the checkpoint has a signature; scribe verify --verifier-key checks it
 }
 
 func backupOf(store objstore.Store, p *archive.Published) backupJSON {

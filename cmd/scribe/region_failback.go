@@ -29,7 +29,7 @@ type fencedDialer struct {
 }
 
 func (f *fencedDialer) addFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.formerKey, "former-key-from", "",
+	cmd.Flags().StringVar(&f.formerKey, "former-access-key-file", "",
 		"`FILE` with an admin access key for fenced members that do not know the current one")
 	cmd.Flags().StringSliceVar(&f.named, "send-key-to", nil,
 		"comma-separated `ADDRESSES` of members that may get the access key; not needed for members that --ca-file verifies")

@@ -63,7 +63,7 @@ seven days after a takeover of it, the cluster destroys the keys later. Erase th
 succeeds, and says when.
 
 --output FILE saves the receipt, which anyone can check with scribe verify
---proof. With --key, the command succeeds only if that key has signed the receipt.
+--proof. With --verifier-key, the command succeeds only if that key has signed the receipt.
 
 --replay FILE repeats the erasures and legal holds that scribe subject list --json
 has listed. Run it after you restore a ledger to an earlier time.`,
@@ -85,7 +85,7 @@ has listed. Run it after you restore a ledger to an earlier time.`,
 	cmd.Flags().StringVarP(&ec.output, "output", "o", "", "write the receipt to `FILE`")
 	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures and holds listed in `FILE`")
 	ec.trust.addFlags(cmd)
-	for _, flag := range []string{"id", "tenant", "output", "key"} {
+	for _, flag := range []string{"id", "tenant", "output", "verifier-key"} {
 		cmd.MarkFlagsMutuallyExclusive("replay", flag)
 	}
 	return run.withClient(cmd, ec.run)

@@ -19,7 +19,7 @@ func newSubjectRecordsCommand(run *runner, env *environment, out *printer, exit 
 admin role or a tenant's access key, and only entries under the access key's
 prefixes are listed. Segments from before feature level 7 are read in full.
 
-With --key, each entry is proven. That the list is complete is the server's claim.`,
+With --verifier-key, each entry is proven. That the list is complete is the server's claim.`,
 		Example: subjectExample + "  scribe subject records customer-7 --json",
 		Args:    subject.checkArgs,
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 const tenantExample = `  scribe key add root --role admin --to root.key
-  scribe tenant create acme --key-from root.key`
+  scribe tenant create acme --access-key-file root.key`
 
 // errTenantReadable ends scribe tenant close if encrypted values remain readable.
 var errTenantReadable = errors.New("the tenant is closed, but some of its encrypted values remain readable")
@@ -44,14 +44,14 @@ can choose only prefixes that were never written.`,
 		Use:     "show NAME",
 		Short:   "Show a tenant's prefixes and access keys",
 		Long:    `Show prints one line of scribe tenant list.`,
-		Example: tenantExample + "\n  scribe tenant show acme --key-from root.key",
+		Example: tenantExample + "\n  scribe tenant show acme --access-key-file root.key",
 		Args:    cobra.ExactArgs(1),
 	}
 	list := &cobra.Command{
 		Use:     "list",
 		Short:   "List the tenants",
 		Long:    `List prints each tenant's state, prefixes and access keys, including closed ones.`,
-		Example: tenantExample + "\n  scribe tenant list --key-from root.key",
+		Example: tenantExample + "\n  scribe tenant list --access-key-file root.key",
 		Args:    cobra.NoArgs,
 	}
 	cmd.AddCommand(
@@ -100,7 +100,7 @@ func newTenantCloseCommand(run *runner, prompt *prompter, out *printer) *cobra.C
 		Long: `Close revokes the tenant's access keys, rejects further puts under its prefixes,
 and permanently erases its subjects. It reports what remains readable, and fails
 if that includes a subject, such as one under a legal hold. It is safe to run again.`,
-		Example: tenantExample + "\n  scribe tenant close acme --yes --key-from root.key",
+		Example: tenantExample + "\n  scribe tenant close acme --yes --access-key-file root.key",
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")

@@ -200,12 +200,12 @@ func newAcceptLossCommand(run *runner, out *printer) *cobra.Command {
 		Long: `Accept-loss replaces the remembered checkpoint with the ledger's current one, if
 the ledger declares that a restore or a failover has lost entries that it covers.
 It prints their seqs. It keeps the keys, and accepts no fork. After a restore,
-pass the ledger's new key with --key.
+pass the ledger's new key with --verifier-key.
 
 With --state, it updates FILE, which can belong to any client or to an audit. The
 next audit then starts at the first entry. --json also prints the former
 checkpoint, which is the evidence of the loss.`,
-		Example: "  scribe checkpoint --key > new.key\n  scribe trust accept-loss --key new.key --state ledger.trust",
+		Example: "  scribe checkpoint --verifier-key > new.key\n  scribe trust accept-loss --verifier-key new.key --state ledger.trust",
 		Args:    cobra.NoArgs,
 	}
 	t := newLedgerTrust(cmd, run)

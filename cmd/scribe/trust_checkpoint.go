@@ -28,23 +28,23 @@ note with the ledger's origin, size, root hash and signatures. Compare it with
 the checkpoint that others see, or store it where the ledger's operator cannot
 change it.
 
-With --key, it prints the verifier key instead, or one key per line during a key
+With --verifier-key, it prints the verifier key instead, or one key per line during a key
 rotation. The key comes from the server, so compare it with the one that the
 ledger's operator has published before you trust it.
 
 With --fingerprint, it prints the SHA-256 of each key, which evidence files show.
 Give it to their recipients by another channel than the file.`,
 		Example: `  scribe checkpoint
-  scribe checkpoint --key > ledger.key
+  scribe checkpoint --verifier-key > ledger.key
   scribe checkpoint --fingerprint
-  scribe verify greeting --key ledger.key
+  scribe verify greeting --verifier-key ledger.key
   scribe checkpoint --json
   scribe checkpoint --bucket s3://archive/ledger`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().BoolVar(&cc.key, "key", false, "print the ledger's verifier key")
+	cmd.Flags().BoolVar(&cc.key, "verifier-key", false, "print the ledger's verifier key")
 	cmd.Flags().BoolVar(&cc.fingerprint, "fingerprint", false, "print the fingerprint of the ledger's verifier key")
-	cmd.MarkFlagsMutuallyExclusive("key", "fingerprint")
+	cmd.MarkFlagsMutuallyExclusive("verifier-key", "fingerprint")
 	return run.withClientOrArchive(cmd, cc.run)
 }
 

@@ -98,8 +98,8 @@ func TestPortableProofOffline(t *testing.T) {
 		{[]string{"b", "--proof", saved, "--key", key}, exitCorrupt, "for key a, not b"},
 		{[]string{"--proof", file("value"), "--key", key}, exitCorrupt, "does not begin with"},
 		{[]string{"--proof", file("none"), "--key", key}, exitFailure, "no such file"},
-		{[]string{"--proof", saved}, exitUsage, "requires --key"},
-		{[]string{"--proof", saved, "--key", file("none")}, exitUsage, "scribe checkpoint --key"},
+		{[]string{"--proof", saved}, exitUsage, "requires --verifier-key"},
+		{[]string{"--proof", saved, "--key", file("none")}, exitUsage, "scribe checkpoint --verifier-key"},
 		{[]string{"--proof", saved, "--key", file("value")}, exitFailure, "not a verifier key"},
 		{[]string{"--proof", saved, "--key", key, "--state", file("s")}, exitUsage, "state"},
 		{[]string{"--proof", saved, "--key", key, "a", "b"}, exitUsage, "arg"},
@@ -127,7 +127,7 @@ func TestPolicyOfWitnesses(t *testing.T) {
 	if out := c.mustRun("verify", "--proof", file("proof"), "--policy", enough); !strings.Contains(out, "ok    policy") {
 		t.Errorf("%q", out)
 	}
-	if code, _, stderr := c.run("verify", "a", "--policy", write("bare", "quorum none\n")); code != exitUsage || !strings.Contains(stderr, "--key") {
+	if code, _, stderr := c.run("verify", "a", "--policy", write("bare", "quorum none\n")); code != exitUsage || !strings.Contains(stderr, "--verifier-key") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
 	c.mustRun("verify", "a", "--policy", file("bare"), "--key", l.key.Verifier())

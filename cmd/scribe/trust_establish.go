@@ -259,7 +259,7 @@ func (t *ledgerTrust) remember(ctx context.Context, c *client.Client) (file stri
 	}
 	if t.former.File != "" {
 		t.warn("a different ledger, or one with a different key, is at %s: it was %s and is now %s; if you did not expect "+
-			"that, do not trust this result, and get the ledger's key from its operator for --key",
+			"that, do not trust this result, and get the ledger's key from its operator for --verifier-key",
 			humanize.Key(t.former.Address), humanize.Key(t.former.Origin), humanize.Key(origin))
 	}
 	if origin != t.origin || t.unsigned {

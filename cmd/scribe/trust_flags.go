@@ -25,7 +25,7 @@ type trustFlags struct {
 
 func (t *trustFlags) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringArrayVar(&t.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
+	f.StringArrayVar(&t.keys, "verifier-key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
 	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
 	f.StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
 	f.StringVar(&t.answerLog, "answer-log", "", "append signed answers to `FILE`, for scribe audit --answers")
@@ -41,7 +41,7 @@ func (t *trustFlags) apply(env *environment, exit *exitPolicy, c *client.Client)
 		return err
 	}
 	if t.state != "" && len(c.Verifiers()) == 0 {
-		return &usageError{"--state requires --key until the file holds the ledger's key"}
+		return &usageError{"--state requires --verifier-key until the file holds the ledger's key"}
 	}
 	if t.state != "" || len(c.Verifiers()) == 0 || exit.offline {
 		return nil
@@ -89,13 +89,13 @@ func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Cli
 // maxKeyFileBytes is the maximum size of a file of verifier keys.
 const maxKeyFileBytes = 64 << 10
 
-// loadTrust returns the verifier keys and the witness policy, if any. Each --key is a verifier key
-// or a file of them. The policy's logs supply the keys only without --key; otherwise they are an
+// loadTrust returns the verifier keys and the witness policy, if any. Each --verifier-key is a verifier key
+// or a file of them. The policy's logs supply the keys only without --verifier-key; otherwise they are an
 // additional requirement. If there are keys, verification failures get their own exit status.
 func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile string) (keys []string,
 	policy *witness.Policy, err error) {
 	for _, text := range given {
-		some, err := env.loadVerifiers("--key", text)
+		some, err := env.loadVerifiers("--verifier-key", text)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -113,7 +113,7 @@ func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile st
 			keys = append(keys, policy.Logs[i].Verifier)
 		}
 		if len(keys) == 0 {
-			return nil, nil, &usageError{"--policy requires --key if the file has no log line, because witnesses cosign for many ledgers"}
+			return nil, nil, &usageError{"--policy requires --verifier-key if the file has no log line, because witnesses cosign for many ledgers"}
 		}
 	}
 	slices.Sort(keys)
@@ -154,7 +154,7 @@ func (env *environment) loadVerifiers(flag, name string) ([]string, error) {
 		if hasAccessKey(name) {
 			return nil, &usageError{flag + " requires a verifier key, but got an access key" + accessKeyHint}
 		}
-		return nil, &usageError{fmt.Sprintf("%s requires a verifier key, as printed by scribe checkpoint --key, or a file that contains one: %v", flag, err)}
+		return nil, &usageError{fmt.Sprintf("%s requires a verifier key, as printed by scribe checkpoint --verifier-key, or a file that contains one: %v", flag, err)}
 	}
 	if err != nil {
 		return nil, err
@@ -164,7 +164,7 @@ func (env *environment) loadVerifiers(flag, name string) ([]string, error) {
 		return nil, fmt.Errorf("%s requires a verifier key, but %s holds an access key%s", flag, name, accessKeyHint)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w; save the output of scribe checkpoint --key in the file", name, err)
+		return nil, fmt.Errorf("%s: %w; save the output of scribe checkpoint --verifier-key in the file", name, err)
 	}
 	return keys, nil
 }

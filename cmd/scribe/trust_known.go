@@ -146,7 +146,7 @@ func (k knownLedgers) checkFile(keys []string, check func(keys []string) (note s
 			return signer, invalid
 		}
 		return keys, fmt.Errorf("%w; this machine has trusted that key before: if you received the file before the key "+
-			"was retired, pass --key %s", err, key)
+			"was retired, pass --verifier-key %s", err, key)
 	}
 	return keys, err
 }

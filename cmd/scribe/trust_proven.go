@@ -9,11 +9,11 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-const provenWriteHelp = `With --key, the command succeeds only if a proof shows that the ledger has
+const provenWriteHelp = `With --verifier-key, the command succeeds only if a proof shows that the ledger has
 appended exactly this request.`
 
 func addInclusionFlag(cmd *cobra.Command, inclusionOnly *bool) {
-	cmd.Flags().BoolVar(inclusionOnly, "inclusion-only", false, "with --key, prove only that the result is in the ledger, not that it is current")
+	cmd.Flags().BoolVar(inclusionOnly, "inclusion-only", false, "with --verifier-key, prove only that the result is in the ledger, not that it is current")
 }
 
 // applyToWrite is like apply, and reports whether the write must be proven. If so, it pins the

@@ -55,13 +55,13 @@ keys. It trusts them on first use, and fails if a known ledger's history is late
 rewritten. A different ledger at a known address is a warning. scribe trust shows
 and forgets what is remembered. These flags are stricter:
 
---key gives the verifier key, or a file with it, that must have signed the
+--verifier-key gives the verifier key, or a file with it, that must have signed the
 checkpoint. Get it from the ledger's operator, or once from scribe checkpoint
---key. If that key has signed a key change, its successor is also accepted.
+--verifier-key. If that key has signed a key change, its successor is also accepted.
 
 --policy FILE requires cosignatures from witnesses, which ensure that everyone
 sees the same ledger. FILE is a C2SP tlog-policy, and can also contain the
-ledger's key. With --key, both must be satisfied.
+ledger's key. With --verifier-key, both must be satisfied.
 
 --state FILE keeps the keys and the checkpoint in FILE instead, and fails for any
 other ledger. Several commands can share it, using the lock file FILE.lock.
@@ -73,7 +73,7 @@ entries the result covers. These proofs rely on the signed segment roots, which
 scribe audit checks. A proven absence has exit status 0.
 
 --save FILE writes a portable proof (C2SP tlog-proof) of who wrote what and
-when. Anyone can check it at any later time with --proof FILE and --key, without
+when. Anyone can check it at any later time with --proof FILE and --verifier-key, without
 a server. It takes the key that signed the proof, or an earlier one. The proof
 does not contain the value: --save-value FILE writes it, and --value @FILE
 checks it. An encrypted value also needs the --subject and --salt that get --json
@@ -82,19 +82,19 @@ prints.
 With --latest or a range, --save FILE writes an evidence file instead, as scribe
 evidence does: a page if FILE ends in .html, and otherwise JSON. It contains the
 values, unless you add --no-value. --proof FILE checks both forms. It needs the
-ledger's key from --key, from --fingerprint, or from a remembered ledger. It
+ledger's key from --verifier-key, from --fingerprint, or from a remembered ledger. It
 checks a receipt of scribe erase likewise; an argument is then the subject.
 
-With --key, --policy or --proof, the exit status is 5 if verification fails, and
+With --verifier-key, --policy or --proof, the exit status is 5 if verification fails, and
 1 if it could not be completed, as when the server is behind.`,
 		Example: `  scribe verify greeting
-  scribe checkpoint --key > ledger.key
-  scribe verify greeting --key ledger.key --state ledger.trust
-  scribe verify greeting --key ledger.key --save greeting.tlog-proof --save-value greeting.txt
-  scribe verify --proof greeting.tlog-proof --key ledger.key --value @greeting.txt
-  scribe verify greeting --key ledger.key --latest
-  scribe verify --prefix orders/ --key ledger.key
-  scribe verify --proof statement.html --key ledger.key
+  scribe checkpoint --verifier-key > ledger.key
+  scribe verify greeting --verifier-key ledger.key --state ledger.trust
+  scribe verify greeting --verifier-key ledger.key --save greeting.tlog-proof --save-value greeting.txt
+  scribe verify --proof greeting.tlog-proof --verifier-key ledger.key --value @greeting.txt
+  scribe verify greeting --verifier-key ledger.key --latest
+  scribe verify --prefix orders/ --verifier-key ledger.key
+  scribe verify --proof statement.html --verifier-key ledger.key
   scribe verify greeting --seq 0 --no-value --json
   scribe verify greeting --bucket s3://archive/ledger --state ledger.trust`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -267,9 +267,9 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 	case isEvidence(data):
 		return vc.verifyEvidence(data, keys, policy, args)
 	case vc.flags.fingerprint != "":
-		return &usageError{vc.flags.file + " is not an evidence file, so it requires --key instead of --fingerprint"}
+		return &usageError{vc.flags.file + " is not an evidence file, so it requires --verifier-key instead of --fingerprint"}
 	case len(keys) == 0:
-		return &usageError{"--proof requires --key, the verifier key of the ledger that signed the proof"}
+		return &usageError{"--proof requires --verifier-key, the verifier key of the ledger that signed the proof"}
 	}
 	text, err := publicText(vc.flags.file, data[:min(len(data), tlog.MaxProofBytes+1)], tlog.MaxProofBytes)
 	if err != nil {

@@ -83,7 +83,7 @@ func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys
 		return fmt.Errorf("%s: %w", vc.flags.file, err)
 	case !trusted:
 		return &usageError{fmt.Sprintf("%s is consistent, but anyone could have made it: it is signed by an unknown key with the "+
-			"fingerprint %s; get the ledger's key or fingerprint from its operator, and pass it with --key or --fingerprint",
+			"fingerprint %s; get the ledger's key or fingerprint from its operator, and pass it with --verifier-key or --fingerprint",
 			vc.flags.file, got)}
 	}
 	return nil

@@ -89,7 +89,7 @@ backup:
 
 # The continuous audit of docs/guides/audit.md. It runs if verifierKey is set.
 auditor:
-  # The ledger's public key, from `scribe checkpoint --key`.
+  # The ledger's public key, from `scribe checkpoint --verifier-key`.
   verifierKey: ""
   interval: 5s
   # The ledger's URLs, separated by commas. If empty, those of this release's pods.

@@ -103,7 +103,7 @@ func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) err
 		c := &answerCheck{Statement: answer, entries: s.catalog, indexes: s.a.state.indexes, audited: s.to.Size, lie: &f}
 		count, err := s.checkAnswer(ctx, c, isSigned)
 		if err == nil && f.Problem != "" && !isSigned {
-			s.stopped = cmp.Or(s.stopped, fmt.Errorf("%s at offset %d: %s, but its key %.100q is unknown; if that was a key of the ledger, add it with --key, "+
+			s.stopped = cmp.Or(s.stopped, fmt.Errorf("%s at offset %d: %s, but its key %.100q is unknown; if that was a key of the ledger, add it with --verifier-key, "+
 				"and otherwise remove the line", f.File, *f.Offset, f.Problem, unknownKey))
 			count, f.Problem = &counts.Pending, ""
 		}

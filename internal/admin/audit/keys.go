@@ -69,7 +69,7 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, p
 	if kept, isDeclared := trust.KeptEntries(changes, pin.Origin, c.Origin); isDeclared && kept < pin.Size {
 		claim += fmt.Sprintf(", so the entries %d to %d, which were seen before, may be lost", kept, pin.Size-1)
 	}
-	return keys, "", fmt.Errorf("%w of %s: %s: ask the ledger's operator for the new key, and pass it with --key", ErrOtherKey, c.Origin, claim)
+	return keys, "", fmt.Errorf("%w of %s: %s: ask the ledger's operator for the new key, and pass it with --verifier-key", ErrOtherKey, c.Origin, claim)
 }
 
 // changesAfter returns the changes after the last one that lists a trusted key. Only those can have

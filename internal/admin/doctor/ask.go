@@ -132,9 +132,9 @@ func (o Options) explainFailure(err error, withheld bool) (text string, barred b
 	case refused && answer.Status == http.StatusUnauthorized && withheld:
 		return "the access key was not sent because the connection has no TLS; use https://, or --key-in-clear", true
 	case refused && answer.Status == http.StatusUnauthorized:
-		return "no valid access key was given; pass a maintainer, operator or admin key with --key-from", true
+		return "no valid access key was given; pass a maintainer, operator or admin key with --access-key-file", true
 	case refused && answer.Status == http.StatusForbidden:
-		return "the access key's role is insufficient; pass a maintainer, operator or admin key with --key-from", true
+		return "the access key's role is insufficient; pass a maintainer, operator or admin key with --access-key-file", true
 	case o.TLSAdvice != nil && o.TLSAdvice(err) != "":
 		return err.Error() + o.TLSAdvice(err), true
 	case errors.Is(err, context.DeadlineExceeded):

@@ -155,7 +155,7 @@ func accessSteps(n Node) []Step {
 	if n.Health == nil {
 		return []Step{retry(" --ca-file CA_FILE"), otherAddressesStep()}
 	}
-	return []Step{retry(" --key-from KEY_FILE")}
+	return []Step{retry(" --access-key-file KEY_FILE")}
 }
 
 func otherAddressesStep() Step {

@@ -67,7 +67,7 @@ func QueryNode(ctx context.Context, dial Dial, addr string) (c *Contact, err err
 		}
 	}
 	return nil, fmt.Errorf("%w; a fenced member accepts the survivors' admin keys, except those changed on its own side; "+
-		"if either side runs an older version, pass an access key from before the failover with --former-key-from", err)
+		"if either side runs an older version, pass an access key from before the failover with --former-access-key-file", err)
 }
 
 func queryState(ctx context.Context, to *client.Client) (*Contact, error) {

@@ -83,7 +83,7 @@ func (s *state) findDifference(last *state) string {
 	case s.SubjectValues != last.SubjectValues:
 		return with[last.SubjectValues] + " --subject-values"
 	case s.Verified != last.Verified:
-		return with[last.Verified] + " --key"
+		return with[last.Verified] + " --verifier-key"
 	}
 	return ""
 }

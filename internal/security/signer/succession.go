@@ -79,7 +79,7 @@ func (d *Daemon) endorsingKeys(state *sign.State, c *sign.Change) []*sign.Key {
 	log := d.host.Logger.With("former", end.Origin, "entries", end.Size, "origin", c.Origin)
 	if len(keys) == 0 {
 		log.Warn("proposing new origin without the former signing key; clients will not follow " +
-			"automatically: give them the key printed by scribe checkpoint --key")
+			"automatically: give them the key printed by scribe checkpoint --verifier-key")
 	} else {
 		log.Info("proposing new origin and signing the end of the former origin with its key")
 	}

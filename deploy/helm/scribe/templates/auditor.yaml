@@ -22,7 +22,7 @@ spec:
             - scribe
             - audit
             {{- range regexFindAll "\\S+" $auditor.verifierKey -1 }}
-            - {{ print "--key=" . | quote }}
+            - {{ print "--verifier-key=" . | quote }}
             {{- end }}
             - --state=/var/lib/scribe/ledger.audit
             - --follow={{ default "5s" $auditor.interval }}
@@ -41,5 +41,5 @@ spec:
 ---
 {{ include "scribe.client.claim" $client }}
 {{- else if or $secrets.accessKey $secrets.cosignKey $auditor.endpoint $auditor.answersClaim }}
-  {{- fail "the auditor has no key to trust; set auditor.verifierKey to the output of scribe checkpoint --key" }}
+  {{- fail "the auditor has no key to trust; set auditor.verifierKey to the output of scribe checkpoint --verifier-key" }}
 {{- end }}

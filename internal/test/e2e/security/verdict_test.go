@@ -156,7 +156,7 @@ func TestLossIsNamedAndAccepted(t *testing.T) {
 	key, lost := s.VerifierKey(), fmt.Sprintf(" to %d", last)
 	wantText(t, s.CLI(1, "trust", "accept-loss", "--key", old, "--state", state), "restored")
 	wantText(t, s.CLI(10, "get", "a", "--key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
-	wantText(t, s.CLI(1, "audit", "--state", state), "restored", lost, "--key")
+	wantText(t, s.CLI(1, "audit", "--state", state), "restored", lost, "--verifier-key")
 	wantText(t, s.CLI(10, "audit", "--key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
 	c, err := client.New([]string{s.URL("")}, client.Options{Verifiers: []string{key}, StateFile: state})
 	if err != nil {

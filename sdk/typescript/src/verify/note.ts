@@ -53,7 +53,7 @@ export function parseVerifiers(keys: VerifierKeys): string[] {
   const verifiers = isText ? files.flatMap((file) => decodeFile(file).match(/\S+/g) ?? [""]) : [];
   checkArgument(
     verifiers.length > 0 && verifiers.every(isVerifier),
-    "invalid verifier key: expected origin+id+base64, as printed by `scribe checkpoint --key`; pass the content of a key file, not its path",
+    "invalid verifier key: expected origin+id+base64, as printed by `scribe checkpoint --verifier-key`; pass the content of a key file, not its path",
   );
   return [...new Set(verifiers)];
 }

@@ -149,7 +149,7 @@ function ReplaceDialog({ onChange, onClose }: { onChange(): void; onClose(): voi
         label="Verifier key"
         hint={
           <>
-            The ledger's public key, as <code>scribe checkpoint --key</code> prints it.
+            The ledger's public key, as <code>scribe checkpoint --verifier-key</code> prints it.
           </>
         }
       >
