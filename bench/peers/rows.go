@@ -17,7 +17,7 @@ const (
 	// goalRows lists the rows of the published table, in order. The stream runs last on
 	// its node, because it leaves millions of entries.
 	goalRows = "tls-put@1,tls-get@1,tls-put@3,tls-get@3," +
-		"put@1,get@1,one-put@1,one-get@1,verified-get@1,verified-put@1,stream@1,put@3,get@3,stale@3,transfer@3," +
+		"put@1,get@1,one-put@1,one-get@1,verified-put@1,stream@1,put@3,get@3,stale@3,transfer@3," +
 		"range@1,range-100@1,watch@1,range@3,range-100@3,raft"
 )
 
