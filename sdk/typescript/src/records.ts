@@ -3,14 +3,14 @@
 import { toBytes, toText } from "./base/bytes.js";
 import { Fields, parseUint } from "./base/fields.js";
 import { type Listed, parseListed } from "./entry.js";
-import { check, checkArgument, hasCode } from "./errors.js";
+import { check, checkArgument } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { withQuery } from "./http/url.js";
 import { JSON_TYPE, checkSubject } from "./operation.js";
 import type { CallOptions } from "./base/async.js";
 import { verifyListed } from "./proven/lists.js";
 import { type Prover, failProof } from "./proven/prover.js";
-import { PlainReader, checkOrder } from "./reader.js";
+import { checkOrder } from "./reader.js";
 import type { Subject } from "./subjects.js";
 import { envelopeOf, isSubjectId } from "./verify/envelope.js";
 
@@ -75,22 +75,10 @@ async function* listRecords(
     const query = { cursor, limit: 1000, keys_only: keysOnly, indexed_only: !!onSkip };
     const path = withQuery("/v1/subjects/records", query);
     const request = { method: "POST" as const, path, headers: { "content-type": JSON_TYPE }, body };
-    const reply = await transport
-      .send(request, context, async (exchange) => ({
-        page: Fields.parse(await exchange.bytes()),
-        headers: exchange.response.headers,
-      }))
-      .catch((error: unknown) => {
-        if (cursor || !target.subject_id || !hasCode(error, "no_route")) throw error;
-      });
-    if (!reply) {
-      // An older node scans the ledger.
-      const listing = { pageSize: 1000, keysOnly, query: target };
-      const feed = { prefix: "" as Listed["record"]["key"], from: 0n };
-      for await (const listed of new PlainReader(transport).entries(feed, listing, context))
-        if (listed.subject?.id === target.subject_id) yield listed;
-      return;
-    }
+    const reply = await transport.send(request, context, async (exchange) => ({
+      page: Fields.parse(await exchange.bytes()),
+      headers: exchange.response.headers,
+    }));
     const from = parseUint(reply.headers.get("x-scribe-searched-from") ?? "");
     if (from !== undefined) onSkip?.(from);
     yield* reply.page.objects("entries").map(parseListed);

@@ -4,9 +4,9 @@ import json
 from collections.abc import Callable
 from contextlib import aclosing
 
-from ._errors import ProtocolError, ServerError, require
+from ._errors import ProtocolError, require
 from ._prover import Prover
-from ._reads import Entries, Listing, Reads
+from ._reads import Entries, Listing
 from ._transport import Transport
 from ._values import check_entry
 from ._wire import Params, Request, build_target, parse_entry, parsing
@@ -47,12 +47,7 @@ async def _list_records(
     params: Params = {"limit": 1000, "keys_only": listing.keys_only, "indexed_only": bool(on_skip)}
     while True:
         path = build_target("/v1/subjects/records", params=params)
-        try:
-            response = await transport.send(Request("POST", path, headers, body))
-        except ServerError as error:
-            if error.code != "no_route" or "subject_id" not in target or "cursor" in params:
-                raise
-            break
+        response = await transport.send(Request("POST", path, headers, body))
         with parsing("page of a subject's records"):
             page = json.loads(response.body)
             entries = [parse_entry(fields) for fields in page["entries"]]
@@ -67,8 +62,3 @@ async def _list_records(
         if not cursor:
             return
         params |= {"cursor": cursor}
-    # An older node lists the whole ledger.
-    async with aclosing(Reads(transport).entries(b"", 0, None, listing)) as everything:
-        async for entry in everything:
-            if entry.subject_id == target["subject_id"]:
-                yield entry
