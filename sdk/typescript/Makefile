@@ -20,10 +20,11 @@ dist/index.js: node_modules/.installed tsconfig.build.json $(SOURCES)
 page: node_modules/.installed ## build the evidence page for Go, Python and TypeScript
 	node page/build.mjs
 
-lint: tools ## check formatting, types, lint rules and generated files
+lint: tools ## check formatting, types, lint rules, import cycles and generated files
 	node page/build.mjs --check
 	$(BIN)/prettier --config .prettierrc.json --log-level warn --check src page test bench *.js $(EXAMPLE)/*.ts
 	$(BIN)/tsc
+	node cycles.js src page
 	cd ../.. && sdk/typescript/$(BIN)/eslint -c sdk/typescript/eslint.config.js \
 	  sdk/typescript/src sdk/typescript/page sdk/typescript/test sdk/typescript/bench examples/audit-trail/*.ts
 

@@ -6,7 +6,7 @@ import { type KeyRange, contains, rangeOfKey } from "./base/keyrange.js";
 import { sha256 } from "./base/sha256.js";
 import { type Listed, positionOf } from "./entry.js";
 import { checkArgument } from "./errors.js";
-import type { Context } from "./http/transport.js";
+import type { Context, ListObserver } from "./http/transport.js";
 import type { Search } from "./indexes.js";
 import { type CursorOption, type HistoryOptions, type QueryOptions, seqAfter } from "./options.js";
 import { type Listing, PlainReader, type Reader } from "./reader.js";
@@ -64,7 +64,7 @@ export const termsOf = {
 };
 
 /** Follows the requests and pages of one list, and issues the cursors of its results. */
-export class Trail {
+export class Trail implements ListObserver {
   /** The fields of the last X-Scribe-List. */
   private facts = new URLSearchParams();
   private size?: bigint;

@@ -51,7 +51,7 @@ export type { SubjectRecordsOptions, SubjectSearchOptions } from "./records.js";
 export type { StatementLine, StatementOptions } from "./statement.js";
 export type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
 export type { AccessKeySource } from "./http/credentials.js";
-export type { Fetch } from "./http/transport.js";
+export type { Fetch } from "./http/fetch.js";
 export type { Source } from "./http/upload.js";
 export type { Index } from "./indexes.js";
 export type { Coverage, ProvenEntry } from "./offline.js";

@@ -3,7 +3,13 @@
 import { isBrowser, nodeProcess } from "./base/runtime.js";
 import { messageOf } from "./errors.js";
 import type { Transport } from "./http/transport.js";
-import type { Writer } from "./writer.js";
+
+/** The part of a writer that is needed to flush it. */
+interface Writer {
+  readonly pending: number;
+  flush(): Promise<void>;
+  startFlush(): void;
+}
 
 const writers = /* @__PURE__ */ new Map<Writer, Transport>();
 let isListening = false;

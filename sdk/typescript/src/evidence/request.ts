@@ -19,8 +19,8 @@ import { fetchQuery, proveCurrentQuery, queryPath, verifyRequested } from "../pr
 import { min } from "../proven/records.js";
 import type { Reader } from "../reader.js";
 import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
-import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
-import { type RangeStatement, verifyRangeEvidence } from "../verify/evidence.js";
+import { MAX_EVIDENCE_BYTES, type RangeStatement } from "../verify/document.js";
+import { verifyRangeEvidence } from "../verify/evidence.js";
 import { rangeOfPrefix } from "../verify/extract.js";
 import { areTotals, verifyQueryFile } from "../verify/extractfile.js";
 import { parseProof } from "../verify/inclusion.js";

@@ -1,7 +1,7 @@
 import { sleep } from "../base/async.js";
 import { type Data, decodeFile } from "../base/bytes.js";
 import { ServerError, checkArgument } from "../errors.js";
-import type { Fetch } from "./transport.js";
+import type { Fetch } from "./fetch.js";
 
 /** Returns the access key for a request. After a rejection, it should bypass any cache. */
 export type AccessKeySource = (wasRejected: boolean) => Data;

@@ -2,7 +2,11 @@ import { abortable, chunksOf, onAbort } from "../base/async.js";
 import { type Bytes, concat } from "../base/bytes.js";
 import { ProtocolError, UnavailableError } from "../errors.js";
 import { describeFailure } from "./problem.js";
-import type { Watchdog } from "./watchdog.js";
+
+/** The part of `Watchdog` that an exchange uses. */
+interface Monitor {
+  monitor(exchange: Exchange): () => void;
+}
 
 /** The largest response that is held in memory, unless its route has a lower limit. */
 export const MAX_RESPONSE_BYTES = 512 << 20;
@@ -52,7 +56,7 @@ export class Exchange {
   }
 
   /** Yields the body and closes the exchange. The timeout and the watchdog apply to each wait. */
-  async *chunks(idleMs = this.timeoutMs, watchdog?: Watchdog): AsyncGenerator<Uint8Array> {
+  async *chunks(idleMs = this.timeoutMs, watchdog?: Monitor): AsyncGenerator<Uint8Array> {
     const resume = () => {
       this.extend(idleMs);
       this.stopMonitor = watchdog?.monitor(this);
@@ -78,7 +82,7 @@ export class Exchange {
   }
 
   /** Yields the complete lines of the body, without their newlines. */
-  async *lines(idleMs: number, watchdog: Watchdog): AsyncGenerator<Uint8Array> {
+  async *lines(idleMs: number, watchdog: Monitor): AsyncGenerator<Uint8Array> {
     let [pending, size]: [Uint8Array[], number] = [[], 0];
     for await (let chunk of this.chunks(idleMs, watchdog)) {
       for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10)) {

@@ -1,7 +1,6 @@
 import { parseUint } from "../base/fields.js";
 import { VerificationError, hasCode, isNotFound } from "../errors.js";
 import type { Exchange } from "./exchange.js";
-import type { Context, Request, Transport } from "./transport.js";
 import { withQuery } from "./url.js";
 
 /** Lets any member serve the requests of a call from its own state. */
@@ -13,9 +12,18 @@ export interface Staleness {
   isProven?: boolean;
 }
 
+/** The part of `Transport` that a stale read uses. */
+interface Sender<Request, Context> {
+  send<T>(
+    request: Request,
+    context: Context,
+    read: (exchange: Exchange) => T | Promise<T>,
+  ): Promise<T>;
+}
+
 const LAGS = Symbol("lags");
 
-export function linearizable(context: Context): Context {
+export function linearizable<Context extends { stale?: Staleness }>(context: Context): Context {
   return { ...context, stale: undefined };
 }
 
@@ -23,8 +31,12 @@ export function linearizable(context: Context): Context {
  * Sends a request as a stale read. In a verified read, it repeats the request as a linearizable one
  * if the member lacks entries that the client knows.
  */
-export async function sendStale<T>(
-  transport: Transport,
+export async function sendStale<
+  Request extends { path: string },
+  Context extends { stale?: Staleness },
+  T,
+>(
+  transport: Sender<Request, Context>,
   request: Request,
   context: Context,
   read: (exchange: Exchange) => T | Promise<T>,

@@ -1,4 +1,3 @@
-import type { Trail } from "../cursor.js";
 import { type CallOptions, abortable, backoff, sleep } from "../base/async.js";
 import { type ByteString, type Data, toText } from "../base/bytes.js";
 import { isBrowser } from "../base/runtime.js";
@@ -13,6 +12,7 @@ import {
 } from "../errors.js";
 import { type AccessKeySource, Credentials, type Presented } from "./credentials.js";
 import { Exchange } from "./exchange.js";
+import type { Fetch } from "./fetch.js";
 import { Generations, OUTDATED } from "./generations.js";
 import {
   describeFailure,
@@ -26,17 +26,6 @@ import {
 import { type Staleness, sendStale } from "./stale.js";
 import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
 import { Watchdog } from "./watchdog.js";
-
-/** The part of `fetch` that the client uses. */
-export interface Fetch {
-  (url: string, init: RequestInit): Promise<Response>;
-  /** The common name of the client certificate that it presents, if any. */
-  certificateName?: string;
-  /** The access key that it adds to requests by itself, if any. The client does not send it. */
-  accessKey?: string;
-  /** Reloads its TLS settings, and returns a value that changes with them. */
-  reload?: (wasRejected: boolean) => unknown;
-}
 
 export interface TransportOptions {
   /**
@@ -59,11 +48,18 @@ export interface TransportOptions {
   onHint?: (text: string) => void;
 }
 
+/** Follows the responses and pages of one list. `Trail` implements it. */
+export interface ListObserver {
+  observe(header: string | null): void;
+  beginPage(cursor?: string): void;
+  beginProvenPage(size: bigint, bound?: string, mayRepeat?: boolean): void;
+}
+
 /** What all requests of one call share. */
 export interface Context extends CallOptions {
   /** A position that the ledger's history must contain. */
   position?: string;
-  trail?: Trail;
+  trail?: ListObserver;
   stale?: Staleness;
 }
 

@@ -7,7 +7,7 @@ import { createSecureContext } from "node:tls";
 import { chunksOf, streamOf } from "../base/async.js";
 import { type Data, decodeFile } from "../base/bytes.js";
 import { checkArgument } from "../errors.js";
-import type { Fetch } from "../http/transport.js";
+import type { Fetch } from "../http/fetch.js";
 import { checkOptions } from "../options.js";
 import { reloading } from "./reload.js";
 

@@ -2,10 +2,10 @@
 
 import { EMPTY, fromBase64, toText } from "../base/bytes.js";
 import { InconclusiveError, StaleError, check, hasCode } from "../errors.js";
-import type { Context } from "../http/transport.js";
+import type { Context, Transport } from "../http/transport.js";
 import { parseCheckpoint } from "../verify/note.js";
 import { MAX_PROOF_BYTES, verifySameTree } from "./lineage.js";
-import type { Prover } from "./prover.js";
+import type { Trust } from "./trust.js";
 
 const SIGNED_TIME =
   /^scribe signed time v1\norigin (.+)\nsize (.+)\nroot (.+)\ntime (\d{1,16})\n\n/;
@@ -17,7 +17,7 @@ const MAX_AHEAD_MS = 5000;
  * without regions, which signs no times and serves the read as a linearizable one.
  */
 export async function pinRecentTime(
-  prover: Prover,
+  prover: { transport: Transport; trust: Trust; signsTimes: boolean },
   maxMs: number,
   context: Context,
 ): Promise<boolean> {

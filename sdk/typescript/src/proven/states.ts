@@ -4,7 +4,8 @@
 import type { ByteString } from "../base/bytes.js";
 import { ServerError, check, hasCode } from "../errors.js";
 import { explainIfTooOld } from "../http/problem.js";
-import type { Context, Request } from "../http/transport.js";
+import type { Context, Request, Transport } from "../http/transport.js";
+import type { LedgerRecord } from "../verify/record.js";
 import {
   MEDIA_TYPE,
   type StateRequest,
@@ -14,9 +15,10 @@ import {
 } from "../verify/stateproof/codec.js";
 import type { State } from "../verify/stateproof/state.js";
 import { type View, verifyState } from "../verify/stateproof/view.js";
-import type { Prover } from "./prover.js";
+import type { Access } from "./access.js";
 import { MAX_PAGE_BYTES, min } from "./records.js";
 import { repeatIfRetired } from "./retired.js";
+import type { Trust } from "./trust.js";
 
 /** With these statuses, the JSON routes give the result, or a better reason. */
 const DECLINED = [400, 403, 409, 413, 414, 431];
@@ -28,12 +30,23 @@ export interface Offer {
   accept(body: Uint8Array, context: Context): Promise<State | undefined>;
 }
 
+/** The part of `Prover` that state proofs use. */
+interface Host {
+  readonly transport: Transport;
+  readonly trust: Trust;
+  readonly access: Access;
+  readonly knownSize: bigint;
+  readonly maxAgeMs?: number;
+  checkAge(size: bigint, context: Context): Promise<void>;
+  rememberTime(record: LedgerRecord | undefined): void;
+}
+
 /** Fetches and verifies state proofs. Its methods return undefined if the server offers none. */
 export class StateProver {
   /** A view with the history in which it is valid. `size` is that of its newest checkpoint. */
   private held?: { view: View; history: string; size: bigint };
 
-  constructor(private readonly prover: Prover) {}
+  constructor(private readonly prover: Host) {}
 
   /** Returns a state that satisfies a request and is current. */
   async prove(request: StateRequest, context: Context): Promise<State | undefined> {

@@ -4,7 +4,7 @@ import { type ByteString, type Bytes, fromByteString, toByteString } from "../ba
 import type { Fields } from "../base/fields.js";
 import { type Hash, sha256 } from "../base/sha256.js";
 import { check, checkFormat } from "../errors.js";
-import { exactBytes, exactTime, optionalBytes, withBase64 } from "./claim.js";
+import { type Claim, exactBytes, exactTime, optionalBytes, withBase64 } from "./claim.js";
 import {
   SUBJECT_FIELDS,
   type SubjectClaim,
@@ -36,6 +36,12 @@ export interface Signed {
   totals?: string[];
   /** A checkpoint that covers the extract and the erasures. Its signatures are not verified. */
   audit?: Checkpoint;
+}
+
+export interface RangeStatement extends Signed {
+  claim: Claim;
+  /** No entry from this seq on is earlier than this time, which is not in the period. */
+  after: Pick<LedgerRecord, "seq" | "time">;
 }
 
 export interface Row {

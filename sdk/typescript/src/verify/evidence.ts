@@ -9,7 +9,7 @@ import {
   QUERY_FORMAT,
   RANGE_EXTRACT_FORMAT,
   RANGE_FORMAT,
-  type Signed,
+  type RangeStatement,
   namedKeyOf,
   verifyHead,
   verifyRows,
@@ -27,12 +27,6 @@ import {
   isVersionIn,
 } from "./record.js";
 import { type Run, SegmentChain, verifyCompact } from "./segments.js";
-
-export interface RangeStatement extends Signed {
-  claim: Claim;
-  /** No entry from this seq on is earlier than this time, which is not in the period. */
-  after: Pick<LedgerRecord, "seq" | "time">;
-}
 
 export type Statement = RangeStatement | QueryAnswer;
 

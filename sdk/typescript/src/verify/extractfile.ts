@@ -7,9 +7,14 @@ import { EMPTY_HASH } from "../base/sha256.js";
 import { check } from "../errors.js";
 import { anchorsOf, verifyAudit } from "./audit.js";
 import { MICROSECOND, endOf, keysOf, linesOf, parseClaim } from "./claim.js";
-import { QUERY_EXTRACT_FORMAT, RANGE_EXTRACT_FORMAT, verifyHead, verifyRows } from "./document.js";
+import {
+  QUERY_EXTRACT_FORMAT,
+  RANGE_EXTRACT_FORMAT,
+  type RangeStatement,
+  verifyHead,
+  verifyRows,
+} from "./document.js";
 import { verifyEntry, verifyErasures } from "./erasure.js";
-import type { RangeStatement } from "./evidence.js";
 import {
   type ExtractKind,
   covers,
