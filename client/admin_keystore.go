@@ -35,7 +35,7 @@ func (c *Client) RotateMasterKey(ctx context.Context) (version uint32, err error
 func (c *Client) BackUpKeyStore(ctx context.Context, w io.Writer) (objects int, err error) {
 	a, err := c.do(ctx, &call{method: http.MethodGet, target: keyStorePath + "backup", unread: true, limit: 1 << 20})
 	if err != nil {
-		return 0, explainNoErasure(err)
+		return 0, err
 	}
 	defer a.unread.Close()
 	for _, err := range keyObjects(io.TeeReader(a.unread, w)) {

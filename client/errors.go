@@ -52,8 +52,6 @@ const (
 	CodeCorrupt             Code = "corrupt"
 	CodeDiskFull            Code = "disk_full"
 
-	codeMediaType Code = "unsupported_media_type"
-
 	CodeIdempotencyKeyNotFound Code = "idempotency_key_not_found" // 404; see Client.Outcome
 
 	CodeBoundViolated   Code = "bound_violated"   // 409: the result of an add is outside its bounds

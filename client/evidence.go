@@ -51,7 +51,7 @@ func (o *EvidenceOptions) newCall(target string, isExtract bool) *call {
 			target += "&total=" + percent.Encode(path)
 		}
 	}
-	return &call{method: http.MethodGet, target: target, limit: maxEvidenceBytes, optional: []string{"extract", "total", "supplement"}}
+	return &call{method: http.MethodGet, target: target, limit: maxEvidenceBytes}
 }
 
 // maxClockSkew limits how far in the past a period may end if the server has chosen the end.
@@ -64,8 +64,7 @@ const maxClockSkew = 5 * time.Minute
 //
 // MakeEvidence verifies the file, and accepts its checkpoint as Verify does. With Options.Verifiers, it
 // also compares the records with a verified read. Without them, it verifies the file with the key that the file names. It returns an *Error
-// with CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file, and
-// ErrUnprovable if the server is too old.
+// with CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file.
 func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*EvidenceFile, error) {
 	totals, makeFile := cmp.Or(o.Display, new(EvidenceDisplay)).Totals, c.makeRangeEvidence
 	if len(totals) > 0 && (o.Neighbors || o.NoValues) {
@@ -107,9 +106,6 @@ func (c *Client) makeRangeEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		if a, err = c.do(ctx, o.newCall(evidenceTarget(&want), false)); IsCode(err, CodeForbidden) {
 			err = unavailable
 		}
-	}
-	if IsCode(err, CodeNoRoute) {
-		return nil, fmt.Errorf("%w: the server is too old to make evidence files; upgrade it", ErrUnprovable)
 	}
 	if err != nil {
 		return nil, err

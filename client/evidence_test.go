@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"reflect"
 	"strings"
@@ -88,19 +86,9 @@ func TestFingerprint(t *testing.T) {
 }
 
 func TestMakeEvidenceErrors(t *testing.T) {
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusNotFound)
-		_, _ = w.Write([]byte(`{"status":404,"code":"no_route"}`))
-	}))
-	defer old.Close()
-	c, err := New([]string{old.URL}, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, c := newFake(t)
 	now := time.Now()
 	for want, o := range map[string]EvidenceOptions{
-		"server is too old":  {},
 		"cannot be combined": {AsOfTime: now, FromTime: now},
 		"period is empty":    {FromTime: now, ToTime: now},
 	} {

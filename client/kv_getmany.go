@@ -3,18 +3,14 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
-	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
 )
 
-// Limits of one request to /v1/get. JSON escaping can make a key six times as long.
+// Limits of one request to /v1/get.
 const (
 	getPath        = "/v1/get"
 	maxGetKeys     = 1000
@@ -34,8 +30,7 @@ type Values struct {
 }
 
 // GetMany reads keys from one state of the ledger: the newest, or the one that o.Version selects
-// with AsOfSeq or AsOfTime. It sends one request per 1,000 keys or 8 MiB of values. A server that
-// lacks the route returns an *Error with CodeNoRoute.
+// with AsOfSeq or AsOfTime. It sends one request per 1,000 keys or 8 MiB of values.
 //
 // With Options.Verifiers, the state ends at or before a signed checkpoint, and each key is proven
 // as by Get. An archive can take up to two requests per key.
@@ -108,8 +103,7 @@ func (d *dispatcher) fetchValues(ctx context.Context, keys []string, o GetOption
 	return out, nil
 }
 
-// fetchKeyPage reads the entries of a prefix of keys, which must fit in one request. It sends the
-// keys in binary if the last response was binary, and otherwise in JSON, which every node accepts.
+// fetchKeyPage reads the entries of a prefix of keys, which must fit in one request.
 // A shared request omits large values, and is not retried, because its calls can be repeated alone.
 func (d *dispatcher) fetchKeyPage(ctx context.Context, keys []string, o GetOptions, isShared bool) (*listPage, error) {
 	var q query
@@ -118,25 +112,14 @@ func (d *dispatcher) fetchKeyPage(ctx context.Context, keys []string, o GetOptio
 	if isShared {
 		q.addUint("max_value_size", maxSharedValueBytes)
 	}
-	r := &call{method: http.MethodPost, target: getPath + q.String(), once: isShared, optional: []string{"max_value_size"}}
-	var a *response
-	var err error
-	isBinary := d.hasBinaryLists.Load()
-	if isBinary {
-		r.header = binaryKeyList
-		for _, key := range keys {
-			r.body = listwire.AppendKey(r.body, key)
-		}
-		a, err = d.do(ctx, r)
+	r := &call{method: http.MethodPost, target: getPath + q.String(), header: binaryKeyList, once: isShared}
+	for _, key := range keys {
+		r.body = listwire.AppendKey(r.body, key)
 	}
-	if !isBinary || IsCode(err, codeMediaType) {
-		r.header, r.body = jsonKeyList, encodeKeyList(keys)
-		a, err = d.do(ctx, r)
-	}
+	a, err := d.do(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	d.hasBinaryLists.Store(a.isBinaryList())
 	page, err := a.parsePage(uint64(len(keys)))
 	if err == nil {
 		err = page.checkKeys(keys, isShared)
@@ -156,22 +139,6 @@ func firstRequestOf(keys []string) []string {
 		}
 	}
 	return keys
-}
-
-func encodeKeyList(keys []string) []byte {
-	var w struct {
-		Keys    []string `json:"keys,omitzero"`
-		KeysB64 []string `json:"keys_b64,omitzero"`
-	}
-	if slices.ContainsFunc(keys, func(key string) bool { return !utf8.ValidString(key) }) {
-		for _, key := range keys {
-			w.KeysB64 = append(w.KeysB64, base64.StdEncoding.EncodeToString([]byte(key)))
-		}
-	} else {
-		w.Keys = append([]string{}, keys...)
-	}
-	body, _ := json.Marshal(&w) // Strings always encode.
-	return body
 }
 
 // checkKeys returns an error unless p is a response to a read of keys.

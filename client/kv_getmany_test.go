@@ -1,22 +1,36 @@
 package client
 
 import (
-	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/base/position"
 )
 
+// requestedKeys decodes the body of a request to /v1/get.
+func requestedKeys(r *http.Request) (keys []string, _ error) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return nil, err
+	}
+	err = listwire.DecodeKeys(body, func(key []byte) error {
+		keys = append(keys, string(key))
+		return nil
+	})
+	return keys, err
+}
+
 // getMany serves /v1/get for the newest state, which must not be empty.
 func (f *fake) getMany(w http.ResponseWriter, r *http.Request) {
-	var body struct{ Keys []string }
-	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
+	keys, err := requestedKeys(r)
+	if err != nil {
 		f.t.Error(err)
 	}
-	entries := make([]*Entry, len(body.Keys))
-	for i, key := range body.Keys {
+	entries := make([]*Entry, len(keys))
+	for i, key := range keys {
 		if e := f.newest(key); e != nil && e.Op == OpPut {
 			entries[i] = e
 		}

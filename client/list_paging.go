@@ -20,7 +20,6 @@ type Paging struct {
 	// cursor of another list fails with ErrInvalidCursor.
 	After string
 	// Cursor, if set, receives the cursor of each result before that is yielded. It is safe in a URL.
-	// It is empty for an unverified range or query from a node that predates cursors.
 	Cursor *string
 }
 

@@ -181,10 +181,9 @@ func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begi
 // fetchPage reads one page. To guarantee progress, every page except the last must contain an
 // entry. The exception is a filtered page, which can be empty as long as its cursor advances.
 func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
-	// A node that does not recognize the parameter "stored" has no encrypted entries.
-	r := &call{method: http.MethodGet, target: path, header: acceptList, optional: []string{"stored"}}
+	r := &call{method: http.MethodGet, target: path, header: acceptList}
 	if records, ok := w.(*recordsWalk); ok {
-		r.method, r.header, r.body = http.MethodPost, jsonKeyList, records.body
+		r.method, r.header, r.body = http.MethodPost, jsonRequest, records.body
 	}
 	a, err := d.do(ctx, r)
 	if err != nil {
@@ -211,10 +210,10 @@ func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor strin
 	return page.Entries, page.Next, nil
 }
 
-// The headers of requests for lists. A node that lacks the binary form responds in JSON.
+// The headers of requests for lists.
 var (
 	acceptList    = map[string]string{"Accept": listMediaTypes}
-	jsonKeyList   = map[string]string{"Accept": listMediaTypes, "Content-Type": "application/json"}
+	jsonRequest   = map[string]string{"Accept": listMediaTypes, "Content-Type": "application/json"}
 	binaryKeyList = map[string]string{"Accept": listMediaTypes, "Content-Type": listwire.MediaType}
 )
 
@@ -240,12 +239,10 @@ func (p *listPage) size() uint64 {
 
 var errLongPage = errors.New("page has more entries than requested")
 
-func (a *response) isBinaryList() bool { return a.header.Get("Content-Type") == listwire.MediaType }
-
 // parsePage parses a page of at most limit entries, in either form.
 func (a *response) parsePage(limit uint64) (*listPage, error) {
 	p := new(listPage)
-	if !a.isBinaryList() {
+	if a.header.Get("Content-Type") != listwire.MediaType {
 		err := json.Unmarshal(a.body, p)
 		if err == nil && uint64(len(p.Entries)) > limit {
 			err = errLongPage

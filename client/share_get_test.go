@@ -1,7 +1,6 @@
 package client
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -20,26 +19,26 @@ type keyListServer struct {
 }
 
 func (s *keyListServer) RoundTrip(r *http.Request) (*http.Response, error) {
-	var body struct{ Keys []string }
-	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
+	keys, err := requestedKeys(r)
+	if err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
-	s.requests = append(s.requests, strings.Join(body.Keys, " "))
+	s.requests = append(s.requests, strings.Join(keys, " "))
 	seq := len(s.requests)
 	s.mu.Unlock()
-	if time.Sleep(time.Millisecond); slices.Contains(body.Keys, "slow") {
+	if time.Sleep(time.Millisecond); slices.Contains(keys, "slow") {
 		time.Sleep(time.Second)
 	}
 	w := httptest.NewRecorder()
-	if slices.Contains(body.Keys, "forbidden") {
+	if slices.Contains(keys, "forbidden") {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusForbidden)
 		fmt.Fprint(w, `{"status":403,"code":"forbidden"}`)
 		return w.Result(), nil
 	}
 	var entries []string
-	for _, key := range body.Keys {
+	for _, key := range keys {
 		entries = append(entries, fmt.Sprintf(`{"seq":0,"time":"2026-01-01T00:00:00.000000Z","op":"put","key":%q,"value":%[1]q,"size":%d,"leaf_hash":"%064d"}`, key, len(key), 0))
 	}
 	fmt.Fprintf(w, `{"as_of_seq":%d,"entries":[%s]}`, seq, strings.Join(entries, ","))

@@ -90,9 +90,6 @@ func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
 		r.limit = maxProofPageBytes
 	}
 	a, err := c.do(ctx, r)
-	if err != nil && r.header["X-Scribe-Subject"] != "" {
-		err = explainNoErasure(err)
-	}
 	if out.err = err; err != nil {
 		return out
 	}

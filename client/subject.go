@@ -193,7 +193,7 @@ func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
 				err = &ProtocolError{Path: subjectsPath, Problem: "the cursor does not advance"}
 			}
 			if err != nil {
-				yield(SubjectStatus{}, explainNoErasure(err))
+				yield(SubjectStatus{}, err)
 				return
 			}
 			for _, s := range page.Subjects {
@@ -225,7 +225,7 @@ func (d *dispatcher) postErasure(ctx context.Context, target string, request any
 			return err
 		}
 	}
-	return explainNoErasure(d.doJSON(ctx, r, out))
+	return d.doJSON(ctx, r, out)
 }
 
 // checkSubject validates an optional name, which a header or JSON could otherwise alter.
@@ -237,14 +237,6 @@ func checkSubject(name string) error {
 		return fmt.Errorf("client: %w", err)
 	}
 	return nil
-}
-
-// explainNoErasure converts the error for a missing route, and returns any other error unchanged.
-func explainNoErasure(err error) error {
-	if IsCode(err, CodeNoRoute) {
-		return fmt.Errorf("client: %w: the server is too old for subjects; upgrade it: %w", errors.ErrUnsupported, err)
-	}
-	return err
 }
 
 // A Namesake is a subject with the same name as another, but not the same tenant.

@@ -66,18 +66,7 @@ func (c *Client) listSubjectRecords(ctx context.Context, s Subject, o SubjectRec
 	if err = cmp.Or(err, s.check()); err != nil {
 		return failedList(err)
 	}
-	return func(yield func(*Entry, error) bool) {
-		isFirst := true
-		for e, err := range c.walkPages(ctx, 0, 0, func() walker { return &recordsWalk{body: body, o: o} }) {
-			if isFirst && IsCode(err, CodeNoRoute) && s.ID != "" { // An older node scans the ledger.
-				c.listEntries(ctx, EntriesOptions{KeysOnly: o.KeysOnly, Filter: &Filter{SubjectID: s.ID}})(yield)
-				return
-			}
-			if isFirst = false; !yield(e, explainNoErasure(err)) {
-				return
-			}
-		}
-	}
+	return c.walkPages(ctx, 0, 0, func() walker { return &recordsWalk{body: body, o: o} })
 }
 
 type recordsWalk struct {

@@ -26,8 +26,6 @@ type dispatcher struct {
 	routing   routing
 	probes    flightGroup // probes and surveys in progress
 	liveness  liveness
-	// hasBinaryLists indicates that the last response from /v1/get was binary.
-	hasBinaryLists atomic.Bool
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
 	// rejected.
 	needsSignature func() bool
@@ -51,8 +49,6 @@ type call struct {
 	isQuery    bool // the response can be "index not found", whatever the target
 	// lastsLong is an error code that each endpoint may return only once, because retries are futile.
 	lastsLong Code
-	// optional lists the query parameters that a server may ignore without affecting the result.
-	optional []string
 	// check, if set, validates a 2xx response. Its error becomes the error of the attempt.
 	check func(*response) error
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -95,7 +94,9 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		resp.Body.Close()
 		return nil, err
 	}
-	d.reportIgnored(r, resp.Header.Get("X-Scribe-Ignored"))
+	if names := resp.Header.Get("X-Scribe-Ignored"); names != "" && d.opts.Ignored != nil {
+		d.opts.Ignored(names)
+	}
 	trailOf(ctx).observe(resp.Header.Get("X-Scribe-List"))
 	d.opts.reportHint(resp.Header.Get("X-Scribe-Hint"))
 	return resp, nil
@@ -105,18 +106,6 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 func (o *Options) reportHint(hint string) {
 	if hint != "" && o.Hint != nil {
 		o.Hint(hint)
-	}
-}
-
-// reportIgnored passes the parameters that the server ignored to Options.Ignored, except for the
-// optional ones.
-func (d *dispatcher) reportIgnored(r *call, list string) {
-	if list == "" || d.opts.Ignored == nil {
-		return
-	}
-	names := slices.DeleteFunc(strings.Split(list, ", "), func(name string) bool { return slices.Contains(r.optional, name) })
-	if len(names) > 0 {
-		d.opts.Ignored(strings.Join(names, ", "))
 	}
 }
 

@@ -67,8 +67,7 @@ func (c *Client) currentCheckpoint(ctx context.Context) (tlog.Checkpoint, error)
 
 // fetchCurrentNote returns the note for currentCheckpoint, without verifying it.
 func (c *Client) fetchCurrentNote(ctx context.Context) (string, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes,
-		optional: []string{"current"}})
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes})
 	if err != nil {
 		return "", err
 	}

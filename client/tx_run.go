@@ -142,16 +142,8 @@ func (t *transaction) findEarlierCommit(ctx context.Context) (TxResult, error) {
 	case IsCode(err, CodeIdempotencyKeyNotFound):
 		return TxResult{}, nil
 	case err != nil:
-		return TxResult{}, fmt.Errorf("looking up the transaction's idempotency key: %w", explainOldServer(err))
+		return TxResult{}, fmt.Errorf("looking up the transaction's idempotency key: %w", err)
 	}
 	receipt := BatchReceipt{FirstSeq: o.FirstSeq, LastSeq: o.LastSeq, Count: o.Count, Time: o.Time, Balances: o.Balances}
 	return TxResult{Receipt: receipt, Repeated: true}, nil
-}
-
-// explainOldServer converts the error for a missing route, and returns any other error unchanged.
-func explainOldServer(err error) error {
-	if IsCode(err, CodeNoRoute) {
-		return fmt.Errorf("client: %w: the server is too old for transactions; upgrade it: %w", errors.ErrUnsupported, err)
-	}
-	return err
 }

@@ -45,7 +45,7 @@ func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, err
 	}
 	switch {
 	case err != nil:
-		return nil, explainOldServer(err)
+		return nil, err
 	case state.position == "":
 		return nil, fmt.Errorf("client: %w: the server reports no position for a transaction's reads; "+
 			"if the cluster is below feature level 5, finish its upgrade with scribe upgrade confirm", errors.ErrUnsupported)

@@ -155,11 +155,7 @@ func (w *watch) newCall() *call {
 	q.addFlag("erasures", w.o.Erased != nil)
 	q.addFlag("whole_batches", w.yieldBatch != nil)
 	w.o.Filter.addTo(&q)
-	r := &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
-	if w.begun {
-		r.optional = []string{"cursor"} // a resumed watch also works without it
-	}
-	return r
+	return &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
 }
 
 // followNode watches one node. It returns nil if the caller stopped iterating.

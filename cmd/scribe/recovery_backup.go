@@ -161,9 +161,6 @@ func backupError(err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted; run the command again to resume")
-	case client.IsCode(err, "no_route"):
-		return fmt.Errorf("%w; if the endpoint is correct, this server does not support backups: upgrade it, or "+
-			"copy its cold tier with scribe tier copy", err)
 	case errors.As(err, new(*backup.HistoryError)):
 		return fmt.Errorf("%w; back up to a new location, or, if this cluster should be the only one that backs up there, run the command "+
 			"once with --take-over; that deletes any entries that only the backup has, so first compare it with this ledger (scribe fsck --bucket)", err)

@@ -67,7 +67,7 @@ func (sc *storeCmd) take(ctx context.Context, c *client.Client, _ []string) erro
 		action += ", and permanently gives up the data that only that owner needs"
 	}
 	found, err := c.InspectStores(ctx)
-	if err != nil && (sc.discardFormer || !client.IsCode(err, client.CodeNoRoute)) { // an older node withdraws no erasure
+	if err != nil {
 		return fmt.Errorf("find the entries and erasures that would be dropped: %w", err)
 	}
 	sc.printLosses(found)

@@ -203,11 +203,10 @@ func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Su
 		return nil, err
 	}
 	for t, err := range c.Tenants(ctx) { // also those without access keys
-		if err == nil {
-			keys = append(keys, client.AccessKey{Role: string(access.Writer), Tenant: t.Name, Prefixes: t.Prefixes})
-		} else if !client.IsCode(err, client.CodeNoRoute) { // An older node has no such route.
+		if err != nil {
 			return nil, err
 		}
+		keys = append(keys, client.AccessKey{Role: string(access.Writer), Tenant: t.Name, Prefixes: t.Prefixes})
 	}
 	writers := make(map[string][]string) // by prefix
 	for _, k := range keys {

@@ -46,9 +46,6 @@ func (m *importer) compareWithLedger(ctx context.Context) error {
 	if err == nil && m.revived > 0 {
 		m.notef("keys whose values were erased get new values (%d)", m.revived)
 	}
-	if err == nil && m.isServerOld {
-		m.notef("this server cannot tell which subjects are erased, so only keys with an erased value are skipped")
-	}
 	if err == nil && m.encrypted > 0 {
 		m.notef("keys that get a subject already have versions without one (%d), which cannot be erased", m.encrypted)
 	}

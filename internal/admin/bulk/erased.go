@@ -34,13 +34,11 @@ func (m *importer) checkSubjects(ctx context.Context) error {
 		puts[i] = it.batchOp()
 	}
 	erased, err := m.c.FindErasedPuts(ctx, puts)
-	if client.IsCode(err, client.CodeNoRoute) {
-		m.isServerOld = true
-	} else if err != nil {
+	if err != nil {
 		return fmt.Errorf("looking for erased subjects: %w", err)
 	}
 	for i, it := range m.unchecked {
-		if erased != nil && erased[i] {
+		if erased[i] {
 			m.result.Erased++
 		} else if err := m.acceptWrite(it); err != nil {
 			return err

@@ -104,7 +104,6 @@ type importer struct {
 
 	unchecked      []*item // planned writes whose subjects may be erased
 	uncheckedBytes int
-	isServerOld    bool // it cannot tell which subjects are erased
 }
 
 // Import writes the records in the named files and directories, skipping those that the ledger

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -71,10 +70,6 @@ func (f *retryFinder) refresh(ctx context.Context) error {
 // listKeys fetches the ledger's new idempotency keys, and reports whether they concern the tail.
 func (f *retryFinder) listKeys(ctx context.Context) (hasNews bool, err error) {
 	list, writes, err := f.fetchKeys(ctx, fmt.Sprint("from=", f.listed))
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound { // an older version
-		f.forgotten, f.canClaim = math.MaxUint64, false
-		return false, nil
-	}
 	if err != nil {
 		return false, err
 	}

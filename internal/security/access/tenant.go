@@ -85,12 +85,3 @@ func (t *Table) TenantOf(key []byte) string {
 	}
 	return ""
 }
-
-// TenantSpans returns the sorted, disjoint ranges of keys that a tenant owns.
-func (t *Table) TenantSpans(name string) []Span {
-	tenant := t.Tenant(name)
-	if tenant == nil {
-		return nil
-	}
-	return (&Principal{Prefixes: tenant.Prefixes}).Spans(Span{})
-}

@@ -19,12 +19,10 @@ type transportFunc func(*http.Request) (*http.Response, error)
 
 func (f transportFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// asOlderNode makes the node behave like one that has no binary lists.
-func (s *server) asOlderNode(r *http.Request) (*http.Response, error) {
+// askForJSON makes the node respond with JSON instead of a binary list.
+func (s *server) askForJSON(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	if r.Header.Del("Accept"); strings.HasPrefix(r.Header.Get("Content-Type"), "application/vnd.scribe.") {
-		r.Header.Set("Content-Type", "application/unknown")
-	}
+	r.Header.Del("Accept")
 	return s.http.Transport.RoundTrip(r)
 }
 
@@ -81,8 +79,8 @@ func TestBinaryListsEqualJSON(t *testing.T) {
 		}
 		return resp, err
 	}))
-	older := n.connect(client.Options{Key: n.secret}, transportFunc(n.asOlderNode))
-	newest, err := older.GetMany(ctx, nil, client.GetOptions{})
+	inJSON := n.connect(client.Options{Key: n.secret}, transportFunc(n.askForJSON))
+	newest, err := inJSON.GetMany(ctx, nil, client.GetOptions{})
 	testkit.NoError(t, err)
 	size := newest.AsOf // The node may append entries of its own.
 	for _, keysOnly := range []bool{false, true} {
@@ -103,7 +101,7 @@ func TestBinaryListsEqualJSON(t *testing.T) {
 			testkit.NoError(t, err)
 			return append(out, values)
 		}
-		got, want := read(binary), read(older)
+		got, want := read(binary), read(inJSON)
 		for i := range max(len(got), len(want)) {
 			if !reflect.DeepEqual(got[i], want[i]) {
 				t.Fatalf("item %d: got %.600s, want %.600s", i, fmt.Sprint(got[i]), fmt.Sprint(want[i]))
@@ -111,7 +109,7 @@ func TestBinaryListsEqualJSON(t *testing.T) {
 		}
 	}
 	const list = listwire.MediaType
-	if want := map[string]bool{">" + list: true, "application/json>" + list: true, list + ">" + list: true}; !reflect.DeepEqual(types, want) {
+	if want := map[string]bool{">" + list: true, list + ">" + list: true}; !reflect.DeepEqual(types, want) {
 		t.Errorf("the requests and responses have the types %v", types)
 	}
 	for _, request := range []string{"GET /v1/index/i", "GET /v1/range?prefix=t/&where=customer:a"} {
@@ -121,22 +119,6 @@ func TestBinaryListsEqualJSON(t *testing.T) {
 		if got := pageAsJSON(t, n.want(200, request, "Accept: "+list).body); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %v, want %v", request, got, want)
 		}
-	}
-}
-
-func TestKeyListFallsBackToJSON(t *testing.T) {
-	n, isOlder, requests := startNode(t), false, 0
-	c := n.connect(client.Options{}, transportFunc(func(r *http.Request) (*http.Response, error) {
-		if requests++; isOlder {
-			return n.asOlderNode(r)
-		}
-		return n.http.Transport.RoundTrip(r)
-	}))
-	for _, want := range []int{1, 3, 4} {
-		if v, err := c.GetMany(t.Context(), []string{"first"}, client.GetOptions{}); err != nil || v.Values[0] == nil || requests != want {
-			t.Errorf("got %+v, %v after %d requests, want %d", v, err, requests, want)
-		}
-		isOlder = true
 	}
 }
 

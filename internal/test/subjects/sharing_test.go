@@ -125,7 +125,7 @@ func TestSharedGetsEqualLoneOnes(t *testing.T) {
 		b.startGets(alone, client.GetOptions{Version: client.AsOfSeq(0)}, "t/1")
 		b.wantRequests(sharedGet, "POST /v1/get?consistency=stale&max_value_size=16384", "GET /v1/kv/t/1?as_of_seq=0")
 	})
-	n.whileBusy(client.Options{}, n.asOlderNode, func(b *busyClient) {
+	n.whileBusy(client.Options{}, n.askForJSON, func(b *busyClient) {
 		b.startGets(n.connect(client.Options{Key: n.secret}, nil), client.GetOptions{}, keys...)
 		b.wantRequests(append(repeated, "GET /v1/kv/t/large")...)
 	})
@@ -160,7 +160,7 @@ func deleteOf(key string, condition client.Condition) write {
 // TestSharedWritesEqualLoneOnes repeats each shared write alone, which must return the same receipt
 // or rejection.
 func TestSharedWritesEqualLoneOnes(t *testing.T) {
-	for _, mode := range []string{"plain", "verified", "older node"} {
+	for _, mode := range []string{"plain", "verified", "list rejected"} {
 		t.Run(mode, func(t *testing.T) {
 			admin := startNode(t, func(_ *node.Options, o *httpapi.Options) { o.MaxValueBytes = 100 }).as("root", "admin", "")
 			n := admin.as("writer", "writer", `,"prefixes":["t/"],"neighbor_proofs":true`)
@@ -179,8 +179,13 @@ func TestSharedWritesEqualLoneOnes(t *testing.T) {
 				deleteOf("t/exists", client.IfSeq(old+1)), putOf("t/exists", "v", client.PutOptions{If: client.IfUnchangedSince(old)}),
 				putOf("forbidden", "v", client.PutOptions{}), putOf("t/long", strings.Repeat("x", 101), client.PutOptions{})}
 			via, want := n.http.Transport.RoundTrip, []string{sharedWrite, "PUT /v1/kv/forbidden", "PUT /v1/kv/t/long"}
-			if mode == "older node" {
-				via = n.asOlderNode
+			if mode == "list rejected" {
+				via = func(r *http.Request) (*http.Response, error) {
+					if r = r.Clone(r.Context()); r.Header.Get("Content-Type") == listwire.WritesMediaType {
+						r.Header.Set("Content-Type", "application/unknown")
+					}
+					return n.http.Transport.RoundTrip(r)
+				}
 			}
 			n.whileBusy(o, via, func(b *busyClient) {
 				alone := n.connect(client.Options{Key: n.secret, NoSharing: true}, nil)
@@ -196,7 +201,7 @@ func TestSharedWritesEqualLoneOnes(t *testing.T) {
 						}
 					})
 				}
-				if b.callers.Wait(); mode != "older node" {
+				if b.callers.Wait(); mode != "list rejected" {
 					b.wantRequests(want...)
 				} else if len(b.requests) != 1+len(rejected)+len(accepted) {
 					b.t.Errorf("requests %q", b.requests)

@@ -227,15 +227,6 @@ func testFailedTransactions(f *txFixture) {
 			f.Errorf("a transaction that ignores the error of a %s read succeeds", name)
 		}
 	}
-	f.meddler.Answer = func(r *http.Request) *http.Response {
-		if r.URL.Path == "/v1/get" {
-			return problemResponse(404, client.CodeNoRoute)
-		}
-		return nil
-	}
-	if err := f.c.Transact(f.Context(), func(tx *client.Tx) error { return f.add(tx, "a", 1) }); !errors.Is(err, errors.ErrUnsupported) {
-		f.Errorf("with an old server: %v", err)
-	}
 	f.wantState("a=1")
 }
 
