@@ -76,7 +76,7 @@ func TestMistakesHaveRemedies(t *testing.T) {
 		{"status x", exitUsage, "accepts 0 arg(s), received 1; usage: scribe status"},
 		{"restore none new", exitFailure, "does not exist"},
 		{"subject restore none", exitFailure, "specify the DEST of scribe backup"},
-		{"verify a --key empty", exitFailure, "scribe checkpoint --key"},
+		{"verify a --key empty", exitFailure, "scribe checkpoint --verifier-key"},
 		{"verify a --key access", exitFailure, accessKeyHint},
 		{"status --key access", exitUsage, accessKeyHint},
 		{"verify a --key " + secret, exitUsage, accessKeyHint},
