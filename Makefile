@@ -169,6 +169,10 @@ CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier .
 race-concurrent: $(BIN)/versitygw ## run the tests of the concurrent packages under the race detector
 	$(GO) test -race -short -timeout 20m $(CONCURRENT)
 
+.PHONY: race-build
+race-build:
+	$(GO) test -race -p 1 -run '^$$' $(CONCURRENT) >/dev/null
+
 .PHONY: race
 race: $(BIN)/versitygw ## run all tests under the race detector
 	$(GO) test -race -timeout 90m -parallel 4 ./...
