@@ -55,8 +55,11 @@ func (c *compactionPlanner) limits() compactionLimits {
 		fanIn = DefaultFanIn // for MergesLeft
 	}
 	fanIn = max(fanIn, 2)
-	return compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: uint64(c.opts.CompactMaxBytes),
-		MaxEntries: sstable.MaxEntries}
+	maxBytes := c.opts.CompactMaxBytes
+	if c.opts.MaxObjectBytes != nil {
+		maxBytes = min(maxBytes, c.opts.MaxObjectBytes()/5*4) // The output may compress less well than the inputs.
+	}
+	return compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: uint64(maxBytes), MaxEntries: sstable.MaxEntries}
 }
 
 // DueMerges returns the compaction commands to propose, most useful first. Under heavy write load a

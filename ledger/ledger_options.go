@@ -51,6 +51,9 @@ type Options struct {
 	CompactFanIn          int
 	CompactMaxBytes       int64 // maximum size of a compacted segment; default 16 GiB
 	CompactBytesPerSecond int64 // compaction write rate limit; default 64 MiB, negative disables
+	// MaxObjectBytes, if it is set, returns the largest file that the object store accepts. No compaction
+	// is proposed whose output might be larger.
+	MaxObjectBytes func() int64
 
 	// CheckEvery is the number of entries between ledger root comparisons (see RootCheck). The
 	// default is 65,536. It must be the same on all members, because roots of different sizes

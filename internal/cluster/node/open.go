@@ -77,6 +77,9 @@ func (n *Node) open() (err error) {
 	}
 	if n.tier != nil {
 		lo.Cold = n.tier.Cold()
+		if store, ok := opts.Tier.Store.(interface{ MaxObjectBytes() int64 }); ok {
+			lo.MaxObjectBytes = store.MaxObjectBytes
+		}
 	}
 	n.openSubjects(&lo)
 	if err = n.openLedger(lo); err != nil {

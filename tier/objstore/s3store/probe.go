@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -22,19 +23,27 @@ func (s *Store) canUseParts(ctx context.Context, key string, size int64) (bool, 
 		return false, s.classifyError(ctx, "put", key, err)
 	}
 	defer s.probeTurn.Release(1)
-	if s.hasSafeParts == nil || !*s.hasSafeParts && size > maxPutBytes {
+	if known := s.hasSafeParts.Load(); known == nil || !*known && size > maxPutBytes {
 		isSafe, err := objstore.ProbeParts(ctx, s, s, rand.Text())
 		if _, again := objstore.Temporary(err); again || ctx.Err() != nil {
 			return false, s.classifyError(ctx, "put", key, cmp.Or(err, ctx.Err()))
 		}
-		s.hasSafeParts = &isSafe
+		s.hasSafeParts.Store(&isSafe)
 	}
-	if !*s.hasSafeParts && size > maxPutBytes {
-		return false, permanentError("put", key, fmt.Errorf("%w: the store lacks conditional multipart uploads, which %d bytes need; "+
-			"set storage.compact_max_bytes to 4GiB",
+	if size > s.MaxObjectBytes() {
+		return false, permanentError("put", key, fmt.Errorf("%w: the store lacks conditional multipart uploads, which %d bytes need",
 			objstore.ErrTooLarge, size))
 	}
-	return *s.hasSafeParts, nil
+	return *s.hasSafeParts.Load(), nil
+}
+
+// MaxObjectBytes returns the largest size that Put is known to support. It rises once a large put has
+// shown that multipart uploads are safe.
+func (s *Store) MaxObjectBytes() int64 {
+	if known := s.hasSafeParts.Load(); known != nil && *known {
+		return math.MaxInt64
+	}
+	return maxPutBytes
 }
 
 // ProbeChecksum implements [objstore.Probing].

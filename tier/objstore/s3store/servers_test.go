@@ -72,6 +72,9 @@ func TestLargePutNeverOverwrites(t *testing.T) {
 				t.Errorf("%s: %s has %d bytes, %v", what, key, len(got), err)
 			}
 		}
+		if got := s.MaxObjectBytes(); got != 5<<30 {
+			t.Errorf("%s: objects can have %d bytes", what, got)
+		}
 		if _, err := s.Put(t.Context(), "huge", objstore.Body{Size: 6 << 30, Bytes: body.Bytes}, objstore.PutOptions{}); !errors.Is(err, objstore.ErrTooLarge) {
 			t.Errorf("%s: a put beyond the limit of one request: %v", what, err)
 		}

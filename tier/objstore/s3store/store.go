@@ -32,9 +32,9 @@ type Store struct {
 	slots        *semaphore.Weighted                  // one per body or part in flight
 	idle         interface{ CloseIdleConnections() }  // nil if the caller provided the transport
 
-	ifMatchForm  atomic.Int32        // the form of If-Match that has succeeded; see putIfMatch
-	probeTurn    *semaphore.Weighted // guards hasSafeParts
-	hasSafeParts *bool               // nil until probed; see canUseParts
+	ifMatchForm  atomic.Int32         // the form of If-Match that has succeeded; see putIfMatch
+	probeTurn    *semaphore.Weighted  // held while hasSafeParts is determined
+	hasSafeParts atomic.Pointer[bool] // nil until probed; see canUseParts
 }
 
 var (
