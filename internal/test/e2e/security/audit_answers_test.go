@@ -130,7 +130,7 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 	for _, text := range [][]byte{kept, compressed.Bytes(), wide} {
 		state, verifier = state+"x", later
 		testkit.NoError(t, os.WriteFile(log, text, 0o600))
-		run(1, "add it with --key")
+		run(1, "add it with --verifier-key")
 		verifier = earlier
 		run(5, "There may be more")
 	}

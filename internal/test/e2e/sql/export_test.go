@@ -227,7 +227,7 @@ func TestExportRejectsOtherHistoriesAndOptions(t *testing.T) {
 	s := newExportSite(t)
 	s.WantOutput("scribe put a 1; scribe backup backup; " + export + "; scribe put b 2; " + export + "; scribe restore backup restored")
 	s.wantFailure(export+"a", `with the prefix ""`)
-	s.wantFailure(export+"--key ledger.pub", "without --key")
+	s.wantFailure(export+"--key ledger.pub", "without --verifier-key")
 	s.wantFailure(export+"--subject-values", "without --subject-values")
 	for _, dir := range []string{"", filepath.Join(s.WorkDir, "restored")} {
 		other := e2e.Start(t, e2e.Options{Dir: dir})
