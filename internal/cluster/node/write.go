@@ -23,11 +23,11 @@ import (
 //
 // It returns these errors:
 //   - *ledger.NotFoundError, *ledger.PreconditionError, *ledger.AddError or
-//     ledger.ErrIdempotencyMismatch if the command was rejected when it was applied. Nothing was appended.
+//     ledger.ErrIdempotencyMismatch if the ledger's state rejects the command. Nothing was appended.
 //     A *ledger.FinalError can wrap the first three.
 //   - *vfs.CorruptError or *ledger.ColdError if a precondition depends on a segment that is corrupt
 //     or cannot be read from the object store. Nothing was proposed.
-//   - command.ErrTooManyRows, *ledger.SubjectError or *ledger.ErasedError. Nothing was proposed.
+//   - command.ErrTooManyRows, *ledger.SubjectError or *ledger.ErasedError. Nothing was appended.
 //   - nodeapi.ErrNoErasure, ledger.ErrRootInUse or an error of package subject, if an op has a
 //     subject. Nothing was appended.
 //   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied.
@@ -106,7 +106,7 @@ func (s *submitter) write(ctx context.Context, cmds []*ledger.Command, out []led
 		if from < 0 || err == nil && len(cmds[from].Checks) > 0 && from < len(cmds)-1 {
 			break
 		}
-		// On a follower, the leader's response can arrive before the command is applied locally.
+		// A follower learns of a stale command before it has applied the cause.
 		if err := s.barrier(ctx); err != nil {
 			fillResults(out[from:], err)
 			break
@@ -157,7 +157,7 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 		return err
 	}
 
-	// 4. Fetch or create the subjects' keys, and encrypt. A retry never creates a key.
+	// 4. Fetch or create the subjects' keys, and encrypt. A retry that stage 2 has found creates none.
 	if err := plan.Encrypt(ctx); err != nil {
 		return err
 	}

@@ -11,6 +11,6 @@
 // the erasure revision and a command.Guard. If another command invalidates them first, applying
 // the write appends nothing and returns ledger.ErrStaleLookups, and the node makes a new plan.
 //
-// A retry is never encrypted. If its subject was erased after the first attempt, that would create a
+// A retry that the lookup finds is not encrypted. If its subject was erased after the first attempt, that would create a
 // new key and put the erased value in the log. [Planner.CompareRetry] gives it the first attempt's receipt.
 package writeplan

@@ -19,7 +19,8 @@ import (
 // ErrRetry indicates that a write's idempotency key is in use. CompareRetry has its result.
 var ErrRetry = errors.New("writeplan: the write is a retry")
 
-// dependsOnSubjects reports whether the subjects that cmd gets depend on those that its keys have.
+// dependsOnSubjects reports whether the subjects that cmd gets depend on those that its keys have: it
+// inherits them, or names them under a tenant's prefix without being that tenant.
 func (p *Planner) dependsOnSubjects(cmd *ledger.Command) bool {
 	return canInherit(cmd.Ops) || p.findGuestPuts(cmd) != nil
 }
@@ -38,11 +39,12 @@ func (p *Planner) IsLateRetry(cmd *ledger.Command, r *ledger.Result) bool {
 func (p *Planner) CompareRetry(ctx context.Context, cmd *ledger.Command, r ledger.Result) ledger.Result {
 	first, err := p.Ledger.FindOutcome(cmd.IdempotencyKey)
 	switch {
+	case err != nil:
 	case errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && (first == nil || p.Ledger.Erasure().Revision == 0):
 		return r
-	case err == nil && first == nil:
+	case first == nil:
 		err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the idempotency key expired while its retry was compared"}
-	case err == nil && (hasSubject(cmd.Ops) || !bytes.HasPrefix(cmd.RequestHash[:], first.Request[:])):
+	case hasSubject(cmd.Ops) || !bytes.HasPrefix(cmd.RequestHash[:], first.Request[:]):
 		err = p.compareEncrypted(ctx, cmd, first)
 	}
 	if err != nil {
