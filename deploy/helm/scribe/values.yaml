@@ -69,7 +69,7 @@ backup:
   # A run that takes longer fails, so that it does not block the next one.
   deadlineSeconds: 82800
   # Keys of [tier.s3] for the destination. region, endpoint, path_style, sse and sse_kms_key_id
-  # default to those in settings.tier.s3.
+  # default to those in settings.tier.s3. Setting sse also drops the inherited key id.
   s3: {}
   secrets:
     # Has backup.key, an access key with the admin role. Required with secrets.adminKey.

@@ -149,7 +149,7 @@ func (m *importer) flushInput(ctx context.Context) error {
 	}
 	if !hadRepeats && m.hasRepeatedLines() {
 		m.notef("the input starts with the same lines as an earlier log, so they count as repeats and are not stored again; " +
-			"if they are new events, use another --prefix, or put a time or an id in each line")
+			"that is right if the log has grown, but if they are new events, use another --prefix, or put a time or an id in each line")
 	}
 	m.input.close()
 	m.planned += m.missing.count

@@ -46,8 +46,15 @@ func (d *decoder) failAtLimit(n, most uint64, things string) {
 func (d *decoder) limit() uint64 {
 	n := d.uint()
 	d.atMost(n, MaxLimit, "results per page")
-	d.FailIf(n == 0)
+	d.atLeastOne(n, "results per page")
 	return n
+}
+
+func (d *decoder) atLeastOne(n uint64, things string) {
+	if n == 0 && !d.Failed() {
+		d.exceeded = "0 " + things + ", but the minimum is 1"
+	}
+	d.FailIf(n == 0)
 }
 
 // flags reads a byte into flags, from its least significant bit on.

@@ -142,7 +142,7 @@ func ParseRequest(b []byte) (r Request, err error) {
 	key := func() []byte {
 		k := d.bytes()
 		d.atMost(uint64(len(k)), tlog.MaxKeyBytes, "bytes in a key")
-		d.FailIf(len(k) == 0)
+		d.atLeastOne(uint64(len(k)), "bytes in a key")
 		return k
 	}
 	r.Keys = decodeAtMost(d, MaxKeys, "keys", key)

@@ -274,7 +274,7 @@ func (r *replica) step(kind eventKind) {
 		worked, err = r.node.Driver().SignStep()
 	case evTier:
 		for i := 0; i < len(storeSteps) && err == nil && !worked; i++ {
-			worked, err = storeSteps[i].Run(r.node)
+			worked, err = storeSteps[i].Run(r.node.Driver())
 		}
 		if !worked && err == nil && r.node != nil && r.disk.afterCrash == nil {
 			r.scheduled[evTier] = true

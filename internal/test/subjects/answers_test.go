@@ -64,6 +64,7 @@ func TestRequestPastALimitNamesIt(t *testing.T) {
 		"the request has 10001 included entries, but the limit is 10000": {Included: []stateproof.Run{{End: 10001}}},
 		"262145 items in a list, but the limit is 262144":                {Included: make([]stateproof.Run, 1<<18+1)},
 		"as a number, but the limit is 9007199254740991":                 {Held: stateproof.Held{Pin: 1 << 53}},
+		"0 results per page, but the minimum is 1":                       {Question: &stateproof.Question{Kind: stateproof.AskRange}},
 		"the question has 10001 results per page":                        {Question: &stateproof.Question{Kind: stateproof.AskRange, Limit: 10001}},
 	} {
 		n.want(400, "POST /v1/proof/answer "+string(r.Append(nil)), "Content-Type: "+stateproof.AnswerMediaType).has(want)

@@ -13,6 +13,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
+// errUnordered rejects a listing whose next page could skip objects.
+var errUnordered = errors.New("the store does not list objects in order; with SeaweedFS, use a bucket without versioning and Object Lock")
+
 // List implements objstore.Store. It skips objects whose names are not keys (see
 // [objstore.IsListable]), since no Store can have written them.
 func (s *Store) List(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
@@ -56,9 +59,10 @@ func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (
 		}
 		isByBytes = isByBytes && key > last
 		isByFolders = isByFolders && slices.Compare(strings.Split(key, "/"), strings.Split(last, "/")) > 0
-		if !ours || !strings.HasPrefix(key, prefix) || !isByBytes && !isByFolders {
-			// the server ignores the prefix, order or start key
+		if !ours || !strings.HasPrefix(key, prefix) { // the server ignores the prefix
 			return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore)
+		} else if !isByBytes && !isByFolders {
+			return objstore.Page{}, permanentError("list", prefix, errUnordered)
 		}
 		last = key
 		if objstore.IsListable(key) {

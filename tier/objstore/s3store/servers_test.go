@@ -149,7 +149,7 @@ func TestPagingSkipsNothing(t *testing.T) {
 		var last error
 		for _, last = range objstore.Pages(t.Context(), s, "", "") {
 		}
-		if !errors.Is(last, objstore.ErrNoStore) {
+		if !strings.Contains(fmt.Sprint(last), "does not list objects in order") {
 			t.Errorf("%s: %v", what, last)
 		}
 	}

@@ -6,6 +6,9 @@
   {{- fail (print $name "-backup has more than the 52 characters of a CronJob's name; give the release a shorter name") }}
 {{- end }}
 {{- $inherited := pick (dig "tier" "s3" dict (default dict .Values.settings)) "region" "endpoint" "path_style" "sse" "sse_kms_key_id" }}
+{{- if hasKey (default dict $backup.s3) "sse" }}
+  {{- $inherited = omit $inherited "sse_kms_key_id" }}
+{{- end }}
 {{- $s3 := mergeOverwrite $inherited (default dict $backup.s3) }}
 {{- if $secrets.s3 }}
   {{- $s3 = merge (dict "access_key_id_file" "/etc/scribe/s3/access_key_id" "secret_access_key_file" "/etc/scribe/s3/secret_access_key") $s3 }}

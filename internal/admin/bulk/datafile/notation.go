@@ -25,7 +25,7 @@ var notations = []notation{
 	{Number, ",", parseCommaNumber},
 	{Date, "dmy", dateParser("2/1/2006", "2-1-2006", "2.1.2006")},
 	{Date, "mdy", dateParser("1/2/2006", "1-2-2006", "1.2.2006")},
-	{Date, "ymd", dateParser()}, // differs from the others only for two-digit years
+	{Date, "ymd", dateParser("2006-Jan-2")}, // differs from the others only for two-digit years
 	{Boolean, "", func(text string) string { return booleans[strings.ToLower(text)] }},
 }
 
@@ -108,7 +108,7 @@ func dateParser(regional ...string) func(string) string {
 // These patterns split a date or timestamp around a two-digit year.
 var (
 	shortYearLast  = regexp.MustCompile(`^(\d\d?[-/. ](?:\d\d?|\pL+)[-/. ])(\d\d)([ ,T].*)?$`)
-	shortYearFirst = regexp.MustCompile(`^()(\d\d)([-/.]\d\d?[-/.]\d\d?(?:[ ,T].*)?)$`)
+	shortYearFirst = regexp.MustCompile(`^()(\d\d)([-/.](?:\d\d?|\pL+)[-/.]\d\d?(?:[ ,T].*)?)$`)
 )
 
 // withCentury returns a date notation that also reads two-digit years, as the hundred years from first.

@@ -171,7 +171,7 @@ func (t *table) isTyped(i int) bool {
 
 var typeExamples = map[Type]string{
 	Number:  "one decimal mark and at most one currency or unit per column, as in 1,234.50",
-	Date:    "one order per column, as in 2026-04-30 or 30/04/2026, and --century 2000 or similar for two-digit years",
+	Date:    "one order per column, as in 2026-04-30 or 30/04/2026; a two-digit year needs separators, and --century 2000 or similar",
 	Boolean: "true, false, yes, no, 1 or 0",
 }
 
@@ -193,8 +193,10 @@ func (t *table) observeTypes(r row) error {
 	return nil
 }
 
+var monthName = regexp.MustCompile(`^\d+-\pL+-`)
+
 // checkAmbiguity fails if column i has two readings, unless convention selects the first candidate: for
-// 01.02.2026, and for 1.234 in a comma-separated file. It then reports that assumption.
+// 01.02.2026 and 01-Feb-26, and for 1.234 in a comma-separated file. It then reports that assumption.
 func (t *table) checkAmbiguity(i int) error {
 	c := &t.types[i]
 	at := slices.IndexFunc(c.ambiguities, func(x ambiguity) bool { return x.isBetween(c.candidates...) })
@@ -206,7 +208,7 @@ func (t *table) checkAmbiguity(i int) error {
 	err := fmt.Errorf("line %d: %s in the column %q is ambiguous; %s '%s' reads it as %s, and %[4]s '%[7]s' as %s",
 		x.line, quoteExcerpt(x.text), t.fields[i], flag, x.a.variant, x.a.parse(x.text), x.b.variant, x.b.parse(x.text))
 	points := strings.Count(x.text, ".")
-	if isConventional := points > 1 || points == 1 && x.a.of == Number && t.detected == ',' && !t.hasDecimalComma; !isConventional {
+	if isConventional := points > 1 || monthName.MatchString(x.text) || points == 1 && x.a.of == Number && t.detected == ',' && !t.hasDecimalComma; !isConventional {
 		return err
 	}
 	if t.Note != nil { // notef would report only one column

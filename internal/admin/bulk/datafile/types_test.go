@@ -54,6 +54,8 @@ func TestColumnTypes(t *testing.T) {
 		{"30/04/26", named(Date), "", "--century"},
 		{"30/04/26", century(2000, ""), "", "'dmy' reads it as 2026-04-30, and --date-order 'ymd' as 2030-04-26"},
 		{"30/04/26 9:30Z|1-Feb-49|1 feb 50|1/2/1926", century(1950, "dmy"), `"2026-04-30T09:30:00Z"|"2049-02-01"|"1950-02-01"|"1926-02-01"`, ""},
+		{"26-Apr-30", century(2000, ""), `"2030-04-26"`, "assuming --date-order 'dmy'"},
+		{"26-Apr-30", century(2000, "ymd"), `"2026-04-30"`, ""},
 		{"4/30/26", century(2000, ""), `"2026-04-30"`, ""},
 		{"26-04-30", century(2000, "ymd"), `"2026-04-30"`, ""},
 		{"30.04.26", century(2000, ""), `"2026-04-30"`, "assuming --date-order 'dmy'"},
