@@ -95,7 +95,7 @@ func (a *applier) run() {
 	}
 }
 
-// step implements [Node.ApplyStep].
+// step implements [Driver.ApplyStep].
 func (a *applier) step() (worked bool, err error) {
 	if err := a.lifecycle.err(); err != nil {
 		return false, err

@@ -102,7 +102,7 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 	}
 }
 
-// beginAccessKeyChange implements [Node.BeginKeys].
+// beginAccessKeyChange implements [Driver.BeginKeys].
 func (kc *keyChanger) beginAccessKeyChange(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
 	_, reason := kc.net.levels().Blocker(kc.status.Load().Members, identity.LevelKeys)
 	if kc.status.Load().Members.Level < identity.LevelKeys {

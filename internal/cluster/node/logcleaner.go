@@ -77,7 +77,7 @@ func (c *logCleaner) run() {
 	}
 }
 
-// step implements [Node.CleanLogStep].
+// step implements [Driver.CleanLogStep].
 func (c *logCleaner) step() (worked bool, err error) {
 	if err := c.lifecycle.err(); err != nil {
 		return false, err

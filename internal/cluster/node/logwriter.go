@@ -156,7 +156,7 @@ func (w *logWriter) run() {
 	}
 }
 
-// step implements [Node.PersistStep].
+// step implements [Driver.PersistStep].
 func (w *logWriter) step() (worked bool, err error) {
 	if err := w.lifecycle.err(); err != nil {
 		return false, err

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -154,37 +155,22 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	setInt := func(v *int, d int) {
-		if *v == 0 {
-			*v = d
-		}
-	}
-	setBytes := func(v *int64, d int64) {
-		if *v == 0 {
-			*v = d
-		}
-	}
-	setTime := func(v *time.Duration, d time.Duration) {
-		if *v == 0 {
-			*v = d
-		}
-	}
-	setTime(&o.Heartbeat, 100*time.Millisecond)
-	setInt(&o.ElectionTicks, 5)
-	setInt(&o.ElectionMaxTicks, 2*o.ElectionTicks)
+	o.Heartbeat = cmp.Or(o.Heartbeat, 100*time.Millisecond)
+	o.ElectionTicks = cmp.Or(o.ElectionTicks, 5)
+	o.ElectionMaxTicks = cmp.Or(o.ElectionMaxTicks, 2*o.ElectionTicks)
 	// The ledger's own default.
-	setBytes(&o.Ledger.SealBytes, 64<<20)
-	setInt(&o.MaxQueue, 8192)
-	setBytes(&o.MaxQueueBytes, 256<<20)
-	setInt(&o.MaxInbox, 8192)
-	setBytes(&o.MaxInboxBytes, 256<<20)
-	setBytes(&o.KeepLogBytes, 256<<20)
-	setTime(&o.KeepLogAge, 10*time.Minute)
-	setBytes(&o.SnapshotBytesPerSecond, 32<<20)
-	setBytes(&o.ScrubBytesPerSecond, 4<<20)
-	setTime(&o.OfflineGrace, 30*time.Second)
-	setTime(&o.ScrubInterval, 24*time.Hour)
-	setTime(&o.ScrubObjectsInterval, 7*o.ScrubInterval)
+	o.Ledger.SealBytes = cmp.Or(o.Ledger.SealBytes, 64<<20)
+	o.MaxQueue = cmp.Or(o.MaxQueue, 8192)
+	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, 256<<20)
+	o.MaxInbox = cmp.Or(o.MaxInbox, 8192)
+	o.MaxInboxBytes = cmp.Or(o.MaxInboxBytes, 256<<20)
+	o.KeepLogBytes = cmp.Or(o.KeepLogBytes, 256<<20)
+	o.KeepLogAge = cmp.Or(o.KeepLogAge, 10*time.Minute)
+	o.SnapshotBytesPerSecond = cmp.Or(o.SnapshotBytesPerSecond, 32<<20)
+	o.ScrubBytesPerSecond = cmp.Or(o.ScrubBytesPerSecond, 4<<20)
+	o.OfflineGrace = cmp.Or(o.OfflineGrace, 30*time.Second)
+	o.ScrubInterval = cmp.Or(o.ScrubInterval, 24*time.Hour)
+	o.ScrubObjectsInterval = cmp.Or(o.ScrubObjectsInterval, 7*o.ScrubInterval)
 	if o.Network == nil {
 		o.Network = noNetwork{}
 	}

@@ -113,7 +113,7 @@ func (l *raftLoop) run() {
 	}
 }
 
-// tick implements [Node.Tick].
+// tick implements [Driver.Tick].
 func (l *raftLoop) tick() error {
 	if err := l.lifecycle.err(); err != nil {
 		return err
@@ -187,7 +187,7 @@ func (l *raftLoop) tickFailover() {
 	}
 }
 
-// step implements [Node.Turn].
+// step implements [Driver.Turn].
 func (l *raftLoop) step() (worked bool, err error) {
 	if err := l.lifecycle.err(); err != nil {
 		return false, err

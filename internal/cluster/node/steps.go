@@ -108,24 +108,21 @@ func (d Driver) CleanLogStep() (worked bool, err error) { return d.n.cleaner.ste
 
 // FlushStep builds or installs the next segment. In production, the ledger's own flusher does this.
 func (d Driver) FlushStep() (worked bool, err error) {
-	if err := d.n.Err(); err != nil {
-		return false, err
-	}
 	return d.runLedgerStep(d.n.ledger.FlushStep)
 }
 
 // CompactStep removes, installs or builds the next compacted segment. In production, the ledger's
 // own compactor does this.
 func (d Driver) CompactStep() (worked bool, err error) {
-	if err := d.n.Err(); err != nil {
-		return false, err
-	}
 	return d.runLedgerStep(d.n.ledger.CompactStep)
 }
 
 // runLedgerStep runs a flush or compaction step. It ignores errors, because the step is retried,
 // unless they show that this replica has diverged.
 func (d Driver) runLedgerStep(step func() (bool, error)) (worked bool, err error) {
+	if err := d.n.Err(); err != nil {
+		return false, err
+	}
 	worked, err = step()
 	if isDiverged(err) {
 		d.n.fail(err)
@@ -156,29 +153,28 @@ func (d Driver) ServeStep() (worked bool, err error) {
 	return d.n.copier.ServeStep(), nil
 }
 
-// SignStep does the outstanding work for the next signed checkpoint.
-func (d Driver) SignStep() (worked bool, err error) {
+// runDaemonStep runs step unless the node has failed, has no state, or is halted by a failover.
+func (d Driver) runDaemonStep(step func() bool) (worked bool, err error) {
 	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return !d.n.rebuilding.Load() && !d.n.failover.Halted() && d.n.signer.Step(), nil
+	return !d.n.rebuilding.Load() && !d.n.failover.Halted() && step(), nil
+}
+
+// SignStep does the outstanding work for the next signed checkpoint.
+func (d Driver) SignStep() (worked bool, err error) {
+	return d.runDaemonStep(d.n.signer.Step)
 }
 
 // TierStep starts the tier daemon's next task. With Options.Manual, it also completes the task.
 func (d Driver) TierStep() (worked bool, err error) {
-	if err := d.n.Err(); err != nil {
-		return false, err
-	}
-	return d.n.tier != nil && !d.n.rebuilding.Load() && !d.n.failover.Halted() && d.n.tier.Step(), nil
+	return d.runDaemonStep(func() bool { return d.n.tier != nil && d.n.tier.Step() })
 }
 
 // BackfillStep proposes, on the leader, the index rows for the next documents that were written
 // before their index was added.
 func (d Driver) BackfillStep() (worked bool, err error) {
-	if err := d.n.Err(); err != nil {
-		return false, err
-	}
-	return !d.n.rebuilding.Load() && !d.n.failover.Halted() && d.n.backfiller.step(), nil
+	return d.runDaemonStep(d.n.backfiller.step)
 }
 
 // ScrubStep verifies the next copy that is scheduled. The copy is a local file, or may be an object

@@ -323,7 +323,9 @@ func (o *operator) transferLeadership() {
 		to.ID = 0
 	}
 	t := task{name: "transfer", until: w.now + 5*time.Second}
-	t.change = func(n *node.Node, deadline time.Time) *node.PendingChange { return n.Driver().BeginTransfer(to.ID, deadline) }
+	t.change = func(n *node.Node, deadline time.Time) *node.PendingChange {
+		return n.Driver().BeginTransfer(to.ID, deadline)
+	}
 	o.addTasks(t)
 }
 

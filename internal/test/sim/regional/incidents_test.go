@@ -218,7 +218,9 @@ func (o *operator) startWiped(p *process) {
 func (o *operator) removeLiveVoter() {
 	o.awaitConvergence()
 	leader := o.awaitLeader()
-	voters := o.running(func(p *process) bool { return o.isMember(p) && p != leader && leader.Driver().Probe().Members.IsVoter(p.id) })
+	voters := o.running(func(p *process) bool {
+		return o.isMember(p) && p != leader && leader.Driver().Probe().Members.IsVoter(p.id)
+	})
 	if len(voters) < 2 {
 		return
 	}
