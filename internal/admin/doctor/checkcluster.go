@@ -207,7 +207,7 @@ func (d *diagnosis) checkMembers() {
 	for _, m := range d.members {
 		n, name := d.nodeByID(m.NodeID), fmt.Sprintf("node %d", m.NodeID)
 		missed := !m.Healthy && d.best.Health.NodeID == d.leader // only the leader knows
-		switch heading := runbook.For(conditionOf(m.Code, m.Detail)); {
+		switch heading := runbook.For(condition.Code(m.Code)); {
 		case d.explained[m.NodeID]:
 		case missed && (heading == runbook.FullDisk || heading == runbook.Upgrade || heading == runbook.Refused):
 			problem, steps := d.adviceFor(heading, m.NodeID, d.best.URL)

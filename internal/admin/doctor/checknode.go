@@ -17,7 +17,7 @@ func (d *diagnosis) checkDetails() {
 		if h.Clock.Problem != "" {
 			d.reportNode(Warning, runbook.WrongClock, n, h.Clock.Problem)
 		}
-		if c := h.ClusterCertificate; c.condition() == condition.CertificateExpired {
+		if c := h.ClusterCertificate; c.Code == condition.CertificateExpired {
 			d.explained[h.NodeID] = true
 			d.reportNode(d.outageUrgency(), runbook.Certificate, n, "between members, "+c.Problem)
 		}
@@ -34,7 +34,7 @@ func (d *diagnosis) checkDetails() {
 			urgency = Critical
 		case h.Status != "degraded":
 			urgency = d.outageUrgency()
-		case h.rejectsWrites():
+		case h.WritesRejected:
 			urgency = Critical
 		}
 		if d.explained[h.NodeID] = true; h.Detail == "" {
@@ -57,18 +57,18 @@ func (d *diagnosis) checkSections() {
 			}
 		}
 		for _, bad := range h.Damaged {
-			if (bad.What != "upload" || h.Tier.Problem == "") && !h.hasSameCause(bad.Section) {
-				tell(Warning, runbook.ForCopy(bad.What, bad.condition()), bad.What+" of segment "+bad.Segment+": ", bad.Problem)
+			if (bad.What != "upload" || h.Tier.Problem == "") && !h.hasSameCause(bad.Code) {
+				tell(Warning, runbook.ForCopy(bad.What, bad.Code), bad.What+" of segment "+bad.Segment+": ", bad.Problem)
 			}
 		}
-		if h.Tier.condition() == condition.StoreIsPrivate { // a cluster does not need an object store
+		if h.Tier.Code == condition.StoreIsPrivate { // a cluster does not need an object store
 			d.addFinding(Notice, runbook.StoreAway, "the cluster has no object store", n.name()+": "+h.Tier.Problem,
 				Step{"For a cold tier, copy that directory to a store that all members can reach, and configure it on each", "scribe tier copy " + d.dirArg(h.NodeID) + "/cold NEW_STORE"})
-		} else if !h.hasSameCause(h.Tier.Section) && !isFenced(n) { // a fenced node does not use the store
-			tell(Warning, runbook.ForTier(h.Tier.condition()), "", h.Tier.Problem)
+		} else if !h.hasSameCause(h.Tier.Code) && !isFenced(n) { // a fenced node does not use the store
+			tell(Warning, runbook.ForTier(h.Tier.Code), "", h.Tier.Problem)
 		}
 		for _, c := range h.Conditions { // the key store has no section, and another condition may hide it
-			heading := runbook.For(c.condition())
+			heading := runbook.For(c.Code)
 			if h.Status == "degraded" && slices.Contains([]runbook.Heading{runbook.KeyStore, runbook.KeysMissing, runbook.KeyStoreSettings}, heading) {
 				tell(Warning, heading, "", c.Problem)
 			}
@@ -96,7 +96,7 @@ func (d *diagnosis) checkSections() {
 // repeatsSection reports whether the node is degraded by the problem of one of its sections, which
 // checkSections reports.
 func (h *Health) repeatsSection() bool {
-	if h.Status != "degraded" || h.Detail == "" || h.hasSameCause(Section{Code: h.Code}) {
+	if h.Status != "degraded" || h.Detail == "" || h.hasSameCause(h.condition()) {
 		return false
 	}
 	problems := []string{h.Tier.Problem, h.Signing.Problem, h.Certificate.Problem, h.ClusterCertificate.Problem}
@@ -108,8 +108,7 @@ func (h *Health) repeatsSection() bool {
 
 // hasSameCause reports whether a section's problem is the same shortage that the node already
 // reports.
-func (h *Health) hasSameCause(s Section) bool {
-	code := s.condition()
+func (h *Health) hasSameCause(code condition.Code) bool {
 	return code == h.condition() && (code == condition.DiskFull || code == condition.TooManyOpenFiles)
 }
 

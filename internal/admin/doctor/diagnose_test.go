@@ -24,15 +24,15 @@ func healthy() *Facts {
 	return f
 }
 
-func (f *Facts) setStatus(id int, status, detail string) *Health {
+func (f *Facts) setStatus(id int, status, code, detail string) *Health {
 	n := f.Nodes[id-1]
-	n.Health.Status, n.Status.Status, n.Health.Detail = status, status, detail
+	n.Health.Status, n.Status.Status, n.Health.Code, n.Health.Detail = status, status, code, detail
 	return n.Health
 }
 
 func (f *Facts) leaderless(ids ...int) {
 	for _, id := range ids {
-		h := f.setStatus(id, "not_ready", "this node knows of no leader")
+		h := f.setStatus(id, "not_ready", "no_leader", "this node knows of no leader")
 		h.Leader, f.Nodes[id-1].Status.Leader, h.Signing.Problem = 0, 0, "nobody signs"
 	}
 }
@@ -89,23 +89,23 @@ func TestDiagnose(t *testing.T) {
 		{"the voters' region is lost", func(f *Facts) { f.down(2, 3); f.leaderless(1); f.setRegion(client.Region{}, 2, 3) }, "critical A majority is lost;failover"},
 		{"a fenced node, on its machine", func(f *Facts) {
 			f.Nodes = append(f.Nodes, healthy().Nodes[0])
-			f.setStatus(4, "failed", "this node is fenced")
+			f.setStatus(4, "failed", "fenced", "this node is fenced")
 			f.Nodes[3].Status.ClusterID, f.Local = "x", &Local{Dir: "/d", NodeID: 1, ClusterID: "x"}
 		}, "warning A fail-over;"},
 		{"a removed node failed over", func(f *Facts) {
-			h := f.setStatus(3, "failed", "this node is fenced")
+			h := f.setStatus(3, "failed", "fenced", "this node is fenced")
 			h.Code, h.Tier.Section = "failover_void", Section{Problem: "diverged", Code: "store_unavailable"}
 		}, "warning A fail-over;"},
 		{"the sweep is held", func(f *Facts) { f.Nodes[0].Health.Tier.Section = Section{Problem: "kept", Code: "sweep_held"} }, "warning The sweep is held;"},
-		{"a fail-over was cut short", func(f *Facts) { f.setStatus(3, "failed", "this node is promised to a fail-over") }, "warning A fail-over;failover"},
+		{"a fail-over was cut short", func(f *Facts) { f.setStatus(3, "failed", "failover_pending", "this node is promised to a fail-over") }, "warning A fail-over;failover"},
 		{"codes decide, whatever the messages say", func(f *Facts) {
-			h := f.setStatus(1, "degraded", "this node is fenced")
+			h := f.setStatus(1, "degraded", "fenced", "this node is fenced")
 			h.Code, h.WritesRejected = "disk_full", true
 			h.Tier.Section = Section{Problem: "reworded", Code: "disk_full"}
-			f.setStatus(2, "failed", "reworded").Code = "failover_pending"
+			f.setStatus(2, "failed", "failover_pending", "reworded")
 			f.Nodes[2].Health.Tier.Section = Section{Problem: "reworded", Code: "store_is_backup"}
 		}, "critical A full disk;warning A fail-over;failoverwarning A restore elsewhere;"},
-		{"a code of a newer version", func(f *Facts) { f.setStatus(3, "degraded", "the disk is full").Code = "new" }, "warning Any other fault;"},
+		{"a code of a newer version", func(f *Facts) { f.setStatus(3, "degraded", "new", "the disk is full") }, "warning Any other fault;"},
 		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
 		{"a voter died while another was leaving", func(f *Facts) {
 			f.down(3)
@@ -120,7 +120,7 @@ func TestDiagnose(t *testing.T) {
 		{"a node does not know yet that its peer is fenced", func(f *Facts) {
 			f.down(3)
 			f.leaderless(1, 2)
-			f.setStatus(2, "failed", "this node is fenced")
+			f.setStatus(2, "failed", "fenced", "this node is fenced")
 		}, "critical A majority is lost;warning A fail-over;"},
 		{"two fail-overs are outstanding", func(f *Facts) {
 			f.Nodes[0].Status.Absent = []client.AbsentMember{{NodeID: 4, Voter: true}, {NodeID: 5, Voter: true}}
@@ -140,22 +140,23 @@ func TestDiagnose(t *testing.T) {
 		{"certificates have expired", func(f *Facts) {
 			f.leaderless(1, 2, 3)
 			for _, n := range f.Nodes {
-				n.Health.ClusterCertificate.Problem = "the certificate expired on Monday"
+				n.Health.ClusterCertificate = Section{"the certificate expired on Monday", "certificate_expired"}
 			}
 		}, "critical A certificate expires;"},
 		{"full disks with their effects, and lesser things", func(f *Facts) {
-			f.setStatus(1, "degraded", "writes are refused: the disk is full").Clock.Problem = "wrong"
-			f.setStatus(2, "degraded", "no space for the next log file").Tier.Problem = "fetch: no space left on device"
+			h := f.setStatus(1, "degraded", "disk_full", "writes are refused: the disk is full")
+			h.WritesRejected, h.Clock.Problem = true, "wrong"
+			f.setStatus(2, "degraded", "disk_full", "no space for the next log file").Tier.Section = Section{"fetch: no space left on device", "disk_full"}
 			f.Nodes[2].Health.Signing.Problem, f.Nodes[2].Health.Open = "nobody signs", "open"
 		}, "critical A full disk;warning A wrong clock;notice A port is open;"},
 		{"a section that degrades a node is reported once", func(f *Facts) {
-			h := f.setStatus(1, "degraded", "upload: no space in the bucket")
-			h.Code, h.Tier.Code, h.Tier.Problem, h.Signing.Problem = "disk_error", "disk_error", h.Detail, "nobody signs"
+			h := f.setStatus(1, "degraded", "disk_error", "upload: no space in the bucket")
+			h.Tier.Code, h.Tier.Problem, h.Signing.Problem = "disk_error", h.Detail, "nobody signs"
 		}, "warning The store is away;warning Checkpoints are not signed;"},
 		{"this machine's node was removed", func(f *Facts) { f.Local = &Local{Dir: "/d", NodeID: 4, ClusterID: "c", Stopped: true} },
 			"warning The cluster refuses a node;mv"},
 		{"this machine's node ID was reused", func(f *Facts) { f.addCorruptDisk("c") }, "warning The cluster refuses a node;mv"},
-		{"another ledger lists a node", func(f *Facts) { f.setStatus(3, "failed", "longer").Code = "other_ledger" }, "critical Two clusters answer;"},
+		{"another ledger lists a node", func(f *Facts) { f.setStatus(3, "failed", "other_ledger", "longer") }, "critical Two clusters answer;"},
 		{"corruption with a leader", func(f *Facts) { f.down(3); f.addCorruptDisk("c") }, "warning A damaged disk;leave"},
 		{"corruption without a leader", func(f *Facts) { f.silent(1, 2, 3); f.addCorruptDisk("c") }, "critical A damaged disk;"},
 		{"corruption in another cluster", func(f *Facts) { f.down(3); f.addCorruptDisk("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
@@ -166,8 +167,8 @@ func TestDiagnose(t *testing.T) {
 			f.Nodes[3].URL, f.Nodes[3].Status.Members[0].RaftAddr = "http://copy:1", "copy:1"
 		}, "critical A data directory is a copy;"},
 		{"one node responds at two URLs", func(f *Facts) { f.Nodes = append(f.Nodes, healthy().Nodes[0]); f.Nodes[3].URL = "http://proxy" }, ""},
-		{"a rival cluster is detected", func(f *Facts) { f.setStatus(2, "degraded", "two ledgers have the name x") }, "critical Two clusters answer;"},
-		{"an unknown fault", func(f *Facts) { f.setStatus(2, "failed", "odd\x1b[2J") }, "warning Any other fault;"},
+		{"a rival cluster is detected", func(f *Facts) { f.setStatus(2, "degraded", "name_conflict", "two ledgers have the name x") }, "critical Two clusters answer;"},
+		{"an unknown fault", func(f *Facts) { f.setStatus(2, "failed", "other", "odd\x1b[2J") }, "warning Any other fault;"},
 	} {
 		f := healthy()
 		c.change(f)
@@ -231,7 +232,7 @@ func TestNoRecoveryBesideReplicas(t *testing.T) {
 	}{
 		"a voter responds":    {func(*Facts) {}, "scribe region failover --endpoint http://h:3"},
 		"the replica is down": {func(f *Facts) { f.silent(3) }, "scribe region failover --endpoint REPLICA"},
-		"a voter has no data": {func(f *Facts) { f.setStatus(1, "failed", "new").Code = "rejected" }, "scribe region failover --endpoint http://h:3"},
+		"a voter has no data": {func(f *Facts) { f.setStatus(1, "failed", "rejected", "new") }, "scribe region failover --endpoint http://h:3"},
 		"it has failed over": {func(f *Facts) {
 			f.Nodes[2].Status = &client.Status{NodeID: 3, ClusterID: "new", Absent: []client.AbsentMember{{NodeID: 1, HTTPAddr: "h:1"}}}
 		}, "scribe doctor --endpoint SURVIVOR"},

@@ -59,25 +59,10 @@ type Health struct {
 // A Section is a part of /health that may report a problem.
 type Section struct {
 	Problem string
-	Code    string
+	Code    condition.Code
 }
 
-func (s Section) condition() condition.Code { return conditionOf(s.Code, s.Problem) }
-
-func (h *Health) condition() condition.Code { return conditionOf(h.Code, h.Detail) }
-
-// rejectsWrites reports whether the node serves reads but rejects writes.
-func (h *Health) rejectsWrites() bool {
-	return h.WritesRejected || h.Code == "" && strings.HasPrefix(h.Detail, condition.LegacyWritesRejected)
-}
-
-// conditionOf returns the code that a node reported. Nodes that predate codes send only a message.
-func conditionOf(code, message string) condition.Code {
-	if code == "" {
-		return condition.FromMessage(message)
-	}
-	return condition.Code(code)
-}
+func (h *Health) condition() condition.Code { return condition.Code(h.Code) }
 
 // name returns the name that findings use for a responding node.
 func (n *Node) name() string {

@@ -38,26 +38,6 @@ func TestOf(t *testing.T) {
 	}
 }
 
-// The messages are those of released versions.
-func TestFromMessage(t *testing.T) {
-	for message, want := range map[string]Code{
-		"segments cannot be written, so the log grows; it is tried again: no space left on device": DiskFull,
-		"writes are refused: segments cannot be written: permission denied":                        DiskError,
-		"writes are refused: node 1 has too many open files: close idle connections":               TooManyOpenFiles,
-		"the audit file cannot be written: no space left on device":                                AuditGap,
-		"the archive cannot be served: corrupt: latest at offset 0":                                StoreUnavailable,
-		"this node goes on in the cluster of a fail-over":                                          FailoverSwitch,
-		"this node's own folder is no store for a ledger of several members":                       StoreIsPrivate,
-		"its program is too old for this cluster: it understands level 3":                          Outdated,
-		"something new": Other,
-		"":              "",
-	} {
-		if got := FromMessage(message); got != want {
-			t.Errorf("FromMessage(%q) = %q, want %q", message, got, want)
-		}
-	}
-}
-
 func TestAllListsEveryCode(t *testing.T) {
 	source, err := os.ReadFile("code.go")
 	if err != nil {
