@@ -209,11 +209,6 @@ func evidenceTarget(c *evidence.Claim) string {
 	q.addFlag("extract", c.IsExtract)
 	q.addFlag("history", c.History)
 	q.addFlag("values", c.Values)
-	for _, p := range [][2]string{{"prefix", c.Prefix}, {"start", c.Start}, {"end", c.End},
-		{"from_time", from}, {"to_time", to}, {"as_of_time", asOf}} {
-		if p[1] != "" {
-			q.add(p[0], p[1])
-		}
-	}
+	q.addIfSet("prefix", c.Prefix, "start", c.Start, "end", c.End, "from_time", from, "to_time", to, "as_of_time", asOf)
 	return "/v1/proof/evidence" + q.String()
 }

@@ -111,17 +111,8 @@ func (w *queryWalk) nextTarget(limit uint64, cursor string) string {
 	for _, value := range w.o.Eq {
 		q.add("eq", value)
 	}
-	for _, p := range [][2]string{{"from", w.o.From}, {"to", w.o.To}, {"prefix", w.o.Prefix}, {"cursor", cursor}} {
-		if p[1] != "" {
-			q.add(p[0], p[1])
-		}
-	}
-	if w.o.AsOfSeq != nil {
-		q.addUint("as_of_seq", *w.o.AsOfSeq)
-	}
-	if !w.o.AsOfTime.IsZero() {
-		AsOfTime(w.o.AsOfTime).addTo(&q)
-	}
+	q.addIfSet("from", w.o.From, "to", w.o.To, "prefix", w.o.Prefix, "cursor", cursor)
+	q.addReadPoint(w.o.AsOfSeq, w.o.AsOfTime)
 	q.addUint("limit", limit)
 	q.addFlag("history", w.o.History)
 	q.addFlag("uncovered", w.uncovered)

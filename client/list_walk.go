@@ -33,17 +33,8 @@ type rangeWalk struct {
 
 func (w *rangeWalk) nextTarget(limit uint64, cursor string) string {
 	var q query
-	for _, p := range [][2]string{{"prefix", w.o.Prefix}, {"start", w.o.Start}, {"end", w.o.End}, {"cursor", cursor}} {
-		if p[1] != "" {
-			q.add(p[0], p[1])
-		}
-	}
-	if w.o.AsOfSeq != nil {
-		q.addUint("as_of_seq", *w.o.AsOfSeq)
-	}
-	if !w.o.AsOfTime.IsZero() {
-		AsOfTime(w.o.AsOfTime).addTo(&q)
-	}
+	q.addIfSet("prefix", w.o.Prefix, "start", w.o.Start, "end", w.o.End, "cursor", cursor)
+	q.addReadPoint(w.o.AsOfSeq, w.o.AsOfTime)
 	q.addUint("limit", limit)
 	q.addFlag("reverse", w.o.Reverse)
 	q.addFlag("index_rows", w.o.IndexRows)

@@ -96,11 +96,7 @@ func (c *Client) completeFromSegments(ctx context.Context, o CompleteOptions, cl
 // caller must still accept its checkpoint.
 func (rp *rangeProver) fetchCompletePart(ctx context.Context, o *CompleteOptions, claim *CompleteClaim, cursor string, asOf uint64) (*Complete, error) {
 	var q query
-	for _, p := range [][2]string{{"prefix", o.Prefix}, {"start", o.Start}, {"end", o.End}, {"cursor", cursor}} {
-		if p[1] != "" {
-			q.add(p[0], p[1])
-		}
-	}
+	q.addIfSet("prefix", o.Prefix, "start", o.Start, "end", o.End, "cursor", cursor)
 	q.addUint("limit", o.pageSize())
 	q.addAsOf(ctx, asOf)
 	q.add("compact", "1")

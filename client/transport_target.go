@@ -39,6 +39,24 @@ func (q *query) add(name, text string) {
 
 func (q *query) addUint(name string, n uint64) { q.add(name, strconv.FormatUint(n, 10)) }
 
+// addIfSet adds the pairs of name and text whose text is not empty.
+func (q *query) addIfSet(pairs ...string) {
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			q.add(pairs[i], pairs[i+1])
+		}
+	}
+}
+
+func (q *query) addReadPoint(seq *uint64, t time.Time) {
+	if seq != nil {
+		q.addUint("as_of_seq", *seq)
+	}
+	if !t.IsZero() {
+		AsOfTime(t).addTo(q)
+	}
+}
+
 func (q *query) addFlag(name string, set bool) {
 	if set {
 		q.add(name, "1")

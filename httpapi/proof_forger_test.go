@@ -148,18 +148,22 @@ func (f *forger) forgeLatest(key string) []byte {
 	return append(appendLatestProof(nil, []byte(key), p), '}')
 }
 
+func newRandomForger(t *rapid.T) (*ledgerFixture, *forger) {
+	x := newLedgerFixture(t)
+	for range 3 {
+		x.runRandomOps(t)
+	}
+	x.seal()
+	x.runMaintenance(100)
+	return x, newForger(t, x)
+}
+
 // TestForgedLatest checks that every proof that is accepted is true, and that the client and the
 // reference verifier accept the same proofs.
 func TestForgedLatest(t *testing.T) {
 	believed, rejected := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
-		x := newLedgerFixture(t)
-		for range 3 {
-			x.runRandomOps(t)
-		}
-		x.seal()
-		x.runMaintenance(100)
-		f := newForger(t, x)
+		x, f := newRandomForger(t)
 		for range 30 {
 			key := rapid.SampledFrom(append(fixtureKeys(), "hot", "none")).Draw(t, "key")
 			response := f.forgeLatest(key)
@@ -253,13 +257,7 @@ func multiProofOf(t rapid.TB, leaves []merkle.Hash, ordinals []uint64) []merkle.
 func TestForgedRange(t *testing.T) {
 	believed, rejected := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
-		x := newLedgerFixture(t)
-		for range 3 {
-			x.runRandomOps(t)
-		}
-		x.seal()
-		x.runMaintenance(100)
-		f := newForger(t, x)
+		x, f := newRandomForger(t)
 		for range 30 {
 			start := rapid.SampledFrom(append(fixtureKeys(), "", "hot")).Draw(t, "start")
 			end := rapid.SampledFrom([]string{"", start + "\x00", start + "0", "\xff\xff\xff"}).Draw(t, "end")

@@ -128,7 +128,7 @@ func (p *process) runBootstrapper(opts *node.Options, restored bool) error {
 	}
 	f.store = watchStore(*opts, opts.Restore != nil)
 	defer f.store.stop()
-	plan := opts.Plan()
+	plan := opts.DataDir().Plan()
 	instance := rand.Uint64()
 	if len(plan.Members) > 1 {
 		if f.directory, err = bootstrap.OpenDirectory(opts.FS, opts.Dir, plan, opts.NodeID, rand.Uint64); err != nil {

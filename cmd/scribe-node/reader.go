@@ -6,12 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
@@ -29,17 +24,8 @@ func serveArchive(c config.Config, stderr *logflow.Queue) error {
 		return err
 	}
 	defer logs.Close()
-	p := &process{config: c, logs: logs, stderr: stderr, registry: prometheus.NewRegistry(), slot: newSlot(0),
-		served: make(chan error, 1)}
-	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	p.reportMemory()
-	defer tuneCollector(c, os.Getenv)()
-	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-	defer signal.Stop(signals)
-	p.signals = signals
-
+	p := &process{config: c, logs: logs, stderr: stderr, slot: newSlot(0)}
+	defer p.setUp()()
 	if err = p.openKeyStore(); err != nil {
 		return err
 	}

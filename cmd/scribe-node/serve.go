@@ -59,6 +59,18 @@ type process struct {
 // errStop indicates that a signal stopped the process.
 var errStop = errors.New("stopped by a signal")
 
+// setUp registers the process's metrics, tunes the collector and takes over the signals. A signal that
+// arrives before the node is open waits in the channel.
+func (p *process) setUp() (undo func()) {
+	signals := make(chan os.Signal, 4)
+	p.registry, p.served, p.signals = prometheus.NewRegistry(), make(chan error, 1), signals
+	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	p.reportMemory()
+	stopTuning := tuneCollector(p.config, os.Getenv)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	return func() { signal.Stop(signals); stopTuning() }
+}
+
 // serveNode runs a node until a signal stops it or it fails.
 func serveNode(c config.Config, stderr *logflow.Queue) error {
 	policy, err := witnessPolicy(c)
@@ -70,19 +82,8 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 		return err
 	}
 	defer logs.Close()
-	p := &process{config: c, logs: logs, stderr: stderr, registry: prometheus.NewRegistry(), slot: newSlot(c.Node.ID),
-		served: make(chan error, 1), policy: policy}
-	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	p.reportMemory()
-	defer tuneCollector(c, os.Getenv)()
-	// From here on, signals do not terminate the process directly. One that arrives before the node
-	// is open waits in the channel.
-	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-	defer signal.Stop(signals)
-	p.signals = signals
-
+	p := &process{config: c, logs: logs, stderr: stderr, slot: newSlot(c.Node.ID), policy: policy}
+	defer p.setUp()()
 	if err = p.openKeyStore(); err != nil {
 		return err
 	}

@@ -37,8 +37,7 @@ func newHistoryCommand(run *runner, env *environment, out *printer, exit *exitPo
 that is a balance also shows its amount: the difference from the preceding one.
 
 With --verifier-key, proofs show that every version is in the ledger and that none is
-missing. With --inclusion-only, or with an access key that has prefixes, they
-show only the former.`,
+missing. With --inclusion-only, they show only the former.`,
 		Example: `  scribe history greeting
   scribe history greeting --limit 10 --before 100
   scribe history greeting --from-time 2026-03-01 --to-time 2026-04-01

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
@@ -86,7 +87,7 @@ func (p *Process) Close(cause error) (Stop, error) {
 	case Failback:
 		return stop, p.finishFailback()
 	case Duplicate:
-		return stop, node.RejectCopy(p.nodeOpts, duplicate.Addr)
+		return stop, datadir.RejectCopy(p.nodeOpts.DataDir(), duplicate.Addr)
 	}
 	return stop, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -199,7 +200,7 @@ func TestNeverTreatedAsUnprotected(t *testing.T) {
 
 	// The leader rejects a removal that was requested on a node that still saw an unprotected
 	// ledger.
-	gone := c.node(id).Driver().BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
+	gone := c.node(id).Driver().BeginChange(membership.Leave, lead.opts.NodeID, c.now.Add(10*time.Second))
 	if rejection := (*nodeapi.Unavailable)(nil); !errors.As(c.awaitChange(gone), &rejection) || len(lead.Status().Members) != 3 {
 		t.Errorf("a member was removed without a key: %+v", lead.Status().Members)
 	}
@@ -216,7 +217,7 @@ func TestNeverTreatedAsUnprotected(t *testing.T) {
 	c.lost = nil
 	c.awaitEqualLedgers()
 	c.until("the node has the keys", func() bool { keys, err := c.node(id).Access(); return err == nil && keys.Protected() })
-	if err := c.awaitChange(c.node(id).Driver().BeginTransfer(id, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(c.node(id).Driver().BeginChange(membership.Transfer, id, c.now.Add(10*time.Second))); err != nil {
 		t.Errorf("authenticated transfer: %v", err)
 	}
 }

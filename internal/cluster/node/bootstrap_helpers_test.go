@@ -18,7 +18,7 @@ func writeAgreement(t testing.TB, fsys vfs.FS, opts Options) {
 	if had, err := bootstrap.ReadRecord(fsys, opts.Dir); had != nil || err != nil || len(opts.Initial) < 2 {
 		return // Open reports any problem
 	}
-	plan := opts.Plan()
+	plan := opts.DataDir().Plan()
 	var s bootstrap.State
 	for _, f := range plan.Members {
 		s.Agreed = append(s.Agreed, initialInstance(opts.Seed, f.NodeID))

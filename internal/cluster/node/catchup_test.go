@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -58,7 +59,7 @@ func newLaggingCluster(t *testing.T) (c *cluster, had int) {
 	c.leader()
 	if c.node(3).raft.core.SoftState().Leader == 3 {
 		// A leader's log may be longer than those of the others.
-		c.awaitChange(c.node(3).Driver().BeginTransfer(1, c.now.Add(time.Minute)))
+		c.awaitChange(c.node(3).Driver().BeginChange(membership.Transfer, 1, c.now.Add(time.Minute)))
 	}
 	c.fillSegments(2)
 	c.awaitEqualLedgers()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier"
 )
@@ -124,7 +125,7 @@ func TestNewLeaderWaitsForOtherClocks(t *testing.T) {
 	c.lost = isClockPacket
 	walls[1] = oneDay
 	if c.leader() != c.node(1) {
-		if err := c.awaitChange(c.leader().Driver().BeginTransfer(1, time.Time{})); err != nil {
+		if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Transfer, 1, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -190,7 +191,7 @@ func TestAgesSurviveRestarts(t *testing.T) {
 func TestWriteLongAfterElectionDoesNotWaitForClocks(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.lost = isClockPacket // like members of an older version
-	if err := c.awaitChange(c.leader().Driver().BeginTransfer(c.follower().opts.NodeID, time.Time{})); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Transfer, c.follower().opts.NodeID, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(20)

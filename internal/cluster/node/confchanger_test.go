@@ -26,7 +26,7 @@ func TestChangeWithoutLeader(t *testing.T) {
 	c.until("the leader steps down", func() bool { return left.Status().Leader == 0 })
 	noLeaderTicks := uint64(noLeaderTimeouts * left.opts.ElectionMaxTicks)
 	began := left.raft.ticks
-	p := left.Driver().BeginLeave(9, c.now.Add(time.Minute))
+	p := left.Driver().BeginChange(membership.Leave, 9, c.now.Add(time.Minute))
 	var unavailable *nodeapi.Unavailable
 	if err := c.awaitChange(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NoLeader {
 		t.Fatalf("%v", err)
@@ -42,7 +42,7 @@ func TestChangePastDeadline(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for _, through := range []*Node{c.leader(), c.follower()} {
 		before := through.Driver().Probe().Members
-		p := through.Driver().BeginLeave(before.Members[0].ID, c.now.Add(time.Second))
+		p := through.Driver().BeginChange(membership.Leave, before.Members[0].ID, c.now.Add(time.Second))
 		c.now = c.now.Add(time.Minute)
 		var unavailable *nodeapi.Unavailable
 		if err := c.awaitChange(p); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NotReady {
@@ -146,7 +146,7 @@ func TestChangeThatCostsTheQuorum(t *testing.T) {
 				t.Fatalf("op %d of node %d after %d ticks: %v", change.Op, change.NodeID, silentTicks, err)
 			}
 		}
-		if err := c.awaitChange(leader.Driver().BeginLeave(dead, c.now.Add(time.Minute))); err != nil {
+		if err := c.awaitChange(leader.Driver().BeginChange(membership.Leave, dead, c.now.Add(time.Minute))); err != nil {
 			t.Errorf("removing the dead voter: %v", err)
 		}
 	}
@@ -167,14 +167,14 @@ func TestChangeWhileAVoterDrains(t *testing.T) {
 		}
 		draining.Drain()
 		c.tick(1)
-		err := c.awaitChange(leader.Driver().BeginForceLeave(other, c.now.Add(time.Minute)))
+		err := c.awaitChange(leader.Driver().BeginChange(membership.ForceLeave, other, c.now.Add(time.Minute)))
 		if e, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || !strings.Contains(e.Reason, fmt.Sprintf("node %d)", draining.opts.NodeID)) {
 			t.Fatalf("removing a voter while node %d drains: %v", draining.opts.NodeID, err)
 		}
 		if !c.node(other).Status().Members[draining.opts.NodeID-1].Draining {
 			t.Error("the status does not show the draining voter")
 		}
-		if err := c.awaitChange(leader.Driver().BeginForceLeave(draining.opts.NodeID, c.now.Add(time.Minute))); err != nil {
+		if err := c.awaitChange(leader.Driver().BeginChange(membership.ForceLeave, draining.opts.NodeID, c.now.Add(time.Minute))); err != nil {
 			t.Errorf("removing the draining voter: %v", err)
 		}
 	}

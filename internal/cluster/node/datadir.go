@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -23,14 +22,6 @@ func (o *Options) DataDir() *datadir.Options {
 	return &datadir.Options{FS: o.FS, Dir: o.Dir, NodeID: o.NodeID, RaftAddr: o.RaftAddr, HTTPAddr: o.HTTPAddr, Initial: o.Initial,
 		Join: o.Join, Restore: o.Restore, Location: o.Location, WAL: o.WAL, Logger: o.Logger, Registerer: o.Registerer,
 		Origin: o.Ledger.Origin, HasTier: o.Tier != nil, HasStore: o.Tier != nil || o.Ledger.Cold != nil}
-}
-
-// Plan returns the bootstrap plan that the initial members of a new cluster must agree on.
-func (o *Options) Plan() bootstrap.Plan { return o.DataDir().Plan() }
-
-// RejectCopy is datadir.RejectCopy.
-func RejectCopy(opts Options, original string) error {
-	return datadir.RejectCopy(opts.DataDir(), original)
 }
 
 // ReadArchive returns the state that is published in the store of opts.Tier, without changing the

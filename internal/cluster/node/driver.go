@@ -31,29 +31,22 @@ type Pending struct {
 // Outcome reports whether the operation is done and, if so, returns what Write or Barrier would
 // have returned.
 func (p *Pending) Outcome() (receipt ledger.Receipt, err error, done bool) {
-	if !p.done {
-		p.poll()
-	}
-	return p.receipt, p.err, p.done
-}
-
-func (p *Pending) poll() {
-	if p.read != nil {
+	if !p.done && p.read != nil {
 		select {
 		case p.err = <-p.read.done:
 			p.done = true
 		default:
 		}
-		return
-	}
-	select {
-	case o := <-p.write.done:
-		p.done, p.receipt, p.err = true, o.result.Receipt, o.result.Err
-		if o.err != nil {
-			p.receipt, p.err = ledger.Receipt{}, o.err
+	} else if !p.done {
+		select {
+		case o := <-p.write.done:
+			if p.done, p.err = true, o.err; o.err == nil {
+				p.receipt, p.err = o.result.Receipt, o.result.Err
+			}
+		default:
 		}
-	default:
 	}
+	return p.receipt, p.err, p.done
 }
 
 // Begin makes one attempt at a Write, and does not wait for its outcome. A zero deadline means no deadline.
@@ -105,29 +98,9 @@ func (d Driver) BeginJoin(r nodeapi.JoinRequest, deadline time.Time) *PendingCha
 	return d.n.changeSubmitter.begin(newJoin(r), deadline)
 }
 
-// BeginSplitLeave is the non-blocking form of SplitLeave.
-func (d Driver) BeginSplitLeave(id uint64, deadline time.Time) *PendingChange {
-	return d.n.changeSubmitter.begin(newChange(membership.SplitLeave, id), deadline)
-}
-
-// BeginForceLeave is the non-blocking form of ForceLeave.
-func (d Driver) BeginForceLeave(id uint64, deadline time.Time) *PendingChange {
-	return d.n.changeSubmitter.begin(newChange(membership.ForceLeave, id), deadline)
-}
-
-// BeginLeave is the non-blocking form of Leave.
-func (d Driver) BeginLeave(id uint64, deadline time.Time) *PendingChange {
-	return d.n.changeSubmitter.begin(newChange(membership.Leave, id), deadline)
-}
-
-// BeginPromote is the non-blocking form of Promote.
-func (d Driver) BeginPromote(id uint64, deadline time.Time) *PendingChange {
-	return d.n.changeSubmitter.begin(newChange(membership.Promote, id), deadline)
-}
-
-// BeginTransfer is the non-blocking form of Transfer.
-func (d Driver) BeginTransfer(id uint64, deadline time.Time) *PendingChange {
-	return d.n.changeSubmitter.begin(newChange(membership.Transfer, id), deadline)
+// BeginChange is like BeginJoin for the other changes, such as Leave and Promote.
+func (d Driver) BeginChange(op membership.Op, id uint64, deadline time.Time) *PendingChange {
+	return d.n.changeSubmitter.begin(newChange(op, id), deadline)
 }
 
 // A Probe is the state that a caller in manual mode can inspect after each step, to check the

@@ -203,7 +203,7 @@ func (r *filterRecorder) collectRoots(ctx context.Context, filters []stateproof.
 		pending++
 		go func() {
 			var roots map[string]merkle.Hash
-			if b, err := r.queries.exchange(ctx, id, filtersQuery); err != nil || json.Unmarshal(b, &roots) != nil {
+			if b, err := r.queries.sendQuery(ctx, id, filtersQuery); err != nil || json.Unmarshal(b, &roots) != nil {
 				roots = nil
 			}
 			reports <- report{id, roots}

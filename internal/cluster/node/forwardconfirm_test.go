@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -79,7 +80,7 @@ func TestWriteThroughLaggingFollower(t *testing.T) {
 // leader's outcome.
 func TestWriteThroughRemovedNode(t *testing.T) {
 	c, through, w := beginConfirmedWrite(t)
-	if err := c.awaitChange(c.leader().Driver().BeginLeave(through.opts.NodeID, time.Time{})); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Leave, through.opts.NodeID, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.until("the follower has no leader", func() bool { return through.Status().Leader == 0 })

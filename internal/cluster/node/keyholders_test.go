@@ -91,7 +91,7 @@ func TestVotersGetGeneratedKey(t *testing.T) {
 	}
 	c.wantHolders(others...)
 	c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
-	if err := c.awaitChange(c.leader().Driver().BeginPromote(4, time.Time{})); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Promote, 4, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.wantHolders(append(others, 4)...)
@@ -206,13 +206,13 @@ func TestLastHolderStays(t *testing.T) {
 			t.Fatalf("got %v, want a rejection", err)
 		}
 	}
-	wantRejected(c.follower().Driver().BeginLeave(holder, time.Time{}))
+	wantRejected(c.follower().Driver().BeginChange(membership.Leave, holder, time.Time{}))
 	lead := c.makeLeader(c.follower().opts.NodeID)
 	if err := c.awaitChange(lead.changeSubmitter.begin(newChange(membership.Demote, holder), time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.kill(holder)
-	wantRejected(lead.Driver().BeginLeave(holder, time.Time{}))
+	wantRejected(lead.Driver().BeginChange(membership.Leave, holder, time.Time{}))
 	wantRejected(lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: holder, Instance: 77, RaftAddr: raftAddr(holder)}, time.Time{}))
 	for _, m := range c.nodes {
 		if m.id != holder {
@@ -220,14 +220,14 @@ func TestLastHolderStays(t *testing.T) {
 			c.restart(m.id)
 		}
 	}
-	wantRejected(c.leader().Driver().BeginLeave(holder, time.Time{}))
+	wantRejected(c.leader().Driver().BeginChange(membership.Leave, holder, time.Time{}))
 	c.tick(20)
 	keyless := c.follower().opts.NodeID
-	if err := c.awaitChange(c.leader().Driver().BeginLeave(keyless, time.Time{})); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Leave, keyless, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 	c.kill(keyless)
-	if err := c.awaitChange(c.follower().Driver().BeginForceLeave(holder, time.Time{})); err != nil {
+	if err := c.awaitChange(c.follower().Driver().BeginChange(membership.ForceLeave, holder, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 }

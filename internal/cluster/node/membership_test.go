@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
@@ -97,7 +98,7 @@ func TestNoPromotionBeforeResponse(t *testing.T) {
 	if got := voters(c.leader()); len(got) != 3 {
 		t.Errorf("voters are %v although node 4 never responded", got)
 	}
-	if err := c.awaitChange(lead.Driver().BeginPromote(4, c.now.Add(10*time.Second))); err == nil {
+	if err := c.awaitChange(lead.Driver().BeginChange(membership.Promote, 4, c.now.Add(10*time.Second))); err == nil {
 		t.Error("an explicit promotion succeeded")
 	}
 }
@@ -121,7 +122,7 @@ func TestLateLeave(t *testing.T) {
 		}
 		return p
 	}
-	if err := c.awaitChange(through.Driver().BeginLeave(gone, c.now.Add(10*time.Second))); err != nil || late == nil {
+	if err := c.awaitChange(through.Driver().BeginChange(membership.Leave, gone, c.now.Add(10*time.Second))); err != nil || late == nil {
 		t.Fatal(err)
 	}
 	c.edit = nil
@@ -170,7 +171,7 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 	for range 2 {
 		lead := c.leader()
-		p := c.follower().Driver().BeginLeave(lead.opts.NodeID, c.now.Add(10*time.Second))
+		p := c.follower().Driver().BeginChange(membership.Leave, lead.opts.NodeID, c.now.Add(10*time.Second))
 		writes()
 		if err := c.awaitChange(p); err != nil {
 			t.Fatalf("remove the leader, node %d: %v\n%s", lead.opts.NodeID, err, c)
@@ -218,12 +219,12 @@ func TestChangesAreIdempotent(t *testing.T) {
 			{"join at another member's address", through.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 9, RaftAddr: raftAddr(1)}, deadline), nodeapi.Conflict},
 			{"join without an address", through.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 9}, deadline), nodeapi.Invalid},
 			{"join as 0", through.Driver().BeginJoin(nodeapi.JoinRequest{RaftAddr: "x:1"}, deadline), nodeapi.Invalid},
-			{"remove an unknown node", through.Driver().BeginLeave(77, deadline), 0},
-			{"promote an unknown node", through.Driver().BeginPromote(77, deadline), nodeapi.Unknown},
-			{"promote a voter", through.Driver().BeginPromote(1, deadline), 0},
-			{"transfer to an unknown node", through.Driver().BeginTransfer(77, deadline), nodeapi.Unknown},
-			{"transfer to a learner", through.Driver().BeginTransfer(4, deadline), nodeapi.Conflict},
-			{"transfer to the leader", through.Driver().BeginTransfer(lead.opts.NodeID, deadline), 0},
+			{"remove an unknown node", through.Driver().BeginChange(membership.Leave, 77, deadline), 0},
+			{"promote an unknown node", through.Driver().BeginChange(membership.Promote, 77, deadline), nodeapi.Unknown},
+			{"promote a voter", through.Driver().BeginChange(membership.Promote, 1, deadline), 0},
+			{"transfer to an unknown node", through.Driver().BeginChange(membership.Transfer, 77, deadline), nodeapi.Unknown},
+			{"transfer to a learner", through.Driver().BeginChange(membership.Transfer, 4, deadline), nodeapi.Conflict},
+			{"transfer to the leader", through.Driver().BeginChange(membership.Transfer, lead.opts.NodeID, deadline), 0},
 		} {
 			err := c.awaitChange(x.p)
 			var rejected *nodeapi.ChangeError
@@ -232,7 +233,7 @@ func TestChangesAreIdempotent(t *testing.T) {
 			}
 		}
 	}
-	if err := c.awaitChange(c.follower().Driver().BeginPromote(4, deadline)); err != nil {
+	if err := c.awaitChange(c.follower().Driver().BeginChange(membership.Promote, 4, deadline)); err != nil {
 		t.Errorf("promote a learner: %v", err)
 	}
 	if got := voters(c.leader()); len(got) != 4 {
@@ -244,10 +245,10 @@ func TestLastVoterStays(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	n := c.leader()
 	var rejected *nodeapi.ChangeError
-	if err := c.awaitChange(n.Driver().BeginLeave(1, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
+	if err := c.awaitChange(n.Driver().BeginChange(membership.Leave, 1, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
 		t.Errorf("remove the last voter: %v", err)
 	}
-	if err := c.awaitChange(n.Driver().BeginTransfer(0, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
+	if err := c.awaitChange(n.Driver().BeginChange(membership.Transfer, 0, c.now.Add(time.Second))); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict {
 		t.Errorf("transfer from the only voter: %v", err)
 	}
 }
@@ -260,7 +261,7 @@ func TestTransfer(t *testing.T) {
 	var all []trackedWrite
 	for i, m := range c.nodes {
 		through := c.nodes[(i+1)%3].node
-		p := through.Driver().BeginTransfer(m.id, c.now.Add(10*time.Second))
+		p := through.Driver().BeginChange(membership.Transfer, m.id, c.now.Add(10*time.Second))
 		for j, x := range c.nodes {
 			all = append(all, c.beginWrite(x.node, fmt.Sprintf("key-%d-%d", i, j)))
 		}
@@ -294,7 +295,7 @@ func TestTransferToRequester(t *testing.T) {
 			if m.id == before {
 				continue
 			}
-			if err := c.awaitChange(m.node.Driver().BeginTransfer(0, c.now.Add(10*time.Second))); err != nil {
+			if err := c.awaitChange(m.node.Driver().BeginChange(membership.Transfer, 0, c.now.Add(10*time.Second))); err != nil {
 				t.Fatal(err)
 			}
 			c.tick(20)
@@ -361,7 +362,7 @@ func TestWipedInitialMember(t *testing.T) {
 	}
 	// Remove the node and join it again with another empty disk.
 	other := c.node(1 + wiped%3)
-	if err := c.awaitChange(other.Driver().BeginLeave(wiped, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(other.Driver().BeginChange(membership.Leave, wiped, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	m.node = nil
@@ -394,7 +395,7 @@ func TestRemovedNodeDoesNotDisrupt(t *testing.T) {
 	gone := c.follower().opts.NodeID
 	c.kill(gone)
 	lead := c.leader()
-	if err := c.awaitChange(lead.Driver().BeginLeave(gone, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.Driver().BeginChange(membership.Leave, gone, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(30)
@@ -448,7 +449,7 @@ func TestAdmit(t *testing.T) {
 	if away.Admit(out, before) != nil || away.Admit(out, before+1) != nil {
 		t.Error("a peer that was not removed was rejected")
 	}
-	if err := c.awaitChange(lead.Driver().BeginLeave(out, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.Driver().BeginChange(membership.Leave, out, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.tick(5)

@@ -80,20 +80,9 @@ func encodeQuery(kind requestKind, number uint64, body []byte) []byte {
 
 // sendQuery implements [Node.QueryMember].
 func (x *queryExchange) sendQuery(ctx context.Context, member uint64, query string) ([]byte, error) {
-	body, err := x.exchange(ctx, member, query)
-	if err == nil && len(body) == 0 {
-		return nil, queryError(member, "it did not serve the query")
+	reject := func(why string) ([]byte, error) {
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("cannot query node %d: %s", member, why)}
 	}
-	return body, err
-}
-
-func queryError(member uint64, why string) error {
-	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("cannot query node %d: %s", member, why)}
-}
-
-// exchange sends a query and returns its result, which may be empty.
-func (x *queryExchange) exchange(ctx context.Context, member uint64, query string) ([]byte, error) {
-	reject := func(why string) ([]byte, error) { return nil, queryError(member, why) }
 	if !x.isMember(member) {
 		return reject("it is not a member")
 	}
@@ -110,6 +99,9 @@ func (x *queryExchange) exchange(ctx context.Context, member uint64, query strin
 	}
 	select {
 	case body := <-result:
+		if len(body) == 0 {
+			return reject("it did not serve the query")
+		}
 		return body, nil
 	case <-ctx.Done():
 		return reject("it did not respond in time")

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -73,22 +74,7 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 			c.faults = putting
 
 			test.corrupt(c.store, outdated.Object.Name)
-			c.until("the node fails", func() bool {
-				if lagging.Err() == nil {
-					lagging.Driver().ScrubStep()
-				}
-				c.tick(10)
-				return lagging.Err() != nil
-			})
-			if !vfs.IsCorrupt(lagging.Err()) || !lagging.NeedsRebuild() {
-				t.Fatal(lagging.Err())
-			}
-			c.kill(id)
-			c.restart(id)
-			c.until("the node has rebuilt its state", func() bool {
-				n := c.node(id)
-				return n.Err() == nil && n.Status().Ready && n.ledger.MergesDone()
-			})
+			c.expectRebuild(id)
 			c.faults = nil
 			c.checkAll()
 			c.expectCleanScrub()
@@ -141,7 +127,7 @@ func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 	lagging := c.followerBehindCompaction()
 	id := lagging.opts.NodeID
 	outdated := lagging.ledger.Placements()[0].Segment
-	if err := c.awaitChange(c.leader().Driver().BeginTransfer(id, c.now.Add(1e10))); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Transfer, id, c.now.Add(1e10))); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.store.Delete(t.Context(), outdated.Object.Name); err != nil {
@@ -157,22 +143,7 @@ func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 	for key := range c.wrote { // the failed reads trigger a check of the missing object
 		lagging.ledger.Get([]byte(key), ledger.Selector{})
 	}
-	c.until("the node fails", func() bool {
-		if lagging.Err() == nil {
-			lagging.Driver().ScrubStep()
-		}
-		c.tick(10)
-		return lagging.Err() != nil
-	})
-	if !vfs.IsCorrupt(lagging.Err()) || !lagging.NeedsRebuild() {
-		t.Fatal(lagging.Err())
-	}
-	c.kill(id)
-	c.restart(id)
-	c.until("the node has rebuilt its state", func() bool {
-		n := c.node(id)
-		return n.Err() == nil && n.Status().Ready && n.ledger.MergesDone()
-	})
+	c.expectRebuild(id)
 	if f := c.scrubOneFinding(c.leader()); !f.Repaired {
 		t.Fatalf("%+v", f)
 	}
@@ -235,4 +206,25 @@ func (c *tierCluster) followerBehindCompaction() *Node {
 	}
 	c.until("the compacted segment has an object", func() bool { return c.leader().ledger.MergesDone() && c.allUploaded() })
 	return lagging
+}
+
+// expectRebuild scrubs until the member fails as corrupt, restarts it, and waits for its rebuild.
+func (c *cluster) expectRebuild(id uint64) {
+	lagging := c.node(id)
+	c.until("the node fails", func() bool {
+		if lagging.Err() == nil {
+			lagging.Driver().ScrubStep()
+		}
+		c.tick(10)
+		return lagging.Err() != nil
+	})
+	if !vfs.IsCorrupt(lagging.Err()) || !lagging.NeedsRebuild() {
+		c.t.Fatal(lagging.Err())
+	}
+	c.kill(id)
+	c.restart(id)
+	c.until("the node has rebuilt its state", func() bool {
+		n := c.node(id)
+		return n.Err() == nil && n.Status().Ready && n.ledger.MergesDone()
+	})
 }

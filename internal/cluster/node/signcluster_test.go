@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -119,7 +120,7 @@ func (c *cluster) makeLeader(id uint64) *Node {
 	c.until("another leader", func() bool {
 		lead := c.leader()
 		if lead.opts.NodeID != id {
-			_ = c.awaitChange(lead.Driver().BeginTransfer(id, time.Time{}))
+			_ = c.awaitChange(lead.Driver().BeginChange(membership.Transfer, id, time.Time{}))
 		}
 		return c.leader().opts.NodeID == id
 	})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier"
@@ -30,7 +31,7 @@ func TestTierUploadsOnce(t *testing.T) {
 	puts := c.store.Count(objstore.OpPut)
 	lead := c.leader()
 	other := c.follower()
-	if err := c.awaitChange(lead.Driver().BeginTransfer(other.opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(lead.Driver().BeginChange(membership.Transfer, other.opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.until("the other node is the leader", func() bool { return other.tier.IsLeader() })

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -175,7 +176,7 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 	}
 	first := c.leader()
 	if first.opts.NodeID != lead {
-		if err := c.awaitChange(first.Driver().BeginTransfer(lead, c.now.Add(1e10))); err != nil {
+		if err := c.awaitChange(first.Driver().BeginChange(membership.Transfer, lead, c.now.Add(1e10))); err != nil {
 			t.Fatal(err)
 		}
 	}

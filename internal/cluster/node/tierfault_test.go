@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -155,7 +156,7 @@ func TestTierSweepsCompactionInputs(t *testing.T) {
 			continue
 		}
 		lead := c.leader()
-		if err := c.awaitChange(lead.Driver().BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+		if err := c.awaitChange(lead.Driver().BeginChange(membership.Transfer, c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 			t.Fatal(err)
 		}
 		hours(3)

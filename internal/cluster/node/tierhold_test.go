@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier"
 )
@@ -63,7 +64,7 @@ func TestSweepWaitsForAbsentMember(t *testing.T) {
 				c.lost = nil
 			} else {
 				c.kill(id)
-				if err := c.awaitChange(leader().Driver().BeginForceLeave(id, c.now.Add(10*time.Second))); err != nil {
+				if err := c.awaitChange(leader().Driver().BeginChange(membership.ForceLeave, id, c.now.Add(10*time.Second))); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -63,7 +64,7 @@ func TestPrivateStore(t *testing.T) {
 	c.until("the node is ready", func() bool { return first.node.Status().Ready })
 	c.tick(30)
 	withheld("after a restart")
-	if err := c.awaitChange(c.leader().Driver().BeginTransfer(second.id, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Transfer, second.id, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.until("the other member is the leader", func() bool { return c.leader() == second.node })
@@ -74,7 +75,7 @@ func TestPrivateStore(t *testing.T) {
 	c.onRequest = nil // the following code sends requests from several goroutines
 	c.checkAll()
 
-	if err := c.awaitChange(first.node.Driver().BeginLeave(second.id, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(first.node.Driver().BeginChange(membership.Leave, second.id, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.kill(second.id)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -37,7 +38,7 @@ func TestTierSweepsStates(t *testing.T) {
 	if now := listed(objstore.ManifestPrefix); !slices.Equal(now, states) {
 		t.Fatalf("swept too early: %q of %q remain", now, states)
 	}
-	if err := c.awaitChange(c.leader().Driver().BeginTransfer(c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Transfer, c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
 	c.now = c.now.Add(2 * time.Hour)

@@ -112,19 +112,9 @@ func LookupError(ctx context.Context, err error) error {
 }
 
 func hasSubject(ops []ledger.WriteOp) bool {
-	for i := range ops {
-		if ops[i].Subject != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ops, func(op ledger.WriteOp) bool { return op.Subject != "" })
 }
 
 func canInherit(ops []ledger.WriteOp) bool {
-	for i := range ops {
-		if ops[i].CanInherit() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ops, func(op ledger.WriteOp) bool { return op.CanInherit() })
 }

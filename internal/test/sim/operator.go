@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -200,7 +201,7 @@ func (o *operator) addMember(id uint64, learner bool) {
 	o.planJoin(id, learner)
 	if learner && w.rand.IntN(2) == 0 {
 		o.addTasks(task{name: "promote", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-			return n.Driver().BeginPromote(id, deadline)
+			return n.Driver().BeginChange(membership.Promote, id, deadline)
 		}})
 	}
 	if !learner {
@@ -232,7 +233,7 @@ func (o *operator) planRemoval(id uint64) {
 	w := o.w
 	stays := w.now + w.upTo(5*time.Second)
 	o.addTasks(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-		return n.Driver().BeginForceLeave(id, deadline) // the member may be the only key holder
+		return n.Driver().BeginChange(membership.ForceLeave, id, deadline) // the member may be the only key holder
 	}}, task{name: "decommission", do: func() bool {
 		r := w.replica(id)
 		if r != nil && w.now < stays {
@@ -262,7 +263,7 @@ func (o *operator) planReplacement(id uint64, voters int) {
 		}})
 	}
 	o.addTasks(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-		return n.Driver().BeginForceLeave(id, deadline) // the member may be the only key holder
+		return n.Driver().BeginChange(membership.ForceLeave, id, deadline) // the member may be the only key holder
 	}})
 	o.addMember(id, false)
 	o.addTasks(task{name: "decommission the old machine", do: func() bool {
@@ -324,7 +325,7 @@ func (o *operator) transferLeadership() {
 	}
 	t := task{name: "transfer", until: w.now + 5*time.Second}
 	t.change = func(n *node.Node, deadline time.Time) *node.PendingChange {
-		return n.Driver().BeginTransfer(to.ID, deadline)
+		return n.Driver().BeginChange(membership.Transfer, to.ID, deadline)
 	}
 	o.addTasks(t)
 }

@@ -10,26 +10,21 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // requestChange returns the outcome of a membership change that was started on p.
-func (w *world) requestChange(p *process, begin func(uint64, time.Time) *node.PendingChange, id uint64) (err error) {
-	change := begin(id, w.clock().Add(10*time.Second))
-	p.woken = true
-	w.runUntil("a membership change", func() (done bool) {
-		err, done = change.Outcome()
-		return done
-	})
-	return err
+func (w *world) requestChange(p *process, op membership.Op, id uint64) error {
+	return w.awaitChange(p, func(deadline time.Time) *node.PendingChange { return p.Driver().BeginChange(op, id, deadline) })
 }
 
 // joinReplica asks contact to add a replica on a new machine, and starts it if that succeeds.
 func (w *world) joinReplica(contact *process, id uint64, region string) (*process, error) {
 	p := w.addMachine(id, region)
 	r := nodeapi.JoinRequest{NodeID: id, Instance: 100 + uint64(p.machine), RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr, Region: region, Learner: true}
-	err := w.requestChange(contact, func(_ uint64, deadline time.Time) *node.PendingChange { return contact.Driver().BeginJoin(r, deadline) }, id)
+	err := w.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.Driver().BeginJoin(r, deadline) })
 	if s := contact.Status(); err == nil {
 		p.join = &node.JoinInfo{ClusterID: s.ClusterID, LedgerID: s.LedgerID, Members: s.Members, Instance: r.Instance}
 		p.start()
@@ -41,7 +36,7 @@ func (w *world) joinReplica(contact *process, id uint64, region string) (*proces
 func newSingleReplicaWorld(t *testing.T, lease time.Duration) *world {
 	w := newWorld(t, 1, lease)
 	for _, p := range w.survivors[1:] {
-		w.must(w.requestChange(w.eu[0], w.eu[0].Driver().BeginLeave, p.id))
+		w.must(w.requestChange(w.eu[0], membership.Leave, p.id))
 		crash(p)
 	}
 	w.survivors = w.us[:1]
@@ -68,7 +63,7 @@ func TestChangesDoNotReviveTheOldSide(t *testing.T) {
 	for range 2 {
 		_, joined := w.joinReplica(old, 6, "ap")
 		_, replaced := w.joinReplica(old, replica.id, "us")
-		for i, err := range []error{joined, replaced, w.requestChange(old, old.Driver().BeginLeave, replica.id)} {
+		for i, err := range []error{joined, replaced, w.requestChange(old, membership.Leave, replica.id)} {
 			if !strings.Contains(fmt.Sprint(err), "no confirmation from node 4") {
 				t.Fatalf("change %d: %v", i, err)
 			}
@@ -108,10 +103,10 @@ func TestForcedRemovalResumesWrites(t *testing.T) {
 	w := newSingleReplicaWorld(t, 2*time.Second)
 	crash(w.us[0])
 	w.runFor(w.lease)
-	if err := w.requestChange(w.eu[0], w.eu[0].Driver().BeginForceLeave, w.us[0].id); err == nil {
+	if err := w.requestChange(w.eu[0], membership.ForceLeave, w.us[0].id); err == nil {
 		t.Fatal("a replica that may have failed over was removed without accepting a split brain")
 	}
-	w.must(w.requestChange(w.eu[0], w.eu[0].Driver().BeginSplitLeave, w.us[0].id))
+	w.must(w.requestChange(w.eu[0], membership.SplitLeave, w.us[0].id))
 	w.awaitWrite(w.eu[0].ClusterID())
 }
 
@@ -128,7 +123,7 @@ func TestFailoverByRemovedReplica(t *testing.T) {
 			w := newSingleReplicaWorld(t, 0)
 			removed := w.us[0]
 			w.cutOff()
-			w.must(w.requestChange(w.eu[0], w.eu[0].Driver().BeginLeave, removed.id))
+			w.must(w.requestChange(w.eu[0], membership.Leave, removed.id))
 			next, err := w.joinReplica(w.eu[0], c.id, "ap")
 			w.must(err)
 			w.setLinks(w.survivors, []*process{next}, link{cut: true})
@@ -165,7 +160,7 @@ func TestRemovedReplicaCannotFailOver(t *testing.T) {
 	w := newWorld(t, 1, 0)
 	removed := w.us[:1]
 	w.setLinks(removed, w.all, link{cut: true})
-	w.must(w.requestChange(w.eu[0], w.eu[0].Driver().BeginLeave, removed[0].id))
+	w.must(w.requestChange(w.eu[0], membership.Leave, removed[0].id))
 	w.runFor(time.Second)
 	w.cutOff()
 	w.setLinks(removed, w.survivors, link{})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -285,7 +286,7 @@ func TestRestartedVoterAwaitsLease(t *testing.T) {
 	w := newWorld(t, 1, 2*time.Second)
 	p := w.eu[0]
 	for _, other := range w.eu[1:] {
-		w.must(w.awaitChange(p, func(deadline time.Time) *node.PendingChange { return p.Driver().BeginLeave(other.id, deadline) }))
+		w.must(w.requestChange(p, membership.Leave, other.id))
 	}
 	w.awaitVoters("eu", append([]*process{p}, w.survivors...)...)
 	w.cutOff()

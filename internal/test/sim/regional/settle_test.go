@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -127,7 +128,7 @@ func (o *operator) join(contact, p *process, learner bool) error {
 func (o *operator) remove(contact, p *process) error {
 	was := p.removedFrom
 	p.removedFrom = append(slices.Clip(was), contact.ClusterID())
-	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.Driver().BeginLeave(p.id, deadline) })
+	err := o.requestChange(contact, membership.Leave, p.id)
 	if o.logf("%v removes %v: %v", contact, p, err); isRejection(err) {
 		p.removedFrom = was
 	}
@@ -137,7 +138,7 @@ func (o *operator) remove(contact, p *process) error {
 // forceRemove stops a member and removes it by force, which is safe only for a stopped member.
 func (o *operator) forceRemove(contact, p *process) {
 	crash(p)
-	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.Driver().BeginSplitLeave(p.id, deadline) })
+	err := o.requestChange(contact, membership.SplitLeave, p.id)
 	o.logf("%v removes %v by force: %v", contact, p, err)
 }
 
