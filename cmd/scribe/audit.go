@@ -100,7 +100,7 @@ be completed, 2 for a usage error.`,
 	f := cmd.Flags()
 	f.StringVar(&ac.flags.bucket, "bucket", "", bucketHelp)
 	f.StringVar(&ac.flags.dir, "data-dir", "", "read the segments in data directory `DIR`, which no node may be using")
-	ac.flags.addFlags(cmd)
+	ac.flags.addKeyFlags(cmd)
 	f.BoolVar(&ac.flags.all, "all", false, "with --state, also reread the entries that were audited before")
 	f.BoolVar(&ac.flags.noValues, "no-values", false, "skip the values, and the checks that need them")
 	f.DurationVar(&ac.flags.follow, "follow", 0, "repeat the audit at this `INTERVAL` until stopped")

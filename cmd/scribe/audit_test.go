@@ -139,6 +139,7 @@ func TestAuditUsage(t *testing.T) {
 		{"--cosign", "a", "--no-values"},
 		{"--cosign", "a"},
 		{"--cosign", ""},
+		{"--answer-log", "a"},
 		{"keygen", "a"},
 	} {
 		if code, _, stderr := c.run(append([]string{"audit"}, args...)...); code != exitUsage {

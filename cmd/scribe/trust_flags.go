@@ -23,13 +23,17 @@ type trustFlags struct {
 	answerLog     string
 }
 
-func (t *trustFlags) addFlags(cmd *cobra.Command) {
+func (t *trustFlags) addKeyFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVar(&t.keys, "verifier-key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
 	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
 	f.StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
-	f.StringVar(&t.answerLog, "answer-log", "", "append signed answers to `FILE`, for scribe audit --answers")
-	f.BoolVar(&t.acceptsSigned, "signed-answers", false, "accept a signature that a result is complete, as an access key with prefixes does")
+}
+
+func (t *trustFlags) addFlags(cmd *cobra.Command) {
+	t.addKeyFlags(cmd)
+	cmd.Flags().StringVar(&t.answerLog, "answer-log", "", "append signed answers to `FILE`, for scribe audit --answers")
+	cmd.Flags().BoolVar(&t.acceptsSigned, "signed-answers", false, "accept a signature that a result is complete, as an access key with prefixes does")
 }
 
 // apply configures the client to verify responses as the flags require. The client keeps the state
