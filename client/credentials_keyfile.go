@@ -34,25 +34,21 @@ func ReadKey(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	empty := fmt.Errorf("%s is empty, but must contain only an access key; save the key in it, or remove it and "+
-		"create a key with scribe key add --to (scribe key new for a ledger's first key)", name)
-	if info.Mode().IsRegular() && info.Size() == 0 { // it holds no secret, so its mode is irrelevant
-		return "", empty
-	}
-	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o027 != 0 {
-		return "", fmt.Errorf("%s holds an access key that other users can read or change (mode %04o): run chmod 600 "+
-			"on it, and rotate the key if it may have been read", name, mode)
-	}
 	b, err := io.ReadAll(io.LimitReader(f, maxKeyBytes+1))
 	if err != nil {
 		return "", err
 	}
 	key, ok := cleanKey(string(b))
 	if key == "" {
-		return "", empty
+		return "", fmt.Errorf("%s is empty, but must contain only an access key; save the key in it, or remove it and "+
+			"create a key with scribe key add --to (scribe key new for a ledger's first key)", name)
 	}
 	if !ok {
 		return "", fmt.Errorf("%s must contain only an access key, a single word that starts with %s", name, keyPrefix)
+	}
+	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o027 != 0 {
+		return "", fmt.Errorf("%s holds an access key that other users can read or change (mode %04o): run chmod 600 "+
+			"on it, and rotate the key if it may have been read", name, mode)
 	}
 	return key, nil
 }

@@ -21,7 +21,7 @@ func TestReadKey(t *testing.T) {
 		"empty":    {"\n", 0o600, "is empty, but must contain only an access key; save"},
 		"touched":  {"", 0o644, "is empty"},
 		"two":      {testKey + "\n" + testKey, 0o600, "must contain only an access key"},
-		"pem":      {"-----BEGIN PRIVATE KEY-----\nabc\n", 0o600, "must contain only an access key"},
+		"pem":      {"-----BEGIN PRIVATE KEY-----\nabc\n", 0o644, "must contain only an access key"},
 		"long":     {testKey + strings.Repeat("a", maxKeyBytes), 0o600, "must contain only an access key"},
 	} {
 		file := filepath.Join(t.TempDir(), name)

@@ -47,7 +47,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f.BoolVar(&o.isSecure, "secure", false, "generate certificates and an admin access key in the data directory, and protect all ports with them")
 	f.StringVar(&o.tls.CA, "ca-file", os.Getenv("SCRIBE_CA_FILE"), "PEM `file` of the CA of the nodes' certificates, or SCRIBE_CA_FILE")
 	f.StringVar(&o.tls.Cert, "cert-file", os.Getenv("SCRIBE_CERT_FILE"), "PEM `file` of a client certificate, or SCRIBE_CERT_FILE")
-	f.StringVar(&o.tls.Key, "key-file", os.Getenv("SCRIBE_KEY_FILE"), "PEM `file` of its private key, or SCRIBE_KEY_FILE")
+	f.StringVar(&o.tls.Key, "cert-key-file", os.Getenv("SCRIBE_KEY_FILE"), "PEM `file` of its private key, or SCRIBE_KEY_FILE")
+	f.StringVar(&o.tls.Key, "key-file", o.tls.Key, "the same `file` as -cert-key-file")
 	if err := f.Parse(args); err != nil {
 		return 2
 	}
