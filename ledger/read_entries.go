@@ -25,7 +25,7 @@ type EntriesOptions struct {
 	KeysOnly bool
 	// Subjects, if it is not empty, lets the iterator skip the entries that are not encrypted for one
 	// of these distinct subjects. It skips none in a segment without a subject index.
-	Subjects []sstable.SubjectID
+	Subjects *[]sstable.SubjectID
 }
 
 // Entries iterates over entries in seq order, including segment records. It fails with
@@ -41,7 +41,7 @@ func (l *Ledger) Entries(o EntriesOptions) (Iterator, error) {
 		return nil, ErrRebuilding
 	}
 	return &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: o.KeysOnly},
-		next: o.From, end: cmp.Or(o.End, size), only: o.Only, subjects: o.Subjects, keysOnly: o.KeysOnly}, nil
+		next: o.From, end: cmp.Or(o.End, size), only: o.Only, subjects: *cmp.Or(o.Subjects, new([]sstable.SubjectID)), keysOnly: o.KeysOnly}, nil
 }
 
 // An entriesIterator reads one segment or memtable after another.
@@ -91,7 +91,7 @@ func (it *entriesIterator) openSource() error {
 	if t := it.view.tableOf(from); t != nil {
 		it.next = min(it.end, t.last+1)
 		it.table = t.BySeq(sstable.SeqOptions{From: from, End: it.next, Only: it.only, KeysOnly: it.keysOnly,
-			Subjects: it.subjects, LeaveLarge: true, Copies: t.owner.copies.Transposer})
+			Subjects: &it.subjects, LeaveLarge: true, Copies: t.owner.copies.Transposer})
 		return nil
 	}
 	m := it.view.memtableOf(from)

@@ -17,8 +17,8 @@ type SeqOptions struct {
 	// it is nil, an entry of such a segment may cost a block read.
 	Copies *Transposer
 	// Subjects, if it is not empty and the table has a subject index, replaces Only: it selects the
-	// values of these distinct subjects.
-	Subjects []SubjectID
+	// values of these distinct subjects. The pointer keeps the options comparable.
+	Subjects *[]SubjectID
 }
 
 // A SeqIter iterates over entries in seq order, with their leaf hashes. Call Next until it returns
@@ -62,7 +62,7 @@ func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 	if opts.End > 0 {
 		it.end = min(it.end, opts.End)
 	}
-	if len(opts.Subjects) > 0 && t.HasSubjectIndex() {
+	if opts.Subjects != nil && len(*opts.Subjects) > 0 && t.HasSubjectIndex() {
 		it.t, it.isSorted, it.isBySubject = t, true, true
 		return it
 	}

@@ -208,7 +208,7 @@ func (t *Table) FindSubjectSeqs(id SubjectID, from uint64, limit int) (seqs []ui
 // findSubjectPlaces sets it.places to the next entries of SeqOptions.Subjects.
 func (it *SeqIter) findSubjectPlaces() error {
 	var seqs, ordinals []uint64
-	for _, id := range it.opts.Subjects {
+	for _, id := range *it.opts.Subjects {
 		found, err := it.t.FindSubjectSeqs(id, it.next, subjectBatch)
 		if err != nil {
 			return err

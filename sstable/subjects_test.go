@@ -43,7 +43,7 @@ func TestFindSubjectSeqs(t *testing.T) {
 		}
 		ids, from, end := []SubjectID{{}, {1, 15: 1}}, first+uint64(n/10), first+uint64(min(n-2, n/10+2000))
 		var got []uint64
-		it := table.BySeq(SeqOptions{From: from, End: end, Subjects: ids})
+		it := table.BySeq(SeqOptions{From: from, End: end, Subjects: &ids})
 		for it.Next() {
 			got = append(got, it.Entry().Seq)
 		}

@@ -53,7 +53,7 @@ func (o *bySeq) nextSeq(last *ledger.Entry) uint64 {
 }
 
 func (o *bySeq) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
-	return l.Entries(ledger.EntriesOptions{From: o.nextSeq(last), End: o.end, Only: o.only, Subjects: o.subjects, KeysOnly: o.keysOnly})
+	return l.Entries(ledger.EntriesOptions{From: o.nextSeq(last), End: o.end, Only: o.only, Subjects: &o.subjects, KeysOnly: o.keysOnly})
 }
 
 func (o *bySeq) isDone(last *ledger.Entry) bool { return o.nextSeq(last) >= o.end }
