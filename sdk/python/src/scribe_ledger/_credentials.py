@@ -49,7 +49,9 @@ def load_verifiers(verify: Verify) -> list[Verifier]:
     except ValueError as error:
         raise ValueError(f"verify: {error}; pass a file as a pathlib.Path") from None
     if not verifiers:
-        raise ValueError("verify has no key; get the ledger's key with scribe checkpoint --verifier-key")
+        raise ValueError(
+            "verify has no key; get the ledger's key with scribe checkpoint --verifier-key"
+        )
     return verifiers
 
 

@@ -47,7 +47,8 @@ def parse_verifier(text: str, key_type: int = 1) -> Verifier:
         if key[0] == key_type and sha256(origin.encode() + b"\n" + key).digest()[:4] == key_id:
             return Verifier(text, Signer(origin, key_id), key[1:])
     raise ValueError(
-        "invalid verifier key: expected origin+hash+base64, as printed by scribe checkpoint --verifier-key"
+        "invalid verifier key: expected origin+hash+base64, "
+        "as printed by scribe checkpoint --verifier-key"
     )
 
 
