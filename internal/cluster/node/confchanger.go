@@ -344,9 +344,11 @@ const keyReportWait = 1500 * time.Millisecond
 func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finished bool, err error) {
 	target, err := c.Target(st)
 	vacated, replaced := cc.opts.MembershipPolicy.Vacated(st, cc.peers.evidence(), c.Change)
-	switch {
+	switch _, isMember := st.Members.Get(c.NodeID); {
 	case c.started && st.MembersPending:
 		return false, nil
+	case c.Op == membership.Join && c.from != 0 && c.from == c.NodeID && !isMember && !c.started: // a late reclaimID
+		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "a removed node cannot add itself; ask a member"}
 	case replaced != 0:
 		target, c.started = vacated, true
 	case err != nil:

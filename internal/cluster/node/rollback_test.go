@@ -3,6 +3,7 @@ package node
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
@@ -183,14 +184,10 @@ func TestRollbackDuringLeaderChange(t *testing.T) {
 	c.awaitEqualLedgers()
 }
 
-// TestRollbackRetriesRejectedReclaim makes the leader reject the member's first request for its ID.
-// The leader remembers that outcome, but must not return it for the later requests.
-func TestRollbackRetriesRejectedReclaim(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	lead, m := c.rollBack()
+// withholdReclaim rolls a member back, and returns its first request for its ID, which is not delivered.
+func (c *cluster) withholdReclaim() (lead *Node, m *machine, first *confChange) {
+	lead, m = c.rollBack()
 	c.until("the node is reopened", func() bool { return c.reopen(m) })
-
-	var first *confChange
 	c.lost = func(p packet) bool {
 		change, err := membership.ParseChange(p.request)
 		if err == nil {
@@ -199,6 +196,27 @@ func TestRollbackRetriesRejectedReclaim(t *testing.T) {
 		return err == nil
 	}
 	c.until("the node requests its ID", func() bool { return first != nil })
+	return lead, m, first
+}
+
+func TestLateReclaimDoesNotUndoRemoval(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	lead, m, first := c.withholdReclaim()
+	if err := c.awaitChange(lead.Driver().BeginChange(membership.ForceLeave, m.id, time.Time{})); err != nil {
+		t.Fatal(err)
+	}
+	lead.loop.confChanger.addChange(first)
+	c.tick(50)
+	if x, ok := lead.status.Load().Members.Get(m.id); ok {
+		t.Fatalf("the removed node is a member again: %+v", x)
+	}
+}
+
+// TestRollbackRetriesRejectedReclaim makes the leader reject the member's first request for its ID.
+// The leader remembers that outcome, but must not return it for the later requests.
+func TestRollbackRetriesRejectedReclaim(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	lead, m, first := c.withholdReclaim()
 	c.lost = nil
 	lead.loop.confChanger.finishChange(first, &nodeapi.Unavailable{Reason: nodeapi.Overloaded})
 
