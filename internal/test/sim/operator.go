@@ -173,6 +173,7 @@ func (o *operator) planJoin(id uint64, learner bool) {
 		if r == nil || !w.isMember(r) {
 			return false
 		}
+		o.decommissionRenewed(id)
 		info = &node.JoinInfo{ClusterID: r.node.ClusterID(), Members: r.node.Status().Members, Instance: instance}
 		return true
 	}})
@@ -216,7 +217,7 @@ func (o *operator) addMember(id uint64, learner bool) {
 // stopUnidentified stops a machine that was removed before the cluster recorded its instance. It
 // acts only after the faults have ended. Peers cannot reject such a machine, and it shares its
 // address with its successor, so connections may keep reaching the old machine
-// (docs/operations/cluster.md).
+// (docs/reference/cluster.md).
 func (o *operator) stopUnidentified(id uint64) {
 	w := o.w
 	for _, r := range w.nodes {
@@ -224,6 +225,17 @@ func (o *operator) stopUnidentified(id uint64) {
 			w.traceFault("the old machine of node %d is stopped", id)
 			r.stop()
 		}
+	}
+}
+
+// decommissionRenewed shuts down a machine that was removed while it was returning from a rollback under
+// a new instance. It could otherwise claim the ID of its successor (docs/reference/cluster.md).
+func (o *operator) decommissionRenewed(id uint64) {
+	r, m := o.w.replica(id), o.w.members()
+	if _, isMember := m.Get(id); !isMember && r != nil && r.node != nil && !m.HasLeft(id, 0) && !m.HasLeft(id, r.node.Instance()) {
+		o.w.traceFault("the old machine of node %d is decommissioned early", id)
+		r.stop()
+		r.id = 0
 	}
 }
 
