@@ -135,7 +135,7 @@ var layers = []map[string]string{
 	{
 		"httpapi": `access admission capability clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system tlog trust vfs`,
-		"internal/cluster/lifecycle": `archive config discovery failover identity keybackup node objstore ownership recovery
+		"internal/cluster/lifecycle": `archive config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
