@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/route"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -258,7 +259,7 @@ func (o Options) withDefaults() Options {
 		o.MaxResponseBytes = 512 << 20
 	}
 	if o.Sleep == nil {
-		o.Sleep = sleep
+		o.Sleep = backoff.Sleep
 	}
 	if o.Rand == nil {
 		o.Rand = mathrand.Float64
@@ -313,17 +314,6 @@ func (c *Client) Close() (err error) {
 		return errors.Join(unwritten, err)
 	}
 	return err
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 func newKey() string {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // An IndexField is a field of JSON values that an index covers.
@@ -157,10 +159,8 @@ func (c *Client) AwaitIndex(ctx context.Context, name string, progress func(Inde
 		case progress != nil:
 			progress(all[i])
 		}
-		select {
-		case <-ctx.Done():
-			return Index{}, context.Cause(ctx)
-		case <-time.After(pause):
+		if err := backoff.Sleep(ctx, pause); err != nil {
+			return Index{}, err
 		}
 	}
 }

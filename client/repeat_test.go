@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // A stubTransport returns the status and body of each response.
@@ -38,7 +40,7 @@ func TestAbandonedEndpointIsRetriedAsLastResort(t *testing.T) {
 			c := stubTransport(func(r *http.Request) (int, string, error) {
 				switch {
 				case r.URL.Host == "paused":
-					return 201, receiptJSON, sleep(r.Context(), pause-time.Since(began))
+					return 201, receiptJSON, backoff.Sleep(r.Context(), pause-time.Since(began))
 				case r.URL.Path == "/livez":
 					return 200, "", nil
 				}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // A shareFixture echoes calls through a sharer. A request takes a millisecond, or an hour if it has
@@ -35,7 +37,7 @@ func (f *shareFixture) send(ctx context.Context, calls []string) ([]string, erro
 	if slices.Contains(calls, "stuck") {
 		duration = time.Hour
 	}
-	switch err := sleep(ctx, duration); {
+	switch err := backoff.Sleep(ctx, duration); {
 	case err != nil:
 		return nil, err
 	case slices.Contains(calls, "bad"):

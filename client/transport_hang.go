@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // probeInterval is how long a request waits before it probes its endpoint. It is also the timeout
@@ -69,7 +71,7 @@ func (d *dispatcher) startWatchdog(ctx context.Context, endpoint string, spare [
 				cancel(errHangs)
 				return
 			}
-			_ = sleep(ctx, interval) // The loop condition handles cancellation.
+			_ = backoff.Sleep(ctx, interval) // The loop condition handles cancellation.
 		}
 	})
 }

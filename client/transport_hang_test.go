@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // slowHosts is a transport whose hosts behave according to their name prefix: "stopped" never
@@ -23,7 +25,7 @@ func (slowHosts) RoundTrip(r *http.Request) (*http.Response, error) {
 	if probe {
 		delays["stuck"], delays["slow"], delays["cut"] = 0, 0, never
 	}
-	if err := sleep(r.Context(), delays[kind]); err != nil {
+	if err := backoff.Sleep(r.Context(), delays[kind]); err != nil {
 		return nil, err
 	}
 	var body io.Reader = strings.NewReader(receiptJSON)

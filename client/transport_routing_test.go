@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // A place is one member of a globe. Its region is its name without the digit.
@@ -67,7 +69,7 @@ func (g *globe) RoundTrip(r *http.Request) (*http.Response, error) {
 		p.requests++
 	}
 	g.mu.Unlock()
-	if err := sleep(r.Context(), p.roundTrip); err != nil {
+	if err := backoff.Sleep(r.Context(), p.roundTrip); err != nil {
 		return nil, err
 	}
 	status, h, body := 200, http.Header{}, "{}"

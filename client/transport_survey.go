@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/route"
 )
 
@@ -80,7 +81,7 @@ func (d *dispatcher) guardAttempt(ctx context.Context, endpoint string, spare []
 				cancel(errUnfit)
 				return
 			}
-			_ = sleep(ctx, suspectAfter) // The loop condition handles cancellation.
+			_ = backoff.Sleep(ctx, suspectAfter) // The loop condition handles cancellation.
 		}
 	})
 }
@@ -116,7 +117,7 @@ func (d *dispatcher) runSurvey(ctx context.Context, s *route.Survey) {
 	news := make(chan struct{}, len(d.endpoints))
 	for at, endpoint := range d.endpoints {
 		running.Go(func() {
-			if at > 0 && !d.routing.on.Load() && sleep(ctx, headStart) != nil {
+			if at > 0 && !d.routing.on.Load() && backoff.Sleep(ctx, headStart) != nil {
 				return
 			}
 			v, err := d.fetchVitals(ctx, endpoint)

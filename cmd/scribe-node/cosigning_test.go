@@ -21,6 +21,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -113,7 +114,7 @@ func TestRequiredWitness(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		for !holds(now.SigningStatus()) {
-			if sleepContext(ctx, 10*time.Millisecond) != nil {
+			if backoff.Sleep(ctx, 10*time.Millisecond) != nil {
 				t.Fatalf("%s: %+v", what, now.SigningStatus())
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
@@ -49,7 +50,7 @@ func watchStore(opts node.Options, restores bool) *storeWatch {
 	var running sync.WaitGroup
 	w.stop = func() { cancel(); running.Wait() }
 	running.Go(func() {
-		for w.inspect(ctx); sleepContext(ctx, inspectInterval) == nil; {
+		for w.inspect(ctx); backoff.Sleep(ctx, inspectInterval) == nil; {
 			w.inspect(ctx)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -106,7 +107,7 @@ func (p *process) addKey(ctx context.Context, what, principal string, change fun
 			logged = time.Now()
 			p.logs.Warn("cannot create "+what+"; retrying", "error", err)
 		}
-		if sleepContext(ctx, addKeyRetry) != nil {
+		if backoff.Sleep(ctx, addKeyRetry) != nil {
 			return false
 		}
 	}
@@ -118,7 +119,7 @@ func (p *process) watchProtection(ctx context.Context) {
 		return
 	}
 	for !p.hasKeys() {
-		if sleepContext(ctx, protectionInterval) != nil {
+		if backoff.Sleep(ctx, protectionInterval) != nil {
 			return
 		}
 	}

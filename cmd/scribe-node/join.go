@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -37,7 +38,7 @@ type joiner struct {
 	member   client.NewMember
 	instance uint64 // instance ID of the new data directory
 	logger   *slog.Logger
-	sleep    func(context.Context, time.Duration) error // sleepContext, except in tests
+	sleep    func(context.Context, time.Duration) error // backoff.Sleep, except in tests
 }
 
 // joinKey returns the access key for the join request, or "".
@@ -73,7 +74,7 @@ func newJoiner(c config.Config, a *addresses, logger *slog.Logger) (*joiner, err
 	if err != nil {
 		return nil, err
 	}
-	return &joiner{endpoint: endpoint, contacts: contacts, tls: secure, key: key, inClear: c.Cluster.JoinKeyClear, logger: logger, sleep: sleepContext,
+	return &joiner{endpoint: endpoint, contacts: contacts, tls: secure, key: key, inClear: c.Cluster.JoinKeyClear, logger: logger, sleep: backoff.Sleep,
 		instance: randomInstance(), member: client.NewMember{NodeID: c.Node.ID, RaftAddr: a.advertiseRaft, HTTPAddr: a.advertiseHTTP, Learner: c.Cluster.Learner,
 			Region: c.Node.Region}}, nil
 }
@@ -204,18 +205,6 @@ func (j *joiner) chooseMember(ctx context.Context) error {
 	j.endpoint = members[j.tries%len(members)]
 	j.tries++
 	return nil
-}
-
-// sleepContext waits for d. If ctx is done first, it returns the cause.
-func sleepContext(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 func (j *joiner) buildJoinInfo(m client.Membership) (*node.JoinInfo, error) {

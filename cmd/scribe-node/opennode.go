@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
@@ -89,7 +90,7 @@ func (p *process) openNode(o node.Options, first bool) (n *openNode, err error) 
 		}
 		p.logs.Error("cannot open node; retrying", "error", err)
 		p.slot.setPlaceholder(failedPlaceholder(err))
-		if err := p.runInterruptible(func(ctx context.Context) error { return sleepContext(ctx, time.Second) }); err != nil {
+		if err := p.runInterruptible(func(ctx context.Context) error { return backoff.Sleep(ctx, time.Second) }); err != nil {
 			return nil, err
 		}
 	}

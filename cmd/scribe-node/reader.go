@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -113,7 +114,7 @@ func (p *process) openArchive(ctx context.Context) (*readonly.Archive, error) {
 			p.logs.Error("the archive cannot be served; retrying", "store", p.tier.store.Name(), "error", err)
 		}
 		p.slot.setPlaceholder(&placeholder{reason: "the archive cannot be served: " + told, code: condition.StoreUnavailable})
-		if err := sleepContext(ctx, max(p.config.Archive.Refresh, time.Second)); err != nil {
+		if err := backoff.Sleep(ctx, max(p.config.Archive.Refresh, time.Second)); err != nil {
 			return nil, err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -54,7 +55,7 @@ func retryTemporary(ctx context.Context, step func(context.Context) error, retry
 			told = text
 			retry(err)
 		}
-		if err := sleepContext(ctx, restoreRetry); err != nil {
+		if err := backoff.Sleep(ctx, restoreRetry); err != nil {
 			return err
 		}
 	}
@@ -86,7 +87,7 @@ func (p *process) fetchAll(ctx context.Context) error {
 			return fmt.Errorf("cannot fetch all segments: %w", err)
 		}
 		p.logs.Warn("cannot fetch segment yet; retrying", "problem", objstore.Describe(err))
-		if err := sleepContext(ctx, restoreRetry); err != nil {
+		if err := backoff.Sleep(ctx, restoreRetry); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 const (
@@ -85,7 +87,7 @@ func (n *systemdNotifier) Stop() {
 // reportStatus sends every status change, and READY=1 when startup ends.
 func (n *systemdNotifier) reportStatus(ctx context.Context) {
 	began, sent := time.Now(), ""
-	for interval := startInterval; sleep(ctx, interval); {
+	for interval := startInterval; backoff.Sleep(ctx, interval) == nil; {
 		text, ready := n.opts.Status()
 		if text = statusLine(text); text != sent {
 			n.send("STATUS=" + text)
@@ -108,7 +110,7 @@ func statusLine(text string) string {
 // feedWatchdog feeds the watchdog after each interval in which no loop was stuck in one step.
 func (n *systemdNotifier) feedWatchdog(ctx context.Context, interval time.Duration) {
 	var before map[string]uint64
-	for sleep(ctx, interval) {
+	for backoff.Sleep(ctx, interval) == nil {
 		now, stalled := n.opts.Steps(), false
 		for loop, step := range now {
 			if last, busy := before[loop]; busy && last == step {
@@ -120,15 +122,5 @@ func (n *systemdNotifier) feedWatchdog(ctx context.Context, interval time.Durati
 			n.send(daemon.SdNotifyWatchdog)
 		}
 		before = now
-	}
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
@@ -183,7 +184,7 @@ func (p *process) run(life *lifecycle.Process) error {
 	for first, failedOver := true, false; ; first = false {
 		stop, err := life.Close(p.superviseNode(first, failedOver))
 		if err == nil && stop.Wait > 0 {
-			err = p.runInterruptible(func(ctx context.Context) error { return sleepContext(ctx, stop.Wait) })
+			err = p.runInterruptible(func(ctx context.Context) error { return backoff.Sleep(ctx, stop.Wait) })
 		}
 		if err == nil {
 			err = life.Reopen()

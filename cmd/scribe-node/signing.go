@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -56,7 +57,7 @@ func (p *process) awaitLedgerKey() <-chan struct{} {
 	p.access.watches.Go(func() {
 		defer close(there)
 		for late := time.Now().Add(bannerKeyTimeout); len(n.SigningStatus().Keys) == 0 && time.Now().Before(late); {
-			if sleepContext(p.access.ctx, keyPoll) != nil {
+			if backoff.Sleep(p.access.ctx, keyPoll) != nil {
 				return
 			}
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
@@ -68,12 +69,9 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 			}
 			shown, isFirst, skipped = "", false, r.Skipped
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-			continue
+		if backoff.Sleep(ctx, pause) != nil {
+			break
 		}
-		break
 	}
 	if found > 0 {
 		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(found, "violation", "violations"), from.name())}

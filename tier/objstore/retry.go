@@ -103,14 +103,10 @@ func (r Retry) Do(ctx context.Context, call func(ctx context.Context) error) err
 
 // sleep waits for d, or returns the context's error if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
+	if backoff.Sleep(ctx, d) != nil {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // Cleanup returns a context for cleaning up after a call whose own context may be done. Its timeout

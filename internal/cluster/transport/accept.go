@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/socket"
 )
 
@@ -31,11 +32,7 @@ func (t *Transport) acceptLoop() {
 		if t.quiet.allow("accept") {
 			t.o.Logger.Error("failed to accept peer connection", "err", err)
 		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-t.ctx.Done():
-			timer.Stop()
+		if backoff.Sleep(t.ctx, pause) != nil {
 			return
 		}
 	}

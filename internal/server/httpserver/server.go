@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
 	"github.com/scribe-ledger/scribe/internal/base/socket"
 )
@@ -106,13 +107,13 @@ func (s *Server) Serve(l net.Listener) error {
 			socket.LimitUnsent(raw, maxUnsent)
 			go s.serveConn(s.slots.addWaiting(socket.Direct(raw)))
 		case s.open.Err() != nil:
-			sleepContext(listening, time.Millisecond)
+			_ = backoff.Sleep(listening, time.Millisecond)
 		case errors.Is(err, net.ErrClosed):
 			return err
 		default: // a temporary error, such as running out of descriptors
 			s.opt.Failed(err.Error())
 			s.slots.evictOne()
-			sleepContext(s.open, 10*time.Millisecond)
+			_ = backoff.Sleep(s.open, 10*time.Millisecond)
 		}
 	}
 	return http.ErrServerClosed
@@ -126,7 +127,7 @@ const backlogTime = time.Second
 func (s *Server) closeListener(ctx context.Context, l net.Listener) {
 	ctx, cancel := context.WithTimeout(ctx, backlogTime)
 	defer cancel()
-	for s.opt.StopListening != nil && !s.opt.StopListening(l) && sleepContext(ctx, time.Millisecond) {
+	for s.opt.StopListening != nil && !s.opt.StopListening(l) && backoff.Sleep(ctx, time.Millisecond) == nil {
 	}
 	_ = l.Close()
 }
@@ -138,7 +139,7 @@ const rejectionTimeout = time.Second
 // serveConn serves c until it is closed or handed over to net/http.
 func (s *Server) serveConn(c *conn) {
 	if !s.slots.acquireSlot(c) {
-		sleepContext(s.alive, minIdleTime) // by then, a currently idle connection can be evicted
+		_ = backoff.Sleep(s.alive, minIdleTime) // by then, a currently idle connection can be evicted
 		if c.rejected = !s.slots.acquireSlot(c); c.rejected {
 			s.rejected.Inc()
 			time.AfterFunc(rejectionTimeout, func() { _ = c.Close() })
@@ -183,7 +184,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // first.
 func (s *Server) evictUntil(ctx context.Context, done func() bool) bool {
 	for s.slots.evictAll(); !done(); s.slots.evictAll() {
-		if !sleepContext(ctx, 2*time.Millisecond) {
+		if backoff.Sleep(ctx, 2*time.Millisecond) != nil {
 			return false
 		}
 	}
@@ -203,14 +204,4 @@ func (s *Server) closePort() {
 	s.stopAccepting()
 	s.accepting.Lock()
 	defer s.accepting.Unlock()
-}
-
-// sleepContext waits for d. It returns false if ctx is done first.
-func sleepContext(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

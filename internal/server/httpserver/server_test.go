@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 )
 
@@ -49,7 +50,7 @@ func onBothPaths(t *testing.T, test func(p fixture)) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newServer(func(w http.ResponseWriter, r *http.Request) {
 					takes, _ := time.ParseDuration(r.URL.RawQuery)
-					sleepContext(r.Context(), takes)
+					_ = backoff.Sleep(r.Context(), takes)
 					_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(time.Second))
 				}, Options{MaxConns: 8})
 				test(fixture{t, s, servertest.Serve(t, s), path})

@@ -54,7 +54,7 @@ var layers = []map[string]string{
 		"internal/cluster/transport": "backoff logflow quota raft socket",
 		"internal/security/access":   "wire",
 		"internal/security/certs":    "plaintext reload",
-		"internal/server/httpserver": "metricset socket",
+		"internal/server/httpserver": "backoff metricset socket",
 		"internal/server/jsonenc":    "merkle",
 		"ledger/manifest":            "hashindex merkle wire",
 		"segfile":                    "vfs",
@@ -168,13 +168,13 @@ var layers = []map[string]string{
 	},
 	{
 		"embedded/embeddedtest": "client embedded",
-		"cmd/scribe": `access archive audit auditfeed backup bootstrap bulk certs client
+		"cmd/scribe": `access archive audit auditfeed backoff backup bootstrap bulk certs client
 			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
-		"cmd/scribe-node": `access archive bootstrap capability certs client clock
+		"cmd/scribe-node": `access archive backoff bootstrap capability certs client clock
 			condition config console diag discovery doctor erasure failover feed httpapi httpserver humanize identity index ledger
 			lifecycle logflow merkle node nodeapi objopen objstore quota raft readonly recovery
 			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
