@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
@@ -188,7 +189,7 @@ func (p *process) discoverCluster(opts *node.Options) error {
 	if j := outcome.Joined; j != nil {
 		p.logs.Info("joined cluster", "cluster", j.ClusterID, "node_id", j.NodeID, "members", len(j.Members))
 		opts.NodeID, opts.Ledger.Origin = j.NodeID, p.config.Signing.Origin
-		opts.Join = &node.JoinInfo{ClusterID: j.ClusterID, LedgerID: j.LedgerID, Instance: state.Instance, Members: j.Members}
+		opts.Join = &datadir.JoinInfo{ClusterID: j.ClusterID, LedgerID: j.LedgerID, Instance: state.Instance, Members: j.Members}
 		return nil
 	}
 	plan, instances := outcome.Bootstrap.Agreement()

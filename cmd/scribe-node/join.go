@@ -13,7 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -100,7 +100,7 @@ func hostOf(endpoint string) string {
 // joinCluster retries until the cluster accepts or rejects this node, or ctx is done. Transient
 // failures, such as an unresponsive member or a missing leader, are retried. Already being a member
 // is not an error.
-func (j *joiner) joinCluster(ctx context.Context) (*node.JoinInfo, error) {
+func (j *joiner) joinCluster(ctx context.Context) (*datadir.JoinInfo, error) {
 	j.logger.Info("joining", "at", j.contactList(), "as", j.member.NodeID, "raft_addr", j.member.RaftAddr, "http_addr", j.member.HTTPAddr,
 		"learner", j.member.Learner)
 	as := j.member
@@ -207,11 +207,11 @@ func (j *joiner) chooseMember(ctx context.Context) error {
 	return nil
 }
 
-func (j *joiner) buildJoinInfo(m client.Membership) (*node.JoinInfo, error) {
+func (j *joiner) buildJoinInfo(m client.Membership) (*datadir.JoinInfo, error) {
 	if _, err := raft.ParseClusterID(m.ClusterID); err != nil {
 		return nil, fmt.Errorf("%s returned invalid cluster id %q: %w", j.endpoint, m.ClusterID, err)
 	}
-	info := &node.JoinInfo{ClusterID: m.ClusterID, LedgerID: m.LedgerID, Instance: j.instance}
+	info := &datadir.JoinInfo{ClusterID: m.ClusterID, LedgerID: m.LedgerID, Instance: j.instance}
 	for _, x := range m.Members {
 		info.Members = append(info.Members, nodeapi.View{NodeID: x.NodeID, RaftAddr: x.RaftAddr, HTTPAddr: x.HTTPAddr})
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
@@ -15,7 +16,7 @@ import (
 const originalTimeout = 2 * time.Second
 
 // locationOptions describes where the data directory runs.
-func (p *process) locationOptions(opts *node.Options) node.LocationOptions {
+func (p *process) locationOptions(opts *node.Options) datadir.LocationOptions {
 	_ = opts.FS.MkdirAll(opts.Dir) // opening the node reports a failure
 	l := wiring.Locate(opts.Dir)
 	l.ClusterName, l.FormerName = p.config.Cluster.Name, p.config.Cluster.FormerName

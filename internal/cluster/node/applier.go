@@ -164,10 +164,7 @@ func (a *applier) fitRows(b *applyBatch) bool {
 }
 
 // isColdError reports whether err concerns the object store rather than local data.
-func isColdError(err error) bool {
-	var cold *ledger.ColdError
-	return errors.As(err, &cold)
-}
+func isColdError(err error) bool { return errors.As(err, new(*ledger.ColdError)) }
 
 // requestSealIfOverdue requests a seal from the leader if the memtable is too large for this
 // member.

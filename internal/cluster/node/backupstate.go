@@ -79,7 +79,7 @@ func (n *Node) captureState(ctx context.Context) (*ledger.Held, error) {
 type Stores struct {
 	Archive, KeyStore string // empty if the node has none
 	Shared            string // the key store if it is outside the data directory, or else such an archive
-	Boot              string // see LocationOptions
+	Boot              string // see datadir.LocationOptions
 	// NotOwner is the reason why this cluster is not known to be their owner, or "". IsReader
 	// indicates that one of them has another owner, which may be a copy of this cluster.
 	NotOwner string

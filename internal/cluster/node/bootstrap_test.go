@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -20,7 +21,7 @@ func TestInitialMembersMustMatch(t *testing.T) {
 	}
 	for _, other := range [][]Founder{{{NodeID: 1, RaftAddr: "b:1"}}, {{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}} {
 		opts.Initial = other
-		var rejected *RefusedError
+		var rejected *identity.RefusedError
 		if n, err := Open(opts); !errors.As(err, &rejected) {
 			t.Errorf("%v: %v, %v", other, n, err)
 		} else if strings.Contains(err.Error(), "--initial-absent 2") != (len(other) == 2) {

@@ -8,15 +8,6 @@ import (
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
-type (
-	// A RefusedError reports that a data directory cannot be used as requested.
-	RefusedError = identity.RefusedError
-	// JoinInfo is what a joining node needs to know about the cluster.
-	JoinInfo = datadir.JoinInfo
-	// LocationOptions lets Open tell a copy of a data directory from its original.
-	LocationOptions = datadir.LocationOptions
-)
-
 // DataDir returns the options that concern the data directory.
 func (o *Options) DataDir() *datadir.Options {
 	return &datadir.Options{FS: o.FS, Dir: o.Dir, NodeID: o.NodeID, RaftAddr: o.RaftAddr, HTTPAddr: o.HTTPAddr, Initial: o.Initial,
@@ -25,7 +16,7 @@ func (o *Options) DataDir() *datadir.Options {
 }
 
 // ReadArchive returns the state that is published in the store of opts.Tier, without changing the
-// store. It returns a *RefusedError if the state cannot be restored, or an error from archive.Read.
+// store. It returns a *identity.RefusedError if the state cannot be restored, or an error from archive.Read.
 func ReadArchive(ctx context.Context, opts Options) (*archive.Published, error) {
 	p, err := archive.Read(ctx, opts.Tier.Store)
 	if err == nil {

@@ -62,7 +62,7 @@ func mustReject(t *testing.T, opts Options, words ...string) {
 		n.Close()
 		t.Fatal("the directory was accepted")
 	}
-	var rejected *RefusedError
+	var rejected *identity.RefusedError
 	if !errors.As(err, &rejected) {
 		t.Fatalf("got %v, want a RefusedError", err)
 	}

@@ -31,19 +31,14 @@ type Pending struct {
 // Outcome reports whether the operation is done and, if so, returns what Write or Barrier would
 // have returned.
 func (p *Pending) Outcome() (receipt ledger.Receipt, err error, done bool) {
-	if !p.done && p.read != nil {
-		select {
-		case p.err = <-p.read.done:
-			p.done = true
-		default:
-		}
-	} else if !p.done {
-		select {
-		case o := <-p.write.done:
-			if p.done, p.err = true, o.err; o.err == nil {
-				p.receipt, p.err = o.result.Receipt, o.result.Err
-			}
-		default:
+	switch {
+	case p.done:
+	case p.read != nil && len(p.read.done) > 0:
+		p.done, p.err = true, <-p.read.done
+	case p.write != nil && len(p.write.done) > 0:
+		o := <-p.write.done
+		if p.done, p.err = true, o.err; o.err == nil {
+			p.receipt, p.err = o.result.Receipt, o.result.Err
 		}
 	}
 	return p.receipt, p.err, p.done

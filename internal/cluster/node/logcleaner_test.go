@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/wal"
 )
@@ -156,7 +157,7 @@ func TestJoinsBySnapshot(t *testing.T) {
 	for id := range uint64(3) {
 		contacts = append(contacts, nodeapi.View{NodeID: id + 1, RaftAddr: raftAddr(id + 1)})
 	}
-	m.opts.Join = &JoinInfo{ClusterID: c.node(1).identity.Record.ClusterID, Members: contacts}
+	m.opts.Join = &datadir.JoinInfo{ClusterID: c.node(1).identity.Record.ClusterID, Members: contacts}
 	c.open(m)
 	c.until("node 4 votes", func() bool { return c.leader().raft.core.Status().Members.IsVoter(4) })
 	if n := counterValue(t, m.node, "scribe_node_snapshots_installed_total"); n != 1 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -169,7 +170,7 @@ func (c *cluster) addStandby(id uint64, addr string) error {
 	}
 	m := c.addMachine(id)
 	m.opts.MembershipPolicy, m.opts.RaftAddr = lead.opts.MembershipPolicy, addr
-	m.opts.Join = &JoinInfo{ClusterID: lead.ClusterID(), Members: lead.Status().Members, Instance: 100 + id}
+	m.opts.Join = &datadir.JoinInfo{ClusterID: lead.ClusterID(), Members: lead.Status().Members, Instance: 100 + id}
 	c.open(m)
 	c.tick(20)
 	return nil

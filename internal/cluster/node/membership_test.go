@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -71,7 +72,7 @@ func (c *cluster) join(through *Node, id uint64, learner bool) *machine {
 	if err := c.awaitChange(p); err != nil {
 		c.t.Fatalf("join of node %d: %v", id, err)
 	}
-	m.opts.Join = &JoinInfo{ClusterID: through.ClusterID(), LedgerID: through.LedgerID(), Members: through.Status().Members,
+	m.opts.Join = &datadir.JoinInfo{ClusterID: through.ClusterID(), LedgerID: through.LedgerID(), Members: through.Status().Members,
 		Instance: instance}
 	c.open(m)
 	c.until(fmt.Sprintf("node %d has joined", id), func() bool {
@@ -330,7 +331,7 @@ func TestWipedInitialMember(t *testing.T) {
 		notified = notified || p.to == wiped && len(p.request) > 0 && requestKind(p.request[0]) == requestRejection
 		return false
 	}
-	if err := c.tryOpen(m); !errors.As(err, new(*RefusedError)) {
+	if err := c.tryOpen(m); !errors.As(err, new(*identity.RefusedError)) {
 		t.Fatalf("Open returned %v, want a RefusedError", err)
 	}
 	m.opts.Seed = 0
@@ -371,7 +372,7 @@ func TestWipedInitialMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.fsys, m.opts.Initial = vfs.NewMem(), nil
-	m.opts.Join = &JoinInfo{ClusterID: other.ClusterID(), Members: other.Status().Members}
+	m.opts.Join = &datadir.JoinInfo{ClusterID: other.ClusterID(), Members: other.Status().Members}
 	c.open(m)
 	c.until("the node is a voter again", func() bool { return len(voters(c.leader())) == 3 && m.node.Status().Ready })
 	c.awaitEqualLedgers()

@@ -18,7 +18,7 @@ import (
 // returns once the committed log is known to be readable and the goroutines are running. Status
 // reports when the node is ready.
 //
-// It returns a *RefusedError, a *vfs.CorruptError, vfs.ErrLocked or a file system error.
+// It returns a *identity.RefusedError, a *vfs.CorruptError, vfs.ErrLocked or a file system error.
 func Open(opts Options) (_ *Node, err error) {
 	opts = opts.withDefaults()
 	n := newNode(opts)
@@ -90,7 +90,7 @@ func (n *Node) open() (err error) {
 			return err
 		}
 		if problem := n.tier.CheckStore(); problem != "" {
-			return &RefusedError{Dir: opts.Dir, Reason: problem}
+			return &identity.RefusedError{Dir: opts.Dir, Reason: problem}
 		}
 	}
 

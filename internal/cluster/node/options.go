@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
@@ -40,7 +41,7 @@ type Options struct {
 	// ignores Join. Multiple initial members must first have agreed on their cluster, and each must
 	// have the agreement in its directory.
 	Initial []Founder
-	Join    *JoinInfo
+	Join    *datadir.JoinInfo
 
 	// Restore initializes a new directory from a published state instead of an empty ledger. The
 	// result is a new cluster with the members in Initial, which must all restore the same state.
@@ -53,7 +54,7 @@ type Options struct {
 	Eager bool
 
 	// Location lets Open reject a copy of another node's directory.
-	Location LocationOptions
+	Location datadir.LocationOptions
 	// Sessions is shared by all nodes that one process opens on Dir, so that the process still knows
 	// its former cluster's session after a failover. The default is a new set.
 	Sessions *ownership.Sessions

@@ -29,7 +29,7 @@ func TestOriginIsPermanent(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := open("example.com/other"); !errors.As(err, new(*RefusedError)) {
+	if _, err := open("example.com/other"); !errors.As(err, new(*identity.RefusedError)) {
 		t.Errorf("Open with a different origin: %v", err)
 	}
 	if id, err := identity.Read(fsys, "data"); err != nil || id.Level() != identity.LevelSigned {

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -208,7 +210,7 @@ func TestRestoreCluster(t *testing.T) {
 		// A member joins and another loses power. The log starts at the restored seal point.
 		j := c.addMachine(4)
 		withColdStore(store)(&j.opts)
-		j.opts.Join = &JoinInfo{ClusterID: lead.ClusterID(), LedgerID: lead.LedgerID()}
+		j.opts.Join = &datadir.JoinInfo{ClusterID: lead.ClusterID(), LedgerID: lead.LedgerID()}
 		for _, m := range c.nodes[:3] {
 			j.opts.Join.Members = append(j.opts.Join.Members, nodeapi.View{NodeID: m.id, RaftAddr: raftAddr(m.id)})
 		}
@@ -352,7 +354,7 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 			began = began || name != "LOCK"
 		}
 		n, err = Open(options(untouched, false))
-		var rejection *RefusedError
+		var rejection *identity.RefusedError
 		switch {
 		case errors.As(err, &rejection) && began:
 			rejected++
@@ -386,11 +388,11 @@ func TestRestoreRejected(t *testing.T) {
 		}
 		return err
 	}
-	var rejected *RefusedError
+	var rejected *identity.RefusedError
 	for name, edit := range map[string]func(*Options){
 		"no store":       func(o *Options) { o.Ledger.Cold = nil },
 		"another origin": func(o *Options) { o.Ledger.Origin = "other" },
-		"a join":         func(o *Options) { o.Join = &JoinInfo{ClusterID: raft.ClusterID{1}.String()} },
+		"a join":         func(o *Options) { o.Join = &datadir.JoinInfo{ClusterID: raft.ClusterID{1}.String()} },
 	} {
 		if err := try(edit); !errors.As(err, &rejected) {
 			t.Errorf("%s: %v", name, err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -291,7 +292,7 @@ func TestRestoredLeaderTakesArchive(t *testing.T) {
 	before := old.latest()
 	wrong := Options{Dir: "data", NodeID: 1, Tier: &tier.Options{Store: old.store}}
 	wrong.Ledger.Origin = "another"
-	if _, err := ReadArchive(t.Context(), wrong); !errors.As(err, new(*RefusedError)) || old.latest() != before {
+	if _, err := ReadArchive(t.Context(), wrong); !errors.As(err, new(*identity.RefusedError)) || old.latest() != before {
 		t.Fatal(err)
 	}
 	p, err := archive.Read(t.Context(), old.store)

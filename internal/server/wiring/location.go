@@ -6,15 +6,15 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 )
 
 // Locate describes the machine and the existing data directory dir. A copy differs from its original
 // in the host name, the path or the inode, even if it advertises the same address.
-func Locate(dir string) node.LocationOptions {
+func Locate(dir string) datadir.LocationOptions {
 	host, _ := os.Hostname() // if it is unknown, the inode remains
 	path, _ := filepath.Abs(dir)
 	device, inode, _ := fileID(dir)
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it
-	return node.LocationOptions{Host: fmt.Sprintf("%s:%s:%d", host, path, inode), Boot: fmt.Sprintf("%s:%d:%d", bytes.TrimSpace(boot), device, inode)}
+	return datadir.LocationOptions{Host: fmt.Sprintf("%s:%s:%d", host, path, inode), Boot: fmt.Sprintf("%s:%d:%d", bytes.TrimSpace(boot), device, inode)}
 }

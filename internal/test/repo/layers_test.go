@@ -159,7 +159,7 @@ var layers = []map[string]string{
 	{
 		"internal/admin/doctor": `bootstrap certs client condition config diag fsck humanize
 			identity manifest raft runbook vfs`,
-		"internal/server/wiring": `backup capability config diag failover feed httpapi identity ledger membership node
+		"internal/server/wiring": `backup capability config datadir diag failover feed httpapi identity ledger membership node
 			objstore regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
 	},
 	{
@@ -175,7 +175,7 @@ var layers = []map[string]string{
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive backoff bootstrap capability certs client clock
-			condition config console diag discovery doctor erasure failover feed httpapi httpserver humanize identity index ledger
+			condition config console datadir diag discovery doctor erasure failover feed httpapi httpserver humanize identity index ledger
 			lifecycle logflow merkle node nodeapi objopen objstore quota raft readonly recovery
 			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
 	},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -167,14 +168,14 @@ func (o *operator) planJoin(id uint64, learner bool) {
 	if w.rand.IntN(4) == 0 {
 		instance = 0 // added manually, before the directory's instance is known
 	}
-	var info *node.JoinInfo
+	var info *datadir.JoinInfo
 	o.addTasks(task{name: "query the cluster", do: func() bool {
 		r := w.pickRunning()
 		if r == nil || !w.isMember(r) {
 			return false
 		}
 		o.decommissionRenewed(id)
-		info = &node.JoinInfo{ClusterID: r.node.ClusterID(), Members: r.node.Status().Members, Instance: instance}
+		info = &datadir.JoinInfo{ClusterID: r.node.ClusterID(), Members: r.node.Status().Members, Instance: instance}
 		return true
 	}})
 	start := task{name: "start", do: func() bool {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -31,14 +32,14 @@ type replica struct {
 	incarnation   uint32             // incremented at each process exit
 	endedAt       time.Duration      // time of the last exit
 
-	wiped        bool           // its disk was replaced, so the cluster rejects it
-	old          bool           // its ID was reassigned while it still runs
-	rolledBack   bool           // its disk was rolled back and it has not rejoined yet
-	isInitial    bool           // starts with the list of initial members
-	oldBinary    bool           // reports no feature level until it restarts
-	join         *node.JoinInfo // set for a joining node
-	mayFailUntil time.Duration  // it may fail until then, because a disk call failed
-	hasBitRot    bool           // it has a flipped bit and has not been rebuilt since
+	wiped        bool              // its disk was replaced, so the cluster rejects it
+	old          bool              // its ID was reassigned while it still runs
+	rolledBack   bool              // its disk was rolled back and it has not rejoined yet
+	isInitial    bool              // starts with the list of initial members
+	oldBinary    bool              // reports no feature level until it restarts
+	join         *datadir.JoinInfo // set for a joining node
+	mayFailUntil time.Duration     // it may fail until then, because a disk call failed
+	hasBitRot    bool              // it has a flipped bit and has not been rebuilt since
 
 	scheduled             [lastEvent + 1]bool // step events already queued
 	pausedUntil           time.Duration
@@ -106,7 +107,7 @@ func (r *replica) options() node.Options {
 	if r.id%3 == 0 {
 		o.Ledger.BlockCacheBytes = -1
 	}
-	o.Location = node.LocationOptions{Host: fmt.Sprint("host-", r.index)}
+	o.Location = datadir.LocationOptions{Host: fmt.Sprint("host-", r.index)}
 	o.Region = p.regionOf(r.id)
 	o.AwaitDescriptor = r.disk.awaitDescriptor
 	if r.w.isTracing() {

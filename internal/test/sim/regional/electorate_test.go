@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
@@ -26,7 +27,7 @@ func (w *world) joinReplica(contact *process, id uint64, region string) (*proces
 	r := nodeapi.JoinRequest{NodeID: id, Instance: 100 + uint64(p.machine), RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr, Region: region, Learner: true}
 	err := w.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.Driver().BeginJoin(r, deadline) })
 	if s := contact.Status(); err == nil {
-		p.join = &node.JoinInfo{ClusterID: s.ClusterID, LedgerID: s.LedgerID, Members: s.Members, Instance: r.Instance}
+		p.join = &datadir.JoinInfo{ClusterID: s.ClusterID, LedgerID: s.LedgerID, Members: s.Members, Instance: r.Instance}
 		p.start()
 	}
 	return p, err

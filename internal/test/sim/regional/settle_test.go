@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
@@ -118,7 +119,7 @@ func (o *operator) join(contact, p *process, learner bool) error {
 	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.Driver().BeginJoin(r, deadline) })
 	if o.logf("%v joins at %v: %v", p, contact, err); err == nil {
 		s := contact.Status()
-		p.join, p.retired = &node.JoinInfo{ClusterID: s.ClusterID, LedgerID: s.LedgerID, Members: s.Members, Instance: r.Instance}, false
+		p.join, p.retired = &datadir.JoinInfo{ClusterID: s.ClusterID, LedgerID: s.LedgerID, Members: s.Members, Instance: r.Instance}, false
 		p.start()
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
@@ -67,7 +68,7 @@ func (s *supervisor) configure(p *process, o *node.Options) {
 	}
 	o.Ledger = ledger.Options{SealBytes: 2 << 10, SealAge: 2 * time.Second, BlockBytes: 4 << 10, BlockCacheBytes: -1, CompactFanIn: 3}
 	o.WAL.FileBytes, o.ElectionTicks, o.ScrubBytesPerSecond, o.BackfillEntries = logFileBytes, 4, -1, 4
-	o.Location = node.LocationOptions{ClusterName: p.clusterName, Host: p.host, InstanceAt: func(addr string) uint64 {
+	o.Location = datadir.LocationOptions{ClusterName: p.clusterName, Host: p.host, InstanceAt: func(addr string) uint64 {
 		if other := p.resolve(addr); other != nil && other.Node != nil && !s.w.isCut(p, other) {
 			return other.Instance()
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -59,7 +60,7 @@ type process struct {
 	id     uint64
 	region string
 	disk   *vfs.Mem
-	join   *node.JoinInfo
+	join   *datadir.JoinInfo
 	phase  time.Duration // offset of its ticks
 	paused bool
 	woken  bool
@@ -106,7 +107,7 @@ func newWorld(t *testing.T, seed int, lease time.Duration) *world {
 			w.must(err)
 			return done
 		})
-		p.join = &node.JoinInfo{ClusterID: first.ClusterID(), Members: first.Status().Members, Instance: p.id}
+		p.join = &datadir.JoinInfo{ClusterID: first.ClusterID(), Members: first.Status().Members, Instance: p.id}
 		p.start()
 		w.awaitReady(p)
 	}
