@@ -66,6 +66,18 @@ func (c chain) before(size uint64) chain {
 // hasCold reports whether any link is read from the object store.
 func (c chain) hasCold() bool { return slices.ContainsFunc(c, link.isCold) }
 
+// acquireChain returns the current view and its provable chain. Unless there is an error, the caller
+// must release the view.
+func (l *Ledger) acquireChain() (v *view, c chain, err error) {
+	if v, err = l.acquire(); err != nil {
+		return nil, nil, err
+	}
+	if c, err = v.provableChain(); err != nil {
+		v.release()
+	}
+	return v, c, err
+}
+
 // provableChain returns the longest chain of the view: its recorded segments, followed by the trees
 // of the next memtable. It returns ErrUnrecorded if there are segments but the first has no record.
 // The caller may modify the chain.

@@ -54,15 +54,11 @@ type Evidence struct {
 // opts.Progress, and an *UnboundedError if the ledger must record a tree first.
 func (l *Ledger) ProveEvidence(opts EvidenceOptions, cover Cover) (_ *Evidence, err error) {
 	defer func() { l.corruption.report(err) }()
-	v, err := l.acquire()
+	v, c, err := l.acquireChain()
 	if err != nil {
 		return nil, err
 	}
 	defer v.release()
-	c, err := v.provableChain()
-	if err != nil {
-		return nil, err
-	}
 	p, err := v.locatePeriod(c, opts.From, opts.To, l.NextSeq())
 	if err != nil {
 		return nil, l.segments.unlessClosed(err)

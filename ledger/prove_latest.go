@@ -62,15 +62,11 @@ type LeafOfSegment struct {
 // also returns ordinary read errors, errors from cover, ErrUnrecorded and ErrLongTail.
 func (l *Ledger) ProveLatest(key []byte, opts LatestOptions, cover Cover) (_ *LatestProof, err error) {
 	defer func() { l.corruption.report(err) }()
-	v, err := l.acquire()
+	v, c, err := l.acquireChain()
 	if err != nil {
 		return nil, err
 	}
 	defer v.release()
-	c, err := v.provableChain()
-	if err != nil {
-		return nil, err
-	}
 	if opts.MaxTail > 0 {
 		return l.prover.proveCurrent(v, c, key, opts, cover)
 	}

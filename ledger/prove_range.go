@@ -53,15 +53,11 @@ type RunOfSegment struct {
 // merkle.ErrRange if AsOf exceeds the largest provable size.
 func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof, err error) {
 	defer func() { l.corruption.report(err) }()
-	v, err := l.acquire()
+	v, c, err := l.acquireChain()
 	if err != nil {
 		return nil, err
 	}
 	defer v.release()
-	c, err := v.provableChain()
-	if err != nil {
-		return nil, err
-	}
 	if opts.AsOf == 0 {
 		opts.AsOf = min(c.size(), cmp.Or(opts.AtMost, c.size()))
 	}
@@ -118,15 +114,11 @@ type HistoryProofOptions struct {
 // of ProveLatest.
 func (l *Ledger) ProveHistory(key []byte, opts HistoryProofOptions, cover Cover) (_ *RangeProof, err error) {
 	defer func() { l.corruption.report(err) }()
-	v, err := l.acquire()
+	v, c, err := l.acquireChain()
 	if err != nil {
 		return nil, err
 	}
 	defer v.release()
-	c, err := v.provableChain()
-	if err != nil {
-		return nil, err
-	}
 	c = slices.DeleteFunc(c, func(t link) bool { return t.FirstSeq >= opts.Cover })
 	p := &RangeProof{AsOf: c.size(), Start: key, End: append(slices.Clip(key), 0)}
 	if p.Segments, err = l.segments.proveVersions(c, key, opts); err != nil {
