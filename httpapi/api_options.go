@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -117,9 +118,7 @@ func (o Options) withDefaults() Options {
 	if o.Debug == nil {
 		o.Debug = diag.NewRecorder()
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Access == nil {
 		o.Access = func() Access { return Access{} }
 	}

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
@@ -168,8 +169,6 @@ func (o Options) withDefaults() Options {
 	if o.After == nil {
 		o.After = time.After
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }

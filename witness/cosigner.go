@@ -59,9 +59,7 @@ type Cosigner struct {
 // New returns a Cosigner. The policy must pass [Policy.Askable].
 func New(o Options) *Cosigner {
 	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Published == nil {
 		o.Published = func() sign.Signed { return sign.Signed{} }
 	}

@@ -90,9 +90,7 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 	if opts.Now == nil {
 		opts.Now = time.Now
 	}
-	if opts.Logger == nil {
-		opts.Logger = slog.New(slog.DiscardHandler)
-	}
+	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	opts.ReadTimeout = cmp.Or(opts.ReadTimeout, 10*time.Second)
 	a := &Archive{store: store, opts: opts, ranges: opts.Ranges}
 	if a.ranges == nil {
