@@ -5,25 +5,14 @@ import (
 	"encoding/json"
 	"net/http/httptest"
 	"net/url"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
-
-// bytesAllocated runs f and returns the bytes that the process allocated meanwhile. ReadMemStats
-// first flushes the allocator's caches. With runtime/metrics, a garbage collection during f would
-// flush them instead, and add megabytes of earlier allocations to the result.
-func bytesAllocated(f func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
 
 // checkAllocated runs f on a copy of input and checks that it allocates no more than the size of
 // input plus 1 MiB. Allocations by other goroutines are also counted, so a run over the limit is
@@ -34,7 +23,7 @@ func checkAllocated(t *testing.T, input []byte, f func(input []byte)) {
 	var got uint64
 	for range 3 {
 		own := bytes.Clone(input)
-		if got = bytesAllocated(func() { f(own) }); got <= most || raceDetector {
+		if got = testkit.Allocated(func() { f(own) }); got <= most || raceDetector {
 			return
 		}
 	}

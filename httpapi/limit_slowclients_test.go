@@ -18,6 +18,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -123,7 +124,7 @@ func TestValuesAreChargedBeforeTheyAreLoaded(t *testing.T) {
 		defer claimBudget(t, p.api, size).Release()
 		for _, target := range []string{"range?limit=1", "range?where=a:1", "entries?from=1", "entries?prefix=b", "history/big?values=1", "watch?from=0"} {
 			var got reply
-			if n := bytesAllocated(func() { got = p.readReply(p.startRequest("GET /v1/"+target, 0)) }); n >= size || !strings.Contains(got.body, codeOverloaded) {
+			if n := testkit.Allocated(func() { got = p.readReply(p.startRequest("GET /v1/"+target, 0)) }); n >= size || !strings.Contains(got.body, codeOverloaded) {
 				t.Errorf("%s allocates %d bytes for %.200s", target, n, got.body)
 			}
 		}

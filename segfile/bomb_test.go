@@ -5,6 +5,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestBombs checks that a block that decompresses to far more than its declared size is rejected
@@ -26,7 +28,7 @@ func TestBombs(t *testing.T) {
 			head.encode(block)
 			r := &Reader{src: NewBytesSource("f", block), blocksEnd: uint64(len(block))}
 			r.slicer = r.src.(Slicer)
-			checkAllocBound(t, len(block), func() {
+			testkit.CheckAllocBound(t, len(block), func() {
 				if b, err := r.Block(Handle{0, uint64(len(block))}, nil); !isCorrupt(err) {
 					t.Errorf("method %d, %d bytes stored, %d declared: %d bytes, %v", m, len(stored), rawLen, len(b), err)
 				}

@@ -3,23 +3,12 @@ package segfile
 import (
 	"bytes"
 	"encoding/binary"
-	"runtime"
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
-)
 
-// checkAllocBound runs f and fails if it allocates more than the input size plus 1 MiB.
-func checkAllocBound(t *testing.T, input int, f func()) {
-	t.Helper()
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	if got, limit := after.TotalAlloc-before.TotalAlloc, uint64(input)+1<<20; got > limit {
-		t.Fatalf("%d bytes allocated for an input of %d", got, input)
-	}
-}
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
 
 // reseal recomputes the footer and table checksums, so that the fuzzer reaches the checks after
 // them.
@@ -46,7 +35,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, file []byte) {
 		for _, file := range [][]byte{file, reseal(bytes.Clone(file))} {
-			checkAllocBound(t, len(file), func() {
+			testkit.CheckAllocBound(t, len(file), func() {
 				r, err := Open(NewBytesSource("f", file))
 				if err != nil {
 					if !isCorrupt(err) {
@@ -93,13 +82,13 @@ func FuzzBlock(f *testing.F) {
 		r := &Reader{src: NewBytesSource("f", block), blocksEnd: uint64(len(block))}
 		r.slicer = r.src.(Slicer)
 		h := Handle{0, uint64(len(block))}
-		checkAllocBound(t, len(block), func() {
+		testkit.CheckAllocBound(t, len(block), func() {
 			b, err := r.Block(h, nil)
 			if err != nil && !isCorrupt(err) || err == nil && uint32(len(b)) != rawLen {
 				t.Fatalf("Block: %d bytes of %d, %v", len(b), rawLen, err)
 			}
 		})
-		checkAllocBound(t, len(block), func() {
+		testkit.CheckAllocBound(t, len(block), func() {
 			run, err := r.OpenRun(h, uint64(rawLen))
 			if err == nil {
 				_, err = run.All()
@@ -133,7 +122,7 @@ func FuzzRun(f *testing.F) {
 		if _, err := w.Finish(); err != nil {
 			t.Fatal(err)
 		}
-		checkAllocBound(t, buf.Len(), func() {
+		testkit.CheckAllocBound(t, buf.Len(), func() {
 			r, err := Open(NewBytesSource("f", buf.Bytes()))
 			if err != nil {
 				t.Fatal(err)

@@ -4,23 +4,11 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
-	"runtime"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/segfile"
 )
-
-// checkAllocBound runs f and fails if it allocates more than the input size plus 1 MiB.
-func checkAllocBound(t *testing.T, input int, f func()) {
-	t.Helper()
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	if got, limit := after.TotalAlloc-before.TotalAlloc, uint64(input)+1<<20; got > limit {
-		t.Fatalf("%d bytes allocated for an input of %d", got, input)
-	}
-}
 
 // FuzzDecodeBlock decodes arbitrary bytes as a data block. An accepted block must be ordered and
 // searchable.
@@ -44,7 +32,7 @@ func FuzzDecodeBlock(f *testing.F) {
 		}
 		var b *dataBlock
 		var err error
-		checkAllocBound(t, len(data), func() { b, err = decodeBlock(data, first, last) })
+		testkit.CheckAllocBound(t, len(data), func() { b, err = decodeBlock(data, first, last) })
 		if err != nil {
 			return
 		}
@@ -90,7 +78,7 @@ func FuzzParseIndex(f *testing.F) {
 			nextSep: separator{[]byte("z"), math.MaxUint64}}
 		var ix *blockIndex
 		var err error
-		checkAllocBound(t, len(data), func() { ix, err = parseIndex(data, in) })
+		testkit.CheckAllocBound(t, len(data), func() { ix, err = parseIndex(data, in) })
 		if err != nil {
 			return
 		}
@@ -129,7 +117,7 @@ func FuzzParseTop(f *testing.F) {
 		}
 		var top *topIndex
 		var err error
-		checkAllocBound(t, 8*len(data), func() { top, err = parseTop(data, entries, segments, 0, end, dataEnd) })
+		testkit.CheckAllocBound(t, 8*len(data), func() { top, err = parseTop(data, entries, segments, 0, end, dataEnd) })
 		if err != nil {
 			return
 		}
@@ -178,7 +166,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add(small)
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, file []byte) {
-		checkAllocBound(t, len(file), func() { useAll(t, file) })
+		testkit.CheckAllocBound(t, len(file), func() { useAll(t, file) })
 	})
 }
 
@@ -192,7 +180,7 @@ func FuzzSections(f *testing.F) {
 		p := parts{blocks: splitChunks(blocks), tiles: tiles, parts: splitChunks(partitions),
 			sections: [5][]byte{1: top, 2: upper, 4: props}}
 		file := p.assemble(t)
-		checkAllocBound(t, len(file), func() { _, _ = Open(segfile.NewBytesSource("f", file), Options{}) })
+		testkit.CheckAllocBound(t, len(file), func() { _, _ = Open(segfile.NewBytesSource("f", file), Options{}) })
 		useAll(t, file)
 	})
 }

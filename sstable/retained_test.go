@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
@@ -154,7 +155,7 @@ func FuzzRetainedKeys(f *testing.F) {
 			copy(forged[summary.Offset:][uint64(at)%summary.Length:summary.Length], patch)
 		}
 		segfile.Reseal(forged)
-		checkAllocBound(t, len(forged), func() { checkRetainedKeys(t, forged) })
+		testkit.CheckAllocBound(t, len(forged), func() { checkRetainedKeys(t, forged) })
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
@@ -198,7 +199,7 @@ func TestDeclaredSizeAllocatesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	table := open(t, file.Bytes(), Options{})
-	checkAllocBound(t, file.Len(), func() {
+	testkit.CheckAllocBound(t, file.Len(), func() {
 		if _, _, err := table.Get([]byte("v"), 0, GetOptions{}); !isCorrupt(err) {
 			t.Errorf("Get: %v", err)
 		}

@@ -26,6 +26,14 @@ func Allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
+// CheckAllocBound runs f and fails if it allocates more than the input size plus 1 MiB.
+func CheckAllocBound(t testing.TB, input int, f func()) {
+	t.Helper()
+	if got := Allocated(f); got > uint64(input)+1<<20 {
+		t.Fatalf("%d bytes allocated for an input of %d", got, input)
+	}
+}
+
 // Output collects text that other goroutines write, such as a log. It is safe for concurrent use.
 type Output struct {
 	mu  sync.Mutex
