@@ -29,8 +29,7 @@ type submitter struct {
 	planner      *writeplan.Planner
 	initialLevel *initialLevel
 
-	attemptPool sync.Pool
-	donePool    sync.Pool // done channels of resolved proposals, which have no sender left
+	donePool sync.Pool // done channels of resolved proposals, which have no sender left
 }
 
 // submitFresh submits one of the node's own proposals, and prepares and submits it again as long
@@ -128,34 +127,30 @@ func (s *submitter) enqueue(proposals ...*proposal) error {
 	return nil
 }
 
-// awaitOutcome waits for the outcome of an enqueued proposal.
+// awaitOutcome waits for the outcome of an enqueued proposal, and then recycles its channel.
 func (s *submitter) awaitOutcome(ctx context.Context, p *proposal) (ledger.Result, error) {
+	done := p.done // Reading p after the wait would miss the CPU's cache.
 	select {
-	case o := <-p.done:
-		return s.finishProposal(p, o)
+	case o := <-done:
+		s.donePool.Put(done)
+		return o.result, o.err
 	case <-ctx.Done():
-		return s.abandonProposal(p, "the write was not confirmed in time")
+		return p.abandon("the write was not confirmed in time")
 	case <-s.lifecycle.ended:
-		return s.abandonProposal(p, "the node stopped before the write was confirmed")
+		return p.abandon("the node stopped before the write was confirmed")
 	}
 }
 
-// finishProposal returns the outcome that was received for p, and recycles p's channel.
-func (s *submitter) finishProposal(p *proposal, o outcome) (ledger.Result, error) {
-	s.donePool.Put(p.done)
-	return o.result, o.err
-}
-
-// abandonProposal stops waiting for p. The outcome is "not applied" if p had not been proposed yet,
-// and unknown otherwise.
-func (s *submitter) abandonProposal(p *proposal, reason string) (ledger.Result, error) {
+// abandon stops waiting for p. The outcome is "not applied" if p had not been proposed yet, and
+// unknown otherwise.
+func (p *proposal) abandon(reason string) (ledger.Result, error) {
 	if p.state.CompareAndSwap(proposalQueued, proposalWithdrawn) {
 		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
 			Detail: reason + "; it was not proposed"}
 	}
 	select {
 	case o := <-p.done: // resolved concurrently
-		return s.finishProposal(p, o)
+		return o.result, o.err
 	default:
 		return ledger.Result{}, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: reason}
 	}

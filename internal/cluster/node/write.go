@@ -1,11 +1,11 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -83,23 +83,22 @@ type writeAttempt struct {
 	failure   error       // why the next of those writes was not proposed
 }
 
+var attemptPool = sync.Pool{New: func() any { return new(writeAttempt) }}
+
+// release returns a to the pool, without its values and keys.
+func (a *writeAttempt) release() {
+	clear(a.plan.Writes)
+	clear(a.proposals)
+	a.plan = writeplan.Plan{Writes: a.plan.Writes}
+	attemptPool.Put(a)
+}
+
 // write stores the results of a chain of commands in out. A single write is a chain of one. No stage
 // starts again by itself: it reports ledger.ErrStaleLookups, and this loop catches up and repeats all.
 func (s *submitter) write(ctx context.Context, cmds []*ledger.Command, out []ledger.Result) {
 	s.adaptToLevel(ctx, cmds)
-	a, ok := s.attemptPool.Get().(*writeAttempt)
-	if !ok {
-		a = new(writeAttempt)
-	}
 	for from, isCurrent := 0, false; ; isCurrent = true {
-		err := s.propose(ctx, a, cmds[from:], isCurrent, s.awaitAdmission)
-		if err != nil {
-			failChain(out[from:], err)
-		} else {
-			s.awaitResults(ctx, a, out[from:])
-		}
-		clear(a.plan.Writes) // so that the pool retains no values
-		clear(a.proposals)
+		err := s.attempt(ctx, cmds[from:], isCurrent, out[from:])
 		// A stale command appends nothing. The commands are adjacent in the log, so the later ones are stale
 		// too, unless a check was the reason.
 		from = slices.IndexFunc(out, func(r ledger.Result) bool { return errors.Is(r.Err, ledger.ErrStaleLookups) })
@@ -112,9 +111,34 @@ func (s *submitter) write(ctx context.Context, cmds []*ledger.Command, out []led
 			break
 		}
 	}
-	a.plan = writeplan.Plan{Writes: a.plan.Writes}
-	s.attemptPool.Put(a)
 	s.settleRetries(ctx, cmds, out)
+}
+
+// attempt proposes cmds once, waits for the proposals, and stores the result of each command in out.
+// It returns the error of propose.
+func (s *submitter) attempt(ctx context.Context, cmds []*ledger.Command, isCurrent bool, out []ledger.Result) error {
+	a := attemptPool.Get().(*writeAttempt)
+	if err := s.propose(ctx, a, cmds, isCurrent, s.awaitAdmission); err != nil {
+		a.release()
+		failChain(out, err)
+		return err
+	}
+	covered := a.storeDecisions(out)
+	proposals := append(make([]*proposal, 0, 1), a.proposals...)
+	a.release() // before the wait, so that the next write finds it in the CPU's cache
+	for i := range covered {
+		if out[i].Err != nil {
+			continue
+		}
+		r, err := s.awaitOutcome(ctx, proposals[0])
+		if err != nil {
+			r.Err = err
+			fillResults(out[covered:], errChainBroken)
+		}
+		r.Receipt.Inherited = out[i].Receipt.Inherited && r.Err == nil
+		out[i], proposals = r, proposals[1:]
+	}
+	return nil
 }
 
 // settleRetries completes the results of the commands whose idempotency keys were in use, whether the
@@ -194,30 +218,30 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 	return nil
 }
 
-// awaitResults waits for the proposals of an attempt, and stores the result of each command in out.
-// Those that the plan does not cover are stale.
-func (s *submitter) awaitResults(ctx context.Context, a *writeAttempt, out []ledger.Result) {
-	proposals, failure, isBroken := a.proposals, a.failure, false
+// storeDecisions stores an error in out for each command that was not proposed, and only
+// Receipt.Inherited for the others. It returns the number of commands that the plan covers. The later
+// ones are stale, unless they share the failure of an earlier one.
+func (a *writeAttempt) storeDecisions(out []ledger.Result) (covered int) {
+	proposed, failure, rest := len(a.proposals), a.failure, error(ledger.ErrStaleLookups)
 	for i, w := range a.plan.Writes {
 		switch out[i] = (ledger.Result{Err: w.Err}); {
 		case w.Err != nil:
-		case len(proposals) == 0:
-			out[i].Err, failure, isBroken = failure, errChainBroken, true
+		case proposed == 0:
+			out[i].Err, failure = failure, errChainBroken
 		default:
-			r, err := s.awaitOutcome(ctx, proposals[0])
-			r.Err, proposals, isBroken = cmp.Or(err, r.Err), proposals[1:], isBroken || err != nil
-			r.Receipt.Inherited = w.Inherits && r.Err == nil
-			out[i] = r
+			out[i].Receipt.Inherited = w.Inherits
+			proposed--
 		}
 	}
-	from, rest := len(a.plan.Writes), error(ledger.ErrStaleLookups)
-	if last := a.plan.Writes[from-1]; len(last.Cmd.Ops) > 1 && !last.Cmd.IsBatch && last.IsRejected() { // see Node.WriteAll
-		from, rest = from-1, last.Err
+	covered = len(a.plan.Writes)
+	if last := a.plan.Writes[covered-1]; len(last.Cmd.Ops) > 1 && !last.Cmd.IsBatch && last.IsRejected() { // see Node.WriteAll
+		covered, rest = covered-1, last.Err
 	}
-	if isBroken {
+	if a.failure != nil {
 		rest = errChainBroken
 	}
-	fillResults(out[from:], rest)
+	fillResults(out[covered:], rest)
+	return covered
 }
 
 // failChain stores the results of a chain of which nothing was proposed.
