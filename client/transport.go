@@ -217,8 +217,7 @@ func (r *call) outcomeUnknown(err error) error {
 // classifyFailure reports whether a failed attempt is worth retrying, and whether it may have
 // applied a write.
 func (d *dispatcher) classifyFailure(ctx context.Context, err error) (again, maybe bool) {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		switch e.Status {
 		case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 			return true, !e.notApplied()
@@ -240,8 +239,7 @@ func (d *dispatcher) classifyFailure(ctx context.Context, err error) (again, may
 
 // rateLimit returns the wait that a 429 response requested, or 0.
 func rateLimit(err error) time.Duration {
-	var e *Error
-	if errors.As(err, &e) && e.Status == http.StatusTooManyRequests {
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusTooManyRequests {
 		return e.retryAfter
 	}
 	return 0
@@ -265,8 +263,7 @@ func isDial(err error) bool {
 // retryDelay returns the wait before round n, counting from 1.
 func (d *dispatcher) retryDelay(n int, err error) time.Duration {
 	wait := backoff.Delay(d.opts.MinBackoff, d.opts.MaxBackoff, n, d.opts.Rand())
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		wait = max(wait, min(e.retryAfter, d.opts.MaxBackoff))
 	}
 	return wait

@@ -152,7 +152,6 @@ func noColdTier() *problem {
 // other error. The problem does not indicate whether the key exists.
 func coldProblem(err error) *problem {
 	var unavailable *objstore.UnavailableError
-	var cold *ledger.ColdError
 	p := &problem{status: http.StatusBadGateway, code: codeCold, cause: err,
 		detail: "the requested data is in the object store, which is unavailable; local data is still served"}
 	switch {
@@ -162,7 +161,7 @@ func coldProblem(err error) *problem {
 			p.status = http.StatusGatewayTimeout
 			p.detail = "the requested data is in the object store, which timed out; local data is still served"
 		}
-	case errors.Is(err, objstore.ErrUnavailable), errors.As(err, &cold):
+	case errors.Is(err, objstore.ErrUnavailable), errors.As(err, new(*ledger.ColdError)):
 	default:
 		return nil
 	}
@@ -172,12 +171,10 @@ func coldProblem(err error) *problem {
 // storeProblem converts an object store error to a problem for operators, which includes the
 // store's message and a remedy.
 func storeProblem(err error) error {
-	var unused *nodeapi.TierError
-	var of *objstore.Error
 	switch {
 	case errors.Is(err, ledger.ErrNoCold):
 		return noColdTier()
-	case !errors.As(err, &unused) && !errors.As(err, &of):
+	case !errors.As(err, new(*nodeapi.TierError)) && !errors.As(err, new(*objstore.Error)):
 		return err
 	}
 	after, _ := objstore.Temporary(err)

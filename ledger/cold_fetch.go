@@ -92,8 +92,7 @@ func (s *segments) fetchChunk(ctx context.Context, g manifest.Segment, f *incomi
 	}
 	r, err := s.opts.Cold.Fetch(ctx, g.Object, f.offset, n)
 	if err != nil {
-		var corrupt *vfs.CorruptError
-		if errors.As(err, &corrupt) {
+		if errors.As(err, new(*vfs.CorruptError)) {
 			err = errors.Join(err, f.discard())
 		}
 		return cold(err)

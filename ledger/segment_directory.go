@@ -75,8 +75,7 @@ func (d *directory) readManifest() (*manifest.State, error) {
 	if err != nil {
 		corrupt := &vfs.CorruptError{File: name, Reason: err.Error() +
 			"; the manifest lists all segments, so nothing can be served without it: restore it from a backup"}
-		var at *manifest.DecodeError
-		if errors.As(err, &at) {
+		if at, ok := errors.AsType[*manifest.DecodeError](err); ok {
 			corrupt.Offset = at.Offset
 		}
 		return nil, corrupt

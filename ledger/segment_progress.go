@@ -68,9 +68,7 @@ func (l *Ledger) waitFor(ctx context.Context, by *worker, done func() bool) erro
 
 // isPermanent reports whether waiting will not resolve a worker's error.
 func isPermanent(err error) bool {
-	var corrupt *vfs.CorruptError
-	var diverged *DivergedError
-	return vfs.IsShortage(err) || errors.As(err, &corrupt) || errors.As(err, &diverged)
+	return vfs.IsShortage(err) || errors.As(err, new(*vfs.CorruptError)) || errors.As(err, new(*DivergedError))
 }
 
 // sealed is a memtable waiting to be flushed, with the state at its seal. It is immutable except

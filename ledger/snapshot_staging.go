@@ -133,8 +133,7 @@ func (s *Staging) Finish(part SegmentPart) error {
 	}
 	t, err := s.l.segments.openVerified(name, p.want)
 	if err != nil {
-		var corrupt *vfs.CorruptError
-		if errors.As(err, &corrupt) {
+		if errors.As(err, new(*vfs.CorruptError)) {
 			return errors.Join(err, p.file.discard())
 		}
 		return err

@@ -82,8 +82,7 @@ func (s *Staging) locatePart(p *stagedPart) error {
 			p.table, p.incoming = t, place.moves
 			return nil
 		}
-		var corrupt *vfs.CorruptError
-		if !errors.As(err, &corrupt) {
+		if !errors.As(err, new(*vfs.CorruptError)) {
 			return err
 		}
 		if _, serr := s.l.opts.FS.Stat(place.name); !errors.Is(serr, fs.ErrNotExist) {

@@ -180,8 +180,7 @@ func (s *verifySource) verify() error {
 	default:
 		err = fresh.Verify(s.ctx, nil)
 	}
-	var corrupt *vfs.CorruptError
-	if errors.As(err, &corrupt) && s.table.isCold() {
+	if corrupt, ok := errors.AsType[*vfs.CorruptError](err); ok && s.table.isCold() {
 		return &vfs.CorruptError{File: s.name, Offset: max(0, corrupt.Offset-s.base),
 			Reason: "metadata tail: " + corrupt.Reason}
 	}

@@ -122,7 +122,6 @@ func (t *Daemon) runUpload(ctx context.Context, u *upload) {
 	u.cancel()
 	u.cancel = nil
 	id := tlog.SegmentID(u.segment.FirstSeq, u.segment.LastSeq)
-	var corrupt *vfs.CorruptError
 	switch {
 	case t.fencedOwner != "": // another cluster now owns the archive and will delete the object
 		delete(t.uploads, u.name)
@@ -143,7 +142,7 @@ func (t *Daemon) runUpload(ctx context.Context, u *upload) {
 		d := u.recordFailure(now, err, t.rand.Float64())
 		t.uploadFailures++
 		t.metrics.errors[jobUpload].Inc()
-		if errors.As(err, &corrupt) { // the file or object is corrupt, which is not a store failure
+		if errors.As(err, new(*vfs.CorruptError)) { // the file or object is corrupt, which is not a store failure
 			if errors.Is(err, objstore.ErrMismatch) { // still corrupt after a re-upload, so back off longer
 				d = objstore.Backoff{Base: time.Minute, Max: time.Hour}.Delay(u.failures, 0, t.rand.Float64())
 				u.until = now.Add(d)

@@ -23,8 +23,7 @@ type inspector struct {
 // from > to, no entries are lost.
 func (in *inspector) addFault(file string, err error, from, to uint64) {
 	f := Fault{File: file, Err: err}
-	var corrupt *vfs.CorruptError
-	if errors.As(err, &corrupt) {
+	if corrupt, ok := errors.AsType[*vfs.CorruptError](err); ok {
 		f = Fault{File: file, Offset: corrupt.Offset, Reason: strings.TrimSuffix(corrupt.Reason, "; "+remedy)}
 	}
 	if from <= to {

@@ -68,8 +68,7 @@ func sendRequest(ctx context.Context, client *http.Client, endpoint string, a *r
 
 // describeError describes a failed request, without the method and URL that net/http prepends.
 func describeError(err error) string {
-	var urlErr *url.Error
-	if errors.As(err, &urlErr) {
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
 		err = urlErr.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

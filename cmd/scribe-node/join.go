@@ -138,8 +138,7 @@ func (j *joiner) joinCluster(ctx context.Context) (*datadir.JoinInfo, error) {
 			}
 			return nil, fmt.Errorf("%s rejected the request to join as node %d: %w%s", j.endpoint, as.NodeID, err, advice)
 		}
-		var protocol *client.ProtocolError
-		if errors.As(err, &protocol) {
+		if errors.As(err, new(*client.ProtocolError)) {
 			return nil, fmt.Errorf("%s is not a member of a ledger cluster: %w", j.endpoint, err)
 		}
 		if ctx.Err() != nil {

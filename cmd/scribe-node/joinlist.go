@@ -143,8 +143,7 @@ func joinListing(of config.Config, raftPort uint16) (func(context.Context, *disc
 // addToListing adds the contact's response to l. A contact that requires an access key is a member,
 // and most likely uses the same raft port as this node.
 func (c *contact) addToListing(l *discovery.Listing, raftPort uint16) {
-	var refusal *client.Error
-	if errors.As(c.err, &refusal) {
+	if errors.As(c.err, new(*client.Error)) {
 		l.Blind = fmt.Sprintf("%s in cluster.join did not report its raft address (%v); add that address to "+
 			"discovery.seeds, or set cluster.join_key_file", c.endpoint, c.err)
 		if u, err := url.Parse(c.endpoint); err == nil {

@@ -81,8 +81,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	defer queued.Flush()
 	if err := run(c, queued); err != nil {
 		fmt.Fprintln(queued, "scribe-node:", access.Redact(err.Error()))
-		var wrong *config.Error
-		if errors.As(err, &wrong) {
+		if errors.As(err, new(*config.Error)) {
 			return exitConfiguration
 		}
 		return exitFailed

@@ -22,14 +22,13 @@ const restoreRetry = time.Second
 func (p *process) AccessArchive(step func(context.Context) error) error {
 	from := p.tier.store.Name()
 	p.slot.setPlaceholder(startingPlaceholder("this node is starting: reading the archive in " + from))
-	var refused *identity.RefusedError
 	err := p.runInterruptible(func(ctx context.Context) error {
 		return retryTemporary(ctx, step, func(err error) {
 			p.logs.Warn("cannot read archive yet; retrying", "store", from, "problem", objstore.Describe(err))
 		})
 	})
 	switch {
-	case err == nil, errors.Is(err, errStop), errors.As(err, &refused):
+	case err == nil, errors.Is(err, errStop), errors.As(err, new(*identity.RefusedError)):
 		return err
 	case errors.Is(err, archive.ErrNothingPublished):
 		return fmt.Errorf("cannot restore from %s: nothing is published there; specify the bucket and prefix of a ledger", from)

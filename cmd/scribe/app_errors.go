@@ -52,18 +52,16 @@ type exitPolicy struct {
 
 // reportError prints the error that cmd returned and returns the exit status.
 func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *cobra.Command, err error) int {
-	var usage *usageError
 	text := access.Redact(oneLine(err.Error())) // errors quote arguments, which may be misplaced secrets
 	if ctx.Err() != nil {                       // only a signal cancels ctx
 		text, ep.started = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
 	}
-	if !ep.started || errors.As(err, &usage) {
+	if !ep.started || errors.As(err, new(*usageError)) {
 		fmt.Fprintf(stderr, "scribe: %s; see %s --help\n", text, cmd.CommandPath())
 		return exitUsage
 	}
 	fmt.Fprintf(stderr, "scribe: %s: %s%s\n", cmd.Name(), text, ep.hintFor(err))
-	var status *statusError
-	if errors.As(err, &status) {
+	if status, ok := errors.AsType[*statusError](err); ok {
 		return status.code
 	}
 	if ep.hasTrustedKey && client.Refused(err) {

@@ -79,8 +79,7 @@ the new version. The command also succeeds if there is nothing to confirm.`,
 
 func (uc *upgradeConfirmCmd) run(ctx context.Context, c *client.Client, _ []string) error {
 	out, err := c.ConfirmUpgrade(ctx)
-	var response *client.Error
-	if errors.As(err, &response) && (response.Status == http.StatusNotFound || response.Status == http.StatusMethodNotAllowed) {
+	if response, ok := errors.AsType[*client.Error](err); ok && (response.Status == http.StatusNotFound || response.Status == http.StatusMethodNotAllowed) {
 		return errors.New("the upgrade was not confirmed: the queried node runs an older version; upgrade it first")
 	}
 	if err == nil {

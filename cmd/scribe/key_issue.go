@@ -104,8 +104,7 @@ func checkNotExists(name string) error {
 // writeSecret writes a secret to a new file.
 func (env *environment) writeSecret(name, secret string) error {
 	err := writeFile(env.fs, name, []byte(secret+"\n"))
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Errorf("cannot save the key to %s: %w", humanize.Key(name), path.Err)
 	}
 	return err

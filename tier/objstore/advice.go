@@ -11,7 +11,6 @@ import (
 // by their configuration names.
 func Advice(err error) string {
 	var dial *net.OpError
-	var name *net.DNSError
 	switch {
 	case err == nil:
 		return ""
@@ -29,7 +28,7 @@ func Advice(err error) string {
 		return "; correct tier.s3.endpoint, or tier.s3.path_style"
 	case errors.Is(err, ErrInvalid):
 		return "; correct the settings under tier"
-	case errors.As(err, &name):
+	case errors.As(err, new(*net.DNSError)):
 		return "; correct tier.s3.endpoint, or set tier.s3.path_style if the store does not support bucket host names"
 	case errors.As(err, &dial) && dial.Op == "dial":
 		return "; check that the store is running and that tier.s3.endpoint is correct"
@@ -43,8 +42,7 @@ func Advice(err error) string {
 // text is stable across attempts.
 func Describe(err error) string {
 	text := err.Error()
-	var storeErr *Error
-	if errors.As(err, &storeErr) {
+	if storeErr, ok := errors.AsType[*Error](err); ok {
 		text = storeErr.Err.Error() // omit the key, which varies between attempts
 	}
 	return text + Advice(err)

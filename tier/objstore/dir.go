@@ -73,9 +73,8 @@ func (d *Dir) keyPath(key string) string { return path.Join(d.root, key) }
 // wrapError converts a file system error to an *Error. Running out of space or file descriptors is
 // temporary.
 func (d *Dir) wrapError(op, key string, err error) error {
-	var known *Error
 	switch {
-	case errors.As(err, &known):
+	case errors.As(err, new(*Error)):
 		return err
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return ContextError(op, key, err)

@@ -45,8 +45,7 @@ func (d *Dir) listEntry(key string) (Object, error) {
 		return Object{}, err
 	}
 	o, err := readObjectInfo(f, key)
-	var corrupt *vfs.CorruptError
-	if errors.As(err, &corrupt) {
+	if errors.As(err, new(*vfs.CorruptError)) {
 		o.Key = key
 		o.Size, err = f.Size()
 	}

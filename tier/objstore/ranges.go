@@ -195,8 +195,7 @@ func (r *Ranges) fetchShared(ctx context.Context, o *SealedObject, off, n int64)
 		case <-ctx.Done():
 			return nil, false, r.canceledError(ctx, o)
 		}
-		var late *UnavailableError
-		if errors.As(f.err, &late) && late.Timeout && ctx.Err() == nil && !waited {
+		if late, ok := errors.AsType[*UnavailableError](f.err); ok && late.Timeout && ctx.Err() == nil && !waited {
 			continue // the other read may have had an earlier deadline
 		}
 		return f.data, false, f.err

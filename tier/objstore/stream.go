@@ -47,8 +47,7 @@ func (x *exactReader) Close() error { return x.body.Close() }
 
 // bodyError wraps an error from reading a response body.
 func bodyError(key string, err error) error {
-	var known *Error
-	if errors.As(err, &known) {
+	if errors.As(err, new(*Error)) {
 		return err
 	}
 	return &Error{Op: "get", Key: key, Temporary: !errors.Is(err, context.Canceled), Err: err}

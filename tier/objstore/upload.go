@@ -188,8 +188,7 @@ func (u *Uploader) inspectExisting(ctx context.Context, f SegmentFile, body Body
 // retryIfDeleted marks ErrNotFound as a temporary error, since an object that was just deleted can
 // be uploaded again.
 func retryIfDeleted(err error) error {
-	var e *Error
-	if errors.As(err, &e) && errors.Is(err, ErrNotFound) {
+	if e, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrNotFound) {
 		return &Error{Op: e.Op, Key: e.Key, Temporary: true, Err: ErrNotFound}
 	}
 	return err

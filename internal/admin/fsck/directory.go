@@ -143,8 +143,7 @@ func (c *checker) readState() error {
 		return nil
 	}
 	state, err := manifest.Decode(b)
-	var at *manifest.DecodeError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*manifest.DecodeError](err); ok {
 		c.addCorruption(KindManifest, file, at.Offset, "which segments the ledger has, and the state needed to restart", remedyManifest,
 			"%s", at.Reason)
 		return nil

@@ -163,8 +163,7 @@ func (c *checker) addNotice(kind, file, do, problem string, args ...any) {
 
 // reportError reports an error from reading file, as corruption of the given kind or as unreadable.
 func (c *checker) reportError(kind, file, lost, do string, err error) {
-	var corrupt *vfs.CorruptError
-	if errors.As(err, &corrupt) {
+	if corrupt, ok := errors.AsType[*vfs.CorruptError](err); ok {
 		c.addCorruption(kind, file, corrupt.Offset, lost, do, "%s", corrupt.Reason)
 		return
 	}

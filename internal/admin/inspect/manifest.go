@@ -78,8 +78,7 @@ func (in *inspection) readManifest(name string) (*manifest.State, error) {
 		return nil, err
 	}
 	state, err := manifest.Decode(b)
-	var at *manifest.DecodeError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*manifest.DecodeError](err); ok {
 		return nil, in.reportCorruption(name, at.Offset, "which segments the ledger has", at.Reason)
 	}
 	return state, err

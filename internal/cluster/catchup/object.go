@@ -81,7 +81,6 @@ func (s *Copier) fetchObject(c *segmentCopy, now time.Time) error {
 		s.renewShare()
 	}
 	s.metrics.storeBytes.Add(float64(n))
-	var cold *ledger.ColdError
 	switch {
 	case err == nil && !done:
 		c.storeBegun = true
@@ -90,7 +89,7 @@ func (s *Copier) fetchObject(c *segmentCopy, now time.Time) error {
 		s.metrics.storeSegments.Inc()
 		s.recordOrigin(c, nodeapi.FromStore)
 		s.opts.Logger.Info("segment fetched from the object store", "segment", c.part.ID(), "bytes", n)
-	case !errors.As(err, &cold):
+	case !errors.As(err, new(*ledger.ColdError)):
 		return err
 	default:
 		c.storeBegun, c.objectCorrupt = false, vfs.IsCorrupt(err)

@@ -231,8 +231,7 @@ func (d *dirOpener) openLog(id *identity.Record) error {
 		return err
 	}
 	err = d.openLogAs(owner, false)
-	var foreign *wal.OwnerError
-	if errors.As(err, &foreign) {
+	if foreign, ok := errors.AsType[*wal.OwnerError](err); ok {
 		return &identity.RefusedError{Dir: d.opts.Dir,
 			Reason: fmt.Sprintf("the log directory %s belongs to %s, but %s specifies %s; restore the correct log", identity.LogDir, foreign.Has, identity.FileName, foreign.Want)}
 	}

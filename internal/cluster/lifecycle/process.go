@@ -122,14 +122,12 @@ func (p *Process) open(first bool) (err error) {
 // ExplainOpenError adds a one-line explanation and remedy to an error from opening a data
 // directory.
 func ExplainOpenError(dir string, err error) error {
-	var refused *identity.RefusedError
-	var corrupt *vfs.CorruptError
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("data directory %s is in use: %w; stop that process, or use another --data-dir", dir, err)
-	case errors.As(err, &refused):
+	case errors.As(err, new(*identity.RefusedError)):
 		return err
-	case errors.As(err, &corrupt):
+	case errors.As(err, new(*vfs.CorruptError)):
 		return fmt.Errorf("refusing to start on corrupt data: %w", err)
 	case vfs.IsNoDescriptor(err):
 		return fmt.Errorf("cannot open data directory %s: %w; raise the limit (ulimit -n, LimitNOFILE, fs.file-max)", dir, err)

@@ -305,8 +305,7 @@ func isDiverged(err error) bool {
 	if err == nil {
 		return false // avoid an allocation on every turn
 	}
-	var diverged *ledger.DivergedError
-	return errors.As(err, &diverged)
+	return errors.As(err, new(*ledger.DivergedError))
 }
 
 // compactLog compacts the core's log up to the ledger's seal point, and then lets the log cleaner

@@ -55,8 +55,7 @@ func (r *rebuilder) isStateCorrupt(err error) bool {
 	if isColdError(err) {
 		return false // the local data is intact, so a rebuild would not help
 	}
-	var corrupt *vfs.CorruptError
-	if errors.As(err, &corrupt) {
+	if corrupt, ok := errors.AsType[*vfs.CorruptError](err); ok {
 		return !strings.HasPrefix(corrupt.File, path.Join(r.opts.Dir, identity.LogDir)+"/")
 	}
 	return isDiverged(err)

@@ -43,8 +43,7 @@ type Recovery struct {
 func Prepare(opts Options) (_ *Recovery, err error) {
 	r := &Recovery{opts: opts}
 	defer func() {
-		var refusal *identity.RefusedError
-		if errors.As(err, &refusal) && refusal.Dir == "" {
+		if refusal, ok := errors.AsType[*identity.RefusedError](err); ok && refusal.Dir == "" {
 			refusal.Dir = opts.Dir
 		}
 		if err != nil {

@@ -33,8 +33,7 @@ func (in *inbound) secureConn() (net.Conn, error) {
 		if no := asRejection(err); no != nil {
 			return nil, no
 		}
-		var op *net.OpError
-		if errors.As(err, &op) && op.Addr != nil {
+		if op, ok := errors.AsType[*net.OpError](err); ok && op.Addr != nil {
 			err = op.Err // omit the port, which would defeat log deduplication
 		}
 		return nil, newRejection(rejectedTLS, "TLS: %v", err)
@@ -72,8 +71,7 @@ func (in *inbound) receiveHello(conn net.Conn) (hello, error) {
 	if err == nil {
 		err = in.setCountsUs(!h.replyOnly)
 	}
-	var no *rejectedError
-	if errors.As(err, &no) {
+	if no, ok := errors.AsType[*rejectedError](err); ok {
 		in.sendRejection(conn, h, no)
 	}
 	return h, err

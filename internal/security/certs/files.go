@@ -103,8 +103,7 @@ func readFile(part Part, name string) (string, error) {
 
 // reasonOf strips the path from err, because Error already names the file.
 func reasonOf(err error) string {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		err = path.Err
 	}
 	return err.Error()

@@ -87,8 +87,7 @@ func readKeys(fsys vfs.FS, name string, forbidden fs.FileMode) ([]*sign.Key, err
 
 // keyFileReason strips the path from err, because KeyFileError already names the file.
 func keyFileReason(err error) error {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		return path.Err
 	}
 	return err

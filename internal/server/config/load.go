@@ -100,8 +100,7 @@ func fileError(name string, err error, setting string) error {
 		return &Error{Source: name, Problem: "no such file; check " + setting}
 	}
 	// Source already names the path, so do not repeat it from the fs.PathError.
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		err = path.Err
 	}
 	return &Error{Source: name, Problem: fmt.Sprintf("cannot read the file: %v; check %s", err, setting)}

@@ -30,8 +30,7 @@ func emptyBatch() error { return errMalformed("a batch must have at least one op
 
 // atOp annotates err with the index of the operation that caused it.
 func atOp(err error, i int) error {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		e.HasOp, e.Op = true, i
 	}
 	return err

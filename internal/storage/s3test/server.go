@@ -178,9 +178,7 @@ func (s *Server) MakeBucket(ctx context.Context, name string, locked bool) error
 	_, err := s.Client().CreateBucket(ctx, &s3.CreateBucketInput{
 		Bucket: aws.String(name), ObjectLockEnabledForBucket: aws.Bool(locked),
 	})
-	var own *types.BucketAlreadyOwnedByYou
-	var taken *types.BucketAlreadyExists
-	if errors.As(err, &own) || errors.As(err, &taken) {
+	if errors.As(err, new(*types.BucketAlreadyOwnedByYou)) || errors.As(err, new(*types.BucketAlreadyExists)) {
 		return nil
 	}
 	return err

@@ -105,8 +105,7 @@ func wantIs(t testing.TB, what string, err, want error) {
 	if !errors.Is(err, want) {
 		t.Errorf("%s: error %v, want %v", what, err, want)
 	}
-	var e *objstore.Error
-	if err != nil && !errors.As(err, &e) {
+	if err != nil && !errors.As(err, new(*objstore.Error)) {
 		t.Errorf("%s: error %v is not an *objstore.Error", what, err)
 	}
 }

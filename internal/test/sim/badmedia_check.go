@@ -164,6 +164,5 @@ func (w *World) isRepaired() bool {
 
 // isFailure reports whether err is an error other than not found.
 func isFailure(err error) bool {
-	var missing *ledger.NotFoundError
-	return err != nil && !errors.As(err, &missing)
+	return err != nil && !errors.As(err, new(*ledger.NotFoundError))
 }

@@ -141,8 +141,7 @@ func (w *World) checkWithoutQuorum() {
 		}
 	}
 	for i, p := range asked {
-		var refused *nodeapi.Unavailable
-		if _, err, done := p.Outcome(); done && !errors.As(err, &refused) {
+		if _, err, done := p.Outcome(); done && !errors.As(err, new(*nodeapi.Unavailable)) {
 			w.failf("node %d responds without a quorum: %w", of[i].id, err)
 		}
 	}

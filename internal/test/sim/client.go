@@ -233,7 +233,6 @@ func (c *client) handleResponse(a *attempt, receipt ledger.Receipt, err error) {
 	var refused *nodeapi.Unavailable
 	var failed *ledger.PreconditionError
 	var missing *ledger.NotFoundError
-	var damaged *vfs.CorruptError
 	switch {
 	case err == nil && o.kind == opGet:
 		a.state, c.open = attemptCompleted, nil
@@ -258,7 +257,7 @@ func (c *client) handleResponse(a *attempt, receipt ledger.Receipt, err error) {
 			}
 		}
 		c.failAttempt(a, attemptRejected)
-	case errors.As(err, &damaged) && a.at.hasBitRot, a.at.disk.bad.explainsError(err), w.bucket.explainsError(err):
+	case errors.As(err, new(*vfs.CorruptError)) && a.at.hasBitRot, a.at.disk.bad.explainsError(err), w.bucket.explainsError(err):
 		if w.bucket.explainsError(err) {
 			w.stats.Unavailable++
 		}

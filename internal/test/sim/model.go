@@ -236,8 +236,7 @@ func (m *Model) checkGet(l *ledger.Ledger, key []byte, seq uint64) error {
 		}
 		return m.compareEntry(e, seq)
 	}
-	var absent *ledger.NotFoundError
-	if errors.As(err, &absent) && absent.Tombstone && absent.Seq == seq {
+	if absent, ok := errors.AsType[*ledger.NotFoundError](err); ok && absent.Tombstone && absent.Seq == seq {
 		return nil
 	}
 	return fmt.Errorf("get %q, which entry %d deleted: %w", key, seq, err)

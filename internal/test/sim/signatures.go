@@ -65,14 +65,13 @@ func (s *signatures) poll() {
 			return true
 		}
 		signed, err, done := d.request.Outcome()
-		var refused *nodeapi.Unavailable
 		switch {
 		case !done:
 		case err == nil && signed.Size < d.size:
 			w.failf("node %d returned a checkpoint of %d entries for a request of %d", d.at.id, signed.Size, d.size)
 		case err == nil:
 			s.observeCheckpoint(d.at, signed)
-		case !errors.Is(err, sign.ErrNoSigner) && !errors.Is(err, merkle.ErrRange) && !errors.As(err, &refused):
+		case !errors.Is(err, sign.ErrNoSigner) && !errors.Is(err, merkle.ErrRange) && !errors.As(err, new(*nodeapi.Unavailable)):
 			w.failf("signed checkpoint request to node %d: %w", d.at.id, err)
 		}
 		return done

@@ -222,8 +222,7 @@ func (b *bucket) explainsError(err error) bool {
 	}
 	// A segment compacted on another node is read from the store, if it is there, until the
 	// compaction finishes locally.
-	var cold *ledger.ColdError
-	return striking && (errors.Is(err, objstore.ErrUnavailable) || errors.As(err, &cold))
+	return striking && (errors.Is(err, objstore.ErrUnavailable) || errors.As(err, new(*ledger.ColdError)))
 }
 
 // isUnrecoverable reports whether err is a corrupt object that forces the member to exit and fetch

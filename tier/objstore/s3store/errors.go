@@ -21,16 +21,14 @@ const maxRetryAfter = 5 * time.Minute
 // classifyError converts an SDK error to an *objstore.Error. ctx is the caller's context, without
 // the request's deadline.
 func (s *Store) classifyError(ctx context.Context, op, key string, err error) error {
-	var known *objstore.Error
-	if err == nil || errors.As(err, &known) {
+	if err == nil || errors.As(err, new(*objstore.Error)) {
 		return err
 	}
 	if cerr := ctx.Err(); cerr != nil {
 		return objstore.ContextError(op, key, cerr)
 	}
 	e := &objstore.Error{Op: op, Key: key, Err: err}
-	var credErr *credentialsError
-	if errors.As(err, &credErr) {
+	if credErr, ok := errors.AsType[*credentialsError](err); ok {
 		e.Err = fmt.Errorf("%w: %w", objstore.ErrAccessDenied, credErr.err)
 		return e
 	}
@@ -39,18 +37,16 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 		// There was no response, or it was truncated. That is temporary unless the request could
 		// not even be built.
 		var unsent *smithyhttp.RequestSendError
-		var unread *smithy.DeserializationError
 		switch {
 		case errors.Is(err, context.DeadlineExceeded):
 			e.Temporary, e.Err = true, context.DeadlineExceeded
 		case errors.As(err, &unsent):
 			e.Temporary, e.Err = true, unsent.Err
-			var request *url.Error
-			if errors.As(unsent.Err, &request) {
+			if request, ok := errors.AsType[*url.Error](unsent.Err); ok {
 				e.Err = request.Err // the URL only repeats the operation and key
 			}
 		default:
-			e.Temporary = errors.As(err, &unread)
+			e.Temporary = errors.As(err, new(*smithy.DeserializationError))
 		}
 		return e
 	}

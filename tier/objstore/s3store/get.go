@@ -180,8 +180,7 @@ func mayBeMissing(err error) bool {
 func (s *Store) confirmNotFound(ctx context.Context, key string) (objstore.Object, error) {
 	r, err := s.Get(ctx, key, 0, objstore.Rest)
 	if err != nil {
-		var e *objstore.Error
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[*objstore.Error](err); ok {
 			e.Op = "head"
 		}
 		return objstore.Object{}, err

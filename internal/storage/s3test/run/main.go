@@ -20,8 +20,7 @@ func main() {
 	port := flag.Int("port", 7070, "port on 127.0.0.1; 0 selects a free port")
 	flag.Parse()
 	if err := run(*dir, *port, flag.Args()); err != nil {
-		var exit *exec.ExitError
-		if errors.As(err, &exit) {
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 			os.Exit(exit.ExitCode()) // the command has said why
 		}
 		fmt.Fprintln(os.Stderr, err)
