@@ -23,8 +23,10 @@ const maxColdLookups = 16
 //
 // It returns a *vfs.CorruptError, a *ColdError if the object store cannot be read, the context's
 // error, ErrCheckBeyondEnd, ErrClosed, ErrRebuilding or an I/O error.
-func (l *Ledger) Check(ctx context.Context, w *Command) (Lookups, error) {
-	found, err := l.lookUpVersions(ctx, w)
+func (l *Ledger) Check(ctx context.Context, w *Command) (found Lookups, err error) {
+	if len(w.Checks) > 0 || command.Dependent(w.Ops) > 0 {
+		found, err = l.lookUpVersions(ctx, w)
+	}
 	if err == nil {
 		found.KeysUnusedBelow, err = l.checkKeys(w)
 	}

@@ -44,9 +44,13 @@ func (q *proposalQueue) reserve(p *proposal) *nodeapi.Unavailable {
 }
 
 // release reverts reserve.
-func (q *proposalQueue) release(p *proposal) {
-	q.count.Add(-1)
-	q.bytes.Add(-int64(len(p.data)))
+func (q *proposalQueue) release(proposals ...*proposal) {
+	size := 0
+	for _, p := range proposals {
+		size += len(p.data)
+	}
+	q.count.Add(-int64(len(proposals)))
+	q.bytes.Add(-int64(size))
 }
 
 // push appends proposals from the inbox.
@@ -73,9 +77,7 @@ func (q *proposalQueue) nextBatch(rowCapacity int64) (count, size int, rows int6
 // releaseFirst removes and releases the first count pending proposals after they have been
 // proposed.
 func (q *proposalQueue) releaseFirst(count int) {
-	for _, p := range q.pending[:count] {
-		q.release(p)
-	}
+	q.release(q.pending[:count]...)
 	q.removeFirst(count)
 }
 

@@ -116,9 +116,7 @@ func (s *submitter) enqueue(proposals ...*proposal) error {
 	}
 	for i, p := range proposals {
 		if rejection := s.queue.reserve(p); rejection != nil {
-			for _, reserved := range proposals[:i] {
-				s.queue.release(reserved)
-			}
+			s.queue.release(proposals[:i]...)
 			return rejection
 		}
 	}

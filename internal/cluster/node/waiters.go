@@ -36,10 +36,12 @@ func (w *waiters) add(first raft.Position, batch []*proposal) {
 		w.queue[n-1] = waiter{}
 		w.queue = w.queue[:n-1]
 	}
+	var rowMemory int64
 	for i, p := range batch {
-		w.rowMemory.Add(p.rowMemory())
+		rowMemory += p.rowMemory()
 		w.queue = append(w.queue, waiter{raft.Position{Index: first.Index + uint64(i), Term: first.Term}, p})
 	}
+	w.rowMemory.Add(rowMemory)
 }
 
 // pop removes and returns the proposal for the applied entry at the given position, or nil if no
