@@ -3,10 +3,10 @@ package fuzz
 import (
 	"errors"
 	"math/rand/v2"
-	"runtime"
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -34,11 +34,7 @@ func (tr *trial) checkRejection(what string, err error) {
 // plus 1 MiB.
 func (tr *trial) bounded(what string, size int, f func()) {
 	tr.t.Helper()
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	if got, limit := after.TotalAlloc-before.TotalAlloc, uint64(size)+1<<20; got > limit {
+	if got, limit := testkit.Allocated(f), uint64(size)+1<<20; got > limit {
 		tr.fail("%s: %d bytes allocated for %d", what, got, size)
 	}
 }

@@ -8,11 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"runtime"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func drawMembership(t *rapid.T) Membership {
@@ -252,13 +253,9 @@ func FuzzParseMessage(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		in := bytes.Clone(b)
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		m, err := ParseMessage(b)
-		runtime.ReadMemStats(&after)
-		if grown := after.TotalAlloc - before.TotalAlloc; grown > uint64(len(b))+1<<20 {
-			t.Fatalf("%d bytes allocated for %d", grown, len(b))
-		}
+		var m Message
+		var err error
+		testkit.CheckAllocBound(t, len(b), func() { m, err = ParseMessage(b) })
 		if err == nil && !bytes.Equal(AppendMessage(nil, m), in) {
 			t.Fatalf("%x parses as %+v, which is encoded differently", in, m)
 		}

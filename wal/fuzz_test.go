@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"runtime"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -39,17 +39,12 @@ func replayBytes(t *testing.T, b []byte) (*logFile, scanResult, error) {
 	}
 	f := &logFile{path: "f", hdr: hdr, buf: b[:hdr.fileBytes]}
 	line := logIndex{next: 1}
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	err = line.addFile(f)
 	var sc scanResult
-	if err == nil {
-		sc, err = line.replay(f, nil)
-	}
-	runtime.ReadMemStats(&after)
-	if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(len(b))+1<<20 {
-		t.Fatalf("%d bytes allocated for %d of input", spent, len(b))
-	}
+	testkit.CheckAllocBound(t, len(b), func() {
+		if err = line.addFile(f); err == nil {
+			sc, err = line.replay(f, nil)
+		}
+	})
 	if err != nil {
 		mustBeCorrupt(t, err)
 		return f, sc, err

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -236,11 +236,8 @@ func TestDeclaredCounts(t *testing.T) {
 	for _, fromEnd := range []int{4 + 4 + 3*4 + 8 + 8 + sumLen, 4 + 3*4 + 8 + 8 + sumLen, 4 + 4 + sumLen, 4 + sumLen} {
 		c := bytes.Clone(b)
 		binary.LittleEndian.PutUint32(c[len(c)-fromEnd:], 1<<20)
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		_, err := Decode(reseal(c))
-		runtime.ReadMemStats(&after)
-		if got := after.TotalAlloc - before.TotalAlloc; !isDecodeError(err) || got > 64<<10 {
+		var err error
+		if got := testkit.Allocated(func() { _, err = Decode(reseal(c)) }); !isDecodeError(err) || got > 64<<10 {
 			t.Errorf("a million items in %d bytes: %v, %d bytes allocated", len(c), err, got)
 		}
 	}
@@ -414,13 +411,9 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte(magic))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, b := range [][]byte{b, reseal(bytes.Clone(b))} {
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
-			s, err := Decode(b)
-			runtime.ReadMemStats(&after)
-			if got := after.TotalAlloc - before.TotalAlloc; got > uint64(len(b))+1<<20 {
-				t.Fatalf("%d bytes allocated for an input of %d", got, len(b))
-			}
+			var s *State
+			var err error
+			testkit.CheckAllocBound(t, len(b), func() { s, err = Decode(b) })
 			if err != nil {
 				if !isDecodeError(err) {
 					t.Fatal(err)

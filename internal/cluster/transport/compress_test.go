@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func randomBytes(n int, seed byte) []byte {
@@ -97,11 +98,9 @@ func FuzzChunks(f *testing.F) {
 	f.Add([]byte(wideChunk))
 	f.Add([]byte("\x00\x05\x00\x0d\x28\xb5\x2f\xfd\xa0\x00\x00\x00\x10\x2a\x00\x00x")) // a single segment of 256 MiB
 	f.Fuzz(func(t *testing.T, wire []byte) {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		_, err := io.Copy(io.Discard, unchunked(bytes.NewReader(wire)))
-		runtime.ReadMemStats(&after)
-		if took := after.TotalAlloc - before.TotalAlloc; took > 16<<20 || err != nil && !errors.As(err, new(*frameError)) {
+		var err error
+		took := testkit.Allocated(func() { _, err = io.Copy(io.Discard, unchunked(bytes.NewReader(wire))) })
+		if took > 16<<20 || err != nil && !errors.As(err, new(*frameError)) {
 			t.Fatalf("%d bytes were allocated: %v", took, err)
 		}
 	})
