@@ -97,7 +97,7 @@ def main() -> None:
     parser.add_argument("verifier", type=Path, help="file with the ledger's verifier key")
     parser.add_argument("database", help="connection string of PostgreSQL")
     parser.add_argument("--prefix", default="", help="copy only the keys that start with this")
-    parser.add_argument("--key-from", type=Path, help="file with an access key")
+    parser.add_argument("--access-key-file", "--key-from", type=Path, help="file with the key")
     parser.add_argument("--ca", help="file with the CA of the nodes' certificates")
     parser.add_argument("--trust", default="follow.trust", help="file for the newest checkpoint")
     args = parser.parse_args()
@@ -105,7 +105,7 @@ def main() -> None:
         args.endpoints.split(","),
         verify=args.verifier.read_text(),
         state_file=args.trust,
-        access_key=args.key_from,
+        access_key=args.access_key_file,
         ca_file=args.ca,
     )
     with ledger, psycopg.connect(args.database, autocommit=True) as db:
