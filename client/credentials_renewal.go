@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // A rotation without overlap invalidates the previous secret just before the new one reaches its
@@ -85,7 +83,7 @@ func (r *renewal) awaitNewKey(ctx context.Context, sleep func(context.Context, t
 		if key := r.currentKey(true); key != "" && key != rejected {
 			return true
 		}
-		if !hasWorked || polls == newKeyPolls || backoff.Sleep(ctx, newKeyInterval) != nil {
+		if !hasWorked || polls == newKeyPolls || sleep(ctx, newKeyInterval) != nil {
 			break
 		}
 	}
