@@ -16,7 +16,7 @@ func (o *Options) DataDir() *datadir.Options {
 }
 
 // ReadArchive returns the state that is published in the store of opts.Tier, without changing the
-// store. It returns a *identity.RefusedError if the state cannot be restored, or an error from archive.Read.
+// store. It returns an *identity.RefusedError if the state cannot be restored, or an error from archive.Read.
 func ReadArchive(ctx context.Context, opts Options) (*archive.Published, error) {
 	p, err := archive.Read(ctx, opts.Tier.Store)
 	if err == nil {

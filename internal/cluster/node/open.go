@@ -18,7 +18,7 @@ import (
 // returns once the committed log is known to be readable and the goroutines are running. Status
 // reports when the node is ready.
 //
-// It returns a *identity.RefusedError, a *vfs.CorruptError, vfs.ErrLocked or a file system error.
+// It returns an *identity.RefusedError, a *vfs.CorruptError, vfs.ErrLocked or a file system error.
 func Open(opts Options) (_ *Node, err error) {
 	opts = opts.withDefaults()
 	n := newNode(opts)

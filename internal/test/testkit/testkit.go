@@ -17,7 +17,9 @@ func NoError(t testing.TB, err error) {
 	}
 }
 
-// Allocated returns the number of bytes that the process allocates while f runs.
+// Allocated returns the number of bytes that the process allocates while f runs. ReadMemStats first
+// flushes the allocator's caches. With runtime/metrics, a garbage collection during f would flush
+// them instead, and add megabytes of earlier allocations to the result.
 func Allocated(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
