@@ -82,6 +82,8 @@ func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
 			if !t.HasSecret(secret.SHA256) {
 				p.logs.Warn("the ledger already has other access keys, so the key in access.admin_key_file is not " +
 					"valid; if the admin keys are lost, use scribe key recover")
+			} else {
+				p.logs.Info("the ledger is protected already, so access.admin_key_file adds no key")
 			}
 			return access.Change{}, errKeyNotNeeded
 		}

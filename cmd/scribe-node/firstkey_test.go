@@ -64,6 +64,10 @@ func TestFirstKey(t *testing.T) {
 		t.Errorf("unexpected log: %s", text)
 	}
 	before := k.keys
+	log.Reset()
+	if p.makeFirstKey(context.Background(), *hash); !strings.Contains(log.String(), "the ledger is protected") {
+		t.Errorf("after another member added the key, the log has %q", &log)
+	}
 	p.makeFirstKey(context.Background(), access.Secret{})
 	if k.keys != before {
 		t.Error("a protected ledger got another first key")
