@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
@@ -144,8 +147,9 @@ func TestUncoveredDocumentsAreCountedUpToALimit(t *testing.T) {
 }
 
 func TestSupplementRowsHaveTheirOwnAllowance(t *testing.T) {
-	c := startNode(t)
-	admin := c.connect(client.Options{}, nil)
+	const timeout = 10 * time.Minute // 262,656 rows can exceed the defaults under the race detector
+	c := startNode(t, func(_ *node.Options, o *httpapi.Options) { o.RequestTimeout = timeout })
+	admin := c.connect(client.Options{AttemptTimeout: timeout}, nil)
 	c.awaitIndex(admin.AddIndex(t.Context(), byCustomer()))
 	var customers []string
 	for i := range 256 {
