@@ -4,24 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
-	runtimemetrics "runtime/metrics"
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
-
-// measureAllocs runs f and returns the bytes it allocated, accurate to about one span per size
-// class.
-func measureAllocs(f func()) uint64 {
-	sample := []runtimemetrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	runtimemetrics.Read(sample)
-	before := sample[0].Value.Uint64()
-	f()
-	runtimemetrics.Read(sample)
-	return sample[0].Value.Uint64() - before
-}
 
 // checkAllocated runs f on a copy of input and checks that it allocates at most len(input) plus 1.2
 // MiB. Other goroutines' allocations are included, so it makes up to three attempts.
@@ -31,7 +20,7 @@ func checkAllocated(t *testing.T, input []byte, f func(input []byte)) {
 	var got uint64
 	for range 3 {
 		own := bytes.Clone(input)
-		if got = measureAllocs(func() { f(own) }); got <= most || raceDetector {
+		if got = testkit.Allocated(func() { f(own) }); got <= most || raceDetector {
 			return
 		}
 	}
