@@ -74,6 +74,10 @@ func runBank(t *testing.T, seed int) {
 	begin(0, func(c *client.Client) {
 		b.Open(ctx, c)
 		verifiers, err = c.FetchVerifiers(ctx)
+		for client.IsCode(err, client.CodeNoRoute) { // the new ledger has no signing key yet
+			time.Sleep(100 * time.Millisecond)
+			verifiers, err = c.FetchVerifiers(ctx)
+		}
 	})
 	o.runUntil("the bank to open", isIdle)
 	o.must(err)
