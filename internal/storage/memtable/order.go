@@ -35,10 +35,10 @@ const (
 // A node is a leaf or an inner node, in which child i holds the keys from key i on. It stores the
 // first 16 bytes of each key inline, which decides most comparisons.
 type node struct {
+	children *[nodeSlots + 1]atomic.Pointer[node] // nil in a leaf; shares a cache line with order
 	order    nodeOrder
 	hi, lo   [nodeSlots]uint64 // big-endian, zero-padded
 	key      [nodeSlots]uint32
-	children *[nodeSlots + 1]atomic.Pointer[node] // nil in a leaf
 
 	next, prev atomic.Pointer[node] // sibling leaves
 }
@@ -166,13 +166,12 @@ func (o *keyOrder) seek(key []byte, d *arena) position {
 	return s
 }
 
-// start returns the position before the first key.
-func (o *keyOrder) start() position {
+func (o *keyOrder) firstLeaf() *node {
 	n := o.root.Load()
 	for n.children != nil {
 		n = n.children[firstChild].Load()
 	}
-	return positionAt(n, 0)
+	return n
 }
 
 // end returns the position after the last key.

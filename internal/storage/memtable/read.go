@@ -127,11 +127,17 @@ func (t *Table) SegmentOrder() iter.Seq[Ref] {
 				return
 			}
 		}
-		at := t.order.start()
-		for slot, ok := at.next(); ok; slot, ok = at.next() {
-			for r := Ref(t.order.keys.at(at.leaf.key[slot]).newest.Load()); r != 0; r = t.version(r).older {
-				if !yield(r) {
-					return
+		for leaf := t.order.firstLeaf(); leaf != nil; leaf = leaf.next.Load() {
+			var newest [nodeSlots]Ref // loaded together, so that the cache misses overlap
+			order := leaf.order.Load()
+			for i := range countOf(order) {
+				newest[i] = Ref(t.order.keys.at(leaf.key[slotOf(order, i)]).newest.Load())
+			}
+			for _, r := range newest {
+				for ; r != 0; r = t.version(r).older {
+					if !yield(r) {
+						return
+					}
 				}
 			}
 		}
