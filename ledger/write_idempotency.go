@@ -54,7 +54,7 @@ func keyMatchesOf(w *Command) iter.Seq[keyMatch] {
 type keyUse struct {
 	receipt Receipt      // without the leaf hash
 	leaf    *merkle.Hash // valid once the write is published; nil if the write is not in the window
-	isRetry bool         // the command repeats the write's request
+	isRetry bool         // the command has the write's request hash
 }
 
 // checkKeys searches the segments for the idempotency keys of w, and returns the value for

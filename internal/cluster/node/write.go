@@ -25,8 +25,8 @@ import (
 //   - *ledger.NotFoundError, *ledger.PreconditionError, *ledger.AddError or
 //     ledger.ErrIdempotencyMismatch if the ledger's state rejects the command. Nothing was appended.
 //     A *ledger.FinalError can wrap the first three.
-//   - *vfs.CorruptError or *ledger.ColdError if a precondition depends on a segment that is corrupt
-//     or cannot be read from the object store. Nothing was proposed.
+//   - *vfs.CorruptError or *ledger.ColdError if a precondition or the comparison of a retry needs a
+//     segment that is corrupt or cannot be read from the object store. This call appended nothing.
 //   - command.ErrTooManyRows, *ledger.SubjectError or *ledger.ErasedError. Nothing was appended.
 //   - nodeapi.ErrNoErasure, ledger.ErrRootInUse or an error of package subject, if an op has a
 //     subject. Nothing was appended.
