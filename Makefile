@@ -12,7 +12,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make load`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,etcd,netns,proxies,regions,runbook,sdk,sql,upgrade
+TAGS := alerts,containers,etcd,large,netns,proxies,regions,runbook,sdk,sql,upgrade
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
@@ -345,6 +345,12 @@ OUTAGE ?= 5m
 .PHONY: routine
 routine: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## upgrade, cut the power, move, replace a node, lose S3 for OUTAGE (5m) and fill the disk, with no repair; ROUTINE takes flags
 	$(GO) test $(E2E)/routine -tags upgrade -count 1 -timeout 30m -v -older $(abspath $(<D)) -outage $(OUTAGE) $(ROUTINE)
+
+ENTRIES ?= 300000
+
+.PHONY: large
+large: $(BIN)/versitygw ## build a ledger of ENTRIES (300000) entries as production has it, and run the guides' jobs on it; LARGE takes flags
+	$(GO) test $(E2E)/large -tags large -count 1 -timeout 0 -v -entries $(ENTRIES) $(LARGE)
 
 $(BIN)/older/%/scribe-node:
 	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \
