@@ -107,7 +107,7 @@ func answerCall(r *stateproof.AnswerRequest, consistency Consistency) *call {
 }
 
 // verify verifies the response to q, which may be nil, and accepts its checkpoint. With isChosen, the
-// response supplies the question.
+// response supplies the question, and its claim is ignored if that is too long to keep.
 func (ap *answerProver) verify(ctx context.Context, body []byte, view heldView, q *stateproof.Question, isChosen bool) (*provenState, error) {
 	w, err := stateproof.DecodeAnswer(body)
 	if err != nil {
@@ -117,7 +117,7 @@ func (ap *answerProver) verify(ctx context.Context, body []byte, view heldView, 
 	if err != nil {
 		return nil, err
 	}
-	if isChosen {
+	if isChosen && !w.Question.IsTooLong() {
 		q = w.Question
 	}
 	a := &answer{Statement: stateproof.Statement{Checkpoint: seen, Size: w.Size, Question: q}}
@@ -131,7 +131,7 @@ func (ap *answerProver) verify(ctx context.Context, body []byte, view heldView, 
 		ap.views.keep(view, seen)
 	}
 	var span stateproof.Span
-	if a.results, span, err = verify.CheckAnswer(a.Entries, &a.Statement, w.Claim); err != nil {
+	if a.results, span, err = verify.CheckAnswer(a.Entries, &a.Statement, w); err != nil {
 		return nil, convertError(err)
 	}
 	if err := ap.checkSignature(ctx, &a.Statement, w.Signatures); err != nil {

@@ -9,12 +9,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -40,6 +42,7 @@ type vector struct {
 		AsOfSeq   *uint64 `json:"as_of_seq,string"`
 		AsOfTime  *int64  `json:"as_of_time,string"`
 
+		Question    []byte `json:"question_b64"`
 		Record      []byte `json:"record_b64"`
 		ContentType string `json:"content_type"`
 		wireSubject
@@ -60,7 +63,7 @@ func TestVectors(t *testing.T) {
 		"checkpoint": (*vector).checkpoint, "inclusion": (*vector).inclusion, "portable": (*vector).portable,
 		"consistency": (*vector).consistency, "latest": (*vector).latest, "history": (*vector).history,
 		"range": (*vector).keyRange, "trust": (*vector).trust, "evidence": (*vector).evidence, "index": (*vector).index,
-		"encrypted": (*vector).encrypted, "erasure": (*vector).erasure, "evidence_v2": (*vector).evidence,
+		"encrypted": (*vector).encrypted, "erasure": (*vector).erasure, "evidence_v2": (*vector).evidence, "answer": (*vector).signedAnswer,
 	} {
 		var vectors []*vector
 		text, err := os.ReadFile("../sdk/testdata/" + kind + ".json")
@@ -350,4 +353,36 @@ func (v *vector) trust() (vectorResult, error) {
 	}
 	got["checkpoint"], got["trusted"] = describeCheckpoint(seen), trusted
 	return got, err
+}
+
+// signedAnswer returns the statement as an auditor reads it from the client's answer log.
+func (v *vector) signedAnswer() (vectorResult, error) {
+	body, err := base64.StdEncoding.DecodeString(v.Proof)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	q, err := stateproof.ParseQuestion(v.Request.Question)
+	if err != nil {
+		return nil, invalidProof("document", "%w", err)
+	}
+	c, log := v.newClient(), filepath.Join(v.t.TempDir(), "answers.log")
+	c.AcceptSignedAnswers()
+	if err := c.KeepAnswers(log); err != nil {
+		v.t.Fatal(err)
+	}
+	s, err := c.answers.verify(v.t.Context(), body, heldView{}, q, false)
+	if err != nil {
+		return nil, err
+	}
+	line, err := os.ReadFile(log)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	kept, _, err := stateproof.ParseKeptAnswer(line)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	found := slices.DeleteFunc(s.answer.results, func(r *tlog.Record) bool { return r == nil })
+	return vectorResult{"checkpoint": describeCheckpoint(s.answer.Checkpoint), "as_of": fmt.Sprint(s.Size),
+		"records": describeRecords(verify.Records(found)), "statement_b64": base64.StdEncoding.EncodeToString(kept.Append(nil))}, nil
 }

@@ -2,7 +2,6 @@ package stateproof
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -89,64 +88,59 @@ func (v View) withSegments(shown View) View {
 }
 
 // Results returns the records that s claims, and sets s.Leaves. The record of a key without a version is
-// nil. span is the keys that a list can select. Results returns an error unless the records are proven and
-// could answer the question. That they do is what the member signs.
-func (e *Entries) Results(s *Statement, span Span) ([]*tlog.Record, error) {
-	if err := s.checkShape(); err != nil {
-		return nil, err
+// nil. span is the keys that a list can select. Results returns an error unless s is valid, and the records
+// are proven and could answer the question. That they do is what the member signs.
+func (e *Entries) Results(s *Statement) (results []*tlog.Record, span Span, _ error) {
+	if err := s.Validate(); err != nil {
+		return nil, span, err
 	}
-	q, results := s.Question, make([]*tlog.Record, len(s.Results))
+	q := s.Question
+	for _, k := range q.Keys {
+		// An honest node answers such a question too, but only about the entries that it has.
+		if k.Before > s.Size {
+			return nil, span, fmt.Errorf("the answer is as of %d entries, want at least %d", s.Size, k.Before)
+		}
+	}
+	span = q.ListedSpan()
+	if q.Kind == AskQuery {
+		d, err := s.parseDefinition()
+		if err != nil {
+			return nil, span, err
+		}
+		span = PrefixSpan(d.Prefix)
+	}
+	results = make([]*tlog.Record, len(s.Results))
 	s.Leaves = make([]merkle.Hash, 0, len(results))
 	for i, n := range s.Results {
-		if n == 0 && q.Kind == AskKeys {
+		if n == 0 {
 			continue
 		}
 		r := e.bySeq[n-1]
 		if r.Record == nil {
-			return nil, fmt.Errorf("result %d is not proven", i)
+			return nil, span, fmt.Errorf("result %d is not proven", i)
 		}
-		results[i], s.Leaves = r.Record, append(s.Leaves, r.leafHash())
-		if r.Seq >= s.Size || !s.Scope.HasKey(r.Key) || q.ByTime && r.Time > q.Time || !span.contains(r.Key) || !q.admits(results[:i], r.Record) {
-			return nil, fmt.Errorf("entry %d cannot be result %d of the request", r.Seq, i)
+		isSelectable := s.Scope.HasKey(r.Key) && span.contains(r.Key) && (!q.ByTime || r.Time <= q.Time)
+		if !isSelectable || !q.admits(results[:i], r.Record) {
+			return nil, span, fmt.Errorf("entry %d cannot be result %d of the request", r.Seq, i)
 		}
+		results[i] = r.Record
+		s.Leaves = append(s.Leaves, r.leafHash())
 	}
-	return results, nil
+	return results, span, nil
 }
 
-// checkShape checks the parts of s that do not depend on the results' records.
-func (s *Statement) checkShape() error {
-	q := s.Question
-	if want := min(s.Checkpoint.Size, cmp.Or(q.AsOf, s.Checkpoint.Size)); s.Size != want && !q.ByTime {
-		return fmt.Errorf("the answer is as of %d entries, want %d", s.Size, want)
-	}
-	fits := uint64(len(s.Results)) <= q.Limit
-	switch order := bytes.Compare(s.Cursor, q.Cursor); q.Kind {
-	case AskKeys:
-		fits = len(s.Results) == len(q.Keys) && !s.More &&
-			!slices.ContainsFunc(q.Keys, func(k KeyAt) bool { return k.Before > s.Size || !s.Scope.HasKey([]byte(k.Key)) })
-	case AskQuery:
-		fits = fits && s.More == (len(s.Cursor) > 0) && (!s.More || len(q.Cursor) == 0 || q.isInOrder(order))
-	default:
-		fits = fits && (!s.More || len(s.Results) > 0) && (q.Kind != AskHistory || s.Scope.HasKey(q.Key))
-	}
-	if !fits {
-		return errors.New("the answer does not fit the request")
-	}
-	return nil
-}
-
-// admits reports whether r can follow the earlier results.
+// admits reports whether r can follow the earlier results. Validate has checked its seq.
 func (q *Question) admits(earlier []*tlog.Record, r *tlog.Record) bool {
 	i := len(earlier)
 	switch q.Kind {
 	case AskKeys:
-		return string(r.Key) == q.Keys[i].Key && r.Seq <= q.Keys[i].Before-1
+		return string(r.Key) == q.Keys[i].Key
 	case AskRange:
 		return !system.IsRecord(r) && (r.Op == tlog.OpPut || q.Superseded) && (i == 0 || q.isInOrder(bytes.Compare(r.Key, earlier[i-1].Key)))
 	case AskHistory:
-		return i == 0 || r.Seq < earlier[i-1].Seq
+		return true
 	case AskChanges:
-		return !system.IsRecord(r) && r.Seq >= q.First && (i == 0 || r.Seq > earlier[i-1].Seq)
+		return !system.IsRecord(r)
 	}
 	return r.Op == tlog.OpPut
 }

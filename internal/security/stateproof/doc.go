@@ -12,6 +12,7 @@
 //
 // Signed answers (docs/reference/format/answer.md) share that encoding. [View.VerifyEntries] proves their
 // entries, and [Entries.Results] checks them against the [Statement] that a member has signed.
+// [Statement.Validate] has the rules that clients and auditors share.
 //
 // The package performs no I/O, reads no clock and checks no signature. Whether a checkpoint is
 // trusted and recent, and whether a value matches its record, is for the caller to decide. Views and

@@ -2,25 +2,22 @@ package verify
 
 import (
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// CheckAnswer completes s with an encoded claim, and checks everything but its signature and its prefixes.
-// It returns the results, and the keys that a list can select.
-func CheckAnswer(proven *stateproof.Entries, s *stateproof.Statement, claim []byte) (results []*tlog.Record, span stateproof.Span, err error) {
+// CheckAnswer completes s with the claim of a, and checks everything but who has signed it, and that its
+// prefixes suffice. It returns the results, and the keys that a list can select.
+func CheckAnswer(proven *stateproof.Entries, s *stateproof.Statement, a *stateproof.Answer) (results []*tlog.Record, span stateproof.Span, err error) {
 	q := s.Question
-	if s.Claim, err = stateproof.ParseClaim(claim, q.Kind); err != nil {
+	s.Claim, err = stateproof.ParseClaim(a.Claim, q.Kind)
+	if err != nil {
 		return nil, span, invalidProof("document", "%w", err)
 	}
-	if span = q.ListedSpan(); q.Kind == stateproof.AskQuery {
-		d, isReady, err := index.ParseDefinition(s.Definition)
-		if err != nil || !isReady || d.Name != q.Index {
-			return nil, span, invalidProof("definition", "the answer has no ready definition of index %.80q", q.Index)
-		}
-		span = stateproof.PrefixSpan(d.Prefix)
+	if err := s.CheckKeepable(a.Signatures); err != nil {
+		return nil, span, invalidProof("document", "%w", err)
 	}
-	if results, err = proven.Results(s, span); err != nil {
+	results, span, err = proven.Results(s)
+	if err != nil {
 		return nil, span, invalidProof("leaf", "%w", err)
 	}
 	if q.Kind == stateproof.AskQuery {

@@ -74,12 +74,14 @@ var layers = []map[string]string{
 		"tier/objstore":             "backoff merkle metricset segfile tlog vfs wire",
 	},
 	{
-		"internal/security/erasure":    "system tlog wire",
-		"internal/security/trust":      "plaintext sign tlog vfs",
-		"internal/security/stateproof": "access merkle system tlog wire",
-		"internal/storage/folder":      "objstore vfs watchdog",
-		"internal/storage/ownership":   "merkle objstore vfs",
-		"internal/storage/index":       "access jsonfilter system tlog",
+		"internal/security/erasure":  "system tlog wire",
+		"internal/security/trust":    "plaintext sign tlog vfs",
+		"internal/storage/folder":    "objstore vfs watchdog",
+		"internal/storage/ownership": "merkle objstore vfs",
+		"internal/storage/index":     "access jsonfilter system tlog",
+	},
+	{
+		"internal/security/stateproof": "access index merkle system tlog wire",
 	},
 	{
 		"internal/security/verify": "access erasure evidence index merkle sign stateproof system tlog",
