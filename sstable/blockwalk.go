@@ -114,7 +114,8 @@ func (w *blockWalk) load(at blockRef) bool {
 
 // loadData moves to the data block at w.at, or to that block's extract.
 func (w *blockWalk) loadData() (err error) {
-	t, canExtract := w.t, !w.opts.AllDeletes
+	t := w.t
+	canExtract := !w.opts.AllDeletes && !t.isAbridged // An extract has no tombstones, and computes its leaf hashes.
 	w.separator, w.isInHeads, w.hidesDeletes = w.at.p.separatorOf(w.at.i), false, false
 	if x := t.cachedExtract(w.at, w.asOf); x != nil && canExtract {
 		w.useExtract(x)

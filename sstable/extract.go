@@ -99,7 +99,7 @@ func (b *dataBlock) isNewestAsOf(i int, sep separator, asOf uint64) bool {
 	return !ok || next > asOf
 }
 
-// computeLeaf hashes entry i.
+// computeLeaf hashes entry i. The result is wrong for an abridged table.
 func (b *dataBlock) computeLeaf(i int) merkle.Hash {
 	var key [128]byte
 	k := b.kindAt(i)

@@ -207,7 +207,8 @@ func (it *Iter) Leaf() (merkle.Hash, error) {
 	}
 	ordinal, previous := c.ordinal(), it.leafAt
 	it.leafAt = ordinal
-	if max(ordinal, previous)-min(ordinal, previous) <= maxLeafStride || len(c.b.storedValue(c.i)) > maxRehashBytes {
+	isNearPrevious := max(ordinal, previous)-min(ordinal, previous) <= maxLeafStride
+	if it.t.isAbridged || isNearPrevious || len(c.b.storedValue(c.i)) > maxRehashBytes {
 		return it.leaves.read(it.t, ordinal, true)
 	}
 	return c.b.computeLeaf(c.i), nil

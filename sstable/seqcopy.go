@@ -137,7 +137,7 @@ func (c *seqCopy) copyBlock(at blockRef, part ordinalRange) (err error) {
 // tiles may each cost a request.
 func (c *seqCopy) leafOf(b *dataBlock, i int, ordinal uint64) (leaf merkle.Hash, err error) {
 	t, p := c.t, c.pass
-	if t.prefetcher != nil {
+	if t.prefetcher != nil && !t.isAbridged {
 		return b.computeLeaf(i), nil
 	}
 	if ordinal >= p.tileEnd {

@@ -164,10 +164,15 @@ func (it *SeqIter) readEntry(seq, ordinal uint64) (err error) {
 	if err := t.fillEntry(e, it.b, i, it.isLarge, &it.keys); err != nil {
 		return err
 	}
-	// Hashing one entry costs far less than reading a tile for it.
-	if tile := ordinal / merkle.TileWidth; it.isCached || tile == it.leafTile {
+	tile := ordinal / merkle.TileWidth
+	switch {
+	case t.isAbridged:
+		// The tile is the only source of the hash, so it is worth caching whatever the table's size.
+		e.Leaf, err = it.leaves.read(t, ordinal, true)
+	case it.isCached || tile == it.leafTile:
 		e.Leaf, err = it.leaves.read(t, ordinal, it.isCached)
-	} else {
+	default:
+		// Hashing one entry costs far less than reading a tile for it.
 		e.Sum()
 		e.Leaf, it.leafTile = e.LeafHash(), tile
 	}

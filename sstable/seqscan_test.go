@@ -2,6 +2,7 @@ package sstable
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -353,4 +354,28 @@ func TestConcurrentCopyReaders(t *testing.T) {
 	if copies.DropFiles(); disk.open > 0 || copies.Stats().Failed > 0 {
 		t.Errorf("%d files, %+v", disk.open, copies.Stats())
 	}
+}
+
+// TestAbridgedTables checks that no reader computes a leaf hash from an entry whose value was left out,
+// whether or not the table fits in the cache.
+func TestAbridgedTables(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		m := drawModel(rt)
+		for i := range m.entries {
+			if e := &m.entries[i]; e.Op == tlog.OpPut {
+				e.Value, e.ValueSize, e.ValueHash = []byte{}, 0, sha256.Sum256(nil)
+			}
+		}
+		file, _ := m.build(t, drawWriterOptions(rt))
+		cache := NewBlockCache(rapid.SampledFrom([]int64{-1, 1000, 1 << 20}).Draw(rt, "cache"))
+		table := open(t, file, Options{Cache: cache, Abridged: true})
+
+		checkIter(rt, m, table)
+		copies, _ := newTestTransposer(0, 1<<30)
+		for _, copies := range []*Transposer{nil, copies} {
+			if _, err := checkBySeq(m, table, SeqOptions{From: m.first, Copies: copies}, len(m.entries)); err != nil {
+				rt.Fatal(err)
+			}
+		}
+	})
 }

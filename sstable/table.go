@@ -22,6 +22,10 @@ type Options struct {
 	Cache         *BlockCache // shared between tables; if nil, every read decodes its block
 	// the manifest's record of the segment, or nil to skip the check; a zero Bytes is ignored
 	Expect *Info
+	// Abridged indicates that the table stores only a part of each entry, such as its key without its
+	// value, together with the leaf hash of the whole entry. Readers then always return the stored leaf
+	// hash. Otherwise they hash the entry wherever that is cheaper than reading a tile.
+	Abridged bool
 }
 
 const defaultResidentBytes = 64 << 20
@@ -50,6 +54,7 @@ type Table struct {
 	encrypted  atomic.Pointer[encryptedIndex] // see getEncryptedIndex
 	cache      *BlockCache
 	number     uint64 // identifies the table in cache keys
+	isAbridged bool   // see Options.Abridged
 
 	subjectFences atomic.Pointer[[]byte] // see getSubjectFences
 }
@@ -62,7 +67,7 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{src: src, file: file, cache: opts.Cache, number: opts.Cache.newTable()}
+	t := &Table{src: src, file: file, cache: opts.Cache, number: opts.Cache.newTable(), isAbridged: opts.Abridged}
 	t.prefetcher, _ = src.(segfile.Prefetcher)
 	for _, s := range []struct {
 		kind  uint32
