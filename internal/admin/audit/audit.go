@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -38,9 +39,8 @@ type Options struct {
 	// NoticeRepair acts like All when a Feed returns the signed entries in place of all modified ones. It
 	// does so only once, because the members behind one endpoint can differ.
 	NoticeRepair bool
-	// BatchEntries is the number of Feed entries read between saves of the state. The default is
-	// 65,536.
-	BatchEntries uint64
+	// Thresholds is set only by tests.
+	Thresholds Thresholds
 	// Progress, if set, receives the number of entries read and the total.
 	Progress func(done, total uint64)
 }
@@ -74,7 +74,14 @@ func New(state *State, opts Options) *Auditor {
 	if opts.Scratch == nil {
 		opts.Scratch = func() (Scratch, error) { return vfs.NewMem().Create("scratch") }
 	}
-	a := &Auditor{opts: opts, catalog: catalog{dir: opts.Catalog, noValues: opts.NoValues, newScratch: opts.Scratch}}
+	opts.Thresholds = opts.Thresholds.withDefaults()
+	a := &Auditor{opts: opts, catalog: catalog{
+		dir:        opts.Catalog,
+		noValues:   opts.NoValues,
+		newScratch: opts.Scratch,
+		thresholds: opts.Thresholds,
+		cache:      sstable.NewBlockCache(opts.Thresholds.CacheBytes),
+	}}
 	if state != nil {
 		a.state = *state
 	}

@@ -19,11 +19,11 @@ type catalog struct {
 	dir        string // if it is empty, the tables are temporary files
 	noValues   bool
 	newScratch func() (Scratch, error)
-	memory     int // overrides unsortedBytes
+	thresholds Thresholds
+	cache      *sstable.BlockCache
 
 	isOpen bool
 	tables []catalogTable // ascending and disjoint
-	cache  *sstable.BlockCache
 }
 
 type catalogTable struct {

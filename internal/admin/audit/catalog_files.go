@@ -86,10 +86,8 @@ func (c *catalog) adoptFile(path string, t catalogTable) error {
 }
 
 func (c *catalog) openTable(file Scratch, size int64) (*sstable.Table, error) {
-	if c.cache == nil {
-		c.cache = sstable.NewBlockCache(2 * cacheBytes)
-	}
-	return sstable.Open(catalogSource{io.NewSectionReader(file, 0, size)}, sstable.Options{ResidentBytes: -1, Cache: c.cache})
+	source := catalogSource{io.NewSectionReader(file, 0, size)}
+	return sstable.Open(source, sstable.Options{ResidentBytes: -1, Cache: c.cache, Abridged: true})
 }
 
 // insert adds t in place of the tables that it overlaps.
@@ -175,13 +173,13 @@ var emptyHash = sha256.Sum256(nil)
 // compact merges adjacent tables, so that their number and the rewrites of an entry are logarithmic. A
 // result is at most fanout times as large as what follows it, so recent segments are in small tables.
 func (c *catalog) compact(ctx context.Context) error {
-	const fanout, smallEntries = 4, 4096
+	const fanout = 4
 	for i := 0; i < len(c.tables); i++ {
 		var n int
 		var total, largest uint64
 		for j, t := range c.tables[i:] {
 			total, largest = total+t.Info().Entries, max(largest, t.Info().Entries)
-			if c.tables[i].first+total != t.last+1 || total > max(smallEntries, fanout*(c.tables[len(c.tables)-1].last-t.last)) {
+			if c.tables[i].first+total != t.last+1 || total > max(c.thresholds.SmallTableEntries, fanout*(c.tables[len(c.tables)-1].last-t.last)) {
 				break
 			} else if total >= 2*largest {
 				n = j + 1

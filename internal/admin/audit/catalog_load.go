@@ -13,9 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// unsortedBytes limits the memory of an entryRun.
-const unsortedBytes = 32 << 20
-
 // An entryRun holds consecutive entries of a Feed until they are verified and become a table.
 type entryRun struct {
 	memoryRun
@@ -28,7 +25,7 @@ func (r *entryRun) add(c *catalog, e *sstable.Entry, leaf merkle.Hash) bool {
 	const entryBytes = 256 // in memory, without the key and the principal
 	r.entries, r.leaves = append(r.entries, catalogEntry(e, leaf)), append(r.leaves, leaf)
 	r.size += entryBytes + len(e.Key) + len(e.Principal)
-	return len(r.leaves) == bucketEntries || r.size >= cmp.Or(c.memory, unsortedBytes)
+	return len(r.leaves) == bucketEntries || r.size >= c.thresholds.UnsortedBytes
 }
 
 // addRun adds the end of a verified run that c lacks. root is the ledger's root after the run.
@@ -110,7 +107,7 @@ func (l *catalogLoader) loadFromCopy(ctx context.Context, c Copy, at span) (err 
 	if err != nil {
 		return err
 	}
-	leaves := &seqSorter{newScratch: l.newScratch}
+	leaves := &seqSorter{newScratch: l.newScratch, memory: l.thresholds.SpillEntries}
 	defer func() { err = errors.Join(err, leaves.close(), file.Close()) }()
 	if err := leaves.startSegment(at.first, at.last-at.first+1); err != nil {
 		return err

@@ -12,9 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxSortedVersions is the most versions of one table that an extractCheck sorts in memory.
-const maxSortedVersions = 4096
-
 // An extractCheck recomputes one extract record, as docs/reference/format/extract.md defines it.
 type extractCheck struct {
 	*stateproof.Extract
@@ -84,7 +81,7 @@ func (c *extractCheck) openCandidates(t catalogTable, keys sstable.KeySpan) (str
 	var items []item
 	it := t.BySeq(sstable.SeqOptions{From: c.First, End: c.Size, KeysOnly: true, Only: &sstable.Selection{Spans: []sstable.KeySpan{keys}}})
 	for it.Next() {
-		if len(items) == maxSortedVersions {
+		if len(items) == c.entries.thresholds.SortedEntries {
 			return byKey, nil
 		}
 		if e := it.Entry(); c.IsCandidate(&e.Record) {

@@ -62,7 +62,7 @@ func (l *catalogLoader) readStatements(ctx context.Context, from uint64) (entrie
 	it := t.BySeq(sstable.SeqOptions{From: from, Only: &sstable.Selection{Spans: []sstable.KeySpan{
 		sstable.KeySpan(stateproof.PrefixSpan(stateproof.ExtractPrefix)), sstable.KeySpan(stateproof.PrefixSpan(system.StatusPrefix))}}})
 	for it.Next() {
-		if len(entries) == maxSortedVersions {
+		if len(entries) == l.thresholds.SortedEntries {
 			return entries, it.Entry().Seq, nil
 		}
 		entries = append(entries, *catalogEntry(it.Entry(), it.Entry().Leaf))

@@ -115,37 +115,48 @@ func (l *testLedger) sampleExtracts() (honest, forged []extract) {
 	}
 }
 
-func TestExtractRecords(t *testing.T) {
+// withEachThreshold runs a test on both sides of the audit's thresholds.
+func withEachThreshold(t *testing.T, test func(*testing.T, Options)) {
+	t.Run("default", func(t *testing.T) { test(t, Options{}) })
+	t.Run("low", func(t *testing.T) { test(t, Options{Thresholds: LowThresholds()}) })
+	// Large tables that exceed the cache are those of a ledger with hundreds of thousands of entries.
+	t.Run("small cache", func(t *testing.T) { test(t, Options{Thresholds: Thresholds{CacheBytes: LowThresholds().CacheBytes}}) })
+}
+
+func TestExtractRecords(t *testing.T) { withEachThreshold(t, testExtractRecords) }
+
+func testExtractRecords(t *testing.T, o Options) {
 	l := newLedger(t)
 	honest, forged := l.sampleExtracts()
 	l.recordExtracts(honest...)
 	l.publish()
-	r, archiveState := l.audit(nil, Options{})
+	r, archiveState := l.audit(nil, o)
 	requireFalseExtracts(t, "honest archive", r, len(honest), nil)
 	feed := l.feed(nil)
-	follower := feed.auditor(nil, Options{})
-	follower.catalog.memory = 16 << 10
+	follower := feed.auditor(nil, o)
 	requireFalseExtracts(t, "honest server", feed.runAudit(follower), len(honest), nil)
 
 	want, all := l.recordExtracts(forged...), len(honest)+len(forged)
 	l.publish()
 	feed = l.feed(nil)
-	requireFalseExtracts(t, "server", feed.runAudit(feed.auditor(nil, Options{BatchEntries: 50})), all, want)
-	requireFalseExtracts(t, "server without values", feed.runAudit(feed.auditor(nil, Options{NoValues: true})), 4+4, want[:4])
-	requireFalseExtracts(t, "resumed server", feed.runAudit(feed.auditor(follower.State(), Options{})), len(forged), want)
+	requireFalseExtracts(t, "server", feed.runAudit(feed.auditor(nil, o)), all, want)
+	requireFalseExtracts(t, "server without values", feed.runAudit(feed.auditor(nil, Options{NoValues: true, Thresholds: o.Thresholds})), 4+4, want[:4])
+	requireFalseExtracts(t, "resumed server", feed.runAudit(feed.auditor(follower.State(), o)), len(forged), want)
 	for _, checked := range []int{len(forged), 0} { // a finding persists
 		requireFalseExtracts(t, "followed server", feed.runAudit(follower), checked, want)
-		r, archiveState = l.audit(archiveState, Options{})
+		r, archiveState = l.audit(archiveState, o)
 		requireFalseExtracts(t, "resumed archive", r, checked, want)
 	}
 	d, err := OpenDirectory(l.directory(slices.Max(want)+1), "d")
 	testkit.NoError(t, err)
 	defer d.Close()
-	r, _ = auditCopy(t, nil, Options{Keys: []string{l.key.Verifier()}}, d)
+	r, _ = auditCopy(t, nil, Options{Keys: []string{l.key.Verifier()}, Thresholds: o.Thresholds}, d)
 	requireFalseExtracts(t, "directory", r, all, want)
 }
 
-func TestPeriodExtracts(t *testing.T) {
+func TestPeriodExtracts(t *testing.T) { withEachThreshold(t, testPeriodExtracts) }
+
+func testPeriodExtracts(t *testing.T, o Options) {
 	l := newLedger(t)
 	early, old, gone := l.Put("a/0", nil), l.Put("a/1", nil), l.Put("a/2", nil)
 	l.Put("b", nil)
@@ -162,7 +173,7 @@ func TestPeriodExtracts(t *testing.T) {
 	want := l.recordExtracts(f.selecting(x, current, gone), f.selecting(x, old),
 		changed(x, func(x *extract) { x.Since-- }), changed(x, func(x *extract) { x.Until++ }))
 	f = l.feed(tick)
-	requireFalseExtracts(t, "server", f.runAudit(f.auditor(nil, Options{})), len(honest)+len(want), want)
+	requireFalseExtracts(t, "server", f.runAudit(f.auditor(nil, o)), len(honest)+len(want), want)
 }
 
 func TestExtractsNeedTheAuditedEntries(t *testing.T) {

@@ -36,10 +36,6 @@ type feedAudit struct {
 	total   uint64
 }
 
-// defaultBatchEntries is the number of entries read before their segment entries are checked and
-// the state is saved.
-const defaultBatchEntries = 1 << 16
-
 // Feed audits the entries of feed from the previous step up to its checkpoint. Verification
 // failures are findings in the report; an error means that the audit could not be completed.
 func (a *Auditor) Feed(ctx context.Context, feed Feed) (*Report, error) {
@@ -74,7 +70,7 @@ func (s *feedAudit) run(ctx context.Context) error {
 		return err
 	}
 	for p.provenSize = p.frontier.Size(); p.frontier.Size() < p.to.Size && !p.ended && !s.r.More; {
-		to := min(p.frontier.Size()+cmp.Or(a.opts.BatchEntries, defaultBatchEntries), p.to.Size)
+		to := min(p.frontier.Size()+a.opts.Thresholds.BatchEntries, p.to.Size)
 		if err := s.auditBatch(ctx, to); err != nil {
 			return err
 		}

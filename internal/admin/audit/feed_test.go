@@ -132,8 +132,8 @@ func TestFeed(t *testing.T) {
 	for name, restart := range map[string]bool{"one process": false, "one for each step": true} {
 		t.Run(name, func(t *testing.T) {
 			f.t, f.read = t, 0
-			a := f.auditor(nil, Options{BatchEntries: 400})
-			a.catalog.memory = 20 << 10
+			a := f.auditor(nil, Options{Thresholds: Thresholds{BatchEntries: 400}})
+			a.catalog.thresholds.UnsortedBytes = 20 << 10
 			records := uint64(0)
 			for f.size = 1; f.size <= uint64(len(f.entries)); f.size += 83 {
 				r := f.runAudit(a)
@@ -158,7 +158,7 @@ func TestFeedResumes(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
 	f.failAt = 1000
 	var saved *State
-	a := f.auditor(nil, Options{BatchEntries: 256, Save: func(s *State) error { saved = s; return nil }})
+	a := f.auditor(nil, Options{Thresholds: Thresholds{BatchEntries: 256}, Save: func(s *State) error { saved = s; return nil }})
 	if _, err := a.Feed(t.Context(), f); !errors.Is(err, errBroken) || saved.Audited() != 768 {
 		t.Fatalf("%d entries are audited: %v", saved.Audited(), err)
 	}

@@ -68,7 +68,7 @@ func TestFilterRecords(t *testing.T) {
 			feed, reports := l.feed(nil), map[string]*Report{}
 			reports["archive"], _ = l.audit(nil, Options{})
 			reports["resumed archive"], _ = l.audit(archiveState, Options{})
-			reports["server"] = feed.runAudit(feed.auditor(nil, Options{BatchEntries: 700, Confirm: true}))
+			reports["server"] = feed.runAudit(feed.auditor(nil, Options{Thresholds: Thresholds{BatchEntries: 700}, Confirm: true}))
 			if reports["server"].Confirmable == c.isForged {
 				t.Errorf("confirmable: %t", c.isForged)
 			}

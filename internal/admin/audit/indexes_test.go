@@ -132,7 +132,7 @@ func TestWrongRowsAreFound(t *testing.T) {
 					change(e)
 				}
 			})
-			a := f.auditor(nil, Options{BatchEntries: 16})
+			a := f.auditor(nil, Options{Thresholds: Thresholds{BatchEntries: 16}})
 			f.size = ready
 			f.runAudit(a)
 			f.size = 0
@@ -180,7 +180,7 @@ func TestPreviewSavesAPassAndHidesNothing(t *testing.T) {
 	l.putDocuments()
 	for _, e := range l.feed(nil).entries {
 		f := previewFeed{l.feed(nil), e.Seq}
-		r, err := f.auditor(nil, Options{BatchEntries: 50}).Feed(t.Context(), f)
+		r, err := f.auditor(nil, Options{Thresholds: Thresholds{BatchEntries: 50}}).Feed(t.Context(), f)
 		if _, isChange := parseIndexChange(&e); err != nil || !r.Clean() || r.Indexes != 2 || !isChange && f.read != len(f.entries) {
 			t.Errorf("without entry %d: read %d of %d entries: %+v, %v", e.Seq, f.read, len(f.entries), r, err)
 		}

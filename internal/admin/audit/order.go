@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"cmp"
 	"encoding/binary"
 	"io"
 	"slices"
@@ -19,9 +18,6 @@ type Scratch interface {
 const (
 	bucketEntries = 1 << 16
 	spillBytes    = 2 + merkle.HashSize + 8 // index within the bucket, leaf hash, time
-	// memoryEntries is the number of leaves sorted in memory, at 42 bytes each. Larger segments use
-	// a file, which is no slower as long as the page cache can hold it.
-	memoryEntries = 1 << 20
 	// spillMemory is the total size of the buckets' write buffers. Each buffer is clamped to
 	// between 4 and 64 KiB.
 	spillMemory = 16 << 20
@@ -32,7 +28,7 @@ const (
 // so no step touches much memory. The buckets of a large segment are spilled to a scratch file.
 type seqSorter struct {
 	newScratch func() (Scratch, error)
-	memory     uint64    // maximum entries in memory; the default is memoryEntries
+	memory     uint64    // maximum entries in memory
 	times      timeCheck // receives the entries' times as their buckets are read
 
 	micros         []int64 // times of the last bucket returned
@@ -62,7 +58,7 @@ func (o *seqSorter) startSegment(first, count uint64) error {
 	for i := range o.waiting {
 		o.waiting[i] = o.waiting[i][:0]
 	}
-	if count <= cmp.Or(o.memory, memoryEntries) {
+	if count <= o.memory {
 		o.spillThreshold = bucketEntries * spillBytes
 		return nil
 	}

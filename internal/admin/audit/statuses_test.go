@@ -53,10 +53,10 @@ func TestStatusRules(t *testing.T) {
 			}
 		})
 		for _, batch := range []uint64{1, 100} {
-			a := f.auditor(nil, Options{BatchEntries: batch})
+			a := f.auditor(nil, Options{Thresholds: Thresholds{BatchEntries: batch}})
 			f.size = first + 3 // The next status is read by another auditor.
 			f.runAudit(a)
-			a, f.size = f.auditor(a.State(), Options{BatchEntries: batch}), 0
+			a, f.size = f.auditor(a.State(), Options{Thresholds: Thresholds{BatchEntries: batch}}), 0
 			for range 2 { // A finding persists in the state.
 				got := f.runAudit(a).Findings
 				if c.kind == "" && len(got) > 0 || c.kind != "" && (len(got) != 1 || got[0].Kind != c.kind || *got[0].Seq != first+c.at) {
@@ -66,7 +66,7 @@ func TestStatusRules(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				a = f.auditor(state, Options{BatchEntries: batch})
+				a = f.auditor(state, Options{Thresholds: Thresholds{BatchEntries: batch}})
 			}
 		}
 	}

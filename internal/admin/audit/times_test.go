@@ -37,7 +37,7 @@ func backdatedFeed(t *testing.T) *memoryFeed {
 
 func TestBackdatedEntryInFeed(t *testing.T) {
 	f := backdatedFeed(t)
-	for _, o := range []Options{{}, {BatchEntries: 10}, {BatchEntries: 1}, {NoValues: true}} {
+	for _, o := range []Options{{}, {Thresholds: Thresholds{BatchEntries: 10}}, {Thresholds: Thresholds{BatchEntries: 1}}, {NoValues: true}} {
 		wantBackdated(t, f.runAudit(f.auditor(nil, o)), 10)
 	}
 	f.size = 10

@@ -137,8 +137,8 @@ func TestReadAgainNeedsProof(t *testing.T) {
 // continue after it, and that an audit of all entries clears it after a repair.
 func TestFindingOutlastsError(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
-	a := f.auditor(nil, Options{BatchEntries: 256})
-	a.catalog.memory = 4 << 10
+	a := f.auditor(nil, Options{Thresholds: Thresholds{BatchEntries: 256}})
+	a.catalog.thresholds.UnsortedBytes = 4 << 10
 	f.modify, f.failAt = editing(7), 1000
 	r := f.runAudit(a)
 	if wantKind(t, r, KindEntry); !errors.Is(r.Stopped, errBroken) {
