@@ -56,19 +56,43 @@ var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a 
 // *OutcomeUnknownError, call it again. Check [ErasureReceipt.Left] for values that remain readable.
 //
 // A name without a tenant also reaches the one tenant's subject that access keys without a tenant have
-// written under that name.
+// written under that name. If there are several, use [Client.EraseAllPrefixes].
 //
 // The receipt is verified as by [Client.ErasureReceipt]. It must be for this subject, and newer
 // than every entry that the client knew of. If it is not Complete, the values are erased, and the
 // cluster destroys the keys later: at DestroyAt, or when its key store responds again.
 func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) {
+	return c.erase(ctx, s, false)
+}
+
+// EraseAllPrefixes is like [Client.Erase], but a name without a tenant reaches every tenant's subject that
+// access keys without a tenant have written to, with all of its values. It never reaches a subject that
+// only a tenant has written to. A legal hold on one of the subjects prevents the erasure of all. If the
+// hold is placed during the call, the error names the tenants whose subjects are already erased.
+//
+// The receipt is for one of the subjects, and is Complete only if all erasures are.
+// [ErasureReceipt.Reached] has the ids for [Client.ErasureReceipt]. An older server fails with
+// CodeBadRequest.
+func (c *Client) EraseAllPrefixes(ctx context.Context, s Subject) (*ErasureReceipt, error) {
+	return c.erase(ctx, s, true)
+}
+
+func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*ErasureReceipt, error) {
+	if err := s.check(); err != nil {
+		return nil, err
+	}
+	request := struct {
+		Subject
+		AllPrefixes bool `json:"all_prefixes,omitempty"`
+	}{s, allPrefixes}
 	var w struct {
+		Reached []Subject `json:"reached"`
 		SubjectStatus
 		Receipt json.RawMessage `json:"receipt"`
 		Left    *Namesakes      `json:"left"`
 	}
 	known := c.own.knownSize()
-	if err := c.callSubject(ctx, "erase", s, true, &w); err != nil {
+	if err := c.postErasure(ctx, subjectsPath+"/erase", request, true, &w); err != nil {
 		return nil, err
 	}
 	if w.Receipt == nil {
@@ -90,7 +114,7 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 	if !r.Complete {
 		r.PendingReason, r.DestroyAt = sanitizeText(w.PendingReason), w.DestroyAt
 	}
-	r.Left, r.Tenant = w.Left, w.Tenant
+	r.Left, r.Tenant, r.Reached = w.Left, w.Tenant, w.Reached
 	c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
 	return r, nil
 }

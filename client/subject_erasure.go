@@ -38,6 +38,9 @@ type ErasureReceipt struct {
 	// the tenant whose subject an erasure without a tenant has reached. They are claims too.
 	Left   *Namesakes
 	Tenant string
+	// Reached has the ID and Tenant of each tenant's subject that [Client.EraseAllPrefixes] has covered. It
+	// is a claim too.
+	Reached []Subject
 
 	document string
 }

@@ -2465,6 +2465,11 @@ components:
         subject: {$ref: '#/components/schemas/Subject'}
         subject_id: {$ref: '#/components/schemas/SubjectID'}
         namesakes: {type: boolean, description: Only for describe. Also find the other subjects of this name even if this one is unknown.}
+        all_prefixes:
+          type: boolean
+          description: >-
+            Only for erase. A name without a tenant then reaches every tenant's subject that access keys without a tenant wrote to,
+            instead of failing with subject_ambiguous if there are several.
     SubjectReplay:
       type: object
       required: [subject_id, erased_through]
@@ -2485,6 +2490,15 @@ components:
         live_keys: {type: integer, format: int64, minimum: 0}
         tenant: {$ref: '#/components/schemas/Tenant'}
         namesakes: {$ref: '#/components/schemas/Namesakes'}
+        reached:
+          type: array
+          description: The tenants' subjects that an erasure with all_prefixes covers, including those that an earlier attempt has erased.
+          items:
+            type: object
+            required: [subject_id, tenant]
+            properties:
+              subject_id: {$ref: '#/components/schemas/SubjectID'}
+              tenant: {$ref: '#/components/schemas/Tenant'}
         left: {$ref: '#/components/schemas/Namesakes'}
         receipt: {$ref: '#/components/schemas/ErasureReceipt'}
         pending_receipt: {$ref: '#/components/schemas/ErasureReceipt'}

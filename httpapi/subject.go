@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -47,6 +46,7 @@ type erasureJSON struct {
 	Receipt        *erasureReceipt `json:"receipt,omitempty"`
 	PendingReceipt *erasureReceipt `json:"pending_receipt,omitempty"` // see rejectsPendingReceipt
 	Tenant         string          `json:"tenant,omitempty"`          // whose subject an erasure without a tenant has reached
+	Reached        []reachedJSON   `json:"reached,omitempty"`         // all of them, with all_prefixes
 	Left           *namesakeReport `json:"left,omitempty"`
 
 	salt erasure.Salt // of the subject's name
@@ -170,92 +170,6 @@ func (h subjectHandler) describe(ctx context.Context, c *call, keys *subject.Key
 	out.Status, out.LiveKeys = d.Status, d.LiveKeys
 	out.Hold = d.Hold || errors.Is(keys.CheckNameHold(ctx, out.SubjectID, r.name), subject.ErrHold)
 	return out, err
-}
-
-// eraseSubject serves POST /v1/admin/subjects/erase. The erasure succeeds even if no member can
-// sign its receipt.
-func (h subjectHandler) eraseSubject(c *call) error {
-	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		if err := h.checkTenantHolds(ctx, c, keys, r); err != nil {
-			return nil, err
-		}
-		left := h.findNamesakes(ctx, c, keys, r, true) // before the erasure destroys the name
-		out, err := h.eraseReached(ctx, c, keys, r, left)
-		if err != nil {
-			return nil, left.explainUnknown(err)
-		}
-		out.Left, c.auth.subject = left.orNil(), out.SubjectID.String()
-		receipt, err := h.buildReceipt(c, out.SubjectID)
-		if err != nil {
-			receipt = nil
-			c.logger().Warn("failed to build the receipt of an erasure", "subject_id", out.SubjectID.String(), "err", err)
-		} else if r.name != "" {
-			receipt.Subject, receipt.Salt = r.name, out.salt[:]
-		}
-		if out.PendingReason != "" && rejectsPendingReceipt(c.req.Header.Get("User-Agent")) {
-			out.PendingReceipt = receipt
-		} else {
-			out.Receipt = receipt
-		}
-		return out, nil
-	})
-}
-
-// eraseReached erases the subject of r. For a name without a tenant, it also erases the tenant's subject
-// that access keys without a tenant have written under that name, and removes it from left. Of two
-// results, it returns the pending one, or else that of a subject which had values, preferably r's.
-func (h subjectHandler) eraseReached(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest, left *namesakeReport) (erasureJSON, error) {
-	if !r.isBareName() || left.shared == nil && left.erased == nil {
-		return h.eraseOne(ctx, c, keys, r)
-	}
-	if len(left.shared) > 1 {
-		return erasureJSON{}, &problem{status: http.StatusConflict, code: codeSubjectAmbiguous, detail: "nothing was erased: access keys " +
-			"without a tenant have written this name " + describeOwners(left.shared) + ", where it may stand for different people; name a tenant"}
-	}
-	d, _ := keys.Describe(ctx, r.id) // The erasure reports any error.
-	n := left.findReached(d.LiveKeys > 0)
-	if n == nil {
-		return h.eraseOne(ctx, c, keys, r)
-	}
-	other := &subjectRequest{tenant: n.Tenant, name: r.name}
-	if err := h.identify(ctx, c, keys, other); err != nil {
-		return erasureJSON{}, err
-	}
-	out, err := h.eraseOne(ctx, c, keys, other) // first, because a hold on either subject prevents it
-	if err != nil {
-		return out, err
-	}
-	left.Subjects = slices.DeleteFunc(left.Subjects, func(s namesake) bool { return s.ID == other.id })
-	if own, err := h.eraseOne(ctx, c, keys, r); err != nil && !errors.Is(err, subject.ErrUnknown) {
-		return own, err
-	} else if err == nil && d.LiveKeys > 0 && out.PendingReason == "" {
-		out = own
-	}
-	out.Tenant = other.tenant
-	return out, nil
-}
-
-// eraseOne erases only the subject of r.
-func (h subjectHandler) eraseOne(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (out erasureJSON, err error) {
-	if err := cmp.Or(r.unknown, h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "erase")); err != nil {
-		return out, err
-	}
-	status, err := keys.EraseNamed(ctx, r.id, r.name)
-	if out, err = newErasureJSON(r.id, status, err); err != nil && !errors.Is(err, subject.ErrUnknown) {
-		err = h.explainIncomplete(r.id, err)
-	}
-	out.salt = r.salt
-	return out, err
-}
-
-// explainIncomplete converts the error of an erasure to a problem. If the ledger has already
-// recorded the erasure as pending, the problem says that the leader will complete it.
-func (h subjectHandler) explainIncomplete(id erasure.SubjectID, err error) error {
-	p := classifyError(err, true)
-	if status, err := h.backend.SubjectStatus(id); err == nil && status.IsPending() {
-		p.detail += "; an erasure of the subject is recorded, and the leader will complete it"
-	}
-	return p
 }
 
 // holdSubject serves POST /v1/admin/subjects/hold.

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -42,6 +41,8 @@ type namesake struct {
 	Seq      uint64            `json:"seq"`
 	Key      string            `json:"key"`
 	IsShared bool              `json:"shared,omitempty"`
+
+	isPending bool // the keys of an earlier erasure are not destroyed yet
 }
 
 // findNamesakes searches the tenant's prefixes for the subject without a tenant if r is for a tenant's
@@ -78,7 +79,7 @@ func (h subjectHandler) searchNamesakes(ctx context.Context, c *call, keys *subj
 	defer c.turn.end()
 	var unsearched []namesake
 	for _, n := range candidates {
-		isPartial, wasShared, err := h.countValues(ctx, c, &n, owner)
+		isPartial, wasShared, err := h.countValues(ctx, c, &n, owner, r.allPrefixes)
 		if err != nil {
 			return err
 		}
@@ -91,12 +92,16 @@ func (h subjectHandler) searchNamesakes(ctx context.Context, c *call, keys *subj
 		case n.Count == 0 && isPartial:
 			unsearched = append(unsearched, n)
 		case n.Count == 0:
+		case n.IsShared && r.allPrefixes:
+			// The erasure does not leave this subject, so it must not fill the report.
 		case len(report.Subjects) < maxNamesakes:
 			report.Subjects = append(report.Subjects, n)
 		default:
-			if report.Incomplete = "more tenants have a subject of this name"; len(report.shared) > 1 {
-				return nil
-			} else if !isExhaustive {
+			report.Incomplete = "more tenants have a subject of this name"
+			if len(report.shared) > 1 && !r.allPrefixes {
+				return nil // The name is ambiguous, whatever else it stands for.
+			}
+			if !isExhaustive {
 				report.shared, report.erased = nil, nil // They may not be all.
 				return nil
 			}
@@ -166,9 +171,10 @@ func (h subjectHandler) checkTenantHolds(ctx context.Context, c *call, keys *sub
 
 // countValues completes n from its values that the caller may read and, unless owner is empty, that are
 // under that tenant's prefixes. wasShared is like n.IsShared, but includes erased values.
-func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, owner string) (isPartial, wasShared bool, err error) {
+func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, owner string, mustBeExact bool) (isPartial, wasShared bool, err error) {
 	var status *erasure.Status
-	isGuest := make(map[string]bool) // by writer
+	writers := writerLookup{reader: h.backend, table: c.auth.keys, tenant: n.Tenant, mustBeExact: mustBeExact,
+		versions: make(map[string][]writerVersion)}
 	isPartial, err = h.visitValues(ctx, c, n.ID, func(e *ledger.Entry) (_ bool, err error) {
 		if owner != "" && c.auth.keys.TenantOf(e.Key) != owner {
 			return false, nil
@@ -178,36 +184,22 @@ func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, o
 			if status = &s; err != nil {
 				return false, err
 			}
+			n.isPending = s.IsPending()
 		}
-		if _, isKnown := isGuest[e.Principal]; !isKnown && n.Tenant != "" {
-			isGuest[e.Principal], err = h.isByGuest(c.auth.keys, e, n.Tenant)
+		isByGuest := false
+		if n.Tenant != "" {
+			isByGuest, err = writers.isByGuest(e)
 		}
-		wasShared = wasShared || isGuest[e.Principal]
+		wasShared = wasShared || isByGuest
 		if envelope, _ := erasure.ParseEnvelope(e.ContentType); !status.IsErased(envelope.Key) {
 			if n.Count++; n.Count == 1 {
 				n.Seq, n.Key = e.Seq, string(e.Key)
 			}
-			n.IsShared = n.IsShared || isGuest[e.Principal]
+			n.IsShared = n.IsShared || isByGuest
 		}
 		return false, err
 	})
 	return isPartial, wasShared, err
-}
-
-// isByGuest reports whether an access key without a tenant has written e, a value of a tenant's subject.
-// That access key may have been revoked since.
-func (h subjectHandler) isByGuest(table *access.Table, e *ledger.Entry, tenant string) (bool, error) {
-	if k := table.Key(e.Principal); k != nil && k.Tenant == tenant {
-		return false, nil
-	}
-	stored, err := h.backend.Get(table.EntryKey(e.Principal), ledger.Selector{Kind: ledger.AsOfSeq, Seq: e.Seq})
-	if errors.As(err, new(*ledger.NotFoundError)) {
-		return false, nil
-	} else if err != nil {
-		return false, err
-	}
-	var k access.Key
-	return json.Unmarshal(stored.Value, &k) == nil && k.Tenant == "", nil
 }
 
 // explainUnsearched states which of the subjects may have values in segments without a subject index.

@@ -28,6 +28,7 @@ type subjectRequest struct {
 	status erasure.Status // to replay
 
 	wantsNamesakes bool
+	allPrefixes    bool  // an erasure may reach the subjects of several tenants
 	unknown        error // subject.ErrUnknown, if the key store that replaces a lost one does not know name
 }
 
@@ -56,6 +57,8 @@ func readSubjectRequest(c *call, isReplay bool) (*subjectRequest, error) {
 			r.tenant, err = scanTenant(s)
 		case name == "namesakes" && strings.HasSuffix(c.req.URL.Path, "/describe"):
 			r.wantsNamesakes, err = s.Boolean()
+		case name == "all_prefixes" && strings.HasSuffix(c.req.URL.Path, "/erase"):
+			r.allPrefixes, err = s.Boolean()
 		case name == "subject_id":
 			identifiers++
 			r.id, err = scanSubjectID(s)

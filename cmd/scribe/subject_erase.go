@@ -9,6 +9,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,10 @@ import (
 // maxCountTime limits each scan that shows what an erasure affects, or leaves.
 const maxCountTime = 10 * time.Second
 
-var errHeld = errors.New("the subject is under a legal hold; release it with scribe subject release")
+var (
+	errHeld           = errors.New("the subject is under a legal hold; release it with scribe subject release")
+	errSeveralTenants = errors.New("nothing was erased: access keys without a tenant have written this name in several tenants")
+)
 
 // eraseCmd implements scribe erase.
 type eraseCmd struct {
@@ -47,10 +51,11 @@ all members and in all archives, and in a backup after its next scribe backup.
 It counts the affected entries and asks for confirmation. A protected ledger
 requires the admin role, or a tenant's access key with --manage-subjects.
 
-Without --tenant, an admin also erases the tenant's subject that access keys
-without a tenant have written under this name. If there are several, erase fails
-and names the tenants. If the values are under the prefixes of several writers,
-they may be different people, so erase requires --all-prefixes.
+Without --tenant, an admin also erases each tenant's subject of this name that
+access keys without a tenant have written to, but none that only a tenant has
+written to. Values in several tenants, or under the prefixes of several writers,
+may belong to different people, so erase then requires --all-prefixes. A legal
+hold on one of the subjects prevents the erasure of all.
 
 The entries remain, with their keys, sizes, times and writers, so all proofs stay
 valid. Values that were written without a subject are not affected; erase reports
@@ -80,7 +85,7 @@ has listed. Run it after you restore a ledger to an earlier time.`,
 	}
 	ec.subject.addFlags(cmd)
 	cmd.Flags().BoolVarP(&ec.yes, "yes", "y", false, "do not count the entries or ask for confirmation")
-	cmd.Flags().BoolVar(&ec.allPrefixes, "all-prefixes", false, "erase even if the values are under the prefixes of several writers")
+	cmd.Flags().BoolVar(&ec.allPrefixes, "all-prefixes", false, "erase even if the values are under the prefixes of several writers or tenants")
 	cmd.Flags().BoolVar(&ec.scansOlder, "scan-older", false, "also search the segments from before feature level 7, which are read in full")
 	cmd.Flags().StringVarP(&ec.output, "output", "o", "", "write the receipt to `FILE`")
 	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures and holds listed in `FILE`")
@@ -97,10 +102,16 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 	}
 	subject := ec.subject.parse(args[0])
 	err := ec.eraseSubject(ctx, c, subject)
-	if client.IsCode(err, client.CodeSubjectNotFound, client.CodeSubjectAmbiguous) && subject.Name != "" {
+	isUnclear := client.IsCode(err, client.CodeSubjectNotFound) || isAmbiguousName(err)
+	if isUnclear && subject.Name != "" {
 		return ec.out.explainUnknownSubject(err, findNamesakes(ctx, c, subject))
 	}
 	return err
+}
+
+// isAmbiguousName reports whether an erasure was rejected because its name reaches several tenants.
+func isAmbiguousName(err error) bool {
+	return errors.Is(err, errSeveralTenants) || client.IsCode(err, client.CodeSubjectAmbiguous)
 }
 
 func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject client.Subject) error {
@@ -115,7 +126,7 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 	if _, err := ec.trust.applyToWrite(ctx, ec.env, ec.exit, c); err != nil {
 		return err
 	}
-	r, err := c.Erase(ctx, subject)
+	r, err := ec.sendErasure(ctx, c, subject)
 	if errors.As(err, new(*client.OutcomeUnknownError)) {
 		return fmt.Errorf("%w; it is safe to run the command again", err)
 	} else if err != nil {
@@ -126,7 +137,12 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 	}
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
 	erased := []string{r.SubjectID}
-	if r.Tenant != "" {
+	for _, reached := range r.Reached {
+		if reached.ID != r.SubjectID {
+			erased = append(erased, reached.ID)
+		}
+	}
+	if r.Tenant != "" && len(r.Reached) == 0 {
 		reached, err := c.DescribeSubject(ctx, client.Subject{Name: subject.Name, Tenant: r.Tenant})
 		if err != nil {
 			return fmt.Errorf("the subject was erased, but what it leaves is unknown: %w; run the command again", err)
@@ -137,6 +153,19 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 		r.Left = cmp.Or(scanForNamesake(ctx, c, subject, r.SubjectID), r.Left)
 	}
 	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, erased, ec.scansOlder), newNamesakeReport(r.Left, subject))
+}
+
+// sendErasure asks the server to erase the subject.
+func (ec *eraseCmd) sendErasure(ctx context.Context, c *client.Client, subject client.Subject) (*client.ErasureReceipt, error) {
+	if !ec.allPrefixes {
+		return c.Erase(ctx, subject)
+	}
+	r, err := c.EraseAllPrefixes(ctx, subject)
+	if client.IsCode(err, client.CodeBadRequest) {
+		// An older server does not know the option. Without it, that server erases the same or nothing.
+		return c.Erase(ctx, subject)
+	}
+	return r, err
 }
 
 // scanForNamesake searches all segments for what the erasure of a tenant's subject leaves. It returns nil if it fails.
@@ -158,37 +187,77 @@ func scanForNamesake(ctx context.Context, c *client.Client, subject client.Subje
 
 // confirm shows what an erasure affects, and asks whether to continue.
 func (ec *eraseCmd) confirm(ctx context.Context, c *client.Client, subject client.Subject, name string) error {
-	status, err := c.DescribeSubject(ctx, subject)
+	reach, err := findReach(ctx, c, subject)
 	if err != nil {
 		return err
 	}
-	if status.Hold {
+	if reach.status.Hold {
 		return errHeld
 	}
-	affected, err := countValues(ctx, c, status.ID, ec.scansOlder)
-	if err != nil {
-		return fmt.Errorf("counting the subject's values: %w", err)
+	affected := "0 values"
+	if reach.status.ID != "" {
+		affected, err = countValues(ctx, c, reach.status.ID, ec.scansOlder)
+		if err != nil {
+			return fmt.Errorf("counting the subject's values: %w", err)
+		}
 	}
 	text := fmt.Sprintf("permanently erases %s of the subject %s", affected, humanize.Key(name))
-	if status.Tenant != "" {
-		text += " in the tenant " + humanize.Line(status.Tenant)
-	} else if n := findReached(ctx, c, subject); n != nil {
+	if reach.status.Tenant != "" {
+		text += " in the tenant " + humanize.Line(reach.status.Tenant)
+	}
+	for _, n := range reach.others {
 		text += fmt.Sprintf(", and %s in the tenant %s", humanize.Count(n.Count, "value", "values"), humanize.Line(n.Tenant))
-	} else if whoAmI(ctx, c).Tenant != "" {
+	}
+	if reach.incomplete != "" && ec.allPrefixes {
+		text += fmt.Sprintf(", and possibly values in further tenants (%s)", humanize.Line(reach.incomplete))
+	}
+	if whoAmI(ctx, c).Tenant != "" {
 		text += ", and any under prefixes of the tenant that your access key cannot read"
 	}
 	return ec.prompt.confirmChange(false, text)
 }
 
-// findReached returns a tenant's subject that an erasure of a name without a tenant also reaches, or nil.
-func findReached(ctx context.Context, c *client.Client, subject client.Subject) *client.Namesake {
-	if subject.Name != "" && subject.Tenant == "" {
-		found, _ := c.FindNamesakes(ctx, subject) // The erasure reports an incomplete search.
-		if i := slices.IndexFunc(found.Subjects, func(n client.Namesake) bool { return n.Shared }); i >= 0 {
-			return &found.Subjects[i]
+// An erasureReach describes the subjects that an erasure affects.
+type erasureReach struct {
+	// status is empty if the name has no subject of its own, and stands for those of several tenants.
+	status client.SubjectStatus
+	// others are the further subjects, in tenants, that access keys without a tenant have written to.
+	others     []client.Namesake
+	incomplete string // why there may be more of them
+}
+
+// findReach returns the subjects that an erasure of subject affects.
+func findReach(ctx context.Context, c *client.Client, subject client.Subject) (erasureReach, error) {
+	status, err := c.DescribeSubject(ctx, subject)
+	isUnknown := client.IsCode(err, client.CodeSubjectNotFound)
+	if err != nil && !isUnknown {
+		return erasureReach{}, err
+	}
+	reach := erasureReach{status: status}
+	if subject.Name == "" || subject.Tenant != "" {
+		return reach, err
+	}
+	found, _ := c.FindNamesakes(ctx, subject) // The erasure reports a failed search.
+	reach.incomplete = found.Incomplete
+	for _, n := range found.Subjects {
+		if n.Shared && n.ID != status.ID {
+			reach.others = append(reach.others, n)
 		}
 	}
-	return nil
+	if len(reach.others) == 0 {
+		return reach, err
+	}
+	return reach, nil
+}
+
+// ambiguityError returns the error for a name that reaches several tenants without --all-prefixes.
+func (r erasureReach) ambiguityError() error {
+	var tenants []string
+	for _, n := range r.others[:min(len(r.others), maxShownPrefixes)] {
+		tenants = append(tenants, humanize.Line(n.Tenant))
+	}
+	return fmt.Errorf("%w, such as %s; name one with --tenant, or if they all belong to one person, add --all-prefixes",
+		errSeveralTenants, strings.Join(tenants, ", "))
 }
 
 // countValues describes the values of a subject that are not erased yet.
@@ -311,7 +380,7 @@ func (pr *printer) explainUnknownSubject(notFound error, r *namesakeReport) erro
 	}
 	if p.Err != nil {
 		return p.Err
-	} else if len(r.Subjects) == 0 || client.IsCode(notFound, client.CodeSubjectAmbiguous) {
+	} else if len(r.Subjects) == 0 || isAmbiguousName(notFound) {
 		return notFound
 	}
 	return fmt.Errorf("nothing was erased, and another subject of the same name has values: %w", notFound)

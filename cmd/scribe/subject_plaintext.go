@@ -175,7 +175,7 @@ func (ec *eraseCmd) checkPrefixes(ctx context.Context, c *client.Client, subject
 	if ec.allPrefixes && ec.yes || subject.Tenant != "" || whoAmI(ctx, c).Tenant != "" {
 		return nil
 	}
-	prefixes, err := findWriterPrefixes(ctx, c, subject)
+	prefixes, err := findWriterPrefixes(ctx, c, subject, ec.allPrefixes)
 	if err != nil || len(prefixes) < 2 {
 		return err
 	}
@@ -196,8 +196,9 @@ func whoAmI(ctx context.Context, c *client.Client) (caller struct{ Role, Tenant 
 }
 
 // findWriterPrefixes describes one prefix for each set of writers under whose prefixes the subject has
-// a value that is not erased. A value counts for its longest prefix.
-func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Subject) ([]string, error) {
+// a value that is not erased. A value counts for its longest prefix. Unless allowsTenants is set, it
+// returns errSeveralTenants if the name reaches several tenants.
+func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Subject, allowsTenants bool) ([]string, error) {
 	keys, err := c.Keys(ctx)
 	if err != nil {
 		return nil, err
@@ -219,9 +220,12 @@ func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Su
 	if len(writers) < 2 {
 		return nil, nil
 	}
-	status, err := c.DescribeSubject(ctx, subject)
+	reach, err := findReach(ctx, c, subject)
 	if err != nil {
 		return nil, err
+	}
+	if len(reach.others) > 1 && !allowsTenants {
+		return nil, reach.ambiguityError()
 	}
 	found := make(map[string]string) // by the names of the writers
 	add := func(key string) {
@@ -234,19 +238,20 @@ func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Su
 			found[names] = fmt.Sprintf("%s (%.80s)", humanize.Key(prefix), humanize.Line(names))
 		}
 	}
-	if status.Tenant == "" { // otherwise the records are those of the reached subject
-		if n := findReached(ctx, c, subject); n != nil {
-			add(n.Key)
-		}
+	for _, n := range reach.others[:min(len(reach.others), maxShownPrefixes)] {
+		add(n.Key)
 	}
-	for e, err := range c.SubjectRecords(ctx, client.Subject{ID: status.ID}, client.SubjectRecordsOptions{KeysOnly: true}) {
+	if reach.status.ID == "" {
+		return slices.Sorted(maps.Values(found)), nil
+	}
+	for e, err := range c.SubjectRecords(ctx, client.Subject{ID: reach.status.ID}, client.SubjectRecordsOptions{KeysOnly: true}) {
 		if err != nil {
 			return nil, fmt.Errorf("finding the subject's prefixes: %w; --all-prefixes --yes skips this check", err)
 		}
 		if !e.Erased {
 			add(e.Key)
 		}
-		if len(found) == maxShownPrefixes {
+		if len(found) >= maxShownPrefixes {
 			break
 		}
 	}

@@ -69,6 +69,7 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			Subject       string           `json:"subject,omitempty"`
 			SubjectID     string           `json:"subject_id"`
 			Tenant        string           `json:"tenant,omitempty"`
+			Reached       []client.Subject `json:"reached,omitempty"`
 			ErasedThrough uint32           `json:"erased_through"`
 			Complete      bool             `json:"complete"`
 			PendingReason string           `json:"pending_reason,omitempty"`
@@ -81,7 +82,7 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			Receipt       json.RawMessage  `json:"receipt"`
 			Plaintext     *plaintextReport `json:"plaintext,omitempty"`
 			Namesakes     *namesakeReport  `json:"namesakes,omitempty"`
-		}{true, signed, r.Subject, r.SubjectID, r.Tenant, r.ErasedThrough, r.Complete, r.PendingReason, r.DestroyAt, r.Hold, r.Record.Seq,
+		}{true, signed, r.Subject, r.SubjectID, r.Tenant, r.Reached, r.ErasedThrough, r.Complete, r.PendingReason, r.DestroyAt, r.Hold, r.Record.Seq,
 			recordedAt, r.Checkpoint.Origin, fingerprint, bytes.TrimSpace(r.JSON()), plaintext, namesakes})
 	}
 	p := humanize.Printer{W: pr.stdout}
@@ -91,6 +92,11 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 	p.Printf("id           %s\n", r.SubjectID)
 	if r.Tenant != "" {
 		p.Printf("reached      the subject of this name in the tenant %s\n", humanize.Line(r.Tenant))
+	}
+	for _, s := range r.Reached {
+		if s.Tenant != r.Tenant {
+			p.Printf("reached      the subject of this name in the tenant %s, id %s\n", humanize.Line(s.Tenant), humanize.Line(s.ID))
+		}
 	}
 	p.Printf("recorded     entry %d, %s\n", r.Record.Seq, recordedAt)
 	if r.Hold {

@@ -65,7 +65,7 @@ func TestErasuresOfTenantsAgainstModel(t *testing.T) {
 					m.erase(p)
 				}
 			}
-			for _, outcome := range []string{"complete", "left", string(client.CodeSubjectAmbiguous)} {
+			for _, outcome := range []string{"complete", "left", "all prefixes", string(client.CodeSubjectAmbiguous)} {
 				if m.outcomes[outcome] == 0 {
 					t.Errorf("no erasure had the outcome %s: %v", outcome, m.outcomes)
 				}
@@ -150,12 +150,26 @@ func (m *tenantModel) erase(p person) {
 	}
 	isCovered := func(v *modelValue) bool { return v.name == p.name && (p.tenant == "" || v.tenant == p.tenant) }
 	r, err := by.client().Erase(m.t.Context(), s)
+	// An admin who is told that the name is ambiguous insists every second time.
+	isEverywhere := client.IsCode(err, client.CodeSubjectAmbiguous) && m.outcomes[string(client.CodeSubjectAmbiguous)] > m.outcomes["all prefixes"]
+	hasGuestValue := make(map[string]bool) // by tenant
+	if isEverywhere {
+		for _, v := range m.values {
+			hasGuestValue[v.tenant] = hasGuestValue[v.tenant] || v.isReadable && isCovered(v) && !v.isByTenant
+		}
+		r, err = by.client().EraseAllPrefixes(m.t.Context(), s)
+		m.outcomes["all prefixes"]++
+	}
 	reached := make(map[string]bool)
 	for _, v := range m.readBack() {
 		if v.isByTenant || v.isCurrent {
 			reached[v.tenant] = true
 		}
-		if err != nil || m.held[p.name] || !isCovered(v) || len(reached) > 1 {
+		isTooWide := len(reached) > 1
+		if isEverywhere {
+			isTooWide = !hasGuestValue[v.tenant]
+		}
+		if err != nil || m.held[p.name] || !isCovered(v) || isTooWide {
 			m.t.Fatalf("erasing %v (%v) has destroyed %+v", p, err, v)
 		}
 	}

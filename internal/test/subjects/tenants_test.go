@@ -312,6 +312,7 @@ func TestNamesakesInOlderSegments(t *testing.T) {
 
 func TestNamesakesNeedNoHistory(t *testing.T) {
 	admin, shop, clinic := startTenants(t)
+	admin.want(200, "POST /v1/admin/seal") // Otherwise reading an access key would cache the next value.
 	shop.put("shop/old", "v", "bob")
 	admin.want(200, "POST /v1/admin/seal")
 	admin.want(200, "POST /v1/admin/tier?evict=1")

@@ -38,6 +38,9 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 	as("alice", 0, "delete shop/3")
 	as("alice", 0, "import --dry-run "+edited, "1 skipped as erased")
 	as("alice", 1, "erase cy --yes", "nothing was erased", "scribe erase cy --tenant clinic", "scribe erase cy --tenant shop")
+	as("alice", 1, "erase cy --all-prefixes", "1 value in the tenant clinic, and 1 value in the tenant shop; nothing was changed")
+	as("alice", 0, "put staff/c backend --subject cy")
+	as("alice", 1, "erase cy --yes", "nothing was erased", "such as clinic, shop", "--all-prefixes")
 	as("alice", 1, "key add other --tenant other --prefix sh", `overlaps the prefix "shop/" of the tenant shop`)
 	as("alice", 1, "erase ann --yes", "clinic/ (clinic), shop/ (shop)", "--all-prefixes")
 	as("alice", 0, "put shop/d backend --subject di")
@@ -51,6 +54,18 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 		as("alice", 0, "put "+put)
 	}
 	as("alice", 0, "erase eve --yes", "1 version in plaintext", "key shop/e")
+	as("alice", 0, "put clinic/f plain --no-subject")
+	as("alice", 0, "put clinic/f backend --subject cy")
+	as("shop", 0, "subject hold cy")
+	as("alice", 1, "erase cy --yes --all-prefixes", "legal hold", "in the tenant shop")
+	as("clinic", 0, "get clinic/c", "backend")
+	as("shop", 0, "subject release cy")
+	for range 2 {
+		as("alice", 0, "erase cy --yes --all-prefixes", "this name in the tenant clinic", "this name in the tenant shop", "key clinic/f")
+	}
+	for _, key := range []string{"shop/c", "clinic/c", "staff/c"} {
+		as("alice", 1, "get "+key, "erased")
+	}
 	as("alice", 0, "key revoke clinic")
 	as("alice", 1, "erase di --yes", "clinic/ (clinic), shop/ (shop)")
 }
