@@ -138,11 +138,14 @@ $(SQL_TOOLS)/stamp: $(E2E)/sql/requirements.txt sdk/python/requirements-dev.txt
 bench-payments: build $(SQL_TOOLS)/stamp ## measure a tenant's transfers into one account beside PostgreSQL (needs Python and Debian's postgresql)
 	$(GO) run ./bench/features payments -tenant -node $(BIN)/scribe-node -python $(SQL_TOOLS)/bin/python
 
-.PHONY: test-sql
-test-sql: $(SQL_TOOLS)/stamp $(BIN)/versitygw ## test the exchange of data with Parquet readers, PostgreSQL and Ion (needs Python and Debian's postgresql)
+.PHONY: lint-sql
+lint-sql: $(SQL_TOOLS)/stamp
 	$(SQL_TOOLS)/bin/ruff check --no-cache --config sdk/python/pyproject.toml $(SQL_SCRIPTS) $(E2E)/sql
 	$(SQL_TOOLS)/bin/ruff format --no-cache --config sdk/python/pyproject.toml --check $(SQL_SCRIPTS) $(E2E)/sql
 	$(SQL_TOOLS)/bin/mypy --strict --cache-dir $(SQL_TOOLS)/mypy $(SQL_SCRIPTS)
+
+.PHONY: test-sql
+test-sql: lint-sql $(BIN)/versitygw ## test the exchange of data with Parquet readers, PostgreSQL and Ion (needs Python and Debian's postgresql)
 	$(GO) test -tags sql -count 1 -parallel 4 $(E2E)/sql
 
 .PHONY: test-spark
@@ -157,9 +160,13 @@ CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C interna
 console-tools:
 	@$(CONSOLE_MAKE) tools
 
+.PHONY: lint-console
+lint-console:
+	@$(CONSOLE_MAKE) check lint
+
 .PHONY: test-console
-test-console: build ## check that the console's bundle is current, lint it, and test it (needs Node.js, Chromium and curl)
-	@$(CONSOLE_MAKE) check lint test
+test-console: lint-console build ## check that the console's bundle is current, lint it, and test it (needs Node.js, Chromium and curl)
+	@$(CONSOLE_MAKE) test
 
 # The packages with the most concurrency, slowest first. `make race` covers all packages.
 CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness \
@@ -169,16 +176,25 @@ CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier .
 race-concurrent: $(BIN)/versitygw ## run the tests of the concurrent packages under the race detector
 	$(GO) test -race -short -timeout 20m $(CONCURRENT)
 
-.PHONY: race-build
-race-build:
-	$(GO) test -race -p 1 -run '^$$' $(CONCURRENT) >/dev/null
-
 .PHONY: race
 race: $(BIN)/versitygw ## run all tests under the race detector
 	$(GO) test -race -timeout 90m -parallel 4 ./...
 
 .PHONY: check
 check: lint portable test-dist race ## run the linters, the cross builds, the packaging tests and all tests under the race detector
+
+.PHONY: release-check
+release-check: ## run the checks that are too slow for .ci/run, with large, routine and race-concurrent (needs gcc, Python, Node.js, micromamba and user namespaces)
+	.ci/release-check
+
+# The two halves of the first stage of .ci/run and .ci/release-check. One mostly downloads, and the other compiles.
+.PHONY: ci-tools ci-programs
+ci-tools:
+	.ci/install-packages
+	$(MAKE) -j1 sdk-tools console-tools $(SQL_TOOLS)/stamp
+
+ci-programs:
+	$(MAKE) -j1 build $(BIN)/versitygw
 
 .PHONY: lint
 lint: format vet staticcheck ## run gofmt, go vet and staticcheck
@@ -302,17 +318,22 @@ migration: ## import 100,000 revisions from etcd, kill the import halfway and co
 
 # The commit of the last release, and those of all releases whose clients must keep working.
 # CONTRIBUTING.md says when to change them.
-RELEASE ?= 835182a
-CLIENT_RELEASES ?= c9f35d4 $(RELEASE)
+RELEASE ?= 3d4b01e
+CLIENT_RELEASES ?= c9f35d4 835182a $(RELEASE)
 COMPAT := internal/test/compat
 
 .PHONY: compat
-compat: compat-api compat-clients ## check that programs written for RELEASE keep working (needs the git history, Python and Node.js)
+compat: compat-api compat-listings compat-clients ## check that programs written for RELEASE keep working (needs the git history, Python and Node.js)
 
 .PHONY: compat-api
 compat-api: | $(BIN)/release/$(RELEASE) ## compare the importable Go packages and the OpenAPI document with RELEASE
 	$(GO) build -C internal/tools/compat -o $(abspath $(BIN))/ tool
 	$(COMPAT)/api.sh $| $(BIN)
+
+.PHONY: compat-listings
+compat-listings: | $(BIN)/release/$(RELEASE) ## compare the piped output of the listing commands with that of RELEASE
+	$(GO) build -C $| -buildvcs=false -o .bin/listings/ ./cmd/scribe
+	$(GO) test $(E2E)/listings -tags upgrade -count 1 -older $(abspath $|)/.bin/listings
 
 .PHONY: compat-clients
 compat-clients: build | $(CLIENT_RELEASES:%=$(BIN)/release/%) ## run the scribe command and the clients of CLIENT_RELEASES against the current node
@@ -321,11 +342,13 @@ compat-clients: build | $(CLIENT_RELEASES:%=$(BIN)/release/%) ## run the scribe 
 $(BIN)/release/%:
 	$(COMPAT)/extract.sh $* $@
 
-# The commit of the previous release.
-OLDER ?= $(RELEASE)
+# The commit of the newest release with a lower feature level than the checkout's. Only an upgrade
+# from such a release must be confirmed, and has a way back that the confirmation ends.
+OLDER ?= 835182a
 
 .PHONY: upgrade
-upgrade: $(BIN)/older/$(OLDER)/scribe-node ## upgrade the previous release node by node and back under load; UPGRADE=-quiet also checks pauses
+upgrade: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/older/$(RELEASE)/scribe-node ## upgrade RELEASE node by node under load, and OLDER also back; UPGRADE=-quiet also checks pauses
+	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestRollingUpgrade$$' -count 1 -v -older $(abspath $(BIN))/older/$(RELEASE)
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
 
 TEST_CONTAINERS = PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v \

@@ -70,6 +70,11 @@ c9f35d4)
   run_python tests/test_tenants.py -k 'not test_subjects_of_a_tenant'
   run_typescript test/tenant.test.ts
   ;;
+3d4b01e)
+  run_go ./internal/test/e2e/sdk
+  run_python tests/test_{audits,cursor,erasure,payments,statement,tenant_lifecycle,tenants}.py
+  run_typescript test/{audit,cursor,erasure,payments,statement,tenant,tenantlifecycle}.test.ts
+  ;;
 *)
   echo "clients.sh selects no tests for release ${release##*/}" >&2
   status=1
