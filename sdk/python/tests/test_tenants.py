@@ -232,6 +232,17 @@ def test_erasure_reports_what_it_leaves(
     assert admin.erase("cy").left is None
 
 
+def test_erasure_in_several_tenants(node: Node, admin: Client, own: str) -> None:
+    for tenant in "left", "right":
+        add_key(node, own + tenant, tenant=tenant)
+        admin.put(own + tenant + "/1", "", subject="di")
+    with pytest.raises(scribe.ServerError, match="all_prefixes"):
+        admin.erase("di")
+    assert admin.erase("di", all_prefixes=True).left is None
+    erased = [entry.key for entry in admin.range(own) if entry.erased]
+    assert erased == [own + "left/1", own + "right/1"]
+
+
 def test_other_prefixes(tenant: Client, node: Node, proxy: Proxy, own: str) -> None:
     narrow = {"Authorization": "Bearer " + add_key(node, own + "1")}
     alter(proxy, ANSWER, lambda call: call.headers.update(narrow))

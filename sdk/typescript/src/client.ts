@@ -42,6 +42,7 @@ import {
   type ClientOptions,
   type DeleteOptions,
   type EntriesOptions,
+  type EraseOptions,
   type EvidenceOptions,
   type GetOptions,
   type HistoryOptions,
@@ -452,8 +453,10 @@ export class Client extends Closable {
    * it again. Without `verify`, the receipt is checked against the key that the server names.
    * If it is not `complete`, the values are erased, and the cluster destroys the keys later.
    */
-  async erase(subject: Subject, options: CallOptions = {}): Promise<ErasureReceipt> {
-    return repeatIfRetired(() => this.#subjects.erase(subject, toContext(options)));
+  async erase(subject: Subject, options: EraseOptions = {}): Promise<ErasureReceipt> {
+    checkOptions(options, KNOWN.erase);
+    const { allPrefixes = false, signal } = options;
+    return repeatIfRetired(() => this.#subjects.erase(subject, allPrefixes, { signal }));
   }
 
   /** Returns the receipt of an earlier erasure, which does not have the subject's name. */

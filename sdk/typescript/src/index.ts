@@ -63,6 +63,7 @@ export type {
   Condition,
   DeleteOptions,
   EntriesOptions,
+  EraseOptions,
   EvidenceOptions,
   GetOptions,
   HistoryOptions,

@@ -55,6 +55,14 @@ export interface GetOptions extends AsOfOptions, ReadOptions {
   seq?: Seq;
 }
 
+export interface EraseOptions extends CallOptions {
+  /**
+   * Lets a name reach every tenant's subject that access keys without a tenant have written to.
+   * Otherwise the erasure fails if there are several.
+   */
+  allPrefixes?: boolean;
+}
+
 export interface ProveOptions extends CallOptions {
   /** The value that the version must have. */
   value?: Data;
@@ -341,5 +349,6 @@ export const KNOWN = {
   indexes: ["signal"],
   dropIndex: ["signal"],
   subjects: ["signal"],
+  erase: ["signal", "allPrefixes"],
   writer: ["signal", "onResult", "flushIntervalMs"],
 };

@@ -83,10 +83,12 @@ export class Subjects {
     return parseStatus(await this.post(hold ? "hold" : "release", subject, context));
   }
 
-  async erase(subject: Subject, context: Context): Promise<ErasureReceipt> {
+  async erase(subject: Subject, allPrefixes: boolean, context: Context): Promise<ErasureReceipt> {
     await this.prover?.trust.load(context);
     const known = this.prover?.knownSize ?? 0n;
-    const fields = await this.post("erase", subject, context);
+    // An older server rejects the field, even if it is false.
+    const extra = allPrefixes ? { all_prefixes: allPrefixes } : {};
+    const fields = await this.post("erase", subject, context, extra);
     const { subjectId, destroyedThrough } = parseStatus(fields);
     const name = fields.has("receipt") ? "receipt" : "pending_receipt";
     if (!fields.has(name)) {
@@ -130,7 +132,12 @@ export class Subjects {
     return addKeyChain(this.transport, toReceipt(erasure, json), context).then(serializable);
   }
 
-  private async post(action: string, subject: Subject, context: Context): Promise<Fields> {
+  private async post(
+    action: string,
+    subject: Subject,
+    context: Context,
+    extra: object = {},
+  ): Promise<Fields> {
     const target =
       typeof subject === "object" && subject
         ? { subject_id: checkId(subject.id) }
@@ -139,7 +146,7 @@ export class Subjects {
       method: "POST" as const,
       path: `/v1/admin/subjects/${action}`,
       headers: { "content-type": JSON_TYPE },
-      body: toBytes(JSON.stringify(target)),
+      body: toBytes(JSON.stringify({ ...target, ...extra })),
     };
     return Fields.parse(
       await this.transport.send(request, context, (exchange) => exchange.bytes(MAX_PROOF_BYTES)),

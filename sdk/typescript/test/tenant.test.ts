@@ -367,3 +367,13 @@ test("an erasure reports the values that it leaves", async () => {
     expect(mock.calls).toEqual([[expect.stringContaining("leaves readable values")]]);
   warn.mockRestore();
 });
+
+test("an erasure reaches several tenants only with allPrefixes", async () => {
+  for (const name of ["left", "right"]) {
+    await ledger.scribe(...`tenant create ${name} --key-from admin`.split(" "));
+    await admin.put(`${name}/1`, "", { subject: "di" });
+  }
+  await expect(admin.erase("di")).rejects.toThrow("all_prefixes");
+  expect((await admin.erase("di", { allPrefixes: true })).left).toBeUndefined();
+  for (const key of ["left/1", "right/1"]) await expect(admin.get(key)).rejects.toThrow("erased");
+});

@@ -412,15 +412,19 @@ class AsyncClient:
         *,
         subject_id: str | None = None,
         tenant: str | None = None,
+        all_prefixes: bool = False,
     ) -> ErasureReceipt:
         """Destroy the keys of a subject, so that nobody can read its values again.
 
         After a failure, call it again. Without `verify`, the receipt is checked against the key
         that the server names. An admin passes `tenant` for a subject of that tenant. If the
         receipt is not `complete`, the values are erased, and the cluster destroys the keys later.
+
+        With `all_prefixes`, a name without a tenant reaches every tenant's subject that access keys
+        without a tenant have written to. Otherwise the call fails if there are several.
         """
         known_size = self._prover.own.known_size if self._prover else 0
-        receipt = await self._subjects.erase(subject, subject_id, tenant, known_size)
+        receipt = await self._subjects.erase(subject, subject_id, tenant, known_size, all_prefixes)
         return await add_key_chain(self._transport, receipt)
 
     async def erasure_receipt(self, subject_id: str) -> ErasureReceipt:

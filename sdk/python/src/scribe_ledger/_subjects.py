@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -31,13 +32,21 @@ class Subjects:
     async def manage(
         self, action: str, name: str | None, subject_id: str | None, tenant: str | None
     ) -> SubjectStatus:
-        return _parse_status(await self._post(action, name, subject_id, tenant))
+        return _parse_status(await self._post(action, to_target(name, subject_id, tenant)))
 
     @repeat_if_retired
     async def erase(
-        self, name: str | None, subject_id: str | None, tenant: str | None, known_size: int
+        self,
+        name: str | None,
+        subject_id: str | None,
+        tenant: str | None,
+        known_size: int,
+        all_prefixes: bool,
     ) -> ErasureReceipt:
-        fields = await self._post("erase", name, subject_id, tenant)
+        target: dict[str, object] = {**to_target(name, subject_id, tenant)}
+        if all_prefixes:  # An older server rejects the field.
+            target["all_prefixes"] = True
+        fields = await self._post("erase", target)
         status = _parse_status(fields)
         document = fields.get("receipt", fields.get("pending_receipt"))
         if document is None:
@@ -105,10 +114,7 @@ class Subjects:
             await self._trust.accept(receipt.checkpoint)
         return receipt
 
-    async def _post(
-        self, action: str, name: str | None, subject_id: str | None, tenant: str | None
-    ) -> dict[str, Any]:
-        target = to_target(name, subject_id, tenant)
+    async def _post(self, action: str, target: Mapping[str, object]) -> dict[str, Any]:
         headers, body = {"Content-Type": "application/json"}, json.dumps(target).encode()
         request = Request("POST", f"/v1/admin/subjects/{action}", headers, body, _MAX_RECEIPT_BYTES)
         response = await self._transport.send(request)
