@@ -90,13 +90,11 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 		p.Printf("subject      %s\n", humanize.Key(r.Subject))
 	}
 	p.Printf("id           %s\n", r.SubjectID)
-	if r.Tenant != "" {
+	if r.Tenant != "" && len(r.Reached) == 0 {
 		p.Printf("reached      the subject of this name in the tenant %s\n", humanize.Line(r.Tenant))
 	}
 	for _, s := range r.Reached {
-		if s.Tenant != r.Tenant {
-			p.Printf("reached      the subject of this name in the tenant %s, id %s\n", humanize.Line(s.Tenant), humanize.Line(s.ID))
-		}
+		p.Printf("reached      the subject of this name in the tenant %s, id %s\n", humanize.Line(s.Tenant), humanize.Line(s.ID))
 	}
 	p.Printf("recorded     entry %d, %s\n", r.Record.Seq, recordedAt)
 	if r.Hold {
