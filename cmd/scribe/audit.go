@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,11 +67,13 @@ accept any lost entries with scribe trust accept-loss.
 --state FILE stores the key, the checkpoint, the progress and the violations.
 The next audit reads only new entries, also after a violation. Keep the file
 and the folder FILE.catalog where the ledger's operator cannot change them.
---all rereads everything, and clears violations in a copy that was repaired.
+--all rereads everything. It clears the violations in a copy that was repaired,
+and those about an answer or an extract that it proves true.
 Other commands can use the same file, but they wait while an audit runs.
 
 --answers checks the signed answers that clients have kept with --answer-log.
-False ones are copied to FILE.lies, which anyone can pass to --answers.
+False ones are copied to FILE.lies, which anyone can pass to --answers. If a log
+is damaged, the audit checks and confirms everything else, and then exits with 1.
 
 --cosign confirms each checkpoint that passes every check, with a key from
 scribe audit keygen, and publishes the confirmation at --endpoint.
@@ -149,11 +152,6 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range ac.flags.answers {
-		if _, err := os.Stat(path); err != nil && ac.flags.follow == 0 { // A client may create it later.
-			return fmt.Errorf("--answers: %w", err)
-		}
-	}
 	opts := audit.Options{Scratch: auditScratch, All: ac.flags.all, NoValues: ac.flags.noValues, Answers: ac.flags.answers}
 	var policy *witness.Policy
 	if opts.Keys, policy, err = loadTrust(ac.env, ac.exit, ac.flags.keys, ac.flags.policy); err != nil {
@@ -193,12 +191,13 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 		err := ac.followLedger(ctx, from, auditor)
 		return errors.Join(err, auditor.Close())
 	}
+	missingLog := ac.flags.missingLogError() // It does not prevent the other checks.
 	known, r, err := auditor.auditStep(ctx, from)
 	end()
 	if err = errors.Join(err, auditor.Close()); err != nil {
 		return err
 	}
-	return ac.finishAudit(from.name(), known, ac.flags.sourceKeys, r)
+	return cmp.Or(ac.finishAudit(from.name(), known, ac.flags.sourceKeys, r), missingLog)
 }
 
 // finishAudit prints a report and returns the error that determines the exit status.
@@ -210,7 +209,30 @@ func (ac *auditCmd) finishAudit(source, known, shown string, r *audit.Report) er
 		return &statusError{exitCorrupt,
 			fmt.Sprintf("%s in %s", humanize.Count(len(r.Findings), "violation", "violations"), source)}
 	}
-	return lagError(source, r)
+	return cmp.Or(lagError(source, r), answerLogError(r))
+}
+
+// answerLogError returns an error if an answer log could not be checked in full.
+func answerLogError(r *audit.Report) error {
+	switch n := len(r.LogProblems); n {
+	case 0:
+		return nil
+	case 1:
+		return r.LogProblems[0]
+	default:
+		return fmt.Errorf("%w (and %s)", r.LogProblems[0], humanize.Count(n-1, "other log", "other logs"))
+	}
+}
+
+// missingLogError returns an error if a path of --answers does not exist. It does not apply to --follow,
+// because a client may create the log later.
+func (f *auditFlags) missingLogError() error {
+	for _, path := range f.answers {
+		if _, err := os.Stat(path); err != nil {
+			return fmt.Errorf("--answers: %w", err)
+		}
+	}
+	return nil
 }
 
 // lagError returns an error if the source has fewer entries than an earlier audit saw.

@@ -53,21 +53,23 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 			err = lagError(from.name(), r)
 		}
 		last = err
+		if err == nil {
+			last = answerLogError(r)
+		}
 		pause := ac.flags.follow
 		if r != nil && !r.Clean() {
 			if found = max(found, len(r.Findings)); r.Audited < r.Checkpoint.Size {
 				pause = max(pause, findingsBackoff*time.Since(began))
 			}
 		}
-		switch {
-		case err != nil:
-			fmt.Fprintf(ac.env.stderr, "scribe: audit: %s%s\n", oneLine(err.Error()), ac.exit.hintFor(err))
-		case isFirst || r.Entries+r.Newer+r.Answers.Checked > 0 || r.NewFindings() > 0 || r.Stopped != nil || !slices.Equal(r.Skipped, skipped) ||
-			r.NewKeys != nil || r.FormerOrigin != "" || ac.out.json:
+		if err == nil && (isFirst || ac.out.json || hasNews(r, skipped)) {
 			if err := ac.out.printAuditReport(from.name(), known, shown, r); err != nil {
 				return err
 			}
 			shown, isFirst, skipped = "", false, r.Skipped
+		}
+		if last != nil {
+			fmt.Fprintf(ac.env.stderr, "scribe: audit: %s%s\n", oneLine(last.Error()), ac.exit.hintFor(last))
 		}
 		if backoff.Sleep(ctx, pause) != nil {
 			break
@@ -77,6 +79,14 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 		return &statusError{exitCorrupt, fmt.Sprintf("%s in %s", humanize.Count(found, "violation", "violations"), from.name())}
 	}
 	return last
+}
+
+// hasNews reports whether r tells more than the last printed report, which had skipped these checks.
+func hasNews(r *audit.Report, skipped []string) bool {
+	hasProgress := r.Entries+r.Newer+r.Answers.Checked > 0
+	hasNewProblem := r.NewFindings() > 0 || r.Stopped != nil || !slices.Equal(r.Skipped, skipped)
+	hasNewTrust := r.NewKeys != nil || r.FormerOrigin != ""
+	return hasProgress || hasNewProblem || hasNewTrust
 }
 
 // auditMetrics are the Prometheus metrics of scribe audit --follow.
@@ -137,7 +147,7 @@ func (m *auditMetrics) recordAudit(r *audit.Report, err error, audited uint64) {
 	}
 	m.newFindings.Add(float64(r.NewFindings()))
 	m.answers.Add(float64(r.Answers.Checked))
-	m.skipped.Add(float64(r.Answers.Unreadable + r.Answers.Unsigned + r.Answers.Lost))
+	m.skipped.Add(float64(r.Answers.Skipped()))
 	m.pending.Set(float64(r.Answers.Pending))
 	if m.newer.Set(float64(r.Newer + r.Uncovered)); r.ConfirmedBy != "" {
 		m.confirmed.Set(float64(r.Checkpoint.Size))
@@ -151,6 +161,8 @@ func (m *auditMetrics) recordAudit(r *audit.Report, err error, audited uint64) {
 		m.steps.WithLabelValues("findings").Inc()
 	case r.Behind:
 		m.behind.Set(1)
+		m.steps.WithLabelValues("failed").Inc()
+	case len(r.LogProblems) > 0:
 		m.steps.WithLabelValues("failed").Inc()
 	default:
 		m.steps.WithLabelValues("ok").Inc()

@@ -42,6 +42,7 @@ type auditJSON struct {
 	Skipped     []string           `json:"skipped,omitempty"`
 	Answers     audit.AnswerCounts `json:"answers,omitzero"`
 	ConfirmedBy string             `json:"confirmed_by,omitempty"`
+	Cleared     int                `json:"cleared,omitempty"`
 }
 
 type findingJSON struct {
@@ -65,12 +66,14 @@ func formatAuditedTime(r *audit.Report) string {
 }
 
 func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) error {
-	out := auditJSON{Source: source, Clean: r.Clean() && !r.Behind, Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size,
+	isClean := r.Clean() && !r.Behind && len(r.LogProblems) == 0
+	out := auditJSON{Source: source, Clean: isClean, Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size,
 		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records,
 		Filters: r.Filters, Extracts: r.Extracts, Indexes: r.Indexes, Uncovered: r.Uncovered, Behind: r.Behind,
 		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues,
 		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys, Former: r.FormerOrigin, Audited: r.Audited,
-		AuditedTime: formatAuditedTime(r), Newer: r.Newer, Skipped: r.Skipped, Answers: r.Answers, ConfirmedBy: r.ConfirmedBy}
+		AuditedTime: formatAuditedTime(r), Newer: r.Newer, Skipped: r.Skipped, Answers: r.Answers, ConfirmedBy: r.ConfirmedBy,
+		Cleared: r.Cleared}
 	if r.Stopped != nil {
 		out.Stopped = r.Stopped.Error()
 	}
@@ -131,6 +134,9 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	}
 	if r.Indexes > 0 {
 		out.Printf("indexes     %d compared with their documents\n", r.Indexes)
+	}
+	if r.Cleared > 0 {
+		out.Printf("cleared     %s: what the ledger signed is true\n", humanize.Count(r.Cleared, "earlier finding", "earlier findings"))
 	}
 	printCoverage(out, r)
 	for i := range r.Findings {

@@ -109,7 +109,7 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 	a.state.Keys, a.state.Pin = keys, pin
 	a.state.Checkpoint, a.state.Source = sign.Signed{Checkpoint: c, Note: note}, s.Name()
 	r.isAccepted = true
-	return p, cmp.Or(a.saveState(), a.catalog.open(ctx, p, a.opts.All))
+	return p, cmp.Or(a.saveState(), a.catalog.openFor(ctx, p, a.opts.All))
 }
 
 // isFeed reports whether s is a server, which can prove sizes beyond its checkpoint.

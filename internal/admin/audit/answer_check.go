@@ -39,16 +39,22 @@ func (c *answerCheck) rejectEntry(format string, seq uint64, args ...any) error 
 
 func (c *answerCheck) run(ctx context.Context) error {
 	q := c.Question
-	if err := c.checkSize(); err != nil || c.lie.Problem != "" {
+	// Older clients accept some invalid statements. The checks below rely on a valid one.
+	if err := c.Validate(); err != nil {
+		c.reject("is invalid: %v", err)
+		return nil
+	}
+	if err := c.checkTime(); err != nil || c.lie.Problem != "" {
 		return err
 	}
 	got := seqsOf(c.Results)
 	for i, seq := range got {
-		if seq >= c.Size {
-			c.reject("returns entry %d, which is not in that state", seq)
-			return nil
-		} else if e, err := c.entries.entry(seq); err != nil || i >= len(c.Leaves) || e.Leaf != c.Leaves[i] {
-			return cmp.Or(err, c.rejectEntry("returns a record or value that entry %d does not have", seq))
+		e, err := c.entries.entry(seq)
+		if err != nil {
+			return err
+		}
+		if e.Leaf != c.Leaves[i] {
+			return c.rejectEntry("returns a record or value that entry %d does not have", seq)
 		}
 	}
 	switch q.Kind {
@@ -84,13 +90,9 @@ func seqsOf(results []uint64) (seqs []uint64) {
 	return seqs
 }
 
-// checkSize checks that the answer is about the requested state.
-func (c *answerCheck) checkSize() error {
+// checkTime checks that the state of an answer as of a time ends at that time.
+func (c *answerCheck) checkTime() error {
 	q, all := c.Question, c.Checkpoint.Size
-	if want := min(all, cmp.Or(q.AsOf, all)); c.Size > want || c.Size < want && !q.ByTime {
-		c.reject("should be as of %d", want)
-		return nil
-	}
 	for seq := max(c.Size, 1) - 1; q.ByTime && seq < min(c.Size+1, all); seq++ {
 		switch e, err := c.entries.entry(seq); {
 		case err != nil:
@@ -105,10 +107,6 @@ func (c *answerCheck) checkSize() error {
 }
 
 func (c *answerCheck) checkKeys() error {
-	if len(c.Results) != len(c.Question.Keys) {
-		c.reject("has %d results for %d keys", len(c.Results), len(c.Question.Keys))
-		return nil
-	}
 	for i, k := range c.Question.Keys {
 		var want []uint64
 		e, found, err := c.entries.newest([]byte(k.Key), 0, min(c.Size, cmp.Or(k.Before, c.Size)))

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -15,123 +14,162 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-const (
-	maxAnswerBytes = 8 << 20 // of a line
-	maxLogMarks    = 10_000
-	markBytes      = 256 // enough for the nonce at the start of a line, or the signature at its end
-)
-
 // An answerLog is a file of kept answers, up to its size when it was opened.
 type answerLog struct {
 	*os.File
 	size int64
 }
 
-type answerLogs []answerLog
+// answerLogs holds the logs that one step checks.
+type answerLogs struct {
+	files    []answerLog
+	missing  []string // the paths that do not exist
+	problems []error  // one for each other path that could not be opened
 
-// A logMark is the end of the checked part of a log. It is stored under the hash of the log's first
-// bytes, so it follows a renamed file, and does not apply to a replaced one.
-type logMark struct {
-	Offset int64  `json:"offset"`
-	Hash   string `json:"hash"` // of the preceding bytes
+	directories []os.FileInfo // those that have been listed
 }
 
-// openAnswerLogs opens the files, and those in the directories. The caller must close them even after an error.
-func openAnswerLogs(paths []string) (logs answerLogs, missing []string, _ error) {
-	for paths = slices.Clone(paths); len(paths) > 0; paths = paths[1:] {
-		info, err := os.Stat(paths[0])
-		switch {
-		case err != nil:
-		case info.IsDir():
-			var files []os.DirEntry
-			files, err = os.ReadDir(paths[0])
-			for _, f := range files {
-				paths = append(paths, filepath.Join(paths[0], f.Name()))
-			}
-		case !info.Mode().IsRegular():
-			err = fmt.Errorf("the answer log %s is not a regular file", paths[0])
-		default:
-			var f *os.File
-			if f, err = os.Open(paths[0]); err == nil {
-				logs = append(logs, answerLog{f, info.Size()})
-			}
-		}
-		if errors.Is(err, os.ErrNotExist) {
-			missing = append(missing, paths[0])
-		} else if err != nil {
-			return logs, missing, err
-		}
+// openAnswerLogs opens the files, and those in the directories. A path that fails does not affect the
+// others. The caller must close the result.
+func openAnswerLogs(paths []string) *answerLogs {
+	logs := new(answerLogs)
+	for _, path := range paths {
+		logs.add(path)
 	}
-	return logs, missing, nil
+	return logs
 }
 
-func (logs answerLogs) close() {
-	for _, l := range logs {
+func (logs *answerLogs) add(path string) {
+	err := logs.open(path)
+	if errors.Is(err, os.ErrNotExist) {
+		logs.missing = append(logs.missing, path)
+	} else if err != nil {
+		logs.problems = append(logs.problems, fmt.Errorf("the answer log %s cannot be opened: %w", path, err))
+	}
+}
+
+func (logs *answerLogs) open(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if info.IsDir() {
+		return logs.addDirectory(path, info)
+	}
+	if !info.Mode().IsRegular() { // Opening a named pipe could block forever.
+		return errors.New("it is not a regular file")
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	logs.files = append(logs.files, answerLog{file, info.Size()})
+	return nil
+}
+
+func (logs *answerLogs) addDirectory(path string, info os.FileInfo) error {
+	isListed := slices.ContainsFunc(logs.directories, func(other os.FileInfo) bool { return os.SameFile(other, info) })
+	if isListed { // A symbolic link can lead back to its own directory.
+		return nil
+	}
+	logs.directories = append(logs.directories, info)
+	entries, err := os.ReadDir(path)
+	for _, entry := range entries {
+		logs.add(filepath.Join(path, entry.Name()))
+	}
+	return err
+}
+
+func (logs *answerLogs) close() {
+	for _, l := range logs.files {
 		l.Close()
 	}
 }
 
-func (l answerLog) markAt(offset int64) logMark {
-	b := make([]byte, max(0, min(offset, markBytes)))
-	n, _ := l.ReadAt(b, offset-int64(len(b))) // After an error, the log is read again.
-	return logMark{offset, fmt.Sprintf("%.16x", sha256.Sum256(b[:n]))}
-}
+// A logEncoding is the form in which a log's file stores its text.
+type logEncoding int
 
-type lineVisitor func(line []byte, offset int64) (isSettled bool, err error)
+const (
+	encodingPlain logEncoding = iota
+	encodingGzip
+	encodingUTF16
+)
 
-// readFrom calls visit for each line after a mark. It returns the mark before the first line that is
-// incomplete, or that visit does not report as settled.
-func (l answerLog) readFrom(mark logMark, visit lineVisitor) (logMark, error) {
-	if mark.Offset < 0 || mark.Offset > l.size || l.markAt(mark.Offset) != mark {
-		mark.Offset = 0
-	}
-	if mark.Offset == l.size {
-		return l.markAt(l.size), nil
-	}
-	text, err := l.decode()
-	if text == nil && err == nil {
-		settled, _, err := readLines(io.NewSectionReader(l, mark.Offset, l.size-mark.Offset), mark.Offset, min(l.size-mark.Offset+1, maxAnswerBytes), visit)
-		return l.markAt(settled), err
-	}
-	var settled, end int64
-	if err == nil {
-		settled, end, err = readLines(text, 0, maxAnswerBytes, visit)
-	}
-	if err != nil {
-		return mark, fmt.Errorf("answer log %s: %w", l.Name(), err)
-	} else if settled < end { // Only its end is a position in an encoded log.
-		return l.markAt(0), nil
-	}
-	return l.markAt(l.size), nil
-}
-
-// decode returns the text of a log in gzip or UTF-16, and otherwise nil.
-func (l answerLog) decode() (io.Reader, error) {
-	r := bufio.NewReader(io.NewSectionReader(l, 0, l.size))
-	switch head, _ := r.Peek(2); string(head) {
+func (l answerLog) encoding() logEncoding {
+	var head [2]byte
+	_, _ = l.ReadAt(head[:], 0) // Reading the text reports a lasting error.
+	switch string(head[:]) {
 	case "\x1f\x8b":
-		return gzip.NewReader(r)
+		return encodingGzip
 	case "\xff\xfe", "\xfe\xff":
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(r), nil
+		return encodingUTF16
 	}
-	return nil, nil
+	return encodingPlain
 }
 
-// readLines visits the lines of r, which starts at an offset. It returns the offsets of the first line
-// that is not settled, and of the end.
-func readLines(r io.Reader, at, maxLine int64, visit lineVisitor) (settled, end int64, _ error) {
-	lines := bufio.NewReaderSize(r, int(maxLine))
-	for settled = at; ; {
-		line, readErr := lines.ReadSlice('\n')
-		if readErr != nil && readErr != io.EOF && readErr != bufio.ErrBufferFull {
-			return settled, at, readErr
+// bytesFrom returns the file's bytes from an offset on.
+func (l answerLog) bytesFrom(offset int64) io.Reader {
+	return io.NewSectionReader(l, offset, l.size-offset)
+}
+
+// A logText reads the lines of a log, in UTF-8.
+type logText struct {
+	log      answerLog
+	encoding logEncoding
+	reader   *bufio.Reader
+	offset   int64 // of the next line in the text, which is its offset in the file only for a plain log
+}
+
+func (l answerLog) openText() (*logText, error) {
+	encoding, text := l.encoding(), l.bytesFrom(0)
+	switch encoding {
+	case encodingGzip:
+		decompressed, err := gzip.NewReader(text)
+		if err != nil {
+			return nil, err
 		}
-		isSettled, err := visit(bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff"))), at)
-		if isSettled && settled == at && readErr != io.EOF {
-			settled += int64(len(line))
+		text = decompressed
+	case encodingUTF16:
+		text = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(text)
+	}
+	return &logText{log: l, encoding: encoding, reader: bufio.NewReaderSize(text, 64<<10)}, nil
+}
+
+// skipTo moves forward to an offset.
+func (t *logText) skipTo(offset int64) error {
+	skipped := offset - t.offset
+	t.offset = offset
+	if t.encoding == encodingPlain && skipped > int64(t.reader.Buffered()) {
+		t.reader.Reset(t.log.bytesFrom(offset))
+		return nil
+	}
+	_, err := io.CopyN(io.Discard, t.reader, skipped)
+	return err
+}
+
+var errLineTooLong = errors.New("the line is too long to check")
+
+// readLine returns the next line without the white space around it. It returns io.EOF with a line that
+// has no newline, which may be empty. It moves past a line of more than maxBytes, and returns errLineTooLong.
+func (t *logText) readLine(maxBytes int) ([]byte, error) {
+	var line []byte
+	start := t.offset
+	for {
+		chunk, err := t.reader.ReadSlice('\n')
+		t.offset += int64(len(chunk))
+		isTooLong := t.offset-start > int64(maxBytes)
+		if !isTooLong {
+			line = append(line, chunk...)
 		}
-		if at += int64(len(line)); err != nil || readErr == io.EOF {
-			return settled, at, err
+		switch {
+		case err == bufio.ErrBufferFull:
+			// The line continues in the next chunk.
+		case err != nil && err != io.EOF:
+			return nil, err
+		case isTooLong:
+			return nil, errLineTooLong
+		default:
+			return bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff"))), err
 		}
 	}
 }

@@ -27,18 +27,51 @@ type AnswerCounts struct {
 	Lost       uint64 `json:"lost"`       // about entries that a restore or a failover has lost
 }
 
+// Skipped returns the number of lines that no step checks.
+func (n AnswerCounts) Skipped() uint64 { return n.Unreadable + n.Unsigned + n.Lost }
+
+// A lineOutcome is what one step concludes about a line of an answer log.
+type lineOutcome int
+
+const (
+	lineEmpty lineOutcome = iota
+	lineChecked
+	linePending
+	lineNeedsValues // like linePending, but only an audit with values can decide it
+	lineUnreadable
+	lineUnsigned
+	lineLost
+)
+
+func (n *AnswerCounts) count(outcome lineOutcome) {
+	switch outcome {
+	case lineChecked:
+		n.Checked++
+	case linePending, lineNeedsValues:
+		n.Pending++
+	case lineUnreadable:
+		n.Unreadable++
+	case lineUnsigned:
+		n.Unsigned++
+	case lineLost:
+		n.Lost++
+	}
+}
+
 // answerAudit is the state of one step's check of kept answers.
 type answerAudit struct {
 	*catalogLoader
-	a       *Auditor
-	r       *Report
-	keys    []string
-	roots   map[uint64]merkle.Hash // proven, by size
-	stopped error                  // about the first line that prevents a verdict
+	a     *Auditor
+	r     *Report
+	keys  []string
+	roots map[uint64]merkle.Hash // proven, by size
+	// logProblem is the first reason why the current log needs the operator's attention.
+	logProblem error
 }
 
-// checkAnswers checks the lines of logs that no earlier step has settled.
-func (a *Auditor) checkAnswers(ctx context.Context, l *catalogLoader, logs answerLogs, r *Report) error {
+// checkAnswers checks the lines of logs that no earlier step has settled. Logs come from tenants, so a
+// problem with one is noted in r, and affects neither the other logs nor the confirmation.
+func (a *Auditor) checkAnswers(ctx context.Context, l *catalogLoader, logs []answerLog, r *Report) error {
 	if len(logs) == 0 {
 		return nil
 	}
@@ -47,34 +80,33 @@ func (a *Auditor) checkAnswers(ctx context.Context, l *catalogLoader, logs answe
 		return err
 	}
 	s := &answerAudit{catalogLoader: l, a: a, r: r, keys: allKeys(a.state.Keys, changes), roots: make(map[uint64]merkle.Hash)}
-	marks := make(map[string]logMark)
+	known := decodeRuns(a.state.answers)
+	var settled []settledRun
 	var firstSkipped string
 	for _, log := range logs {
-		id := log.markAt(markBytes).Hash
-		mark, err := log.readFrom(a.state.answers[id], func(line []byte, offset int64) (bool, error) {
-			if i := bytes.LastIndex(line, []byte(`{"format"`)); i > 0 && !json.Valid(line) { // appended to a torn line
-				line, offset = line[i:], offset+int64(i)
-				r.Answers.Unreadable++
-			}
-			pending := r.Answers.Pending
-			err := s.checkLine(ctx, line, Finding{Kind: KindAnswer, File: log.Name(), Offset: new(uint64(offset))})
-			return r.Answers.Pending == pending, cmp.Or(err, ctx.Err())
-		})
+		before := r.Answers
+		s.logProblem = nil
+		runs, err := s.checkLog(ctx, log, known[log.id()])
 		if err != nil {
 			return err
-		} else if len(marks) < maxLogMarks {
-			marks[id] = mark
 		}
-		if n := r.Answers; n.Unreadable+n.Unsigned+n.Lost > 0 {
-			firstSkipped = cmp.Or(firstSkipped, log.Name())
+		settled = append(settled, runs...)
+		if s.logProblem != nil {
+			r.addLogProblem(fmt.Errorf("the answer log %s is not fully checked: %w", log.Name(), s.logProblem))
+		}
+		if firstSkipped == "" && r.Answers.Skipped() > 0 {
+			firstSkipped = log.Name()
+		}
+		if log.Name() == a.opts.Lies {
+			r.hasUndecidedLies = s.logProblem != nil || r.Answers.Pending > before.Pending || r.Answers.Unsigned > before.Unsigned
 		}
 	}
 	if n := r.Answers; firstSkipped != "" {
 		r.skip(fmt.Sprintf("lines of answer logs: %d unreadable, %d not signed by this ledger, %d about lost entries (the first is in %q)",
 			n.Unreadable, n.Unsigned, n.Lost, firstSkipped))
 	}
-	a.state.answers = marks
-	return cmp.Or(a.saveFindings(r), s.stopped)
+	a.state.answers = encodeRuns(settled)
+	return a.saveFindings(r)
 }
 
 // allKeys returns the keys that were ever trusted, and those that changes list. The changes need no
@@ -83,37 +115,85 @@ func allKeys(trusted trust.Keys, changes []string) []string {
 	return trust.Keys{Given: append(trusted.Known(), sign.VerifiersOf(trusted.Current)...), Changes: changes}.Known()
 }
 
-// checkLine counts a line. If it is a false answer, checkLine completes and reports f.
-func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) error {
-	counts := &s.r.Answers
-	answer, signatures, err := stateproof.ParseKeptAnswer(line)
-	switch {
-	case len(line) == 0:
-	case errors.Is(err, stateproof.ErrLaterVersion):
-		s.stopped = cmp.Or(s.stopped, fmt.Errorf("%s at offset %d: %w", f.File, *f.Offset, err))
-		counts.Pending++
-	case err != nil:
-		counts.Unreadable++
-	default:
-		isSigned, unknownKey := s.checkSigner(answer, signatures)
-		if !isSigned && unknownKey == "" {
-			counts.Unsigned++
-			return nil
-		}
-		c := &answerCheck{Statement: answer, entries: s.catalog, indexes: s.a.state.indexes, audited: s.to.Size, lie: &f}
-		count, err := s.checkAnswer(ctx, c, isSigned)
-		if err == nil && f.Problem != "" && !isSigned {
-			s.stopped = cmp.Or(s.stopped, fmt.Errorf("%s at offset %d: %s, but its key %.100q is unknown; if that was a key of the ledger, add it with --verifier-key, "+
-				"and otherwise remove the line", f.File, *f.Offset, f.Problem, unknownKey))
-			count, f.Problem = &counts.Pending, ""
-		}
-		if *count++; err != nil || f.Problem == "" {
-			return err
-		}
-		f.Subject = fmt.Sprintf("%.16x", sha256.Sum256(answer.Append(nil)))
-		return s.reportLie(f, line)
+// checkLog checks the lines outside the known runs, and returns the runs that are now settled. An error
+// comes from the source or the auditor's own files, and never from the log.
+func (s *answerAudit) checkLog(ctx context.Context, log answerLog, known []settledRun) ([]settledRun, error) {
+	if whole := log.wholeRun(); slices.Contains(known, whole) {
+		return []settledRun{whole}, nil
 	}
-	return nil
+	scan, err := log.scan(known, s.thresholds.LineBytes)
+	if err != nil {
+		s.noteLogProblem(err)
+		return nil, nil
+	}
+	for scan.next() {
+		line, offset := scan.line, scan.lineStart
+		start := bytes.LastIndex(line, []byte(`{"format"`))
+		if start > 0 && !json.Valid(line) { // A client has appended the answer to a torn line.
+			line, offset = line[start:], offset+int64(start)
+			s.r.Answers.count(lineUnreadable)
+		}
+		outcome, err := s.checkLine(ctx, line, Finding{Kind: KindAnswer, File: log.Name(), Offset: new(uint64(offset))})
+		if err != nil {
+			return nil, err
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		s.r.Answers.count(outcome)
+		switch {
+		case outcome == lineNeedsValues && s.r.Answers.Pending > s.thresholds.PendingQueries:
+			// Each step would read all of these lines in vain. The first audit with values now starts again,
+			// which makes it read every log from its start.
+			s.a.state.NoValues = true
+			scan.settle()
+		case outcome != linePending && outcome != lineNeedsValues:
+			scan.settle()
+		}
+	}
+	s.noteLogProblem(scan.problem)
+	return scan.runs(), nil
+}
+
+func (s *answerAudit) noteLogProblem(err error) {
+	if s.logProblem == nil {
+		s.logProblem = err
+	}
+}
+
+// checkLine checks one line. If it is a false answer, checkLine completes and reports f.
+func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) (lineOutcome, error) {
+	if len(line) == 0 {
+		return lineEmpty, nil
+	}
+	answer, signatures, err := stateproof.ParseKeptAnswer(line)
+	if errors.Is(err, stateproof.ErrLaterVersion) {
+		s.noteLogProblem(fmt.Errorf("at offset %d: %w", *f.Offset, err))
+		return linePending, nil
+	}
+	if err != nil {
+		return lineUnreadable, nil
+	}
+	isSigned, unknownKey := s.checkSigner(answer, signatures)
+	if !isSigned && unknownKey == "" {
+		return lineUnsigned, nil
+	}
+	f.Subject = fmt.Sprintf("%.16x", sha256.Sum256(answer.Append(nil)))
+	c := &answerCheck{Statement: answer, entries: s.catalog, indexes: s.a.state.indexes, audited: s.to.Size, lie: &f}
+	outcome, err := s.checkAnswer(ctx, c, isSigned)
+	switch {
+	case err != nil || outcome != lineChecked:
+		return outcome, err
+	case f.Problem == "":
+		s.a.noteProvenTrue(s.r, f)
+		return lineChecked, nil
+	case !isSigned:
+		// Anyone could have written this line, but so could the ledger, with a key that it has retired.
+		s.noteLogProblem(fmt.Errorf("at offset %d: %s, but its key %.100q is unknown; if that was a key of the ledger, "+
+			"add it with --verifier-key, and otherwise remove the line", *f.Offset, f.Problem, unknownKey))
+		return linePending, nil
+	}
+	return lineChecked, s.reportLie(f, line)
 }
 
 // checkSigner reports whether a known key has signed an answer. Otherwise it returns the ID of an unknown signer, if
@@ -136,34 +216,42 @@ func (s *answerAudit) checkSigner(answer *stateproof.Statement, signatures strin
 	return false, ""
 }
 
-// checkAnswer runs c if the audited entries can decide it. It returns the count to increment.
-func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned bool) (*uint64, error) {
-	counts, at, isQuery := &s.r.Answers, c.Checkpoint, c.Question.Kind == stateproof.AskQuery
-	isOwn, undecided := at.Origin == s.to.Origin, &counts.Lost
-	if isOwn || sign.Descends(s.to.Origin, at.Origin) {
-		undecided = &counts.Pending
+// checkAnswer runs c if the audited entries can decide it, and then returns lineChecked.
+func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned bool) (lineOutcome, error) {
+	at := c.Checkpoint
+	isOwnOrigin := at.Origin == s.to.Origin
+	undecided := lineLost
+	if isOwnOrigin || sign.Descends(s.to.Origin, at.Origin) {
+		undecided = linePending
 	} else if !isSigned {
-		undecided = &counts.Unsigned
+		undecided = lineUnsigned
 	}
 	if at.Size > s.to.Size {
 		return undecided, nil
 	}
 	root, err := s.rootAt(ctx, at.Size)
-	switch {
-	case err != nil, root != at.Root && !isOwn:
+	if err != nil {
 		return undecided, err
+	}
+	isQuery := c.Question.Kind == stateproof.AskQuery
+	switch {
+	case root != at.Root && !isOwnOrigin:
+		// A restore or a failover may have replaced the entries of another origin.
+		return undecided, nil
 	case root != at.Root && !isSigned:
-		return &counts.Unsigned, nil
+		return lineUnsigned, nil
 	case root != at.Root:
 		c.reject("has a checkpoint of %d entries with root %s, but the audited history has root %s", at.Size, at.Root, root)
-		return &counts.Checked, nil
+		return lineChecked, nil
+	case isQuery && s.a.opts.NoValues:
+		return lineNeedsValues, nil
 	case isQuery && !s.a.canCheckQueries():
-		return &counts.Pending, nil
+		return linePending, nil
 	}
 	if err := s.load(ctx, 0, s.to.Size); err != nil {
 		return undecided, err
 	}
-	return &counts.Checked, c.run(ctx)
+	return lineChecked, c.run(ctx)
 }
 
 // rootAt returns the root of the first size audited entries.

@@ -15,7 +15,8 @@ type Options struct {
 	// records one of them as retired, its successor is used instead.
 	Keys []string
 	// All re-reads the entries that the state marks as audited. The ledger must still be consistent
-	// with the state's checkpoint.
+	// with the state's checkpoint. It clears the findings about corruption that is repaired, and those
+	// whose statements it proves true.
 	All bool
 	// NoValues indicates that a Feed yields value hashes instead of values. A later audit with
 	// values restarts at entry 0.

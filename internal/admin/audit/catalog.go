@@ -3,6 +3,7 @@ package audit
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"math"
 	"slices"
 	"sort"
@@ -15,6 +16,9 @@ import (
 
 // A catalog holds verified entries in sorted tables, for lookups by key and by seq. It is a cache: a
 // catalogLoader reads whatever is missing again.
+//
+// The entries lack their values and content types, so a leaf hash must be read and never computed. The
+// tables are opened as abridged, which makes every reader do so.
 type catalog struct {
 	dir        string // if it is empty, the tables are temporary files
 	noValues   bool
@@ -30,7 +34,9 @@ type catalogTable struct {
 	span
 	*sstable.Table
 	file       Scratch
-	ledgerRoot merkle.Hash // of the entries up to last
+	ledgerRoot merkle.Hash // of the entries up to last; in a row directory, the root of the table that has the rows
+	// rowDirectory sorts the table's index rows by document. It is empty until a rowStream needs it.
+	rowDirectory *catalog
 }
 
 // catalogEntry returns a copy of the part of e that a catalog holds. Only a subject's status keeps its value.
@@ -77,6 +83,12 @@ func (c *catalog) entry(seq uint64) (sstable.Entry, error) {
 	return *it.Entry(), it.Err()
 }
 
+// record is like entry, but does not read the leaf hash.
+func (c *catalog) record(seq uint64) (tlog.Record, error) {
+	e, err := c.tables[c.search(seq)].GetBySeq(seq, true)
+	return e.Record, err
+}
+
 // newest returns the newest version of key with a seq in [from, end).
 func (c *catalog) newest(key []byte, from, end uint64) (sstable.Entry, bool, error) {
 	opts := sstable.GetOptions{Hash: sstable.HashKey(key)}
@@ -115,25 +127,36 @@ func (c *catalog) visitNewest(spans []sstable.KeySpan, size uint64, reverse bool
 	return err
 }
 
+// visitSpan passes the puts and deletes that have a key in a span and a seq in [from, end) to visit, with
+// their leaf hashes. They are in key order only within each table.
+func (c *catalog) visitSpan(ctx context.Context, keys sstable.KeySpan, from, end uint64, visit func(*sstable.Entry) error) error {
+	hasSeq := func(r *tlog.Record) bool { return from <= r.Seq && r.Seq < end }
+	for _, t := range c.overlapping(from, end) {
+		s := &keyStream{table: t.Table, keys: keys, accept: hasSeq}
+		if err := s.visitEntries(ctx, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // openStreams returns all entries of the tables that overlap a span.
 func (c *catalog) openStreams(at span) (from []stream) {
 	for _, t := range c.overlapping(at.first, at.last+1) {
-		from = append(from, &keyStream{it: t.ByOrdinal(sstable.ScanOptions{Leaves: true, NoFill: true, Reuse: true}),
-			accept: func(*tlog.Record) bool { return true }})
+		from = append(from, &keyStream{it: t.ByOrdinal(sstable.ScanOptions{Leaves: true, NoFill: true, Reuse: true})})
 	}
 	return from
 }
 
 // A keyStream yields the puts and deletes of a table that are in a span of keys.
 type keyStream struct {
-	table *sstable.Table
-	keys  sstable.KeySpan
-	// accept reports whether to yield an entry. It may replace the key with one that sorts alike.
-	accept func(*tlog.Record) bool
+	table      *sstable.Table
+	keys       sstable.KeySpan
+	accept     func(*tlog.Record) bool // reports whether to yield an entry; nil accepts all
+	withValues bool                    // read the values instead of the leaf hashes
 
-	it     *sstable.ScanIter
-	record tlog.Record
-	item   item
+	it   *sstable.ScanIter
+	item item
 }
 
 func (s *keyStream) next() (*item, error) {
@@ -142,11 +165,15 @@ func (s *keyStream) next() (*item, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.it = s.table.ByOrdinal(sstable.ScanOptions{From: first, KeysOnly: true, Leaves: true})
+		s.it = s.table.ByOrdinal(sstable.ScanOptions{From: first, KeysOnly: !s.withValues, Leaves: !s.withValues})
 	}
-	for s.it.Next() && (s.keys.End == nil || bytes.Compare(s.it.Entry().Key, s.keys.End) < 0) {
-		if s.record = s.it.Entry().Record; s.accept(&s.record) {
-			s.item = item{sortKey{s.record.Op, s.record.Seq, s.record.Key}, s.it.Entry().Leaf, s.it.Entry()}
+	for s.it.Next() {
+		e := s.it.Entry()
+		if s.keys.End != nil && bytes.Compare(e.Key, s.keys.End) >= 0 {
+			break
+		}
+		if s.accept == nil || s.accept(&e.Record) {
+			s.item = item{sortKey{e.Op, e.Seq, e.Key}, e.Leaf, e}
 			return &s.item, nil
 		}
 	}
@@ -154,3 +181,8 @@ func (s *keyStream) next() (*item, error) {
 }
 
 func (s *keyStream) close() error { return nil }
+
+// visitEntries passes the stream's entries to visit, until it returns an error.
+func (s *keyStream) visitEntries(ctx context.Context, visit func(*sstable.Entry) error) error {
+	return visitMerged(ctx, []stream{s}, func(x *item) (bool, error) { return true, visit(x.entry) })
+}

@@ -21,7 +21,11 @@ import (
 // catalogName is the file name in errors about a corrupt table. Those are never findings.
 const catalogName = "the audit's catalog"
 
-const tableSuffix = ".table"
+const (
+	tableSuffix = ".table"
+	// rowsSuffix follows the path of a table in the path of the folder that has its row directory.
+	rowsSuffix = ".rows"
+)
 
 // catalogSource implements segfile.Source.
 type catalogSource struct{ *io.SectionReader }
@@ -40,8 +44,25 @@ func (c *catalog) pathOf(t catalogTable) string {
 	return filepath.Join(c.dir, fmt.Sprintf("%s.%x%s", t.span, tag[:16], tableSuffix))
 }
 
-// open adopts the stored tables that belong to the history of p's checkpoint, and removes the others.
-func (c *catalog) open(ctx context.Context, p *treeCursor, discard bool) error {
+// A rootFinder returns the ledgerRoot that a table of a span must have, or false if there can be no such table.
+type rootFinder func(span) (merkle.Hash, bool, error)
+
+// openFor adopts the stored tables that belong to the history of p's checkpoint, unless discard is set.
+func (c *catalog) openFor(ctx context.Context, p *treeCursor, discard bool) error {
+	return c.open(func(at span) (merkle.Hash, bool, error) {
+		if discard || at.last >= p.to.Size {
+			return merkle.Hash{}, false, nil
+		}
+		root, _, err := p.proveRoot(ctx, at.last+1)
+		if isUnproven(err) {
+			return root, false, nil
+		}
+		return root, err == nil, err
+	})
+}
+
+// open adopts the stored tables that have the right root, and removes the others.
+func (c *catalog) open(findRoot rootFinder) error {
 	if c.isOpen || c.dir == "" {
 		return nil
 	}
@@ -49,24 +70,39 @@ func (c *catalog) open(ctx context.Context, p *treeCursor, discard bool) error {
 		return err
 	}
 	files, err := os.ReadDir(c.dir)
-	for _, f := range files {
+	if err != nil {
+		return err
+	}
+	adopted := make(map[string]bool)
+	for _, f := range files { // A table's name sorts before that of its row directory.
 		path := filepath.Join(c.dir, f.Name())
-		if !strings.HasSuffix(path, tableSuffix) {
-			continue
-		}
-		id, _, _ := strings.Cut(f.Name(), ".")
-		if first, last, err := tlog.ParseSegmentID(id); err == nil && !discard && last < p.to.Size && len(c.overlapping(first, last+1)) == 0 {
-			root, _, err := p.proveRoot(ctx, last+1)
-			if err != nil && !isUnproven(err) {
+		if strings.HasSuffix(path, tableSuffix) {
+			if adopted[path], err = c.adoptIfCurrent(path, findRoot); err != nil {
 				return err
-			} else if err == nil && c.adoptFile(path, catalogTable{span: span{first, last}, ledgerRoot: root}) == nil {
-				continue
 			}
 		}
-		_ = os.Remove(path) // The next audit tries again.
+		table := strings.TrimSuffix(path, rowsSuffix)
+		if strings.HasSuffix(table, tableSuffix) && !adopted[table] {
+			_ = os.RemoveAll(path) // The next audit tries again.
+		}
 	}
-	c.isOpen = err == nil
-	return err
+	c.isOpen = true
+	return nil
+}
+
+// adoptIfCurrent adds the table in a file if it has the right root, and reports whether it did.
+func (c *catalog) adoptIfCurrent(path string, findRoot rootFinder) (bool, error) {
+	id, _, _ := strings.Cut(filepath.Base(path), ".")
+	first, last, err := tlog.ParseSegmentID(id)
+	if err != nil || len(c.overlapping(first, last+1)) > 0 {
+		return false, nil
+	}
+	t := catalogTable{span: span{first, last}}
+	var canExist bool
+	if t.ledgerRoot, canExist, err = findRoot(t.span); err != nil || !canExist {
+		return false, err
+	}
+	return c.adoptFile(path, t) == nil, nil
 }
 
 func (c *catalog) adoptFile(path string, t catalogTable) error {
@@ -93,6 +129,10 @@ func (c *catalog) openTable(file Scratch, size int64) (*sstable.Table, error) {
 // insert adds t in place of the tables that it overlaps.
 func (c *catalog) insert(t catalogTable) {
 	c.remove(t.first, t.last+1)
+	t.rowDirectory = &catalog{newScratch: c.newScratch, thresholds: c.thresholds, cache: c.cache}
+	if c.dir != "" {
+		t.rowDirectory.dir = c.pathOf(t) + rowsSuffix
+	}
 	c.tables = slices.Insert(c.tables, c.search(t.first), t)
 }
 
@@ -100,8 +140,10 @@ func (c *catalog) insert(t catalogTable) {
 func (c *catalog) remove(from, end uint64) {
 	i, old := c.search(from), c.overlapping(from, end)
 	for _, t := range old {
-		if _ = t.file.Close(); c.dir != "" {
+		_ = t.close()
+		if c.dir != "" {
 			_ = os.Remove(c.pathOf(t))
+			_ = os.RemoveAll(t.rowDirectory.dir)
 		}
 	}
 	c.tables = slices.Delete(c.tables, i, i+len(old))
@@ -109,11 +151,13 @@ func (c *catalog) remove(from, end uint64) {
 
 func (c *catalog) close() (err error) {
 	for _, t := range c.tables {
-		err = errors.Join(err, t.file.Close())
+		err = errors.Join(err, t.close())
 	}
 	c.tables = nil
 	return err
 }
+
+func (t catalogTable) close() error { return errors.Join(t.rowDirectory.close(), t.file.Close()) }
 
 // A tableFiller passes the results of catalogEntry to add, in segment order. It must fail unless they are
 // the signed entries, and returns the ledger's root after the last one.

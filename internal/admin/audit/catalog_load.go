@@ -35,8 +35,14 @@ func (c *catalog) addRun(r *entryRun, root merkle.Hash) error {
 	if !ok || at.last != last {
 		return nil
 	}
+	return c.addTableOf(r.entries[at.first-first:], root)
+}
+
+// addTableOf adds a table of entries that have consecutive seqs.
+func (c *catalog) addTableOf(entries []*sstable.Entry, root merkle.Hash) error {
+	at := span{entries[0].Seq, entries[len(entries)-1].Seq}
 	return c.addTable(at, func(add func(*sstable.Entry)) (merkle.Hash, error) {
-		for _, e := range slices.SortedFunc(slices.Values(r.entries[at.first-first:]), compareEntries) {
+		for _, e := range slices.SortedFunc(slices.Values(entries), compareEntries) {
 			add(e)
 		}
 		return root, nil

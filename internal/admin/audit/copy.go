@@ -82,7 +82,7 @@ func (a *Auditor) copyPass(ctx context.Context, c Copy) (*Report, error) {
 	s := &copyAudit{a: a, copy: c, p: p, r: r, sorted: make(map[span]merkle.Hash), settled: make(map[span]bool),
 		filtered: make(map[span]bool), filters: make(map[span]merkle.Hash),
 		leaves: seqSorter{newScratch: a.opts.Scratch, memory: a.opts.Thresholds.SpillEntries, times: a.startTimeCheck(p.to.Size)},
-		rows:   a.startRowTally(p.to.Size)}
+		rows:   a.startRowTally(p.to.Size, r)}
 	s.tiles.bucket, _ = c.(*Bucket)
 	for _, d := range a.state.Sorted {
 		s.sorted[span{d.FirstSeq, d.LastSeq}] = d.Root

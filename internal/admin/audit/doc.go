@@ -30,6 +30,7 @@
 //
 // A Finding locates a problem as precisely as the available proofs allow: segment, file, block,
 // entry and key. The state keeps the findings among audited entries, and each report repeats them.
+// Options.All clears a finding about an answer or an extract only by proving that statement true.
 //
 // # Algorithm
 //
@@ -42,10 +43,13 @@
 //
 // A backfilled row can be far from its document, so the audit compares sums of hashes instead of
 // pairing the two (rowBalance). The sums require all index definitions to be known from entry 0 on,
-// so the audit starts again when it finds that an index was added or dropped.
+// so a pass that finds a new or dropped index is followed by a correction (recount). That reads only
+// the index's documents from the source. Without a complete catalog, the audit starts again instead.
 //
 // Extract records, statuses and kept answers are checked last, against the catalog. It holds the
 // verified entries without their values, so each check costs lookups in proportion to its selection.
+// For a tenant's query of a shared index, a row directory skips the other tenants' rows (rowStream).
+// The state records which lines of each answer log are settled (logScan).
 //
 // # Resource usage
 //
@@ -53,7 +57,8 @@
 // filter within the segment being read. Temporary files take 42 bytes per entry of the segment file
 // being read. The state is a few kilobytes. It is saved after each segment or every 65,536 entries,
 // and an interrupted audit resumes from there. The catalog adds about 100 MiB of memory, 50 bytes per
-// result of the query being checked, and about 60 bytes per entry in files.
+// result of the query being checked, and about 60 bytes per entry in files. Thresholds lists the sizes
+// at which the audit takes another path.
 //
 // An Auditor is not safe for concurrent use. It starts goroutines for reading and hashing, and
 // waits for them before a call returns. The caller supplies the source and temporary files, and

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
-	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -35,11 +34,16 @@ func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs [
 	if page = page.Intersect(index.Span{Start: c.Start, End: page.End}); len(c.End) > 0 {
 		page = page.Intersect(index.Span{End: c.End})
 	}
-	selected, uncovered := []index.Span{page}, []index.Span(nil)
-	if reach := x.Reach(q); supplement.Exists {
-		selected = append(selected, supplement.Place(x.ID, page.Intersect(reach.Results)))
-		for _, rows := range reach.Uncovered {
-			uncovered = append(uncovered, supplement.Place(x.ID, rows))
+	selected := []rowSpan{{page, x.Rows()}}
+	var uncovered []rowSpan
+	if supplement.Exists {
+		inSupplement := func(positions index.Span) rowSpan {
+			return rowSpan{supplement.Place(x.ID, positions), supplement.Place(x.ID, x.Rows())}
+		}
+		reach := x.Reach(q)
+		selected = append(selected, inSupplement(page.Intersect(reach.Results)))
+		for _, positions := range reach.Uncovered {
+			uncovered = append(uncovered, inSupplement(positions))
 		}
 	}
 	seqs, err := c.findDocuments(ctx, x.Definition, selected, c.Count+1)
@@ -90,7 +94,7 @@ func (c *extractCheck) compareResults(seqs []uint64) (string, error) {
 	return c.compareTree(&tree), nil
 }
 
-func (c *extractCheck) compareUncovered(ctx context.Context, d *index.Definition, rows []index.Span) (string, error) {
+func (c *extractCheck) compareUncovered(ctx context.Context, d *index.Definition, rows []rowSpan) (string, error) {
 	limit := c.Uncovered
 	if c.Exact {
 		limit++
@@ -107,16 +111,11 @@ func (c *extractCheck) compareUncovered(ctx context.Context, d *index.Definition
 
 // findDocuments returns the seqs of the candidates that are results of the rows in spans, in the
 // extract's order. It stops once it has found limit.
-func (c *extractCheck) findDocuments(ctx context.Context, d *index.Definition, spans []index.Span, limit uint64) ([]uint64, error) {
-	accept := func(r *tlog.Record) bool {
-		row, ok := d.ParseRow(r.Key)
-		r.Key = index.Position(r.Key)
-		return ok && row.Seq < c.Size && (len(row.Key) == 0 || c.Scope.HasKey(row.Key))
-	}
+func (c *extractCheck) findDocuments(ctx context.Context, d *index.Definition, spans []rowSpan, limit uint64) ([]uint64, error) {
 	var from []stream
 	for _, t := range c.entries.overlapping(0, c.seq) { // a backfill writes rows after Size
 		for _, rows := range spans {
-			from = append(from, &keyStream{table: t.Table, keys: sstable.KeySpan(rows), accept: accept})
+			from = append(from, &rowStream{ctx: ctx, table: t, definition: d, span: rows, scope: c.Scope, size: c.Size})
 		}
 	}
 	var seqs []uint64
@@ -141,8 +140,8 @@ func (c *extractCheck) findDocuments(ctx context.Context, d *index.Definition, s
 
 // isResult reports whether the query returns the document that a selected row names.
 func (c *extractCheck) isResult(seq uint64) (bool, error) {
-	e, err := c.entries.entry(seq)
-	if err != nil || !c.IsCandidate(&e.Record) {
+	e, err := c.entries.record(seq)
+	if err != nil || !c.IsCandidate(&e) {
 		return false, err
 	}
 	if c.History {

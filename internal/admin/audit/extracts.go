@@ -45,11 +45,17 @@ func (a *Auditor) checkExtract(ctx context.Context, l *catalogLoader, c *extract
 	}
 	r.Extracts++
 	problem, err := c.findProblem(ctx)
-	if err == nil && problem != "" {
-		r.addBounded(Finding{Kind: KindExtract, File: l.source.Name(), Seq: new(c.seq),
-			Problem: "the extract record " + problem + ": proofs and evidence files that use it may be false"})
+	if err != nil {
+		return err
 	}
-	return err
+	f := Finding{Kind: KindExtract, File: l.source.Name(), Seq: new(c.seq)}
+	if problem == "" {
+		a.noteProvenTrue(r, f)
+		return nil
+	}
+	f.Problem = "the extract record " + problem + ": proofs and evidence files that use it may be false"
+	r.addBounded(f)
+	return nil
 }
 
 // readStatements returns the entries in [from, end) with the key of an extract record or a status. It

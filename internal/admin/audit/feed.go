@@ -60,7 +60,7 @@ func (a *Auditor) feedPass(ctx context.Context, feed Feed, isFirst bool) (*Repor
 		a.state.indexes = previewIndexes(ctx, f, p)
 	}
 	s := &feedAudit{a: a, feed: feed, p: p, r: r, total: p.to.Size - p.frontier.Size(), times: a.startTimeCheck(p.to.Size),
-		rows: a.startRowTally(p.to.Size)}
+		rows: a.startRowTally(p.to.Size, r)}
 	return r, s.run(ctx)
 }
 

@@ -92,15 +92,24 @@ type Report struct {
 	Audited     uint64   // entries audited in this step and earlier ones
 	AuditedTime *int64   // time of the last one, if it is known
 	Skipped     []string // describes what was not checked
+	// LogProblems has one error for each answer log that needs the operator's attention, such as a damaged
+	// one. Skipped describes them too. A confirmation does not cover answers, so they do not prevent one.
+	LogProblems []error
 	// Confirmable indicates that every check has covered every entry of the checkpoint, without a
 	// finding. It requires Options.Confirm.
 	Confirmable bool
 	ConfirmedBy string // the auditor key, if the caller has published a confirmation
-	isAccepted  bool   // the checkpoint has passed its checks
 
 	Findings []Finding // including those of earlier steps
 	More     bool      // the audit was incomplete, so there may be more findings
 	Stopped  error     // the error that ended the step after it had findings
+	Cleared  int       // earlier findings that were dropped, because their statements were proven true
+
+	isAccepted     bool        // the checkpoint has passed its checks
+	talliedIndexes *indexState // the definitions with which the pass has counted rows; may be nil
+	provenTrue     []Finding   // the known findings whose statements this step has proven true
+	// hasUndecidedLies indicates that the file Options.Lies has lines that this step could not decide.
+	hasUndecidedLies bool
 }
 
 // Clean reports whether there are no findings.
@@ -154,6 +163,14 @@ func (r *Report) addBounded(f Finding) {
 }
 
 func (r *Report) skip(what string) { r.Skipped = append(r.Skipped, what) }
+
+// addLogProblem notes a problem of an answer log. Tenants control their number, so it is bounded.
+func (r *Report) addLogProblem(err error) {
+	if len(r.LogProblems) < maxReported {
+		r.LogProblems = append(r.LogProblems, err)
+		r.skip(err.Error())
+	}
+}
 
 // segmentRecord is a parsed segment entry, in which the ledger describes one of its segments, or
 // a filter record.

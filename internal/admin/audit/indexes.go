@@ -17,19 +17,23 @@ import (
 // to notice missed definitions, one to find them, and one to compare their rows.
 const maxIndexPasses = 4
 
-// withIndexes runs a pass over the new entries of source, and then checks the indexes. That can
-// require further passes over all entries.
-func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Report, error) {
+// withIndexes runs a pass over the new entries of source, and then checks the indexes. If they have
+// changed and a recount is not possible, that requires further passes over all entries.
+func (a *Auditor) withIndexes(ctx context.Context, source Source, pass func() (*Report, error)) (*Report, error) {
 	var newKeys []string
 	for n := 1; ; n++ {
 		r, err := pass()
 		if r.NewKeys == nil {
 			r.NewKeys = newKeys
 		}
+		if err != nil || !a.hasVerifiedAll(r) || r.NoValues || a.state.indexes == nil {
+			return r, err
+		}
+		if err := a.recountIfOutdated(ctx, source, r); err != nil {
+			return r, err
+		}
 		s := a.state.indexes
 		switch {
-		case err != nil || !a.hasVerifiedAll(r) || r.NoValues || s == nil:
-			return r, err
 		case s.Invalid != nil && s.FromStart:
 			r.add(Finding{Kind: KindIndex, File: source.Name(), Seq: s.Invalid, Problem: "the entry has a key that is " +
 				"reserved for the ledger, but is not a valid definition or row of an index, nor a valid status: " +
@@ -46,9 +50,29 @@ func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Rep
 	}
 }
 
-// A searchableFeed is a Feed that can find system entries without reading the others.
+// recountIfOutdated corrects the balances after the pass of r, if that is necessary and possible. It
+// returns an error only if it cannot save the result.
+func (a *Auditor) recountIfOutdated(ctx context.Context, source Source, r *Report) error {
+	s := a.state.indexes
+	if !s.Outdated || s.Invalid != nil {
+		return nil
+	}
+	c := recount{catalog: &a.catalog, source: source, before: r.talliedIndexes, from: r.Before, size: r.Checkpoint.Size}
+	corrected, err := c.run(ctx, s)
+	if err != nil {
+		// The state stays outdated, so the caller reads all entries, which reports any lasting problem.
+		return nil
+	}
+	a.state.indexes = corrected
+	return a.saveState()
+}
+
+// A searchableFeed is a Feed that can find entries by their keys, without reading the others.
 type searchableFeed interface {
+	// SystemEntries returns the first system entries whose keys have a prefix.
 	SystemEntries(ctx context.Context, prefix string, limit uint64) iter.Seq2[*sstable.Entry, error]
+	// EntriesWithPrefix returns the entries from a seq on whose keys have a prefix, in seq order.
+	EntriesWithPrefix(ctx context.Context, prefix string, from uint64) iter.Seq2[*sstable.Entry, error]
 }
 
 // previewIndexes returns the state with which one pass from entry 0 can check the indexes, or nil. Each

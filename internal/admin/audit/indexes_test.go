@@ -171,6 +171,21 @@ func (f previewFeed) SystemEntries(_ context.Context, prefix string, _ uint64) i
 	}
 }
 
+func (f previewFeed) EntriesWithPrefix(ctx context.Context, prefix string, from uint64) iter.Seq2[*sstable.Entry, error] {
+	return func(yield func(*sstable.Entry, error) bool) {
+		for _, stored := range f.entries[from:] {
+			if !strings.HasPrefix(string(stored.Key), prefix) || stored.Seq == f.omitted {
+				continue
+			}
+			for e, err := range f.Entries(ctx, stored.Seq, stored.Seq+1) {
+				if !yield(e, err) {
+					return
+				}
+			}
+		}
+	}
+}
+
 func TestPreviewSavesAPassAndHidesNothing(t *testing.T) {
 	l := newLedger(t)
 	l.putDocuments()

@@ -23,12 +23,12 @@ type indexState struct {
 	// Previewed lists the entries that were applied in advance, until the audit has reached Next.
 	Previewed []uint64 `json:"previewed,omitempty"`
 	// Outdated indicates that an index was added, rebuilt or dropped, or the key store was recorded,
-	// after the balances were started.
+	// after the balances were started. A recount or a restart corrects them.
 	Outdated bool    `json:"outdated,omitempty"`
 	Invalid  *uint64 `json:"invalid,omitempty"` // the seq of an entry that breaks the rules
 
-	// HasSupplements indicates that an entry of a supplement has been read. The first one restarts the
-	// audit, because an earlier version of the auditor may have skipped a declaration.
+	// HasSupplements indicates that an entry of a supplement has been read. The first one outdates the
+	// state, because an earlier version of the auditor may have skipped a declaration.
 	HasSupplements bool `json:"has_supplements,omitempty"`
 
 	KeyStore *uint64 `json:"key_store,omitempty"` // the seq of the entry that records it
@@ -116,12 +116,27 @@ func (s *indexState) restarted() *indexState {
 	s = s.clone()
 	s.Outdated = false
 	for i := range s.Indexes {
-		s.Indexes[i].Balance = rowBalance{}
-		for j := range s.Indexes[i].Supplements {
-			s.Indexes[i].Supplements[j].Balance = rowBalance{}
-		}
+		s.Indexes[i].resetBalances()
 	}
 	return s
+}
+
+func (x *auditedIndex) resetBalances() {
+	x.Balance = rowBalance{}
+	for i := range x.Supplements {
+		x.Supplements[i].Balance = rowBalance{}
+	}
+}
+
+// addBalances adds the balances of a tally whose indexes s has. It ignores the rows of a supplement that is
+// not declared yet, because they are counted again once it is.
+func (s *indexState) addBalances(t *rowTally) {
+	for part, b := range t.balances {
+		x := &s.Indexes[s.position(t.known.Indexes[part.position].ID)]
+		if total := x.balanceOf(part.supplement); total != nil {
+			total.merge(b)
+		}
+	}
 }
 
 // with returns the state after the entries of t, which must have been verified. Those entries end
@@ -136,11 +151,7 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 		s = &indexState{Secret: make([]byte, secretBytes), FromStart: t.from == 0}
 		rand.Read(s.Secret) // never fails (crypto/rand)
 	}
-	for part, b := range t.balances {
-		if total := s.Indexes[part.position].balanceOf(part.supplement); total != nil {
-			total.merge(b)
-		}
-	}
+	s.addBalances(t)
 	if t.hasSupplements && !s.HasSupplements {
 		s.HasSupplements, s.Outdated = true, true
 	}

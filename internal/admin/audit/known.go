@@ -23,6 +23,9 @@ func (f Finding) isAbout(o Finding) bool {
 	if f.Kind != o.Kind || f.Subject != o.Subject {
 		return false
 	}
+	if f.Kind == KindExtract && f.Seq != nil && o.Seq != nil { // An extract record is one statement.
+		return *f.Seq == *o.Seq
+	}
 	if f.isSigned() { // It is the same in every copy.
 		f.File, f.Segment = o.File, o.Segment
 	}
@@ -40,6 +43,31 @@ func (s *State) keepFindings(found []Finding, isOfClass func(Finding) bool) {
 			s.findings = append(s.findings, f)
 		}
 	}
+}
+
+// noteProvenTrue notes that the statement which f identifies is true in the audited history.
+func (a *Auditor) noteProvenTrue(r *Report, f Finding) {
+	if slices.ContainsFunc(a.state.findings, f.isAbout) && !slices.ContainsFunc(r.provenTrue, f.isAbout) {
+		r.provenTrue = append(r.provenTrue, f)
+	}
+}
+
+// clearFalseFindings drops the known findings whose statements r has proven true. An earlier version of
+// the auditor has made such findings in large ledgers. A finding that r did not decide always remains.
+//
+// r must have checked every entry and every answer log from the start. A full state may have had no space
+// for a real finding, and only such a step has found that one again.
+func (a *Auditor) clearFalseFindings(r *Report) error {
+	wasFull := len(a.state.findings) >= maxReported
+	if len(r.provenTrue) == 0 || wasFull && r.hasUndecidedLies {
+		return nil
+	}
+	known := a.state.findings
+	a.state.findings = slices.DeleteFunc(slices.Clone(known), func(f Finding) bool {
+		return slices.ContainsFunc(r.provenTrue, f.isAbout)
+	})
+	r.Cleared = len(known) - len(a.state.findings)
+	return a.saveFindings(r)
 }
 
 // isRepaired reports whether s knows of corruption, and l can now verify all entries that it affected.

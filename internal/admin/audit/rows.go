@@ -73,8 +73,9 @@ type rowTally struct {
 }
 
 // startRowTally returns a tally of the entries from the first unaudited one up to end. If the audit
-// has no values, the tally only finds extract records.
-func (a *Auditor) startRowTally(end uint64) rowTally {
+// has no values, the tally only finds extract records. It notes in r which definitions the tally uses.
+func (a *Auditor) startRowTally(end uint64, r *Report) rowTally {
+	r.talliedIndexes = a.state.indexes
 	if a.opts.NoValues {
 		return rowTally{from: a.state.Audited(), to: end, noValues: true}
 	}
@@ -220,6 +221,13 @@ func (t *rowTally) merge(o *rowTally) {
 	t.hasSupplements, t.extract = t.hasSupplements || o.hasSupplements, earliest(t.extract, o.extract)
 	t.changes, t.invalid = append(t.changes, o.changes...), cmp.Or(t.invalid, o.invalid)
 	t.statuses, t.fence = append(t.statuses, o.statuses...), earliest(t.fence, o.fence)
+}
+
+// negate turns a tally of documents into one that takes them out of a balance.
+func (t *rowTally) negate() {
+	for _, b := range t.balances {
+		*b = rowBalance{Hash: [2]uint64{-b.Hash[0], -b.Hash[1]}, Rows: -b.Rows, Seqs: -b.Seqs, Squares: -b.Squares}
+	}
 }
 
 // earliest returns the lower of two optional seqs.

@@ -32,7 +32,7 @@ type State struct {
 	nextExtract *uint64
 
 	findings []Finding
-	answers  map[string]logMark
+	answers  map[string]logMark // see encodeRuns
 	// isComplete indicates that no earlier version of the auditor, which has fewer checks, has audited any
 	// entry. Those versions reject a state that has it, so only Options.Confirm sets it.
 	isComplete bool

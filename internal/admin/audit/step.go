@@ -11,20 +11,20 @@ import (
 
 // runStep runs the passes over the entries of source, and then the checks that need the catalog.
 func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Report, error)) (*Report, error) {
-	paths := a.opts.Answers
-	if _, err := os.Stat(a.opts.Lies); err == nil && !slices.ContainsFunc(a.state.findings, Finding.isSigned) {
-		paths = append([]string{a.opts.Lies}, paths...) // An accepted loss has reset the state.
-	}
 	// A current checkpoint covers the answers that were kept before it was requested.
-	logs, missing, logErr := openAnswerLogs(paths)
+	logs := openAnswerLogs(a.answerPaths())
 	defer logs.close()
 	attempt := func() (*Report, error) {
-		r, err := a.withIndexes(source, pass)
+		startsOver := a.state.Audited() == 0 && a.state.answers == nil
+		r, err := a.withIndexes(ctx, source, pass)
 		if s, ok := source.(liveSource); ok && r.isAccepted {
 			r.Newer = max(s.LedgerSize(), r.Checkpoint.Size) - r.Checkpoint.Size
 		}
 		if err == nil && r.isAccepted {
-			err = a.checkWithCatalog(ctx, source, logs, r)
+			err = a.checkWithCatalog(ctx, source, logs.files, r)
+		}
+		if err == nil && startsOver {
+			err = a.clearFalseFindings(r)
 		}
 		if slices.ContainsFunc(r.Findings, Finding.isSigned) {
 			err = errors.Join(err, a.saveFindings(r))
@@ -43,14 +43,28 @@ func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Repo
 		r.add(*f)
 		r.More, r.Stopped, err = true, nil, nil
 	}
-	for _, name := range missing {
+	for _, name := range logs.missing {
 		r.skip("the answer log " + name + ", which does not exist")
+	}
+	for _, problem := range logs.problems {
+		r.addLogProblem(problem)
 	}
 	a.addKnownFindings(r)
 	r.Audited, r.AuditedTime = a.state.Audited(), a.state.LastTime
-	r, err = r.finishWithError(cmp.Or(err, logErr))
+	r, err = r.finishWithError(err)
 	r.Confirmable = err == nil && r.isAccepted && r.Clean() && a.state.isComplete && !r.NoValues
 	return r, err
+}
+
+// answerPaths returns the answer logs of a step. They include the file of false answers, unless the state
+// has their findings already: an accepted loss resets the state, and Options.All checks them again.
+func (a *Auditor) answerPaths() []string {
+	_, err := os.Stat(a.opts.Lies)
+	hasCheckedLies := a.state.answers != nil && slices.ContainsFunc(a.state.findings, Finding.isSigned)
+	if errors.Is(err, os.ErrNotExist) || hasCheckedLies {
+		return a.opts.Answers
+	}
+	return append([]string{a.opts.Lies}, a.opts.Answers...)
 }
 
 // A liveSource is a Source that knows how far its checkpoint lags.
@@ -61,7 +75,7 @@ type liveSource interface {
 
 // checkWithCatalog checks extracts, statuses and kept answers. Queries are recomputed from rows, so the
 // indexes must have been checked first.
-func (a *Auditor) checkWithCatalog(ctx context.Context, source Source, logs answerLogs, r *Report) error {
+func (a *Auditor) checkWithCatalog(ctx context.Context, source Source, logs []answerLog, r *Report) error {
 	if a.opts.NoValues {
 		r.skip("values, indexes, subjects' statuses, and the extracts and answers of queries")
 	}

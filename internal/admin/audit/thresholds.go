@@ -2,8 +2,8 @@ package audit
 
 import "cmp"
 
-// Thresholds holds the sizes at which an audit takes another path. They never change its verdict.
-// Zero fields take their defaults. Tests lower them, so that a small ledger crosses each one.
+// Thresholds holds the sizes at which an audit takes another path. Zero fields take their defaults. Tests
+// lower them, so that a small ledger crosses each one.
 type Thresholds struct {
 	// BatchEntries is the number of a Feed's entries that are read between saves of the state.
 	BatchEntries uint64
@@ -19,9 +19,18 @@ type Thresholds struct {
 	// SpillEntries is the size above which the leaves of a segment are sorted in a file, at 42 bytes
 	// each. That is no slower as long as the page cache can hold the file.
 	SpillEntries uint64
+	// ForeignRows is how many rows of other tenants a query reads in one table before it may use a row
+	// directory.
+	ForeignRows int
+	// PendingQueries is how many pending lines of answer logs an audit without values reads again in each
+	// step. It leaves further answers to queries for the first audit with values.
+	PendingQueries uint64
+	// LineBytes is the length of the longest line of an answer log that is checked. It exceeds
+	// stateproof.MaxKeptLineBytes, because older clients keep longer lines.
+	LineBytes int
 }
 
-// LowThresholds returns thresholds that a ledger of a few dozen entries crosses.
+// LowThresholds returns thresholds that a ledger of a few dozen entries crosses. They do not change any verdict.
 func LowThresholds() Thresholds {
 	return Thresholds{
 		BatchEntries:      48,
@@ -30,6 +39,8 @@ func LowThresholds() Thresholds {
 		CacheBytes:        4 << 10,
 		SortedEntries:     2,
 		SpillEntries:      8,
+		ForeignRows:       1,
+		PendingQueries:    2,
 	}
 }
 
@@ -41,5 +52,8 @@ func (t Thresholds) withDefaults() Thresholds {
 		CacheBytes:        cmp.Or(t.CacheBytes, 32<<20),
 		SortedEntries:     cmp.Or(t.SortedEntries, 4096),
 		SpillEntries:      cmp.Or(t.SpillEntries, 1<<20),
+		ForeignRows:       cmp.Or(t.ForeignRows, 256),
+		PendingQueries:    cmp.Or(t.PendingQueries, 1000),
+		LineBytes:         cmp.Or(t.LineBytes, 64<<20),
 	}
 }

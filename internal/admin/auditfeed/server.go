@@ -85,6 +85,11 @@ func (s *Server) SystemEntries(ctx context.Context, prefix string, limit uint64)
 	return s.list(ctx, client.EntriesOptions{Prefix: prefix, Limit: limit, IndexRows: true, Stored: true})
 }
 
+// EntriesWithPrefix returns the entries from a seq on whose keys have a prefix.
+func (s *Server) EntriesWithPrefix(ctx context.Context, prefix string, from uint64) iter.Seq2[*sstable.Entry, error] {
+	return s.list(ctx, client.EntriesOptions{Prefix: prefix, From: from, Stored: true})
+}
+
 func (s *Server) list(ctx context.Context, o client.EntriesOptions) iter.Seq2[*sstable.Entry, error] {
 	return func(yield func(*sstable.Entry, error) bool) {
 		for e, err := range s.Client.Entries(ctx, o) {

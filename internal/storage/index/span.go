@@ -35,6 +35,12 @@ func (s Span) Intersect(t Span) Span {
 	return s
 }
 
+// Rows returns all ordinary rows of the index.
+func (d *Definition) Rows() Span {
+	prefix := appendRowHeader(nil, d.ID)
+	return Span{prefix, access.After(string(prefix))}
+}
+
 // Span returns the rows that q selects. An error describes a mistake in q, and is worded for the
 // person who wrote the query.
 func (d *Definition) Span(q Query) (s Span, err error) {

@@ -45,7 +45,7 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 		t.Helper()
 		code, out, stderr := e2e.Run(t, nil, "scribe", "audit", "--endpoint", n.URL(""), "--key-from", keys.File("alice"), "--key", verifier,
 			"--state", state, "--answers", logs, "--cosign", keys.File("auditor"))
-		if code != status || strings.Contains(out, "confirmed ") != (status == 0) ||
+		if code != status || strings.Contains(out, "confirmed ") != (status != 5) ||
 			slices.ContainsFunc(wanted, func(text string) bool { return !strings.Contains(out+stderr, text) }) {
 			t.Fatalf("exit %d, want %d and %q\n%.3000s%s", code, status, wanted, out, stderr)
 		}
@@ -96,6 +96,8 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 	run(0, "1 pending", "2 unreadable, 1 not signed", "skipped or pending")
 	testkit.NoError(t, os.WriteFile(log, []byte(`{"format":"scribe-answer-v2"}`), 0o600))
 	run(1, "upgrade to check this")
+	testkit.NoError(t, os.WriteFile(log, []byte("\x1f\x8b"), 0o600))
+	run(1, "skipped     the answer log "+log+" is not fully checked", "skipped or pending")
 
 	testkit.NoError(t, os.Remove(log))
 	confirmed, _, _ := bytes.Cut(n.Get("/v1/audits").Body, []byte("]"))
@@ -201,8 +203,31 @@ func falsify(truth stateproof.Statement) (lies []stateproof.Statement) {
 	add(truth.More, func() { s.More, s.Cursor = false, nil })
 	add(isQuery, func() { s.Definition = bytes.Replace(s.Definition, []byte("text"), []byte("time"), 1) })
 	add(isQuery, func() { s.Supplement += 2 })
+	add(isQuery && truth.Size > 0, func() { s.Supplement, s.Uncovered, s.Exact = 0, 0, true })
 	add(isQuery && len(truth.Question.Cursor) == 0, func() { s.Uncovered++ })
 	return lies
+}
+
+// TestAuditResumesAfterIndexChanges checks that the server's lists by prefix have all that the auditor needs
+// to count an index's rows, also for an index of the whole ledger with its access keys and encrypted values.
+func TestAuditResumesAfterIndexChanges(t *testing.T) {
+	t.Parallel()
+	n := e2e.Start(t, e2e.Options{Env: []string{e2e.NewMasterKeyFile(t).Env()}})
+	keys := e2e.Protect(t, n)
+	audit := func() string { return keys.MustRun("audit", "--state", filepath.Join(keys.Dir, "state")) }
+	keys.MustRun("put", "d/old", `{"tag":"a"}`)
+	audit()
+	for i, change := range [][]string{
+		{"put", "d/personal", `{"tag":"b"}`, "--subject", "ann"},
+		{"index", "add", "by-tag", "--prefix", "d/", "--field", "tag"},
+		{"index", "add", "everything", "--field", "tag"},
+		{"index", "drop", "by-tag"},
+		{"index", "drop", "everything"},
+	} {
+		keys.MustRun(change...)
+		keys.MustRun("put", fmt.Sprint("d/", i), `{"tag":"a"}`)
+		wantText(t, audit(), "entries were audited; --all reads them again", "all holds")
+	}
 }
 
 // TestAuditBehindFaultyProxy checks that a proxy's maintenance page is neither a finding nor a success.
