@@ -264,6 +264,17 @@ groups:
           summary: "{{ with $labels.witness }}Witness {{ . }}{{ else }}The auditor {{ $labels.instance }}{{ end }} disputes the history of {{ or $labels.cluster $labels.job }}."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribehistorydisputed
 
+      # A pass with findings has been completed, and raises the alert above.
+      - alert: ScribeAuditorFailing
+        expr: |
+          increase(scribe_audit_steps_total{result="failed"}[15m]) > 0
+            unless ignoring (result) increase(scribe_audit_steps_total{result!="failed"}[15m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The auditor {{ $labels.instance }} has not completed its recent passes."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeauditorfailing
+
       - alert: ScribeNotSigning
         expr: max by (job, namespace, cluster) (scribe_health_problem{part="signing"}) == 1
         for: 5m

@@ -357,6 +357,26 @@ tests:
           - {labels: '{cluster="bad-audit"}', value: 1}
           - {labels: '{cluster="bad-fork"}', value: 1}
 
+  - name: ScribeAuditorFailing
+    interval: 1m
+    input_series:
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad", instance="bad-1", result="failed"}', values: 0x29 1+1x30}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad", instance="bad-1", result="ok"}', values: 0+1x29 29x30}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad-start", instance="bad-start-1", result="failed"}', values: 0+1x60}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad-start", instance="bad-start-1", result="ok"}', values: 0x60}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="brief", instance="brief-1", result="failed"}', values: 0x39 1+1x20}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="brief", instance="brief-1", result="ok"}', values: 0+1x39 39x20}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="disputed", instance="disputed-1", result="failed"}', values: 0+1x60}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="disputed", instance="disputed-1", result="findings"}', values: 0+1x60}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="idle", instance="idle-1", result="failed"}', values: 3x60}
+      - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="idle", instance="idle-1", result="ok"}', values: 5x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeAuditorFailing", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+          - {labels: '{cluster="bad-start"}', value: 1}
+
   - name: ScribeNotSigning
     interval: 1m
     input_series:

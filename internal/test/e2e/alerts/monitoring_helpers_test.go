@@ -11,12 +11,12 @@ import (
 
 // startAuditor saves the ledger's verifier key in keyFile and starts an auditor for a node. The
 // result's address serves the auditor's metrics.
-func startAuditor(t *testing.T, of *e2e.Peer, keyFile string) *e2e.Process {
+func startAuditor(t *testing.T, of *e2e.Peer, keyFile string, flags ...string) *e2e.Process {
 	of.AwaitSigned()
 	e2e.SaveText(t, keyFile, of.CLI(0, "checkpoint", "--key"))
 	addr := e2e.FreePorts(t, 1)[0]
-	return startAuxiliary(t, addr, filepath.Join(e2e.BinDir(), "scribe"), "audit", "--endpoint", of.Addr, "--key", keyFile,
-		"--state", keyFile+".audit", "--follow", "1s", "--metrics", addr)
+	args := []string{"audit", "--endpoint", of.Addr, "--key", keyFile, "--state", keyFile + ".audit", "--follow", "1s", "--metrics", addr}
+	return startAuxiliary(t, addr, filepath.Join(e2e.BinDir(), "scribe"), append(args, flags...)...)
 }
 
 // startAuxiliary runs a process other than a node, listening on addr, until the test ends.

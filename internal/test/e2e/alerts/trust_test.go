@@ -32,6 +32,19 @@ func TestDrillForgery(t *testing.T) {
 	d.respond("ScribeHistoryDisputed", p, "DOES NOT HOLD", func() { restart(restore) })
 }
 
+// TestDrillAuditorFailing gives the auditor an answer log that was cut off.
+func TestDrillAuditorFailing(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: e2e.SmallFiles()})
+	p, work := c.Nodes[0], t.TempDir()
+	p.Put("account", "100 euros")
+	log := filepath.Join(work, "answers.log.gz")
+	e2e.SaveText(t, log, "\x1f\x8b")
+	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.key"), "--answers", log).Addr)
+	d.shell.Work = work
+	d.respond("ScribeAuditorFailing", p, "all holds", func() { e2e.SaveText(t, log, "") })
+}
+
 func TestDrillKeyHolderDown(t *testing.T) {
 	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: append(e2e.SmallFiles(), "SCRIBE_SIGNING_HOLDERS=1")})
