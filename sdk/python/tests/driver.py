@@ -27,7 +27,7 @@ ERROR_KINDS: list[tuple[type[Exception], str]] = [
     (scribe.UnavailableError, "unavailable"),
     (scribe.OutcomeUnknownError, "outcome_unknown"),
     (scribe.VerificationError, "verification"),
-    (scribe.ProtocolError, "verification"),
+    (scribe.ProtocolError, "server"),
     (scribe.InconclusiveError, "inconclusive"),
     (scribe.UnprovableError, "unprovable"),
     (scribe.StateFileError, "invalid"),

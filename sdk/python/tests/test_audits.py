@@ -78,6 +78,37 @@ def test_confirmed_evidence(node: Node, proxy: Proxy, prefix: str) -> None:
             check(forged, auditor.key)
 
 
+@pytest.mark.parametrize(
+    ("is_signed", "sample", "reads", "reason"),
+    [
+        (True, 1, 2, None),
+        (False, 1, 2, "signed_answers=True"),
+        (True, 1e-12, 2, "answer_sample"),
+        (True, 1, 0, "no result rested on a signed answer"),
+    ],
+)
+def test_empty_answer_log_causes_one_warning(
+    node: Node,
+    tmp_path: Path,
+    caplog: pytest.LogCaptureFixture,
+    is_signed: bool,
+    sample: float,
+    reads: int,
+    reason: str | None,
+) -> None:
+    with Client(
+        node.url,
+        verify=node.verifier_key,
+        signed_answers=is_signed,
+        answer_log=tmp_path / "answers.log",
+        answer_sample=sample,
+    ) as client:
+        for _ in range(reads):
+            client.get("absent")
+        assert len(caplog.messages) == bool(reason and reads)
+    assert [bool(reason and reason in text) for text in caplog.messages] == [True] * bool(reason)
+
+
 def test_evidence_is_compared_with_kept_answers(
     node: Node, prefix: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -3,6 +3,7 @@
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,8 @@ from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_ti
 from scribe_ledger._evidence import accept_statement
 from scribe_ledger._expression import compile_filter
 from scribe_ledger._proofs import evidence, inclusion, query, ranges, versions
-from scribe_ledger._proofs.binary import Proof
+from scribe_ledger._proofs.answer import Included, SignedAnswer, parse_response
+from scribe_ledger._proofs.binary import Proof, Question, Search
 from scribe_ledger._proofs.definition import parse_definition
 from scribe_ledger._proofs.document import parse_document
 from scribe_ledger._proofs.erasure import check_erased
@@ -217,6 +219,35 @@ def run_stateproof(proof: str, keys: list[str], request: Fields) -> Result:
         span, records = state.find_range(wanted, request.get("reverse", False))
         result |= {"start_b64": encode(span.start), "end_b64": encode(span.end)}
     return state.checkpoint, result | {"records": [describe(record) for record in records]}
+
+
+def to_question(request: Fields) -> Question:
+    time = from_micros(int(request["as_of_time"])) if "as_of_time" in request else None
+    common = Question(time, limit=int(request["limit"]), reverse=request["reverse"])
+    if request["kind"] == "keys":
+        return replace(common, keys=[b64decode(key) for key in request["keys_b64"]])
+    if request["kind"] == "history":
+        return replace(common, history=b64decode(request["key_b64"]))
+    if request["kind"] == "query":
+        search = Search(request["index"], tuple(request["eq"]), "", "", history=False)
+        return replace(common, search=search, cursor=b64decode(request["cursor_b64"]))
+    span = KeyRange(b64decode(request["start_b64"]), b64decode(request["end_b64"]))
+    if request["kind"] == "changes":
+        return replace(common, changes=(span, int(request["first"])))
+    return replace(common, range=span)
+
+
+def run_answer(proof: str, keys: list[str], request: Fields) -> Result:
+    shown = Included(parse_response(b64decode(proof)), View())
+    answer = SignedAnswer(shown, to_question(request), b64decode(request["question_b64"]))
+    statement = answer.compute_statement()
+    for note in shown.checkpoint, answer.compute_note(statement):
+        check_signature(note, map(parse_verifier, keys))
+    return shown.checkpoint, {
+        "as_of": str(shown.size),
+        "records": [describe(record) for record in answer.results],
+        "statement_b64": encode(statement),
+    }
 
 
 def run_trust(proof: str, keys: list[str], request: Fields) -> Result:

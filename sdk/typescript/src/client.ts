@@ -421,7 +421,7 @@ export class Client extends Closable {
 
   /** Flushes the client's writers. The client has no other resources, and remains usable. */
   close(): Promise<void> {
-    return flushWriters(this.#transport);
+    return flushWriters(this.#transport).finally(() => this.#prover?.log.finish());
   }
 
   /** Adds an index over fields of JSON values. It succeeds if the same index exists already. */
@@ -555,11 +555,15 @@ export class Client extends Closable {
     const auditor = options.auditor === undefined ? "" : parseAuditor(options.auditor);
     checkArgument(ms > 0, "auditTimeoutMs must be positive");
     checkArgument(!(auditor && options.neighbors), "set only one of auditor and neighbors");
+    const { credentials } = this.#transport;
+    const began = credentials.current();
     let file = await repeatIfRetired<Evidence>(() =>
       "index" in options
         ? requestIndexEvidence(this.#transport, this.#prover, this.#reader, options)
         : requestEvidence(this.#transport, this.#prover, options),
-    );
+    ).catch((error: unknown) => {
+      throw credentials.excuseIfReplaced(began, error);
+    });
     file = await addKeyChain(this.#transport, file, context);
     if (auditor) file = await addConfirmation(this.#transport, file, auditor, ms, context);
     return serializable(file);

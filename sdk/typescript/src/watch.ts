@@ -3,7 +3,7 @@ import type { ByteString } from "./base/bytes.js";
 import { Fields, parseUint } from "./base/fields.js";
 import { serializable } from "./base/serialize.js";
 import { type Listed, parseListed, positionOf } from "./entry.js";
-import { ProtocolError, ScribeError, ServerError, UnavailableError } from "./errors.js";
+import { ForkError, ProtocolError, ScribeError, ServerError, UnavailableError } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied, errorOfProblem, isTemporary } from "./http/problem.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
@@ -27,7 +27,10 @@ export interface WatchRequest {
   onErasure?: WatchOptions["onErasure"];
 }
 
-/** Yields the entries of each event once. After a node has accepted it, it outlasts any outage. */
+/**
+ * Yields the entries of each event once. After a node has accepted it, it outlasts any outage. If
+ * the credentials are replaced, it continues after the last event with their prefixes.
+ */
 export async function* watch(
   transport: Transport,
   request: WatchRequest,
@@ -38,7 +41,18 @@ export async function* watch(
   const adopt = (position: string | null) => {
     if (position && seqAfter(position) === from) after = position;
   };
+  const { credentials } = transport;
+  let opened = credentials.current();
+  // The point after the last event. A node moves `from` further, past entries that `opened` cannot see.
+  let delivered: { from: bigint; after?: string } | undefined;
   for (let failures = 0, eventEnd = 0n, hasBegun = false, isInCallback = false; ;) {
+    if (credentials.isReplaced(opened)) {
+      opened = credentials.current();
+      if (delivered) {
+        ({ from, after } = delivered);
+        checker?.rewind(from);
+      }
+    }
     let exchange: Exchange | undefined;
     try {
       const path = withQuery("/v1/watch", {
@@ -64,9 +78,12 @@ export async function* watch(
       }
       adopt(received.get("x-scribe-position"));
       hasBegun = true;
+      delivered ??= { from, after };
 
       for await (const line of exchange.lines(SILENCE_MS, transport.watchdog)) {
         context.signal?.throwIfAborted();
+        if (credentials.isReplaced(opened))
+          throw new UnavailableError("the access key was replaced");
         if (line.length > 0) {
           const fields = Fields.parse(line);
           if (fields.has("resume")) {
@@ -82,6 +99,7 @@ export async function* watch(
             checkOrder(erasure.seq >= from && seqAfter(erasure.position) === erasure.seq + 1n);
             if (checker) erasure = await checker.verifyErasure(erasure, event.string("status"));
             [from, after, isInCallback] = [erasure.seq + 1n, erasure.position, true];
+            delivered = { from, after };
             await onErasure(serializable(erasure));
             [isInCallback, failures] = [false, 0];
             continue;
@@ -93,6 +111,8 @@ export async function* watch(
             wholeBatches && batch ? batch.firstSeq + BigInt(batch.count) : record.seq + 1n;
           const entries = checker ? await checker.verifyEvent(claimed, end) : claimed;
           [from, after, eventEnd] = [record.seq + 1n, positionOf(record.seq, record.leaf), end];
+          // Other credentials could see more of this batch, which must not be yielded twice.
+          delivered = end > from ? { from: end } : { from, after };
           yield entries;
         }
         failures = 0;
@@ -101,6 +121,9 @@ export async function* watch(
     } catch (error) {
       exchange?.close();
       context.signal?.throwIfAborted();
+      // The entries of the old stream may have been compared with the new key's proofs.
+      const isFinal = isInCallback || error instanceof ForkError;
+      if (!isFinal && credentials.isReplaced(opened)) continue;
       // Data that is corrupt on one node may be intact on another.
       const hasSpare = ++failures < transport.endpoints.length;
       // A node ends an open watch when its credentials expire.

@@ -66,6 +66,26 @@ test("evidence is compared with all pages of a read", async () => {
   await expect(client.evidence({ prefix: "many/999" })).rejects.toThrow("from a verified read");
 });
 
+test("an answer log that stays empty causes one warning", async () => {
+  const warningsOf = async (options: scribe.ClientOptions, reads: number) => {
+    const hints: string[] = [];
+    const client = connect({ ...options, answerLog: () => {}, onHint: (text) => hints.push(text) });
+    for (let i = 0; i < reads; i++) await client.get("a");
+    const beforeClose = hints.length;
+    await client.close();
+    return [beforeClose, ...hints];
+  };
+  const about = (text: string) => expect.stringContaining(text) as string;
+  const signed = { signedAnswers: true };
+  expect(await warningsOf(signed, 2)).toEqual([0]);
+  expect(await warningsOf({}, 2)).toEqual([1, about("set signedAnswers")]);
+  expect(await warningsOf({ ...signed, answerSample: 1e-12 }, 2)).toEqual([
+    1,
+    about("answerSample"),
+  ]);
+  expect(await warningsOf(signed, 0)).toEqual([0, about("no result rested on a signed answer")]);
+});
+
 test("an answer log keeps a sample, and its failure fails the call", async () => {
   const path = join(ledger.dir, "answers.log");
   for (const answerSample of [1, 1e-12])

@@ -23,7 +23,11 @@ export const BASE_ENV = { AWS_EC2_METADATA_DISABLED: "true" };
 export interface Vector {
   name: string;
   keys: string[];
-  request: Partial<Record<string, string>> & { changes?: string[] };
+  request: Partial<Record<string, string>> & {
+    changes?: string[];
+    keys_b64?: string[];
+    eq?: string[];
+  };
   proof: string;
   want?: unknown;
   reject?: boolean;

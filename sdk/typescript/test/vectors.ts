@@ -21,8 +21,9 @@ import { verifyQuery } from "../dist/verify/query.js";
 import { verifyRange } from "../dist/verify/range.js";
 import { type LedgerRecord, parseRecord, verifyPlaintext } from "../dist/verify/record.js";
 import { parseState } from "../dist/verify/state.js";
+import { type Question, decodeReply, verifyClaim } from "../dist/verify/stateproof/answer.js";
 import { decodeProof } from "../dist/verify/stateproof/codec.js";
-import { type View, verifyState } from "../dist/verify/stateproof/view.js";
+import { type View, verifyShown, verifyState } from "../dist/verify/stateproof/view.js";
 import type { Vector } from "./harness.js";
 
 const binary = (base64 = "") => atob(base64) as ByteString;
@@ -68,6 +69,27 @@ async function included({ proof, keys, request }: Vector) {
   };
   const { entry, checkpoint } = await scribe.checkProof(proof, keys, expected);
   return { checkpoint: summarize(checkpoint), record: recordOf(entry) };
+}
+
+function toQuestion({ request }: Vector): Question {
+  const time = request.as_of_time === undefined ? undefined : BigInt(request.as_of_time) * 1000n;
+  const common = { limit: Number(request.limit), reverse: !!request.reverse, time };
+  const range = { start: binary(request.start_b64), end: binary(request.end_b64) };
+  switch (request.kind) {
+    case "keys": {
+      const items = (request.keys_b64 ?? []).map((key) => ({ key: binary(key), before: 0n }));
+      return { ...common, kind: "keys", items };
+    }
+    case "history":
+      return { ...common, kind: "history", key: binary(request.key_b64) };
+    case "changes":
+      return { ...common, ...range, kind: "changes", from: BigInt(request.first ?? 0) };
+    case "query": {
+      const terms = { index: request.index ?? "", eq: request.eq ?? [], from: "", to: "" };
+      return { ...common, ...terms, kind: "query", cursor: binary(request.cursor_b64) };
+    }
+  }
+  return { ...common, ...range, kind: "range" };
 }
 
 const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
@@ -127,6 +149,25 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
       end_b64: btoa(page.end),
       next: page.next ?? null,
       records: page.records.map((record) => recordOf(new ProvenEntry(record))),
+    };
+  },
+  async answer(vector) {
+    const reply = decodeReply(fromByteString(binary(vector.proof)));
+    const { checkpoint, size } = reply.proof;
+    const { proven } = verifyShown(reply.proof, new Map());
+    const claim = verifyClaim(
+      reply,
+      proven,
+      toQuestion(vector),
+      binary(vector.request.question_b64),
+    );
+    await verifySigned(checkpoint, vector.keys);
+    await verifySigned({ ...checkpoint, note: claim.note }, vector.keys);
+    return {
+      checkpoint: summarize(checkpoint),
+      as_of: String(size),
+      records: claim.records.map(storedOf),
+      statement_b64: btoa(claim.statement),
     };
   },
   async stateproof({ proof, keys, request }) {

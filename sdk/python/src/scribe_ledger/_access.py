@@ -5,11 +5,13 @@ A 403 cannot justify those, because any proxy can send one. The entry that defin
 
 import json
 from base64 import b64decode
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import NamedTuple
 
 from ._consistency import StaleRead, reading
 from ._credentials import Credentials
-from ._errors import ServerError, require
+from ._errors import ForkError, InconclusiveError, ServerError, VerificationError, require
 from ._proofs.inclusion import check_portable
 from ._proofs.prefixes import Prefixes
 from ._retired import repeat_if_retired
@@ -20,6 +22,24 @@ from ._wire import parsing
 class Limit(NamedTuple):
     prefixes: Prefixes = ()
     has_neighbor_proofs: bool = False
+
+
+@contextmanager
+def excusing_replacement(credentials: Credentials) -> Iterator[None]:
+    """Make a failed verification inconclusive if the credentials are replaced during the block.
+
+    They can have other prefixes, so a list for the old ones differs from a proof for the new ones.
+    """
+    began = credentials.refresh()
+    try:
+        yield
+    except VerificationError as error:
+        if isinstance(error, ForkError) or credentials.refresh() == began:
+            raise
+        raise InconclusiveError(
+            "the access key was replaced during the read, so its results may differ from their "
+            "proofs; repeat it"
+        ) from error
 
 
 class Access:

@@ -9,22 +9,51 @@ from ._encoding import FileName
 from ._errors import ScribeError
 from ._io import IO
 from ._statefile import open_private
+from ._transport import LOG
+
+# Why a log stays empty.
+UNLIMITED = (
+    "without an access key that has prefixes, reads get full proofs, which need no audit; pass "
+    "signed_answers=True to get signed answers instead"
+)
+_SAMPLE = "the sample has included no answer; raise answer_sample"
+_UNUSED = "no result rested on a signed answer"
+
+_MIN_QUIET_SAMPLE = 0.001  # A smaller one gets a warning while the log is empty.
 
 
 class AnswerLog:
-    """Threads and processes can share the file, which can be renamed at any time."""
+    """Threads and processes can share the file, which can be renamed at any time.
+
+    An audit of an empty log finds nothing, so the log warns once if it is likely to stay empty.
+    """
 
     def __init__(self, name: FileName, sample: float, layer: IO) -> None:
         if not 0 < sample <= 1:
             raise ValueError("answer_sample must be greater than 0, and at most 1")
         self._path, self._sample, self._layer = Path(name).absolute(), sample, layer
+        self._has_kept = self._has_skipped = self._has_warned = False
         self._append(b"")  # A write must not be the first call to find that the file is unusable.
 
     async def keep(self, statement: bytes, signatures: bytes) -> None:
-        if secrets.SystemRandom().random() < self._sample:  # The server must not predict it.
-            fields = {"format": "scribe-answer-v1", "statement": b64encode(statement).decode()}
-            line = json.dumps(fields | {"signatures": signatures.decode()}, separators=(",", ":"))
-            await self._layer.call_blocking(lambda: self._append(line.encode() + b"\n"))
+        if secrets.SystemRandom().random() >= self._sample:  # The server must not predict it.
+            self._has_skipped = True
+            if self._sample < _MIN_QUIET_SAMPLE:
+                self.warn_if_empty(_SAMPLE)
+            return
+        self._has_kept = True
+        fields = {"format": "scribe-answer-v1", "statement": b64encode(statement).decode()}
+        line = json.dumps(fields | {"signatures": signatures.decode()}, separators=(",", ":"))
+        await self._layer.call_blocking(lambda: self._append(line.encode() + b"\n"))
+
+    def finish(self) -> None:
+        """Warn if the log has stayed empty."""
+        self.warn_if_empty(_SAMPLE if self._has_skipped else _UNUSED)
+
+    def warn_if_empty(self, reason: str) -> None:
+        if not self._has_kept and not self._has_warned:
+            self._has_warned = True
+            LOG.warning("answer_log has kept nothing: %s", reason)
 
     def _append(self, line: bytes) -> None:
         try:

@@ -3,7 +3,7 @@
 import time
 
 from ._access import Access
-from ._answer_log import AnswerLog
+from ._answer_log import UNLIMITED, AnswerLog
 from ._consistency import current_stale_read, reading
 from ._errors import (
     CannotSignError,
@@ -47,7 +47,11 @@ class Answers:
         self.log: AnswerLog | None = None
 
     async def are_used(self) -> bool:
-        return bool((await self._access.prove()).prefixes) or self._has_consent
+        limit = await self._access.prove()
+        is_used = bool(limit.prefixes) or self._has_consent
+        if self.log and not is_used:
+            self.log.warn_if_empty(UNLIMITED)
+        return is_used
 
     @repeat_if_retired
     async def ask(
@@ -74,7 +78,8 @@ class Answers:
         except ProofDeniedError as error:
             is_outside = not all(has_key(limit.prefixes, key) for key in question.named_keys)
             raise (is_outside and error.__cause__) or error from None
-        if not await self.accept(answer := SignedAnswer(shown, question), asked, consent):
+        answer = SignedAnswer(shown, question, asked)
+        if not await self.accept(answer, consent):
             return None
         if (size := shown.checkpoint.size) < min(known, self._own.known_size):
             raise RollbackError(
@@ -95,9 +100,9 @@ class Answers:
         assert answer
         return answer
 
-    async def accept(self, answer: SignedAnswer, asked: bytes, consent: bool = False) -> bool:
+    async def accept(self, answer: SignedAnswer, consent: bool = False) -> bool:
         """Check the signature and the scope. Report whether the client still takes answers."""
-        statement = answer.compute_statement(asked)
+        statement = answer.compute_statement()
         await self._trust.check_note(answer.compute_note(statement))
         own = (await self._access.prove(answer.prefixes)).prefixes
         consent = consent or self._has_consent

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, TypeVar
 
+from ._access import excusing_replacement
 from ._answer_log import AnswerLog
 from ._audits import add_confirmation, check_audited
 from ._consistency import reading
@@ -101,6 +102,7 @@ class AsyncClient:
         signed_answers: Accepts a member's signature that a result is complete and current, as an
             access key with prefixes always does. Set it if a gateway adds such a key.
         answer_log: A file to which signed answers are appended, so that an audit can check them.
+            The logger `scribe_ledger` gets a warning if it stays empty.
         answer_sample: The fraction of the answers to keep, which are chosen at random.
         commit_adds: Makes the record of each add commit to its request, as `verify` always does.
 
@@ -172,6 +174,8 @@ class AsyncClient:
         try:
             await flush_writers(self._transport)
         finally:
+            if self._prover and self._prover.answers.log:
+                self._prover.answers.log.finish()
             await self._transport.close()
 
     @property
@@ -349,18 +353,20 @@ class AsyncClient:
                 raise ValueError("with index, pass only eq, from_, to, history, values and as_of")
             search, as_of = to_search(index, eq, from_, to, history), as_of_time or as_of
             check_as_of(as_of)
-            file = await repeat_if_retired(request_index_evidence)(
-                self._transport, self._prover, search, values, as_of, form
-            )
+            with excusing_replacement(self._transport.credentials):
+                file = await repeat_if_retired(request_index_evidence)(
+                    self._transport, self._prover, search, values, as_of, form
+                )
         elif (eq, from_, to, as_of) != ((), None, None, None):
             raise ValueError("eq, from_, to and as_of require index")
         else:
             prefix, start, end = (decode_key(to_bytes(k, "a key")) for k in (prefix, start, end))
             times = from_time, to_time, as_of_time
             asked = EvidenceClaim(prefix, start, end, history, values, *times)
-            file = await repeat_if_retired(request_evidence)(
-                self._transport, self._prover, asked, form
-            )
+            with excusing_replacement(self._transport.credentials):
+                file = await repeat_if_retired(request_evidence)(
+                    self._transport, self._prover, asked, form
+                )
         file = await add_key_chain(self._transport, file)
         return await add_confirmation(self._transport, file, key, seconds) if key else file
 

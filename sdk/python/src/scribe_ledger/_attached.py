@@ -7,7 +7,13 @@ from typing import Any
 
 from ._errors import require
 from ._operations import Operation, has_condition
-from ._proofs.answer import Included, SignedAnswer, parse_response, parse_write_question
+from ._proofs.answer import (
+    MAX_QUESTION_BYTES,
+    Included,
+    SignedAnswer,
+    parse_response,
+    parse_write_question,
+)
 from ._proofs.record import Record
 from ._proofs.stateproof import ShownState, View
 from ._prover import Prover
@@ -51,11 +57,14 @@ class Attached:
         if self._state:
             require(self._state.size == first, "the proof is for another state than requested")
             return list(map(self._state.find_newest, keys)), False
-        if shown and shown.question and await prover.answers.are_used():
-            answer = SignedAnswer(shown, parse_write_question(shown.question, first), first)
+        # The question about a large write can be too long to keep. The client then asks in parts.
+        is_signed = shown and 0 < len(shown.question) <= MAX_QUESTION_BYTES
+        if shown and is_signed and await prover.answers.are_used():
+            question = parse_write_question(shown.question, first)
+            answer = SignedAnswer(shown, question, shown.question, first)
             is_whole = set(keys) <= answer.newest.keys()
             with suppress(RetiredSignerError):
-                if is_whole and await prover.answers.accept(answer, shown.question):
+                if is_whole and await prover.answers.accept(answer):
                     return list(map(answer.find_newest, keys)), True
         found = await prover.prove_keys(keys, first - 1)
         versions = found[0] if found else [await prover.prove_version(k, first - 1) for k in keys]

@@ -5,6 +5,7 @@ from contextlib import aclosing, suppress
 from dataclasses import replace
 from datetime import datetime
 
+from ._access import excusing_replacement
 from ._consistency import current_stale_read
 from ._encoding import AsOf, KeyRange, seq_after, to_micros
 from ._errors import ServerError, VerificationError, require
@@ -70,7 +71,7 @@ class ProvenReads(Reads):
 
     def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
         entries = self._list_versions(key, as_of, without_filter(listing))
-        return apply_filter(self._transport, entries, listing, order="newest first")
+        return apply_filter(self._transport, self._excuse(entries), listing, order="newest first")
 
     def range(
         self,
@@ -82,7 +83,7 @@ class ProvenReads(Reads):
         position: str | None = None,  # not needed: the pin identifies the history
     ) -> Entries:
         entries = self._list_range(keys, as_of, without_filter(listing), reverse)
-        return apply_filter(self._transport, entries, listing)
+        return apply_filter(self._transport, self._excuse(entries), listing)
 
     def query(
         self, search: Search, as_of: AsOf, listing: Listing, reverse: bool, on_coverage: OnCoverage
@@ -91,11 +92,11 @@ class ProvenReads(Reads):
         limit, values = page.first_page_size, not page.keys_only
         question = Question(as_of, search=search, limit=limit, reverse=reverse, values=values)
         entries = prove_query(self._prover, question, on_coverage)
-        return apply_filter(self._transport, entries, listing)
+        return apply_filter(self._transport, self._excuse(entries), listing)
 
     def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
         entries = self._list_feed(prefix, from_seq, after, without_filter(listing), listing)
-        return apply_filter(self._transport, entries, listing, order="oldest first")
+        return apply_filter(self._transport, self._excuse(entries), listing, order="oldest first")
 
     async def watch(
         self,
@@ -120,6 +121,13 @@ class ProvenReads(Reads):
             async for entries in events:
                 if selected := list(filter(None, map(select, entries))):
                     yield selected
+
+    async def _excuse(self, entries: Entries) -> Entries:
+        """Pass on a list that can outlast the client's access key."""
+        with excusing_replacement(self._transport.credentials):
+            async with aclosing(entries):
+                async for entry in entries:
+                    yield entry
 
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         """Values are checked against their records instead."""

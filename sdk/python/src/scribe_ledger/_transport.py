@@ -23,6 +23,7 @@ from ._errors import (
     reject_stray_statement,
     too_old,
 )
+from ._foreign import check_form
 from ._io import IO, Exchange, withhold_body
 from ._route import Route
 from ._streams import Spool, Upload
@@ -238,7 +239,13 @@ class Transport:
         self.report_hint(exchange.headers.get("X-Scribe-Hint", ""))
         if request.is_watch and exchange.status == 200:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
-            return Response(exchange.headers, unread=exchange, endpoint=endpoint)
+            stream = Response(exchange.headers, unread=exchange, endpoint=endpoint)
+            try:
+                check_form(request, stream)
+            except ProtocolError:
+                await exchange.close()
+                raise
+            return stream
         try:
             if not 200 <= exchange.status < 300 and exchange.status != request.reads_status:
                 body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
@@ -252,6 +259,7 @@ class Transport:
         finally:
             await exchange.close()
         response = Response(exchange.headers, body, status=exchange.status)
+        check_form(request, response)
         if request.check:
             request.check(response)
         return response

@@ -13,6 +13,7 @@ from ._errors import (
     InconclusiveError,
     LostTailError,
     ProofDeniedError,
+    ProtocolError,
     RollbackError,
     ScribeError,
     ServerError,
@@ -266,7 +267,7 @@ class Trust:
                     current = parse_checkpoint(note.decode(errors="surrogateescape"))
                     if not self._is_signed(current):
                         await self._follow_key_changes()
-            except UnavailableError:
+            except (UnavailableError, ProtocolError):  # Neither shows that there is none.
                 raise
             except ScribeError:
                 break

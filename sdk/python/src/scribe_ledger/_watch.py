@@ -9,7 +9,9 @@ from typing import Any, Protocol
 from ._encoding import seq_after
 from ._errors import (
     CannotSignError,
+    ForkError,
     ProtocolError,
+    ScribeError,
     ServerError,
     UnauthenticatedError,
     UnavailableError,
@@ -50,12 +52,20 @@ async def watch(
     on_erasure: OnErasure | None,
     checker: Checker | None = None,
 ) -> Events:
-    """Yield each entry once. Once a node has accepted the watch, transient errors never end it."""
+    """Yield each entry once. Once a node has accepted the watch, transient errors never end it.
+
+    If the credentials are replaced, it continues after the last event with their prefixes.
+    """
     is_whole = bool(params.get("whole_batches"))
     cursor, endpoint = _Cursor(from_seq, after, is_whole), 0
     failures, has_begun, is_in_callback = 0, False, False
     params = params | {"erasures": on_erasure is not None}
+    credentials = transport.credentials
+    revision = credentials.refresh()  # with which the stream was opened
     while True:
+        if credentials.refresh() != revision:
+            revision = credentials.refresh()
+            cursor.return_to_delivered(checker)
         target = build_target("/v1/watch", params=params | cursor.params)
         request = Request("GET", target, {"Accept": "application/x-ndjson"}, is_watch=True)
         try:
@@ -73,6 +83,8 @@ async def watch(
                 has_begun = True
                 async with aclosing(_read_lines(transport, exchange)) as lines:
                     async for line in lines:
+                        if credentials.refresh() != revision:
+                            raise LinkError("the access key was replaced")
                         if on_erasure and line.startswith(b'{"erasure":'):
                             erasure, status = cursor.parse_erasure(line)
                             if checker:
@@ -81,19 +93,26 @@ async def watch(
                             if inspect.isawaitable(result := on_erasure(erasure)):
                                 await result
                             is_in_callback = False
-                            cursor.advance(erasure.seq + 1, erasure.position)
+                            cursor.mark_delivered(erasure.seq + 1, erasure.position)
                         elif line and (entries := cursor.parse_line(line)):
                             yield await cursor.take(entries, checker)
                         failures = 0
             finally:
                 await exchange.close()
-        except (LinkError, CannotSignError, UnavailableError, ServerError) as error:
+        except (LinkError, ScribeError) as error:
+            if is_in_callback or isinstance(error, ForkError):
+                raise
+            if credentials.refresh() != revision:
+                # The entries of the old stream may have been compared with the new key's proofs.
+                continue
+            if not isinstance(error, LinkError | CannotSignError | UnavailableError | ServerError):
+                raise
             # Data that is corrupt on one node may be intact on another.
             is_local = isinstance(error, ServerError) and error.status == 500
             has_spare = failures + 1 < len(transport.endpoints)
             may_be_rotated = isinstance(error, UnauthenticatedError) and not failures
             can_resume = is_transient(error) or may_be_rotated or (is_local and has_spare)
-            if not has_begun or is_in_callback or not can_resume:
+            if not has_begun or not can_resume:
                 raise
         transport.leave(endpoint)
         await transport.io.sleep(backoff(failures))
@@ -106,6 +125,9 @@ class _Cursor:
     def __init__(self, seq: int | None, position: str | None, is_whole: bool) -> None:
         self._seq, self._position, self._is_whole = seq, position, is_whole
         self._batch_end = 0  # No later event may have entries of a batch that was yielded.
+        # The point after the last event. A node moves the cursor further, past entries that the
+        # credentials cannot see.
+        self._delivered: tuple[int, str | None] | None = None
 
     @property
     def params(self) -> Params:
@@ -117,7 +139,21 @@ class _Cursor:
             first = parse_uint(int(exchange.headers["X-Scribe-From"]))
         seq = first if self._seq is None or (may_rewind and first < self._seq) else self._seq
         self.advance(seq, exchange.headers.get("X-Scribe-Position"))
+        self._delivered = self._delivered or (seq, self._position)
         return seq
+
+    def mark_delivered(self, seq: int, position: str | None) -> None:
+        """Continue after an event."""
+        self.advance(seq, position)
+        # Other credentials could see more of the last batch, which must not be yielded twice.
+        self._delivered = (self._batch_end, None) if self._batch_end > seq else (seq, position)
+
+    def return_to_delivered(self, checker: Checker | None) -> None:
+        """Forget what was skipped or proven since the last event."""
+        if self._delivered:
+            self._seq, self._position = self._delivered
+            if checker:
+                checker.rewind(self._seq)
 
     async def take(self, entries: list[Entry], checker: Checker | None) -> list[Entry]:
         """Check the entries of an event, and move past them."""
@@ -128,7 +164,7 @@ class _Cursor:
             self._batch_end = last.batch.end_seq
         elif checker:
             entries = [await checker.check(last)]
-        self.advance(last.seq + 1, last.position)
+        self.mark_delivered(last.seq + 1, last.position)
         return entries
 
     def advance(self, seq: int, position: str | None) -> None:

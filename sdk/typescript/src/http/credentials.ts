@@ -1,6 +1,12 @@
 import { sleep } from "../base/async.js";
 import { type Data, decodeFile } from "../base/bytes.js";
-import { ServerError, checkArgument } from "../errors.js";
+import {
+  ForkError,
+  InconclusiveError,
+  ServerError,
+  VerificationError,
+  checkArgument,
+} from "../errors.js";
 import type { Fetch } from "./fetch.js";
 
 /** Returns the access key for a request. After a rejection, it should bypass any cache. */
@@ -46,6 +52,25 @@ export class Credentials {
       // The source may be in the middle of an update, so the previous key stays in use.
     }
     return { accessKey: this.#key, tlsRevision: this.#fetch?.reload?.(wasRejected) };
+  }
+
+  /** Reports whether the credentials differ from earlier ones, and so may have other prefixes. */
+  isReplaced(earlier: Presented): boolean {
+    const { accessKey, tlsRevision } = this.current();
+    return accessKey !== earlier.accessKey || tlsRevision !== earlier.tlsRevision;
+  }
+
+  /**
+   * Returns the error of a read that `began` with some credentials. If those have been replaced, a
+   * list can differ from its proof, so a failed verification is inconclusive.
+   */
+  excuseIfReplaced(began: Presented, cause: unknown): unknown {
+    const isExcusable = cause instanceof VerificationError && !(cause instanceof ForkError);
+    if (!isExcusable || !this.isReplaced(began)) return cause;
+    return new InconclusiveError(
+      "the access key was replaced during the read, so its results may differ from their proofs; repeat it",
+      { cause },
+    );
   }
 
   markAccepted({ accessKey }: Presented): void {

@@ -14,6 +14,8 @@ export const MAX_RESPONSE_BYTES = 512 << 20;
 /** One request to one endpoint, with its timeout and its response. It must be closed. */
 export class Exchange {
   response!: Response;
+  /** If set, `bytes` calls it with the whole body, and fails if it throws. */
+  checkBody?: (body: Uint8Array) => void;
   private readonly controller = new AbortController();
   private readonly unsubscribe: () => void;
   private timer?: ReturnType<typeof setTimeout>;
@@ -52,7 +54,9 @@ export class Exchange {
       if ((size += value.length) > limit) throw this.tooLarge(limit);
     }
     this.isComplete = true;
-    return chunks.length === 1 ? chunks[0] : concat(chunks);
+    const body = chunks.length === 1 ? chunks[0] : concat(chunks);
+    this.checkBody?.(body);
+    return body;
   }
 
   /** Yields the body and closes the exchange. The timeout and the watchdog apply to each wait. */

@@ -13,6 +13,7 @@ import {
 import { type AccessKeySource, Credentials, type Presented } from "./credentials.js";
 import { Exchange } from "./exchange.js";
 import type { Fetch } from "./fetch.js";
+import { checkForm } from "./foreign.js";
 import { Generations, OUTDATED } from "./generations.js";
 import {
   describeFailure,
@@ -43,7 +44,7 @@ export interface TransportOptions {
   fetch?: Fetch;
   /**
    * Receives advice if the text of a query suggests a mistake. Each page may repeat it. It also
-   * replaces `console.warn` for an incomplete answer.
+   * replaces `console.warn` for an incomplete answer, and for an `answerLog` that stays empty.
    */
   onHint?: (text: string) => void;
 }
@@ -271,6 +272,8 @@ export class Transport {
         body,
       }));
       if (response.status < 500 && isOutdated()) throw new Error(OUTDATED);
+      checkForm(method ?? "GET", path, response);
+      exchange.checkBody = (received) => checkForm(method ?? "GET", path, response, received);
       const hint = response.headers.get("x-scribe-hint");
       if (hint) this.onHint?.(hint);
       context.trail?.observe(response.headers.get("x-scribe-list"));

@@ -12,6 +12,7 @@ import type { Context, Transport } from "../http/transport.js";
 import { type Scope, covers } from "../verify/extract.js";
 import { parseProof, verifyPortable } from "../verify/inclusion.js";
 import { verifyValue } from "../verify/record.js";
+import { type AnswerLog, UNLIMITED } from "./answerlog.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { repeatIfRetired } from "./retired.js";
 import type { Trust } from "./trust.js";
@@ -42,6 +43,7 @@ export class Access {
     private readonly trust: Trust,
     readonly identity: () => Identity,
     private readonly hasOptedIn: boolean,
+    private readonly log: AnswerLog,
   ) {}
 
   get usesAnswers(): boolean {
@@ -76,6 +78,7 @@ export class Access {
   ): Promise<T> {
     await this.load(context);
     const { usesAnswers } = this;
+    if (!usesAnswers) this.log.warnIfEmpty(UNLIMITED);
     try {
       return await (usesAnswers ? signed() : proven());
     } catch (cause) {

@@ -2,13 +2,13 @@
 
 import { type ByteString, type Bytes, toText } from "../base/bytes.js";
 import { compare } from "../base/keyrange.js";
-import { RollbackError, ScribeError, check, hasCode, messageOf } from "../errors.js";
+import { RollbackError, check, hasCode } from "../errors.js";
 import { explainIfTooOld } from "../http/problem.js";
 import { linearizable } from "../http/stale.js";
 import type { Context, Transport } from "../http/transport.js";
-import type { ClientOptions } from "../options.js";
 import {
   ANSWER_TYPE,
+  MAX_QUESTION_BYTES,
   type Question,
   type Reply,
   decodeQuestion,
@@ -19,6 +19,7 @@ import {
 } from "../verify/stateproof/answer.js";
 import { type Shown, type View, addSegments, verifyShown } from "../verify/stateproof/view.js";
 import type { Access } from "./access.js";
+import type { AnswerLog } from "./answerlog.js";
 import { MAX_PAGE_BYTES, max, min } from "./records.js";
 import { repeatIfRetired } from "./retired.js";
 import type { Trust } from "./trust.js";
@@ -51,7 +52,7 @@ export class Answers {
 
   constructor(
     private readonly client: Knowledge,
-    private readonly log: Pick<ClientOptions, "answerLog" | "answerSample">,
+    private readonly log: AnswerLog,
   ) {}
 
   /** Returns a verified answer that is no older than anything that the client has accepted. */
@@ -96,6 +97,8 @@ export class Answers {
 
   /** Returns the signed newest versions below `seq` that came with a receipt, in the keys' order. */
   async verifyDependents(shown: Reply & Shown, keys: ByteString[], seq: bigint, context: Context) {
+    // The question about a large write can be too long to keep. The client then asks in parts.
+    if (shown.question.length > MAX_QUESTION_BYTES) return undefined;
     const question = decodeQuestion(shown.question);
     const { results } = await this.verify(shown, question, shown.question, context);
     const found = new Map(question.items.map(({ key }, i) => [key, results[i]]));
@@ -108,21 +111,8 @@ export class Answers {
     const statement = { ...shown.proof.checkpoint, note: claim.note };
     await this.client.trust.verifyStatement(statement, "answer", context);
     await this.client.access.verifyAnswer(claim.prefixes, claim.range, context, q.consent);
-    await this.keep(claim.statement, toText(shown.signatures));
+    await this.log.keep(claim.statement, toText(shown.signatures));
     return { ...shown, ...claim };
-  }
-
-  /** Logs an answer if it is in the sample, which the server must not be able to predict. */
-  private async keep(statement: string, signatures: string): Promise<void> {
-    const { answerLog, answerSample = 1 } = this.log;
-    if (!answerLog || crypto.getRandomValues(new Uint32Array(1))[0] >= answerSample * 2 ** 32)
-      return;
-    try {
-      const line = { format: "scribe-answer-v1", statement: btoa(statement), signatures };
-      await answerLog(JSON.stringify(line) + "\n");
-    } catch (cause) {
-      throw new ScribeError(`cannot keep signed answers: ${messageOf(cause)}`, { cause });
-    }
   }
 
   private async fetch(

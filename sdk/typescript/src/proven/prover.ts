@@ -20,6 +20,7 @@ import { type Checkpoint, originOf } from "../verify/note.js";
 import { parsePolicy } from "../verify/policy.js";
 import type { LedgerRecord } from "../verify/record.js";
 import { Access, type Identity } from "./access.js";
+import { AnswerLog } from "./answerlog.js";
 import { Answers } from "./answers.js";
 import { Erasures } from "./erasures.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
@@ -54,6 +55,7 @@ export class Prover {
   readonly plain: PlainReader;
   readonly states = new StateProver(this);
   readonly answers: Answers;
+  readonly log: AnswerLog;
   readonly maxAgeMs?: number;
   /** Set if the ledger is declared or proven to sign times. */
   signsTimes: boolean;
@@ -68,8 +70,8 @@ export class Prover {
     options: ClientOptions,
   ) {
     const { trust: store, policy, maxAgeMs, requireSignedTime, signedAnswers } = options;
-    const { answerLog, answerSample } = options;
-    this.answers = new Answers(this, { answerLog, answerSample });
+    this.log = new AnswerLog(options);
+    this.answers = new Answers(this, this.log);
     this.trust = new Trust(
       transport,
       verifiers,
@@ -79,7 +81,7 @@ export class Prover {
     this.signsTimes = requireSignedTime ?? false;
     this.maxAgeMs = maxAgeMs;
     this.records = new RecordReader(transport);
-    this.access = new Access(transport, this.trust, identity, signedAnswers === true);
+    this.access = new Access(transport, this.trust, identity, signedAnswers === true, this.log);
     this.erasures = new Erasures(transport, this.trust);
     this.plain = new PlainReader(transport);
     this.ownWrites = new OwnWrites(verifiers.map(originOf));

@@ -231,6 +231,8 @@ export class ProvenReader implements Reader {
   }
 
   private async *iterate(signed: List, proven: List, context: Context): List {
+    const { credentials } = this.prover.transport;
+    const began = credentials.current();
     try {
       await this.prover.beginRead(context);
       const list = this.prover.access.chooseList(signed, proven, context);
@@ -239,7 +241,7 @@ export class ProvenReader implements Reader {
     } catch (error) {
       // A signed answer is denied only if the plain list is.
       const isDenied = error instanceof ForbiddenError && this.prover.access.usesAnswers;
-      throw isDenied ? error : proofFailure(error);
+      throw isDenied ? error : credentials.excuseIfReplaced(began, proofFailure(error));
     }
   }
 }

@@ -300,7 +300,8 @@ export class Trust {
         if (await isSigned(current, this.keysFor(current))) return current;
       }
     } catch (error) {
-      if (error instanceof UnavailableError || !(error instanceof ScribeError)) throw error;
+      const isUnanswered = error instanceof UnavailableError || error instanceof ProtocolError;
+      if (isUnanswered || !(error instanceof ScribeError)) throw error;
     }
     return undefined;
   }

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from .._encoding import KeyRange, to_micros
 from .._errors import require
 from .._results import Checkpoint, IndexCoverage, Proven
-from .binary import Proof, Question, Reader, encode, encode_runs
+from .binary import MAX_UINT, Proof, Question, Reader, encode, encode_runs
 from .prefixes import has_key, take_prefixes
 from .query import check_documents
 from .record import PUT, SEGMENT, Record
@@ -21,6 +21,13 @@ MAX_INCLUDED = 10_000
 
 _KEYS, _RANGE, _HISTORY, _CHANGES, _QUERY = range(1, 6)
 _MAX_HELD = 1024
+# These limits keep the line of an answer log within the 8 MiB that an auditor reads.
+MAX_QUESTION_BYTES = 2 << 20
+_MAX_SIGNATURES_BYTES = 16 << 10
+_MAX_CURSOR_BYTES = 8 << 10
+_MAX_PREFIX_BYTES = 4 << 10
+_MAX_RESULTS = 10_000
+_MAX_EQ_VALUES = 8
 _MISFIT = "the results do not fit the question"
 
 
@@ -94,16 +101,33 @@ class Included(ShownEntries):
             self.view = View(dict(kept[-_MAX_HELD:]))
 
 
+def _check_keepable(shown: Included, q: Question, asked: bytes) -> None:
+    """Check that an auditor could read the answer, whether or not the client keeps it."""
+    require(len(shown.signatures) <= _MAX_SIGNATURES_BYTES, "the signatures are too long")
+    require(shown.checkpoint.size <= MAX_UINT, "the checkpoint is too large for an answer")
+    # An honest node rejects such a question, but a dishonest one could answer it.
+    is_list = bool(q.range or q.history or q.changes or q.search)
+    has_valid_count = 1 <= q.limit <= _MAX_RESULTS if is_list else len(q.keys) <= _MAX_RESULTS
+    has_valid_terms = not q.search or len(q.search.eq) <= _MAX_EQ_VALUES
+    is_valid = has_valid_count and has_valid_terms and len(asked) <= MAX_QUESTION_BYTES
+    require(is_valid, "the server answers a question that exceeds the limits")
+
+
 class SignedAnswer:
     """Results that fit a question. The caller must check the note, the scope and the age."""
 
-    def __init__(self, shown: Included, q: Question, before: int = 0) -> None:
-        self.shown, size, reader = shown, shown.size, Reader(shown.claim)
+    def __init__(self, shown: Included, q: Question, asked: bytes, before: int = 0) -> None:
+        """Apply the format's rules to the answer to q, which was encoded as `asked`."""
+        self.shown, self._asked, size, reader = shown, asked, shown.size, Reader(shown.claim)
+        _check_keepable(shown, q, asked)
         require(q.time or size == q.size_under(shown.checkpoint), "the answer is for another state")
         self.proven = Proven("current", shown.checkpoint, size, signed=True)
         flags, self.micros = reader.take(1)[0], reader.take_uint()
         require(flags < 4, "the answer has an unknown flag")
         self.has_more, self.prefixes = bool(flags & 1), take_prefixes(reader)
+        is_exact = bool(flags & 2)
+        require(q.search or not is_exact, "only the answer to a query can be exact")
+        require(all(len(p) <= _MAX_PREFIX_BYTES for p in self.prefixes), "a prefix is too long")
         seqs = [reader.take_uint() - 1 for _ in reader.take_count()]
         require(all(seq < 0 or seq in shown.records for seq in seqs), "a result is not proven")
         self.results = found = [shown.records[seq] for seq in seqs if seq >= 0]
@@ -128,7 +152,8 @@ class SignedAnswer:
             self.definition = check_documents(found, reader.take_bytes(), q.search)
             self.scope = KeyRange.of(self.definition.prefix, "", "")
             self.supplement = reader.take_uint()
-            self.coverage = IndexCoverage(reader.take_uint(), bool(flags & 2))
+            self.coverage = IndexCoverage(reader.take_uint(), is_exact)
+            self._check_query(q)
             advances = b"" < cursor < q.cursor if q.reverse and q.cursor else cursor > q.cursor
             fits &= advances if self.has_more else not cursor
         else:
@@ -138,10 +163,22 @@ class SignedAnswer:
         require(fits, _MISFIT)
         reader.finish()
 
-    def compute_statement(self, question: bytes) -> bytes:
+    def _check_query(self, q: Question) -> None:
+        """Check that an audit can recompute what the answer to a query claims."""
+        is_empty_state = self.shown.size == 0
+        require(len(self.cursor) <= _MAX_CURSOR_BYTES, "the cursor is too long")
+        require(not (is_empty_state and self.has_more), "an empty state cannot have more results")
+        has_fields = self.supplement <= len(self.definition.fields) + 1
+        require(has_fields, "the supplement has more fields than its index")
+        # An empty state has no documents, so its count of 0 is exact on any page of any index.
+        if self.coverage.uncovered or (self.coverage.exact and not is_empty_state):
+            require(self.supplement, "the answer counts uncovered documents without a supplement")
+            require(not q.cursor, "the answer counts uncovered documents after the first page")
+
+    def compute_statement(self) -> bytes:
         shown, under = self.shown, self.shown.checkpoint
         statement = encode(under.origin, under.size) + under.root
-        statement += encode(shown.size, question, shown.claim)
+        statement += encode(shown.size, self._asked, shown.claim)
         return statement + b"".join(record.leaf for record in self.results)
 
     def compute_note(self, statement: bytes) -> Checkpoint:

@@ -23,6 +23,7 @@ _DECLARATION_TYPE = re.compile(rb"scribe/supplement;clear=([0-8])")
 _ABSENT, _MARKER, _LEAST_VALUE = b"\x00\x00\x00", b"\x00\x00\x01", b"\x00\x01"
 _SIBLINGS, _ENCRYPTED = 1, 2
 _MAX_VALUE_BYTES = 512
+_MAX_FIELDS, _MAX_PATH_BYTES, _MAX_PREFIX_BYTES = 8, 256, 1024
 _TRAILER = struct.Struct(">QB")
 _NUMBER = re.compile(r"([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,9}))?", re.ASCII)
 _TIME = re.compile(
@@ -154,7 +155,9 @@ def parse_definition(text: str) -> Definition:
         json.dumps(members, ensure_ascii=False, separators=(",", ":")) == text
         and id_ < 1 << 32
         and INDEX_NAME.fullmatch(name)
-        and fields
+        and 0 < len(fields) <= _MAX_FIELDS
+        and len(prefix) <= _MAX_PREFIX_BYTES
+        and all(len(field.path.encode(errors="replace")) <= _MAX_PATH_BYTES for field in fields)
         and all(field.type in get_args(FieldType) for field in fields),
         "the index's definition is malformed",
     )

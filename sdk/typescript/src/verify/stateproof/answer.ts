@@ -5,6 +5,7 @@ import {
   fromByteString,
   fromHex,
   toByteString,
+  toExactText,
   toText,
 } from "../../base/bytes.js";
 import { type KeyRange, contains, rangeOfKey } from "../../base/keyrange.js";
@@ -18,6 +19,16 @@ import { Decoder, bytes, decodeProof, list, runs, uint } from "./codec.js";
 export const ANSWER_TYPE = "application/vnd.scribe.answer";
 const KINDS = ["keys", "range", "history", "changes", "query"];
 const MALFORMED = "the signed answer is malformed";
+
+// These limits keep the line of an answer log within the 8 MiB that an auditor reads.
+export const MAX_QUESTION_BYTES = 2 << 20;
+const MAX_SIGNATURES_BYTES = 16 << 10;
+const MAX_CURSOR_BYTES = 8 << 10;
+const MAX_PREFIX_BYTES = 4 << 10;
+const MAX_FIELDS = 8;
+const MAX_PATH_BYTES = 256;
+const MAX_INDEX_PREFIX_BYTES = 1024;
+const MAX_RESULTS = 10_000;
 
 export type Question = {
   /** Accepts an answer whatever the access key. It is not sent. */
@@ -82,16 +93,34 @@ export function decodeReply(body: Uint8Array) {
   return reply;
 }
 
+/** Verifies that an auditor could read an answer, whether or not the client keeps it. */
+function verifyKeepable({ proof, signatures }: Reply, q: Question, encoded: string): void {
+  check(signatures.length <= MAX_SIGNATURES_BYTES, "the signatures of the answer are too long");
+  // An auditor counts U+0085 as a space, and would call the whole answer unsigned.
+  const lines = toExactText(fromByteString(signatures));
+  check(lines !== undefined && !lines.includes("\x85"), "a signature line is malformed");
+  check(proof.checkpoint.size <= Number.MAX_SAFE_INTEGER, "the checkpoint is too large");
+  // An honest node rejects such a question, but a dishonest one could answer it.
+  const hasValidCount =
+    q.kind === "keys" ? q.items.length <= MAX_RESULTS : q.limit >= 1 && q.limit <= MAX_RESULTS;
+  const hasValidTerms = q.kind !== "query" || q.eq.length <= MAX_FIELDS;
+  const isValid = hasValidCount && hasValidTerms && encoded.length <= MAX_QUESTION_BYTES;
+  check(isValid, "the server answers a question that exceeds the limits");
+}
+
 /**
  * Verifies that a claim fits its question, and names only `proven` records. The caller must verify
  * the signature of `note`, and that the prefixes cover `range`.
  */
 export function verifyClaim(
-  { proof: { checkpoint, size }, claim, signatures }: Reply,
+  reply: Reply,
   proven: ReadonlyMap<bigint, LedgerRecord>,
   q: Question,
   encoded: string,
 ) {
+  verifyKeepable(reply, q, encoded);
+  const { proof, claim, signatures } = reply;
+  const { checkpoint, size } = proof;
   const d = new Decoder(fromByteString(claim));
   const [[flags], time, prefixes] = [d.take(1), d.uint() * 1000n, d.list(() => d.bytes())];
   const results = d.list(() => {
@@ -103,6 +132,12 @@ export function verifyClaim(
     return r;
   });
   const [records, hasMore] = [results.filter((r) => !!r), !!(flags & 1)];
+  const isExact = !!(flags & 2);
+  check(q.kind === "query" || !isExact, "only the answer to a query can be exact");
+  check(
+    prefixes.every(({ length }) => length <= MAX_PREFIX_BYTES),
+    "a prefix of the answer is too long",
+  );
   const limit = q.asOf && q.asOf < checkpoint.size ? q.asOf : checkpoint.size;
   check(size === limit || q.time !== undefined, "the answer is for another state than requested");
 
@@ -127,13 +162,28 @@ export function verifyClaim(
     fits = isOrdered("seq") && records.every(({ seq }) => seq >= q.from);
   } else {
     const [cursor, text, supplement, uncovered] = [d.bytes(), d.bytes(), d.number(), d.number()];
-    const { name, isReady, prefix } = parseDefinition(toText(text));
+    const { name, isReady, prefix, fields } = parseDefinition(toText(text));
+    const isWithinLimits =
+      fields.length <= MAX_FIELDS &&
+      prefix.length <= MAX_INDEX_PREFIX_BYTES &&
+      fields.every(
+        ({ path }) => path.isWellFormed() && toByteString(path).length <= MAX_PATH_BYTES,
+      );
+    check(isWithinLimits, "the definition of the answer is too long");
+    check(cursor.length <= MAX_CURSOR_BYTES, "the cursor of the answer is too long");
+    check(size > 0n || !hasMore, "an empty state cannot have more results");
+    check(supplement <= fields.length + 1, "the supplement has more fields than its index");
+    // An empty state has no documents, so its count of 0 is exact on any page of any index.
+    if (uncovered > 0 || (isExact && size > 0n)) {
+      check(supplement > 0, "the answer counts uncovered documents without a supplement");
+      check(!q.cursor, "the answer counts uncovered documents after the first page");
+    }
     const advances = cursor && (q.reverse ? !q.cursor || cursor < q.cursor : cursor > q.cursor);
     const distinct = new Set(records.map((r) => (q.history ? r.seq : r.key)));
     fits = arePuts && distinct.size === records.length && name === q.index && isReady;
     fits &&= hasMore ? !!advances : !cursor;
     range = rangeOfPrefix(prefix);
-    query = { cursor, text, supplement, coverage: toCoverage(uncovered, !!(flags & 2)) };
+    query = { cursor, text, supplement, coverage: toCoverage(uncovered, isExact) };
   }
   if (range && q.kind !== "keys") {
     fits &&= records.length <= q.limit && (!hasMore || records.length > 0 || !!query);
