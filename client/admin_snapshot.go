@@ -74,7 +74,12 @@ func (d *dispatcher) attemptUnread(ctx context.Context, endpoint string, spare [
 		defer body.Close()
 		return d.readResponse(endpoint, r, resp)
 	}
-	return &response{endpoint: name, status: resp.StatusCode, header: resp.Header, unread: body}, nil
+	a := &response{endpoint: name, status: resp.StatusCode, header: resp.Header, unread: body}
+	if err := r.checkForm(a); err != nil {
+		body.Close()
+		return nil, err
+	}
+	return a, nil
 }
 
 // An unreadBody is a response body whose Close also cancels the request.

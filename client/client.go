@@ -117,7 +117,8 @@ type Options struct {
 	SignedAnswers bool
 	// AnswerLog names a file to which signed answers are appended, for scribe audit --answers. That is the only
 	// check of their completeness. A call fails if its answer cannot be kept. AnswerSample is the fraction
-	// to keep, chosen at random; the default is all.
+	// to keep, chosen at random; the default is all. If the log stays empty, for example because the access
+	// key has no prefixes, the client warns once through Hint, or else through log/slog.
 	AnswerLog    string
 	AnswerSample float64
 	// CommitAdds makes the record of each add commit to its request with a random salt, so that nobody can
@@ -206,6 +207,9 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	c.routing.ahead.Store(len(c.endpoints) > 1 && (opts.Measure || len(opts.Regions) > 0))
 	if err := errors.Join(c.useKey(), c.initTrust(), c.KeepAnswers(opts.AnswerLog)); err != nil {
 		return nil, err
+	}
+	if !c.verifiesReads() {
+		c.answers.log.Load().warnIfEmpty(reasonUnverified)
 	}
 	return c, nil
 }
@@ -306,6 +310,7 @@ var ErrClosed = errors.New("the ledger is closed")
 func (c *Client) Close() (err error) {
 	c.isReleased.Store(c.opts.OnClose != nil)
 	unwritten := c.flushWriters()
+	c.answers.log.Load().finish(c.verifiesReads())
 	c.CloseIdleConnections()
 	if c.opts.OnClose != nil {
 		err = c.opts.OnClose()

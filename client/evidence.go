@@ -76,6 +76,7 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 	if o.Query != nil {
 		makeFile = c.makeIndexEvidence
 	}
+	began := c.currentCredential()
 	f, err := makeFile(ctx, &o)
 	if err == nil && !f.HasNeighbors && !slices.EqualFunc(f.Totals, totals, func(t EvidenceTotal, path string) bool { return t.Path == path }) {
 		return nil, invalidProof("claim", "the evidence does not have the requested totals")
@@ -87,7 +88,7 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 		err = c.addConfirmation(ctx, f, o.Auditor)
 	}
 	if err != nil {
-		return nil, err
+		return nil, c.excuseIfReplaced(began, err)
 	}
 	return f, nil
 }

@@ -92,7 +92,7 @@ func (c *Client) listQuery(ctx context.Context, name string, o QueryOptions) ite
 		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
 		return f.apply(keepEntries(c.listQuery(ctx, name, o), func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
 	}
-	return listOf(func(yield func(*Entry) bool) error { return c.provenQuery(ctx, name, o, yield) })
+	return c.provenList(func(yield func(*Entry) bool) error { return c.provenQuery(ctx, name, o, yield) })
 }
 
 type queryWalk struct {

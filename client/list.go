@@ -95,7 +95,7 @@ func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, er
 		return f.apply(c.Range(ctx, o))
 	}
 	if c.verifiesReads() {
-		return listOf(func(yield func(*Entry) bool) error {
+		return c.provenList(func(yield func(*Entry) bool) error {
 			return proofRequestError("proving the range", c.ranges.provenRange(ctx, o, yield))
 		})
 	}
@@ -121,7 +121,7 @@ func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter
 		return f.apply(c.History(ctx, key, o))
 	}
 	if c.verifiesReads() {
-		return listOf(func(yield func(*Entry) bool) error { return c.versions.provenHistory(ctx, key, o, yield) })
+		return c.provenList(func(yield func(*Entry) bool) error { return c.versions.provenHistory(ctx, key, o, yield) })
 	}
 	return c.listHistory(ctx, key, o)
 }
@@ -148,7 +148,7 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))
 	}
 	if c.verifiesReads() {
-		return listOf(func(yield func(*Entry) bool) error {
+		return c.provenList(func(yield func(*Entry) bool) error {
 			return proofRequestError("reading the ledger's entries", c.provenEntries(ctx, o, yield))
 		})
 	}

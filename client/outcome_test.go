@@ -39,9 +39,9 @@ func TestErrorsReportOutcome(t *testing.T) {
 		{failure(c.Put(over, "a", nil, PutOptions{})), false, "canceled"},
 		{failure(c.Put(ctx, "a", nil, PutOptions{ContentType: "text/plain\r"})), false, "Content-Type"},
 		{failure(c.Delete(ctx, "a", DeleteOptions{IdempotencyKey: "k\n"})), false, "Idempotency-Key"},
-		{failure(c.Put(ctx, "a", nil, PutOptions{})), true, "receipt"},
+		{failure(c.Put(ctx, "a", nil, PutOptions{})), true, "not a ledger's response"},
 		{failure(c.Put(ctx, "long", nil, PutOptions{})), true, "1048576 bytes"},
-		{failure(c.Batch(ctx, []BatchOp{{Op: OpPut, Key: "a"}}, "")), true, "receipt"},
+		{failure(c.Batch(ctx, []BatchOp{{Op: OpPut, Key: "a"}}, "")), true, "not a ledger's response"},
 		{failure(c.AddKey(ctx, NewAccessKey{})), true, "invalid response"},
 		{failure(c.Keys(ctx)), false, "invalid response"},
 	} {

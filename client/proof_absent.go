@@ -68,7 +68,7 @@ func proofRequestError(what string, err error) error {
 	case isAboutKey(err):
 		return invalidProof("document", "%s: %v", what, err)
 	case IsCode(err, CodeForbidden) && !isVerdict(err) && !errors.Is(err, ErrUnprovable) && !errors.As(err, new(*scopeError)):
-		return fmt.Errorf("%w: %s: %w", ErrUnprovable, what, err)
+		return fmt.Errorf("%w: %s: %w; if a gateway adds an access key with prefixes, set Options.SignedAnswers", ErrUnprovable, what, err)
 	}
 	return err
 }

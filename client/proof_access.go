@@ -22,7 +22,7 @@ import (
 
 // An accessPath determines the proofs that a client asks for with one credential.
 type accessPath struct {
-	secret        string
+	credential    credential
 	prefixes      stateproof.Scope // proven, in any order; nil for all keys
 	usesAnswers   bool
 	seesNeighbors bool
@@ -44,8 +44,8 @@ func (c *Client) AcceptSignedAnswers() {
 // path returns the path of the client's current credential.
 func (ap *accessProver) path(ctx context.Context) (*accessPath, error) {
 	for c := ap.c; c.verifiesReads(); {
-		secret := c.accessKey()
-		if p := ap.known.Load(); p != nil && p.secret == secret {
+		current := c.currentCredential()
+		if p := ap.known.Load(); p != nil && p.credential == current {
 			return p, nil
 		}
 		if err := c.shared.do(ctx, "access", func() error {
@@ -56,9 +56,12 @@ func (ap *accessProver) path(ctx context.Context) (*accessPath, error) {
 			if err != nil {
 				return proofRequestError("proving the access key", err)
 			}
-			p := &accessPath{secret: secret, usesAnswers: ap.hasConsent.Load(), seesNeighbors: true}
+			p := &accessPath{credential: current, usesAnswers: ap.hasConsent.Load(), seesNeighbors: true}
 			if key != nil && len(key.Prefixes) > 0 {
-				p = &accessPath{secret, key.Prefixes, true, key.NeighborProofs}
+				p = &accessPath{current, key.Prefixes, true, key.NeighborProofs}
+			}
+			if !p.usesAnswers && !hasAnswerConsent(ctx) {
+				c.answers.log.Load().warnIfEmpty(reasonUnlimited)
 			}
 			ap.known.Store(p)
 			return nil

@@ -21,7 +21,7 @@ import (
 type answerProver struct {
 	c     *Client
 	views viewCache
-	log   atomic.Pointer[string] // Options.AnswerLog
+	log   atomic.Pointer[answerLog] // nil without Options.AnswerLog
 }
 
 // An answer is a verified response of the route for answers.
@@ -47,8 +47,11 @@ func hasAnswerConsent(ctx context.Context) bool { return ctx.Value(answerConsent
 func (ap *answerProver) ask(ctx context.Context, q stateproof.Question, consistency Consistency) (*provenState, error) {
 	c := ap.c
 	path, err := c.access.path(ctx)
-	if err != nil || !path.usesAnswers && !hasAnswerConsent(ctx) {
-		return nil, cmp.Or(err, errNoStateProof)
+	if err != nil {
+		return nil, err
+	}
+	if !path.usesAnswers && !hasAnswerConsent(ctx) {
+		return nil, errNoStateProof
 	}
 	floor := func() uint64 { return min(c.own.knownSize(), cmp.Or(q.AsOf, math.MaxUint64)) }
 	known := floor()
@@ -147,7 +150,7 @@ func (ap *answerProver) verify(ctx context.Context, body []byte, view heldView, 
 	}); err != nil {
 		return nil, err
 	}
-	return s, ap.keep(&a.Statement, w.Signatures)
+	return s, ap.log.Load().keep(&a.Statement, w.Signatures)
 }
 
 // checkSignature checks that a trusted key has signed a statement.

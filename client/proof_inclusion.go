@@ -196,6 +196,9 @@ func (c *Client) coverUnsigned(ctx context.Context, e *Evidence, unsigned *Unsig
 	signed := c.history.newestSigned()
 	if signed.Size <= e.Record.Seq {
 		s, err := c.Checkpoint(ctx)
+		if errors.As(err, new(*ProtocolError)) {
+			return err // A gateway's page does not show that the ledger has no signed checkpoint.
+		}
 		if err != nil {
 			unsigned.Err, unsigned.isInconclusive = err, IsCode(err, CodeNoSigner)
 			return unsigned

@@ -44,6 +44,7 @@ func (c *Client) verifyRange(ctx context.Context, o CompleteOptions, mayAsk bool
 			return
 		}
 		yieldPart := func(p *Complete) bool { return yield(p, nil) }
+		began := c.currentCredential()
 		ctx, err := c.startBoundedRead(ctx, o.Consistency)
 		if err == nil && mayAsk {
 			err = c.answers.verifyRange(ctx, &o, claim, yieldPart)
@@ -52,7 +53,7 @@ func (c *Client) verifyRange(ctx context.Context, o CompleteOptions, mayAsk bool
 			err = c.completeFromSegments(ctx, o, claim, yieldPart)
 		}
 		if err != nil {
-			yield(nil, err)
+			yield(nil, c.excuseIfReplaced(began, err))
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -29,7 +28,6 @@ func (c *Client) provenRun(ctx context.Context, under tlog.Checkpoint, from, to 
 // prefix is omitted.
 type feedChecker struct {
 	c          *Client
-	accessKey  string // with which the feed was opened
 	prefix     []byte
 	values     bool            // values were requested
 	rows       bool            // index entries were requested
@@ -52,7 +50,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 		return err
 	}
 	if r == nil || !f.selects(r) {
-		return f.unlessKeyReplaced(invalidProof("record", "entry %d was not requested", e.Seq))
+		return invalidProof("record", "entry %d was not requested", e.Seq)
 	}
 	if f.stored {
 		err = checkStoredEntry(e, r, f.values)
@@ -100,19 +98,18 @@ func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
 		}
 		for ; len(f.records) > 0 && f.records[0].Seq < seq; f.records = f.records[1:] {
 			if r := &f.records[0]; f.selects(r) {
-				return f.unlessKeyReplaced(invalidProof("ledger", "list omits entry %d", r.Seq))
+				return invalidProof("ledger", "list omits entry %d", r.Seq)
 			}
 		}
 	}
 	return nil
 }
 
-// unlessKeyReplaced returns violation, unless the feed and its proofs can have had different prefixes.
-func (f *feedChecker) unlessKeyReplaced(violation error) error {
-	if f.c.accessKey() == f.accessKey {
-		return violation
+// rewind continues at an earlier entry, and loads the records again. f may be nil.
+func (f *feedChecker) rewind(seq uint64) {
+	if f != nil {
+		f.next, f.covered, f.records = seq, seq, nil
 	}
-	return fmt.Errorf("%w: the entries differ from their proof, but the access key was replaced; start again from seq %d", ErrInconclusive, f.next)
 }
 
 func (f *feedChecker) selects(r *tlog.Record) bool {
@@ -190,7 +187,7 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 	if err != nil {
 		return err
 	}
-	feed := feedChecker{c: c, accessKey: c.accessKey(), prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
+	feed := feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
 		stored: o.Stored, next: o.From, under: begun, readsAhead: o.ReadAhead}
 	defer func() { feed.ahead.stop() }()
 	if o.Limit > 0 && o.Prefix == "" {
@@ -215,7 +212,7 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 // startProvenWatch returns the checker for a watch. Without o.From, the watch starts at the end of
 // a signed checkpoint, because a start that the server names could skip entries.
 func (c *Client) startProvenWatch(ctx context.Context, o *WatchOptions) (*feedChecker, error) {
-	feed := &feedChecker{c: c, accessKey: c.accessKey(), prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
+	feed := &feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
 	if o.From == nil {
 		var err error
 		if feed.under, err = c.currentCheckpoint(ctx); err != nil {

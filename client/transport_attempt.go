@@ -109,7 +109,8 @@ func (o *Options) reportHint(hint string) {
 	}
 }
 
-// readResponse reads the whole response and converts an error status to an *Error.
+// readResponse reads the whole response and converts an error status to an *Error. It rejects a
+// success that is not a ledger's response.
 func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response) (_ *response, err error) {
 	limit := r.limit
 	if limit == 0 || limit > d.opts.MaxResponseBytes {
@@ -127,6 +128,9 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 			return nil, fmt.Errorf("%w: %w", errOlderNode, problemOf(a))
 		}
 		return nil, r.rejectStrayStatement(problemOf(a))
+	}
+	if err := r.checkForm(a); err != nil {
+		return nil, err
 	}
 	return a, nil
 }

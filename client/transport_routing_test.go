@@ -72,7 +72,7 @@ func (g *globe) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := backoff.Sleep(r.Context(), p.roundTrip); err != nil {
 		return nil, err
 	}
-	status, h, body := 200, http.Header{}, "{}"
+	status, h, body := 200, http.Header{"X-Scribe-Seq": {"1"}}, `{"seq":1}`
 	if !g.flat {
 		h.Set("X-Scribe-Region", name[:2])
 		h.Set("X-Scribe-Generation", fmt.Sprint(p.generation))
@@ -84,7 +84,7 @@ func (g *globe) RoundTrip(r *http.Request) (*http.Response, error) {
 		status, body = 503, `{"code":"not_ready"}`
 		h.Set("Content-Type", "application/problem+json")
 	case probe:
-		body = fmt.Sprintf(`{"leader":1,"region":%q,"leader_region":%q,"role":%q,"staleness_seconds":%v}`,
+		body = fmt.Sprintf(`{"node_id":1,"leader":1,"region":%q,"leader_region":%q,"role":%q,"staleness_seconds":%v}`,
 			name[:2], leader[:2], map[bool]string{true: "leader"}[name == leader], p.staleness.Seconds())
 	default:
 		g.served = name

@@ -6,13 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/cosig"
-	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -89,37 +86,4 @@ func (c *Client) postAudit(ctx context.Context, path string, fields map[string]a
 	body, _ := json.Marshal(fields) // Strings and numbers always encode.
 	a, err := c.do(ctx, &call{method: http.MethodPost, target: path, body: body, header: map[string]string{"Content-Type": "application/json"}})
 	return a, explainOlderNode(err)
-}
-
-// KeepAnswers replaces Options.AnswerLog.
-func (c *Client) KeepAnswers(file string) error {
-	if file != "" { // A write must not be the first call to find that the file is unusable.
-		if err := appendToAnswerLog(file, nil); err != nil {
-			return err
-		}
-	}
-	c.answers.log.Store(&file)
-	return nil
-}
-
-// keep appends an accepted answer to the answer log, if it is in the sample.
-func (ap *answerProver) keep(s *stateproof.Statement, signatures string) error {
-	file := *ap.log.Load()
-	if file == "" || rand.Float64() >= cmp.Or(ap.c.opts.AnswerSample, 1) { // The generator is cryptographic.
-		return nil
-	}
-	return appendToAnswerLog(file, s.KeptLine(signatures))
-}
-
-// appendToAnswerLog opens the file for each line, so that it can be rotated and shared.
-func appendToAnswerLog(file string, line []byte) error {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err == nil {
-		_, err = f.Write(line)
-		err = errors.Join(err, f.Close())
-	}
-	if err != nil {
-		return fmt.Errorf("client: cannot keep signed answers: %w", err)
-	}
-	return nil
 }

@@ -88,11 +88,17 @@ func (c *Client) checkNotOvertaken(ctx context.Context, text string, seen tlog.C
 	newer := c.Pin()
 	if newer.Size <= seen.Size { // The pin moves only after the keys have changed.
 		note, err := c.fetchCurrentNote(ctx)
+		if errors.As(err, new(*ProtocolError)) {
+			return err // A gateway's page does not show that the ledger has no newer checkpoint.
+		}
 		if err == nil {
 			newer, _, err = tlog.ParseCheckpoint(note)
 		}
 		if err == nil && openSigned(note, newer, c.verifiersOf(newer.Origin)) != nil {
-			_ = c.followKeys(ctx) // The key may have been rotated again.
+			// The key may have been rotated again.
+			if err := c.followKeys(ctx); errors.As(err, new(*ProtocolError)) {
+				return err
+			}
 		}
 		if err != nil || openSigned(note, newer, c.verifiersOf(newer.Origin)) != nil {
 			return nil

@@ -96,6 +96,10 @@ func (v *vector) RoundTrip(r *http.Request) (*http.Response, error) {
 		err := json.NewEncoder(w).Encode(map[string]any{"changes": v.Request.Changes})
 		return w.Result(), err
 	}
+	if r.URL.Path == "/checkpoint" {
+		w.Code = http.StatusNotFound
+		return w.Result(), nil
+	}
 	_, err := w.WriteString(v.Proof)
 	return w.Result(), err
 }

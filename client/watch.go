@@ -51,7 +51,8 @@ type WatchOptions struct {
 
 // Watch yields each entry once, in seq order: first existing entries, then new ones as they are
 // committed. Once started, it survives node and leader failures by resuming on the next endpoint.
-// It ends when ctx is done or on an error that a retry cannot fix.
+// It ends when ctx is done or on an error that a retry cannot fix. If Options.Credentials supplies
+// another access key, the watch continues after the last yielded entry with that key's prefixes.
 //
 // With Options.Verifiers, each entry is proven as for [Client.Entries] before it is yielded. A
 // server can still delay entries: silence does not prove that nothing was written.
@@ -79,6 +80,41 @@ type watch struct {
 	generation  uint64              // of the cluster that was watched last
 	cluster     string
 	callbackErr error // of o.Erased
+
+	credential credential // with which the stream was opened
+	// delivered follows the last event that the caller has got. o.From can be further, because a node
+	// skips the entries that the credential cannot see.
+	delivered resumePoint
+}
+
+// A resumePoint is a seq, and the position that precedes it if that is known.
+type resumePoint struct {
+	from  uint64
+	after string
+}
+
+// markDelivered continues the watch after an event.
+func (w *watch) markDelivered(seq uint64, position string) {
+	w.o.From, w.o.After = new(seq+1), position
+	w.delivered = resumePoint{seq + 1, position}
+}
+
+// errCredentialReplaced ends a stream whose entries were selected for the previous credential.
+var errCredentialReplaced = errors.New("client: the access key was replaced")
+
+// adoptCredential prepares the next stream for the client's current credential, and reports whether that
+// has changed. Whatever the nodes have skipped or proven since the last event was for other prefixes.
+func (w *watch) adoptCredential() bool {
+	current := w.c.currentCredential()
+	if current == w.credential {
+		return false
+	}
+	w.credential = current
+	if w.begun {
+		w.o.From, w.o.After = new(w.delivered.from), w.delivered.after
+		w.feed.rewind(w.delivered.from)
+	}
+	return true
 }
 
 // start validates the options and runs the watch.
@@ -112,7 +148,7 @@ func (w *watch) run(ctx context.Context) error {
 		} else if attempt > 0 {
 			order = c.nextRound(ctx, w.newCall(), order)
 		}
-		err := w.followNode(ctx, order.endpointAt(attempt))
+		err := w.followWithCurrentCredential(ctx, order.endpointAt(attempt))
 		if err == nil || w.callbackErr != nil || errors.Is(err, ErrWatchedLostTail) || isVerdict(err) ||
 			errors.Is(err, ErrUnprovable) && !IsCode(err, CodeCannotSign) { // A member that signs may return.
 			return err
@@ -158,6 +194,19 @@ func (w *watch) newCall() *call {
 	return &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
 }
 
+// followWithCurrentCredential is like followNode, but opens a new stream whenever the credential is replaced.
+// It disregards the error of the old stream, whose entries may have been compared with the new proofs.
+func (w *watch) followWithCurrentCredential(ctx context.Context, at uint32) error {
+	w.adoptCredential()
+	for {
+		err := w.followNode(ctx, at)
+		isFinal := err == nil || w.callbackErr != nil || ctx.Err() != nil || errors.As(err, new(*ForkError))
+		if isFinal || !w.adoptCredential() {
+			return err
+		}
+	}
+}
+
 // followNode watches one node. It returns nil if the caller stopped iterating.
 func (w *watch) followNode(ctx context.Context, at uint32) error {
 	if err := w.c.checkGeneration(at); err != nil {
@@ -193,8 +242,11 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	}
 	w.cluster = cluster
 	w.alignToBatch(from)
-	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
+	w.o.From = cmp.Or(w.o.From, &from)
 	w.adoptPosition(resp.Header.Get("X-Scribe-Position"))
+	if !w.begun {
+		w.begun, w.delivered = true, resumePoint{*w.o.From, w.o.After}
+	}
 	reportBeyondEnd(resp.Header, w.o.BeyondEnd)
 	// A near deadline must not shorten the probes, because a watch is expected to be idle.
 	watchdog := func() func() { return w.c.startWatchdog(context.WithoutCancel(ctx), endpoint, spare, cancel) }
@@ -205,6 +257,9 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	for lines.Scan() {
 		if err := w.c.checkGeneration(at); err != nil {
 			return err
+		}
+		if w.c.currentCredential() != w.credential {
+			return errCredentialReplaced
 		}
 		if more, err := w.handleLine(ctx, lines.Bytes(), name, resp.Header); !more {
 			return err
@@ -323,7 +378,7 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 			return false, err
 		}
 	}
-	w.o.From, w.o.After = new(e.Seq+1), e.Position()
+	w.markDelivered(e.Seq, e.Position())
 	return w.yield(e), nil
 }
 

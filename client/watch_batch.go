@@ -93,7 +93,12 @@ func (w *watch) handleBatch(ctx context.Context, entries []*Entry) (more bool, e
 			return false, err
 		}
 	}
-	w.o.From, w.o.After, w.batchEnd = new(last.Seq+1), last.Position(), end
+	w.markDelivered(last.Seq, last.Position())
+	w.batchEnd = end
+	if end > last.Seq+1 {
+		// Another credential could see more of this batch, which must not be yielded twice.
+		w.delivered = resumePoint{from: end}
+	}
 	return w.yieldBatch(entries), nil
 }
 

@@ -41,7 +41,7 @@ func (w *watch) handleErasure(ctx context.Context, line []byte) error {
 			return err
 		}
 	}
-	w.o.From, w.o.After = new(e.Seq+1), e.Position
+	w.markDelivered(e.Seq, e.Position)
 	w.callbackErr = w.o.Erased(e)
 	return w.callbackErr
 }

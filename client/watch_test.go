@@ -115,7 +115,7 @@ func TestWatch(t *testing.T) {
 		{"revoked key", "[4]", "it ends", []turn{begin(entryLines(4) + end(401, 5))}},
 		{"repeat", "[4]", "got entry 4, want 5", []turn{begin(entryLines(4, 4))}},
 		{"no entry", "[]", "has no seq", []turn{begin("{}\n")}},
-		{"no beginning", "[]", "missing X-Scribe-From", []turn{{url: "a/v1/watch?prefix=k"}}},
+		{"no beginning", "[]", "not a ledger's response", []turn{{url: "a/v1/watch?prefix=k"}}},
 		{"no node accepts the watch", "[]", "503", []turn{{url: "a/v1/watch?prefix=k", status: 503}, {url: "b/v1/watch?prefix=k", status: 503}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func (f *fake) stream(w http.ResponseWriter, r *http.Request) {
 		value, _, _ := verify.JoinBytes(op.Value, op.ValueB64)
 		if f.receipts[op.Idempotency] == nil {
 			if op.Op == OpDelete && f.newest(key) == nil {
-				fmt.Fprintln(w, `{"status":404,"code":"key_not_found"}`)
+				fmt.Fprintln(w, `{"status":404,"code":"key_not_found","detail":"why"}`)
 				continue
 			}
 			e := f.append(op.Op, key, value, op.ContentType)
@@ -63,7 +63,7 @@ func spoiling(t *testing.T, rounds int, spoil func(n int32, w http.ResponseWrite
 
 func TestWriterRetriesWithoutDuplicates(t *testing.T) {
 	f, c := spoiling(t, 4, func(n int32, w http.ResponseWriter, response []byte) {
-		w.Write([][]byte{response, response[:len(response)/2], nil, []byte(`{"status":503,"code":"not_ready","resume":0}`)}[n%4])
+		w.Write([][]byte{response, response[:len(response)/2], nil, []byte(`{"status":503,"code":"not_ready","detail":"why","resume":0}`)}[n%4])
 	})
 	var got, want []string
 	w := c.NewWriter(func(o Written) error {

@@ -60,6 +60,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetErr(a.env.stderr)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
+		a.env.warnIfAnswerLogIsEmpty(cmd)
 		return exitOK
 	}
 	if !a.exit.started {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
@@ -31,6 +32,8 @@ type environment struct {
 	lock        func(name string) (io.Closer, error) // takes a shared lock on an existing file
 	readSecret  func() ([]byte, error)               // reads from the terminal without echo
 	interrupted <-chan struct{}                      // closed when a signal arrives
+
+	answerKeeper *client.Client // the client that was given --answer-log, if any
 }
 
 // readHidden reads a line from the terminal without echo. It restores echo even after an interrupt.

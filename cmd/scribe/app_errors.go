@@ -53,7 +53,8 @@ type exitPolicy struct {
 // reportError prints the error that cmd returned and returns the exit status.
 func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *cobra.Command, err error) int {
 	text := access.Redact(oneLine(err.Error())) // errors quote arguments, which may be misplaced secrets
-	if ctx.Err() != nil {                       // only a signal cancels ctx
+	text = optionsAsFlags.Replace(text)
+	if ctx.Err() != nil { // only a signal cancels ctx
 		text, ep.started = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
 	}
 	if !ep.started || errors.As(err, new(*usageError)) {

@@ -271,10 +271,19 @@ func (cn *connector) selectLogin(r *target) (l savedLogin, err error) {
 	return l, err
 }
 
-// newHintPrinter returns a function for client.Options.Hint that prints only the first hint.
+// optionsAsFlags rewrites a message of package client for the command line.
+var optionsAsFlags = strings.NewReplacer("Options.SignedAnswers", "--signed-answers", "Options.AnswerLog", "--answer-log",
+	"Options.Verifiers", "--verifier-key")
+
+// newHintPrinter returns a function for client.Options.Hint. It prints only the first hint about a query,
+// and any warning about the answer log.
 func (env *environment) newHintPrinter() func(text string) {
 	var once sync.Once
 	return func(text string) {
+		if strings.HasPrefix(text, "Options.AnswerLog") {
+			fmt.Fprintf(env.stderr, "scribe: warning: %s\n", optionsAsFlags.Replace(text))
+			return
+		}
 		once.Do(func() { fmt.Fprintf(env.stderr, "scribe: hint: %s\n", humanize.Line(text)) })
 	}
 }

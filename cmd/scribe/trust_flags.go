@@ -47,10 +47,27 @@ func (t *trustFlags) apply(env *environment, exit *exitPolicy, c *client.Client)
 	if t.state != "" && len(c.Verifiers()) == 0 {
 		return &usageError{"--state requires --verifier-key until the file holds the ledger's key"}
 	}
+	if len(c.Verifiers()) == 0 {
+		_ = c.KeepAnswers("") // This warns now, because a watch may never end.
+	}
 	if t.state != "" || len(c.Verifiers()) == 0 || exit.offline {
 		return nil
 	}
 	return loadRemembered(env.known, exit, c)
+}
+
+// warnIfAnswerLogIsEmpty warns if a finished command has added nothing to its --answer-log.
+func (env *environment) warnIfAnswerLogIsEmpty(cmd *cobra.Command) {
+	flag := cmd.Flags().Lookup("answer-log")
+	switch {
+	case flag == nil || !flag.Changed:
+	case flag.Value.String() == "":
+		fmt.Fprintln(env.stderr, "scribe: warning: --answer-log has kept nothing: its file name is empty")
+	case env.answerKeeper == nil:
+		fmt.Fprintln(env.stderr, "scribe: warning: --answer-log has kept nothing: the command has not asked a ledger for a verified result")
+	default:
+		_ = env.answerKeeper.KeepAnswers("") // The client warns as it gives up the log, which cannot fail.
+	}
 }
 
 // loadRemembered finds the known ledger that has the client's keys, if any, and binds the client to
@@ -78,6 +95,7 @@ func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Cli
 	if err := errors.Join(c.SetVerifiers(keys...), c.KeepAnswers(t.answerLog)); err != nil {
 		return err
 	}
+	env.answerKeeper = c
 	if t.acceptsSigned {
 		c.AcceptSignedAnswers()
 	}

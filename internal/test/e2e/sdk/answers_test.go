@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"os"
 	"slices"
@@ -96,6 +97,7 @@ func sdkAnswers(t *testing.T) {
 	lie("sealed-with-key", key)
 	lie("sealed-no-key", nil)
 	group.run("downgrade", l.checkDowngrades)
+	group.run("large-write", l.checkLargeWrite)
 
 	node.Stop()
 	members := []*e2e.Process{e2e.Start(t, e2e.Options{Dir: e2e.CopyDir(t, node.Dir)}), e2e.Start(t, e2e.Options{Dir: node.Dir, Env: env})}
@@ -154,6 +156,18 @@ func (l *tenantLedger) checkRequestCounts(t *testing.T, d *driver) {
 	wantAtMost(1, put)
 	wantAtMost(1, batchRequest(keyRequest("add", key).with("amount", "-30").with("min", "0"),
 		keyRequest("add", key+"/payee").with("amount", "30")).with("prove", true))
+}
+
+// checkLargeWrite proves a write whose conditions the node signs in a question that is too long to keep.
+func (l *tenantLedger) checkLargeWrite(_ *testing.T, d *driver) {
+	const keyBytes = 4000
+	var ops []sdkRequest
+	for i := range stateproof.MaxRequestBytes/keyBytes + 1 {
+		key := fmt.Sprintf("sum/%s/%0*d", d.name, keyBytes, i)
+		ops = append(ops, putRequest(key, "1").with("if_absent", true))
+	}
+	d.open(l.tenant, l.node.URL(""))
+	d.write(batchRequest(ops...).with("prove", true))
 }
 
 // A lie is one way to falsify the answers to some calls.
@@ -223,6 +237,7 @@ func (l *tenantLedger) lies(isSealed bool) []lie {
 			showNothing(f)
 			f.Scope = stateproof.Scope{"doc/t/z"}
 		}},
+		{"exact without a supplement", "query", "", func(f *e2e.Forgery) { f.Supplement, f.Exact = 0, true }},
 		{"no prefixes", all, "", func(f *e2e.Forgery) { f.Scope = nil }},
 	}
 	if !isSealed {

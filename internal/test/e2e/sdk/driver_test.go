@@ -73,6 +73,7 @@ func TestSDK(t *testing.T) {
 		"access": sdkAccess, "rotation": sdkRotation, "trust-file": sdkTrustFile, "evidence": sdkEvidence,
 		"add": sdkAdd, "hung-member": sdkHungMember, "writer": sdkWriter, "renewal": sdkRenewal, "witness": sdkWitness,
 		"failover": sdkFailover, "restore": sdkRestore, "conventions": sdkConventions, "nginx": sdkNginx, "answers": sdkAnswers,
+		"gateway-pages": sdkGatewayPages, "gateway-key": sdkGatewayKey, "replaced-key": sdkReplacedKey,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },

@@ -1,0 +1,105 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+)
+
+// minQuietSample is the smallest Options.AnswerSample that gets no warning while the log is empty.
+const minQuietSample = 0.001
+
+// An answerLog appends signed answers to a file. An audit of an empty log finds nothing, so the log warns
+// once if it is likely to stay empty. It is safe for concurrent use, and its methods do nothing if it is nil.
+type answerLog struct {
+	file   string
+	sample float64
+	hint   func(string) // may be nil
+
+	hasKept, hasSkipped, hasWarned atomic.Bool
+}
+
+// KeepAnswers replaces Options.AnswerLog. It warns if the client has added nothing to the previous log.
+func (c *Client) KeepAnswers(file string) error {
+	if current := c.answers.log.Load(); current != nil && current.file == file {
+		return current.append(nil)
+	}
+	var next *answerLog
+	if file != "" {
+		next = &answerLog{file: file, sample: cmp.Or(c.opts.AnswerSample, 1), hint: c.opts.Hint}
+		// A write must not be the first call to find that the file is unusable.
+		if err := next.append(nil); err != nil {
+			return err
+		}
+	}
+	c.answers.log.Swap(next).finish(c.verifiesReads())
+	return nil
+}
+
+// keep appends an accepted answer, if it is in the sample.
+func (l *answerLog) keep(s *stateproof.Statement, signatures string) error {
+	if l == nil {
+		return nil
+	}
+	if rand.Float64() >= l.sample { // The generator is cryptographic.
+		l.hasSkipped.Store(true)
+		if l.sample < minQuietSample {
+			l.warnIfEmpty(reasonSample)
+		}
+		return nil
+	}
+	l.hasKept.Store(true)
+	return l.append(s.KeptLine(signatures))
+}
+
+// append opens the file for each line, so that it can be rotated and shared.
+func (l *answerLog) append(line []byte) error {
+	f, err := os.OpenFile(l.file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return fmt.Errorf("client: cannot keep signed answers: %w", err)
+	}
+	_, err = f.Write(line)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return fmt.Errorf("client: cannot keep signed answers: %w", err)
+	}
+	return nil
+}
+
+// Why a log stays empty.
+const (
+	reasonUnverified = "only a client that verifies gets signed answers; set Options.Verifiers"
+	reasonUnlimited  = "without an access key that has prefixes, reads get full proofs, which need no audit; set Options.SignedAnswers to get signed answers instead"
+	reasonSample     = "the sample has included no answer; raise Options.AnswerSample"
+	reasonUnused     = "no result rested on a signed answer"
+)
+
+// finish warns if the log has stayed empty.
+func (l *answerLog) finish(verifies bool) {
+	switch {
+	case l == nil:
+	case !verifies:
+		l.warnIfEmpty(reasonUnverified)
+	case l.hasSkipped.Load():
+		l.warnIfEmpty(reasonSample)
+	default:
+		l.warnIfEmpty(reasonUnused)
+	}
+}
+
+func (l *answerLog) warnIfEmpty(reason string) {
+	if l == nil || l.hasKept.Load() || l.hasWarned.Swap(true) {
+		return
+	}
+	text := "Options.AnswerLog has kept nothing: " + reason
+	if l.hint != nil {
+		l.hint(text)
+	} else {
+		slog.Warn(text)
+	}
+}
