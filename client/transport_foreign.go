@@ -69,7 +69,7 @@ var responseForms = []struct {
 	{"/v1/admin/failback", hasField("cluster_id")},
 	{"/v1/admin/reconcile", hasField("claims", "first_seq")},
 	{"/cluster/relay/", isNotHTML},
-	{"/cluster/", hasField("members", "leader", "survivors")},
+	{"/cluster/", hasField("members", "leader", "node_id", "cluster_id", "survivors")},
 	{"/health", hasField("node_id")},
 }
 

@@ -88,6 +88,7 @@ func (g *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		response = map[string]any{"name": k.Name, "role": k.Role, "prefixes": k.Prefixes, "expires": k.Expires}
 	default:
 		err = g.apply(g.table.Revoke(name))
+		response = map[string]any{"name": name}
 	}
 	if err != nil {
 		problem(http.StatusConflict, "access_key_conflict", err.Error())

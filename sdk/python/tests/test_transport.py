@@ -58,7 +58,7 @@ def test_unsent_write_has_a_known_outcome() -> None:
         ([Reply(503, b"from a proxy")] * 2, scribe.OutcomeUnknownError),
         ([None, problem(412, "precondition_failed")], scribe.OutcomeUnknownError),
         ([problem(504, "outcome_unknown"), problem(503, "no_leader")], scribe.OutcomeUnknownError),
-        ([Reply(201, b"[]")], scribe.OutcomeUnknownError),
+        ([Reply(201, b'{"seq":[]}')], scribe.OutcomeUnknownError),
     ],
 )
 def test_outcome(proxy: Proxy, replies: list[Reply | None], kind: type[Exception]) -> None:
