@@ -36,7 +36,7 @@ func TestRoutineEvents(t *testing.T) {
 	for _, e := range events {
 		shop.addPerson(e.name)
 	}
-	shop.mustRun("admin", "backup", shop.backup)
+	shop.mustRun("admin", "backup", shop.Backup)
 	shop.startStreams()
 	for _, e := range events {
 		shop.awaitWrites()
@@ -50,7 +50,7 @@ func TestRoutineEvents(t *testing.T) {
 			strings.Contains(erasure, week.Add(-time.Hour).Format(time.DateOnly))) {
 			t.Errorf("after the %s, the erasure says:\n%s", e.name, erasure)
 		}
-		backup := shop.mustRun("admin", "backup", shop.backup)
+		backup := shop.mustRun("admin", "backup", shop.Backup)
 		shop.awaitHealth()
 		t.Logf("%s: %v\n%s%s", e.name, time.Since(began).Round(time.Second), erasure, backup)
 	}
@@ -58,9 +58,9 @@ func TestRoutineEvents(t *testing.T) {
 	for _, e := range events {
 		shop.wantErased("shop/people/" + e.name)
 	}
-	shop.mustRun("admin", "backup", shop.backup)
-	shop.mustRun("", "fsck", "--bucket", shop.backup)
-	if got, want := shop.mustRun("", "get", balanceKey, "--bucket", shop.backup), fmt.Sprint(shop.streams[0].acked.Load()); got != want {
+	shop.mustRun("admin", "backup", shop.Backup)
+	shop.mustRun("", "fsck", "--bucket", shop.Backup)
+	if got, want := shop.mustRun("", "get", balanceKey, "--bucket", shop.Backup), fmt.Sprint(shop.streams[0].acked.Load()); got != want {
 		t.Errorf("the backup has the balance %s, want %s", got, want)
 	}
 	shop.awaitHealth()
@@ -131,7 +131,7 @@ func replaceMember(n *tenant) {
 	n.members = n.members[:2]
 	n.awaitWrites()
 	n.mustRun("admin", "leave", fmt.Sprint(lost.id))
-	n.addMember(4, "", "--join", n.url(1), "--join-key-file", n.file("admin.key"))
+	n.addMember(4, "", "--join", n.URL(1), "--join-key-file", n.File("admin.key"))
 }
 
 // loseS3 checks that the outage is reported, and stops neither the streams nor an erasure.

@@ -45,12 +45,12 @@ func valueOf(key string) []byte { return []byte(strings.Repeat(key, 40)) }
 func (s *stream) key(n int64) string { return fmt.Sprintf("shop/%s/%08d", s.name, n) }
 
 func startTenant(p *production) *tenant {
-	p.mustRun("admin", "key", "add", "shop", "--tenant", "shop", "--manage-subjects", "--to", p.file("shop.key"))
+	p.mustRun("admin", "key", "add", "shop", "--tenant", "shop", "--manage-subjects", "--to", p.File("shop.key"))
 	verifier := p.mustRun("admin", "checkpoint", "--key")
-	testkit.NoError(p.t, os.WriteFile(p.file("ledger.key"), []byte(verifier), 0o600))
-	trust := p.http.Transport.(*http.Transport).TLSClientConfig.Clone()
-	c, err := client.New([]string{p.url(1), p.url(2), p.url(3), p.url(4)}, client.Options{TLS: trust, Key: p.secret("shop"),
-		Verifiers: strings.Fields(verifier), StateFile: p.file("shop.trust")})
+	testkit.NoError(p.t, os.WriteFile(p.File("ledger.key"), []byte(verifier), 0o600))
+	trust := p.HTTP.Transport.(*http.Transport).TLSClientConfig.Clone()
+	c, err := client.New([]string{p.URL(1), p.URL(2), p.URL(3), p.URL(4)}, client.Options{TLS: trust, Key: p.Secret("shop"),
+		Verifiers: strings.Fields(verifier), StateFile: p.File("shop.trust")})
 	testkit.NoError(p.t, err)
 	n := &tenant{production: p, client: c}
 	payments := &stream{name: "payments", command: func(int64) []string { return []string{"add", balanceKey, "1"} }}
@@ -97,7 +97,7 @@ func (n *tenant) attempt(s *stream) {
 	if s.isUpgraded {
 		err = s.write(ctx, i)
 		isViolation = client.Refused(err)
-	} else if status, out := n.runIn(*e2e.Older, "shop", append(s.command(i), "--idempotency-key", s.key(i), "--key", n.file("ledger.key"))...); status != 0 {
+	} else if status, out := n.runIn(*e2e.Older, "shop", append(s.command(i), "--idempotency-key", s.key(i), "--key", n.File("ledger.key"))...); status != 0 {
 		err, isViolation = errors.New(out), status == 5
 	}
 	if err == nil {
