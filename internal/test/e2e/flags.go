@@ -12,7 +12,7 @@ var (
 	Operations = flag.Int("operations", 15_000, "client operations of TestLinearizable, at least; TestBank injects one fault per 5,000")
 	FaultSeed  = flag.Uint64("fault-seed", 1, "seed of the operations and faults of TestLinearizable and TestBank")
 	Foundings  = flag.Int("foundings", 3, "clusters that TestWipedMembersDoNotBootstrap tests")
-	Older      = flag.String("older", "", "directory with the binaries to upgrade from; empty for the current ones")
+	Older      = flag.String("older", "", "directory with the binaries to upgrade from, or that TestLargeLedger tests; empty for the current ones")
 	CatchUp    = flag.Int("catchup", 64, "MiB written in TestCatchUp while a node is down")
 	BadPieces  = flag.Duration("badpieces", 8*time.Second, "duration of the faults in TestPartialCorruption")
 	BadObjects = flag.Int("badobjects", 8, "one in this many objects is bad in TestPartialCorruption")
