@@ -154,6 +154,7 @@ test("seqs beyond 2^53 stay exact, and leaving a watch or a value closes its con
     await mock((request, response: ServerResponse) => {
       requests.push(request.url);
       closed.push(once(response, "close"));
+      response.setHeader("x-scribe-from", String(seq));
       response.writeHead(200, { "x-scribe-seq": String(seq), "x-scribe-time": time });
       response.write(
         `{"seq":${seq},"time":"${time}","op":"put","key":"k","leaf_hash":"${"0".repeat(64)}"}\n`,
