@@ -76,7 +76,7 @@ func (c *Client) RestoreKeyStore(ctx context.Context, backup io.Reader) (out Key
 		return err
 	}
 	for object, err := range keyObjects(backup) {
-		if err == nil && len(batch) == maxRestoreBatch {
+		if err == nil && c.opts.thresholds.IsReached("client.maxRestoreBatch", len(batch), maxRestoreBatch) {
 			err = flush()
 		}
 		if err != nil {

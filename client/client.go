@@ -19,6 +19,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/route"
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -138,6 +139,8 @@ type Options struct {
 	Now func() time.Time
 	// NewKey generates idempotency keys. The default is 128 random bits in hex.
 	NewKey func() string
+
+	thresholds *threshold.Set // lowered in tests
 }
 
 // A Client accesses one ledger through any of its nodes.

@@ -89,7 +89,7 @@ func (d *dispatcher) fetchValuesAt(ctx context.Context, keys []string, at *Value
 // fetchValues sends one request. The result covers a prefix of keys, which is empty only if keys
 // is.
 func (d *dispatcher) fetchValues(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
-	keys = firstRequestOf(keys)
+	keys = d.firstRequestOf(keys)
 	page, err := d.fetchKeyPage(ctx, keys, o, false)
 	if err != nil {
 		return nil, err
@@ -131,10 +131,13 @@ func (d *dispatcher) fetchKeyPage(ctx context.Context, keys []string, o GetOptio
 }
 
 // firstRequestOf returns the keys that fit in one request.
-func firstRequestOf(keys []string) []string {
+func (d *dispatcher) firstRequestOf(keys []string) []string {
 	size := 0
 	for i, key := range keys {
-		if size += len(key); i == maxGetKeys || i > 0 && size > maxGetKeyBytes {
+		size += len(key)
+		isFull := d.opts.thresholds.IsReached("client.maxGetKeys", i, maxGetKeys) ||
+			i > 0 && d.opts.thresholds.IsExceeded("client.maxGetKeyBytes", size, maxGetKeyBytes)
+		if isFull {
 			return keys[:i]
 		}
 	}

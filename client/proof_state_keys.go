@@ -42,7 +42,7 @@ func (sp *stateProver) selectKeys(ctx context.Context, keys []string, r statepro
 	}
 	out.selections = make([]selection, len(keys))
 	for done := 0; done == 0 || done < len(keys); {
-		page := firstRequestOf(keys[done:])
+		page := sp.c.firstRequestOf(keys[done:])
 		s, err := sp.proveKeys(ctx, page, r, consistency)
 		if err != nil {
 			return out, err

@@ -53,7 +53,7 @@ func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, 
 	switch {
 	case keys.isCoveredBy(x.asOf):
 	case localOf(ctx) != nil:
-		if pin.Size > x.asOf+maxUnsealed {
+		if c.hasTooManyUnsealed(x.asOf, pin.Size) {
 			return c.extendToPin(ctx, fetch, keys, target, true)
 		}
 		if err := c.records.reachPin(ctx, &x, keys); err != nil {
@@ -102,4 +102,10 @@ func (q *query) addAsOf(ctx context.Context, size uint64) {
 	if size > 0 || localOf(ctx) != nil {
 		q.addUint("as_of", size)
 	}
+}
+
+// hasTooManyUnsealed reports whether the entries in [from, to) are more than a localRead verifies.
+func (c *Client) hasTooManyUnsealed(from, to uint64) bool {
+	entries := min(to-min(from, to), maxUnsealed+1)
+	return c.opts.thresholds.IsExceeded("client.maxUnsealed", int(entries), maxUnsealed)
 }

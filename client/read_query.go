@@ -40,7 +40,7 @@ func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *verify
 		return s.Note, s.AsOf, nil
 	}
 	x, err = p.c.extendToPin(ctx, fetch, span{}, atLeast, false)
-	if s != nil && IsCode(err, CodePeriodNotProvable) && p.c.Pin().Size <= s.AsOf+maxUnsealed {
+	if s != nil && IsCode(err, CodePeriodNotProvable) && !p.c.hasTooManyUnsealed(s.AsOf, p.c.Pin().Size) {
 		x, err = p.readToPin(ctx, s)
 	}
 	if err != nil {

@@ -124,7 +124,8 @@ func (rp *rangeProver) provenBackward(ctx context.Context, o *RangeOptions, proo
 			return err
 		}
 		page, held, count = append(page, e), held+len(e.Value), count+1
-		if uint64(len(page)) < proof.pageSize() && held < maxBackwardBytes && count != o.Limit {
+		holdsTooMuch := rp.c.opts.thresholds.IsReached("client.maxBackwardBytes", held, maxBackwardBytes)
+		if uint64(len(page)) < proof.pageSize() && !holdsTooMuch && count != o.Limit {
 			continue
 		}
 		proof.Start = e.Key

@@ -175,8 +175,13 @@ func (wc *writeChecker) proveStored(ctx context.Context, p *writeProofs, ops []a
 // fetchEntries asks for the entries of the leading operations, whose seqs must ascend.
 func (wc *writeChecker) fetchEntries(ctx context.Context, ops []appendedOp) (*provenState, error) {
 	var r stateproof.AnswerRequest
-	for i, size := 0, uint64(0); i < min(len(ops), stateproof.MaxLimit) && size < maxIncludedBytes; i++ {
-		r.Included, size = stateproof.AppendSeq(r.Included, ops[i].seq), size+ops[i].record.ValueSize
+	size := 0
+	for _, op := range ops[:min(len(ops), stateproof.MaxLimit)] {
+		if wc.c.opts.thresholds.IsReached("client.maxIncludedBytes", size, maxIncludedBytes) {
+			break
+		}
+		r.Included = stateproof.AppendSeq(r.Included, op.seq)
+		size += int(op.record.ValueSize)
 	}
 	return wc.c.answers.exchange(ctx, r, Consistency{})
 }

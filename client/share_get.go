@@ -33,7 +33,7 @@ func (c *Client) getShared(ctx context.Context, key string, o GetOptions) (*Valu
 // fetchReadableValues returns what Get returns for each key. An element is nil if the response
 // omits its key or value, or if Get may return an error, whose details a list lacks.
 func (d *dispatcher) fetchReadableValues(ctx context.Context, keys []string, o GetOptions) ([]*Value, error) {
-	page, err := d.fetchKeyPage(ctx, firstRequestOf(keys), o, true)
+	page, err := d.fetchKeyPage(ctx, d.firstRequestOf(keys), o, true)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
@@ -108,10 +109,11 @@ func (p *provenErasures) covers(key erasure.KeyID, era uint64) bool {
 	return p.era == era && key.Generation <= p.through[key.Subject]
 }
 
-func (p *provenErasures) add(id erasure.SubjectID, through uint32, era uint64) {
+func (p *provenErasures) add(id erasure.SubjectID, through uint32, era uint64, thresholds *threshold.Set) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.through == nil || p.era != era || len(p.through) >= maxProvenErasures {
+	isFull := thresholds.IsReached("client.maxProvenErasures", len(p.through), maxProvenErasures)
+	if p.through == nil || p.era != era || isFull {
 		p.era, p.through = era, make(map[erasure.SubjectID]uint32)
 	}
 	p.through[id] = through
@@ -135,7 +137,7 @@ func (c *Client) checkContent(ctx context.Context, claimed content, r *tlog.Reco
 	case err != nil:
 		return proofRequestError("proving the erasure", err)
 	}
-	c.erasures.add(envelope.Key.Subject, receipt.ErasedThrough, era)
+	c.erasures.add(envelope.Key.Subject, receipt.ErasedThrough, era, c.opts.thresholds)
 	return receipt.checkCovers(r)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/diag"
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -96,6 +97,8 @@ type Options struct {
 	HeaderTimeout  time.Duration // for the headers and the first 64 KiB of the body; default 10 s
 	IdleTimeout    time.Duration // between requests, and between stream operations; default 2 min
 	Heartbeat      time.Duration // interval between watch heartbeats; default and maximum 10 s
+
+	thresholds *threshold.Set // lowered in tests
 }
 
 // Access describes how the node's ports are protected.

@@ -74,7 +74,10 @@ func readCandidates(c *call, r EntryReader, plan index.Plan, size uint64) (versi
 	defer rows.Close()
 	for held := 0; rows.Next(); {
 		row, isRow := plan.Index.ParseRow(rows.Entry().Key)
-		if held += len(row.Key); !isRow || len(row.Key) == 0 || len(versions) == maxCandidateRows || held > maxCandidateBytes {
+		held += len(row.Key)
+		isFull := c.thresholds().IsReached("httpapi.maxCandidateRows", len(versions), maxCandidateRows) ||
+			c.thresholds().IsExceeded("httpapi.maxCandidateBytes", held, maxCandidateBytes)
+		if !isRow || len(row.Key) == 0 || isFull {
 			return nil, false, nil
 		}
 		versions = append(versions, feed.Lookup{Key: bytes.Clone(row.Key), AsOf: row.Seq})

@@ -297,7 +297,7 @@ func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error)
 		Query: ledger.IndexQuery{Index: o.Definition, Span: o.Span, Supplement: r.supplement, Reach: reach.Results, Size: size,
 			AsOf: min(size, cmp.Or(o.AtMost, size)) - 1, History: o.History, Reverse: o.Reverse, KeysOnly: true, Yield: r.c.turn.yield}}
 	if o.Limit > 0 {
-		opts.Query.MaxWork = maxQueryWork
+		opts.Query.MaxWork = r.c.queryWorkLimit()
 	}
 	if r.c.auth.hasPrefixes() {
 		scope, isVisible := r.c.auth.scope().Narrow(o.Definition.Prefix)

@@ -17,6 +17,10 @@ import (
 // because each lookup is a random read.
 const maxQueryWork = 1 << 14
 
+func (c *call) queryWorkLimit() int {
+	return c.thresholds().Value("httpapi.maxQueryWork", maxQueryWork)
+}
+
 // queryIndex serves /v1/index/<name>. Its cursor is that of a range over the rows. The cursor need
 // not pin the rows, because a ready index only gains rows for newer documents.
 func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
@@ -106,7 +110,7 @@ func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, only []index.S
 		iq.Rest = &index.Span{Start: position.last, End: iq.Span.End}
 	}
 	if !p.ndjson {
-		iq.MaxWork = maxQueryWork
+		iq.MaxWork = c.queryWorkLimit()
 	}
 	walk, at := feed.Query(h.backend, iq, only...)
 	it := &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, query: at}

@@ -96,7 +96,7 @@ func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error 
 	if p.isSparse || it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
 		c.resp.head.add("X-Scribe-Filtered", "1")
 		if !p.ndjson {
-			it.scanLimit = maxScanned
+			it.scanLimit = c.thresholds().Value("httpapi.maxScanned", maxScanned)
 		}
 	} else {
 		it.filter = nil

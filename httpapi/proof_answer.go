@@ -126,7 +126,7 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *l
 	opts.Index, opts.Query = x.Definition, func(size uint64) (ledger.QueryExtractOptions, error) {
 		page := ledger.QueryExtractOptions{Limit: int(q.Limit), Bytes: opts.Bytes, Query: ledger.IndexQuery{Index: x.Definition, Span: rows,
 			Supplement: x.Supplement, Reach: reach.Results, Size: h.backend.NextSeq(), AsOf: size - 1, History: q.Superseded, Reverse: q.Reverse,
-			Prefixes: c.auth.scope(), KeysOnly: true, MaxWork: maxQueryWork, Yield: c.turn.yield}}
+			Prefixes: c.auth.scope(), KeysOnly: true, MaxWork: c.queryWorkLimit(), Yield: c.turn.yield}}
 		facts.isDistinct, page.Query.OnSiblings = true, func() { facts.isDistinct = false }
 		if now := h.backend.Indexes().Find(q.Index); now == nil || now.ID != x.ID || now.Supplement != x.Supplement {
 			return page, errIndexChanged

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -67,6 +68,9 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 		closing: a.closing, unsent: a.budget.Unread(), head: c.resp.head, out: c.resp.out}
 	return c
 }
+
+// thresholds returns the thresholds that a test has lowered, or nil.
+func (c *call) thresholds() *threshold.Set { return c.req.opt.thresholds }
 
 // reset clears c for reuse, keeping only its scratch buffers and its lease.
 func (c *call) reset() {

@@ -135,7 +135,7 @@ func (list listRoute) probe(h listHandler, c *call, q *query, pages int) (isFoun
 	err := list(h, c, q, func(it *filteredWalk, p page) error {
 		defer it.Close()
 		if !p.ndjson {
-			it.scanLimit = maxScanned
+			it.scanLimit = c.thresholds().Value("httpapi.maxScanned", maxScanned)
 		}
 		for ; pages > 0 && !isFound && !isEmpty; pages-- {
 			it.scanned, it.bytes = 0, 0

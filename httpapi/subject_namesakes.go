@@ -94,7 +94,7 @@ func (h subjectHandler) searchNamesakes(ctx context.Context, c *call, keys *subj
 		case n.Count == 0:
 		case n.IsShared && r.allPrefixes:
 			// The erasure does not leave this subject, so it must not fill the report.
-		case len(report.Subjects) < maxNamesakes:
+		case !c.thresholds().IsReached("httpapi.maxNamesakes", len(report.Subjects), maxNamesakes):
 			report.Subjects = append(report.Subjects, n)
 		default:
 			report.Incomplete = "more tenants have a subject of this name"

@@ -140,7 +140,7 @@ func (h subjectHandler) scanSubjects(c *call, visit func(erasure.SubjectID) (isD
 	for walk.Next() {
 		e := walk.Entry()
 		if envelope, ok := erasure.ParseEnvelope(e.ContentType); ok && !seen[envelope.Key.Subject] && c.auth.checkKey(e.Key) == nil {
-			if len(seen) == maxSeenSubjects {
+			if c.thresholds().IsReached("httpapi.maxSeenSubjects", len(seen), maxSeenSubjects) {
 				clear(seen)
 			}
 			seen[envelope.Key.Subject] = true

@@ -230,7 +230,7 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 	for w.next = s.First; w.next < s.End; {
 		err := w.encodeChunk(s.End)
 		w.endBatchEvent(w.next)
-		if len(w.out.buf) >= watchChunkSize || w.next < s.End || s.End-s.First == watchWalkSeqs {
+		if len(w.out.buf) >= watchChunkSize || w.next < s.End || w.isLongWalk(s.First, s.End) {
 			err = cmp.Or(w.flushChunk(), err)
 		}
 		if err != nil {

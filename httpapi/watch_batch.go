@@ -67,8 +67,8 @@ func (w *watchStream) sendWholeSpan(s feed.Span) error {
 		return nil // already sent with the rest of a batch
 	}
 	var err error
-	for first := max(s.First, w.next); err == nil && first < s.End; first += watchWalkSeqs {
-		err = w.sendSpan(feed.Span{First: first, End: min(s.End, first+watchWalkSeqs)})
+	for first := max(s.First, w.next); err == nil && first < s.End; first = w.walkEnd(first, s.End) {
+		err = w.sendSpan(feed.Span{First: first, End: w.walkEnd(first, s.End)})
 	}
 	if err == nil && w.batches.isInEvent() {
 		err = w.sendSpan(feed.Span{First: w.next, End: w.batches.end})

@@ -22,6 +22,20 @@ const (
 // longer walk would delay the watch's buffered entries and heartbeats.
 const watchWalkSeqs = 1 << 21
 
+// walkEnd returns the end of one walk over the seqs in [first, end).
+func (w *watchStream) walkEnd(first, end uint64) uint64 {
+	if !w.isLongWalk(first, end) {
+		return end
+	}
+	return first + uint64(w.c.thresholds().Value("httpapi.watchWalkSeqs", watchWalkSeqs))
+}
+
+// isLongWalk reports whether the seqs in [first, end) fill a walk.
+func (w *watchStream) isLongWalk(first, end uint64) bool {
+	seqs := min(end-min(first, end), watchWalkSeqs)
+	return w.c.thresholds().IsReached("httpapi.watchWalkSeqs", int(seqs), watchWalkSeqs)
+}
+
 // encodeChunk encodes the next chunk of the walk, which ends before seq end.
 func (w *watchStream) encodeChunk(end uint64) error {
 	// the access keys are at least as new as the entries, which were applied before the walk began
@@ -30,7 +44,7 @@ func (w *watchStream) encodeChunk(end uint64) error {
 	}
 	w.c.subjects.expire()
 	it := w.out.walk
-	it.scanned, it.bytes, it.scanLimit = 0, 0, watchScanLimit
+	it.scanned, it.bytes, it.scanLimit = 0, 0, w.c.thresholds().Value("httpapi.watchScanLimit", watchScanLimit)
 	for size := len(w.out.buf); it.Next(); {
 		e, before := it.Entry(), len(w.out.buf)
 		if err := w.addEvent(e); err != nil {

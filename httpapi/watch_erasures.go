@@ -51,7 +51,7 @@ func (w *watchStream) sendSpans(spans []feed.Span) error {
 
 func (w *watchStream) sendWithErasures(first, end uint64) error {
 	for w.next = max(w.next, first); w.next < end; {
-		events, through, err := w.findErasures(w.next, min(end, w.next+watchWalkSeqs))
+		events, through, err := w.findErasures(w.next, w.walkEnd(w.next, end))
 		if err == nil && len(events) > 0 && w.c.auth.hasPrefixes() {
 			events, err = w.keepVisible(events)
 		}
@@ -76,7 +76,7 @@ func (w *watchStream) findErasures(from, end uint64) (events []*erasureEvent, th
 	walk := feed.Selected(w.h.backend, &ledger.Selection{Spans: []ledger.KeySpan{statuses}}, from, end, false)
 	defer walk.Close()
 	for n := 0; walk.Next(); n++ {
-		if n == maxWatchedStatuses {
+		if w.c.thresholds().IsReached("httpapi.maxWatchedStatuses", n, maxWatchedStatuses) {
 			return events, walk.Entry().Seq, nil
 		}
 		id, isStatus := erasure.ParseStatusKey(walk.Entry().Key)
@@ -122,7 +122,7 @@ func (w *watchStream) keepVisible(events []*erasureEvent) ([]*erasureEvent, erro
 	hidden := len(events)
 	for from, end := uint64(0), events[len(events)-1].Seq; from < end && hidden > 0; {
 		var err error
-		if from, err = w.visitEncrypted(from, min(end, from+watchWalkSeqs), func(key erasure.KeyID) {
+		if from, err = w.visitEncrypted(from, w.walkEnd(from, end), func(key erasure.KeyID) {
 			for _, event := range bySubject[key.Subject] {
 				if !event.isVisible && key.Generation <= event.ErasedThrough && !event.previous.IsErased(key) {
 					event.isVisible, hidden = true, hidden-1
@@ -145,7 +145,7 @@ func (w *watchStream) visitEncrypted(from, end uint64, visit func(erasure.KeyID)
 	defer walk.Close()
 	for n := 0; walk.Next(); n++ {
 		e := walk.Entry()
-		if n == maxVisitedEntries {
+		if w.c.thresholds().IsReached("httpapi.maxVisitedEntries", n, maxVisitedEntries) {
 			return e.Seq, nil
 		}
 		if envelope, ok := erasure.ParseEnvelope(e.ContentType); ok && w.c.auth.checkKey(e.Key) == nil {

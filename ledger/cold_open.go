@@ -70,12 +70,12 @@ func residentOffset(g manifest.Segment) uint64 {
 // data, and a reader of an archive never needs them. Finding where those keys start costs extra
 // requests, so residentEnd looks for that offset only if there is more data than an index and its
 // filters normally take.
-func residentEnd(src segfile.Source, g manifest.Segment) (end uint64, err error) {
+func (s *segments) residentEnd(src segfile.Source, g manifest.Segment) (end uint64, err error) {
 	from, end := residentOffset(g), g.Object.Bytes
 	if end-from > 1<<20+8*g.Entries {
 		end, err = sstable.ResidentEnd(src)
 	}
-	if end < from || end-from > maxResidentBuffer {
+	if end < from || s.opts.thresholds.IsExceeded("ledger.maxResidentBuffer", int(end-from), maxResidentBuffer) {
 		return from, err
 	}
 	return end, err
@@ -108,11 +108,12 @@ func (t *table) openRemote(g manifest.Segment, fresh bool) error {
 		return err
 	}
 	held := &bufferedTail{forwardingSource: forwardingSource{src}, from: int64(residentOffset(g))}
-	end, err := residentEnd(src, g)
+	end, err := t.owner.residentEnd(src, g)
 	if err != nil {
 		return err
 	}
-	if err := held.load(int64(end), fresh); err != nil {
+	chunkBytes := t.owner.opts.thresholds.Value("ledger.remoteChunkBytes", remoteChunkBytes)
+	if err := held.load(int64(end), int64(chunkBytes), fresh); err != nil {
 		return err
 	}
 	defer held.freeBuffer()
@@ -164,7 +165,7 @@ type bufferedTail struct {
 }
 
 // load buffers the object up to the offset end. If fresh is set, it bypasses caches.
-func (h *bufferedTail) load(end int64, fresh bool) error {
+func (h *bufferedTail) load(end, chunkBytes int64, fresh bool) error {
 	if h.from >= end {
 		return nil
 	}
@@ -173,8 +174,8 @@ func (h *bufferedTail) load(end int64, fresh bool) error {
 		read = h.ReadFresh
 	}
 	b := make([]byte, end-h.from)
-	for at := int64(0); at < int64(len(b)); at += remoteChunkBytes {
-		chunk := b[at:min(at+remoteChunkBytes, int64(len(b)))]
+	for at := int64(0); at < int64(len(b)); at += chunkBytes {
+		chunk := b[at:min(at+chunkBytes, int64(len(b)))]
 		if n, err := read(chunk, h.from+at); n < len(chunk) {
 			if err == nil || errors.Is(err, io.EOF) {
 				err = &vfs.CorruptError{File: h.Name(), Offset: h.from + at + int64(n), Reason: "the object is truncated"}

@@ -82,9 +82,9 @@ func (t *table) proofBlocks() *proofBlocks {
 
 func (b *proofBlocks) selectExtents() error {
 	t := b.t
-	add := func(from, to, limit uint64) error {
+	add := func(from, to uint64, limitName string, limit int) error {
 		extents, size, err := t.Extents(from, to)
-		if b.size+size > limit {
+		if t.owner.opts.thresholds.IsExceeded(limitName, int(b.size+size), limit) {
 			return nil
 		}
 		for _, h := range extents {
@@ -95,18 +95,19 @@ func (b *proofBlocks) selectExtents() error {
 		return err
 	}
 	if !t.needsFilter() {
-		err := add(0, t.Info().Entries, maxWholeSegmentBytes)
+		err := add(0, t.Info().Entries, "ledger.maxWholeSegmentBytes", maxWholeSegmentBytes)
 		if b.isWhole = b.size > 0; b.isWhole || err != nil {
 			return err
 		}
 	}
 	for _, prefix := range b.prefixes {
 		from, to, err := t.OrdinalsAround([]byte(prefix), access.After(prefix))
-		if err = cmp.Or(err, add(from, to, maxProofBlockBytes)); err != nil {
+		err = cmp.Or(err, add(from, to, "ledger.maxProofBlockBytes", maxProofBlockBytes))
+		if err != nil {
 			return err
 		}
 	}
-	return add(0, t.SegmentEntries(), maxProofBlockBytes)
+	return add(0, t.SegmentEntries(), "ledger.maxProofBlockBytes", maxProofBlockBytes)
 }
 
 // readerIf returns the reader of t's proof blocks if they are stored and serve the caller, and

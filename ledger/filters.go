@@ -80,7 +80,9 @@ func (v *view) filterOf(i int) *keyFilter {
 	return f
 }
 
-func (t *table) needsFilter() bool { return t.last-t.first+1 >= minFilterEntries }
+func (t *table) needsFilter() bool {
+	return t.owner.opts.thresholds.IsReached("ledger.minFilterEntries", int(t.last-t.first+1), minFilterEntries)
+}
 
 func (f *keyFilter) isUsableIn(v *view) bool { return f.state == v.records && !f.isDropped.Load() }
 

@@ -103,7 +103,7 @@ func (l *Ledger) ExtractPage(ctx context.Context, opts QueryExtractOptions, pin 
 	if opts.Values {
 		var size EvidenceSize
 		for i := range s.versions {
-			p.addPut(&s.versions[i], &size)
+			l.addPut(p, &s.versions[i], &size)
 			p.addBatch(&s.versions[i])
 		}
 	}

@@ -139,7 +139,7 @@ func (b *stateProver) loadValues() error {
 	}
 	var size EvidenceSize
 	for i := range b.unloaded {
-		b.proof.addPut(&b.unloaded[i], &size)
+		b.ledger.addPut(b.proof, &b.unloaded[i], &size)
 		b.proof.addBatch(&b.unloaded[i])
 	}
 	return nil

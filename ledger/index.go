@@ -173,7 +173,10 @@ func (l *Ledger) NextDecryptedBackfill(x *index.Index, limit int, plaintextOf fu
 			}
 			rows.AddPendingVersion(x, &e.Record, new(index.NewValue(erasure.IsEnvelope(e.ContentType), e.Value, plaintext)))
 		}
-		if entries >= limit || bytes >= backfillReadBytes || rows.Count >= backfillRows || rows.Bytes >= backfillRowBytes {
+		isFull := l.opts.thresholds.IsReached("ledger.backfillReadBytes", bytes, backfillReadBytes) ||
+			l.opts.thresholds.IsReached("ledger.backfillRows", rows.Count, backfillRows) ||
+			l.opts.thresholds.IsReached("ledger.backfillRowBytes", rows.Bytes, backfillRowBytes)
+		if entries >= limit || isFull {
 			f.To = e.Seq + 1
 			break
 		}

@@ -127,7 +127,8 @@ func (c *tupleCollector) spend(lookups int) bool {
 	if c.budget -= lookups; before/yieldRows != c.budget/yieldRows && it.q.Yield != nil && it.err == nil {
 		it.err = it.q.Yield()
 	}
-	return c.budget >= 0 && c.bytes <= maxOwnTupleBytes && it.err == nil
+	isTooLarge := it.ledger.opts.thresholds.IsExceeded("ledger.maxOwnTupleBytes", c.bytes, maxOwnTupleBytes)
+	return c.budget >= 0 && !isTooLarge && it.err == nil
 }
 
 // add keeps those of the tuples that can have rows in the rest of the query.

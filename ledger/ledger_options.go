@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -105,7 +106,8 @@ type Options struct {
 	// windowSize is reduced in tests. It is not configurable, because all replicas must expire the
 	// same idempotency keys.
 	windowSize int
-	linkRun    int // memtable.Options.LinkRun
+	linkRun    int            // memtable.Options.LinkRun
+	thresholds *threshold.Set // lowered in tests
 
 	// TimeOfDay is the clock used for signing key expiry. The default is Now.
 	TimeOfDay func() time.Time

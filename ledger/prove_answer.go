@@ -129,7 +129,8 @@ func (b *answerProver) sizeWithChanges(next uint64) (uint64, error) {
 	}
 	defer it.Close()
 	for n := 0; it.Next(); n++ {
-		if size = it.Entry().Seq + 1; n == maxExaminedChanges {
+		size = it.Entry().Seq + 1
+		if b.ledger.opts.thresholds.IsReached("ledger.maxExaminedChanges", n, maxExaminedChanges) {
 			return next, nil
 		}
 	}

@@ -153,7 +153,10 @@ func (b *answerProver) readList(it Iterator, err error) error {
 			continue
 		}
 		n := uint64(len(s.Results))
-		if s.More = n == b.Question.Limit || n > 0 && b.size.LeafBytes+b.size.ValueBytes >= min(b.Bytes, maxProofValueBytes); s.More {
+		held := b.size.LeafBytes + b.size.ValueBytes
+		isFull := held >= b.Bytes || b.ledger.opts.thresholds.IsReached("ledger.maxProofValueBytes", held, maxProofValueBytes)
+		s.More = n == b.Question.Limit || n > 0 && isFull
+		if s.More {
 			break
 		}
 		if b.Question.Values && e.ValueSize < largeProofValue { // The iterator reuses its memory.
@@ -208,7 +211,7 @@ func (b *answerProver) addResult(e Entry) error {
 func (b *answerProver) add(e Entry, withValue bool) ([]byte, error) {
 	record, err := encodeRecord(e)
 	if withValue && b.Values {
-		b.Proof.addPut(&e, &b.size)
+		b.ledger.addPut(&b.Proof, &e, &b.size)
 	}
 	b.records, b.size.LeafBytes = append(b.records, record), b.size.LeafBytes+len(record)
 	if err == nil && len(b.records)%yieldProofKeys == 0 {

@@ -115,7 +115,8 @@ func (x *excerpt) showPositions(s *segments, keys [][]byte, maxSeq uint64, found
 // prefetch concurrently loads into the cache the parts of a link that are needed to prove n
 // versions: their blocks, and the inner nodes of their tiles.
 func (x *excerpt) prefetch(s *segments, n int, version func(i int) (key []byte, maxSeq uint64)) error {
-	if _, isSegment := x.sortedTree.(*table); !isSegment || n > maxPrefetch || n < 2*minShare && !x.isCold() {
+	_, isSegment := x.sortedTree.(*table)
+	if !isSegment || s.opts.thresholds.IsExceeded("ledger.maxPrefetch", n, maxPrefetch) || n < 2*minShare && !x.isCold() {
 		return nil
 	}
 	return s.forShares(n, x.isCold(), func(from, to int) error {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -61,7 +62,7 @@ func (l *Ledger) recordSelection(ctx context.Context, x *stateproof.Extract, rec
 	}
 	stored, err := l.recordExtract(ctx, x, pads, record)
 	if err == nil {
-		l.recorded.add(id, stored.record.seq)
+		l.recorded.add(id, stored.record.seq, l.opts.thresholds)
 	}
 	return stored, err
 }
@@ -87,10 +88,10 @@ func (r *recentStatements) find(id merkle.Hash) (uint64, bool) {
 	return seq, ok
 }
 
-func (r *recentStatements) add(id merkle.Hash, seq uint64) {
+func (r *recentStatements) add(id merkle.Hash, seq uint64, thresholds *threshold.Set) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.seqs == nil || len(r.seqs) == maxRecentStatements {
+	if r.seqs == nil || thresholds.IsReached("ledger.maxRecentStatements", len(r.seqs), maxRecentStatements) {
 		r.seqs = make(map[merkle.Hash]uint64)
 	}
 	r.seqs[id] = seq

@@ -87,7 +87,7 @@ func (l *Ledger) ProveIndexState(opts IndexProofOptions, held stateproof.Held, c
 		if err != nil {
 			return nil, err
 		}
-		p, err := b.stateProof(&held)
+		p, err := b.stateProof(l, &held)
 		if err != nil {
 			return nil, l.segments.unlessClosed(err)
 		}
@@ -117,13 +117,13 @@ func (l *Ledger) collectIndex(v *view, opts IndexProofOptions, usesFilters bool)
 }
 
 // stateProof returns the parts, the span and the puts of a state proof.
-func (b *indexProver) stateProof(held *stateproof.Held) (*StateProof, error) {
+func (b *indexProver) stateProof(l *Ledger, held *stateproof.Held) (*StateProof, error) {
 	p, n := &StateProof{Puts: []Entry{b.definition}}, len(b.chain)
 	p.Size, p.Sorted, p.Spans = b.chain.size(), b.chain.size(), []stateproof.Span{{Start: b.Span.Start, End: b.Span.End}}
 	if b.Values {
 		var size EvidenceSize
 		for _, e := range b.versions() {
-			p.addPut(&e, &size)
+			l.addPut(p, &e, &size)
 			p.addBatch(&e)
 		}
 	}

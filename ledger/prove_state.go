@@ -255,7 +255,9 @@ func (b *stateProver) readTail() error {
 		if e.Op == tlog.OpSegment {
 			shown.Descriptor = e.Value
 		}
-		if p.Entries, size = append(p.Entries, shown), size+len(shown.Record); size > maxTailBytes {
+		p.Entries = append(p.Entries, shown)
+		size += len(shown.Record)
+		if b.ledger.opts.thresholds.IsExceeded("ledger.maxTailBytes", size, maxTailBytes) {
 			return ErrLongTail
 		}
 	}
@@ -275,15 +277,21 @@ func (b *stateProver) addPut(e *Entry) {
 	switch size := &b.meter.size; {
 	case !b.Values:
 	case !b.isScoped:
-		b.proof.addPut(e, size)
-	case e.ValueSize < largeProofValue && size.ValueBytes < maxProofValueBytes:
+		b.ledger.addPut(b.proof, e, size)
+	case b.ledger.canSendValue(e, size):
 		b.unloaded, size.ValueBytes = append(b.unloaded, *e), size.ValueBytes+int(e.ValueSize)
 	}
 }
 
-// addPut adds e to the puts and its value to size, unless e is a delete or the value exceeds a limit.
-func (p *StateProof) addPut(e *Entry, size *EvidenceSize) {
-	if e.Op == tlog.OpPut && e.ValueSize < largeProofValue && uint64(len(e.Value)) == e.ValueSize && size.ValueBytes < maxProofValueBytes {
+// canSendValue reports whether a proof of the given size has capacity for the value of e.
+func (l *Ledger) canSendValue(e *Entry, size *EvidenceSize) bool {
+	isFull := l.opts.thresholds.IsReached("ledger.maxProofValueBytes", size.ValueBytes, maxProofValueBytes)
+	return e.ValueSize < largeProofValue && !isFull
+}
+
+// addPut adds e to the puts of p and its value to size, unless e is a delete or the value exceeds a limit.
+func (l *Ledger) addPut(p *StateProof, e *Entry, size *EvidenceSize) {
+	if e.Op == tlog.OpPut && uint64(len(e.Value)) == e.ValueSize && l.canSendValue(e, size) {
 		p.Puts, size.ValueBytes = append(p.Puts, *e), size.ValueBytes+len(e.Value)
 	}
 }

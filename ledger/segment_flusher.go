@@ -123,7 +123,7 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 		}
 	}()
 	opts := f.l.opts.writerOptions(int(min(s.mem.Bytes(), flushBufferBytes)), nil)
-	if s.last-s.mem.First() >= sstable.MaxEntriesInMemory {
+	if f.l.opts.thresholds.IsReached("sstable.MaxEntriesInMemory", int(s.last-s.mem.First()), sstable.MaxEntriesInMemory) {
 		scratch, drop, err := f.l.dir.createScratch(temporary, f.l.pause)
 		if err != nil {
 			return info, err

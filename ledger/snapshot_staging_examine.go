@@ -39,7 +39,8 @@ func (s *Staging) nextBatch() []*stagedPart {
 	left := s.parts[s.next:]
 	n := 0
 	for bytes := uint64(0); !s.l.opts.Manual && n < min(len(left), maxOverlap) && s.needsOnlyTail(left[n]); n++ {
-		if bytes += left[n].want.Object.Bytes - left[n].want.Object.MetaOffset; bytes > maxTailBatchBytes {
+		bytes += left[n].want.Object.Bytes - left[n].want.Object.MetaOffset
+		if s.l.opts.thresholds.IsExceeded("ledger.maxTailBatchBytes", int(bytes), maxTailBatchBytes) {
 			break
 		}
 	}

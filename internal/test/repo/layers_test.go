@@ -37,6 +37,7 @@ var layers = []map[string]string{
 		"internal/base/reload":      "",
 		"internal/base/route":       "",
 		"internal/base/socket":      "",
+		"internal/base/threshold":   "",
 		"internal/base/watchdog":    "",
 		"internal/base/wire":        "",
 		"internal/server/admission": "",
@@ -87,7 +88,7 @@ var layers = []map[string]string{
 		"internal/security/verify": "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs cosig erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system tlog trust verify",
+		"client":                       "access backoff certs cosig erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
@@ -104,7 +105,7 @@ var layers = []map[string]string{
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
 		"ledger": `access command condition erasure extractfile hashindex index integer keyfilter manifest memtable merkle
-			metricset quota segfile sign sstable stateproof system tlog vfs`,
+			metricset quota segfile sign sstable stateproof system threshold tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
 	{
@@ -136,7 +137,7 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission capability clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
-			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system tlog trust vfs`,
+			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system threshold tlog trust vfs`,
 		"internal/cluster/lifecycle": `archive config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
