@@ -8,14 +8,16 @@ import (
 
 // A configuration is what a seed draws before its first operation.
 type configuration struct {
-	subjects        []string // empty in a ledger without a key store
-	keys            []string
-	oddPercent      int // the share of documents that are not regular
-	startsWithIndex bool
-	compression     string
-	blockBytes      int64
-	backfillEntries int
-	operations      []int // positions in the table of operations, repeated by their frequency
+	subjects         []string // empty in a ledger without a key store
+	keys             []string
+	oddPercent       int // the share of documents that are not regular
+	startsWithIndex  bool
+	region           string // empty in every seed
+	compression      string
+	blockBytes       int64
+	backfillEntries  int
+	hasLowThresholds bool  // see thresholds_test.go
+	operations       []int // positions in the table of operations, repeated by their frequency
 }
 
 // longKey is too long for an index row.

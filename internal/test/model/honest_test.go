@@ -118,12 +118,23 @@ func (w *world) auditArchive(source string, store objstore.Store) {
 	w.audit(source, func(a *audit.Auditor) (*audit.Report, error) { return a.Archive(w.ctx, store) })
 }
 
+func (w *world) auditOptions(source, key string) audit.Options {
+	o := audit.Options{Keys: []string{key}, Scratch: func() (audit.Scratch, error) { return vfs.NewMem().Create("scratch") }}
+	if source == "server" {
+		o.Answers = []string{w.answers.dir}
+	}
+	if w.config.hasLowThresholds {
+		o.BatchEntries = 32
+	}
+	return o
+}
+
 // audit continues the previous audit of a source. If a restore has lost audited entries, it starts
 // again.
 func (w *world) audit(source string, step func(*audit.Auditor) (*audit.Report, error)) {
 	w.t.Helper()
 	run := func(state *audit.State, key string) error {
-		a := audit.New(state, audit.Options{Keys: []string{key}, Scratch: func() (audit.Scratch, error) { return vfs.NewMem().Create("scratch") }})
+		a := audit.New(state, w.auditOptions(source, key))
 		defer a.Close()
 		report, err := step(a)
 		if report != nil && !report.Clean() {
@@ -131,6 +142,7 @@ func (w *world) audit(source string, step func(*audit.Auditor) (*audit.Report, e
 		}
 		if err == nil {
 			w.audits[source] = a.State()
+			w.checkAnswerCounts(report)
 		}
 		return err
 	}

@@ -3,6 +3,7 @@ package model
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -67,6 +68,7 @@ var situations = slices.Concat(documentKindNames(), []string{
 	"long key", "deleted key", "dropped index", "compaction", "evidence after a rotation", "evidence after a restore",
 	"accepted a loss", "client missed several restores", "replayed an erasure", "audit after a rotation", "audit after a restore",
 	"tenant with a shared index", "tenant after a restore",
+	"audited an answer", "audited an extract", "audited an answer with low thresholds", "audited an extract with low thresholds",
 })
 
 func TestModel(t *testing.T) {
@@ -86,7 +88,7 @@ func TestModel(t *testing.T) {
 	if first != 1 || finished < defaultSeeds || t.Failed() {
 		return
 	}
-	required := slices.Clone(situations)
+	required := slices.Concat(situations, slices.Sorted(maps.Keys(crossedThresholds)))
 	for _, a := range slices.Concat(operations, checks) {
 		required = append(required, a.name)
 	}
@@ -114,8 +116,12 @@ func runSeed(t *testing.T, seed uint64, reached map[string]int) {
 	}
 	for step := range stepsPerSeed {
 		run(operations[pick(w.rand, w.config.operations)])
-		if run(pick(w.rand, checks)); step%5 == 4 {
+		run(pick(w.rand, checks))
+		if step%5 == 4 {
 			w.checkTenant()
+		}
+		if step%15 == 14 {
+			w.checkSignedAnswers()
 		}
 	}
 	for _, check := range checks {
@@ -123,4 +129,5 @@ func runSeed(t *testing.T, seed uint64, reached map[string]int) {
 	}
 	w.backUp()
 	w.checkNoRouteLeaks(w.server)
+	w.countCrossedThresholds()
 }

@@ -77,6 +77,7 @@ func (w *world) start(s *server) {
 	w.must(err)
 	c.Node.DataDir, c.Storage.WALFileBytes = dataDir, walFileBytes
 	c.Storage.Compression, c.Storage.BlockBytes = w.config.compression, w.config.blockBytes
+	c.Node.Region = w.config.region
 	logger := slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	opts, api := wiring.NodeOptions(s.disk, c), wiring.APIOptions(c)
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
@@ -91,6 +92,7 @@ func (w *world) start(s *server) {
 	}
 	ranges := objstore.NewRanges(s.archive, objstore.RangesOptions{})
 	opts.Tier = wiring.TierOptions(c, s.archive, ranges)
+	w.lowerNodeThresholds(&opts, &api)
 	n, err := node.Open(opts)
 	w.must(err)
 	api.Backend, api.Logger = httpapi.Always(backend{wiring.NewBackend(n), s}), logger

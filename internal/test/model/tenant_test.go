@@ -60,7 +60,13 @@ func (w *world) protect(seed uint64) {
 }
 
 func (w *world) connectAs(secret string, to http.RoundTripper, verifiers ...string) *client.Client {
-	c, err := client.New([]string{serverURL}, client.Options{HTTPClient: &http.Client{Transport: to}, Key: secret, Verifiers: verifiers})
+	return w.connectWith(to, client.Options{Key: secret, Verifiers: verifiers})
+}
+
+func (w *world) connectWith(to http.RoundTripper, o client.Options) *client.Client {
+	o.HTTPClient = &http.Client{Transport: to}
+	testkit.SetThresholds(&o, w.thresholds)
+	c, err := client.New([]string{serverURL}, o)
 	w.must(err)
 	return c
 }
@@ -68,7 +74,8 @@ func (w *world) connectAs(secret string, to http.RoundTripper, verifiers ...stri
 // addTenants adds the tenant, and a neighbor that writes one document.
 func (w *world) addTenants() {
 	w.tenant = &tenant{w: w, server: w.server, secret: w.addKey("tenant-"+w.server.name, "writer", tenantScope...)}
-	w.tenant.Client = w.connectAs(w.tenant.secret, w.tenant, w.trust.originKey)
+	w.tenant.Client = w.connectWith(w.tenant, client.Options{Key: w.tenant.secret, Verifiers: []string{w.trust.originKey},
+		AnswerLog: w.answerLog("tenant")})
 	neighbor := w.connectAs(w.addKey(neighborMark+w.server.name, "writer", "t/b"), w)
 	w.secrets++
 	d := document{secret: secretOf(w.secrets), fields: map[string][]int{}, isOdd: true, text: "{"}
@@ -101,6 +108,7 @@ func (w *world) checkTenant() {
 	}
 	own.checkKey()
 	own.checkTenantLists()
+	own.checkWatchedErasures(own.verifying)
 	if len(w.indexes) > 0 {
 		own.checkQuery(pick(own.rand, w.indexes))
 	}

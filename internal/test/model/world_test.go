@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -21,6 +22,8 @@ type world struct {
 	config  configuration
 	reached map[string]int
 
+	thresholds *threshold.Set // of the node and the clients; nil for the defaults
+
 	oracle    oracle
 	indexes   []client.IndexDefinition
 	secrets   int      // the number of secrets drawn
@@ -31,6 +34,7 @@ type world struct {
 	plain, verifying, idle *client.Client // idle verifies too
 	backup                 backupState
 	trust                  trustState
+	answers                answerState
 	audits                 map[string]*audit.State // by source
 
 	adminKey   string // empty unless the ledger is protected
@@ -38,10 +42,19 @@ type world struct {
 	tenantRand *rand.Rand
 }
 
-func newWorld(t *testing.T, seed uint64, reached map[string]int) *world {
+// newWorld starts a ledger. The adjustments can change the configuration that the seed has drawn.
+func newWorld(t *testing.T, seed uint64, reached map[string]int, adjustments ...func(*world)) *world {
 	w := &world{t: t, ctx: t.Context(), rand: rand.New(rand.NewPCG(seed, 0)), reached: reached,
 		oracle: oracle{}, backup: backupState{store: newStore("backup")}, audits: map[string]*audit.State{}}
 	w.config = drawConfiguration(w.rand)
+	w.config.hasLowThresholds = hasLowThresholds(seed)
+	if w.config.hasLowThresholds {
+		w.thresholds = threshold.Lower(lowThresholds())
+	}
+	w.answers = answerState{dir: t.TempDir(), rand: rand.New(rand.NewPCG(seed, 2))}
+	for _, adjust := range adjustments {
+		adjust(w)
+	}
 	w.logf("%+.24v", w.config)
 	w.server = w.newServer()
 	w.start(w.server)

@@ -1,0 +1,453 @@
+package model
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// The tests in this file cross the thresholds that the seeds do not reach, because those need data
+// of a particular shape or size.
+
+// withThresholds runs test in a world that has a tenant and a key store. The test must cross each
+// lowered threshold, and the ledger must then pass an audit with the kept answers.
+func withThresholds(t *testing.T, lowered map[string]int, test func(w *world), adjustments ...func(*world)) {
+	synctest.Test(t, func(t *testing.T) {
+		lower := func(w *world) {
+			w.thresholds = threshold.Lower(lowered)
+			w.config.subjects = []string{secretOf("ann")}
+			w.config.blockBytes, w.config.backfillEntries = 8<<10, 0
+		}
+		w := newWorld(t, 2, map[string]int{}, append([]func(*world){lower}, adjustments...)...)
+		w.addTenants()
+		test(w)
+		for name := range lowered {
+			if !w.thresholds.WasCrossed(name) {
+				t.Errorf("the test has not crossed %s", name)
+			}
+		}
+		w.auditServer()
+	})
+}
+
+// writeEach writes n operations in one batch, and returns their keys.
+func (w *world) writeEach(n int, opOf func(i int) client.BatchOp) (keys []string) {
+	w.t.Helper()
+	ops := make([]client.BatchOp, n)
+	for i := range ops {
+		ops[i] = opOf(i)
+		keys = append(keys, ops[i].Key)
+	}
+	_, err := w.plain.Batch(w.ctx, ops, "")
+	w.must(err)
+	return keys
+}
+
+// putOf returns a put of the tenant's key number i. Those keys sort by their number.
+func putOf(i int, value string) client.BatchOp {
+	return client.BatchOp{Op: client.OpPut, Key: fmt.Sprintf("t/a%05d", i), Value: []byte(value)}
+}
+
+func (w *world) wantKeys(read string, got []result, want []string) {
+	w.t.Helper()
+	if !slices.EqualFunc(got, want, func(r result, key string) bool { return r.key == key }) {
+		w.t.Fatalf("%s: got %d results, want the %d keys: %.1000s", read, len(got), len(want), fmt.Sprint(got))
+	}
+}
+
+// readers returns a client for each kind of read: plain, with proofs, and with signed answers.
+func (w *world) readers() []*client.Client {
+	return []*client.Client{w.plain, w.verifying, w.tenant.Client}
+}
+
+func (w *world) addNumberIndex(prefix string) {
+	_, err := w.plain.AddIndex(w.ctx, client.IndexDefinition{Name: "i", Prefix: prefix, Fields: []client.IndexField{{Path: "n", Type: "number"}}})
+	w.must(err)
+	_, err = w.plain.AwaitIndex(w.ctx, "i", nil)
+	w.must(err)
+}
+
+func TestBackfillTakesSeveralCommands(t *testing.T) {
+	for name, value := range map[string]int{"ledger.backfillRows": 3, "ledger.backfillRowBytes": 100, "ledger.backfillReadBytes": 20} {
+		withThresholds(t, map[string]int{name: value}, func(w *world) {
+			keys := w.writeEach(20, func(i int) client.BatchOp { return putOf(i, fmt.Sprintf(`{"n":%d}`, i)) })
+			w.addNumberIndex("t/a")
+			w.wantKeys("query beyond "+name, w.collect(w.verifying.Query(w.ctx, "i", client.QueryOptions{})), keys)
+		})
+	}
+}
+
+func TestKeysExceedOneRequest(t *testing.T) {
+	withThresholds(t, map[string]int{"client.maxGetKeys": 3}, func(w *world) {
+		keys := w.writeEach(7, func(i int) client.BatchOp { return putOf(i, fmt.Sprint(i)) })
+		for _, c := range w.readers() {
+			many, err := c.GetMany(w.ctx, keys, client.GetOptions{})
+			w.must(err)
+			for i := range keys {
+				if v := many.Values[i]; v == nil || string(v.Data) != fmt.Sprint(i) {
+					w.t.Fatalf("%s has the value %+v", keys[i], v)
+				}
+			}
+		}
+	})
+}
+
+func TestReverseRangeHoldsTooManyValues(t *testing.T) {
+	withThresholds(t, map[string]int{"client.maxBackwardBytes": 10}, func(w *world) {
+		keys := w.writeEach(7, func(i int) client.BatchOp { return putOf(i, "four") })
+		slices.Reverse(keys)
+		o := client.RangeOptions{Prefix: "t/a", Reverse: true, AsOfTime: time.Now()}
+		w.wantKeys("reverse range", w.collect(w.verifying.Range(w.ctx, o)), keys)
+	})
+}
+
+func TestEncryptedPutsAreProvenInSeveralRequests(t *testing.T) {
+	withThresholds(t, map[string]int{"client.maxIncludedBytes": 100}, func(w *world) {
+		proven := 0
+		stream := w.tenant.NewWriter(func(r client.Written) error {
+			proven++
+			return r.Err
+		})
+		for i := range 7 {
+			op := putOf(i, strings.Repeat("v", 40))
+			op.Subject = "ann"
+			w.must(stream.Write(w.ctx, op))
+		}
+		w.must(stream.Flush(w.ctx))
+		if proven != 7 {
+			w.t.Errorf("%d of 7 puts have a result", proven)
+		}
+	})
+}
+
+func TestAnswerCoversManyUnsignedChanges(t *testing.T) {
+	withThresholds(t, map[string]int{"ledger.maxExaminedChanges": 3}, func(w *world) {
+		w.collect(w.tenant.Range(w.ctx, client.RangeOptions{Prefix: "t/a"})) // The tenant learns its prefixes.
+		for _, n := range []int{2, 10} {
+			keys := w.writeEach(n, func(i int) client.BatchOp { return putOf(i, "v") })
+			w.wantKeys("range", w.collect(w.tenant.Range(w.ctx, client.RangeOptions{Prefix: "t/a"})), keys)
+		}
+	})
+}
+
+func TestSmallEvictedSegmentIsNotKeptWhole(t *testing.T) {
+	withThresholds(t, map[string]int{"ledger.maxWholeSegmentBytes": 1}, func(w *world) {
+		keys := w.writeEach(7, func(i int) client.BatchOp { return putOf(i, "v") })
+		w.evict()
+		w.wait()
+		for _, c := range w.readers() {
+			w.wantKeys("range", w.collect(c.Range(w.ctx, client.RangeOptions{Prefix: "t/a"})), keys)
+		}
+	})
+}
+
+func TestTenantWatchFindsALateErasedValue(t *testing.T) {
+	withThresholds(t, map[string]int{"httpapi.maxVisitedEntries": 2}, func(w *world) {
+		w.putKeys("t/a", 7)
+		_, err := w.plain.Put(w.ctx, "t/a-erased", nil, client.PutOptions{Subject: "ann"})
+		w.must(err)
+		_, err = w.plain.Erase(w.ctx, client.Subject{Name: "ann"})
+		w.must(err)
+		erasures := 0
+		o := client.WatchOptions{From: new(uint64(0)), Until: w.size(), Erased: func(client.Erasure) error {
+			erasures++
+			return nil
+		}}
+		if got := w.collect(w.tenant.Watch(w.ctx, o)); len(got) != 8 || erasures != 1 {
+			w.t.Errorf("the watch has %d entries and %d erasures, want 8 and 1", len(got), erasures)
+		}
+	})
+}
+
+func TestValuesExceedOneProof(t *testing.T) {
+	withThresholds(t, map[string]int{"ledger.maxProofValueBytes": 1000}, func(w *world) {
+		w.addNumberIndex("t/a")
+		valueOf := func(i int) string { return fmt.Sprintf(`{"n":1,"text":"%0200d"}`, i) }
+		var want []result
+		keys := w.writeEach(20, func(i int) client.BatchOp {
+			op := putOf(i, valueOf(i))
+			want = append(want, result{key: op.Key, value: valueOf(i)})
+			return op
+		})
+		for range 2 { // in the memtable, and in a segment
+			for _, c := range w.readers() {
+				w.wantResults("range", w.collect(c.Range(w.ctx, client.RangeOptions{Prefix: "t/a"})), want)
+				w.wantResults("query", w.collect(c.Query(w.ctx, "i", client.QueryOptions{Eq: []string{"1"}})), want)
+				many, err := c.GetMany(w.ctx, keys, client.GetOptions{})
+				w.must(err)
+				for i, v := range many.Values {
+					if v == nil || string(v.Data) != valueOf(i) {
+						w.t.Fatalf("%s has the value %+v", keys[i], v)
+					}
+				}
+			}
+			w.seal()
+		}
+	})
+}
+
+func TestLongKeysExceedOneTail(t *testing.T) {
+	withThresholds(t, map[string]int{"ledger.maxTailBytes": 2000}, func(w *world) {
+		w.seal()
+		keys := w.writeEach(5, func(i int) client.BatchOp {
+			op := putOf(i, "v")
+			op.Key += strings.Repeat("k", 1000)
+			return op
+		})
+		w.wantKeys("range", w.collect(w.verifying.Range(w.ctx, client.RangeOptions{Prefix: "t/a"})), keys)
+	})
+}
+
+func TestQueryContinuesAfterEmptyPages(t *testing.T) {
+	lowerWork := func(w *world) { w.thresholds = threshold.Lower(map[string]int{"httpapi.maxQueryWork": 4}) }
+	withThresholds(t, nil, func(w *world) {
+		w.addNumberIndex("t/a")
+		keys := w.writeEach(30, func(i int) client.BatchOp { return putOf(i, `{"n":1}`) })
+		w.writeEach(28, func(i int) client.BatchOp { return putOf(1+i, `{"n":2}`) })
+		if page := w.fetch(w.server, "/v1/index/i?eq=1"); strings.Contains(page, keys[29]) || !strings.Contains(page, `"next":"`) {
+			w.t.Fatalf("the first page does not end early: %s", page)
+		}
+		for _, c := range w.readers() {
+			forward := w.collect(c.Query(w.ctx, "i", client.QueryOptions{Eq: []string{"1"}}))
+			w.wantKeys("query", forward, []string{keys[0], keys[29]})
+			backward := w.collect(c.Query(w.ctx, "i", client.QueryOptions{Eq: []string{"1"}, Reverse: true}))
+			w.wantKeys("reverse query", backward, []string{keys[29], keys[0]})
+		}
+	}, lowerWork)
+}
+
+// The one uncovered document follows more superseded ones than a query examines.
+func TestUncoveredDocumentBeyondTheExaminedOnes(t *testing.T) {
+	const superseded = ledger.MaxUncoveredWork
+	withThresholds(t, nil, func(w *world) {
+		w.addNumberIndex("t/a")
+		w.writeEach(superseded, func(i int) client.BatchOp { return putOf(i, "not JSON") })
+		w.writeEach(superseded, func(i int) client.BatchOp { return client.BatchOp{Op: client.OpDelete, Key: putOf(i, "").Key} })
+		w.writeEach(2, func(i int) client.BatchOp { return putOf(superseded+i, []string{`{"n":1}`, "not JSON"}[i]) })
+		for i, c := range w.readers() {
+			coverage := client.IndexCoverage{Exact: true}
+			o := client.QueryOptions{Eq: []string{"1"}, OnCoverage: func(v client.IndexCoverage) { coverage = v }}
+			w.wantKeys("query", w.collect(c.Query(w.ctx, "i", o)), []string{putOf(superseded, "").Key})
+			if coverage.Exact {
+				w.t.Errorf("client %d has the coverage %+v, want an inexact one", i, coverage)
+			}
+		}
+		file, _ := w.makeEvidence(client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", Eq: []string{"1"}}})
+		if file.Index.Coverage.Exact {
+			w.t.Errorf("the evidence has the coverage %+v, want an inexact one", file.Index.Coverage)
+		}
+	})
+}
+
+func TestTenantHasTooManyValuesToCollect(t *testing.T) {
+	withThresholds(t, map[string]int{"ledger.maxOwnTupleBytes": 1}, func(w *world) {
+		w.addNumberIndex("t/")
+		w.writeEach(1000, func(i int) client.BatchOp {
+			return client.BatchOp{Op: client.OpPut, Key: fmt.Sprint("t/b", i), Value: fmt.Appendf(nil, `{"n":%d}`, i)}
+		})
+		keys := w.writeEach(4, func(i int) client.BatchOp { return putOf(i, fmt.Sprintf(`{"n":%d}`, 330*i)) })
+		w.wantKeys("query", w.collect(w.tenant.Query(w.ctx, "i", client.QueryOptions{})), keys)
+		slices.Reverse(keys)
+		w.wantKeys("reverse query", w.collect(w.tenant.Query(w.ctx, "i", client.QueryOptions{Reverse: true})), keys)
+	})
+}
+
+func TestFilterListsMoreValuesThanAPlanLooksUp(t *testing.T) {
+	withThresholds(t, nil, func(w *world) {
+		w.addNumberIndex("t/a")
+		keys := w.writeEach(300, func(i int) client.BatchOp { return putOf(i, fmt.Sprintf(`{"n":%d}`, i)) })
+		for _, n := range []int{256, 257} {
+			var values []string
+			for i := range n {
+				values = append(values, fmt.Sprint(i))
+			}
+			filter := &client.Filter{Expr: "n in [" + strings.Join(values, ",") + "]"}
+			w.wantKeys("filter", w.collect(w.plain.Range(w.ctx, client.RangeOptions{Prefix: "t/a", Filter: filter})), keys[:n])
+		}
+	})
+}
+
+// Only released clients ask for these pages.
+func TestChangesEndAfterAPage(t *testing.T) {
+	const pageRecords = 4096
+	withThresholds(t, nil, func(w *world) {
+		first := w.size()
+		w.putKeys("t/a", pageRecords+10)
+		end := w.size()
+		target := fmt.Sprintf("%s/v1/proof/changes?prefix=t/a&from=%d&at_least=%d", serverURL, first, end)
+		r, err := http.NewRequestWithContext(w.ctx, http.MethodGet, target, nil)
+		w.must(err)
+		r.Header.Set("Authorization", "Bearer "+w.tenant.secret)
+		response, err := w.RoundTrip(r)
+		w.must(err)
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		w.must(err)
+		p, err := stateproof.Decode(body)
+		w.must(err)
+		if p.Size != first+pageRecords {
+			w.t.Errorf("the page ends at seq %d, want %d", p.Size, first+pageRecords)
+		}
+	})
+}
+
+func TestBoundedReadOfManyUnsealedEntries(t *testing.T) {
+	inRegion := func(w *world) { w.config.region = "eu" }
+	withThresholds(t, map[string]int{"client.maxUnsealed": 100}, func(w *world) {
+		bounded := client.RangeOptions{Prefix: "t/a", Consistency: client.Consistency{Stale: true, MaxStaleness: 10 * time.Second}}
+		w.seal()
+		for _, n := range []int{10, 300} {
+			keys := w.writeEach(n, func(i int) client.BatchOp { return putOf(i, "v") })
+			time.Sleep(2 * time.Second) // of virtual time, in which the node signs a time
+			w.wantKeys("bounded range", w.collect(w.verifying.Range(w.ctx, bounded)), keys)
+		}
+	}, inRegion)
+}
+
+func TestLedgerWithSignedTimesSealsEarly(t *testing.T) {
+	inRegion := func(w *world) { w.config.region = "eu" }
+	withThresholds(t, nil, func(w *world) {
+		for _, wantsSeal := range []bool{false, true} {
+			w.putKeys("t/a", 8200)
+			before := w.size()
+			time.Sleep(time.Minute) // of virtual time, and less than the age of an ordinary seal
+			if hasRecord := w.size() > before; hasRecord != wantsSeal {
+				w.t.Fatalf("sealed at %d entries: got %t, want %t", before, hasRecord, wantsSeal)
+			}
+		}
+	}, inRegion)
+}
+
+func TestTenantListsMoreSubjectsThanAScanRemembers(t *testing.T) {
+	withThresholds(t, map[string]int{"httpapi.maxSeenSubjects": 2}, func(w *world) {
+		key, err := w.plain.AddKey(w.ctx, client.NewAccessKey{AccessKey: client.AccessKey{Name: "shop", Role: "writer",
+			Prefixes: []string{"shop/"}, Tenant: "shop", ManageSubjects: true}})
+		w.must(err)
+		shop := w.connectAs(key.GeneratedSecret, w)
+		const subjects = 5
+		for i := range 3 * subjects {
+			_, err := shop.Put(w.ctx, fmt.Sprint("shop/", i), nil, client.PutOptions{Subject: fmt.Sprint(i % subjects)})
+			w.must(err)
+		}
+		for i := range subjects {
+			_, err := shop.Hold(w.ctx, client.Subject{Name: fmt.Sprint(i)})
+			w.must(err)
+		}
+		listed := 0
+		for _, err := range shop.Subjects(w.ctx) {
+			w.must(err)
+			listed++
+		}
+		if listed != subjects {
+			w.t.Errorf("the list has %d subjects, want %d", listed, subjects)
+		}
+	})
+}
+
+func TestMoreNamesakesThanAReportLists(t *testing.T) {
+	withThresholds(t, map[string]int{"httpapi.maxNamesakes": 2}, func(w *world) {
+		for tenants := 1; tenants <= 3; tenants++ {
+			name := fmt.Sprint("shop", tenants)
+			_, err := w.plain.CreateTenant(w.ctx, name, name+"/")
+			w.must(err)
+			_, err = w.plain.Put(w.ctx, name+"/1", nil, client.PutOptions{Subject: "ann"})
+			w.must(err)
+			found, err := w.plain.FindNamesakes(w.ctx, client.Subject{Name: "ann"})
+			w.must(err)
+			if len(found.Subjects) != min(tenants, 2) || (found.Incomplete != "") != (tenants > 2) {
+				w.t.Fatalf("with %d tenants, the report is %+v", tenants, found)
+			}
+		}
+	})
+}
+
+func TestKeyStoreIsRestoredInSeveralRequests(t *testing.T) {
+	withThresholds(t, map[string]int{"client.maxRestoreBatch": 3}, func(w *world) {
+		w.writeEach(7, func(i int) client.BatchOp {
+			op := putOf(i, "v")
+			op.Subject = fmt.Sprint(i)
+			return op
+		})
+		var saved bytes.Buffer
+		objects, err := w.plain.BackUpKeyStore(w.ctx, &saved)
+		w.must(err)
+		restored, err := w.plain.RestoreKeyStore(w.ctx, &saved)
+		w.must(err)
+		if restored.Restored+restored.Skipped != objects || restored.Rejected > 0 {
+			w.t.Errorf("of %d objects, the restore has handled %+v", objects, restored)
+		}
+	})
+}
+
+// The keys fill more than one file of a backup's stream, and more than one batch of its copy.
+func TestManySubjectKeysAreBackedUpAndRestored(t *testing.T) {
+	const subjects = 1030
+	withThresholds(t, nil, func(w *world) {
+		var want []result
+		w.writeEach(subjects, func(i int) client.BatchOp {
+			op := putOf(i, fmt.Sprint(i))
+			op.Subject = fmt.Sprintf("%0200d", i)
+			want = append(want, result{key: op.Key, value: fmt.Sprint(i), subject: op.Subject})
+			return op
+		})
+		taken, err := backup.Take(w.ctx, w.backup.store, backup.Options{Client: w.plain})
+		w.must(err)
+		if taken.Keys.Keys != subjects || taken.Keys.Incomplete {
+			w.t.Errorf("the backup has the keys %+v", taken.Keys)
+		}
+		c := w.connect(w.startFromBackup())
+		w.wantResults("range after a restore", w.collect(c.Range(w.ctx, client.RangeOptions{Prefix: "t/a"})), want)
+	})
+}
+
+func TestImportComparesLargeValues(t *testing.T) {
+	const records, valueBytes = 20, 1 << 20 // more than one page of 16 MiB
+	withThresholds(t, nil, func(w *world) {
+		w.writeEach(records, func(i int) client.BatchOp { return putOf(i, strings.Repeat("v", valueBytes*min(i, 1))) })
+		last := putOf(records, "last")
+		w.writeEach(1, func(int) client.BatchOp { return last })
+		var input strings.Builder
+		input.WriteString(`{"key":"t/a99999","value":"v","subject":"ann"}` + "\n") // makes the import read values
+		for i := range records + 1 {
+			fmt.Fprintf(&input, "{\"key\":%q,\"value\":\"last\"}\n", putOf(i, "").Key)
+		}
+		got, err := bulk.Import(w.ctx, w.plain, []string{"-"}, bulk.ImportOptions{Stdin: strings.NewReader(input.String()), DryRun: true})
+		w.must(err)
+		if want := (bulk.Result{Records: records + 2, Added: 1, Updated: records, Unchanged: 1}); got != want {
+			w.t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
+
+func TestImportComparesSeveralPages(t *testing.T) {
+	const records = 6000 // the pages grow to 4,096 keys
+	withThresholds(t, nil, func(w *world) {
+		w.writeEach(records, func(i int) client.BatchOp { return putOf(i, "old") })
+		var input strings.Builder
+		for i := range records + 1 {
+			value := "old"
+			if i%1000 == 999 {
+				value = "new"
+			}
+			fmt.Fprintf(&input, "{\"key\":%q,\"value\":%q}\n", putOf(i, "").Key, value)
+		}
+		got, err := bulk.Import(w.ctx, w.plain, []string{"-"}, bulk.ImportOptions{Stdin: strings.NewReader(input.String())})
+		w.must(err)
+		if want := (bulk.Result{Records: records + 1, Added: 1, Updated: 6, Unchanged: records - 6}); got != want {
+			w.t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
