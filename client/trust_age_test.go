@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // The fake's entries are one microsecond apart, so the newest of its 20 is 19 µs after start.
@@ -126,4 +128,15 @@ func (forbidEntries) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	return &http.Response{StatusCode: 403, Header: http.Header{"Content-Type": {"application/problem+json"}}, Request: r,
 		Body: io.NopCloser(strings.NewReader(`{"code":"forbidden"}`))}, nil
+}
+
+func TestProvenTimesKeepTheOldestAndTheNewest(t *testing.T) {
+	var h history
+	const last = 2 * maxProvenTimes
+	for seq := range uint64(last + 1) {
+		h.recordTime(&tlog.Record{Seq: seq, Time: int64(seq)}, false)
+	}
+	if n := len(h.times); n != maxProvenTimes || h.times[0].seq != 0 || h.times[n-1].seq != last {
+		t.Errorf("the client remembers %v", h.times)
+	}
 }

@@ -73,7 +73,7 @@ func (s *objectSource) Name() string { return "mem:store/" + s.o.Name }
 func (s *objectSource) Size() int64 { return int64(s.o.Bytes) }
 
 func (s *objectSource) ReadAt(p []byte, off int64) (int, error) {
-	if off >= int64(s.o.MetaOffset) {
+	if s.meta != nil && off >= int64(s.o.MetaOffset) {
 		return s.meta.ReadAt(p, off-int64(s.o.MetaOffset))
 	}
 	b, err := s.store.get(s.o, uint64(off), uint64(len(p)))

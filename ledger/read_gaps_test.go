@@ -184,3 +184,13 @@ func TestScanSinceUsesGaps(t *testing.T) {
 		}
 	}
 }
+
+func TestOldestGapIsDropped(t *testing.T) {
+	var c gapCache
+	for i := range maxGaps + 1 {
+		c.add(&gap{start: fmt.Appendf(nil, "%05d/", i), end: fmt.Appendf(nil, "%05d0", i), asOf: uint64(i)})
+	}
+	if len(c.gaps) != maxGaps || c.gaps[0].asOf != 1 || c.gaps[maxGaps-1].asOf != maxGaps {
+		t.Errorf("the cache has %d gaps, of which the oldest is as of %d", len(c.gaps), c.gaps[0].asOf)
+	}
+}

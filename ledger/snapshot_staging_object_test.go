@@ -9,6 +9,8 @@ import (
 	"path"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -369,5 +371,28 @@ func TestStagedObjectsAreKept(t *testing.T) {
 	s.Close()
 	if count() != 0 {
 		t.Fatal("the download for another state was not removed")
+	}
+}
+
+func TestTailsAreExaminedInBatches(t *testing.T) {
+	_, store, leader := newTiered(t, 3)
+	evictAll(t, leader.l)
+	for limit, wantSteps := range map[int]int{maxTailBatchBytes: 1, 1: 3} {
+		l := newReplica(t, func(o *Options) {
+			o.Cold, o.thresholds = store, threshold.Lower(map[string]int{"ledger.maxTailBatchBytes": limit})
+		}).l
+		defer l.Close()
+		s := stage(t, leader.l, l, StageOptions{Adopt: true})
+		l.opts.Manual = false // A manual ledger examines one segment at a time.
+		steps := 0
+		for done := false; !done; steps++ {
+			var err error
+			done, err = s.Examine()
+			testkit.NoError(t, err)
+		}
+		l.opts.Manual = true
+		if steps != wantSteps || len(s.Missing()) > 0 {
+			t.Errorf("with a limit of %d bytes: %d steps and %d missing segments, want %d and none", limit, steps, len(s.Missing()), wantSteps)
+		}
 	}
 }

@@ -179,7 +179,11 @@ func TestBlocksRespectTargetSize(t *testing.T) {
 // they were not closed early.
 func TestBlocksStayWithinTheLimits(t *testing.T) {
 	long := strings.Repeat("k", tlog.MaxKeyBytes-4)
-	var keys, versions, alternating []Entry
+	var keys, versions, alternating, kinds []Entry
+	for i := range maxBlockKinds + 10 {
+		kinds = append(kinds, put(fmt.Sprintf("%04x", i), nil))
+		kinds[i].ContentType = fmt.Sprint("type/", i)
+	}
 	for i := range 100 {
 		keys = append(keys, put(fmt.Sprintf("%s%04x", long, i), nil))
 	}
@@ -191,7 +195,7 @@ func TestBlocksStayWithinTheLimits(t *testing.T) {
 			alternating = append(alternating, put(strings.Repeat(string(rune('a'+i)), tlog.MaxKeyBytes), nil))
 		}
 	}
-	for name, entries := range map[string][]Entry{"long keys": keys, "many versions": versions, "versions of unlike keys": alternating} {
+	for name, entries := range map[string][]Entry{"long keys": keys, "many versions": versions, "versions of unlike keys": alternating, "many kinds": kinds} {
 		m := newModel(0, entries)
 		file, info := m.build(t, WriterOptions{BlockBytes: MaxBlockBytes})
 		table := open(t, file, Options{Expect: &info})
@@ -199,7 +203,8 @@ func TestBlocksStayWithinTheLimits(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		for i := range m.entries {
-			if e, ok, err := table.Get(m.entries[i].Key, m.entries[i].Seq, GetOptions{}); err != nil || !ok || e.Seq != m.entries[i].Seq {
+			if e, ok, err := table.Get(m.entries[i].Key, m.entries[i].Seq, GetOptions{}); err != nil || !ok || e.Seq != m.entries[i].Seq ||
+				e.ContentType != m.entries[i].ContentType {
 				t.Fatalf("%s: Get: %d, %v, %v", name, e.Seq, ok, err)
 			}
 		}

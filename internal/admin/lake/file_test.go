@@ -1,6 +1,7 @@
 package lake
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -39,6 +40,30 @@ func TestFileIsPlainAndHasNoBoundsOfValues(t *testing.T) {
 			if pages := column.MetaData.EncodingStats; len(pages) != 1 || pages[0].PageType != format.DataPage || pages[0].Encoding != format.Plain {
 				t.Errorf("%s has the pages %v, want only plain ones of version 1", column.MetaData.PathInSchema, pages)
 			}
+		}
+	}
+}
+
+func TestRowsBeyondTheBufferKeepTheirOrder(t *testing.T) {
+	const count = 2*bufferedRows + 1
+	w := newFileWriter()
+	defer w.out.Close()
+	for seq := range int64(count) {
+		if err := w.add(history.Row{Seq: seq, Value: new(fmt.Sprint(seq))}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	body, err := w.finish(new(state))
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, err := parquet.Read[history.Row](body.Bytes, body.Size)
+	if err != nil || len(rows) != count {
+		t.Fatalf("read %d rows, %v; want %d", len(rows), err, count)
+	}
+	for i, row := range rows {
+		if row.Seq != int64(i) || *row.Value != fmt.Sprint(i) {
+			t.Fatalf("row %d has seq %d and the value %q", i, row.Seq, *row.Value)
 		}
 	}
 }

@@ -3,11 +3,14 @@ package node
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -125,5 +128,30 @@ func TestInvalidCommitHintIsIgnored(t *testing.T) {
 		disk := m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 		c.kill(1)
 		m.fsys = disk
+	}
+}
+
+// TestTooManyUndecidedKeys checks that every key is undecided if the undecided writes have more keys
+// than the node lists.
+func TestTooManyUndecidedKeys(t *testing.T) {
+	// A seal or a new log file would make the commit index durable.
+	c := newCluster(t, 3, func(o *Options) { o.Ledger.SealBytes, o.WAL.FileBytes = 1<<30, 10<<20 })
+	c.awaitEqualLedgers()
+	var w ledger.Command
+	for i := range maxUndecidedBytes/ledger.MaxKeyBytes + 1 {
+		w.Ops = append(w.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "m/%0*d", ledger.MaxKeyBytes-2, i)})
+	}
+	if _, err := c.awaitOutcome(c.leader().Driver().Begin(&w, c.now.Add(time.Minute))); err != nil {
+		t.Fatal(err)
+	}
+	c.tick(10)
+	c.killAll(vfs.KeepNone)
+	c.restart(1)
+	c.settle()
+	if _, err := c.node(1).Ledger().Get(w.Ops[0].Key, ledger.Selector{}); err == nil {
+		t.Fatal("test setup: the write is already known to be committed")
+	}
+	if err := c.node(1).Undecided([]byte("a"), []byte("b")); !errors.As(err, new(*nodeapi.Unavailable)) {
+		t.Errorf("a range without an undecided write: got %v, want unavailable", err)
 	}
 }

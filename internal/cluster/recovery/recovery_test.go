@@ -3,8 +3,10 @@ package recovery
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"path"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
@@ -138,6 +140,30 @@ func TestReplayWithEvictedSegments(t *testing.T) {
 	_, logged := n.Write(t.Context(), put("logged"))
 	size, root := n.Ledger().Root()
 	testkit.NoError(t, errors.Join(written, sealed, evicted, logged, n.Close()))
+
+	_, l, err := Replay(fsys, "data")
+	testkit.NoError(t, err)
+	defer l.Close()
+	if got, err := l.RootAt(size); err != nil || got != root {
+		t.Errorf("the root is %s, %v; want %s", got, err, root)
+	}
+}
+
+func TestReplayOfSeveralBatches(t *testing.T) {
+	fsys := vfs.NewMem()
+	n, err := node.Open(options(fsys))
+	testkit.NoError(t, err)
+	var writers sync.WaitGroup
+	for i := range replayBatch + 10 { // concurrently, so that they share syncs
+		writers.Go(func() {
+			if _, err := n.Write(t.Context(), put(fmt.Sprint(i))); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	writers.Wait()
+	size, root := n.Ledger().Root()
+	testkit.NoError(t, n.Close())
 
 	_, l, err := Replay(fsys, "data")
 	testkit.NoError(t, err)

@@ -151,3 +151,19 @@ func TestNoGapNoRepeat(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeJumpWakesEveryWatcher(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &fakeLedger{}
+		w := NewHub(func() Ledger { return l }).Watch("b/", 0)
+		defer w.Close()
+		l.add(false, slices.Repeat([]string{"a/"}, maxRead)...)
+		if spans, _ := w.Take(); len(spans) > 0 {
+			t.Errorf("after keys that the hub has read, the spans are %v", spans)
+		}
+		l.add(false, slices.Repeat([]string{"a/"}, maxRead+1)...)
+		if spans, _ := w.Take(); !slices.Equal(spans, []Span{{maxRead, 2*maxRead + 1}}) {
+			t.Errorf("after keys that the hub has not read, the spans are %v", spans)
+		}
+	})
+}

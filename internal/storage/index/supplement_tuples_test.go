@@ -50,6 +50,21 @@ func TestSupplementMarksAmbiguousFields(t *testing.T) {
 }
 
 // Otherwise a batch of such documents, which an index without a supplement accepts, has too many rows.
+func TestSupplementMarksDocumentWithTooManyRowBytes(t *testing.T) {
+	d, key := define(t, "t"), []byte(strings.Repeat("k", 2000))
+	for values, wantTuples := range map[int]int{100: 100, 200: 1} {
+		elements := make([]string, values)
+		for i := range elements {
+			elements[i] = strconv.Itoa(i)
+		}
+		v := Value{Bytes: []byte(`{"t":[` + strings.Join(elements, ",") + "]}")}
+		got := d.SupplementTuples(Supplement{Exists: true}, key, &v, MissingField)
+		if len(got) != wantTuples || wantTuples == 1 && !reflect.DeepEqual(got[0], Marker()) {
+			t.Errorf("%d values: got %d tuples, want %d", values, len(got), wantTuples)
+		}
+	}
+}
+
 func TestSupplementMarksDocumentWithTooManyValues(t *testing.T) {
 	d, key, elements := define(t, "t"), []byte("k"), make([]string, MaxRowsPerDocument+1)
 	for i := range elements {
