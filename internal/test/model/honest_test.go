@@ -2,6 +2,7 @@ package model
 
 import (
 	"errors"
+	"path/filepath"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -124,7 +125,8 @@ func (w *world) auditOptions(source, key string) audit.Options {
 		o.Answers = []string{w.answers.dir}
 	}
 	if w.config.hasLowThresholds {
-		o.BatchEntries = 32
+		o.Thresholds = audit.LowThresholds()
+		o.Catalog = filepath.Join(w.catalogs, source)
 	}
 	return o
 }

@@ -91,18 +91,20 @@ func TestBackfillTakesSeveralCommands(t *testing.T) {
 }
 
 func TestKeysExceedOneRequest(t *testing.T) {
-	withThresholds(t, map[string]int{"client.maxGetKeys": 3}, func(w *world) {
-		keys := w.writeEach(7, func(i int) client.BatchOp { return putOf(i, fmt.Sprint(i)) })
-		for _, c := range w.readers() {
-			many, err := c.GetMany(w.ctx, keys, client.GetOptions{})
-			w.must(err)
-			for i := range keys {
-				if v := many.Values[i]; v == nil || string(v.Data) != fmt.Sprint(i) {
-					w.t.Fatalf("%s has the value %+v", keys[i], v)
+	for name, value := range map[string]int{"client.maxGetKeys": 3, "client.maxGetKeyBytes": 20} {
+		withThresholds(t, map[string]int{name: value}, func(w *world) {
+			keys := w.writeEach(7, func(i int) client.BatchOp { return putOf(i, fmt.Sprint(i)) })
+			for _, c := range w.readers() {
+				many, err := c.GetMany(w.ctx, keys, client.GetOptions{})
+				w.must(err)
+				for i := range keys {
+					if v := many.Values[i]; v == nil || string(v.Data) != fmt.Sprint(i) {
+						w.t.Fatalf("%s has the value %+v", keys[i], v)
+					}
 				}
 			}
-		}
-	})
+		})
+	}
 }
 
 func TestReverseRangeHoldsTooManyValues(t *testing.T) {
@@ -143,8 +145,8 @@ func TestAnswerCoversManyUnsignedChanges(t *testing.T) {
 	})
 }
 
-func TestSmallEvictedSegmentIsNotKeptWhole(t *testing.T) {
-	withThresholds(t, map[string]int{"ledger.maxWholeSegmentBytes": 1}, func(w *world) {
+func TestEvictedSegmentKeepsNoProofBlocks(t *testing.T) {
+	withThresholds(t, map[string]int{"ledger.maxWholeSegmentBytes": 1, "ledger.maxProofBlockBytes": 1}, func(w *world) {
 		keys := w.writeEach(7, func(i int) client.BatchOp { return putOf(i, "v") })
 		w.evict()
 		w.wait()
@@ -195,6 +197,22 @@ func TestValuesExceedOneProof(t *testing.T) {
 				}
 			}
 			w.seal()
+		}
+	})
+}
+
+// A state proof lacks large values. Beyond eight of them, the client asks for a proof that has them.
+func TestQueryHasManyLargeValues(t *testing.T) {
+	withThresholds(t, nil, func(w *world) {
+		w.addNumberIndex("t/a")
+		value := fmt.Sprintf(`{"n":1,"text":"%032768d"}`, 0)
+		var want []result
+		w.writeEach(9, func(i int) client.BatchOp {
+			want = append(want, result{key: putOf(i, "").Key, value: value})
+			return putOf(i, value)
+		})
+		for _, n := range []uint64{8, 9} {
+			w.wantResults("query", w.collect(w.verifying.Query(w.ctx, "i", client.QueryOptions{Limit: n, PageSize: n})), want[:n])
 		}
 	})
 }
@@ -282,26 +300,34 @@ func TestFilterListsMoreValuesThanAPlanLooksUp(t *testing.T) {
 
 // Only released clients ask for these pages.
 func TestChangesEndAfterAPage(t *testing.T) {
-	const pageRecords = 4096
 	withThresholds(t, nil, func(w *world) {
 		first := w.size()
-		w.putKeys("t/a", pageRecords+10)
-		end := w.size()
-		target := fmt.Sprintf("%s/v1/proof/changes?prefix=t/a&from=%d&at_least=%d", serverURL, first, end)
-		r, err := http.NewRequestWithContext(w.ctx, http.MethodGet, target, nil)
-		w.must(err)
-		r.Header.Set("Authorization", "Bearer "+w.tenant.secret)
-		response, err := w.RoundTrip(r)
-		w.must(err)
-		defer response.Body.Close()
-		body, err := io.ReadAll(response.Body)
-		w.must(err)
-		p, err := stateproof.Decode(body)
-		w.must(err)
-		if p.Size != first+pageRecords {
-			w.t.Errorf("the page ends at seq %d, want %d", p.Size, first+pageRecords)
+		w.putKeys("t/a", 4100)
+		if got := w.countChanges(first); got != 4096 {
+			w.t.Errorf("a page of short keys has %d changes, want 4,096", got)
+		}
+		first = w.size()
+		w.putKeys("t/a"+strings.Repeat("k", 4000), 300)
+		if got := w.countChanges(first); got < 250 || got > 263 {
+			w.t.Errorf("a page of long keys has %d changes, want those of 1 MiB", got)
 		}
 	})
+}
+
+// countChanges returns the number of seqs that the tenant's page of changes from seq first covers.
+func (w *world) countChanges(first uint64) uint64 {
+	target := fmt.Sprintf("%s/v1/proof/changes?prefix=t/a&from=%d&at_least=%d", serverURL, first, w.size())
+	r, err := http.NewRequestWithContext(w.ctx, http.MethodGet, target, nil)
+	w.must(err)
+	r.Header.Set("Authorization", "Bearer "+w.tenant.secret)
+	response, err := w.RoundTrip(r)
+	w.must(err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	w.must(err)
+	p, err := stateproof.Decode(body)
+	w.must(err)
+	return p.Size - first
 }
 
 func TestBoundedReadOfManyUnsealedEntries(t *testing.T) {
@@ -427,6 +453,25 @@ func TestImportComparesLargeValues(t *testing.T) {
 		got, err := bulk.Import(w.ctx, w.plain, []string{"-"}, bulk.ImportOptions{Stdin: strings.NewReader(input.String()), DryRun: true})
 		w.must(err)
 		if want := (bulk.Result{Records: records + 2, Added: 1, Updated: records, Unchanged: 1}); got != want {
+			w.t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
+
+func TestImportChecksSubjectsOfLargeValuesEarly(t *testing.T) {
+	const records, valueBytes = 5, 1 << 20 // more than the 4 MiB that wait for a check
+	withThresholds(t, nil, func(w *world) {
+		_, err := w.plain.Put(w.ctx, "t/a", nil, client.PutOptions{Subject: "ann"})
+		w.must(err)
+		_, err = w.plain.Erase(w.ctx, client.Subject{Name: "ann"})
+		w.must(err)
+		var input strings.Builder
+		for i, name := range [records]string{"ann", "ben", "ann", "ann", "ben"} {
+			fmt.Fprintf(&input, `{"key":"t/a%d","value":"%s","subject":"%s"}`+"\n", i, strings.Repeat("v", valueBytes), name)
+		}
+		got, err := bulk.Import(w.ctx, w.plain, []string{"-"}, bulk.ImportOptions{Stdin: strings.NewReader(input.String())})
+		w.must(err)
+		if want := (bulk.Result{Records: records, Added: 2, Erased: 3}); got != want {
 			w.t.Errorf("got %+v, want %+v", got, want)
 		}
 	})

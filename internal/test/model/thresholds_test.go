@@ -18,7 +18,6 @@ func hasLowThresholds(seed uint64) bool { return seed%5 == 3 }
 var crossedThresholds = map[string]int{
 	"sstable.MaxEntriesInMemory": 8,
 	"ledger.minFilterEntries":    8,
-	"ledger.maxProofBlockBytes":  1 << 10,
 	"ledger.maxProofValueBytes":  500,
 	"ledger.maxPrefetch":         2,
 	"ledger.maxRecentStatements": 2,
@@ -26,7 +25,6 @@ var crossedThresholds = map[string]int{
 	"httpapi.maxCandidateBytes":  10,
 	"httpapi.watchWalkSeqs":      16,
 	"httpapi.maxWatchedStatuses": 1,
-	"client.maxGetKeyBytes":      15,
 	"client.maxProvenErasures":   1,
 }
 
@@ -37,6 +35,7 @@ var otherThresholds = map[string]int{
 	"ledger.backfillRowBytes":     60,
 	"ledger.backfillReadBytes":    1 << 10,
 	"ledger.maxExaminedChanges":   1,
+	"ledger.maxProofBlockBytes":   1 << 10,
 	"ledger.maxTailBytes":         2000,
 	"ledger.maxWholeSegmentBytes": 300,
 	"httpapi.maxQueryWork":        8,
@@ -44,6 +43,7 @@ var otherThresholds = map[string]int{
 	"httpapi.maxVisitedEntries":   2,
 	"httpapi.watchScanLimit":      2,
 	"client.maxGetKeys":           3,
+	"client.maxGetKeyBytes":       10,
 	"client.maxIncludedBytes":     100,
 }
 

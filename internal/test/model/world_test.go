@@ -36,6 +36,7 @@ type world struct {
 	trust                  trustState
 	answers                answerState
 	audits                 map[string]*audit.State // by source
+	catalogs               string                  // has a folder for each source, if the thresholds are low
 
 	adminKey   string // empty unless the ledger is protected
 	tenant     *tenant
@@ -51,6 +52,7 @@ func newWorld(t *testing.T, seed uint64, reached map[string]int, adjustments ...
 	if w.config.hasLowThresholds {
 		w.thresholds = threshold.Lower(lowThresholds())
 	}
+	w.catalogs = t.TempDir()
 	w.answers = answerState{dir: t.TempDir(), rand: rand.New(rand.NewPCG(seed, 2))}
 	for _, adjust := range adjustments {
 		adjust(w)
