@@ -37,7 +37,8 @@ func (slowHosts) RoundTrip(r *http.Request) (*http.Response, error) {
 		context.AfterFunc(r.Context(), func() { w.CloseWithError(context.Cause(r.Context())) })
 		body = rest
 	}
-	return &http.Response{StatusCode: 200, Header: http.Header{"X-Scribe-From": {"0"}}, Body: io.NopCloser(body)}, nil
+	header := http.Header{"X-Scribe-From": {"0"}, "Content-Type": {"application/x-tar"}} // for a watch and a backup
+	return &http.Response{StatusCode: 200, Header: header, Body: io.NopCloser(body)}, nil
 }
 
 func among(t *testing.T, hosts string) *Client {

@@ -66,7 +66,7 @@ func TestTierCommands(t *testing.T) {
 
 // Messages from the object store can contain arbitrary bytes.
 func TestTierStatusIsPrintable(t *testing.T) {
-	c := tierServer(t, map[string]string{"GET /v1/admin/tier": `{"store":"s3://b","problem":"no \u001b[2J bucket"}`}, 500, "")
+	c := tierServer(t, map[string]string{"GET /v1/admin/tier": `{"store":"s3://b","published":0,"problem":"no \u001b[2J bucket"}`}, 500, "")
 	if out := c.mustRun("tier", "status"); strings.Contains(out, "\x1b") || !strings.Contains(out, "problem") {
 		t.Errorf("%q", out)
 	}
