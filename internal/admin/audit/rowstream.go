@@ -43,8 +43,8 @@ type rowStream struct {
 	ordinal, end  uint64            // the ordinals that remain
 	own, foreign  int               // the rows read so far that are inside and outside the scope
 	usesDirectory bool
-	inScope       *sstable.SeqIter // reads the directory's table that has ordinal; may be nil
-	inScopeEnd    uint64           // the ordinal at which that table ends
+	inScope       *sstable.SeqIter // the rows in the scope, from the directory's table inScopeOf
+	inScopeOf     *sstable.Table
 	item          item
 }
 
@@ -96,10 +96,11 @@ func (s *rowStream) skipForeignRows() error {
 		s.usesDirectory = true
 	}
 	for s.ordinal < s.end {
-		if s.inScope == nil {
-			t := directory.tables[directory.search(s.ordinal)]
+		// The table can also change within its range: another stream may add rows and merge the tables.
+		t := directory.tables[directory.search(s.ordinal)]
+		if t.Table != s.inScopeOf {
 			s.inScope = t.BySeq(sstable.SeqOptions{From: s.ordinal, End: s.end, KeysOnly: true, Only: directorySelection(s.scope)})
-			s.inScopeEnd = t.last + 1
+			s.inScopeOf = t.Table
 		}
 		if s.inScope.Next() {
 			s.ordinal = s.inScope.Entry().Seq
@@ -108,7 +109,7 @@ func (s *rowStream) skipForeignRows() error {
 		if err := s.inScope.Err(); err != nil {
 			return err
 		}
-		s.ordinal, s.inScope = s.inScopeEnd, nil
+		s.ordinal = t.last + 1
 	}
 	return nil
 }

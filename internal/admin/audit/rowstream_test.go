@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -90,6 +91,32 @@ func testQueriesAmongOtherTenants(t *testing.T, o Options) {
 		if _, err := os.Stat(strings.TrimSuffix(path, rowsSuffix)); err != nil {
 			t.Errorf("a row directory has outlived its table: %v", err)
 		}
+	}
+}
+
+// TestRowDirectoryIsMergedDuringAQuery merges the directory's tables while a stream reads one of them, as
+// another stream of the same query does when it adds the rows of a supplement.
+func TestRowDirectoryIsMergedDuringAQuery(t *testing.T) {
+	l := newLedger(t)
+	l.addIndex("tags")
+	l.putForeign(0, 3000)
+	f, d := l.feed(nil), l.Node.Ledger().Indexes().Find("by-tags").Definition
+	a := f.auditor(nil, Options{Thresholds: Thresholds{CacheBytes: -1}})
+	requireClean(t, f.runAudit(a))
+	table := a.catalog.tables[0]
+	directory := table.rowDirectory
+	directory.thresholds.UnsortedBytes = 200 << 10
+	testkit.NoError(t, table.loadRowDirectory(t.Context(), d, d.Rows()))
+
+	s := &rowStream{ctx: t.Context(), table: table, definition: d, span: rowSpan{d.Rows(), d.Rows()},
+		scope: stateproof.Scope{"d/a/"}, size: table.last + 1, usesDirectory: true}
+	rows := 0
+	testkit.NoError(t, visitMerged(t.Context(), []stream{s}, func(*item) (bool, error) {
+		rows++
+		return true, table.loadRowDirectory(t.Context(), d, index.Supplement{Exists: true}.Place(d.ID, d.Rows()))
+	}))
+	if rows != 1000 || len(directory.tables) != 1 {
+		t.Errorf("read %d rows from %d tables, want 1,000 from one", rows, len(directory.tables))
 	}
 }
 
