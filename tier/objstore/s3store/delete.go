@@ -69,32 +69,45 @@ func (s *Store) deleteVersions(ctx context.Context, key string, keep int) (err e
 	return err
 }
 
+const (
+	// maxVersionPages limits the pages of one listing of versions.
+	maxVersionPages = 10
+	// maxVersionListings limits the listings of one deletion, in case a server never ends them.
+	maxVersionListings = 100
+)
+
 func (s *Store) deleteListedVersions(ctx context.Context, key string, keep int) error {
-	versions, err := s.listVersions(ctx, key, keep)
-	if err != nil {
-		return s.classifyError(ctx, "delete", key, err)
-	}
-	for _, id := range slices.Backward(versions) {
-		if err := s.deleteOne(ctx, key, id); err != nil {
-			return err
+	for range maxVersionListings {
+		pages, isComplete, err := s.listVersions(ctx, key, keep)
+		if err != nil {
+			return s.classifyError(ctx, "delete", key, err)
+		}
+		if !isComplete {
+			// The current version must stay, or an older one beyond the listing would replace it.
+			pages = pages[1:]
+		}
+		for _, id := range slices.Backward(slices.Concat(pages...)) {
+			if err := s.deleteOne(ctx, key, id); err != nil {
+				return err
+			}
+		}
+		if isComplete {
+			return nil
 		}
 	}
-	return nil
+	return permanentError("delete", key, errors.New("too many versions"))
 }
 
-// maxVersions limits the versions that one Delete processes.
-const maxVersions = 10_000
-
-// listVersions returns the version IDs of a key, newest first. It omits the skip newest versions.
-func (s *Store) listVersions(ctx context.Context, key string, skip int) ([]string, error) {
-	var ids []string
+// listVersions returns the first pages of the version IDs of a key, newest first, and reports
+// whether those are all. It omits the skip newest versions.
+func (s *Store) listVersions(ctx context.Context, key string, skip int) (pages [][]string, isComplete bool, _ error) {
 	in := &s3.ListObjectVersionsInput{Bucket: s.bucket(), Prefix: s.fullKey(key)}
-	for {
+	for range maxVersionPages {
 		rctx, cancel := s.requestContext(ctx, 0)
 		out, err := s.client.ListObjectVersions(rctx, in)
 		cancel()
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		// Delete markers and versions arrive in separate lists. Treat markers as newer than the
 		// versions they hide, so that they are deleted last.
@@ -113,19 +126,20 @@ func (s *Store) listVersions(ctx context.Context, key string, skip int) ([]strin
 				page = append(page, aws.ToString(v.VersionId))
 			}
 		}
-		ids = append(ids, page...)
-		if !aws.ToBool(out.IsTruncated) || len(page) == 0 || len(ids) > maxVersions {
-			return ids, nil
+		pages = append(pages, page)
+		if !aws.ToBool(out.IsTruncated) || len(page) == 0 {
+			return pages, true, nil
 		}
 		in.KeyMarker, in.VersionIdMarker = out.NextKeyMarker, out.NextVersionIdMarker
 	}
+	return pages, false, nil
 }
 
 // ListHidden implements [objstore.HiddenLister]. A server that does not implement versions hides
 // nothing.
 func (s *Store) ListHidden(ctx context.Context, prefix string) (keys []string, _ error) {
 	in := &s3.ListObjectVersionsInput{Bucket: s.bucket(), Prefix: s.fullKey(prefix)}
-	for range maxVersions / objstore.MaxListed {
+	for range maxVersionPages {
 		rctx, cancel := s.requestContext(ctx, 0)
 		out, err := s.client.ListObjectVersions(rctx, in)
 		cancel()
