@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -329,6 +330,23 @@ func TestVersionsOfAKeyInSeveralWindows(t *testing.T) {
 	f := newFork(t, common, strings.Join(words, " "), "")
 	f.must(f.append(Unchanged))
 	f.want(strings.Join(words, " "), len(words))
+}
+
+func TestLargeValuesEndAWindow(t *testing.T) {
+	// The last of these puts reaches windowBytes, and so ends the first window.
+	large := "big=" + strings.Repeat("x", windowBytes/4)
+	first := "k=1 gone=1 " + strings.Repeat(large+" ", 4)
+	f := newFork(t, common, first+"k=2 both=1 gone big=small", "both=new")
+	var sizes []int
+	f.must(f.tail.forEachWindow(func(window []*write) error {
+		sizes = append(sizes, len(window))
+		return nil
+	}))
+	if !slices.Equal(sizes, []int{6, 4}) {
+		t.Errorf("the windows have %v writes, want 6 and 4", sizes)
+	}
+	f.must(f.append(Unchanged))
+	f.want("both=new "+first+"k=2 gone big=small", 9)
 }
 
 // unconfirmed is a node whose cluster may still have members that run the previous version.

@@ -30,7 +30,8 @@ type copyMember struct {
 	s   *Copier
 	log [][]byte
 
-	hook        vfs.Hook // disk hook, effective from the next start
+	hook        vfs.Hook    // disk hook, effective from the next start
+	cold        ledger.Cold // likewise
 	rebuild     bool
 	rate        int64
 	stagedCount int // number of completed snapshots
@@ -43,7 +44,7 @@ func (m *copyMember) open() {
 	now := func() time.Time { return m.net.now }
 	var err error
 	m.l, err = ledger.Open(ledger.Options{FS: vfs.NewInject(m.mem, m.hook), Dir: "data", ClusterID: copyCluster, SealAge: -1, Manual: true,
-		BlockBytes: 300, BlockCacheBytes: 1, Now: now, Rebuild: m.rebuild, OnCorruptFile: func(err error) {
+		BlockBytes: 300, BlockCacheBytes: 1, Now: now, Rebuild: m.rebuild, Cold: m.cold, OnCorruptFile: func(err error) {
 			if m.s != nil {
 				var corrupt *vfs.CorruptError
 				if errors.As(err, &corrupt) {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -54,4 +55,42 @@ func TestBackupReadsNewKeysConcurrently(t *testing.T) {
 	if reads := gated.reads.Load(); reads != maxRequests+1 || c.Len() != maxRequests+1 {
 		t.Errorf("%d reads copied %d keys, want %d of each", reads, c.Len(), maxRequests+1)
 	}
+}
+
+func TestKeysBeyondTheDigestsAreSentAgain(t *testing.T) {
+	m := newMember(t, newMemLedger(), objstore.NewMem(objstore.MemOptions{}))
+	c, err := OpenCopy(t.Context(), objstore.NewMem(objstore.MemOptions{}))
+	testkit.NoError(t, err)
+	backUp := func(limit, wantSent, wantAdded, wantKept int) {
+		t.Helper()
+		var objects []Object
+		for o, err := range m.BackupExcept(t.Context(), ParseDigests(c.encodeDigests(limit))) {
+			testkit.NoError(t, err)
+			objects = append(objects, o)
+		}
+		added, err := c.Add(t.Context(), objects)
+		testkit.NoError(t, err)
+		testkit.NoError(t, c.Commit(t.Context()))
+		stored, err := OpenCopy(t.Context(), c.Store())
+		testkit.NoError(t, err)
+		sent := len(objects) - 1 // the keyring is always sent
+		if sent != wantSent || added != wantAdded || stored.Len() != wantKept {
+			t.Fatalf("with %d digests, %d objects were sent, %d keys added and %d kept; want %d, %d and %d",
+				limit, sent, added, stored.Len(), wantSent, wantAdded, wantKept)
+		}
+	}
+	var values []storedValue
+	for i := range 5 {
+		values = append(values, m.write(fmt.Sprint("subject-", i), "value"))
+	}
+	backUp(5, 5, 5, 5)
+	backUp(5, 0, 0, 5)
+	backUp(3, 2, 0, 5)
+
+	m.write("new", "value")
+	backUp(3, 3, 1, 6)
+
+	m.erase(values[0])
+	backUp(0, 6, 0, 5) // a tombstone takes effect among keys that are sent again
+	backUp(3, 3, 0, 5) // its digest takes the place of a key's
 }

@@ -35,9 +35,12 @@ func (d Digests) Contains(name string) bool {
 }
 
 // Digests returns the encoded set of the keys and tombstones in c.
-func (c *Copy) Digests() (b []byte) {
+func (c *Copy) Digests() []byte { return c.encodeDigests(MaxDigests) }
+
+// encodeDigests encodes at most limit digests, starting with those of the tombstones.
+func (c *Copy) encodeDigests(limit int) (b []byte) {
 	add := func(name string) {
-		if len(b) < 8*MaxDigests {
+		if len(b) < 8*limit {
 			b = binary.BigEndian.AppendUint64(b, digestOf(name))
 		}
 	}

@@ -1,0 +1,78 @@
+package catchup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/segfile"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// A singleObjectStore is a ledger.Cold with one object. It records the size of each download.
+type singleObjectStore struct {
+	data     []byte
+	requests []uint64
+}
+
+func (s *singleObjectStore) Open(manifest.Object, io.ReaderAt) (segfile.Source, error) {
+	return nil, errors.New("no segment is evicted in this test")
+}
+
+func (s *singleObjectStore) Fetch(_ context.Context, _ manifest.Object, off, n uint64) (io.ReadCloser, error) {
+	s.requests = append(s.requests, n)
+	return io.NopCloser(bytes.NewReader(s.data[off : off+n])), nil
+}
+
+// upload stores a member's only segment, and records the object in the member's ledger.
+func (s *singleObjectStore) upload(t *testing.T, m *copyMember) {
+	t.Helper()
+	id := m.l.Manifest().Segments[0].ID
+	var err error
+	s.data, err = vfs.ReadFile(m.mem, "data/segments/"+id+".seg", 1<<30)
+	testkit.NoError(t, err)
+	file, err := segfile.Open(segfile.NewBytesSource(id, s.data))
+	testkit.NoError(t, err)
+	segment := m.l.Untiered()[0]
+	object := manifest.Object{Name: fmt.Sprintf("segments/%s-%x.seg", id, segment.Root[:8]), Bytes: uint64(len(s.data)),
+		SHA256: sha256.Sum256(s.data), MetaOffset: file.MetaOffset()}
+	m.net.apply(ledger.TieredCommand(segment, object).Data, m)
+	testkit.NoError(t, m.l.ListObject(id))
+}
+
+func TestObjectIsFetchedInSeveralRequests(t *testing.T) {
+	for _, fullChunks := range []int{0, 1} {
+		c, store := newCopyNet(t, 2), new(singleObjectStore)
+		for _, m := range c.members {
+			testkit.NoError(t, m.l.Close())
+			m.cold = store
+			m.open()
+		}
+		taker, leader := c.members[0], c.members[1]
+		c.segment(fullChunks*storeChunkBytes+20_000, leader)
+		store.upload(t, leader)
+		c.segment(100, leader) // moves the snapshot past the record of the object
+		taker.fetchFrom(leader)
+		c.fetch(taker)
+		c.checkSame(taker, leader)
+
+		want := slices.Repeat([]uint64{storeChunkBytes}, fullChunks)
+		want = append(want, uint64(len(store.data)%storeChunkBytes))
+		if !slices.Equal(store.requests, want) {
+			t.Errorf("the requests have %v bytes, want %v", store.requests, want)
+		}
+		file, err := vfs.ReadFile(taker.mem, "data/segments/"+taker.l.Manifest().Segments[0].ID+".seg", 1<<30)
+		testkit.NoError(t, err)
+		if !bytes.Equal(file, store.data) {
+			t.Errorf("the file differs from the object of %d bytes", len(store.data))
+		}
+	}
+}
