@@ -132,7 +132,30 @@ func (l answerLog) openText() (*logText, error) {
 	case encodingUTF16:
 		text = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(text)
 	}
-	return &logText{log: l, encoding: encoding, reader: bufio.NewReaderSize(text, 64<<10)}, nil
+	reader := bufio.NewReaderSize(text, 64<<10)
+	head, err := reader.Peek(maxMagicBytes)
+	if err != nil && err != io.EOF {
+		return nil, err
+	}
+	// Such a file has no readable line. If those were only skipped, none of its answers would ever be checked.
+	for magic, format := range compressedFormats {
+		if bytes.HasPrefix(head, []byte(magic)) {
+			return nil, fmt.Errorf("its text is compressed with %s; decompress it, or use gzip once", format)
+		}
+	}
+	return &logText{log: l, encoding: encoding, reader: reader}, nil
+}
+
+const maxMagicBytes = 6
+
+// compressedFormats names the formats that the text of a log must not have, by their first bytes.
+var compressedFormats = map[string]string{
+	"\x1f\x8b":         "gzip",
+	"BZh":              "bzip2",
+	"\xfd7zXZ\x00":     "xz",
+	"\x28\xb5\x2f\xfd": "zstd",
+	"\x04\x22\x4d\x18": "lz4",
+	"PK\x03\x04":       "zip",
 }
 
 // skipTo moves forward to an offset.

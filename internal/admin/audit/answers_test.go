@@ -212,6 +212,8 @@ func TestBadLogDoesNotStopTheAudit(t *testing.T) {
 		"long line":    {slices.Concat(bytes.Repeat([]byte("x"), 200<<10), []byte("\n"), lines), AnswerCounts{Checked: 3}, "too long"},
 		"later format": {slices.Concat([]byte(`{"format":"scribe-answer-v2"}`+"\n"), lines), AnswerCounts{Checked: 3, Pending: 1}, "upgrade"},
 		"unknown key":  {slices.Concat(stranger.kept(f.falseAnswer(1, 9)), lines), AnswerCounts{Checked: 3, Pending: 1}, "--verifier-key"},
+		"gzip twice":   {gzipped(t, compressed), AnswerCounts{}, "compressed with gzip"},
+		"xz":           {[]byte("\xfd7zXZ\x00\x00\x04\n"), AnswerCounts{}, "compressed with xz"},
 		"link to self": {nil, AnswerCounts{}, "cannot be opened"},
 	} {
 		t.Run(name, func(t *testing.T) {
