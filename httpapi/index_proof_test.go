@@ -359,12 +359,14 @@ func TestReplayedAnswers(t *testing.T) {
 	} {
 		x := newProvenIndex(t)
 		var saved []byte
+		var savedType string
 		c := x.newClient(func(target string, serve func(string) *httptest.ResponseRecorder) *httptest.ResponseRecorder {
 			w := serve(target)
 			if saved == nil {
-				saved = w.Body.Bytes()
+				saved, savedType = w.Body.Bytes(), w.Header().Get("Content-Type")
 			}
 			w.Header().Del("Content-Length")
+			w.Header().Set("Content-Type", savedType)
 			w.Body = bytes.NewBuffer(saved)
 			return w
 		}, x.key.Verifier())

@@ -1,7 +1,6 @@
 package security
 
 import (
-	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"os"
@@ -49,9 +48,9 @@ func TestGatewayKeyNamesItsFlag(t *testing.T) {
 	keys := e2e.Protect(t, node)
 	secret := keys.Add("shop", "--tenant", "shop")
 	node.Put("shop/a", "1")
-	gateway := httptest.NewServer(&httputil.ReverseProxy{Director: func(r *http.Request) {
-		r.URL.Scheme, r.URL.Host = "http", node.Addr
-		r.Header.Set("Authorization", "Bearer "+secret)
+	gateway := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", node.Addr
+		r.Out.Header.Set("Authorization", "Bearer "+secret)
 	}})
 	defer gateway.Close()
 	for _, command := range []string{"get shop/a", "range shop/", "history shop/a", "export shop/"} {
