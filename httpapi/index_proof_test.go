@@ -358,17 +358,15 @@ func TestReplayedAnswers(t *testing.T) {
 		"new definition, for the past": {change: func(x provenIndex) { x.create("d") }, asOf: new(uint64(7))},
 	} {
 		x := newProvenIndex(t)
-		var saved []byte
-		var savedType string
+		var saved *httptest.ResponseRecorder
 		c := x.newClient(func(target string, serve func(string) *httptest.ResponseRecorder) *httptest.ResponseRecorder {
-			w := serve(target)
 			if saved == nil {
-				saved, savedType = w.Body.Bytes(), w.Header().Get("Content-Type")
+				saved = serve(target)
 			}
-			w.Header().Del("Content-Length")
-			w.Header().Set("Content-Type", savedType)
-			w.Body = bytes.NewBuffer(saved)
-			return w
+			replay := httptest.NewRecorder()
+			replay.Header().Set("Content-Type", saved.Header().Get("Content-Type"))
+			replay.Body.Write(saved.Body.Bytes())
+			return replay
 		}, x.key.Verifier())
 		o := client.QueryOptions{Eq: []string{"x"}, AsOfSeq: test.asOf}
 		_, err := describeList(c.Query(t.Context(), "i", o))
