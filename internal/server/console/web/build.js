@@ -33,6 +33,15 @@ const UNUSED_METHODS =
   "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
   "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches " +
   "getStream #writeBatch #subjects";
+// The console never reaches these methods of the SDK's other classes.
+const UNUSED_HELPERS = {
+  reader: "getStream",
+  "proven.reader": "getStream watch", // The console watches only with its plain client.
+  "proven.prover": "checkPrincipal",
+  "proven.trust": "acceptLoss",
+  "proven.ownwrites": "markUnsettled hasReceipt canClaim",
+  "proven.answers": "acceptAttached verifyDependents",
+};
 const UNUSED = [
   "unflushed",
   "http.stale",
@@ -42,16 +51,35 @@ const UNUSED = [
   "proven.audits",
   "verify.policy",
 ];
+
+/** Returns the source of a module without some methods, whose names are separated by spaces. */
+function readWithoutMethods(path, names) {
+  const start = `^  (async |get )?\\*?(${names.replaceAll(" ", "|")})[(<]`;
+  // A signature in an interface has no body, so it must not match up to the end of a later method.
+  const body = "((?!^})[^])*?^  }$";
+  return readFileSync(path, "utf8").replace(new RegExp(start + body, "gm"), "");
+}
+
 const omitUnused = {
   name: "omit-unused",
   setup({ onLoad }) {
     onLoad({ filter: /typescript.src.client\.ts$/ }, ({ path }) => {
-      const names = UNUSED_METHODS.replaceAll(" ", "|");
-      const method = new RegExp(`^  (async |get )?\\*?(${names})[(<][^]*?^  }$`, "gm");
-      const source = readFileSync(path, "utf8").replace(method, "");
-      // The type checker already checks the names of the console's options.
-      return { contents: source.replace(/^ *checkOptions\(.*\);$/gm, ""), loader: "ts" };
+      const source = readWithoutMethods(path, UNUSED_METHODS);
+      // The type checker already checks the names of the console's options, and it sets no answerLog.
+      const unusedChecks = /^ *(checkOptions\(|checkArgument\(.*"answer).*\);$/gm;
+      return { contents: source.replace(unusedChecks, ""), loader: "ts" };
     });
+    for (const [module, names] of Object.entries(UNUSED_HELPERS)) {
+      onLoad({ filter: new RegExp(`typescript.src.${module}\\.ts$`) }, ({ path }) => ({
+        contents: readWithoutMethods(path, names),
+        loader: "ts",
+      }));
+    }
+    // The console keeps no answers.
+    onLoad({ filter: /typescript.src.proven.answerlog\.ts$/ }, () => ({
+      contents: `export const UNLIMITED = "";
+        export class AnswerLog { keep() {} finish() {} warnIfEmpty() {} }`,
+    }));
     onLoad({ filter: /typescript.src.options\.ts$/ }, ({ path }) => ({
       contents: readFileSync(path, "utf8").replace(/^export const KNOWN = [^]*?^}.*$/m, ""),
       loader: "ts",
