@@ -80,6 +80,7 @@ func (s *TestBucket) KillHalfWay(t *testing.T, from *Process) {
 	snapshot := from.Do("POST", "/v1/admin/backup", nil).WantStatus(200).Body
 	killed := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/x-tar")
 		_, _ = w.Write(snapshot[:len(snapshot)*3/4])
 		<-killed
 	}))

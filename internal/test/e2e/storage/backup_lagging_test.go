@@ -54,6 +54,7 @@ func TestBackupOfLaggingMember(t *testing.T) {
 		names = append(names, objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root))
 	}
 	lagging := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/x-tar")
 		out := tar.NewWriter(w)
 		defer out.Close()
 		for _, name := range names {
