@@ -254,6 +254,11 @@ func TestSharedWritesHaveTheirOwnDeadlines(t *testing.T) {
 	n, retentions := startNode(t), map[string]string{}
 	n.whileBusy(client.Options{}, func(r *http.Request) (*http.Response, error) {
 		time.Sleep(10 * time.Second)
+		if r.Method == http.MethodPut {
+			// The list must arrive first. The client cancels it once its last caller has a result,
+			// and only the list can apply the write whose caller has given up.
+			time.Sleep(time.Second)
+		}
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		_ = listwire.DecodeWrites(body, func(w *listwire.Write) error { retentions[string(w.Key)] = w.Headers[1]; return nil })
