@@ -140,10 +140,11 @@ func scanKeyObjects(backup io.Reader, yield func([]byte) bool) error {
 		switch err := json.Unmarshal(lines.Bytes(), &line); {
 		case err == nil && line.Code != "":
 			return line.toError("the server", nil)
-		case err != nil || ended || line.Name == "" && line.Objects == nil:
+		case err != nil || ended || (line.Name == "" && line.Objects == nil):
 			return errors.Join(fmt.Errorf("line %d is not an object of a key store", number), lines.Err())
 		case line.Objects == nil:
-			if count++; !yield(lines.Bytes()) {
+			count++
+			if !yield(lines.Bytes()) {
 				return nil
 			}
 		case *line.Objects != count || count == 0:

@@ -99,7 +99,8 @@ func followCursor(path string, fetch func(target string) (next string, _ error))
 			return err
 		}
 		var q query
-		if q.add("cursor", next); path+q.String() == target {
+		q.add("cursor", next)
+		if path+q.String() == target {
 			return &ProtocolError{Path: path, Problem: "the cursor does not advance"}
 		}
 		target = path + q.String()

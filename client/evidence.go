@@ -117,7 +117,8 @@ func (c *Client) makeRangeEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	}
 	got := s.Claim
 	want.IsExtract = want.IsExtract && got.IsExtract // an older node ignores the parameter
-	if got.To = max(got.To, want.To); got != want {
+	got.To = max(got.To, want.To)
+	if got != want {
 		return nil, invalidProof("claim", "the evidence is not for the requested keys and period")
 	}
 	if _, err := c.Accept(ctx, s.Note); err != nil {
@@ -178,7 +179,8 @@ func (o *EvidenceOptions) toClaim() (evidence.Claim, error) {
 		c.To = roundUp(o.ToTime)
 	}
 	if !o.AsOfTime.IsZero() {
-		if c.To = o.AsOfTime.UnixMicro() + 1; !c.AsOf {
+		c.To = o.AsOfTime.UnixMicro() + 1
+		if !c.AsOf {
 			return c, errors.New("client: AsOfTime cannot be combined with FromTime or ToTime")
 		}
 	}
@@ -198,7 +200,8 @@ func optionsOf(c *evidence.Claim) EvidenceOptions {
 	if c.AsOf {
 		end, micros = &o.AsOfTime, c.To-1
 	}
-	if *end = time.UnixMicro(micros).UTC(); end.IsZero() {
+	*end = time.UnixMicro(micros).UTC()
+	if end.IsZero() {
 		*end = end.Add(time.Nanosecond) // the zero time would mean that the period ends now
 	}
 	return o

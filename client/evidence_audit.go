@@ -104,7 +104,8 @@ func (c *Client) compareWithRead(ctx context.Context, f *EvidenceFile) (err erro
 			if seq, ok := newest[string(r.Key)]; ok && !x.History {
 				delete(read, seq)
 			}
-			if delete(newest, string(r.Key)); x.History || r.Op == tlog.OpPut {
+			delete(newest, string(r.Key))
+			if x.History || r.Op == tlog.OpPut {
 				read[r.Seq], newest[string(r.Key)] = r.LeafHash(), r.Seq
 			}
 		}

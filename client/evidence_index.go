@@ -60,7 +60,8 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	if err != nil {
 		return nil, err
 	}
-	switch p.want.Size = now.Size; {
+	p.want.Size = now.Size
+	switch {
 	case q.AsOfSeq != nil && *q.AsOfSeq < now.Size:
 		p.want.Size = *q.AsOfSeq + 1
 	case !o.AsOfTime.IsZero():
@@ -91,7 +92,8 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 // makeExtractFile returns a file of version 2, or errNoStateProof if the server cannot make one. p.want.Size
 // must be the size that o selects under a current checkpoint.
 func (p queryProver) makeExtractFile(ctx context.Context, o *EvidenceOptions) (*EvidenceFile, error) {
-	if p.want.IsExtract = true; o.Query.AsOfSeq != nil {
+	p.want.IsExtract = true
+	if o.Query.AsOfSeq != nil {
 		p.want.Size = *o.Query.AsOfSeq + 1
 	} else if o.AsOfTime.IsZero() {
 		p.want.Size = 0 // MaxAge applies only to an answer that is not as of a requested size

@@ -81,7 +81,8 @@ func (d *IndexDefinition) toWire() wireIndex {
 func (x Index) MarshalJSON() ([]byte, error) {
 	w := x.toWire()
 	w.ID, w.State, w.Progress, w.IndexCounts = x.ID, "building", &x.Progress, x.Counts
-	if w.Supplement = x.Supplement; x.Ready {
+	w.Supplement = x.Supplement
+	if x.Ready {
 		w.State = "ready"
 	}
 	return json.Marshal(w)

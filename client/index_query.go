@@ -128,7 +128,7 @@ func (w *queryWalk) startPage(h http.Header) error {
 		return errors.New("the node cannot list uncovered documents; upgrade it")
 	}
 	header := h.Get("X-Scribe-Uncovered")
-	if v := parseCoverage(header); !w.uncovered && (w.reported == nil || header != "" && v != *w.reported) {
+	if v := parseCoverage(header); !w.uncovered && (w.reported == nil || (header != "" && v != *w.reported)) {
 		w.reported = &v
 		w.o.OnCoverage(v)
 	}
@@ -136,7 +136,7 @@ func (w *queryWalk) startPage(h http.Header) error {
 }
 
 func (w *queryWalk) checkEntry(e *Entry) error {
-	if e.Op != OpPut || !strings.HasPrefix(e.Key, w.o.Prefix) || w.o.AsOfSeq != nil && e.Seq > *w.o.AsOfSeq {
+	if e.Op != OpPut || !strings.HasPrefix(e.Key, w.o.Prefix) || (w.o.AsOfSeq != nil && e.Seq > *w.o.AsOfSeq) {
 		return fmt.Errorf("entry %d is not a result of the query", e.Seq)
 	}
 	return nil

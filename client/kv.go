@@ -264,7 +264,8 @@ func (c *Client) getUnverified(ctx context.Context, key string, o GetOptions) (*
 	}
 	sum := sha256.Sum256(a.body)
 	if err := checkSum(a.header.Get("Repr-Digest"), sum[:]); err != nil {
-		if err = (&ProtocolError{Path: target, Problem: err.Error()}); c.verifiesReads() {
+		err = (&ProtocolError{Path: target, Problem: err.Error()})
+		if c.verifiesReads() {
 			err = &ProofError{Step: "value", Err: err}
 		}
 		return nil, err

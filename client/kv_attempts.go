@@ -92,7 +92,8 @@ type wireRejections struct {
 }
 
 func (w *wireRejections) addTo(e *Error) *Error {
-	if e.Final = w.Rejections != nil; e.Final {
+	e.Final = w.Rejections != nil
+	if e.Final {
 		e.rejections, e.rejectionAge = *w.Rejections, time.Duration(w.AgeMicros)*time.Microsecond
 	}
 	return e

@@ -91,7 +91,8 @@ func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
 	w.Amount, w.Min, w.Max = decimalOrEmpty(o.Amount), decimalOrEmpty(o.Min), decimalOrEmpty(o.Max)
 	switch o.If.kind {
 	case ifSeq:
-		if w.IfMatch = strconv.AppendUint(nil, o.If.seq, 10); o.If.isErased {
+		w.IfMatch = strconv.AppendUint(nil, o.If.seq, 10)
+		if o.If.isErased {
 			w.IfMatch = json.RawMessage(o.If.erasedTag())
 		}
 	case ifUnchanged:
@@ -209,7 +210,7 @@ func (w *writeCall) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, mode 
 // isShortened reports whether shorterForm encodes valid text of o as base64.
 func isShortened(o BatchOp) bool {
 	w := o.toWire()
-	return w.KeyB64 != nil && utf8.ValidString(o.Key) || w.ValueB64 != nil && utf8.Valid(o.Value)
+	return (w.KeyB64 != nil && utf8.ValidString(o.Key)) || (w.ValueB64 != nil && utf8.Valid(o.Value))
 }
 
 func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode, form byteForm) (out BatchReceipt, proofs batchProofs, _ error) {

@@ -80,7 +80,8 @@ func (d *download) Read(p []byte) (n int, _ error) {
 	}
 	n, d.err = d.ReadCloser.Read(p)
 	d.sum.Write(p[:n])
-	if d.read += int64(n); d.err == io.EOF || d.read == d.size {
+	d.read += int64(n)
+	if d.err == io.EOF || d.read == d.size {
 		if err := checkSum(d.digest, d.sum.Sum(nil)); err != nil {
 			// Withhold the last bytes, because io.ReadFull drops an error that is returned with
 			// them.

@@ -166,7 +166,7 @@ func (e *Entry) checkFields() error {
 		return fmt.Errorf("client: entry %d is not part of its batch", e.Seq)
 	case e.HasValue && e.Size != uint64(len(e.Value)):
 		return fmt.Errorf("client: entry %d has a value of %d bytes, but its size is %d", e.Seq, len(e.Value), e.Size)
-	case e.KeyMissing && (e.HasValue || e.Erased || e.SubjectID == "") || e.Lost && !e.KeyMissing:
+	case (e.KeyMissing && (e.HasValue || e.Erased || e.SubjectID == "")) || (e.Lost && !e.KeyMissing):
 		return fmt.Errorf("client: entry %d cannot lack its key", e.Seq)
 	}
 	return nil

@@ -136,7 +136,7 @@ func (d *dispatcher) firstRequestOf(keys []string) []string {
 	for i, key := range keys {
 		size += len(key)
 		isFull := d.opts.thresholds.IsReached("client.maxGetKeys", i, maxGetKeys) ||
-			i > 0 && d.opts.thresholds.IsExceeded("client.maxGetKeyBytes", size, maxGetKeyBytes)
+			(i > 0 && d.opts.thresholds.IsExceeded("client.maxGetKeyBytes", size, maxGetKeyBytes))
 		if isFull {
 			return keys[:i]
 		}
@@ -146,7 +146,7 @@ func (d *dispatcher) firstRequestOf(keys []string) []string {
 
 // checkKeys returns an error unless p is a response to a read of keys.
 func (p *listPage) checkKeys(keys []string, mayOmitValues bool) error {
-	if p.Entries == nil || p.Remaining != uint64(len(keys)-len(p.Entries)) || len(p.Entries) == 0 && len(keys) > 0 {
+	if p.Entries == nil || p.Remaining != uint64(len(keys)-len(p.Entries)) || (len(p.Entries) == 0 && len(keys) > 0) {
 		return fmt.Errorf("response has %d entries and %d remaining for %d keys", len(p.Entries), p.Remaining, len(keys))
 	}
 	if size, err := seqAfter(p.Position); p.Position != "" && (err != nil || size != p.size()) {
@@ -157,7 +157,7 @@ func (p *listPage) checkKeys(keys []string, mayOmitValues bool) error {
 			continue
 		}
 		isReadable := !e.Erased && !e.KeyMissing
-		if e.Key != keys[i] || e.Op != OpPut || e.Seq >= p.size() || e.HasValue != isReadable && (e.HasValue || !mayOmitValues) {
+		if e.Key != keys[i] || e.Op != OpPut || e.Seq >= p.size() || (e.HasValue != isReadable && (e.HasValue || !mayOmitValues)) {
 			return fmt.Errorf("entry %d is not a value of key %.100q in the state that was read", e.Seq, keys[i])
 		}
 	}

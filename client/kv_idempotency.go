@@ -56,7 +56,8 @@ func (c *Client) Outcome(ctx context.Context, idempotencyKey string) (Outcome, e
 		return Outcome{}, err
 	}
 	balances, ok := joinBalances(w.Balances)
-	if w.Seq = w.FirstSeq; w.Count == 0 || !ok {
+	w.Seq = w.FirstSeq
+	if w.Count == 0 || !ok {
 		w.Seq = nil
 	}
 	first, err := w.toReceipt(r.target)

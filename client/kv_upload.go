@@ -112,7 +112,7 @@ func (u *upload) sentValue() (size uint64, sum merkle.Hash, whole bool) {
 	b := u.body
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.size, merkle.Hash(b.sum.Sum(nil)), b.ended || u.section != nil && b.size == uint64(u.section.Size())
+	return b.size, merkle.Hash(b.sum.Sum(nil)), b.ended || (u.section != nil && b.size == uint64(u.section.Size()))
 }
 
 func (b *uploadBody) Read(p []byte) (int, error) {
@@ -130,7 +130,8 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 		b.err = fmt.Errorf("client: reading the value: %w", err)
 		return 0, err // Drop the bytes, which might complete the request.
 	}
-	if b.size += uint64(n); b.sum != nil {
+	b.size += uint64(n)
+	if b.sum != nil {
 		b.sum.Write(p[:n])
 	}
 	b.ended = err == io.EOF

@@ -144,7 +144,7 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := c.newLocalFilter(o.Filter, oldestFirst, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
-		showsRows := o.IndexRows || f.Op == "" && f.SubjectID == "" && !f.hasValueConditions()
+		showsRows := o.IndexRows || (f.Op == "" && f.SubjectID == "" && !f.hasValueConditions())
 		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))
 	}
 	if c.verifiesReads() {

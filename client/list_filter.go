@@ -126,13 +126,13 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 				return err
 			}
 			early, late := e.Time.Before(f.From), !f.To.IsZero() && !e.Time.Before(f.To)
-			if early && f.order == newestFirst || late && f.order == oldestFirst {
+			if (early && f.order == newestFirst) || (late && f.order == oldestFirst) {
 				break
 			}
-			if early || late || f.Op != "" && !strings.EqualFold(string(f.Op), string(e.Op)) || len(conditions) > 0 && e.Op != OpPut {
+			if early || late || (f.Op != "" && !strings.EqualFold(string(f.Op), string(e.Op))) || (len(conditions) > 0 && e.Op != OpPut) {
 				continue
 			}
-			if f.SubjectID != "" && !strings.EqualFold(f.SubjectID, e.SubjectID) || len(conditions) > 0 && e.Erased {
+			if (f.SubjectID != "" && !strings.EqualFold(f.SubjectID, e.SubjectID)) || (len(conditions) > 0 && e.Erased) {
 				continue
 			}
 			if !conditions.Matches(e.Value) && !e.KeyMissing { // Nothing proves that such a value does not match.
@@ -141,7 +141,8 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 			if f.keysOnly {
 				e.Value, e.HasValue, e.Subject, e.Salt = nil, false, "", nil
 			}
-			if count++; !yield(e) || count == f.limit {
+			count++
+			if !yield(e) || count == f.limit {
 				return nil
 			}
 		}

@@ -43,7 +43,7 @@ func (g Paging) begin(kind string, reverse bool, terms []string, seq **uint64, a
 	if g.After == "" {
 		return p, nil
 	}
-	if p.at, err = decodeCursor(p.terms, g.After); err != nil || *seq != nil && p.at.size-1 > **seq {
+	if p.at, err = decodeCursor(p.terms, g.After); err != nil || (*seq != nil && p.at.size-1 > **seq) {
 		return nil, ErrInvalidCursor
 	}
 	p.until, *seq, *at = *at, new(p.at.size-1), time.Time{}
@@ -70,7 +70,8 @@ func (p *pager) mark(e *Entry, t *trail, place string) error {
 		end, _ := position.Parse(t.fact("end"))
 		p.at.size, p.at.anchor = cmp.Or(e.Proven.AsOf, t.count("size")), cmp.Or(end, position.After(e.Seq, e.LeafHash))
 	}
-	if p.at.seq, p.at.place, *p.Cursor = e.Seq, place, ""; p.at.size > 0 {
+	p.at.seq, p.at.place, *p.Cursor = e.Seq, place, ""
+	if p.at.size > 0 {
 		*p.Cursor = p.at.encode(p.terms)
 	}
 	return nil
@@ -85,7 +86,7 @@ func (c *Client) pageRange(ctx context.Context, o RangeOptions, yield func(*Entr
 	}
 	switch last := p.at.place; {
 	case o.After == "":
-	case last == "" || last < start || end != "" && last >= end:
+	case last == "" || last < start || (end != "" && last >= end):
 		return ErrInvalidCursor
 	case o.Reverse:
 		o.End = last
@@ -107,7 +108,7 @@ func (c *Client) pageRange(ctx context.Context, o RangeOptions, yield func(*Entr
 
 func (c *Client) pageHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
 	p, err := o.Paging.begin("history", o.Reverse, []string{key}, new(*uint64), new(time.Time))
-	if err != nil || o.After != "" && o.Before != nil && p.at.size > *o.Before {
+	if err != nil || (o.After != "" && o.Before != nil && p.at.size > *o.Before) {
 		return ErrInvalidCursor
 	}
 	reverse, limit, last := o.Reverse, o.Limit, p.at.seq
@@ -116,7 +117,8 @@ func (c *Client) pageHistory(ctx context.Context, key string, o HistoryOptions, 
 	} else if o.After != "" {
 		o.Before = &last
 	}
-	if o.Paging, o.Reverse = (Paging{}), false; reverse {
+	o.Paging, o.Reverse = (Paging{}), false
+	if reverse {
 		o.Limit = 0
 	}
 	var held []*Entry
@@ -190,7 +192,8 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 		} else if err == nil {
 			err = p.mark(e, t, t.place)
 		}
-		if count++; err != nil || !yield(e) || count == o.Limit {
+		count++
+		if err != nil || !yield(e) || count == o.Limit {
 			return err
 		}
 	}

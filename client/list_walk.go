@@ -69,7 +69,7 @@ type historyWalk struct {
 
 func (w *historyWalk) nextTarget(limit uint64, cursor string) string {
 	var q query
-	if isPosition(cursor) || cursor != "" && w.o.Filter.isSet() {
+	if isPosition(cursor) || (cursor != "" && w.o.Filter.isSet()) {
 		q.add("cursor", cursor)
 	}
 	q.addUint("limit", limit)
@@ -125,7 +125,7 @@ func (w *entriesWalk) nextTarget(limit uint64, cursor string) string {
 }
 
 func (w *entriesWalk) checkEntry(e *Entry) error {
-	if e.Seq < w.o.From || e.Seq > w.o.From && !w.gaps {
+	if e.Seq < w.o.From || (e.Seq > w.o.From && !w.gaps) {
 		return fmt.Errorf("got entry %d, want %d", e.Seq, w.o.From)
 	}
 	w.o.From = e.Seq + 1
@@ -252,7 +252,8 @@ func (a *response) parsePage(limit uint64) (*listPage, error) {
 		p.Entries = append(p.Entries, e)
 		return err
 	})
-	if p.Next, p.Position, p.Remaining = t.Next, t.Position, t.Remaining; t.Size > 0 {
+	p.Next, p.Position, p.Remaining = t.Next, t.Position, t.Remaining
+	if t.Size > 0 {
 		p.AsOfSeq = new(t.Size - 1)
 	}
 	return p, err

@@ -49,7 +49,8 @@ func CheckPortable(text string, verifiers ...string) (*Evidence, error) {
 // checkPortable is like CheckPortable, but follows no key chain.
 func checkPortable(text string, verifiers []string) (*Evidence, error) {
 	p, v, err := verify.CheckPortable(text, verifiers)
-	if err = convertError(err); v == nil {
+	err = convertError(err)
+	if v == nil {
 		return &Evidence{}, err
 	}
 	e := evidenceOf(proofOf(p), v, Claim{})

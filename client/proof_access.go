@@ -96,7 +96,7 @@ func (c *Client) fetchOwnKey(ctx context.Context) (*access.Key, error) {
 		return nil, nil
 	}
 	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access?if_limited=1&consistency=stale", limit: 3 * maxProofBytes})
-	if IsCode(err, CodeNoRoute, CodeForbidden) || err == nil && a.status == http.StatusNoContent {
+	if IsCode(err, CodeNoRoute, CodeForbidden) || (err == nil && a.status == http.StatusNoContent) {
 		return nil, nil
 	}
 	if err != nil {

@@ -73,7 +73,7 @@ func (ap *answerProver) ask(ctx context.Context, q stateproof.Question, consiste
 		return nil, &RollbackError{Pinned: tlog.Checkpoint{Origin: a.Checkpoint.Origin, Size: known}, Seen: a.Checkpoint,
 			Err: errors.New("the answer is older than a checkpoint or a receipt that this client has")}
 	}
-	if isPast := q.AsOf > 0 && a.Size == q.AsOf || a.Size < a.Checkpoint.Size; c.opts.MaxAge > 0 && !isPast && !c.isRecent(provenTime{time: a.Time}) {
+	if isPast := (q.AsOf > 0 && a.Size == q.AsOf) || a.Size < a.Checkpoint.Size; c.opts.MaxAge > 0 && !isPast && !c.isRecent(provenTime{time: a.Time}) {
 		if q.Stale { // Its time is that of its newest entry, so it is old on an idle ledger.
 			return ap.ask((*localRead)(nil).attachTo(ctx), q, Consistency{})
 		}
@@ -127,7 +127,8 @@ func (ap *answerProver) verify(ctx context.Context, body []byte, view heldView, 
 	if a.Entries, view.View, err = view.VerifyEntries(w.Proof, seen); err != nil {
 		return nil, invalidProof("segment", "%w", err)
 	}
-	if s.answer, s.Contents, s.proven.Signed = a, a.Contents, true; q == nil {
+	s.answer, s.Contents, s.proven.Signed = a, a.Contents, true
+	if q == nil {
 		return s, nil
 	}
 	if len(w.Entries) > 0 && !isChosen {
@@ -145,7 +146,7 @@ func (ap *answerProver) verify(ctx context.Context, body []byte, view heldView, 
 		a.byKey[k] = a.results[i]
 	}
 	if err := ap.c.access.checkPrefixes(ctx, func(path *accessPath) bool {
-		isAllowed := path.prefixes != nil && len(a.Scope) > 0 || ap.c.access.hasConsent.Load() || hasAnswerConsent(ctx)
+		isAllowed := (path.prefixes != nil && len(a.Scope) > 0) || ap.c.access.hasConsent.Load() || hasAnswerConsent(ctx)
 		return isAllowed && (q.Kind == stateproof.AskKeys || a.Scope.Covers(span, path.prefixes))
 	}); err != nil {
 		return nil, err
@@ -169,7 +170,7 @@ func (ap *answerProver) checkSignature(ctx context.Context, s *stateproof.Statem
 		return nil
 	case isSignedBy(c.currentKeys().Known()):
 		return fmt.Errorf("%w: %w", ErrInconclusive, errRetiredSigner)
-	case err != nil && !IsCode(err, CodeNoRoute) || c.currentKeys().IsReplacedIn(changes, origin):
+	case (err != nil && !IsCode(err, CodeNoRoute)) || c.currentKeys().IsReplacedIn(changes, origin):
 		return errors.Join(fmt.Errorf("%w: no trusted key has signed the answer, and the ledger's key may have changed", ErrInconclusive), err)
 	}
 	return invalidProof("signature", "no trusted key has signed this answer to the request")

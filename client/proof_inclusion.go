@@ -32,7 +32,7 @@ type VerifyOptions struct {
 // then no longer be checked, so passing one results in an *Error with CodeErased.
 func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
 	e, err := c.verifyIncluded(ctx, key, o)
-	if !c.verifiesReads() || err != nil && !isNotFound(err) || err == nil && (o.Seq != nil || c.versions.wantsInclusion(ctx, o.InclusionOnly)) {
+	if !c.verifiesReads() || (err != nil && !isNotFound(err)) || (err == nil && (o.Seq != nil || c.versions.wantsInclusion(ctx, o.InclusionOnly))) {
 		return e, err
 	}
 	var sel Selector
@@ -86,7 +86,8 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 		if read, err = c.versions.readVersion(ctx, key, GetOptions{Version: AtSeq(e.Record.Seq)}); err != nil {
 			return e, fmt.Errorf("reading the value of entry %d: %w", e.Record.Seq, err)
 		}
-		if claim.HasValue, claim.Subject, claim.Salt = !read.Erased, read.Subject, read.Salt; !o.HasValue {
+		claim.HasValue, claim.Subject, claim.Salt = !read.Erased, read.Subject, read.Salt
+		if !o.HasValue {
 			claim.Value = read.Data
 		}
 		// Repeat the checks in order, now including the value.
@@ -104,7 +105,8 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 	}
 	if read.Erased {
 		e.addStep("erased", "the ledger records the erasure of subject %s", read.SubjectID)
-		if e.Erased = true; o.HasValue {
+		e.Erased = true
+		if o.HasValue {
 			return e, c.erasedError(valueOf(&e.Record, read.toContent(), e.Proven))
 		}
 	}
@@ -180,7 +182,8 @@ func (c *Client) acceptEvidence(ctx context.Context, e *Evidence) error {
 	if c.verifiesReads() && c.currentPolicy() != nil {
 		e.addStep("policy", "the checkpoint meets it")
 	}
-	if e.Pinned = earlier.Origin != ""; e.Pinned {
+	e.Pinned = earlier.Origin != ""
+	if e.Pinned {
 		e.addStep("history", "consistent with the pinned checkpoint of %d entries, root %s", earlier.Size, earlier.Root)
 	} else {
 		e.addStep("history", "no earlier checkpoint is known")

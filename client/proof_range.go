@@ -49,7 +49,7 @@ func (c *Client) verifyRange(ctx context.Context, o CompleteOptions, mayAsk bool
 		if err == nil && mayAsk {
 			err = c.answers.verifyRange(ctx, &o, claim, yieldPart)
 		}
-		if err == nil && !mayAsk || errors.Is(err, errNoStateProof) {
+		if (err == nil && !mayAsk) || errors.Is(err, errNoStateProof) {
 			err = c.completeFromSegments(ctx, o, claim, yieldPart)
 		}
 		if err != nil {

@@ -67,7 +67,7 @@ func (v *viewCache) keep(view heldView, under tlog.Checkpoint) {
 	view.origin, view.size = under.Origin, under.Size
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if was := &v.view; view.era > was.era || view.era == was.era && (view.origin != was.origin || view.size >= was.size) {
+	if was := &v.view; view.era > was.era || (view.era == was.era && (view.origin != was.origin || view.size >= was.size)) {
 		*was = view
 	}
 }
@@ -158,7 +158,8 @@ func (sp *stateProver) verify(ctx context.Context, body []byte, view heldView) (
 	if s.state, view.View, err = view.Verify(p, seen); err != nil {
 		return nil, seen, invalidProof("segment", "%w", err)
 	}
-	if s.Contents = s.state.Contents; len(p.Entries) > 0 {
+	s.Contents = s.state.Contents
+	if len(p.Entries) > 0 {
 		sp.views.keep(view, seen)
 	}
 	return s, seen, nil

@@ -51,11 +51,13 @@ func (sp *stateProver) selectKeys(ctx context.Context, keys []string, r statepro
 			if out.selections[done], err = s.selectKey(key); err == nil {
 				err = own[done].checkNotLost(sel, out.selections[done].record)
 			}
-			if done++; err != nil {
+			done++
+			if err != nil {
 				return out, err
 			}
 		}
-		if out.size, out.position = s.Size, s.position(); len(page) == 0 {
+		out.size, out.position = s.Size, s.position()
+		if len(page) == 0 {
 			break
 		}
 		r.AsOf, consistency = s.Size, Consistency{}
@@ -106,7 +108,8 @@ func (s *provenState) selectKey(key string) (out selection, err error) {
 	} else if out.record, err = s.state.Newest([]byte(key)); err != nil {
 		return out, invalidProof("leaf", "%w", err)
 	}
-	if out.proven = s.proven; out.record != nil {
+	out.proven = s.proven
+	if out.record != nil {
 		out.content, err = s.contentOf(out.record)
 	}
 	return out, err

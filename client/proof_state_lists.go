@@ -58,7 +58,8 @@ func (sp *stateProver) listRange(ctx context.Context, o *RangeOptions, yield fun
 			if err != nil {
 				return err
 			}
-			if e.Proven = s.proven; !yield(e) {
+			e.Proven = s.proven
+			if !yield(e) {
 				return nil
 			}
 		}
@@ -74,7 +75,8 @@ func (sp *stateProver) listRange(ctx context.Context, o *RangeOptions, yield fun
 // pageOf returns the live versions in the proven part of r, in its order, and what remains of r.
 func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest stateproof.Range, hasRest bool, err error) {
 	if a := s.answer; a != nil {
-		if live = verify.Records(a.results); a.More && r.Reverse {
+		live = verify.Records(a.results)
+		if a.More && r.Reverse {
 			r.End = live[len(live)-1].Key
 		} else if a.More {
 			r.Start = append(bytes.Clone(live[len(live)-1].Key), 0)
@@ -88,7 +90,8 @@ func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest state
 	if rest, hasRest, err = r.After(span); err == nil {
 		live, err = s.state.Range(span)
 	}
-	if live = slices.DeleteFunc(live, func(r tlog.Record) bool { return r.Op != tlog.OpPut }); r.Reverse {
+	live = slices.DeleteFunc(live, func(r tlog.Record) bool { return r.Op != tlog.OpPut })
+	if r.Reverse {
 		slices.Reverse(live)
 	}
 	return live, rest, hasRest, err
@@ -99,7 +102,7 @@ func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest state
 func (s *provenState) entriesOf(records []tlog.Record, values, canListRuns bool,
 	list func([]tlog.Record) iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
 	isComplete := func(r tlog.Record) bool {
-		return r.Op != tlog.OpPut || values && s.ClaimedValue(r.Seq) != nil || !values && !verify.IsEncrypted(&r)
+		return r.Op != tlog.OpPut || (values && s.ClaimedValue(r.Seq) != nil) || (!values && !verify.IsEncrypted(&r))
 	}
 	return listOf(func(yield func(*Entry) bool) error {
 		for len(records) > 0 {
@@ -129,7 +132,8 @@ func (s *provenState) entriesOf(records []tlog.Record, values, canListRuns bool,
 // entryOf returns the entry of a record, with its value if that is wanted.
 func (s *provenState) entryOf(r *tlog.Record, withValue bool) (*Entry, error) {
 	e, batch := entryOf(r), s.ClaimedBatch(r.Seq)
-	if e.Batch = (Batch{FirstSeq: batch.First, Count: batch.End - batch.First}); !withValue {
+	e.Batch = (Batch{FirstSeq: batch.First, Count: batch.End - batch.First})
+	if !withValue {
 		return e, nil
 	}
 	c, err := s.contentOf(r)
@@ -153,7 +157,8 @@ func (sp *stateProver) proveVersions(ctx context.Context, w *versionWalk, before
 	} else if versions, isAll, err = s.state.Versions([]byte(w.key)); err != nil {
 		return nil, invalidProof("leaf", "%w", err)
 	}
-	if w.state, w.rest = s, 0; !isAll {
+	w.state, w.rest = s, 0
+	if !isAll {
 		w.rest = versions[len(versions)-1].Seq
 	}
 	return versions, nil

@@ -70,7 +70,7 @@ func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err err
 // signed checkpoint. An archive never can, and neither can a cluster in which no member can sign.
 func isUnsealable(err error) bool {
 	unsigned, ok := errors.AsType[*UnsignedError](err)
-	return ok && len(unsigned.By) == 0 || IsCode(err, CodeNotReady, CodeNoSigner) && !isVerdict(err)
+	return (ok && len(unsigned.By) == 0) || (IsCode(err, CodeNotReady, CodeNoSigner) && !isVerdict(err))
 }
 
 // startWithoutSealing starts the walk at the published checkpoint, whose last entries it reads from
@@ -97,7 +97,7 @@ func (w *versionWalk) startWithoutSealing(ctx context.Context, cause error) ([]t
 	if err == nil {
 		_, err = c.acceptCosigned(ctx, page.Note)
 	}
-	if isUnsealable(err) || err == nil && page.AsOf > pin.Size {
+	if isUnsealable(err) || (err == nil && page.AsOf > pin.Size) {
 		w.scans = true
 		return w.next(ctx)
 	}
@@ -108,7 +108,8 @@ func (w *versionWalk) startWithoutSealing(ctx context.Context, cause error) ([]t
 		w.scans = w.rest > page.AsOf
 		return records, err
 	}
-	if w.rest = page.From; len(page.Records) > 0 {
+	w.rest = page.From
+	if len(page.Records) > 0 {
 		return page.Records, nil
 	}
 	return w.next(ctx)
@@ -143,7 +144,8 @@ func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
 		if err != nil && !isUnsealable(err) {
 			return nil, err
 		}
-		if w.scans = err != nil || page.From > 0 && len(page.Records) == 0; w.scans {
+		w.scans = err != nil || (page.From > 0 && len(page.Records) == 0)
+		if w.scans {
 			break
 		}
 		w.rest = page.From

@@ -56,7 +56,8 @@ func (ap *answerProver) pages(ctx context.Context, q *stateproof.Question, consi
 			return err
 		}
 		records := verify.Records(s.answer.results)
-		if q.AsOf, q.ByTime, q.Cursor = s.Size, false, s.answer.Cursor; len(records) > 0 {
+		q.AsOf, q.ByTime, q.Cursor = s.Size, false, s.answer.Cursor
+		if len(records) > 0 {
 			if last := &records[len(records)-1]; q.Kind == stateproof.AskChanges {
 				q.First = last.Seq + 1
 			} else if q.Kind == stateproof.AskRange {
@@ -110,7 +111,7 @@ func beyondEndError(want, size uint64) error {
 // changesOf returns the question for the puts and deletes of a prefix. needsAll indicates that an access
 // key without prefixes would also see segment records or system records, which no answer has.
 func (ap *answerProver) changesOf(ctx context.Context, prefix string, from uint64, needsAll bool) (*stateproof.Question, error) {
-	if path, err := ap.c.access.path(ctx); err != nil || needsAll && path.prefixes == nil {
+	if path, err := ap.c.access.path(ctx); err != nil || (needsAll && path.prefixes == nil) {
 		return nil, cmp.Or(err, errNoStateProof)
 	}
 	return &stateproof.Question{Kind: stateproof.AskChanges, Span: stateproof.PrefixSpan(prefix), First: from, Limit: maxRun}, nil
@@ -120,7 +121,8 @@ func (ap *answerProver) changesOf(ctx context.Context, prefix string, from uint6
 func (ap *answerProver) runOf(ctx context.Context, q *stateproof.Question, size uint64) (run recordRun, err error) {
 	q.AtLeast = size
 	err = ap.pages(ctx, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
-		if run = (recordRun{records, s.Size, s.proven}); s.answer.More {
+		run = (recordRun{records, s.Size, s.proven})
+		if s.answer.More {
 			run.next = q.First
 		} else if s.Size < size {
 			return false, beyondEndError(size, s.Size)
@@ -186,7 +188,8 @@ func (ap *answerProver) yieldPage(ctx context.Context, s *provenState, records [
 			return false, err
 		}
 		e.Proven = s.proven
-		if *left--; !yield(e) || *left == 0 {
+		*left--
+		if !yield(e) || *left == 0 {
 			return false, nil
 		}
 	}

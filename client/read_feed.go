@@ -116,7 +116,7 @@ func (f *feedChecker) selects(r *tlog.Record) bool {
 	if system.IsRecord(r) && !f.rows {
 		return false
 	}
-	return len(f.prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.prefix)
+	return len(f.prefix) == 0 || (r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.prefix))
 }
 
 // load makes f.records cover the entry f.next. The ledger must have size entries, more than f.next.
@@ -147,7 +147,8 @@ func (f *feedChecker) readBundles(ctx context.Context, size uint64) (run recordR
 		}
 	}
 	to := under.Size
-	if f.under = under; f.end > f.next {
+	f.under = under
+	if f.end > f.next {
 		to = min(to, f.end)
 	}
 	if f.ahead != nil {
@@ -155,7 +156,8 @@ func (f *feedChecker) readBundles(ctx context.Context, size uint64) (run recordR
 	} else {
 		run, err = c.provenRun(ctx, under, f.next, to)
 	}
-	if f.ahead = nil; err == nil && f.readsAhead && run.next < to {
+	f.ahead = nil
+	if err == nil && f.readsAhead && run.next < to {
 		from := run.next
 		f.ahead = startPrefetch(ctx, func(ctx context.Context) (recordRun, error) { return c.provenRun(ctx, under, from, to) })
 	}
@@ -163,7 +165,8 @@ func (f *feedChecker) readBundles(ctx context.Context, size uint64) (run recordR
 }
 
 func (f *feedChecker) advance() {
-	if f.next++; len(f.records) > 0 && f.records[0].Seq < f.next {
+	f.next++
+	if len(f.records) > 0 && f.records[0].Seq < f.next {
 		f.records = f.records[1:]
 	}
 }
@@ -202,7 +205,8 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 		if err != nil {
 			return err
 		}
-		if count++; !yield(e) || count == o.Limit {
+		count++
+		if !yield(e) || count == o.Limit {
 			return nil
 		}
 	}

@@ -141,7 +141,7 @@ func (kp *keyProver) selectFromJSON(ctx context.Context, key string, sel Selecto
 // since learned of a recent one or of a new signing key, it calls read once more.
 func (kp *keyProver) retryIfOutdated(read func() error) error {
 	err := read()
-	if stale, ok := errors.AsType[*StaleError](err); ok && kp.c.isRecent(kp.c.history.newestIn(kp.c.Pin().Size)) && stale.Signed.IsZero() ||
+	if stale, ok := errors.AsType[*StaleError](err); (ok && kp.c.isRecent(kp.c.history.newestIn(kp.c.Pin().Size)) && stale.Signed.IsZero()) ||
 		errors.Is(err, errRetiredSigner) {
 		return read()
 	}

@@ -79,7 +79,8 @@ func (kp *keyProver) yieldVersions(ctx context.Context, w *versionWalk, records 
 				return err
 			}
 			e.Proven = w.proven
-			if count++; !yield(e) || count == o.Limit {
+			count++
+			if !yield(e) || count == o.Limit {
 				return nil
 			}
 		}
@@ -101,7 +102,7 @@ func (kp *keyProver) versionsOf(ctx context.Context, records []tlog.Record, o Hi
 		list.Consistency = o.Consistency
 	}
 	for e, err := range kp.c.listHistory(withMinEntries(ctx, *list.Before), string(records[0].Key), list) {
-		if list.Stale && (isNotFound(err) || err == nil && e.Seq != records[0].Seq) {
+		if list.Stale && (isNotFound(err) || (err == nil && e.Seq != records[0].Seq)) {
 			break
 		}
 		if err == nil {
@@ -146,7 +147,8 @@ func (kp *keyProver) includedVersions(ctx context.Context, key string, o History
 			return listed, proofRequestError("reading the key's history", err)
 		}
 		e.Proven = Proven{Guarantee: Included, Checkpoint: evidence.Checkpoint}
-		if listed = true; !yield(e) {
+		listed = true
+		if !yield(e) {
 			break
 		}
 	}

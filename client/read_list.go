@@ -33,7 +33,7 @@ func entryOf(r *tlog.Record) *Entry {
 // needsList reports whether the entries of records must be listed by the server. A record has no
 // value, and does not show whether its value is erased.
 func needsList(records []tlog.Record, values bool) bool {
-	return values && len(records) > 0 || slices.ContainsFunc(records, func(r tlog.Record) bool { return verify.IsEncrypted(&r) })
+	return (values && len(records) > 0) || slices.ContainsFunc(records, func(r tlog.Record) bool { return verify.IsEncrypted(&r) })
 }
 
 // yieldRecords yields the entries of records, without their values.

@@ -57,7 +57,8 @@ func (d *dispatcher) doLocally(ctx context.Context, r *call, read *localRead) (*
 	var q query
 	read.want.addTo(&q)
 	stale := *r
-	if stale.target = path + q.String(); has {
+	stale.target = path + q.String()
+	if has {
 		stale.target += "&" + params
 	}
 	a, err := d.do(ctx, &stale)

@@ -69,7 +69,8 @@ func (kp *keyProver) proveStateSize(ctx context.Context, o GetOptions) (size uin
 		if known = min(known, c.own.knownSize()); pin.Size < known {
 			return shortProofError(pin.Size, known)
 		}
-		if size = pin.Size; o.Version.isByTime() {
+		size = pin.Size
+		if o.Version.isByTime() {
 			size, err = c.proveTimeBoundary(ctx, o.Version.time, pin)
 		} else if before > 0 {
 			size = min(size, before)

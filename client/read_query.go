@@ -84,7 +84,7 @@ func (p *queryProver) fetchAgain(ctx context.Context, s *verify.IndexStatement, 
 	if _, err := p.c.acceptCosigned(ctx, next.Note); err != nil {
 		return nil, err
 	}
-	if next.Definition.ID != s.Definition.ID || s.Supplement.Exists && next.Supplement != s.Supplement {
+	if next.Definition.ID != s.Definition.ID || (s.Supplement.Exists && next.Supplement != s.Supplement) {
 		return nil, redefinedError(p.want.Index)
 	}
 	return next, nil
@@ -236,7 +236,8 @@ func (p *queryProver) listFromSegments(ctx context.Context, o *QueryOptions, yie
 				return err
 			}
 			e.Proven = proven
-			if count++; !yield(e) || count == o.Limit {
+			count++
+			if !yield(e) || count == o.Limit {
 				return nil
 			}
 		}

@@ -80,7 +80,8 @@ func (rp *rangeProver) provenForward(ctx context.Context, o *RangeOptions, proof
 				return err
 			}
 			e.Proven = p.proven()
-			if count++; !yield(e) || count == o.Limit {
+			count++
+			if !yield(e) || count == o.Limit {
 				return nil
 			}
 		}

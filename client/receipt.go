@@ -123,7 +123,7 @@ func (wc *writeChecker) checkNew(ctx context.Context, w pendingWrite, ops []requ
 // ciphertext of an encrypted value cannot be predicted, so only its key is compared.
 func (wc *writeChecker) proveRepeated(ctx context.Context, want *tlog.Record, seq uint64) error {
 	e, err := wc.c.proveClaim(ctx, Claim{Key: string(want.Key), Seq: &seq}, Consistency{})
-	if err == nil && (e.Record.Op != want.Op || !verify.IsEncrypted(&e.Record) && e.Record.ValueHash != want.ValueHash) {
+	if err == nil && (e.Record.Op != want.Op || (!verify.IsEncrypted(&e.Record) && e.Record.ValueHash != want.ValueHash)) {
 		return invalidProof("record", "entry %d does not match the request", seq)
 	}
 	return err
@@ -138,7 +138,8 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	}
 	attempts := wc.c.beginWriteCall(ctx, r.key, !callersKey)
 	defer func() { err = attempts.end(err) }()
-	if r.wantsPortable = prove; !wc.c.verifiesReads() {
+	r.wantsPortable = prove
+	if !wc.c.verifiesReads() {
 		sent := attempts.send(ctx, *r, request.Key, !prove)
 		return sent.receipt, sent.err
 	}
@@ -266,7 +267,7 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 
 // dependsOnKey reports whether the outcome of op depends on its key's newest version before the batch.
 func (op *requestedOp) dependsOnKey() bool {
-	return op.condition != (Condition{}) && !op.isRangeCheck() || op.add.readsLedger()
+	return (op.condition != (Condition{}) && !op.isRangeCheck()) || op.add.readsLedger()
 }
 
 // dependentKeys returns the key of each operation that depends on it.
@@ -308,7 +309,7 @@ func (wc *writeChecker) proveBatch(ctx context.Context, w pendingWrite, requeste
 	if all && err == nil {
 		hasAdds := r.Balances != ""
 		// A ledger that can commit has appended any other balance for an earlier request.
-		r.Committed, r.Repeated = hasAdds && isCommitted, r.Repeated || !isCommitted && !proofs.cannotCommit
+		r.Committed, r.Repeated = hasAdds && isCommitted, r.Repeated || (!isCommitted && !proofs.cannotCommit)
 		r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under, proofs.writeProofs)
 	}
 	return err

@@ -58,7 +58,8 @@ func newRequestedBatch(ops []BatchOp) []requestedOp {
 	hasAdds := countOps(ops, OpAdd) > 0
 	for i := range ops {
 		op := &ops[i]
-		if requested[i] = newRequestedOp(op); hasAdds && op.Op != OpCheck {
+		requested[i] = newRequestedOp(op)
+		if hasAdds && op.Op != OpCheck {
 			steps[op.Key] = append(steps[op.Key], op)
 		}
 		if op.Op == OpAdd {

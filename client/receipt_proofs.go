@@ -109,7 +109,8 @@ func (p *writeProofs) selectBefore(keys []string, first uint64) []selection {
 	before := make([]selection, len(keys))
 	for i, key := range keys {
 		var ok bool
-		if before[i].proven = s.proven; s.answer != nil {
+		before[i].proven = s.proven
+		if s.answer != nil {
 			before[i].record, ok = s.answer.byKey[stateproof.KeyAt{Key: key, Before: first}]
 		} else {
 			before[i].record, ok = s.state.NewestBefore([]byte(key), first)
@@ -160,10 +161,12 @@ func (wc *writeChecker) proveStored(ctx context.Context, p *writeProofs, ops []a
 				return under, err
 			}
 		}
-		if op.stored, under = s.answer.At(op.seq), s.proven.Checkpoint; op.stored == nil {
+		op.stored, under = s.answer.At(op.seq), s.proven.Checkpoint
+		if op.stored == nil {
 			return under, invalidProof("record", "the ledger does not show entry %d", op.seq)
 		}
-		if op.isInherited = op.isInherited || op.canInherit && verify.IsEncrypted(op.stored); op.isEncrypted() {
+		op.isInherited = op.isInherited || (op.canInherit && verify.IsEncrypted(op.stored))
+		if op.isEncrypted() {
 			if err := wc.checkStoredValue(ctx, op, s); err != nil {
 				return under, err
 			}
@@ -199,7 +202,7 @@ func (wc *writeChecker) checkStoredValue(ctx context.Context, op appendedOp, s *
 		return err
 	}
 	v, err := wc.c.versions.readSelected(ctx, &selection{record: r, content: c}, Consistency{})
-	if err == nil && !v.Erased && (v.Subject != op.subject && !op.isInherited || sha256.Sum256(v.Data) != want.ValueHash) {
+	if err == nil && !v.Erased && ((v.Subject != op.subject && !op.isInherited) || sha256.Sum256(v.Data) != want.ValueHash) {
 		return invalidProof("value", "entry %d has another value or subject than the request", r.Seq)
 	}
 	return err

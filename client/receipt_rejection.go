@@ -78,7 +78,7 @@ func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []req
 		i = rejection.OpIndex
 	}
 	var failure error
-	if i < 0 || i >= len(ops) || rejection.HasOpIndex && rejection.OpIndex != i {
+	if i < 0 || i >= len(ops) || (rejection.HasOpIndex && rejection.OpIndex != i) {
 		failure = invalidProof("document", "the rejection names operation %d of %d", rejection.OpIndex, len(ops))
 	} else if failure = wc.proveRejection(ctx, rejection, &ops[i], since); failure == nil {
 		return err
@@ -127,11 +127,13 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 				return err
 			}
 		}
-		if s.proven.AsOf, state = state.Seq, nil; len(older) > 0 {
+		s.proven.AsOf, state = state.Seq, nil
+		if len(older) > 0 {
 			state, older = &older[0], older[1:]
 		}
 	}
-	if rejection.Proven, rejection.Seq, rejection.HasSeq = s.proven, 0, state != nil; state != nil {
+	rejection.Proven, rejection.Seq, rejection.HasSeq = s.proven, 0, state != nil
+	if state != nil {
 		rejection.Seq = state.Seq
 	}
 	return nil

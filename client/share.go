@@ -169,7 +169,7 @@ func (s *sharer[In, Out]) patience(r *sharedRequest[In, Out]) time.Duration {
 func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sharedSender[In, Out]) (*sharedRequest[In, Out], int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.hasRoom() && s.next == nil && !s.isBursty || ctx.Err() != nil {
+	if (s.hasRoom() && s.next == nil && !s.isBursty) || ctx.Err() != nil {
 		s.inFlight++
 		return nil, 0
 	}
@@ -185,7 +185,7 @@ func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sha
 		go s.run(shared, s.next, wait, send)
 	}
 	r := s.next
-	if !hasDeadline || !r.deadline.IsZero() && deadline.After(r.deadline) {
+	if !hasDeadline || (!r.deadline.IsZero() && deadline.After(r.deadline)) {
 		r.deadline = deadline
 	}
 	if hasDeadline && (r.earliest.IsZero() || deadline.Before(r.earliest)) {
@@ -200,7 +200,7 @@ func (s *sharer[In, Out]) join(ctx context.Context, call In, bytes int, send sha
 
 // hasRoom reports whether another request may start. The caller must hold mu.
 func (s *sharer[In, Out]) hasRoom() bool {
-	return s.inFlight == 0 || s.inFlight < maxUnsharedRequests && !(s.isSerial && s.isBursty)
+	return s.inFlight == 0 || (s.inFlight < maxUnsharedRequests && !(s.isSerial && s.isBursty))
 }
 
 // startNext lets the next request start. The caller must hold mu.
@@ -249,7 +249,8 @@ func (s *sharer[In, Out]) run(ctx context.Context, r *sharedRequest[In, Out], wa
 func (s *sharer[In, Out]) finish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.inFlight--; s.next != nil && s.hasRoom() {
+	s.inFlight--
+	if s.next != nil && s.hasRoom() {
 		s.startNext()
 	}
 }
@@ -258,10 +259,12 @@ func (s *sharer[In, Out]) finish() {
 func (s *sharer[In, Out]) leave(r *sharedRequest[In, Out]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.waiting--; r.waiting > 0 {
+	r.waiting--
+	if r.waiting > 0 {
 		return
 	}
-	if r.cancel(); s.next == r {
+	r.cancel()
+	if s.next == r {
 		s.startNext()
 	}
 }

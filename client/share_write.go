@@ -73,7 +73,8 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 	// No sender that locks w later reads the caller's value.
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.isOver = true; err == nil {
+	w.isOver = true
+	if err == nil {
 		err = result.err
 	}
 	if err != nil && w.maybeApplied && !errors.As(err, new(*OutcomeUnknownError)) {
@@ -86,11 +87,13 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 // sendUnlisted sends a write in a request of its own.
 func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
 	out := writeResult{proofs: c.requestProofs(r), isFinal: true}
-	if r.limit = cmp.Or(r.limit, 1<<20); r.proofs > proveEntries {
+	r.limit = cmp.Or(r.limit, 1<<20)
+	if r.proofs > proveEntries {
 		r.limit = maxProofPageBytes
 	}
 	a, err := c.do(ctx, r)
-	if out.err = err; err != nil {
+	out.err = err
+	if err != nil {
 		return out
 	}
 	w := struct {
@@ -101,7 +104,8 @@ func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
 		w.Seq = nil
 	}
 	c.expectPin(out.proofs)
-	if out.document = a.body; r.listedKind() != listwire.Batch {
+	out.document = a.body
+	if r.listedKind() != listwire.Batch {
 		out.receipt, err = w.toReceipt(r.target)
 		out.err = r.outcomeUnknown(err)
 	}
@@ -191,7 +195,8 @@ func (d *dispatcher) appendWrite(list *call, w *sharedWrite) bool {
 			item.Headers[i] = r.header[name]
 		}
 	}
-	if list.body, list.proofs = listwire.AppendWrite(list.body, &item), max(list.proofs, r.proofs); r.wantsPortable {
+	list.body, list.proofs = listwire.AppendWrite(list.body, &item), max(list.proofs, r.proofs)
+	if r.wantsPortable {
 		list.wantsPortable, list.proofs = true, max(list.proofs, proveEntries) // The answer has the consistency proof.
 	}
 	return true
@@ -215,14 +220,17 @@ func (a *response) parseWriteResults(writes []*sharedWrite, sent []int, results 
 		proofs.Answer, proofs.State = attached.Answer, attached.State
 	}
 	err := listwire.DecodeResults(body, func(r *listwire.Result) error {
-		if n++; n > len(sent) {
+		n++
+		if n > len(sent) {
 			return nil
 		}
 		request, out := writes[sent[n-1]].call, &results[sent[n-1]]
-		if *out = a.toWriteResult(request, r); r.Status == 0 && len(attached.Portable) > 0 {
+		*out = a.toWriteResult(request, r)
+		if r.Status == 0 && len(attached.Portable) > 0 {
 			out.receipt.Proof, attached.Portable = attached.Portable[0], attached.Portable[1:]
 		}
-		if out.proofs = proofs; r.Status == 0 && request.wantsPortable && out.receipt.Proof == "" {
+		out.proofs = proofs
+		if r.Status == 0 && request.wantsPortable && out.receipt.Proof == "" {
 			out.isFinal = false // Its own request returns the proof, or the reason.
 		}
 		return nil

@@ -71,11 +71,12 @@ func (c *Client) Statement(ctx context.Context, key string, o StatementOptions) 
 			line := &StatementLine{Seq: e.Seq, Time: e.Time, Balance: balanceOfEntry(e), Entry: e}
 			if newer != nil {
 				newer.setAmount(line.Balance)
-				if newer = nil; len(page) == statementPageLines && !flush() {
+				newer = nil
+				if len(page) == statementPageLines && !flush() {
 					return
 				}
 			}
-			if e.Time.Before(o.From) || o.Limit > 0 && count == o.Limit {
+			if e.Time.Before(o.From) || (o.Limit > 0 && count == o.Limit) {
 				break
 			}
 			newer, page, count = line, append(page, line), count+1

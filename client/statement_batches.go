@@ -53,7 +53,7 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 				return invalidProof("record", "entry %d cannot be in the batch of entry %d", seq, l.Seq)
 			default:
 				e.Batch, l.Others = l.Entry.Batch, append(l.Others, e)
-				l.Incomplete = l.Incomplete || e.Op == OpPut && !e.HasValue && !e.Erased
+				l.Incomplete = l.Incomplete || (e.Op == OpPut && !e.HasValue && !e.Erased)
 			}
 		}
 	}
@@ -96,7 +96,8 @@ func (c *Client) fetchIncluded(ctx context.Context, seqs []uint64) (map[uint64]*
 		if envelope, ok := erasure.ParseEnvelope(record.ContentType); ok && !e.HasValue {
 			e.Erased = statuses[envelope.Key.Subject].IsErased(envelope.Key)
 		}
-		if entries[seq] = e; c.verifiesReads() {
+		entries[seq] = e
+		if c.verifiesReads() {
 			e.Proven = Proven{Guarantee: Included, Checkpoint: s.proven.Checkpoint}
 		}
 	}

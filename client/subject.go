@@ -101,7 +101,7 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 	r, err := c.acceptErasureReceipt(ctx, append(w.Receipt, '\n'), w.ID)
 	switch {
 	case err != nil:
-	case s.Name != "" && r.Subject != s.Name || s.ID != "" && !strings.EqualFold(r.SubjectID, s.ID):
+	case (s.Name != "" && r.Subject != s.Name) || (s.ID != "" && !strings.EqualFold(r.SubjectID, s.ID)):
 		err = invalidProof("subject", "the receipt is for another subject")
 	case r.Record.Seq < min(known, c.own.knownSize()): // A failover voids what the client knew.
 		err = invalidProof("status", "the receipt is for an earlier erasure, in entry %d", r.Record.Seq)
@@ -205,7 +205,8 @@ func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
 	return func(yield func(SubjectStatus, error) bool) {
 		for cursor := ""; ; {
 			var q query
-			if q.addUint("limit", defaultPageSize); cursor != "" {
+			q.addUint("limit", defaultPageSize)
+			if cursor != "" {
 				q.add("cursor", cursor)
 			}
 			var page struct {
@@ -225,7 +226,8 @@ func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
 					return
 				}
 			}
-			if cursor = page.Next; cursor == "" {
+			cursor = page.Next
+			if cursor == "" {
 				return
 			}
 		}

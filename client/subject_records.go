@@ -53,7 +53,7 @@ func (c *Client) proveSubjectRecord(ctx context.Context, s Subject, e *Entry, wa
 	if err != nil {
 		return err
 	}
-	if id := entryOf(&evidence.Record).SubjectID; id == "" || s.ID != "" && !strings.EqualFold(id, s.ID) || s.Name != "" && e.HasValue && e.Subject != s.Name {
+	if id := entryOf(&evidence.Record).SubjectID; id == "" || (s.ID != "" && !strings.EqualFold(id, s.ID)) || (s.Name != "" && e.HasValue && e.Subject != s.Name) {
 		return invalidProof("subject", "entry %d is not a value of this subject", e.Seq)
 	}
 	e.Proven = Proven{Guarantee: Included, Checkpoint: evidence.Checkpoint}
@@ -121,7 +121,7 @@ func (c *Client) SearchPlaintext(ctx context.Context, subjectID string, skipped 
 			}
 			seen[e.Key] = true
 			for version, err := range c.History(ctx, e.Key, HistoryOptions{}) {
-				if err != nil || version.Op == OpPut && version.SubjectID == "" && !yield(version) {
+				if err != nil || (version.Op == OpPut && version.SubjectID == "" && !yield(version)) {
 					return err
 				}
 			}

@@ -100,7 +100,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	var hanging []string            // endpoints that this call has abandoned; never all of them
 	isDeclined, repeats := false, 0 // a node could not sign in this round; the rounds repeated for that
 	var err, serverErr error
-	for attempt := uint32(0); attempt < rounds*n || isDeclined && repeats < maxDeclinedRounds; attempt++ {
+	for attempt := uint32(0); attempt < rounds*n || (isDeclined && repeats < maxDeclinedRounds); attempt++ {
 		if attempt > 0 && attempt%n == 0 {
 			if failedHandshakes == n {
 				break // Waiting does not fix a certificate.
@@ -163,7 +163,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 			err, applied = readErr, false
 		}
 		maybeApplied = maybeApplied || applied
-		if again && (!repeatable || r.once) || ctx.Err() == context.DeadlineExceeded || isSilent {
+		if (again && (!repeatable || r.once)) || ctx.Err() == context.DeadlineExceeded || isSilent {
 			d.preferred.Store((at + 1) % n) // The caller's own retry starts elsewhere.
 			break
 		}
@@ -199,7 +199,7 @@ func (r *call) checkSendable(ctx context.Context) error {
 		return withCause(ctx, "nothing was sent", ctx.Err())
 	}
 	for _, field := range [][2]string{{"Content-Type", r.header["Content-Type"]}, {"Idempotency-Key", r.key}} {
-		if strings.ContainsFunc(field[1], func(c rune) bool { return c < ' ' && c != '\t' || c == 0x7f }) {
+		if strings.ContainsFunc(field[1], func(c rune) bool { return (c < ' ' && c != '\t') || c == 0x7f }) {
 			return fmt.Errorf("client: %s %q contains a control character", field[0], field[1])
 		}
 	}
@@ -208,7 +208,7 @@ func (r *call) checkSendable(ctx context.Context) error {
 
 // outcomeUnknown wraps the error of a write that may have been applied. For a read it returns err.
 func (r *call) outcomeUnknown(err error) error {
-	if err == nil || r.key == "" && !r.change {
+	if err == nil || (r.key == "" && !r.change) {
 		return err
 	}
 	return &OutcomeUnknownError{IdempotencyKey: r.key, Err: err}

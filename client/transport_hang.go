@@ -40,7 +40,7 @@ type liveness struct {
 // endpoint that has been silent for probeInterval. This detects a hang even if every call is
 // cancelled before its watchdog acts.
 func (l *liveness) recordAttempt(ctx context.Context, endpoint string, began time.Time, err error) (isSilent bool) {
-	if err == nil || ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
+	if err == nil || (ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded)) {
 		l.silentSince.Delete(endpoint)
 		return false
 	}
@@ -96,7 +96,8 @@ func runAfter(ctx context.Context, d time.Duration, f func(context.Context)) (st
 		f(ctx)
 	})
 	return func() {
-		if end(); !timer.Stop() {
+		end()
+		if !timer.Stop() {
 			<-done
 		}
 	}

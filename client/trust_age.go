@@ -38,7 +38,7 @@ func (h *history) recordTime(r *tlog.Record, useful bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	at, known := slices.BinarySearchFunc(h.times, r.Seq, func(d provenTime, seq uint64) int { return cmp.Compare(d.seq, seq) })
-	if known || at < len(h.times) && !useful {
+	if known || (at < len(h.times) && !useful) {
 		return
 	}
 	h.times = slices.Insert(h.times, at, provenTime{r.Seq, r.Time})

@@ -79,7 +79,7 @@ func (c *Client) fetchCurrentNote(ctx context.Context) (string, error) {
 func (c *Client) awaitCheckpoint(ctx context.Context, size uint64) (tlog.Checkpoint, error) {
 	if size > 0 {
 		pin, err := c.currentCheckpoint(ctx)
-		if err == nil && pin.Size >= size || err != nil && !IsCode(err, CodeNoRoute) {
+		if (err == nil && pin.Size >= size) || (err != nil && !IsCode(err, CodeNoRoute)) {
 			return pin, err
 		}
 	}

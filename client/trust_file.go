@@ -116,7 +116,7 @@ func (f *stateFile) replace(ctx context.Context, next trust.State) (trust.State,
 	}
 	defer lock.Close()
 	found, err := trust.Load(f.name)
-	if err != nil || found.Pin.Origin != "" && !isSameState(found, f.known) {
+	if err != nil || (found.Pin.Origin != "" && !isSameState(found, f.known)) {
 		return found, err
 	}
 	next.Audit = found.Audit
@@ -138,7 +138,7 @@ func (c *Client) mergePin(ctx context.Context, stored sign.Signed, rekeyed bool)
 			continue
 		}
 		older, newer := stored, pin
-		isLater := sign.Descends(pin.Origin, stored.Origin) || isNewer(stored.Checkpoint, pin.Checkpoint) && !sign.Descends(stored.Origin, pin.Origin)
+		isLater := sign.Descends(pin.Origin, stored.Origin) || (isNewer(stored.Checkpoint, pin.Checkpoint) && !sign.Descends(stored.Origin, pin.Origin))
 		if isLater && stored.Origin != pin.Origin {
 			older, newer = pin, stored // The origins must be compared in the order of succession.
 		}

@@ -129,7 +129,8 @@ func (t *trustedKeys) applyKeyChanges(changes []string) error {
 	t.signersMu.Lock()
 	defer t.signersMu.Unlock()
 	before := t.keys.Current
-	if t.setKeys(t.keys.Follow(changes...)); !slices.Equal(before, t.keys.Current) {
+	t.setKeys(t.keys.Follow(changes...))
+	if !slices.Equal(before, t.keys.Current) {
 		return nil
 	}
 	why := errKeysLost

@@ -117,7 +117,8 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 	err = openSigned(text, seen, c.verifiersOf(seen.Origin))
 	if unsigned, ok := err.(*UnsignedError); ok && len(unsigned.By) > 0 {
 		changes, fetchErr := c.FetchKeyChanges(ctx)
-		if unsigned.Err = fetchErr; fetchErr == nil {
+		unsigned.Err = fetchErr
+		if fetchErr == nil {
 			unsigned.Err = c.applyKeyChanges(changes)
 		}
 		isUnfetched := fetchErr != nil && !IsCode(fetchErr, CodeNoRoute) && !Refused(fetchErr)

@@ -62,7 +62,7 @@ func (own *ownWrites) locked(f func()) {
 	own.mu.Lock()
 	defer own.mu.Unlock()
 	pin, _ := own.history.currentPin()
-	if resets := own.history.resets.Load(); own.resets != resets || pin.Origin != "" && !slices.Contains(own.origins, pin.Origin) {
+	if resets := own.history.resets.Load(); own.resets != resets || (pin.Origin != "" && !slices.Contains(own.origins, pin.Origin)) {
 		own.resets, own.origins, own.principal, own.size, own.newest = resets, nil, "", 0, time.Time{}
 		own.bySeq, own.byKey, own.unsettled = recentMap[uint64, string]{}, recentMap[string, uint64]{}, recentMap[string, uint64]{}
 	}

@@ -97,7 +97,7 @@ func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	prefix := pin.Origin != "" && seen.Size <= pin.Size
-	if h.era != era || h.pin != pin && !prefix {
+	if h.era != era || (h.pin != pin && !prefix) {
 		return false
 	}
 	if !prefix || isNewer(seen, h.pin) {
@@ -120,7 +120,7 @@ func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed
 
 // isNewer reports whether a is the later of two consistent checkpoints.
 func isNewer(a, b tlog.Checkpoint) bool {
-	return a.Size > b.Size || a.Size == b.Size && a.Origin != b.Origin && sign.Descends(b.Origin, a.Origin)
+	return a.Size > b.Size || (a.Size == b.Size && a.Origin != b.Origin && sign.Descends(b.Origin, a.Origin))
 }
 
 // advance is like add for a checkpoint from a state file. It only moves the pin, because the

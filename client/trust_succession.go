@@ -38,7 +38,8 @@ func (t *trustedKeys) checkEnd(seen tlog.Checkpoint) error {
 func (t *trustedKeys) leadsTo(from, to string) bool {
 	for range maxChanges { // Statements can form a cycle.
 		s, ok := t.currentKeys().EndOf(from)
-		if from = s.Next; !ok || from == to {
+		from = s.Next
+		if !ok || from == to {
 			return ok
 		}
 	}

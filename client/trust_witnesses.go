@@ -140,7 +140,7 @@ func (c *Client) acceptCosigned(ctx context.Context, note string) (tlog.Checkpoi
 func (c *Client) awaitPublished(ctx context.Context, size uint64, unmet error) error {
 	for range cosignWait / cosignPoll {
 		s, err := c.Checkpoint(ctx)
-		if s.Note != "" && s.Size >= size || err != nil && !IsCode(err, CodeNoRoute) && !errors.As(err, new(*UnwitnessedError)) {
+		if (s.Note != "" && s.Size >= size) || (err != nil && !IsCode(err, CodeNoRoute) && !errors.As(err, new(*UnwitnessedError))) {
 			return err
 		}
 		if err := c.opts.Sleep(ctx, cosignPoll); err != nil {

@@ -78,7 +78,8 @@ func (tx *Tx) GetMany(keys ...string) ([]*Value, error) {
 			values[i] = new(*read) // The caller may modify its copy.
 			values[i].Data = bytes.Clone(read.Data)
 		}
-		if values[i], tx.err = tx.applyAdds(key, values[i]); tx.err != nil {
+		values[i], tx.err = tx.applyAdds(key, values[i])
+		if tx.err != nil {
 			return nil, tx.err
 		}
 	}
@@ -222,7 +223,7 @@ func (tx *Tx) Add(key string, amount *big.Int, o TxAddOptions) error {
 	read, isRead := tx.reads[key]
 	switch written := tx.writes[key].Op; {
 	case !o.IfExists || written == OpPut || len(tx.addsByKey[key]) > 0:
-	case written == OpDelete || isRead && read == nil:
+	case written == OpDelete || (isRead && read == nil):
 		tx.err = cmp.Or(tx.err, tx.missingAccount(key))
 	case !isRead:
 		op.If = IfExists()

@@ -54,7 +54,8 @@ func (tx *Tx) Range(o TxRangeOptions) iter.Seq2[*Entry, error] {
 		if tx.err != nil || !whole.contains(whole.start) {
 			return tx.err
 		}
-		if tx.err = tx.snapshot.open(tx.ctx); tx.err != nil {
+		tx.err = tx.snapshot.open(tx.ctx)
+		if tx.err != nil {
 			return tx.err
 		}
 		own, err := tx.writesIn(whole, o.Reverse)
@@ -75,7 +76,8 @@ func (tx *Tx) Range(o TxRangeOptions) iter.Seq2[*Entry, error] {
 				return tx.err
 			}
 			*seen = whole.upTo(e.Key, o.Reverse)
-			if count++; !yield(e) || count == o.Limit {
+			count++
+			if !yield(e) || count == o.Limit {
 				return nil
 			}
 		}
@@ -129,7 +131,8 @@ func mergeWrites(stored iter.Seq2[*Entry, error], own []BatchOp, o TxRangeOption
 			}
 			isReplaced := false
 			for len(own) > 0 && compareKeys(own[0].Key, e.Key, o.Reverse) <= 0 {
-				if isReplaced = own[0].Key == e.Key; !yieldOwn() {
+				isReplaced = own[0].Key == e.Key
+				if !yieldOwn() {
 					return nil
 				}
 			}

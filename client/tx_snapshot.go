@@ -59,7 +59,7 @@ func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, err
 func (s *txSnapshot) selectProvenState(ctx context.Context, keys []string) (*Values, error) {
 	if !s.c.opts.InclusionOnly {
 		state, err := s.c.states.readValues(ctx, keys, stateproof.Request{WholeLedger: true}, Consistency{})
-		if err == nil && state.position != "" || err != nil && !errors.Is(err, errNoStateProof) {
+		if (err == nil && state.position != "") || (err != nil && !errors.Is(err, errNoStateProof)) {
 			return state, err
 		}
 	}

@@ -150,7 +150,7 @@ func (w *watch) run(ctx context.Context) error {
 		}
 		err := w.followWithCurrentCredential(ctx, order.endpointAt(attempt))
 		if err == nil || w.callbackErr != nil || errors.Is(err, ErrWatchedLostTail) || isVerdict(err) ||
-			errors.Is(err, ErrUnprovable) && !IsCode(err, CodeCannotSign) { // A member that signs may return.
+			(errors.Is(err, ErrUnprovable) && !IsCode(err, CodeCannotSign)) { // A member that signs may return.
 			return err
 		}
 		w.failures++
@@ -158,7 +158,7 @@ func (w *watch) run(ctx context.Context) error {
 		if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusInternalServerError {
 			again = w.failures < n // Data that is corrupt on one node may be intact on another.
 		}
-		if ctx.Err() != nil || !again || errors.As(err, new(*ProtocolError)) || !w.begun && w.failures >= c.opts.Rounds*n {
+		if ctx.Err() != nil || !again || errors.As(err, new(*ProtocolError)) || (!w.begun && w.failures >= c.opts.Rounds*n) {
 			return cmp.Or(ctx.Err(), err)
 		}
 		if w.begun && w.o.Interrupted != nil {
@@ -223,7 +223,8 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	leave := func() { w.c.preferred.CompareAndSwap(at, (at+1)%uint32(len(w.c.endpoints))) }
 	stop := w.c.guardAttempt(ctx, endpoint, spare, r, cancel)
 	resp, err := w.c.sendRequest(ctx, endpoint, r)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		leave()
 		return err
 	}

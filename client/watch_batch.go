@@ -56,7 +56,8 @@ func (w *watch) alignToBatch(from uint64) {
 	if w.yieldBatch == nil || w.begun || w.o.After != "" || w.o.From == nil || from >= *w.o.From {
 		return
 	}
-	if w.o.From = &from; w.feed != nil {
+	w.o.From = &from
+	if w.feed != nil {
 		w.feed.next = from
 	}
 }
@@ -74,7 +75,7 @@ func parseBatchEvent(line []byte) ([]*Entry, error) {
 		return nil, errors.New("an event has no entries; the node may not support whole_batches")
 	}
 	for i, e := range entries {
-		if e == nil || i > 0 && (e.Batch.Count == 0 || e.Batch != entries[0].Batch || e.Seq <= entries[i-1].Seq) {
+		if e == nil || (i > 0 && (e.Batch.Count == 0 || e.Batch != entries[0].Batch || e.Seq <= entries[i-1].Seq)) {
 			return nil, errors.New("the entries of an event are not those of one batch, in order")
 		}
 	}

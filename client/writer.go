@@ -134,7 +134,8 @@ func (w *Writer) flushUnattended(ctx context.Context) error {
 		return nil
 	}
 	err := w.send(ctx)
-	if w.hasFailed = err != nil; err != nil {
+	w.hasFailed = err != nil
+	if err != nil {
 		err = fmt.Errorf("client: flushing %d operations of a Writer: %w", len(w.buffer.keys), err)
 	}
 	if i := slices.IndexFunc(w.outcomes, func(o Written) bool { return o.Err != nil }); i >= 0 {

@@ -60,7 +60,8 @@ func (b *writeBuffer) add(op *BatchOp) error {
 	if b.c.verifiesReads() {
 		b.requested = append(b.requested, newRequestedOp(op))
 	}
-	if b.keys = append(b.keys, op.Key); op.Op != OpPut || op.If != (Condition{}) {
+	b.keys = append(b.keys, op.Key)
+	if op.Op != OpPut || op.If != (Condition{}) {
 		b.guarded[op.Key] = true
 	}
 	return nil
@@ -114,7 +115,8 @@ func (b *writeBuffer) remove(n, size int) {
 	b.requested, b.known = b.requested[verified:], b.known[verified:]
 	b.keys, b.sent, b.unknown = b.keys[n:], b.sent+uint64(n), max(0, b.unknown-n)
 	// net/http may still be reading the removed bytes, so they are not reused.
-	if b.body = *bytes.NewBuffer(b.body.Bytes()[size:]); len(b.keys) == 0 {
+	b.body = *bytes.NewBuffer(b.body.Bytes()[size:])
+	if len(b.keys) == 0 {
 		b.body = bytes.Buffer{}
 	}
 }
@@ -176,7 +178,8 @@ func (b *writeBuffer) checkOutcomes(ctx context.Context, outcomes []Written) err
 	for i := range outcomes {
 		o, ops := &outcomes[i], b.requested[i:i+1]
 		if rejection := o.Err; rejection != nil {
-			if o.Err = b.c.writes.checkRejection(ctx, rejection, ops, b.known[i]); o.Err != rejection {
+			o.Err = b.c.writes.checkRejection(ctx, rejection, ops, b.known[i])
+			if o.Err != rejection {
 				return o.Err
 			}
 			continue

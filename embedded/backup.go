@@ -58,7 +58,8 @@ func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptio
 	r, err := backup.Take(ctx, store, backup.Options{Client: c, Keys: keys, TakeOver: opts.TakeOver,
 		Recheck: opts.Recheck, PruneAfter: opts.PruneAfter, Warn: func(text string) { info.Warnings = append(info.Warnings, text) }})
 	if r != nil {
-		if info.Entries, info.Root = r.Checkpoint.Size, r.Checkpoint.Root.String(); r.Keys != nil {
+		info.Entries, info.Root = r.Checkpoint.Size, r.Checkpoint.Root.String()
+		if r.Keys != nil {
 			info.SubjectKeys = r.Keys.Keys
 		}
 	}

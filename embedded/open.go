@@ -74,7 +74,8 @@ func open(fsys vfs.FS, dir string, opts []Option, adjust func(*config.Config)) (
 	if err != nil {
 		return nil, err
 	}
-	if c.Node.DataDir = dir; adjust != nil {
+	c.Node.DataDir = dir
+	if adjust != nil {
 		adjust(&c)
 	}
 	self, err := inspectDirectory(fsys, dir, s)

@@ -99,7 +99,8 @@ func (az *authorization) authorizeWithLastKeys(unknown error) (err error) {
 			return err
 		}
 	}
-	if az.keys = az.lastKeys(policy); az.keys == nil {
+	az.keys = az.lastKeys(policy)
+	if az.keys == nil {
 		return unknown
 	}
 	az.principal, err = az.authorize(az.keys)
@@ -207,7 +208,7 @@ func (az *authorization) reauthorize() error {
 	}
 	keys, err := az.keyTable(az.req.route.lastKeys)
 	// after a second, the access key may have expired
-	if err != nil || keys == az.keys && (keys == nil || time.Since(az.req.start) < time.Second) {
+	if err != nil || (keys == az.keys && (keys == nil || time.Since(az.req.start) < time.Second)) {
 		return err
 	}
 	return az.checkSameRights(keys, az.clusterTime())

@@ -66,7 +66,7 @@ func parseAuthorization(field string) (name, secret string, err error) {
 	scheme = strings.TrimSuffix(scheme, ":")
 	bearer, basic := strings.EqualFold(scheme, "Bearer"), strings.EqualFold(scheme, "Basic")
 	switch {
-	case scheme == "" || rest == "" && (bearer || basic):
+	case scheme == "" || (rest == "" && (bearer || basic)):
 		return "", "", unauthenticated("the Authorization header contains no access key")
 	case rest == "":
 		return "", scheme, nil
@@ -152,7 +152,7 @@ func (h keysHandler) describeCaller(c *call) error {
 		if isArchive(h.backend) && p.permission == access.Write {
 			continue
 		}
-		if !keys.Protected() || who != nil && who.May(p.permission) {
+		if !keys.Protected() || (who != nil && who.May(p.permission)) {
 			caller.Permissions = append(caller.Permissions, p.name)
 		}
 	}

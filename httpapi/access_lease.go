@@ -102,12 +102,16 @@ func (l *lease) enforce(view *keyView) {
 		}
 		p := *problemOf(err, false, false)
 		p.closeConn = true // net/http cannot reuse a connection after an interrupted read
-		if l.ended.Store(&p); l.cancel != nil {
+		l.ended.Store(&p)
+		if l.cancel != nil {
 			l.cancel(&p)
 		}
-	} else if l.overdue++; l.overdue >= leaseGraceScans && l.responding.Load() {
-		l.aborted = true
-		abortResponse(req.conn)
+	} else {
+		l.overdue++
+		if l.overdue >= leaseGraceScans && l.responding.Load() {
+			l.aborted = true
+			abortResponse(req.conn)
+		}
 	}
 	if l.reading.Load() {
 		req.interruptRead()
@@ -121,7 +125,7 @@ func (l *lease) verify(view *keyView) error {
 	if err != nil && l.auth.req.route.lastKeys != lastKeysNever && view.last.Protected() {
 		keys, err = view.last, nil
 	}
-	if err != nil || keys != nil && keys == l.verified && (l.until.IsZero() || view.now.Before(l.until)) {
+	if err != nil || (keys != nil && keys == l.verified && (l.until.IsZero() || view.now.Before(l.until))) {
 		return err
 	}
 	if err := l.auth.checkSameRights(keys, view.now); err != nil || keys == nil {
@@ -231,7 +235,8 @@ func (m *leaseMonitor) scan() {
 func (m *leaseMonitor) readKeys() *keyView {
 	b := m.backend()
 	view := &keyView{now: b.Clock().Now()}
-	if view.current, view.err = b.Access(); view.err != nil {
+	view.current, view.err = b.Access()
+	if view.err != nil {
 		view.last = LastAccess(b)
 	}
 	return view

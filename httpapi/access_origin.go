@@ -88,7 +88,7 @@ func (o *corsPolicy) checkOrigin(r *http.Request) error {
 		return nil
 	}
 	from := r.Header.Get("Origin")
-	if o.sites[from] != nil || o.all && !hasBrowserCredentials(r) {
+	if o.sites[from] != nil || (o.all && !hasBrowserCredentials(r)) {
 		return nil
 	}
 	return forbidden(originNotListed)
@@ -116,7 +116,7 @@ func (o *corsPolicy) isForeignEmbedding(r *http.Request) bool {
 func hasBrowserCredentials(r *http.Request) bool {
 	key := r.Header.Get("Authorization")
 	scheme, _, _ := strings.Cut(key, " ")
-	return strings.EqualFold(scheme, "Basic") || key == "" && r.TLS != nil && len(r.TLS.PeerCertificates) > 0
+	return strings.EqualFold(scheme, "Basic") || (key == "" && r.TLS != nil && len(r.TLS.PeerCertificates) > 0)
 }
 
 // A HostPolicy lists the host names under which a server without authentication may be addressed.

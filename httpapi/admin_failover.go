@@ -21,7 +21,8 @@ func (h clusterHandler) startFailover(c *call) error {
 	}
 	var r failover.Request
 	d := json.NewDecoder(bytes.NewReader(body))
-	if d.DisallowUnknownFields(); len(body) > 0 && (!json.Valid(body) || d.Decode(&r) != nil) {
+	d.DisallowUnknownFields()
+	if len(body) > 0 && (!json.Valid(body) || d.Decode(&r) != nil) {
 		return badRequest("the request body must be an object with the strings region and cluster, the node ID " +
 			"list survivors, and the booleans confirm, force, finish and abort")
 	}

@@ -46,7 +46,8 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 		}
 		for _, key := range q.getAll("key") {
 			at, err := n.Ledger().FindRejection(key.value)
-			if out.RejectedAt = append(out.RejectedAt, at); err != nil {
+			out.RejectedAt = append(out.RejectedAt, at)
+			if err != nil {
 				return err
 			}
 		}
@@ -130,7 +131,7 @@ func (h kvHandler) protectBalances(c *call, cmd *ledger.Command) error {
 		if err != nil && !errors.As(err, new(*ledger.NotFoundError)) {
 			return err
 		}
-		if integer.IsCommitted(op.ContentType) || err == nil && integer.IsCommitted(newest.ContentType) {
+		if integer.IsCommitted(op.ContentType) || (err == nil && integer.IsCommitted(newest.ContentType)) {
 			return badRequest(fmt.Sprintf("%.200q is a balance that this version of scribe reconcile does not recognize; upgrade scribe", op.Key))
 		}
 	}
@@ -149,7 +150,8 @@ func decodeReconciled(e *expansion, cmd *ledger.Command, body []byte, limits req
 	if batch, err = decodeBatch(e, mediaJSON, in.Batch, limits); err != nil {
 		return batch, err
 	}
-	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; len(cmd.Ops) == 0 {
+	cmd.Ops, cmd.Checks = batch.Ops, batch.Checks
+	if len(cmd.Ops) == 0 {
 		return batch, badRequest("a reconcile request must have a put or a delete")
 	}
 	size := 0

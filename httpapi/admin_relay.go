@@ -45,7 +45,7 @@ var relayedTypes = map[string]string{
 func (a *API) addRelayedRoutes(pattern string, of *route) {
 	prefix, _, hasParam := strings.Cut(pattern, ":")
 	for path := range relayedTypes {
-		if of.method == http.MethodGet && (path == pattern || hasParam && strings.HasPrefix(path, prefix)) {
+		if of.method == http.MethodGet && (path == pattern || (hasParam && strings.HasPrefix(path, prefix))) {
 			rt := &route{class: of.class, method: of.method, handler: of.handler, path: pattern, params: of.params,
 				probe: true, relayed: true}
 			a.prepareRoute(rt, []access.Permission{access.Nothing})
@@ -167,7 +167,7 @@ func (h adminHandler) getDebugPart(c *call) error {
 		return err
 	}
 	seconds, given, err := q.getUint("seconds")
-	if err != nil || given && (seconds < 1 || seconds > diag.MaxCPUSeconds) {
+	if err != nil || (given && (seconds < 1 || seconds > diag.MaxCPUSeconds)) {
 		return badRequest(fmt.Sprintf("seconds must be a number from 1 to %d", diag.MaxCPUSeconds))
 	}
 	c.req.liftHeaderDeadline()

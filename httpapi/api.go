@@ -393,7 +393,7 @@ func (a *API) allowedMethods(path string) string {
 	_, short := parseShortForm(path)
 	var methods []string
 	for _, method := range knownMethods() {
-		if handle, _, _ := a.router.Lookup(method, path); handle != nil || short && a.keyRoutes[method] != nil {
+		if handle, _, _ := a.router.Lookup(method, path); handle != nil || (short && a.keyRoutes[method] != nil) {
 			methods = append(methods, method)
 		}
 	}

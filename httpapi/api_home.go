@@ -97,10 +97,10 @@ func pathPrefix(h http.Header) string {
 // isConsoleRequest reports whether r asks for a file of the web console. A browser also gets the
 // console at /. The files are not part of the API, and are the same for every caller.
 func (a *API) isConsoleRequest(r *http.Request, path string) bool {
-	if a.opt.Console == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
+	if a.opt.Console == nil || (r.Method != http.MethodGet && r.Method != http.MethodHead) {
 		return false
 	}
-	return path == "/ui" || strings.HasPrefix(path, "/ui/") || path == "/" && prefersMediaType(r.Header, "text/html")
+	return path == "/ui" || strings.HasPrefix(path, "/ui/") || (path == "/" && prefersMediaType(r.Header, "text/html"))
 }
 
 // serveConsole serves a request for which isConsoleRequest is true.

@@ -117,7 +117,7 @@ func parseClaim(q *query) (c evidence.Claim, err error) {
 	switch yearOne := (time.Time{}).UnixMicro(); {
 	case c.From >= c.To:
 		return c, badRequest("the period is empty: from_time must be before to_time")
-	case c.To <= yearOne || from != nil && c.From < yearOne:
+	case c.To <= yearOne || (from != nil && c.From < yearOne):
 		return c, badRequest("the period must not begin or end before the year 1")
 	}
 	return c, nil
@@ -192,7 +192,8 @@ func (r *evidenceRequest) recordBound(ctx context.Context, latest int64) error {
 	if now := r.backend.Clock(); now.LedgerAhead() > clock.Tolerance {
 		return periodUnprovable("the ledger's time is ahead of the clock, and stands still until the clock reaches it", latest)
 	}
-	if r.c.turn.end(); r.node != nil {
+	r.c.turn.end()
+	if r.node != nil {
 		return r.recordTime(ctx, latest)
 	}
 	if err := cmp.Or(ctx.Err(), r.backend.Provable(ctx, nil, nil, size)); err != nil {
@@ -207,7 +208,8 @@ func (r *evidenceRequest) recordBound(ctx context.Context, latest int64) error {
 // recordTime is recordBound for an extract, for which any entry is a bound. Before a retry it lets the
 // clock pass latest, because entries with the same time would only fill the ledger.
 func (r *evidenceRequest) recordTime(ctx context.Context, latest int64) error {
-	if r.ticks++; r.ticks > 1 {
+	r.ticks++
+	if r.ticks > 1 {
 		select {
 		case <-time.After(max(cosignPoll<<min(r.ticks, 8), time.UnixMicro(latest).Sub(r.backend.Clock().Cluster))):
 		case <-ctx.Done():

@@ -61,7 +61,8 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if dst = append(dst, '\n'); erasure.IsEnvelope(e.Versions[i].ContentType) {
+		dst = append(dst, '\n')
+		if erasure.IsEnvelope(e.Versions[i].ContentType) {
 			dst, err = r.appendProtected(dst, e.Versions[i:], values)
 		} else {
 			dst, err = r.appendVersion(dst, &e.Versions[i], values)

@@ -45,7 +45,8 @@ func (az *authorization) scopeFor(r *stateproof.Request) (stateproof.Scope, erro
 
 // proveScope serves POST /v1/proof/extract.
 func (h proofHandler) proveScope(c *call) error {
-	if c.body.unread = true; !c.auth.hasPrefixes() {
+	c.body.unread = true
+	if !c.auth.hasPrefixes() {
 		return forbidden("this route is for access keys with prefixes; use /v1/proof/state")
 	}
 	c.frozen.recordUse(c)
@@ -105,7 +106,7 @@ func (h proofHandler) proveChanges(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if n := h.backend.NextSeq(); from >= atLeast && !isByTime || atLeast > n {
+	if n := h.backend.NextSeq(); (from >= atLeast && !isByTime) || atLeast > n {
 		return cmp.Or[error](c.read.checkDecided(nil, nil),
 			badRequest("at_least must be greater than from, and at most the size of the ledger, which is "+strconv.FormatUint(n, 10)))
 	}

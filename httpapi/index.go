@@ -62,7 +62,7 @@ func (h indexHandler) describeIndex(c *call, x *index.Index, withCounts bool) in
 	if !x.Ready || x.Completed >= size {
 		out.State, out.Progress = "building", backfillProgress(x)
 	}
-	if x.Pending.Exists || x.Supplement.Exists && x.Declared >= size {
+	if x.Pending.Exists || (x.Supplement.Exists && x.Declared >= size) {
 		out.Supplement, out.Progress = "building", backfillProgress(x)
 	} else if x.Supplement.Exists {
 		out.Supplement = "ready"

@@ -41,7 +41,7 @@ func findCandidates(c *call, r EntryReader, f *listFilter, start, end []byte, fr
 	var plans []index.Plan
 	for _, x := range r.Indexes().All() {
 		after := access.After(x.Prefix)
-		hasAllKeys := string(start) >= x.Prefix && (after == nil || end != nil && bytes.Compare(end, after) <= 0)
+		hasAllKeys := string(start) >= x.Prefix && (after == nil || (end != nil && bytes.Compare(end, after) <= 0))
 		if hasAllKeys && max(x.Completed, x.Declared) < size && c.auth.checkSpan([]byte(x.Prefix), after) == nil {
 			if plan, ok := index.NewPlan(&x, f.Fields); ok {
 				plans = append(plans, plan)
@@ -53,7 +53,7 @@ func findCandidates(c *call, r EntryReader, f *listFilter, start, end []byte, fr
 		versions, ok, err := readCandidates(c, r, plan, size)
 		if ok || err != nil {
 			return candidates{plan.Index.Name, slices.DeleteFunc(versions, func(v feed.Lookup) bool {
-				return v.AsOf < from || v.AsOf >= to || bytes.Compare(v.Key, start) < 0 || end != nil && bytes.Compare(v.Key, end) >= 0
+				return v.AsOf < from || v.AsOf >= to || bytes.Compare(v.Key, start) < 0 || (end != nil && bytes.Compare(v.Key, end) >= 0)
 			})}, err
 		}
 	}

@@ -57,7 +57,8 @@ func (h proofHandler) proveIndex(c *call) error {
 	}
 	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
 	defer c.usage.expansion.release()
-	if r.atLeast = size; r.node != nil {
+	r.atLeast = size
+	if r.node != nil {
 		return r.coveringErasures(r.proveFromExtract)
 	}
 	if err := r.awaitProvable(&q, size); err != nil {
@@ -245,7 +246,8 @@ func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
 // send encodes and sends the document of p.
 func (r *indexProofRequest) send(p *ledger.IndexProof) error {
 	c := &r.claim
-	if c.Size = p.Size; !r.isWhole(p.Span) {
+	c.Size = p.Size
+	if !r.isWhole(p.Span) {
 		c.PageStart, c.PageEnd = p.Span.Start, p.Span.End
 	}
 	dst := r.beginDocument(c.Format(), c.ID(&p.Checkpoint.Checkpoint))

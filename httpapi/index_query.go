@@ -80,12 +80,14 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	if err != nil {
 		return err
 	}
-	if p.isSparse = true; isEmpty {
+	p.isSparse = true
+	if isEmpty {
 		p.coverage = &coverage{isExact: true}
 		return h.sendEmptyList(c, p, send)
 	}
 	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.backend.NextSeq()
-	if iq.Prefixes = c.auth.scope(); start.from == nil {
+	iq.Prefixes = c.auth.scope()
+	if start.from == nil {
 		p.size = position.pinned + 1
 	}
 	if !x.Supplement.Exists {
@@ -212,14 +214,16 @@ func countUncovered(c *call, r EntryReader, iq ledger.IndexQuery, spans []index.
 		iq.Span, iq.Reach = span, span
 		walk, at := feed.Query(r, iq)
 		for (v.uncovered < ledger.MaxUncovered || !v.hasOthers) && walk.Next() {
-			if v.uncovered = min(v.uncovered+1, ledger.MaxUncovered); c.subjects.isErased(walk.Entry()) {
+			v.uncovered = min(v.uncovered+1, ledger.MaxUncovered)
+			if c.subjects.isErased(walk.Entry()) {
 				v.erased++
 			} else {
 				v.hasOthers = true
 			}
 		}
 		err := walk.Err()
-		if walk.Close(); err != nil {
+		walk.Close()
+		if err != nil {
 			return nil, err
 		}
 		v.isExact = v.isExact && v.uncovered < ledger.MaxUncovered && !at.IsTruncated

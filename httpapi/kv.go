@@ -79,7 +79,7 @@ func (h kvHandler) getKey(c *call) error {
 // fully loaded, unless they had to be decrypted.
 func (h kvHandler) sendValue(c *call, e *ledger.Entry, part request.ByteRange) error {
 	readsStored := c.req.Method != http.MethodHead && !c.resp.isDecrypted
-	large := e.Value == nil && part.Length > 0 || len(e.Value) > maxUnstreamedBytes
+	large := (e.Value == nil && part.Length > 0) || len(e.Value) > maxUnstreamedBytes
 	if large && readsStored {
 		return h.streamValue(c, e, part)
 	}
@@ -171,7 +171,7 @@ func (h kvHandler) putKey(c *call) error {
 	c.resp.head.buf = appendEscapedKey(c.resp.head.buf, op.Key)
 	c.resp.head.buf = append(c.resp.head.buf, "?seq="...)
 	c.resp.head.addUint("Location", rc.FirstSeq)
-	isEncrypted := rc.Inherited || op.Subject != "" && c.req.acceptsInheritance()
+	isEncrypted := rc.Inherited || (op.Subject != "" && c.req.acceptsInheritance())
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value), isEncrypted)
 	c.resp.out = h.appendEntryProofs(c, c.resp.out, s, &rc)
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)

@@ -63,7 +63,8 @@ func (h kvHandler) writeBatch(c *call) error {
 	if c.resp.out, err = c.appendBatchReceipt(c.resp.out[:0], cmd, &rc); err != nil {
 		return err
 	}
-	if c.resp.out = c.appendWriteProof(c.resp.out, &wait, cmd, &rc); wait.isWanted {
+	c.resp.out = c.appendWriteProof(c.resp.out, &wait, cmd, &rc)
+	if wait.isWanted {
 		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc, &wait)
 	}
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)
@@ -95,7 +96,7 @@ func parseBatchHeaders(header http.Header) (b batchHeaders, err error) {
 		return b, err
 	}
 	b.media, _, err = mime.ParseMediaType(header.Get("Content-Type"))
-	if err != nil || b.media != mediaJSON && b.media != mediaBinaryBatch {
+	if err != nil || (b.media != mediaJSON && b.media != mediaBinaryBatch) {
 		return b, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
 			detail: "the Content-Type of a batch must be " + mediaJSON + " or " + mediaBinaryBatch}
 	}
@@ -110,7 +111,8 @@ func (h kvHandler) newBatchCommand(c *call, ri *requestInfo, headers batchHeader
 	if err == nil && headers.subject != (request.DefaultSubject{}) {
 		err = setDefaultSubject(&batch, headers.subject, limits)
 	}
-	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; err == nil {
+	cmd.Ops, cmd.Checks = batch.Ops, batch.Checks
+	if err == nil {
 		err = h.checkFeatureLevel(c, cmd.Ops)
 	}
 	return cmd, batch, err
@@ -122,7 +124,8 @@ func (c *call) appendBatchReceipt(dst []byte, cmd *ledger.Command, rc *ledger.Re
 	dst = strconv.AppendUint(append(dst, `,"last_seq":`...), rc.FirstSeq+rc.Count-1, 10)
 	dst = strconv.AppendUint(append(dst, `,"count":`...), rc.Count, 10)
 	dst = jsonenc.AppendTime(append(dst, `,"time":"`...), rc.Time)
-	if dst = appendPrincipal(append(dst, '"'), cmd.Principal); !cmd.CommitsAdds && c.req.wantsCommitments() && command.HasAdd(cmd.Ops) {
+	dst = appendPrincipal(append(dst, '"'), cmd.Principal)
+	if !cmd.CommitsAdds && c.req.wantsCommitments() && command.HasAdd(cmd.Ops) {
 		dst = append(dst, `,"cannot_commit":true`...)
 	}
 	dst, err := c.appendBalances(dst, cmd, rc)

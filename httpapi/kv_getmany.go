@@ -106,7 +106,8 @@ func readKeyList(c *call) ([][]byte, error) {
 
 // appendReadPoint opens the response with the fields that identify the state that was read.
 func appendReadPoint(dst []byte, at resumePoint) []byte {
-	if dst = append(dst, `{"as_of_seq":`...); at.Size == 0 {
+	dst = append(dst, `{"as_of_seq":`...)
+	if at.Size == 0 {
 		dst = append(dst, "null"...)
 	} else {
 		dst = strconv.AppendUint(dst, at.Size-1, 10)
@@ -149,7 +150,8 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size, maxValue ui
 			break
 		}
 		err = w.addEntry(comma, "")
-		if w.walk.Close(); err != nil {
+		w.walk.Close()
+		if err != nil {
 			return err
 		}
 	}
@@ -176,7 +178,8 @@ func (w *listWriter) endVersions(at resumePoint, remaining int) {
 		w.buf = listwire.AppendTrailer(w.buf, &t)
 		return
 	}
-	if w.buf = append(w.buf, ']'); remaining > 0 {
+	w.buf = append(w.buf, ']')
+	if remaining > 0 {
 		w.buf = strconv.AppendInt(append(w.buf, `,"remaining":`...), int64(remaining), 10)
 	}
 	w.buf = append(w.buf, "}\n"...)

@@ -53,7 +53,8 @@ func appendRejections(dst []byte, e *ledger.FinalError) []byte {
 	if e == nil {
 		return dst
 	}
-	if dst = strconv.AppendUint(append(dst, `,"rejections":`...), e.Rejections, 10); e.Err == ledger.ErrCancelled {
+	dst = strconv.AppendUint(append(dst, `,"rejections":`...), e.Rejections, 10)
+	if e.Err == ledger.ErrCancelled {
 		dst = strconv.AppendUint(append(dst, `,"rejection_age_us":`...), e.AgeMicros, 10)
 	}
 	return dst

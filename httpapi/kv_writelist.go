@@ -54,7 +54,8 @@ func (h kvHandler) writeList(c *call) error {
 		results = h.backend.WriteAll(c.req.deadlineContext(), commands)
 	}
 	c.usage.expansion.release() // before the response, which the client may be slow to read
-	if c.resp.out = c.resp.out[:0]; wait.prove != "" {
+	c.resp.out = c.resp.out[:0]
+	if wait.prove != "" {
 		c.resp.out = h.proveWriteList(c, &wait, commands, results).Append(c.resp.out)
 	}
 	for _, w := range writes {
@@ -78,7 +79,8 @@ func (h kvHandler) proveWriteList(c *call, wait *checkpointWait, commands []*led
 			p.add(cmd, &results[i].Receipt)
 		}
 	}
-	if out.Answer, out.State = p.build(c); out.Answer == nil || !wait.isWanted {
+	out.Answer, out.State = p.build(c)
+	if out.Answer == nil || !wait.isWanted {
 		return out
 	}
 	for i, cmd := range commands {
@@ -96,11 +98,11 @@ func parseWriteListRequest(c *call) (wait checkpointWait, _ error) {
 	if err == nil {
 		wait, err = q.parseCheckpointWait()
 	}
-	if err != nil || c.req.rawQuery() != "" && wait.prove == "" || len(q.getAll("stop_on_error")) > 0 {
+	if err != nil || (c.req.rawQuery() != "" && wait.prove == "") || len(q.getAll("stop_on_error")) > 0 {
 		return wait, cmp.Or[error](err, badRequest("a list of writes has no parameters, except for prove with wait, since and view"))
 	}
 	for name := range c.req.Header {
-		if name != "Content-Type" && slices.Contains(listwire.WriteHeaders[:], name) || strings.HasPrefix(name, "If-") ||
+		if (name != "Content-Type" && slices.Contains(listwire.WriteHeaders[:], name)) || strings.HasPrefix(name, "If-") ||
 			name == ifPosition || name == unlessErasedHeader || name == subjectIDHeader {
 			return wait, badRequest("a list of writes does not support the header " + name)
 		}
@@ -142,7 +144,8 @@ func (h kvHandler) prepareListedWrite(c *call, item *requestInfo, w *listwire.Wr
 		return h.prepareListedBatch(c, item, w.Value)
 	}
 	op := ledger.WriteOp{Op: tlog.OpPut, Key: w.Key, Value: w.Value}
-	if item.Method = http.MethodPut; w.Kind == listwire.Delete {
+	item.Method = http.MethodPut
+	if w.Kind == listwire.Delete {
 		item.Method, op = http.MethodDelete, ledger.WriteOp{Op: tlog.OpDelete, Key: w.Key}
 	}
 	if err := request.CheckKeyLength(len(op.Key), h.maxKeyBytes(op.Op)); err != nil {
@@ -189,7 +192,8 @@ func appendWriteResult(c *call, dst []byte, cmd *ledger.Command, r *ledger.Resul
 	isBatch := cmd != nil && cmd.IsBatch
 	if isBatch && r.Err == nil {
 		receipt, err := c.appendBatchReceipt(make([]byte, 0, 256), cmd, &r.Receipt)
-		if r.Err = err; err == nil {
+		r.Err = err
+		if err == nil {
 			return listwire.AppendResult(dst, &listwire.Result{Status: http.StatusCreated, Document: receipt})
 		}
 	}
@@ -201,5 +205,5 @@ func appendWriteResult(c *call, dst []byte, cmd *ledger.Command, r *ledger.Resul
 	}
 	rc, op := &r.Receipt, &cmd.Ops[0]
 	return listwire.AppendResult(dst, &listwire.Result{Seq: rc.FirstSeq, Time: rc.Time, Leaf: rc.LeafHash, Size: uint64(len(op.Value)),
-		Principal: []byte(cmd.Principal), IsEncrypted: rc.Inherited || op.Subject != "" && !cmd.CannotInherit})
+		Principal: []byte(cmd.Principal), IsEncrypted: rc.Inherited || (op.Subject != "" && !cmd.CannotInherit)})
 }

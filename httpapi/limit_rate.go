@@ -145,7 +145,8 @@ func rateLimited(detail string, wait time.Duration) *problem {
 
 // addBytes records n bytes of a request or response body.
 func (u *usage) addBytes(n int) {
-	if u.bytes += int64(n); u.bytes >= chargeChunkSize {
+	u.bytes += int64(n)
+	if u.bytes >= chargeChunkSize {
 		u.chargeBytes()
 	}
 }

@@ -67,7 +67,8 @@ type scanTurn struct {
 // the response buffer.
 func (c *call) admitScan() error {
 	q := c.turn.queue
-	if c.turn.end(); q.IsOpen() {
+	c.turn.end()
+	if q.IsOpen() {
 		c.turn.began = time.Now()
 		return nil
 	}
@@ -90,7 +91,8 @@ func (c *call) admitScan() error {
 // wait before it continues. A scan that was not admitted, such as a watch, begins its first turn
 // without waiting.
 func (t *scanTurn) mustWait(valueSize int) bool {
-	if t.steps += 1 + valueSize/stepBytes; t.steps < stepsPerCheck {
+	t.steps += 1 + valueSize/stepBytes
+	if t.steps < stepsPerCheck {
 		return false
 	}
 	return t.checkClock()
@@ -102,7 +104,8 @@ func (t *scanTurn) checkClock() (mustWait bool) {
 		if time.Since(t.began) < admission.Slice {
 			return false
 		}
-		if t.end(); !t.queue.IsOpen() {
+		t.end()
+		if !t.queue.IsOpen() {
 			return true
 		}
 	}

@@ -93,7 +93,7 @@ func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error 
 	if p.size > 0 {
 		(&listFacts{size: p.size, coverage: p.coverage}).addTo(c)
 	}
-	if p.isSparse || it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
+	if p.isSparse || (it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes())) {
 		c.resp.head.add("X-Scribe-Filtered", "1")
 		if !p.ndjson {
 			it.scanLimit = c.thresholds().Value("httpapi.maxScanned", maxScanned)
@@ -157,7 +157,7 @@ func (w *listWriter) addPage(p *page) error {
 	var comma, next string
 	for n := 0; it.Next(); n++ {
 		e := it.Entry()
-		if n == p.limit || w.sent || !w.reserveEntry(encodedLen(e, p.values)) && n > 0 {
+		if n == p.limit || w.sent || (!w.reserveEntry(encodedLen(e, p.values)) && n > 0) {
 			next = p.next(c.req.key, w.last.Size-1)
 			break
 		}

@@ -207,25 +207,29 @@ func (f *filteredWalk) Next() bool {
 		}
 		if f.c.turn.mustWait(int(f.Entry().ValueSize)) {
 			f.Pause()
-			if f.err = f.c.turn.wait(); f.err != nil {
+			f.err = f.c.turn.wait()
+			if f.err != nil {
 				return false
 			}
 		}
-		if f.truncated = f.scanLimit > 0 && (f.scanned == f.scanLimit || f.bytes >= maxScannedBytes); f.truncated || !f.Walk.Next() {
-			f.truncated = f.truncated || f.query != nil && f.query.IsTruncated
+		f.truncated = f.scanLimit > 0 && (f.scanned == f.scanLimit || f.bytes >= maxScannedBytes)
+		if f.truncated || !f.Walk.Next() {
+			f.truncated = f.truncated || (f.query != nil && f.query.IsTruncated)
 			return false
 		}
-		if f.scanned++; f.scanned%1024 == 0 {
+		f.scanned++
+		if f.scanned%1024 == 0 {
 			// a long search sends nothing, so it would not pause otherwise
 			f.Pause()
-			if f.err = f.c.req.Context().Err(); f.err != nil { // stop if the client has disconnected
+			f.err = f.c.req.Context().Err()
+			if f.err != nil { // stop if the client has disconnected
 				return false
 			}
 		}
 		if f.filter == nil {
 			return true
 		}
-		if r := &f.Entry().Record; f.order == oldestFirst && f.filter.IsPastEnd(r) || f.order == newestFirst && f.filter.IsBeforeStart(r) {
+		if r := &f.Entry().Record; (f.order == oldestFirst && f.filter.IsPastEnd(r)) || (f.order == newestFirst && f.filter.IsBeforeStart(r)) {
 			return false
 		}
 		if f.matchEntry(f.Entry()) {
@@ -240,12 +244,13 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 	if system.IsRecord(&e.Record) && !f.filter.showsIndexEntries {
 		return false
 	}
-	if !f.filter.MatchesRecord(&e.Record) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
+	if !f.filter.MatchesRecord(&e.Record) || (f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key))) {
 		return false
 	}
 	if f.filter.isNewest != nil {
 		var isNewest bool
-		if isNewest, f.err = f.filter.isNewest(e); !isNewest {
+		isNewest, f.err = f.filter.isNewest(e)
+		if !isNewest {
 			return false
 		}
 	}

@@ -116,7 +116,7 @@ func (h listHandler) listEntries(c *call, q *query, send listSink) error {
 		return err
 	}
 	// Without a filter on keys, operations or values, the list has every seq, as verifiers expect.
-	f.showsIndexEntries = f.showsIndexEntries || len(f.Prefix) == 0 && f.Op == 0 && len(f.Fields) == 0
+	f.showsIndexEntries = f.showsIndexEntries || (len(f.Prefix) == 0 && f.Op == 0 && len(f.Fields) == 0)
 	from, _, err := q.getUint("from")
 	if err != nil {
 		return err
@@ -158,7 +158,8 @@ func (h listHandler) listEntries(c *call, q *query, send listSink) error {
 		return err
 	}
 	it := walkFeed(c, h.backend, from, end, &f, p.values)
-	if p.index = found.index; p.index != "" {
+	p.index = found.index
+	if p.index != "" {
 		it.Walk = found.bySeq(h.backend)
 	}
 	return send(it, p)

@@ -63,7 +63,8 @@ func (h listHandler) listRange(c *call, q *query, send listSink) error {
 		return err
 	}
 	it := &filteredWalk{Walk: feed.Scan(h.backend, opts, c.auth.visibleSpans(opts.Start, opts.End)), c: c, reader: h.backend, filter: &f}
-	if p.index = found.index; p.index != "" {
+	p.index = found.index
+	if p.index != "" {
 		it.Walk = found.byKey(h.backend, asOf, opts.Reverse)
 	}
 	return send(it, p)

@@ -24,7 +24,7 @@ func (f *filteredWalk) Load() (err error) {
 	if e.ValueSize > smallBytes { // not worth loading if it is erased
 		err = f.describe()
 	}
-	if err != nil || f.isUnreadable() || f.protected != nil && f.protected.isDecrypted() {
+	if err != nil || f.isUnreadable() || (f.protected != nil && f.protected.isDecrypted()) {
 		return err
 	}
 	if err := f.loadStored(2); err != nil {

@@ -50,7 +50,7 @@ func (w *listWriter) growBuffer(size int) bool {
 		return true
 	}
 	step := (size - w.capacity + reserveStep - 1) / reserveStep * reserveStep
-	ok := w.c.resp.unsent.GrowIfSpare(int64(step)) || size <= smallBytes+reserveStep && w.c.resp.reserveUnsent(step) == nil
+	ok := w.c.resp.unsent.GrowIfSpare(int64(step)) || (size <= smallBytes+reserveStep && w.c.resp.reserveUnsent(step) == nil)
 	if ok {
 		w.capacity += step
 	}
@@ -70,7 +70,8 @@ func (w *listWriter) addEntry(prefix, suffix string) (err error) {
 	if err := w.prepareEntry(); err != nil {
 		return err
 	}
-	if w.hasEntries = true; w.binary {
+	w.hasEntries = true
+	if w.binary {
 		err = w.addBinaryEntry()
 	} else {
 		err = w.addJSONEntry(prefix, suffix)
@@ -99,7 +100,7 @@ func (w *listWriter) addJSONEntry(prefix, suffix string) error {
 
 func (w *listWriter) flushIfFull() error {
 	// Escaping can make an entry longer than estimated.
-	if n := len(w.buf); n <= w.capacity || w.entryFits && n <= w.c.req.opt.MaxPageBytes+smallBytes && w.growBuffer(n) {
+	if n := len(w.buf); n <= w.capacity || (w.entryFits && n <= w.c.req.opt.MaxPageBytes+smallBytes && w.growBuffer(n)) {
 		return nil
 	}
 	return w.flushBuffer()
@@ -117,7 +118,8 @@ func (w *listWriter) flushBuffer() error {
 	}
 	w.c.subjects.expire()
 	err := w.c.resp.sendChunk(w.buf)
-	if w.buf = w.buf[:0]; err != nil {
+	w.buf = w.buf[:0]
+	if err != nil {
 		return errDisconnected
 	}
 	return nil
@@ -173,7 +175,8 @@ func (w *listWriter) addBinaryEntry() error {
 		}
 	}
 	out.ContentType, out.Principal = []byte(contentType), []byte(e.Principal)
-	if w.buf = listwire.AppendEntry(w.buf, &out); out.Flags != listwire.HasValue {
+	w.buf = listwire.AppendEntry(w.buf, &out)
+	if out.Flags != listwire.HasValue {
 		return nil
 	}
 	if f.chunked != nil {

@@ -45,7 +45,8 @@ func (h proofHandler) signingState() *sign.State { return cmp.Or(h.backend.Signi
 
 // recordAudit serves POST /v1/audits.
 func (h proofHandler) recordAudit(c *call) error {
-	if c.body.unread = true; !c.auth.canReadValues() {
+	c.body.unread = true
+	if !c.auth.canReadValues() {
 		return forbidden("only an access key that can read all values can confirm a checkpoint")
 	}
 	c.body.unread = false

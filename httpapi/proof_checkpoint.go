@@ -43,7 +43,7 @@ func (h proofHandler) getCheckpoint(c *call) error {
 		return err
 	}
 	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().oneSecond
-	if current || c.read.age.Measured && !c.read.localOnly { // a second in a cache is too long
+	if current || (c.read.age.Measured && !c.read.localOnly) { // a second in a cache is too long
 		c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
 	}
 	c.resp.sendText(shown.Note)
@@ -100,7 +100,7 @@ func (h proofHandler) awaitOwnSigningKey(c *call) error {
 // awaitSigningState returns the ledger's signing state. A new ledger becomes ready shortly before
 // its first signature, so this waits for that signature.
 func (rs *readState) awaitSigningState() *sign.State {
-	if state := rs.backend.Signing(); rs.localOnly || state != nil && state.Shown.Note != "" {
+	if state := rs.backend.Signing(); rs.localOnly || (state != nil && state.Shown.Note != "") {
 		return state
 	}
 	wait, cancel := rs.req.waitContext()

@@ -273,7 +273,7 @@ func (h proofHandler) tryTail(c *call, key []byte, opts ledger.LatestOptions) (*
 // isForeignRecord reports whether a record is a version of a key outside the caller's prefixes.
 func (az *authorization) isForeignRecord(record []byte) bool {
 	r, err := tlog.ParseRecord(record)
-	return err != nil || r.Op != tlog.OpSegment && (!az.principal.Covers(r.Key) || az.isIndexKey(r.Key))
+	return err != nil || (r.Op != tlog.OpSegment && (!az.principal.Covers(r.Key) || az.isIndexKey(r.Key)))
 }
 
 // appendExtras appends the optional fields of p, each preceded by a comma.

@@ -126,7 +126,7 @@ func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cur
 		return opts, position, err
 	}
 	if from.bounds != position.bounds || from.reverse || from.clamped || from.pinned == 0 || bytes.Compare(from.last, opts.Start) <= 0 ||
-		opts.End != nil && bytes.Compare(from.last, opts.End) >= 0 {
+		(opts.End != nil && bytes.Compare(from.last, opts.End) >= 0) {
 		return opts, position, badRequest("the cursor belongs to a different query; repeat the query that returned it")
 	}
 	opts.AsOf, opts.Start = from.pinned, from.last

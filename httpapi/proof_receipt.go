@@ -41,13 +41,14 @@ func (q *query) parseCheckpointWait() (w checkpointWait, err error) {
 	if err != nil {
 		return w, err
 	}
-	if w.isWanted = ok; ok && what != "checkpoint" {
+	w.isWanted = ok
+	if ok && what != "checkpoint" {
 		return w, badRequest("wait must be checkpoint or be omitted")
 	}
-	if w.prove, ok, err = q.get("prove"); err != nil || ok && !slices.Contains([]string{"encrypted", "entries", "signed", "state"}, w.prove) {
+	if w.prove, ok, err = q.get("prove"); err != nil || (ok && !slices.Contains([]string{"encrypted", "entries", "signed", "state"}, w.prove)) {
 		return w, cmp.Or[error](err, badRequest("prove must be encrypted, entries, signed or state"))
 	}
-	if w.since, ok, err = q.getUint("since"); err != nil || ok && !w.isWanted && w.prove == "" {
+	if w.since, ok, err = q.getUint("since"); err != nil || (ok && !w.isWanted && w.prove == "") {
 		return w, cmp.Or[error](err, badRequest("since requires wait=checkpoint or prove"))
 	}
 	w.view, err = q.parseView()
@@ -61,7 +62,8 @@ func (h kvHandler) appendEntryProofs(c *call, dst []byte, s *singleWrite, rc *le
 	if s.wait == nil {
 		return dst
 	}
-	if dst = c.appendWriteProof(dst, s.wait, &s.cmd, rc); !s.wait.isWanted {
+	dst = c.appendWriteProof(dst, s.wait, &s.cmd, rc)
+	if !s.wait.isWanted {
 		return dst
 	}
 	text, err := h.receiptProof(c, s.wait, s.ops[0].Key, rc.FirstSeq)

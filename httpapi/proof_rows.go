@@ -19,7 +19,7 @@ var errRevealsRow = errors.New("the proof would reveal an index row, because a s
 // isRowRecord reports whether a record is a row or a status, or is malformed.
 func isRowRecord(record []byte) bool {
 	r, err := tlog.ParseRecord(record)
-	return err != nil || system.IsRecord(&r) && string(r.Key) > system.FenceKey
+	return err != nil || (system.IsRecord(&r) && string(r.Key) > system.FenceKey)
 }
 
 // endsWithRow reports whether a run has a row. Rows sort last.

@@ -120,7 +120,7 @@ func (h proofHandler) parseFollowing(c *call, asOf uint64) (uint64, error) {
 		return 0, err
 	}
 	n, _, err := q.getUint("following")
-	if err != nil || n > stateproof.MaxFollowing || n > 0 && asOf == 0 {
+	if err != nil || n > stateproof.MaxFollowing || (n > 0 && asOf == 0) {
 		return 0, badRequest("following must be a number up to " + strconv.Itoa(stateproof.MaxFollowing) + ", and requires the size of the state")
 	}
 	return min(n, max(h.backend.NextSeq(), asOf)-asOf), nil

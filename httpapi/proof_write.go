@@ -21,7 +21,7 @@ type writeProof struct {
 
 func (p *writeProof) add(cmd *ledger.Command, rc *ledger.Receipt) {
 	hasSubject := func(op ledger.WriteOp) bool { return op.Subject != "" }
-	if p.prove == "" || p.prove == "encrypted" && !rc.Inherited && !slices.ContainsFunc(cmd.Ops, hasSubject) {
+	if p.prove == "" || (p.prove == "encrypted" && !rc.Inherited && !slices.ContainsFunc(cmd.Ops, hasSubject)) {
 		return
 	}
 	p.entries = append(p.entries, stateproof.Run{First: rc.FirstSeq, End: rc.FirstSeq + rc.Count})
@@ -50,7 +50,8 @@ func (c *call) appendWriteProof(dst []byte, wait *checkpointWait, cmd *ledger.Co
 	p := writeProof{checkpointWait: wait}
 	p.add(cmd, rc)
 	answer, state := p.build(c)
-	if dst = dst[:len(dst)-len("}\n")]; answer != nil {
+	dst = dst[:len(dst)-len("}\n")]
+	if answer != nil {
 		dst = jsonenc.AppendBase64(append(dst, `,"answer":`...), answer)
 	}
 	if state != nil {

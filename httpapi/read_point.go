@@ -106,7 +106,7 @@ func (s *scanStart) resolve(c *call, r EntryReader, query cursor, start, end []b
 	if !pin.bySeq || pin.seq >= r.NextSeq() {
 		err = c.read.checkDecided(start, end)
 	}
-	query.pinned, query.clamped = size-1, pin.newest || pin.bySeq && wanted > size-1
+	query.pinned, query.clamped = size-1, pin.newest || (pin.bySeq && wanted > size-1)
 	return query, size == 0, err
 }
 

@@ -54,7 +54,7 @@ func prefersMediaType(h http.Header, media ...string) bool {
 			}
 		}
 	}
-	return best > json || best > 0 && best == json && bestAt < jsonAt
+	return best > json || (best > 0 && best == json && bestAt < jsonAt)
 }
 
 // parseWeight returns the q parameter, or 1 if there is none.

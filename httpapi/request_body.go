@@ -147,7 +147,8 @@ func (br *bodyReader) fillChunk(p []byte) (got int, err error) {
 	for n := 0; got < len(p) && err == nil; got += n {
 		n, err = br.req.Body.Read(p[got:])
 	}
-	if br.usage.addBytes(got); err != nil && err != io.EOF {
+	br.usage.addBytes(got)
+	if err != nil && err != io.EOF {
 		return got, bodyError(err)
 	}
 	return got, err

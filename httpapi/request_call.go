@@ -146,7 +146,7 @@ func (a *API) authorizeCall(c *call) error {
 // be able to occupy the connection slots.
 func (c *call) yieldConnection() {
 	rt := c.req.route
-	if c.yielded || !c.rejected && !rt.public && rt.path != "" {
+	if c.yielded || (!c.rejected && !rt.public && rt.path != "") {
 		return
 	}
 	c.yielded = true
@@ -325,7 +325,7 @@ func (c *call) sendProblem(p *problem) {
 	}
 	// HTTP/2 abandons a body by resetting its stream. Closing the connection would fail the other
 	// requests on it, so only a caller without access loses it.
-	if p.closeConn || c.body.unread && (c.req.ProtoMajor < 2 || p.status == http.StatusUnauthorized) {
+	if p.closeConn || (c.body.unread && (c.req.ProtoMajor < 2 || p.status == http.StatusUnauthorized)) {
 		c.resp.head.add("Connection", "close")
 	}
 	c.resp.out = appendProblem(c.resp.out[:0], p, c.req.id)

@@ -110,10 +110,10 @@ func (ri *requestInfo) selectsAll(p param) bool {
 	case "from":
 		return p.value == "" || p.value == "0"
 	case "op":
-		return p.value == "" || strings.EqualFold(p.value, "put") && ri.route.path == "/v1/proof/range"
+		return p.value == "" || (strings.EqualFold(p.value, "put") && ri.route.path == "/v1/proof/range")
 	case "prefix":
 		key, err := url.PathUnescape(ri.rawKey)
-		return p.value == "" || err == nil && strings.HasSuffix(ri.route.path, "*key") && strings.HasPrefix(key, p.value)
+		return p.value == "" || (err == nil && strings.HasSuffix(ri.route.path, "*key") && strings.HasPrefix(key, p.value))
 	}
 	return p.value == ""
 }

@@ -119,7 +119,7 @@ func (list listRoute) checkSpaces(h listHandler, c *call, q *query) error {
 	}
 	isIndexQuery := slices.Contains(c.req.route.params, "eq") // whose from is a value, not a seq
 	whole := query{isProbe: true, params: slices.DeleteFunc(slices.Clone(q.params), func(p param) bool {
-		return p.name == "cursor" || p.name == "before" || p.name == "from" && !isIndexQuery
+		return p.name == "cursor" || p.name == "before" || (p.name == "from" && !isIndexQuery)
 	})}
 	if _, isEmpty := list.probe(h, c, &whole, recheckPages); !isEmpty {
 		return nil
@@ -156,7 +156,7 @@ type keyProbe struct {
 
 // hasKeyIn reports whether a key exists in [start, end). A nil end means no upper bound.
 func (k keyProbe) hasKeyIn(start, end []byte) (bool, error) {
-	if end = k.c.auth.clientEnd(end); k.size == 0 || end != nil && string(start) >= string(end) {
+	if end = k.c.auth.clientEnd(end); k.size == 0 || (end != nil && string(start) >= string(end)) {
 		return false, nil
 	}
 	walk := feed.Scan(k.source, ledger.ScanOptions{KeysOnly: true, AsOf: k.size - 1, Yield: k.c.turn.yield}, k.c.auth.visibleSpans(start, end))

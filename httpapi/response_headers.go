@@ -158,7 +158,7 @@ func newCacheControl(by string) cacheControl {
 // cachePolicy returns the Cache-Control values for this request, which are private if it was
 // authenticated.
 func (c *call) cachePolicy() *cacheControl {
-	if c.auth.principal != nil || c.req.TLS != nil && len(c.req.TLS.PeerCertificates) > 0 {
+	if c.auth.principal != nil || (c.req.TLS != nil && len(c.req.TLS.PeerCertificates) > 0) {
 		return &c.resp.fixed.protected
 	}
 	return &c.resp.fixed.open

@@ -23,7 +23,8 @@ func appendReceipt(dst []byte, rc *ledger.Receipt, principal string, key []byte,
 	dst = jsonenc.AppendBytesField(dst, "key", key)
 	dst = append(dst, `,"size":`...)
 	dst = strconv.AppendInt(dst, int64(size), 10)
-	if dst = appendPrincipal(dst, principal); isEncrypted {
+	dst = appendPrincipal(dst, principal)
+	if isEncrypted {
 		dst = append(dst, `,"encrypted":true`...)
 	}
 	return append(dst, "}\n"...)

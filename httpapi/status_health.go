@@ -244,7 +244,8 @@ func (n *nodeConditions) problems() []condition.Report {
 		}
 	}
 	s := &n.node
-	if add(s.FaultCode, s.Fault); s.Fault == "" && !s.Ready {
+	add(s.FaultCode, s.Fault)
+	if s.Fault == "" && !s.Ready {
 		add(s.WarningCode, s.Warning)
 		if isMember := s.Term > 0; s.Leader == 0 && (isMember || s.Warning == "") {
 			add(condition.NoLeader, "this node knows of no leader")

@@ -188,7 +188,8 @@ func (s *writeStream) sendResults() {
 			lines++
 		case r.count > 0:
 			n, err := s.appendReceipts(r)
-			if lines += n; err != nil {
+			lines += n
+			if err != nil {
 				c.logger().Warn("failed to read receipts", "err", err)
 				last, end = true, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 					Detail: "this node cannot read the next receipt; operations without a result may have been applied"}
@@ -198,7 +199,7 @@ func (s *writeStream) sendResults() {
 			c.resp.out = s.h.appendEnd(c, c.resp.out, end, plainPoint(lines))
 		}
 		idle := r.count == 0 && r.failure == nil
-		if (idle || last || len(c.resp.out) >= streamFlushSize) && s.flushResults() != nil || last {
+		if ((idle || last || len(c.resp.out) >= streamFlushSize) && s.flushResults() != nil) || last {
 			return
 		}
 		if idle {

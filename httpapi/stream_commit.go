@@ -47,12 +47,13 @@ type commitStep struct {
 func (g *commitGroup) canAdd(op *request.StreamOp, single bool) bool {
 	joins := g.open && op.IsUnconditional()
 	return len(g.steps) == 0 ||
-		len(g.ops) < maxGroupOps && g.bytes+len(op.Value) < maxGroupBytes && (joins || !single && len(g.steps) < maxGroupCommands)
+		(len(g.ops) < maxGroupOps && g.bytes+len(op.Value) < maxGroupBytes && (joins || (!single && len(g.steps) < maxGroupCommands)))
 }
 
 func (g *commitGroup) addOp(op *request.StreamOp) {
 	joins := g.open && op.IsUnconditional()
-	if g.open = op.IsUnconditional(); op.Rejected != nil {
+	g.open = op.IsUnconditional()
+	if op.Rejected != nil {
 		g.steps = append(g.steps, commitStep{rejected: op.Rejected})
 		return
 	}
@@ -110,7 +111,8 @@ func (s *writeStream) commitChunks(chunks []*streamChunk) error {
 		n := keyedRunLength(ops[at:])
 		if n >= minKeyedRun && featureLevel(s.h.backend) >= command.LevelExtended {
 			err := s.commitOps(ops[done:at])
-			if done = at; err == nil {
+			done = at
+			if err == nil {
 				err = s.proposeGroup(keyedRunGroup(ops[at : at+n]))
 			}
 			if err == nil {
@@ -195,7 +197,8 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 			c.logFailure(p, outcome.Err)
 		}
 		if s.stopOnError {
-			if end = errStopped; p.code != codeOutcomeUnknown {
+			end = errStopped
+			if p.code != codeOutcomeUnknown {
 				ops = 1 // the other operations of the command are treated as not attempted
 			}
 		}
@@ -223,7 +226,7 @@ func (s *writeStream) proposeSingly(steps []commitStep) error {
 
 // proposeSteps proposes steps in groups that are small enough.
 func (s *writeStream) proposeSteps(steps []commitStep) error {
-	if n := len(steps); n == 1 || n <= maxGroupCommands && !s.stopOnError {
+	if n := len(steps); n == 1 || (n <= maxGroupCommands && !s.stopOnError) {
 		g := commitGroup{steps: steps}
 		for _, step := range steps {
 			if step.command != nil {
@@ -258,7 +261,8 @@ var errRunRejected = errors.New("an operation of the run needs a command of its 
 func keyedRunLength(ops []*request.StreamOp) int {
 	bytes := 0
 	for n, op := range ops {
-		if bytes += len(op.Key) + len(op.Value); n == maxGroupOps || bytes >= maxGroupBytes ||
+		bytes += len(op.Key) + len(op.Value)
+		if n == maxGroupOps || bytes >= maxGroupBytes ||
 			op.Rejected != nil || op.IdempotencyKey == "" || op.DependsOnKey() {
 			return n
 		}

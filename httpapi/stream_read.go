@@ -51,7 +51,7 @@ func (s *writeStream) discardBody() {
 	buf := make([]byte, bodyChunkSize)
 	for {
 		at := s.finishedAt.Load()
-		if at != nil && time.Since(*at) > s.h.opt.BodyTimeout || s.c.lease.err() != nil {
+		if (at != nil && time.Since(*at) > s.h.opt.BodyTimeout) || s.c.lease.err() != nil {
 			return
 		}
 		s.extendReadDeadline(s.h.opt.BodyTimeout)

@@ -64,7 +64,7 @@ func (q *resultQueue) add(ctx context.Context, more []streamResult) error {
 		q.held += owed
 	}
 	q.shrinkTo(q.memory) // the client may have read some in the meantime
-	if full || !granted && q.memory-q.held > smallBytes {
+	if full || (!granted && q.memory-q.held > smallBytes) {
 		return overloaded("too many results are waiting to be read; read results while sending operations")
 	}
 	return nil

@@ -152,9 +152,10 @@ func (h subjectHandler) describe(ctx context.Context, c *call, keys *subject.Key
 		return out, err
 	}
 	out.SubjectID = r.id
-	if r.wantsNamesakes || r.isBareName() || err != nil && r.name != "" {
+	if r.wantsNamesakes || r.isBareName() || (err != nil && r.name != "") {
 		found := h.findNamesakes(ctx, c, keys, r, false)
-		if out.Namesakes = found.orNil(); r.wantsNamesakes {
+		out.Namesakes = found.orNil()
+		if r.wantsNamesakes {
 			out.Namesakes, err = found, nil
 		} else if n := found.findReached(false); n != nil && d.LiveKeys == 0 {
 			out.SubjectID, out.Tenant = n.ID, n.Tenant

@@ -50,7 +50,8 @@ func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
 	case v.missing != nil:
 		// Clients that predate key_missing reject a subject that is not a string. They would
 		// otherwise take the entry for one with an empty value.
-		if dst = append(dst, `,"subject":false,"key_missing":true`...); v.missing.IsLost {
+		dst = append(dst, `,"subject":false,"key_missing":true`...)
+		if v.missing.IsLost {
 			dst = append(dst, `,"lost":true`...)
 		}
 	case withValue && v.isDecrypted():
@@ -149,7 +150,7 @@ func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.P
 	defer cancel()
 	wasMissing := d.reader.KnowsMissing(envelope.Key)
 	plaintext, err := d.reader.Decrypt(wait, e.Key, envelope, e.Value)
-	d.hasMissed = d.hasMissed || err == nil || !wasMissing && d.reader.KnowsMissing(envelope.Key)
+	d.hasMissed = d.hasMissed || err == nil || (!wasMissing && d.reader.KnowsMissing(envelope.Key))
 	return plaintext, err
 }
 

@@ -142,7 +142,7 @@ func (h subjectHandler) eraseTogether(ctx context.Context, c *call, keys *subjec
 		if err != nil {
 			return result, explainPartial(err, targets[:i])
 		}
-		if i == 0 || result.PendingReason != "" && out.PendingReason == "" {
+		if i == 0 || (result.PendingReason != "" && out.PendingReason == "") {
 			out = result
 		}
 	}

@@ -146,7 +146,8 @@ func (h subjectHandler) sendKeyStore(c *call) error {
 		if err != nil {
 			return explainUnused(err)
 		}
-		if count++; count == 1 && (c.resp.startStreaming(mediaNDJSON) != nil || c.req.Method == http.MethodHead) {
+		count++
+		if count == 1 && (c.resp.startStreaming(mediaNDJSON) != nil || c.req.Method == http.MethodHead) {
 			return nil
 		}
 		if lines.Encode(object) != nil {
@@ -154,7 +155,8 @@ func (h subjectHandler) sendKeyStore(c *call) error {
 		}
 	}
 	fmt.Fprintf(w, `{"objects":%d}`+"\n", count)
-	if err = w.Flush(); out.disconnected {
+	err = w.Flush()
+	if out.disconnected {
 		return nil
 	}
 	return err

@@ -124,7 +124,8 @@ func (h subjectHandler) findErasedSubjects(c *call) error {
 		}
 		return true, s.Array(func(int) error {
 			name, err := s.Text()
-			if names = append(names, name); err != nil {
+			names = append(names, name)
+			if err != nil {
 				return err
 			}
 			return request.CheckSubject(name)

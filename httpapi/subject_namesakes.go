@@ -120,13 +120,15 @@ func listNamesakes(ctx context.Context, table *access.Table, keys *subject.Keys,
 			return "", nil, err
 		}
 	}
-	if owner = r.tenant; owner == "" {
+	owner = r.tenant
+	if owner == "" {
 		for _, tenant := range table.Tenants() {
 			id, err := keys.ComputeID(ctx, subject.Qualify(tenant, name))
 			if err != nil {
 				return "", nil, err
 			}
-			if all = append(all, namesake{ID: id, Tenant: tenant}); id == r.id {
+			all = append(all, namesake{ID: id, Tenant: tenant})
+			if id == r.id {
 				owner = tenant
 			}
 		}
@@ -151,7 +153,8 @@ func (h subjectHandler) checkTenantHolds(ctx context.Context, c *call, keys *sub
 	var held []string // prefixes
 	for i := 0; i < len(namesakes) && err == nil; i++ {
 		var status erasure.Status
-		if status, err = h.backend.SubjectStatus(namesakes[i].ID); status.Hold {
+		status, err = h.backend.SubjectStatus(namesakes[i].ID)
+		if status.Hold {
 			held = append(held, c.auth.keys.Tenant(namesakes[i].Tenant).Prefixes...)
 		}
 	}
@@ -181,7 +184,8 @@ func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, o
 		}
 		if status == nil {
 			s, err := h.backend.SubjectStatus(n.ID)
-			if status = &s; err != nil {
+			status = &s
+			if err != nil {
 				return false, err
 			}
 			n.isPending = s.IsPending()
@@ -192,7 +196,8 @@ func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, o
 		}
 		wasShared = wasShared || isByGuest
 		if envelope, _ := erasure.ParseEnvelope(e.ContentType); !status.IsErased(envelope.Key) {
-			if n.Count++; n.Count == 1 {
+			n.Count++
+			if n.Count == 1 {
 				n.Seq, n.Key = e.Seq, string(e.Key)
 			}
 			n.IsShared = n.IsShared || isByGuest

@@ -62,7 +62,7 @@ func (h subjectHandler) listRecords(c *call) error {
 	f := &listFilter{isNewest: func(e *ledger.Entry) (bool, error) {
 		envelope, ok := erasure.ParseEnvelope(e.ContentType)
 		i := slices.Index(ids, [16]byte(envelope.Key.Subject))
-		return ok && (i == 0 || i > 0 && c.auth.keys.TenantOf(e.Key) == r.tenant), nil
+		return ok && (i == 0 || (i > 0 && c.auth.keys.TenantOf(e.Key) == r.tenant)), nil
 	}}
 	p.positions, p.isSparse = true, true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }

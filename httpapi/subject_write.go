@@ -52,7 +52,7 @@ func parseSubjectHeaders(h http.Header) (d request.DefaultSubject, err error) {
 // parseFlagHeader reports whether a request has a header whose only valid value is 1.
 func parseFlagHeader(h http.Header, name string) (bool, error) {
 	v := h[name]
-	if len(v) > 1 || len(v) == 1 && v[0] != "1" {
+	if len(v) > 1 || (len(v) == 1 && v[0] != "1") {
 		return false, badRequest(name + " must be 1, or absent")
 	}
 	return len(v) == 1, nil
@@ -91,7 +91,8 @@ func (h kvHandler) setSubject(op *ledger.WriteOp, header http.Header) error {
 	if err != nil {
 		return err
 	}
-	if subject.ApplyTo(op); subject.Name != "" && op.Op == tlog.OpDelete {
+	subject.ApplyTo(op)
+	if subject.Name != "" && op.Op == tlog.OpDelete {
 		return badRequest("a delete must not have a subject, and erases nothing; use scribe erase")
 	}
 	return h.opt.requestLimits().Check(op)
@@ -142,7 +143,8 @@ func prepareKeys(ctx context.Context, backend StatusReporter, table *access.Tabl
 	for step := range slices.Chunk(names[maxKeysPerTimeout:], maxKeysPerTimeout) {
 		wait, cancel := context.WithTimeout(ctx, timeout)
 		err := prepareStep(wait, keys, step, cmds[0])
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return classifyError(err, false)
 		}
 	}

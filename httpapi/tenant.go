@@ -51,7 +51,7 @@ func (az *authorization) managedTenant(keys *access.Table, name string) *access.
 
 // canManageKey reports whether the caller may see, rotate and revoke k, which may be nil.
 func (az *authorization) canManageKey(keys *access.Table, k *access.Key) bool {
-	return !az.isProvisioner() || k != nil && az.managedTenant(keys, k.Tenant) != nil
+	return !az.isProvisioner() || (k != nil && az.managedTenant(keys, k.Tenant) != nil)
 }
 
 // checkOpen rejects a put under the prefixes of a closed tenant, by the newest access table.
@@ -211,7 +211,7 @@ func checkProvisionedKey(c *call, keys *access.Table, k *access.Key) error {
 	// Records and idempotency keys know a writer by its name, so the name of another must not be reused.
 	_, err := c.backend.Peek(keys.EntryKey(k.Name), ledger.Selector{})
 	revoked, ok := errors.AsType[*ledger.NotFoundError](err)
-	if err == nil || ok && !revoked.Tombstone {
+	if err == nil || (ok && !revoked.Tombstone) {
 		return nil
 	}
 	var last *ledger.Entry

@@ -153,7 +153,8 @@ func (h tenantHandler) eraseIfOwn(ctx context.Context, c *call, tenant, owner st
 		part.Held = append(part.Held, id)
 	case errors.Is(err, subject.ErrUnknown):
 		// A concurrent erasure may have destroyed the name.
-		if status, err = h.subjects.backend.SubjectStatus(id); !status.IsErased(key) && (owner == tenant || owner == "") {
+		status, err = h.subjects.backend.SubjectStatus(id)
+		if !status.IsErased(key) && (owner == tenant || owner == "") {
 			part.Others = append(part.Others, id)
 		}
 		return err

@@ -201,7 +201,7 @@ func (w *watchStream) followEntries() error {
 		w.c.subjects.expire() // hold no key while waiting
 		w.next = max(w.next, through)
 		err := w.flushChunk()
-		if err != nil || w.until > 0 && w.next >= w.until {
+		if err != nil || (w.until > 0 && w.next >= w.until) {
 			return err
 		}
 		w.c.turn.end() // a watch that keeps up never waits for a turn
@@ -272,8 +272,11 @@ func (w *watchStream) sendHeartbeat() error {
 		defer cancel()
 		if err := w.h.backend.Barrier(ctx); err == nil {
 			w.failedBarriers = 0
-		} else if w.failedBarriers++; w.failedBarriers == 2 {
-			return err
+		} else {
+			w.failedBarriers++
+			if w.failedBarriers == 2 {
+				return err
+			}
 		}
 	}
 	if w.batches.isInEvent() {

@@ -55,7 +55,8 @@ func (w *watchStream) encodeChunk(end uint64) error {
 		if w.out.values { // a large value may already have been sent
 			added = max(added, int(e.ValueSize))
 		}
-		if size += added; size >= watchChunkSize {
+		size += added
+		if size >= watchChunkSize {
 			return nil
 		}
 	}

@@ -41,7 +41,8 @@ func (a *applier) authorizeWrite(w *Command) error {
 // applyReserved applies one of the ledger's own writes, which may change the access keys.
 func (a *applier) applyReserved(c *command.Command, now int64, commandBytes int, res *Result) {
 	keys := a.l.access.Load()
-	if res.Err = cmp.Or(a.admitToIndexes(c), validateReserved(keys, &c.Write, &c.Reserved)); res.Err != nil {
+	res.Err = cmp.Or(a.admitToIndexes(c), validateReserved(keys, &c.Write, &c.Reserved))
+	if res.Err != nil {
 		return
 	}
 	a.appendRowsOfWrite(c, now)

@@ -78,10 +78,12 @@ func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, re
 			return err
 		}
 	}
-	if res.Err = a.admitToIndexes(c); res.Err != nil {
+	res.Err = a.admitToIndexes(c)
+	if res.Err != nil {
 		return nil
 	}
-	if res.Err = a.authorizeWrite(w); res.Err != nil {
+	res.Err = a.authorizeWrite(w)
+	if res.Err != nil {
 		return nil
 	}
 	var use *keyUse

@@ -96,7 +96,8 @@ func (b *proofBlocks) selectExtents() error {
 	}
 	if !t.needsFilter() {
 		err := add(0, t.Info().Entries, "ledger.maxWholeSegmentBytes", maxWholeSegmentBytes)
-		if b.isWhole = b.size > 0; b.isWhole || err != nil {
+		b.isWhole = b.size > 0
+		if b.isWhole || err != nil {
 			return err
 		}
 	}
@@ -209,7 +210,8 @@ func (b *proofBlocks) store(ctx context.Context) error {
 			_, err = io.ReadFull(r, data[at:at+h.Length])
 			r.Close()
 		}
-		if at += h.Length; err != nil {
+		at += h.Length
+		if err != nil {
 			return err
 		}
 	}

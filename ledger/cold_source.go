@@ -72,7 +72,7 @@ func (t *table) isCompacted() bool {
 		return false
 	}
 	r := p.recorded[p.indexOf(t.last)]
-	return r.FirstSeq < t.first || r.FirstSeq == t.first && t.last < r.LastSeq
+	return r.FirstSeq < t.first || (r.FirstSeq == t.first && t.last < r.LastSeq)
 }
 
 // A forwardingSource wraps a source and forwards all of segfile's optional methods to it. Other

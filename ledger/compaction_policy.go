@@ -73,11 +73,11 @@ func bestWindow(parts []planSegment, limits compactionLimits) (from, n int) {
 			if !p.eligible || total > limits.MaxBytes || p.LastSeq-parts[i].FirstSeq >= limits.MaxEntries {
 				break
 			}
-			if k < limits.FanIn || k < limits.MaxFanIn && 4*total < 3*uint64(limits.FanIn)*largest {
+			if k < limits.FanIn || (k < limits.MaxFanIn && 4*total < 3*uint64(limits.FanIn)*largest) {
 				continue
 			}
 			// Among windows of equal tier and length, keep the first, which is the oldest.
-			if tier := bits.Len64(largest); n == 0 || tier < bestTier || tier == bestTier && k > n {
+			if tier := bits.Len64(largest); n == 0 || tier < bestTier || (tier == bestTier && k > n) {
 				from, n, bestTier = i, k, tier
 			}
 		}

@@ -160,8 +160,8 @@ func (r *recentErasures) add(c *erasure.Change) {
 
 // isStale reports whether a write that depends on subjects is stale at the given revision.
 func (r *recentErasures) isStale(w *Command, revision uint64) bool {
-	return w.Follows && r.wasStale || w.ErasureRevision < r.since ||
-		w.ErasureRevision != revision && (w.Guard.HasErasures || w.Guard.AssumesNoSubjects || slices.ContainsFunc(w.Ops, r.hasErased))
+	return (w.Follows && r.wasStale) || w.ErasureRevision < r.since ||
+		(w.ErasureRevision != revision && (w.Guard.HasErasures || w.Guard.AssumesNoSubjects || slices.ContainsFunc(w.Ops, r.hasErased)))
 }
 
 func (r *recentErasures) hasErased(op WriteOp) bool {

@@ -61,7 +61,7 @@ func (l *Ledger) CheckErasures(ctx context.Context, w *Command, size uint64) (ca
 func versionReadsOf(w *Command) (keys [][]byte, reads []versionRead) {
 	isExempt := w.ReadSize == 0 && len(w.Ops) > 0 && !slices.ContainsFunc(w.Ops, func(op WriteOp) bool { return op.IsPut() })
 	add := func(key []byte, r versionRead) {
-		if c := r.condition; c.Kind == IfUnchanged || c.Kind == IfMatch && len(c.Seqs) > 0 && !c.KnowsErasure && !isExempt {
+		if c := r.condition; c.Kind == IfUnchanged || (c.Kind == IfMatch && len(c.Seqs) > 0 && !c.KnowsErasure && !isExempt) {
 			keys, reads = append(keys, key), append(reads, r)
 		}
 	}

@@ -128,7 +128,7 @@ func (a *applier) hasOtherSubjects(w *Command) (bool, error) {
 			continue
 		}
 		s, err := v.findSubject(op.Key, w.Guard.Size, ^uint64(0))
-		if err != nil || s.hasPut && s.Key.Subject != encryptionKeyOf(op.ContentType).Subject {
+		if err != nil || (s.hasPut && s.Key.Subject != encryptionKeyOf(op.ContentType).Subject) {
 			return err == nil, err
 		}
 		if s.hasPut && i+1 < len(w.Ops) {

@@ -70,7 +70,8 @@ func (l *Ledger) findFilterRecord(want stateproof.FilterRecord) (*segmentRecord,
 		if err != nil || !version.Exists {
 			return nil, err
 		}
-		if end = version.Seq; version.Live {
+		end = version.Seq
+		if version.Live {
 			continue
 		}
 		e, err := v.get(key, version.Seq, true)

@@ -50,7 +50,8 @@ func (s *extracts) extend(ctx context.Context, c *scopeChain, was []*storedExtra
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if c.extension = nil; unloaded != nil && e.err == nil {
+			c.extension = nil
+			if unloaded != nil && e.err == nil {
 				c.links, c.unloaded = links, nil
 			}
 			s.startMerge(c, record)
@@ -135,7 +136,8 @@ func (s *extracts) build(c *scopeChain, x *stateproof.Extract, inputs []*storedE
 	if err != nil {
 		return err
 	}
-	if link.data, link.bytes = slices.Clone(out.data), out.bytes; out.name != "" {
+	link.data, link.bytes = slices.Clone(out.data), out.bytes
+	if out.name != "" {
 		link.name = s.fileName(c, link.record.seq)
 		if err := s.l.opts.FS.Rename(out.name, link.name); err != nil {
 			return err
@@ -178,7 +180,8 @@ func (s *extracts) write(out *extractSink, x *stateproof.Extract, inputs []*stor
 		}
 		sources = append(sources, r.Scan())
 	}
-	if x.Count, x.Root, err = extractfile.Write(out, extractfile.Merge(sources)); out.file != nil {
+	x.Count, x.Root, err = extractfile.Write(out, extractfile.Merge(sources))
+	if out.file != nil {
 		err = cmp.Or(err, out.file.Close())
 	}
 	s.l.metrics.extractEntries.Add(float64(x.Count))
@@ -194,7 +197,8 @@ type extractSink struct {
 
 func (o *extractSink) Write(p []byte) (int, error) {
 	n, at := len(p), o.bytes
-	if o.bytes += uint64(n); o.bytes <= maxMemoryExtract {
+	o.bytes += uint64(n)
+	if o.bytes <= maxMemoryExtract {
 		o.data = append(o.data, p...)
 		return n, nil
 	}
@@ -216,7 +220,8 @@ func (o *extractSink) prepareFile() (err error) {
 	s, l := o.owner, o.owner.l
 	isFull := l.opts.SpareBytes != nil && l.opts.SpareBytes() < extractSpaceStep
 	s.mu.Lock()
-	if s.temporaries++; isFull {
+	s.temporaries++
+	if isFull {
 		s.sweep(shortScopeLifetime)
 	}
 	name := path.Join(l.dir.extractDir(), fmt.Sprint(s.temporaries, temporarySuffix))

@@ -103,7 +103,8 @@ func (s *extracts) chainOf(scope stateproof.Scope) (*scopeChain, []*storedExtrac
 	c := s.scopes[id]
 	if c == nil {
 		if len(s.scopes) >= maxScopes {
-			if s.sweep(shortScopeLifetime); len(s.scopes) >= maxScopes {
+			s.sweep(shortScopeLifetime)
+			if len(s.scopes) >= maxScopes {
 				return nil, nil, fmt.Errorf("%w: this node already serves %d sets of prefixes", ErrNoExtract, maxScopes)
 			}
 		}

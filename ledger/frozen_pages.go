@@ -48,7 +48,8 @@ func (l *Ledger) proveRecords(ctx context.Context, x *stateproof.Extract, record
 	if err != nil {
 		return nil, err
 	}
-	if x.Until = e.Time; x.Kind == stateproof.ExtractPeriod {
+	x.Until = e.Time
+	if x.Kind == stateproof.ExtractPeriod {
 		x.Until = min(x.Until, x.Since)
 	}
 	stored, err := l.recordSelection(ctx, x, records, 1, 0, record)

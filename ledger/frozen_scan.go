@@ -44,7 +44,7 @@ func (t *table) sortedCandidates(x *stateproof.Extract, only *Selection) (_ extr
 	var runs []stateproof.Run // of ordinals
 	info := t.Info()
 	for _, span := range only.Spans {
-		if bytes.Compare(span.Start, info.MaxKey) > 0 || span.End != nil && bytes.Compare(span.End, info.MinKey) <= 0 {
+		if bytes.Compare(span.Start, info.MaxKey) > 0 || (span.End != nil && bytes.Compare(span.End, info.MinKey) <= 0) {
 			continue
 		}
 		_, first, _, err := t.Find(span.Start, math.MaxUint64)
@@ -61,10 +61,12 @@ func (t *table) sortedCandidates(x *stateproof.Extract, only *Selection) (_ extr
 	return func() ([]byte, error) {
 		for ; len(runs) > 0; runs = runs[1:] {
 			for r := &runs[0]; r.First < r.End; {
-				if it.SkipTo(r.First); !it.Next() {
+				it.SkipTo(r.First)
+				if !it.Next() {
 					return nil, t.wrapError(cmp.Or(it.Err(), ErrVersionNotFound))
 				}
-				if r.First++; x.IsCandidate(&it.Entry().Record) {
+				r.First++
+				if x.IsCandidate(&it.Entry().Record) {
 					return encodeRecord(*it.Entry())
 				}
 			}
@@ -84,7 +86,8 @@ func sortedRefs(m *memtable.Table, scan memtableScan, x *stateproof.Extract) (ex
 		for len(refs) > 0 {
 			var e Entry
 			loadEntry(m, refs[0], &e)
-			if refs = refs[1:]; x.IsCandidate(&e.Record) {
+			refs = refs[1:]
+			if x.IsCandidate(&e.Record) {
 				return encodeRecord(e)
 			}
 		}

@@ -94,7 +94,8 @@ func (a *applier) applyBackfill(c *command.Command, now int64) error {
 	}
 	a.appendRows(c, 0, now)
 	x := a.indexes.edit().ByID(f.Index)
-	if x.Backfilled = f.To; f.To < x.Added {
+	x.Backfilled = f.To
+	if f.To < x.Added {
 		return nil
 	}
 	if x.Pending.Exists {
@@ -164,7 +165,8 @@ func (l *Ledger) NextDecryptedBackfill(x *index.Index, limit int, plaintextOf fu
 	defer it.Close()
 	for entries, bytes := 1, 0; it.Next(); entries++ {
 		e := it.Entry()
-		if bytes += len(e.Value); e.Op == tlog.OpPut {
+		bytes += len(e.Value)
+		if e.Op == tlog.OpPut {
 			var plaintext []byte
 			if x.Pending.Clear > 0 {
 				if plaintext, err = plaintextOf(e); err != nil {

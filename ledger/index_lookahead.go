@@ -53,7 +53,8 @@ func (it *indexIterator) addNextRows() {
 	var rows rowMerger
 	it.openRows(&rows)
 	for range a.size {
-		if rows.next(); rows.head() == nil {
+		rows.next()
+		if rows.head() == nil {
 			return
 		}
 		r, ok := it.q.Index.ParseRow(rows.head().Key)

@@ -20,7 +20,8 @@ func (m *rowMerger) open(v *view, q *IndexQuery, rest index.Span) {
 		part.open(v, &ScanOptions{Start: s.Start, End: s.End, Reverse: q.Reverse, AsOf: q.Size - 1, KeysOnly: true})
 	}
 	m.q = q
-	if open(&m.ordinary, rest); q.Supplement.Exists {
+	open(&m.ordinary, rest)
+	if q.Supplement.Exists {
 		open(&m.supplement, q.Supplement.Place(q.Index.ID, rest.Intersect(q.Reach)))
 	}
 }

@@ -81,14 +81,15 @@ func (l *Ledger) QueryIndex(q IndexQuery) (IndexIterator, error) {
 		return nil, ErrRebuilding
 	}
 	if x := l.Indexes().Find(q.Index.Name); x == nil || x.ID != q.Index.ID || !x.Ready || x.Completed >= q.Size ||
-		q.Supplement.Exists && (q.Supplement != x.Supplement || x.Declared >= q.Size) {
+		(q.Supplement.Exists && (q.Supplement != x.Supplement || x.Declared >= q.Size)) {
 		return nil, ErrIndexNotReady
 	}
 	v, err := l.acquire()
 	if err != nil {
 		return nil, err
 	}
-	if q.AsOf = min(q.AsOf, q.Size-1); len(q.Prefixes) > 0 {
+	q.AsOf = min(q.AsOf, q.Size-1)
+	if len(q.Prefixes) > 0 {
 		q.Visible = stateproof.Scope(q.Prefixes).HasKey
 	}
 	it := &indexIterator{iterator: iterator{ledger: l, view: v, lazy: q.KeysOnly}, q: q, rest: q.Span}
@@ -123,14 +124,17 @@ func (it *indexIterator) IsTruncated() bool { return it.isTruncated }
 // Next moves to the next document.
 func (it *indexIterator) Next() bool {
 	for it.entry = nil; it.view != nil && it.err == nil && it.moveInto(it.rest); {
-		if it.isTruncated = it.q.MaxWork > 0 && it.work >= it.q.MaxWork; it.isTruncated {
+		it.isTruncated = it.q.MaxWork > 0 && it.work >= it.q.MaxWork
+		if it.isTruncated {
 			return false
 		}
 		e, err := it.examineCandidate()
-		if it.candidates++; err == nil && it.candidates%yieldRows == 0 && it.q.Yield != nil {
+		it.candidates++
+		if err == nil && it.candidates%yieldRows == 0 && it.q.Yield != nil {
 			err = it.q.Yield()
 		}
-		if it.err = err; err == nil && e != nil {
+		it.err = err
+		if err == nil && e != nil {
 			return it.setCurrent(WithLeaf(e), documentValue{it.view, e})
 		}
 	}
@@ -233,7 +237,8 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 		}
 		key, r, _ = it.copyRow()
 	}
-	if it.row = key; r.HasSiblings {
+	it.row = key
+	if r.HasSiblings {
 		if it.q.OnSiblings != nil {
 			it.q.OnSiblings()
 		}

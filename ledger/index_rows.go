@@ -163,7 +163,8 @@ func (l *Ledger) RowCapacity() int64 {
 // RowMemory of ahead. The write also waits while the rows exceed RowCapacity, unless waiting would
 // free no memory. Rows that exceed the whole capacity are therefore admitted one write at a time.
 func (l *Ledger) RowBacklog(ahead, rows int64) (full bool, cause error) {
-	if full, cause = l.Backlog(); full || rows == 0 || ahead+rows <= l.RowCapacity() {
+	full, cause = l.Backlog()
+	if full || rows == 0 || ahead+rows <= l.RowCapacity() {
 		return full, cause
 	}
 	if v := l.peekView(); ahead == 0 && len(v.sealed) == 0 && v.active.Bytes() < l.opts.SealBytes {

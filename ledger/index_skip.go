@@ -36,7 +36,8 @@ type rowSkipper struct {
 // skipHidden moves past the current row, which is hidden, and past no visible row.
 func (it *indexIterator) skipHidden() {
 	q, s := &it.q, &it.skipper
-	if s.seeks++; !s.hasTuples && s.seeks >= max(firstCollection, 4*s.lastAttempt) {
+	s.seeks++
+	if !s.hasTuples && s.seeks >= max(firstCollection, 4*s.lastAttempt) {
 		c := tupleCollector{it: it, budget: lookupsPerSeek * s.seeks}
 		s.lastAttempt = s.seeks
 		s.tuples, s.hasTuples = c.collect()
@@ -109,7 +110,8 @@ func (c *tupleCollector) collect() (tuples []string, ok bool) {
 		default:
 			value := index.NewValue(erasure.IsEnvelope(e.ContentType), e.Value, nil)
 			ordinary, outcome := q.Index.Tuples(e.Key, &value)
-			if c.add(ordinary...); q.Supplement.Exists {
+			c.add(ordinary...)
+			if q.Supplement.Exists {
 				c.add(q.Index.SupplementTuples(q.Supplement, e.Key, &value, outcome)...)
 			}
 		}
@@ -124,7 +126,8 @@ func (c *tupleCollector) collect() (tuples []string, ok bool) {
 // spend reports whether the attempt may continue after that many more lookups.
 func (c *tupleCollector) spend(lookups int) bool {
 	before, it := c.budget, c.it
-	if c.budget -= lookups; before/yieldRows != c.budget/yieldRows && it.q.Yield != nil && it.err == nil {
+	c.budget -= lookups
+	if before/yieldRows != c.budget/yieldRows && it.q.Yield != nil && it.err == nil {
 		it.err = it.q.Yield()
 	}
 	isTooLarge := it.ledger.opts.thresholds.IsExceeded("ledger.maxOwnTupleBytes", c.bytes, maxOwnTupleBytes)
@@ -151,14 +154,16 @@ func (c *tupleCollector) addStored(seqs []uint64) bool {
 	}
 	end := c.it.q.Size
 	for _, seq := range slices.Backward(seqs) {
-		if end = min(end, seq); seq < x.Added && x.Added <= x.Declared {
+		end = min(end, seq)
+		if seq < x.Added && x.Added <= x.Declared {
 			end = x.Added + 1 + uint64(sort.Search(int(x.Declared-x.Added), func(i int) bool {
 				r, _ := c.rowBefore(x.Added+1+uint64(i), x.Added, x.Added)
 				return r != nil && r.Seq >= seq
 			}))
 		}
 		var r *index.Row
-		if r, end = c.rowBefore(end, 0, seq+1); r == nil || r.Seq != seq {
+		r, end = c.rowBefore(end, 0, seq+1)
+		if r == nil || r.Seq != seq {
 			return false
 		}
 		c.add(r.Tuple)

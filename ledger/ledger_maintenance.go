@@ -48,7 +48,7 @@ func (l *Ledger) DueSeals(now time.Time) []MaintenanceCommand {
 	active := l.peekView().active
 	seq, micros, clients := active.Oldest()
 	old := l.opts.SealAge > 0 && clients && l.opts.Overdue(now, seq, micros, l.opts.SealAge) >= 0
-	if active.Bytes() < l.opts.SealBytes && !old || l.NextSeq() == active.First() { // it may hold only rejections
+	if (active.Bytes() < l.opts.SealBytes && !old) || l.NextSeq() == active.First() { // it may hold only rejections
 		return nil
 	}
 	return sealCommands(active.First())

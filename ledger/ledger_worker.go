@@ -146,7 +146,7 @@ func (w *worker) runSteps(lastPause time.Duration, failures prometheus.Counter) 
 // isWaiting reports whether err means that a step is waiting for disk space or the object store.
 // Such a wait may be long, so it is logged only once.
 func isWaiting(err error) bool {
-	return errors.Is(err, vfs.ErrReserved) || errors.As(err, new(*ColdError)) && !errors.As(err, new(*vfs.CorruptError))
+	return errors.Is(err, vfs.ErrReserved) || (errors.As(err, new(*ColdError)) && !errors.As(err, new(*vfs.CorruptError)))
 }
 
 func (w *worker) setError(err error) {

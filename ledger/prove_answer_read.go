@@ -155,7 +155,7 @@ func (b *answerProver) readList(it Iterator, err error) error {
 		n := uint64(len(s.Results))
 		held := b.size.LeafBytes + b.size.ValueBytes
 		isFull := held >= b.Bytes || b.ledger.opts.thresholds.IsReached("ledger.maxProofValueBytes", held, maxProofValueBytes)
-		s.More = n == b.Question.Limit || n > 0 && isFull
+		s.More = n == b.Question.Limit || (n > 0 && isFull)
 		if s.More {
 			break
 		}
@@ -169,7 +169,8 @@ func (b *answerProver) readList(it Iterator, err error) error {
 
 func (b *answerProver) readQuery() error {
 	s := &b.Statement
-	if s.Definition, s.Exact = b.Index.Encode(true), true; s.Size == 0 {
+	s.Definition, s.Exact = b.Index.Encode(true), true
+	if s.Size == 0 {
 		return nil
 	}
 	opts, err := b.Query(s.Size)
@@ -183,7 +184,8 @@ func (b *answerProver) readQuery() error {
 	} else if !bytes.Equal(page.End, opts.Query.Span.End) {
 		s.Cursor = page.End
 	}
-	if s.More, s.Uncovered, s.Exact = s.Cursor != nil, opts.Uncovered, opts.IsExact; opts.Query.Supplement.Exists {
+	s.More, s.Uncovered, s.Exact = s.Cursor != nil, opts.Uncovered, opts.IsExact
+	if opts.Query.Supplement.Exists {
 		s.Supplement = 1 + uint64(opts.Query.Supplement.Clear)
 	}
 	for i := 0; i < len(found.versions) && err == nil; i++ {

@@ -156,7 +156,8 @@ func (s *selection) appendKey(r *run, key []byte) error {
 		if err := r.appendHead(); err != nil {
 			return r.t.wrapError(err)
 		}
-		if superseded = !s.History; !superseded {
+		superseded = !s.History
+		if !superseded {
 			if err := s.step(r); err != nil {
 				return err
 			}
@@ -174,7 +175,8 @@ func (s *selection) add(version *Entry) {
 		if s.decided[string(version.Key)] {
 			return
 		}
-		if s.decided[string(version.Key)] = true; version.Op == tlog.OpDelete {
+		s.decided[string(version.Key)] = true
+		if version.Op == tlog.OpDelete {
 			return
 		}
 	}
@@ -187,8 +189,10 @@ func (s *EvidenceSize) addVersion(version *Entry, values bool) Entry {
 	e := *version
 	e.Sum()
 	e.Key, e.Value = bytes.Clone(e.Key), nil
-	if s.Versions++; values {
-		if s.ValueBytes += int(e.ValueSize); e.ValueSize <= maxEvidenceValue {
+	s.Versions++
+	if values {
+		s.ValueBytes += int(e.ValueSize)
+		if e.ValueSize <= maxEvidenceValue {
 			e.Value = bytes.Clone(version.Value)
 		}
 	}
@@ -197,7 +201,8 @@ func (s *EvidenceSize) addVersion(version *Entry, values bool) Entry {
 
 // step counts a key or version of r, and reports the progress at intervals.
 func (s *selection) step(r *run) error {
-	if s.steps++; s.steps%yieldProofKeys != 0 {
+	s.steps++
+	if s.steps%yieldProofKeys != 0 {
 		return nil
 	}
 	return s.report(s.sizeWith(r))

@@ -39,7 +39,8 @@ func (x *excerpt) read(ordinal uint64) (*Entry, error) {
 	if x.it == nil {
 		x.it, x.records = x.scan(), make(map[uint64][]byte)
 	}
-	if x.it.SkipTo(ordinal); x.it.Next() {
+	x.it.SkipTo(ordinal)
+	if x.it.Next() {
 		return x.it.Entry(), nil
 	}
 	if err := x.it.Err(); err != nil {
@@ -116,7 +117,7 @@ func (x *excerpt) showPositions(s *segments, keys [][]byte, maxSeq uint64, found
 // versions: their blocks, and the inner nodes of their tiles.
 func (x *excerpt) prefetch(s *segments, n int, version func(i int) (key []byte, maxSeq uint64)) error {
 	_, isSegment := x.sortedTree.(*table)
-	if !isSegment || s.opts.thresholds.IsExceeded("ledger.maxPrefetch", n, maxPrefetch) || n < 2*minShare && !x.isCold() {
+	if !isSegment || s.opts.thresholds.IsExceeded("ledger.maxPrefetch", n, maxPrefetch) || (n < 2*minShare && !x.isCold()) {
 		return nil
 	}
 	return s.forShares(n, x.isCold(), func(from, to int) error {

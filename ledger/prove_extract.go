@@ -104,7 +104,8 @@ func (l *Ledger) extractAt(seq uint64) (*storedExtract, error) {
 	if err != nil {
 		return x, err
 	}
-	if x.Extract = stateproof.ParseExtract(&e.Record); x.Extract == nil {
+	x.Extract = stateproof.ParseExtract(&e.Record)
+	if x.Extract == nil {
 		return x, fmt.Errorf("%w: entry %d records none", ErrNoExtract, seq)
 	}
 	x.record.record, err = encodeRecord(*e)

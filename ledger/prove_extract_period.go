@@ -132,7 +132,8 @@ func (s *extractResult) add(version *Entry) error {
 	record, err := tlog.AppendRecord(nil, &e.Record)
 	s.versions, s.records = append(s.versions, e), append(s.records, record)
 	s.size.Leaves++
-	if s.size.LeafBytes += len(record); err != nil || len(s.records)%yieldProofKeys != 0 {
+	s.size.LeafBytes += len(record)
+	if err != nil || len(s.records)%yieldProofKeys != 0 {
 		return err
 	}
 	return s.report()

@@ -35,7 +35,8 @@ func (c chain) attachFilters(v *view) {
 // and with hasFilters those of their filters. Any of them can be the newest.
 func (c chain) sizeWithRecords(hasFilters bool) (size uint64) {
 	for i := range c {
-		if size = max(size, c[i].record.seq+1); hasFilters && c[i].filter != nil {
+		size = max(size, c[i].record.seq+1)
+		if hasFilters && c[i].filter != nil {
 			size = max(size, c[i].filter.record.seq+1)
 		}
 	}
@@ -55,7 +56,8 @@ func (t *link) excludes(d *stateproof.KeyDigest) bool {
 // showBlock adds the filter block of a key to the excerpt.
 func (x *excerpt) showBlock(d *stateproof.KeyDigest) {
 	blocks := stateproof.FilterBlocks(x.Entries)
-	if x.blocks = append(x.blocks, d.BlockIndex(blocks)); uint64(len(x.blocks)) <= blocks {
+	x.blocks = append(x.blocks, d.BlockIndex(blocks))
+	if uint64(len(x.blocks)) <= blocks {
 		x.size.LeafBytes += stateproof.BlockBytes + bits.Len64(blocks/uint64(len(x.blocks)))*merkle.HashSize
 	}
 }
@@ -97,7 +99,8 @@ func (s *segments) locateKeys(c chain, keys [][]byte, maxSeq uint64, excerptAt f
 
 // provePart proves the leaves and the filter blocks of x.
 func (x *excerpt) provePart() (p stateproof.Part, err error) {
-	if p.RecordSeq = x.record.seq; len(x.blocks) > 0 {
+	p.RecordSeq = x.record.seq
+	if len(x.blocks) > 0 {
 		slices.Sort(x.blocks)
 		p.FilterSeq, p.BlockIndexes = x.filter.record.seq, slices.Compact(x.blocks)
 		if p.Blocks, p.BlockHashes, err = x.filter.prove(p.BlockIndexes); err != nil {

@@ -261,7 +261,8 @@ func (b *indexProver) addResult(version *Entry) {
 
 // step counts a unit of work, and reports the progress at intervals.
 func (b *indexProver) step() error {
-	if b.steps++; b.steps%yieldProofKeys != 0 {
+	b.steps++
+	if b.steps%yieldProofKeys != 0 {
 		return nil
 	}
 	return b.report()

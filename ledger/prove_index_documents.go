@@ -24,7 +24,8 @@ func (b *indexProver) showCurrent() error {
 		isResult := hasRow[newest.Seq]
 		for _, gap := range gapsOf[string(newest.Key)] {
 			found, err := b.splitGap(&gap, newest.Seq)
-			if isResult = isResult || found; err != nil {
+			isResult = isResult || found
+			if err != nil {
 				return err
 			}
 		}

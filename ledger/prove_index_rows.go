@@ -99,7 +99,8 @@ func (b *indexProver) locateSpan(isCold bool) ([]*rowRange, error) {
 // documents, so each is shown, up to a limit.
 func (b *indexProver) showGroup(r *rowRange) error {
 	first, err := b.showRow(r.excerpt, r.lo)
-	if r.lo++; err != nil || first.Seq < b.asOf && (b.History && len(first.Key) > 0 || first.isNamed) {
+	r.lo++
+	if err != nil || (first.Seq < b.asOf && ((b.History && len(first.Key) > 0) || first.isNamed)) {
 		return err
 	}
 	next := r.lo
@@ -123,14 +124,16 @@ func (b *indexProver) showRow(x *excerpt, ordinal uint64) (row shownRow, err err
 	if row.Row, ok = b.Definition.ParseRow(e.Key); !ok {
 		return row, x.corruptError(fmt.Sprintf("entry %d is not a row of index %s", e.Seq, b.Definition.Name))
 	}
-	if row.isNamed = len(row.Key) == 0 && row.Seq < b.asOf && b.named < MaxUncovered; row.isNamed {
+	row.isNamed = len(row.Key) == 0 && row.Seq < b.asOf && b.named < MaxUncovered
+	if row.isNamed {
 		version, err := b.showEntry(row.Seq)
 		if err != nil {
 			return row, err
 		}
 		row.Key, b.named = version.Key, b.named+1
 	}
-	if row.key, row.position = e.Key, index.Position(e.Key); row.Seq < b.asOf && len(row.Key) > 0 {
+	row.key, row.position = e.Key, index.Position(e.Key)
+	if row.Seq < b.asOf && len(row.Key) > 0 {
 		b.rows = append(b.rows, row)
 	}
 	return row, b.step()
@@ -218,7 +221,8 @@ func (b *indexProver) passCandidate(r *rowRange) error {
 
 func (r *rowRange) readHead(reverse bool) error {
 	ordinal := r.lo
-	if r.head = nil; r.lo == r.hi {
+	r.head = nil
+	if r.lo == r.hi {
 		return nil
 	} else if reverse {
 		ordinal = r.hi - 1

@@ -242,7 +242,8 @@ func (pr *prover) proveTail(p *LatestProof, key []byte, maxEntries int) error {
 		if records, err = tlog.AppendRecord(records, &e.Record); err != nil {
 			return err
 		}
-		if ends = append(ends, len(records)); len(records) > maxTailBytes {
+		ends = append(ends, len(records))
+		if len(records) > maxTailBytes {
 			return ErrLongTail
 		}
 		if recent.Exists && seq == recent.Seq {

@@ -58,7 +58,7 @@ func (p *rangePage) fill() (end []byte, err error) {
 		switch {
 		case key == nil || !p.isBeforeEnd(key):
 			return nil, nil
-		case keys == p.Keys || keys > 0 && (p.bytesLeft() <= 0 || p.coldGaps() >= maxColdGaps):
+		case keys == p.Keys || (keys > 0 && (p.bytesLeft() <= 0 || p.coldGaps() >= maxColdGaps)):
 			return key, nil
 		}
 		if end, err = p.appendKey(key); err == nil && p.Yield != nil && keys%yieldProofKeys == yieldProofKeys-1 {

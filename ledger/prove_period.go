@@ -64,7 +64,7 @@ func (v *view) locatePeriod(c chain, from, to int64, size uint64) (p period, err
 		}
 	}
 	p.links = slices.DeleteFunc(c, func(t link) bool {
-		return t.FirstSeq >= p.after.Seq || p.before != nil && t.LastSeq <= p.before.Seq
+		return t.FirstSeq >= p.after.Seq || (p.before != nil && t.LastSeq <= p.before.Seq)
 	})
 	p.asOf = max(p.links.size(), p.after.Seq)
 	if len(p.links) > 0 && p.links[0].FirstSeq == 0 {

@@ -95,7 +95,7 @@ func (l *Ledger) withoutIndexes(start, end []byte) (_, _ []byte) {
 	if table.Hides(start) {
 		start = root
 	}
-	if table.Hides(end) || end == nil && table.Hides(root) {
+	if table.Hides(end) || (end == nil && table.Hides(root)) {
 		end = root
 	}
 	return start, end
@@ -157,7 +157,8 @@ func (s *segments) proveVersions(c chain, key []byte, left HistoryProofOptions) 
 			if err != nil {
 				return nil, r.t.wrapError(err)
 			}
-			if out = append(out, part); left.Versions == 0 {
+			out = append(out, part)
+			if left.Versions == 0 {
 				return out, nil
 			}
 		}
@@ -172,7 +173,8 @@ func (r *run) appendHistory(key []byte, left *HistoryProofOptions) error {
 	for r.isAt(key) {
 		before := r.bytes
 		err := r.appendHead()
-		if left.Versions, left.Bytes = left.Versions-1, left.Bytes-(r.bytes-before); left.Bytes <= 0 {
+		left.Versions, left.Bytes = left.Versions-1, left.Bytes-(r.bytes-before)
+		if left.Bytes <= 0 {
 			left.Versions = 0
 		}
 		if err != nil || left.Versions == 0 {

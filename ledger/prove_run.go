@@ -46,7 +46,8 @@ func beginRun(t *link, start []byte, asOf uint64) (*run, error) {
 // seek moves head to an ordinal.
 func (r *run) seek(ordinal uint64) error {
 	r.it.SkipTo(ordinal)
-	if r.at, r.head = ordinal, nil; r.it.Next() {
+	r.at, r.head = ordinal, nil
+	if r.it.Next() {
 		r.head = r.it.Entry()
 	}
 	return r.it.Err()
@@ -86,7 +87,8 @@ func (t *link) encodeRecord(e Entry) ([]byte, error) {
 // countVersions sets pending to the number of versions of key, from head onwards, with a seq of at
 // least minSeq. It searches for their end instead of reading them.
 func (r *run) countVersions(key []byte, minSeq uint64) error {
-	if r.pending = 0; !r.isAt(key) || r.head.Seq < minSeq {
+	r.pending = 0
+	if !r.isAt(key) || r.head.Seq < minSeq {
 		return nil
 	}
 	maxSeq := minSeq - 1

@@ -87,7 +87,8 @@ func (b *stateProver) build(cover Cover) error {
 	if err := b.chooseState(v, next, cover); err != nil {
 		return err
 	}
-	if b.view = v; b.proof.Size > next { // v may end before the checkpoint
+	b.view = v
+	if b.proof.Size > next { // v may end before the checkpoint
 		if b.view, err = b.ledger.acquire(); err != nil {
 			return err
 		}
@@ -108,7 +109,8 @@ func (b *stateProver) chooseState(v *view, next uint64, cover Cover) (err error)
 	if b.chain.size() < min(asOf, v.oldestMemtable().First()) {
 		return ErrUnrecorded
 	}
-	if b.chain = b.chain.before(asOf); b.usesFilters {
+	b.chain = b.chain.before(asOf)
+	if b.usesFilters {
 		b.chain.attachFilters(v)
 	}
 	if err := b.findUnsorted(v, min(asOf, next)); err != nil {
@@ -208,7 +210,8 @@ func (b *stateProver) prove() error {
 		return ErrLongTail
 	}
 	// A client discards the entries before the tail, so a shorter tail would make it receive them again.
-	if p.Sorted = b.tailStart(p.Size); b.Held.Has(b.chain.size()) && p.Size <= b.chain.size()+uint64(b.MaxTail) {
+	p.Sorted = b.tailStart(p.Size)
+	if b.Held.Has(b.chain.size()) && p.Size <= b.chain.size()+uint64(b.MaxTail) {
 		p.Sorted = min(p.Sorted, b.chain.size())
 	}
 	b.meter.progress = b.Progress
@@ -298,7 +301,8 @@ func (l *Ledger) addPut(p *StateProof, e *Entry, size *EvidenceSize) {
 
 // addListed is like addPut for a result of a range or a history, and also adds its batch.
 func (b *stateProver) addListed(e *Entry) {
-	if b.addPut(e); b.Values {
+	b.addPut(e)
+	if b.Values {
 		b.proof.addBatch(e)
 	}
 }

@@ -28,7 +28,8 @@ func (m *stateMeter) step(x *statePart) error {
 	defer m.mu.Unlock()
 	m.size.Leaves, m.size.LeafBytes = m.size.Leaves+x.added.Leaves, m.size.LeafBytes+x.added.LeafBytes
 	x.added = EvidenceSize{}
-	if m.steps++; m.steps%yieldProofKeys != 0 {
+	m.steps++
+	if m.steps%yieldProofKeys != 0 {
 		return nil
 	}
 	return m.report()
@@ -116,7 +117,7 @@ func (b *stateProver) locateKeys() error {
 // that it reads cold segments concurrently but rarely reads one that the proof does not need.
 func (b *stateProver) showHistory(h stateproof.History) error {
 	left, digest := h.Limit, stateproof.DigestOf(h.Key)
-	isDone := func() bool { return left == 0 || left < h.Limit && b.isFull() }
+	isDone := func() bool { return left == 0 || (left < h.Limit && b.isFull()) }
 	for _, e := range b.tail {
 		if bytes.Equal(e.Key, h.Key) && !isDone() {
 			b.addListed(e)
@@ -129,7 +130,8 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 		ordinals, isExcluded := make([]uint64, len(group)), make([]bool, len(group)) // newest link first
 		if err := b.ledger.segments.forEach(len(group), group.hasCold(), func(i int) (err error) {
 			t := &group[len(group)-1-i]
-			if isExcluded[i] = t.excludes(&digest); !isExcluded[i] {
+			isExcluded[i] = t.excludes(&digest)
+			if !isExcluded[i] {
 				ordinals[i], err = t.search(h.Key, b.proof.Size-1)
 			}
 			return err

@@ -164,7 +164,8 @@ func (c *keyCursor) begin(start, end []byte) (err error) {
 
 // moveTo sets the head. The ordinal can be beyond either end of the link, where it wraps around.
 func (c *keyCursor) moveTo(ordinal uint64) error {
-	if c.at, c.head = ordinal, (Entry{}); ordinal >= c.Entries {
+	c.at, c.head = ordinal, (Entry{})
+	if ordinal >= c.Entries {
 		return nil
 	}
 	e, err := c.show(ordinal)
@@ -223,7 +224,7 @@ func (c *keyCursor) skipKey(size uint64) (newest Entry, _ error) {
 	if err != nil {
 		return newest, err
 	}
-	if c.isReverse && ordinal > c.at || !c.isReverse && ordinal < c.at {
+	if (c.isReverse && ordinal > c.at) || (!c.isReverse && ordinal < c.at) {
 		return newest, c.corruptError(fmt.Sprintf("the index is inconsistent with entry %d", c.head.Seq))
 	}
 	if err := c.moveTo(ordinal); err != nil {

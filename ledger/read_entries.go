@@ -166,7 +166,8 @@ func (s *memtableScan) nextRef() memtable.Ref {
 	}
 	for s.next < s.end {
 		r := s.table.At(s.next)
-		if s.next++; s.only == nil || s.isSelected(r) {
+		s.next++
+		if s.only == nil || s.isSelected(r) {
 			return r
 		}
 	}

@@ -35,7 +35,7 @@ func (g *gap) containsKey(key []byte) bool {
 }
 
 func (g *gap) containsGap(other *gap) bool {
-	return bytes.Compare(g.start, other.start) <= 0 && (g.end == nil || other.end != nil && bytes.Compare(other.end, g.end) <= 0)
+	return bytes.Compare(g.start, other.start) <= 0 && (g.end == nil || (other.end != nil && bytes.Compare(other.end, g.end) <= 0))
 }
 
 // A gapCache holds the gaps that recent scans have found. It is safe for concurrent use.

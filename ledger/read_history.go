@@ -71,7 +71,8 @@ func (it *historyIterator) Next() bool {
 			if it.tableIter.Next() {
 				it.entry = it.tableIter.Entry()
 				it.before = it.entry.Seq
-				if it.entry.Leaf, it.err = it.tableIter.Leaf(); it.err != nil {
+				it.entry.Leaf, it.err = it.tableIter.Leaf()
+				if it.err != nil {
 					break
 				}
 				return it.setCurrent(it.entry, it.tableIter)

@@ -32,7 +32,8 @@ type valueSource interface{ Value() ([]byte, error) }
 
 // setCurrent makes e the current entry.
 func (it *iterator) setCurrent(e *Entry, source valueSource) bool {
-	if it.entry, it.source = e, source; !it.lazy && e.Value == nil {
+	it.entry, it.source = e, source
+	if !it.lazy && e.Value == nil {
 		e.Value, it.err = it.Value()
 	}
 	return it.err == nil

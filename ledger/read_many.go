@@ -54,7 +54,8 @@ func (s *segments) peekLocally(v *view, keys [][]byte, maxSeq uint64) (found []*
 		peek := func(from, to int) (err error) {
 			for i := from; i < to; i++ {
 				found[first+i], err = v.getWith(run[i], maxSeq, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
-				if isCold[i] = err == sstable.ErrNotCached; err != nil && !isCold[i] {
+				isCold[i] = err == sstable.ErrNotCached
+				if err != nil && !isCold[i] {
 					return err
 				}
 			}
@@ -80,7 +81,8 @@ func (s *segments) peekLocally(v *view, keys [][]byte, maxSeq uint64) (found []*
 func (s *segments) peekCold(v *view, keys [][]byte, maxSeq uint64, found []*Entry, cold []int, isLate func() bool) ([]*Entry, error) {
 	isDone := make([]bool, len(cold))
 	err := s.forEach(len(cold), true, func(i int) (err error) {
-		if isDone[i] = i == 0 || !isLate(); isDone[i] {
+		isDone[i] = i == 0 || !isLate()
+		if isDone[i] {
 			found[cold[i]], err = v.get(keys[cold[i]], maxSeq, true)
 		}
 		return err

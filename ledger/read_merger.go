@@ -34,7 +34,7 @@ type keyMerger struct {
 
 // open adds the memtables and segments of v that can have a key for the scan.
 func (m *keyMerger) open(v *view, o *ScanOptions) {
-	if o.Since > o.AsOf || o.End != nil && bytes.Compare(o.Start, o.End) >= 0 {
+	if o.Since > o.AsOf || (o.End != nil && bytes.Compare(o.Start, o.End) >= 0) {
 		return
 	}
 	// Add sources newest first, so that the first source at a key has its newest version.
@@ -49,7 +49,8 @@ func (m *keyMerger) open(v *view, o *ScanOptions) {
 	for i := len(v.tables) - 1; i >= 0 && v.tables[i].last >= o.Since; i-- {
 		if t := v.tables[i]; t.first <= o.AsOf && t.mayOverlap(o.Start, o.End) {
 			if t.isCold() {
-				if m.cold = append(m.cold, len(m.sources)); m.segments == nil {
+				m.cold = append(m.cold, len(m.sources))
+				if m.segments == nil {
 					m.segments, o = t.owner, o.withSerialYield()
 				}
 			}
@@ -93,7 +94,8 @@ func (m *keyMerger) isOnDeleted() bool {
 		if newer.HasSkippedDelete(e.Key) {
 			return true
 		}
-		if m.err = newer.Err(); m.err != nil {
+		m.err = newer.Err()
+		if m.err != nil {
 			return false
 		}
 	}
@@ -133,7 +135,8 @@ func (m *keyMerger) moveCold(move func(keySource) bool) error {
 	cold, sources, heads := m.cold, m.sources, m.heads
 	return m.segments.unlessClosed(m.segments.forEach(len(cold), len(cold) > 1, func(i int) error {
 		s := sources[cold[i]]
-		if heads[cold[i]] = nil; !move(s) {
+		heads[cold[i]] = nil
+		if !move(s) {
 			return s.Err()
 		}
 		heads[cold[i]] = s.Entry()
@@ -185,7 +188,7 @@ func (m *keyMerger) advance() {
 	}
 	m.setHead(m.best, m.sources[m.best].Next())
 	at = m.heads[m.best]
-	if m.tied || at == nil || m.runnerUp != noSource && m.compare(at, m.heads[m.runnerUp]) >= 0 {
+	if m.tied || at == nil || (m.runnerUp != noSource && m.compare(at, m.heads[m.runnerUp]) >= 0) {
 		m.rankSources()
 	}
 }

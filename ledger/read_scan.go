@@ -93,7 +93,8 @@ func (it *KeyIterator) Seek(key []byte) bool {
 // settle moves to the first live key at or after the merger's position.
 func (it *KeyIterator) settle() bool {
 	m := &it.merger
-	if it.entry = nil; it.view == nil || it.err != nil {
+	it.entry = nil
+	if it.view == nil || it.err != nil {
 		return false
 	}
 	if !it.opts.allDeletes && m.isOnDeleted() {
@@ -143,7 +144,8 @@ func (it *KeyIterator) skipDeleted() {
 
 // stepOver moves m past a deleted key.
 func (it *KeyIterator) stepOver(m *keyMerger) {
-	if it.deleted++; it.deleted%yieldKeys == 0 && it.opts.Yield != nil {
+	it.deleted++
+	if it.deleted%yieldKeys == 0 && it.opts.Yield != nil {
 		it.err = it.opts.Yield()
 	}
 	m.next()

@@ -138,7 +138,8 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 	added := 0
 	var e Entry
 	for r := range s.mem.SegmentOrder() {
-		if added++; added%flushYield == 0 {
+		added++
+		if added%flushYield == 0 {
 			runtime.Gosched()
 		}
 		loadEntry(s.mem, r, &e)

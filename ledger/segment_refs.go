@@ -32,7 +32,8 @@ func (u *fileRefs) hold(name string) {
 func (u *fileRefs) release(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.held[name]--; u.held[name] > 0 {
+	u.held[name]--
+	if u.held[name] > 0 {
 		return
 	}
 	delete(u.held, name)
@@ -52,7 +53,8 @@ func (u *fileRefs) pin(id string) {
 func (u *fileRefs) unpin(id string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.pins[id]--; u.pins[id] == 0 {
+	u.pins[id]--
+	if u.pins[id] == 0 {
 		delete(u.pins, id)
 		u.wake()
 	}

@@ -19,7 +19,8 @@ const removedSuffix = ".gone" + temporarySuffix
 // removeObsolete performs one step of file removal: it renames the removable files, or removes one
 // renamed file. A file that cannot be removed does not block the others.
 func (c *compactor) removeObsolete() (worked bool, err error) {
-	if worked, err = c.renameObsolete(); worked {
+	worked, err = c.renameObsolete()
+	if worked {
 		return true, nil // the next call reports any error again
 	}
 	if len(c.renamed) == 0 {
@@ -88,7 +89,7 @@ func (c *compactor) markSuperseded(span manifest.Range) {
 		id := strings.TrimSuffix(name, segmentSuffix)
 		first, last, err := tlog.ParseSegmentID(id)
 		if err != nil || id == name || first < span.FirstSeq || last > span.LastSeq ||
-			first == span.FirstSeq && last == span.LastSeq {
+			(first == span.FirstSeq && last == span.LastSeq) {
 			continue
 		}
 		c.l.files.markObsolete(id)
@@ -185,7 +186,7 @@ func (d *directory) removeCompactedInputs(state *manifest.State) error {
 			continue
 		}
 		g, ok := state.Segment(first)
-		if !ok || g.LastSeq < last || g.FirstSeq == first && g.LastSeq == last {
+		if !ok || g.LastSeq < last || (g.FirstSeq == first && g.LastSeq == last) {
 			continue
 		}
 		d.logger.Info("removing the file of a compacted segment", "file", name)

@@ -91,7 +91,8 @@ func (c *seqCopies) sweep() {
 // close deletes the files. Iterators that are still open create no new files.
 func (c *seqCopies) close() {
 	c.mu.Lock()
-	if c.closed = true; c.timer != nil {
+	c.closed = true
+	if c.timer != nil {
 		c.timer.Stop()
 	}
 	c.mu.Unlock()

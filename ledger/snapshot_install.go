@@ -134,7 +134,7 @@ func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 	}
 	for _, name := range names {
 		isSegment := strings.HasSuffix(name, segmentSuffix)
-		if !isSegment && !strings.HasSuffix(name, metaSuffix) || listed[name] {
+		if (!isSegment && !strings.HasSuffix(name, metaSuffix)) || listed[name] {
 			continue
 		}
 		if rebuilt && isSegment {

@@ -69,7 +69,8 @@ func (s *Staging) locatePart(p *stagedPart) error {
 		s.l.files.pin(id)
 	}
 	if !s.opts.Suspect[id] {
-		if p.table = s.l.acquireMatching(p.want); p.table != nil {
+		p.table = s.l.acquireMatching(p.want)
+		if p.table != nil {
 			return nil
 		}
 	}
@@ -105,7 +106,7 @@ func (s *Staging) canAdopt(p *stagedPart) bool {
 	if s.isObjectSuspect(p) {
 		return false
 	}
-	return p.want.Tier == manifest.Cold || p.want.Object.Exists() && (s.opts.Adopt || s.cold[p.want.FirstSeq])
+	return p.want.Tier == manifest.Cold || (p.want.Object.Exists() && (s.opts.Adopt || s.cold[p.want.FirstSeq]))
 }
 
 // adoptPart opens a part from its object, using a local metadata tail or downloading one. If the

@@ -126,7 +126,7 @@ func partsForStore(segments []manifest.Segment, opts StageOptions) map[uint64]bo
 		if local <= opts.LocalBytes {
 			break
 		}
-		if g.Tier == manifest.Cold || !g.Object.Exists() || opts.Keep != nil && opts.Keep(g) {
+		if g.Tier == manifest.Cold || !g.Object.Exists() || (opts.Keep != nil && opts.Keep(g)) {
 			continue
 		}
 		cold[g.FirstSeq] = true

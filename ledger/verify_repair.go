@@ -77,7 +77,8 @@ func (l *Ledger) Repair(s *Staging) error {
 		tables := append([]*table(nil), v.tables...)
 		for i, t := range tables {
 			if r := replaced[t.first]; r != nil {
-				if tables[i] = r; t.isCold() != r.isCold() {
+				tables[i] = r
+				if t.isCold() != r.isCold() {
 					t.markObsolete() // the new table reads a different file
 				}
 			}
@@ -107,7 +108,7 @@ type corruptionReporter struct {
 // report notifies the node if err indicates corruption. A corrupt file is reported only once, but a
 // corrupt object is reported every time. report ignores nil and other errors.
 func (r *corruptionReporter) report(err error) {
-	if err == nil || r.file == nil && r.object == nil {
+	if err == nil || (r.file == nil && r.object == nil) {
 		return // return before allocating, because every read calls report
 	}
 	var corrupt *vfs.CorruptError

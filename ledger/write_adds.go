@@ -46,7 +46,8 @@ func (s *adder) resolve(op *WriteOp, i int, newest Lookup, b command.Balance) {
 			b = command.Balance{}
 		}
 		var sum integer.Int
-		if sum, b.Failure = op.Add.To(b); b.Failure != 0 {
+		sum, b.Failure = op.Add.To(b)
+		if b.Failure != 0 {
 			s.rejected = &AddError{OpIndex: i, Balance: b, Exists: newest.Exists, Seq: newest.Seq}
 			return
 		}

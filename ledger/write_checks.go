@@ -162,7 +162,8 @@ func (v *view) findChange(ctx context.Context, c *Check, size uint64) (Lookup, e
 			source, end = newMemtableSource(m, opts), m.First()
 		} else {
 			t := v.tableOf(end - 1)
-			if end = t.first; !t.mayOverlap(opts.Start, opts.End) {
+			end = t.first
+			if !t.mayOverlap(opts.Start, opts.End) {
 				continue
 			}
 			source = newTableSource(t, opts)

@@ -97,7 +97,8 @@ func tasksOf(w *Command, found Lookups) iter.Seq[lookupTask] {
 				continue
 			}
 			task := lookupTask{subject: Check{Key: op.Key}, newest: &found.Newest[n]}
-			if n++; op.Add != nil {
+			n++
+			if op.Add != nil {
 				task.balance, adds = &found.Balances[adds], adds+1
 			}
 			if !yield(task) {
@@ -142,7 +143,8 @@ func (v *view) findOne(ctx context.Context, task *lookupTask, size uint64) (err 
 		return err
 	}
 	x, err := v.newestTypedVersion(task.subject.Key, 0, size-1)
-	if *task.newest = x.Lookup; task.balance != nil {
+	*task.newest = x.Lookup
+	if task.balance != nil {
 		*task.balance = x.balance()
 	}
 	return err

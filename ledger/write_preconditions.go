@@ -37,7 +37,8 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 				return nil, err
 			}
 			if op.Add != nil {
-				if balance = newest.balance(); !newest.Exists && len(found.Newest) > 0 {
+				balance = newest.balance()
+				if !newest.Exists && len(found.Newest) > 0 {
 					balance = found.Balances[adds]
 				}
 				adds++
@@ -153,7 +154,7 @@ func (a *applier) setStuck(err error) {
 // An unavailable store, in contrast, is expected to recover.
 func isObjectFault(err error) bool {
 	var refused interface{ Refused() bool }
-	return errors.As(err, new(*vfs.CorruptError)) || errors.As(err, &refused) && refused.Refused()
+	return errors.As(err, new(*vfs.CorruptError)) || (errors.As(err, &refused) && refused.Refused())
 }
 
 // ApplyStuck reports whether ApplyBatch is waiting for a corrupt, missing or forbidden object. It

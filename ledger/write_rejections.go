@@ -49,7 +49,7 @@ func (a *applier) settleRejections(w *Command, unusedBelow uint64, now int64, re
 	})
 	count := last.Rejections()
 	switch {
-	case err != nil || rejection == nil && w.Rejections == count:
+	case err != nil || (rejection == nil && w.Rejections == count):
 		return nil, err
 	case rejection == nil:
 		return &FinalError{ErrCancelled, count, uint64(max(0, now-last.Time))}, nil
@@ -79,7 +79,8 @@ func (l *Ledger) FindRejection(key string) (int64, error) {
 	}
 	defer v.release()
 	k, err := v.findRetained(rejectionDigest(key), l.lastTime.Load())
-	if l.corruption.report(err); k == nil {
+	l.corruption.report(err)
+	if k == nil {
 		return 0, err
 	}
 	return k.Time, nil

@@ -88,7 +88,7 @@ func checkIndexes(indexes []uint64, size uint64) error {
 		return fmt.Errorf("no index is given for a tree of %d leaves", size)
 	}
 	for i, index := range indexes {
-		if index >= size || i > 0 && index <= indexes[i-1] {
+		if index >= size || (i > 0 && index <= indexes[i-1]) {
 			return fmt.Errorf("index %d is out of order, or out of range for %d leaves", index, size)
 		}
 	}

@@ -39,7 +39,8 @@ func (c *Core) TickPassive() error {
 	if !c.canCampaign() {
 		return c.Tick()
 	}
-	if c.elapsed++; c.elapsed >= c.timeout {
+	c.elapsed++
+	if c.elapsed >= c.timeout {
 		c.Withdraw()
 	}
 	return c.fault

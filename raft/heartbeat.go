@@ -29,7 +29,8 @@ func (p *peer) tick(electionTicks int) {
 		p.removedTicks++
 	}
 	if p.state == PeerSnapshot {
-		if p.offerIn--; p.offerIn <= 0 {
+		p.offerIn--
+		if p.offerIn <= 0 {
 			p.offerDue = true
 		}
 	}
@@ -115,7 +116,7 @@ func (c *Core) onHeartbeatReply(m Message) error {
 	p.round = max(p.round, m.Context)
 	c.confirmRounds()
 	c.tryTransfer()
-	if p.waited <= c.cfg.HeartbeatTicks || p.region != nil && p.waited <= c.cfg.ElectionTicks {
+	if p.waited <= c.cfg.HeartbeatTicks || (p.region != nil && p.waited <= c.cfg.ElectionTicks) {
 		return nil
 	}
 	p.waited = 0

@@ -49,7 +49,8 @@ func (m Membership) encodingVersion() byte {
 // AppendMembership appends the encoding of m to b. m must be valid.
 func AppendMembership(b []byte, m Membership) []byte {
 	version := m.encodingVersion()
-	if b = append(b, version); version >= membershipVersionLevel {
+	b = append(b, version)
+	if version >= membershipVersionLevel {
 		b = binary.BigEndian.AppendUint16(b, m.Level)
 	}
 	b = append(b, byte(len(m.Members)))
@@ -125,7 +126,8 @@ type fieldReader struct {
 }
 
 func (r *fieldReader) readBytes(n int) []byte {
-	if r.short = r.short || n > len(r.b); r.short {
+	r.short = r.short || n > len(r.b)
+	if r.short {
 		return make([]byte, n)
 	}
 	out := r.b[:n]

@@ -95,7 +95,8 @@ func (c *Core) tickRegions() {
 // chooseRelay replaces the region's relay if the relay is failing. It also switches to another
 // member if that avoids sending entries over the link twice.
 func (r *region) chooseRelay(log *raftLog, electionTicks int) {
-	if r.sinceReplaced++; r.sinceReplaced >= relayPenalty*electionTicks {
+	r.sinceReplaced++
+	if r.sinceReplaced >= relayPenalty*electionTicks {
 		r.doublings = 0
 	}
 	next, relay := r.bestCandidate(electionTicks), r.relay
@@ -103,7 +104,7 @@ func (r *region) chooseRelay(log *raftLog, electionTicks int) {
 		r.failing = 0 // the link may be down, which is not the relay's fault
 		return
 	}
-	if relay == nil || !relay.responded || next.penalty == 0 && next.isBetterRelay(relay, log) {
+	if relay == nil || !relay.responded || (next.penalty == 0 && next.isBetterRelay(relay, log)) {
 		r.setRelay(next)
 		return
 	}
@@ -166,7 +167,7 @@ func (p *peer) isBetterRelay(relay *peer, log *raftLog) bool {
 
 // updateRoute switches the peer between direct and relayed replication as needed.
 func (p *peer) updateRoute(log *raftLog) {
-	relayed := p.remoteLearner && (p.region.relay == nil || p.region.relay != p && p.region.relay.id != p.unreachableRelay)
+	relayed := p.remoteLearner && (p.region.relay == nil || (p.region.relay != p && p.region.relay.id != p.unreachableRelay))
 	switch {
 	case relayed == (p.state == PeerRelayed):
 	case relayed:

@@ -34,7 +34,7 @@ func (r *relaySet) onRelayRequest(m Message) {
 	}
 	n := r.targets[at]
 	n.silent = 0
-	if m.Index >= n.next || m.Reject && m.Context == n.epoch {
+	if m.Index >= n.next || (m.Reject && m.Context == n.epoch) {
 		n.next, n.trimmed = m.Index+1, false
 		n.epoch++
 		n.clearInflight()

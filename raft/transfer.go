@@ -64,7 +64,8 @@ func (c *Core) tickTransfer() {
 	if c.transferee == 0 {
 		return
 	}
-	if c.transferElapsed++; c.transferElapsed >= c.cfg.ElectionTicks {
+	c.transferElapsed++
+	if c.transferElapsed >= c.cfg.ElectionTicks {
 		c.transferee = 0
 	}
 }

@@ -39,7 +39,8 @@ func (w *Writer) AppendRun(data []byte) (Handle, error) {
 			return Handle{}, err
 		}
 		directory = binary.LittleEndian.AppendUint32(directory, uint32(b.Length))
-		if data = data[n:]; len(data) == 0 {
+		data = data[n:]
+		if len(data) == 0 {
 			return w.endRun(h, directory)
 		}
 	}

@@ -109,7 +109,7 @@ func (w *Writer) AddSection(kind uint32, data []byte) error {
 		return w.err
 	}
 	w.BeginMeta()
-	if n := len(w.sections); n == MaxSections || n > 0 && w.sections[n-1].kind >= kind {
+	if n := len(w.sections); n == MaxSections || (n > 0 && w.sections[n-1].kind >= kind) {
 		return w.fail(fmt.Errorf("segfile: section %d is out of order or exceeds the section limit", kind))
 	}
 	w.sections = append(w.sections, section{kind, w.offset, uint64(len(data)), seededSum(w.salt^uint64(kind), data)})

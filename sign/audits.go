@@ -38,10 +38,11 @@ func (s *State) WithAudit(a Audit) *State {
 	next, own := *s, 1
 	next.Audits = []Audit{a}
 	for _, old := range s.Audits {
-		if old.Auditor == a.Auditor || len(next.Audits) == maxAudits || old.Principal == a.Principal && own == maxAuditsPerPrincipal {
+		if old.Auditor == a.Auditor || len(next.Audits) == maxAudits || (old.Principal == a.Principal && own == maxAuditsPerPrincipal) {
 			continue
 		}
-		if next.Audits = append(next.Audits, old); old.Principal == a.Principal {
+		next.Audits = append(next.Audits, old)
+		if old.Principal == a.Principal {
 			own++
 		}
 	}

@@ -180,7 +180,7 @@ func Decode(text string) (*State, error) {
 
 // Equal reports whether s and t are the same state.
 func (s *State) Equal(t *State) bool {
-	return s == t || s != nil && t != nil && s.Cluster == t.Cluster && s.Origin == t.Origin && s.First == t.First && s.Changes == t.Changes &&
+	return s == t || (s != nil && t != nil && s.Cluster == t.Cluster && s.Origin == t.Origin && s.First == t.First && s.Changes == t.Changes &&
 		slices.Equal(s.Keys, t.Keys) && s.Newest == t.Newest && s.Shown == t.Shown && s.Restored == t.Restored &&
-		slices.Equal(s.Successions, t.Successions) && slices.Equal(s.Audits, t.Audits)
+		slices.Equal(s.Successions, t.Successions) && slices.Equal(s.Audits, t.Audits))
 }

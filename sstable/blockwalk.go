@@ -45,7 +45,8 @@ func (w *blockWalk) seekBlock(key []byte) bool {
 	if w.err != nil || t.props.keys == 0 || w.asOf < max(t.props.FirstSeq, w.opts.Since) {
 		return w.stop()
 	}
-	if w.index, w.err = t.getSummaryIndex(); w.err != nil {
+	w.index, w.err = t.getSummaryIndex()
+	if w.err != nil {
 		return w.stop()
 	}
 	seq := w.asOf
@@ -93,10 +94,12 @@ func (w *blockWalk) load(at blockRef) bool {
 	if w.index != nil && w.asOf == w.t.props.LastSeq && !w.opts.AllDeletes {
 		run = w.summaries.findRun(at.i)
 	}
-	if w.at = at; run == nil {
+	w.at = at
+	if run == nil {
 		w.err = w.loadData()
 	} else {
-		if w.at.i = run.last; w.opts.Reverse {
+		w.at.i = run.last
+		if w.opts.Reverse {
 			w.at.i = run.first
 		}
 		w.isInHeads, w.hidesDeletes = true, run.hasDeletes
@@ -106,7 +109,8 @@ func (w *blockWalk) load(at blockRef) bool {
 		return w.stop()
 	}
 	w.skippedDeletes = w.skippedDeletes || w.hidesDeletes
-	if w.i = 0; w.opts.Reverse {
+	w.i = 0
+	if w.opts.Reverse {
 		w.i = w.b.count - 1
 	}
 	return true
@@ -122,7 +126,8 @@ func (w *blockWalk) loadData() (err error) {
 		return nil
 	}
 	w.ahead.beforeRead(t, w.at)
-	if w.b = t.cachedBlock(w.at); w.b != nil {
+	w.b = t.cachedBlock(w.at)
+	if w.b != nil {
 		return nil
 	}
 	if w.b, err = w.readUncached(); err != nil || !w.canCache() {
@@ -161,7 +166,8 @@ func (w *blockWalk) findPartition(n int) (at blockRef) {
 		if w.index != nil && !w.isRelevant(&w.index[n].summary) {
 			continue
 		}
-		if at.p = w.readPartition(n); at.p != nil && w.opts.Reverse {
+		at.p = w.readPartition(n)
+		if at.p != nil && w.opts.Reverse {
 			at.i = at.p.count - 1
 		}
 		break
@@ -176,7 +182,8 @@ func (w *blockWalk) summaryOf(at blockRef) *summary {
 	}
 	if w.summaries == nil || w.summarized != at.p.number {
 		w.summarized = at.p.number
-		if w.summaries, w.err = w.t.getPartitionSummary(at.p, &w.index[at.p.number], true); w.err != nil {
+		w.summaries, w.err = w.t.getPartitionSummary(at.p, &w.index[at.p.number], true)
+		if w.err != nil {
 			return nil
 		}
 	}
@@ -190,7 +197,7 @@ func (w *blockWalk) isRelevant(s *summary) bool {
 	if first+uint64(s.newest) < w.opts.Since {
 		return false
 	}
-	if s.mayHaveLivePut(uint32(w.asOf-first)) || s.hasDeletes && w.opts.AllDeletes {
+	if s.mayHaveLivePut(uint32(w.asOf-first)) || (s.hasDeletes && w.opts.AllDeletes) {
 		return true
 	}
 	w.skippedDeletes = w.skippedDeletes || s.hasDeletes
@@ -206,7 +213,7 @@ func (w *blockWalk) skipVersions(at blockRef) blockRef {
 		return at
 	}
 	next, _ := at.p.nextSeparator(at.i)
-	if !next.splitsKey() || !bytes.Equal(sep.key, next.key) || next.seq < w.asOf && w.asOf <= sep.seq {
+	if !next.splitsKey() || !bytes.Equal(sep.key, next.key) || (next.seq < w.asOf && w.asOf <= sep.seq) {
 		return at
 	}
 	seq := w.asOf

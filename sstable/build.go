@@ -83,7 +83,7 @@ func (b *blockBuilder) add(e *Entry, large *largeValue) {
 	if n := b.count(); n > 0 {
 		before := b.key(n - 1)
 		shared = commonPrefix(before, e.Key)
-		b.unordered = b.unordered || shared < len(before) && (shared == len(e.Key) || before[shared] > e.Key[shared])
+		b.unordered = b.unordered || (shared < len(before) && (shared == len(e.Key) || before[shared] > e.Key[shared]))
 	}
 	b.groups.add(b.count(), len(e.Key), shared)
 	b.seqs = append(b.seqs, e.Seq-b.firstSeq)
@@ -237,7 +237,8 @@ func (b *blockBuilder) stripPrefixes(shift int) []byte {
 			if n := min(i+1<<shift, len(b.keyEnds)); n-i > 1 {
 				lastAt = b.keyEnds[n-2]
 			}
-			if cut = 0; !b.unordered {
+			cut = 0
+			if !b.unordered {
 				cut = commonPrefix(b.keys[at:end], b.keys[lastAt:last])
 			}
 		}

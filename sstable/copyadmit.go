@@ -44,7 +44,7 @@ func (x *Transposer) addDebt(c *seqCopy, cost, entries uint64) (isDue bool) {
 	// If the copy's window is a small part of the segment, the copy may never save as much as its
 	// pass costs.
 	canRepay := min(c.entries, c.end-c.first)*c.t.missCost() >= 2*price
-	return c.isAdmitted || canRepay && c.debt >= price/rentDivisor
+	return c.isAdmitted || (canRepay && c.debt >= price/rentDivisor)
 }
 
 // advancePass starts or continues the pass of c for the given number of blocks. It does nothing
@@ -54,7 +54,7 @@ func (x *Transposer) advancePass(c *seqCopy, blocks uint64) {
 		return
 	}
 	defer c.passMu.Unlock()
-	if c.isReady.Load() || c.isDropped.Load() || c.pass == nil && !x.startPass(c) {
+	if c.isReady.Load() || c.isDropped.Load() || (c.pass == nil && !x.startPass(c)) {
 		return
 	}
 	switch done, err := c.advance(blocks); {

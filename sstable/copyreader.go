@@ -34,7 +34,7 @@ type copyReader struct {
 }
 
 func newCopyReader(copies *Transposer, s subset) copyReader {
-	if s.blocks < minCopyBlocks || s.t.prefetcher == nil && s.fitsInCache() {
+	if s.blocks < minCopyBlocks || (s.t.prefetcher == nil && s.fitsInCache()) {
 		return copyReader{}
 	}
 	if s.entries > s.t.props.Entries/2 {
@@ -51,7 +51,7 @@ func (r *copyReader) find(seq uint64, mayLoad bool) copyRecord {
 	}
 	if !r.bucket.covers(seq) {
 		r.bucket = nil
-		if !r.begun || r.copy != nil && !r.copy.covers(seq) {
+		if !r.begun || (r.copy != nil && !r.copy.covers(seq)) {
 			r.begun, r.copy = true, r.copies.findCopy(&r.subset, seq)
 		}
 		if r.copy != nil && r.copy.isReady.Load() {

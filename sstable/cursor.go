@@ -35,7 +35,8 @@ func (c *cursor) loadBlock(p *partition, i int) bool {
 			c.b = nil
 			return false
 		}
-		if p, i = c.readPartition(p.number+1), 0; p == nil {
+		p, i = c.readPartition(p.number+1), 0
+		if p == nil {
 			return false
 		}
 	}
@@ -44,7 +45,8 @@ func (c *cursor) loadBlock(p *partition, i int) bool {
 	}
 	c.at = blockRef{p, i}
 	c.ahead.beforeRead(c.t, c.at)
-	if c.b, c.err = c.readBlock(); c.err != nil {
+	c.b, c.err = c.readBlock()
+	if c.err != nil {
 		c.b = nil
 	}
 	return c.err == nil
@@ -100,7 +102,8 @@ func (c *cursor) readPartition(n int) (p *partition) {
 }
 
 func (c *cursor) next() bool {
-	if c.i++; c.i < c.b.count {
+	c.i++
+	if c.i < c.b.count {
 		return true
 	}
 	c.i = 0
@@ -125,7 +128,8 @@ func (c *cursor) seek(key []byte, seq uint64) bool {
 			return false
 		}
 	}
-	if c.i = c.b.search(key, seq); c.i == c.b.count {
+	c.i = c.b.search(key, seq)
+	if c.i == c.b.count {
 		c.i = 0
 		return c.loadBlock(c.at.p, c.at.i+1)
 	}

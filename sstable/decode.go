@@ -35,7 +35,7 @@ func (b *dataBlock) decode(data []byte, first, last uint64) error {
 	}
 	for c, col := range [...]*column{&b.seqs, &b.times, &b.kindOf, &b.keyEnds, &b.valueEnds} {
 		w := widths[c]
-		if w > 8 || c == 3 && keyLen > 0 && w > 0 || c == 4 && valueLen > 0 && w > 0 {
+		if w > 8 || (c == 3 && keyLen > 0 && w > 0) || (c == 4 && valueLen > 0 && w > 0) {
 			return fmt.Errorf("column %d has invalid width %d", c, w)
 		}
 		*col = column{at: uint32(r.Offset()), width: uint32(w), mask: 1<<(8*w) - 1}
@@ -90,7 +90,7 @@ func (b *dataBlock) decodeGroups(r *wire.Decoder) error {
 		g := &b.groups[i]
 		*g = keyGroup{}
 		g.prefix = r.Take(r.Uvarint())
-		if r.Failed() || len(g.prefix) > tlog.MaxKeyBytes || b.keyLen > 0 && len(g.prefix) > b.keyLen {
+		if r.Failed() || len(g.prefix) > tlog.MaxKeyBytes || (b.keyLen > 0 && len(g.prefix) > b.keyLen) {
 			return fmt.Errorf("prefix of group %d is too long", i)
 		}
 		if b.keyLen > 0 {
@@ -210,5 +210,5 @@ func (b *dataBlock) isOrdered(i, j int) bool {
 		return a == z && b.seq(i) < b.seq(j) // OpSegment entries never share a block with keys
 	}
 	c := b.compareKeys(i, j)
-	return c < 0 || c == 0 && b.seq(i) > b.seq(j)
+	return c < 0 || (c == 0 && b.seq(i) > b.seq(j))
 }

@@ -41,7 +41,8 @@ func (b *encryptedBuilder) add(e *Entry) {
 }
 
 func (b *encryptedBuilder) closePartition(to *spill) error {
-	if b.current++; len(b.hashes) == 0 {
+	b.current++
+	if len(b.hashes) == 0 {
 		return nil
 	}
 	slices.Sort(b.hashes)
@@ -109,7 +110,7 @@ func (k encryptedKeys) mayContain(hash uint64) bool {
 	at := func(i int) uint32 { return binary.LittleEndian.Uint32(k.hashes[4*i:]) }
 	n := len(k.hashes) / 4
 	i := sort.Search(n, func(i int) bool { return at(i) >= uint32(hash) })
-	return k.isUnknown || i < n && at(i) == uint32(hash)
+	return k.isUnknown || (i < n && at(i) == uint32(hash))
 }
 
 func (t *Table) getEncryptedKeys(partition int) (encryptedKeys, error) {
@@ -125,7 +126,7 @@ func (t *Table) getEncryptedKeys(partition int) (encryptedKeys, error) {
 // MayHaveEncrypted reports whether the segment may have an encrypted version of key, whose HashKey
 // is hash. It reads only the meta tail, and has no false negatives.
 func (t *Table) MayHaveEncrypted(key []byte, hash uint64) (bool, error) {
-	if index, err := t.getEncryptedIndex(); err != nil || t.props.keys == 0 || index != nil && len(index) == 0 {
+	if index, err := t.getEncryptedIndex(); err != nil || t.props.keys == 0 || (index != nil && len(index) == 0) {
 		return false, err
 	}
 	for n, last := t.top.search(key, math.MaxUint64), t.top.search(key, 0); n <= last; n++ {

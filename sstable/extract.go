@@ -52,7 +52,8 @@ func (x *extractor) extract(t *Table, b *dataBlock, sep separator, asOf uint64) 
 		if b.op(i) != tlog.OpPut {
 			hasDeletes = true
 		} else if b.isNewestAsOf(i, sep, asOf) {
-			if x.positions = append(x.positions, i); len(x.positions) > b.count/extractShare {
+			x.positions = append(x.positions, i)
+			if len(x.positions) > b.count/extractShare {
 				return nil, nil
 			}
 		}

@@ -95,12 +95,12 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 			return nil, fmt.Errorf("block %d at %d, %d bytes, is out of bounds or order", i, h.Offset, h.Length)
 		}
 		end = h.Offset + h.Length
-		if ord := ix.firstOrdinal(i); i == 0 && ord != in.first || i > 0 && ord <= ix.firstOrdinal(i-1) || ord >= in.end {
+		if ord := ix.firstOrdinal(i); (i == 0 && ord != in.first) || (i > 0 && ord <= ix.firstOrdinal(i-1)) || ord >= in.end {
 			return nil, fmt.Errorf("block %d begins at entry %d, which is out of order or outside [%d, %d)", i, ord, in.first, in.end)
 		}
 		empty := i == 0 || !in.keyed
 		if sepLen < 0 || uint64(ix.separatorEnd(i)) > uint64(len(ix.separators)) ||
-			ix.hasSeq(i) && sepLen <= 8 || empty != (sepLen == 0) {
+			(ix.hasSeq(i) && sepLen <= 8) || empty != (sepLen == 0) {
 			return nil, fmt.Errorf("separator of block %d has an invalid length of %d bytes", i, sepLen)
 		}
 		sepEnd = ix.separatorEnd(i)

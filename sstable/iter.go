@@ -97,7 +97,8 @@ func (it *Iter) seek(key []byte) bool {
 		return false
 	}
 	if key != nil {
-		if it.i = it.b.search(key, math.MaxUint64); it.opts.Reverse {
+		it.i = it.b.search(key, math.MaxUint64)
+		if it.opts.Reverse {
 			it.i--
 		}
 	}
@@ -167,20 +168,24 @@ func (it *Iter) sideCursor(c **cursor, keysOnly bool) *cursor {
 // Load completes the current entry of a lazy iterator, and reports whether it succeeded.
 func (it *Iter) Load() bool {
 	e, c := &it.entry, &it.cursor
-	if it.holder = c; it.isInHeads && len(it.b.storedValue(it.i)) > 0 {
+	it.holder = c
+	if it.isInHeads && len(it.b.storedValue(it.i)) > 0 {
 		it.holder = nil
 	} else if it.isInHeads {
 		c = it.sideCursor(&it.referenced, it.opts.KeysOnly)
-		if it.holder = c; !c.seek(e.Key, e.Seq) || c.b.seq(c.i) != e.Seq || c.b.op(c.i) != e.Op || c.compareKey(e.Key) != 0 {
+		it.holder = c
+		if !c.seek(e.Key, e.Seq) || c.b.seq(c.i) != e.Seq || c.b.op(c.i) != e.Op || c.compareKey(e.Key) != 0 {
 			it.err = cmp.Or(c.err, it.t.corruptError(it.t.summariesOffset(), fmt.Errorf("head block refers to a wrong entry %d", e.Seq)))
 			return it.stop()
 		}
 	}
-	if it.err = it.t.completeEntry(e, c.b, c.i, it.opts.KeysOnly || it.opts.LeaveLarge && c.b.isLarge(c.i)); it.err != nil {
+	it.err = it.t.completeEntry(e, c.b, c.i, it.opts.KeysOnly || (it.opts.LeaveLarge && c.b.isLarge(c.i)))
+	if it.err != nil {
 		return it.stop()
 	}
 	if it.holder == nil { // the stored value begins with the leaf hash
-		if e.ValueSize -= merkle.HashSize; e.Value != nil {
+		e.ValueSize -= merkle.HashSize
+		if e.Value != nil {
 			e.Value = e.Value[merkle.HashSize:]
 		}
 	}

@@ -146,8 +146,8 @@ func (t *Table) checkBlock(at blockRef, b *dataBlock) error {
 	if err := b.checkSeparators(at.p, at.i, at.i); err != nil {
 		return err
 	}
-	if first == t.props.segments && b.compareKey(0, t.props.MinKey) != 0 ||
-		end == t.props.Entries && b.compareKey(b.count-1, t.props.MaxKey) != 0 {
+	if (first == t.props.segments && b.compareKey(0, t.props.MinKey) != 0) ||
+		(end == t.props.Entries && b.compareKey(b.count-1, t.props.MaxKey) != 0) {
 		return fmt.Errorf("block's first or last key does not match the segment's key range")
 	}
 	return nil

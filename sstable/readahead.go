@@ -61,7 +61,7 @@ func (a *readAhead) moveTo(t *Table, at blockRef) {
 	switch {
 	case same:
 		return
-	case !forward && !back || a.window > 0 && back != a.back:
+	case (!forward && !back) || (a.window > 0 && back != a.back):
 		*a = readAhead{upper: a.upper, keysOnly: a.keysOnly, begun: true, last: at}
 		return
 	}
@@ -80,7 +80,8 @@ func (a *readAhead) moveTo(t *Table, at blockRef) {
 	if a.outstanding <= a.window/4*3 {
 		next, due := a.next, a.outstanding
 		a.window = min(max(4*a.window, minReadAhead), maxReadAhead)
-		if a.throttled = !a.fillWindow(t); a.throttled {
+		a.throttled = !a.fillWindow(t)
+		if a.throttled {
 			a.next, a.outstanding = next, due // any part that was accepted will still arrive
 			a.window = shrinkWindow(a.window)
 		}
@@ -157,12 +158,14 @@ func (a *readAhead) readExtent(at blockRef) segfile.Handle {
 func (a *readAhead) advanceNext(t *Table) {
 	number := a.next.p.number
 	if a.back {
-		if a.next.i--; a.next.i >= 0 {
+		a.next.i--
+		if a.next.i >= 0 {
 			return
 		}
 		number--
 	} else {
-		if a.next.i++; a.next.i < a.next.p.count {
+		a.next.i++
+		if a.next.i < a.next.p.count {
 			return
 		}
 		number++

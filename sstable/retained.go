@@ -46,7 +46,8 @@ func DigestKey(key string) Digest {
 	var buf [256]byte
 	sum := sha256.Sum256(append(buf[:0], key...))
 	d := Digest(sum[:])
-	if d[15] &^= 1; strings.IndexByte(key, 0) >= 0 {
+	d[15] &^= 1
+	if strings.IndexByte(key, 0) >= 0 {
 		d[15] |= 1
 	}
 	return d
@@ -173,7 +174,8 @@ func (r *retainedKeys) open(residentBytes int64) error {
 	if !d.Done() || r.count == 0 || r.count > limit || r.latestExpiry() <= t.props.LastTime {
 		return t.corruptError(at.Offset, fmt.Errorf("summary of %d idempotency keys is invalid", r.count))
 	}
-	if r.records, r.fences, r.filter = r.layout(blocks.Offset); r.filter.endOffset() != blocks.Offset+blocks.Length {
+	r.records, r.fences, r.filter = r.layout(blocks.Offset)
+	if r.filter.endOffset() != blocks.Offset+blocks.Length {
 		return t.corruptError(at.Offset, fmt.Errorf("%d idempotency keys do not match a section of %d bytes", r.count, blocks.Length))
 	}
 	r.isFilterResident = int64(r.filter.count*bloomBlockBytes) <= residentBytes

@@ -199,7 +199,8 @@ func (c *retainedCursor) next() bool {
 	}
 	tile, i := c.at/retainedTileWidth, c.at%retainedTileWidth
 	if i == 0 {
-		if c.tile, c.err = r.readTile(r.records, tile, c.tile); c.err != nil {
+		c.tile, c.err = r.readTile(r.records, tile, c.tile)
+		if c.err != nil {
 			return false
 		}
 	}
@@ -218,7 +219,7 @@ func (c *retainedCursor) next() bool {
 
 // isBefore reports whether c's key sorts before other's. Of two equal keys, the newer comes first.
 func (c *retainedCursor) isBefore(other *retainedCursor) bool {
-	return c.prefix < other.prefix || c.prefix == other.prefix && cmp.Or(c.key.Key.compare(&other.key.Key), cmp.Compare(other.key.FirstSeq, c.key.FirstSeq)) < 0
+	return c.prefix < other.prefix || (c.prefix == other.prefix && cmp.Or(c.key.Key.compare(&other.key.Key), cmp.Compare(other.key.FirstSeq, c.key.FirstSeq)) < 0)
 }
 
 // verify reads all retained keys, and checks the summary, fences and filter against them.

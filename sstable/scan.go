@@ -37,7 +37,7 @@ func (it *VersionIter) Next() bool {
 		it.cursor.b = nil
 		return false
 	}
-	if err := it.cursor.t.fillEntry(&it.entry, it.cursor.b, it.cursor.i, it.keysOnly || it.LeaveLarge && it.cursor.b.isLarge(it.cursor.i), &it.keys); err != nil {
+	if err := it.cursor.t.fillEntry(&it.entry, it.cursor.b, it.cursor.i, it.keysOnly || (it.LeaveLarge && it.cursor.b.isLarge(it.cursor.i)), &it.keys); err != nil {
 		it.cursor.err, it.cursor.b = err, nil
 		return false
 	}
@@ -119,7 +119,7 @@ func (it *ScanIter) loadEntry() error {
 		}
 	}
 	it.i = int(ordinal - it.first)
-	keysOnly := it.opts.KeysOnly || it.opts.LeaveLarge && it.b.isLarge(it.i)
+	keysOnly := it.opts.KeysOnly || (it.opts.LeaveLarge && it.b.isLarge(it.i))
 	if err := it.t.fillEntry(&it.entry, it.b, it.i, keysOnly, &it.keys); err != nil {
 		return err
 	}

@@ -165,7 +165,8 @@ func (c *seqCopy) addRecord(b *copyBucket, record []byte) error {
 	}
 	for {
 		n := min(len(record), cap(b.tail)-len(b.tail))
-		if b.tail, record = append(b.tail, record[:n]...), record[n:]; len(record) == 0 {
+		b.tail, record = append(b.tail, record[:n]...), record[n:]
+		if len(record) == 0 {
 			return nil
 		}
 		if err := c.fileTail(b); err != nil {

@@ -66,10 +66,12 @@ func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 		it.t, it.isSorted, it.isBySubject = t, true, true
 		return it
 	}
-	if it.subset, it.err = t.resolve(opts.Only); it.err != nil || it.next >= it.end {
+	it.subset, it.err = t.resolve(opts.Only)
+	if it.err != nil || it.next >= it.end {
 		return it
 	}
-	if it.isSorted = it.isWorthSorting(it.end - it.next); it.isSorted {
+	it.isSorted = it.isWorthSorting(it.end - it.next)
+	if it.isSorted {
 		it.places, it.err = it.sortPlaces(it.next, it.end)
 	} else {
 		it.copied = newCopyReader(opts.Copies, it.subset)
@@ -92,8 +94,11 @@ func (it *SeqIter) Next() bool {
 	if r := it.copied.find(seq, it.yielded > lookupEntries); r != nil {
 		it.t.fillFromRecord(e, seq, r)
 		it.stored, it.isLarge = r.storedValue(), r.isLarge()
-	} else if it.err = it.readEntry(seq, ordinal); it.err != nil {
-		return false
+	} else {
+		it.err = it.readEntry(seq, ordinal)
+		if it.err != nil {
+			return false
+		}
 	}
 	if it.opts.KeysOnly {
 		e.Value = nil
@@ -120,7 +125,8 @@ func (it *SeqIter) nextPlace() (seq, ordinal uint64, ok bool) {
 	for it.next < it.end {
 		seq = it.next
 		it.next++
-		if ordinal, it.err = it.seqs.read(it.t, seq); it.err != nil {
+		ordinal, it.err = it.seqs.read(it.t, seq)
+		if it.err != nil {
 			break
 		}
 		if it.contains(ordinal) {
@@ -194,7 +200,8 @@ func (it *SeqIter) seekBlock(ordinal uint64) (cost uint64, err error) {
 	}
 	b := t.cachedBlock(at)
 	if b == nil {
-		if cost = t.missCost(); t.prefetcher != nil && t.prefetcher.IsPrefetched(int64(at.handle().Offset)) {
+		cost = t.missCost()
+		if t.prefetcher != nil && t.prefetcher.IsPrefetched(int64(at.handle().Offset)) {
 			cost = localMissCost
 		}
 		if b, err = t.readBlockInto(at, new(dataBlock)); err != nil {

@@ -133,7 +133,8 @@ func (s *spill) readParts(kinds partKind, visit func(kind partKind, b []byte) er
 		if n > segfile.MaxBlockBytes {
 			return errScratchModified
 		}
-		if at += partHeaderBytes + uint64(n); kind&kinds == 0 {
+		at += partHeaderBytes + uint64(n)
+		if kind&kinds == 0 {
 			continue
 		}
 		b = slices.Grow(b[:0], int(n))[:n]

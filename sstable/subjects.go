@@ -139,7 +139,7 @@ func (b *subjectBuilder) writeSections(from *spill, out *segfile.Writer) error {
 func (t *Table) HasSubjectIndex() bool {
 	_, isIndexed := t.file.SectionAt(sectionSubjectFences)
 	encrypted, isKnown := t.file.SectionAt(sectionEncryptedIndex)
-	return isIndexed || isKnown && encrypted.Length == 0
+	return isIndexed || (isKnown && encrypted.Length == 0)
 }
 
 // subjectTiles returns the layout of the records.
@@ -217,7 +217,8 @@ func (it *SeqIter) findSubjectPlaces() error {
 	}
 	slices.Sort(seqs)
 	n, _ := slices.BinarySearch(seqs, it.end)
-	if it.next = it.end; n >= subjectBatch {
+	it.next = it.end
+	if n >= subjectBatch {
 		n, it.next = subjectBatch, seqs[subjectBatch-1]+1
 	}
 	for _, seq := range seqs[:n] {

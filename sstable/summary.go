@@ -164,7 +164,7 @@ func parsePartitionSummary(b []byte, count int, section uint64) (*partitionSumma
 	for i := range p.runs {
 		r := &p.runs[i]
 		*r = headRun{first: int(d.LE16()), last: int(d.LE16()), block: decodeHandle(&d, section)}
-		if r.first > r.last || r.last >= count || i > 0 && r.first <= p.runs[i-1].last {
+		if r.first > r.last || r.last >= count || (i > 0 && r.first <= p.runs[i-1].last) {
 			return nil, errors.New("a head run is out of bounds or order")
 		}
 		for _, s := range p.blocks[r.first : r.last+1] {

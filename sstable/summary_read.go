@@ -89,7 +89,7 @@ func (t *Table) getHeadBlock(p *partition, run *headRun, fill bool) (*dataBlock,
 // checkHeads checks that b consists of references and of puts that have a leaf hash.
 func (b *dataBlock) checkHeads() error {
 	for i := range b.count {
-		if n := len(b.storedValue(i)); b.kindAt(i).flags != byte(tlog.OpPut) || 0 < n && n < merkle.HashSize {
+		if n := len(b.storedValue(i)); b.kindAt(i).flags != byte(tlog.OpPut) || (0 < n && n < merkle.HashSize) {
 			return fmt.Errorf("entry %d of the head block is invalid", i)
 		}
 	}
@@ -159,13 +159,14 @@ func (v *summaryVerifier) verifyBlock(at blockRef, b *dataBlock, leaves []merkle
 			v.next++
 		}
 	})
-	if !isListed || run != nil && run.last == at.i && v.next != v.heads.count {
+	if !isListed || (run != nil && run.last == at.i && v.next != v.heads.count) {
 		return t.corruptError(run.block.Offset, errors.New("head block does not match the entries"))
 	}
 	if sum != v.stored.blocks[at.i] {
 		return t.corruptError(v.ref.block.Offset, fmt.Errorf("summary of block %d does not match its entries", at.i))
 	}
-	if v.whole.extend(&sum); at.i == at.p.count-1 && v.whole != v.ref.summary {
+	v.whole.extend(&sum)
+	if at.i == at.p.count-1 && v.whole != v.ref.summary {
 		index, _ := t.file.SectionAt(sectionSummaryIndex)
 		return t.corruptError(index.Offset, fmt.Errorf("summary of partition %d does not match its entries", at.p.number))
 	}
@@ -175,10 +176,11 @@ func (v *summaryVerifier) verifyBlock(at blockRef, b *dataBlock, leaves []merkle
 // matchesHead reports whether the next entry of the head block is, or refers to, entry i of b.
 func (v *summaryVerifier) matchesHead(b *dataBlock, i int, leaf merkle.Hash) bool {
 	h, n := v.heads, v.next
-	if v.key = b.appendKey(v.key[:0], i); h.seq(n) != b.seq(i) || h.compareKey(n, v.key) != 0 {
+	v.key = b.appendKey(v.key[:0], i)
+	if h.seq(n) != b.seq(i) || h.compareKey(n, v.key) != 0 {
 		return false
 	}
 	stored := h.storedValue(n)
-	return len(stored) == 0 || h.time(n) == b.time(i) && *h.kindAt(n) == *b.kindAt(i) &&
-		merkle.Hash(stored) == leaf && bytes.Equal(stored[merkle.HashSize:], b.storedValue(i))
+	return len(stored) == 0 || (h.time(n) == b.time(i) && *h.kindAt(n) == *b.kindAt(i) &&
+		merkle.Hash(stored) == leaf && bytes.Equal(stored[merkle.HashSize:], b.storedValue(i)))
 }

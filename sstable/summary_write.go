@@ -52,7 +52,8 @@ func (s *summaryBuilder) addBlock(raw []byte, h segfile.Handle, sep separator) e
 	sum := summarize(b, sep, s.props.FirstSeq, func(i int) { s.positions = append(s.positions, i) })
 	s.summaries = sum.append(s.summaries)
 	s.whole.extend(&sum)
-	if s.covered += int(h.Length) + len(leaves); len(s.positions) == 0 {
+	s.covered += int(h.Length) + len(leaves)
+	if len(s.positions) == 0 {
 		return nil
 	}
 	isListed, withValues := s.planHeads(min(s.covered/headShare, MaxBlockBytes)) // a head block must stay valid
@@ -64,7 +65,8 @@ func (s *summaryBuilder) addBlock(raw []byte, h segfile.Handle, sep separator) e
 			return err
 		}
 	}
-	if s.sources++; s.sources == 1 {
+	s.sources++
+	if s.sources == 1 {
 		s.run.first = number
 	}
 	s.run.last = number
@@ -135,7 +137,8 @@ func (s *summaryBuilder) writeSections(out *segfile.Writer) error {
 			b = append(b, runs...)
 		}
 		h, err := out.AppendBlock(b)
-		if h.Offset -= section; kind == partHeads {
+		h.Offset -= section
+		if kind == partHeads {
 			run.block = h
 			runs = run.append(runs)
 		} else {

@@ -92,13 +92,13 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 		switch {
 		case p.dataEnd <= data || p.dataEnd > dataEnd:
 			return nil, fmt.Errorf("partition %d has an invalid data range, %d to %d; the data ends at %d", i, data, p.dataEnd, dataEnd)
-		case i == 0 && p.first != 0 || i > 0 && p.first <= t.parts[i-1].first || p.first >= entries:
+		case (i == 0 && p.first != 0) || (i > 0 && p.first <= t.parts[i-1].first) || p.first >= entries:
 			return nil, fmt.Errorf("partition %d begins at entry %d of %d, which is out of order or out of range", i, p.first, entries)
 		case p.blocks == 0 || p.blocks > maxPartitionBlocks:
 			return nil, fmt.Errorf("partition %d has an invalid count of %d blocks", i, p.blocks)
 		case p.index.Length == 0 || p.index.Length > end-at || p.filter.Length > end-at-p.index.Length:
 			return nil, fmt.Errorf("partition %d is out of bounds", i)
-		case next < sepEnd || next > uint64(len(separators)) || hasSeparatorSeq(sep) && next-sepEnd <= 8:
+		case next < sepEnd || next > uint64(len(separators)) || (hasSeparatorSeq(sep) && next-sepEnd <= 8):
 			return nil, fmt.Errorf("separator of partition %d ends at invalid offset %d", i, next)
 		}
 		p.separator = parseSeparator(separators[sepEnd:next], hasSeparatorSeq(sep))

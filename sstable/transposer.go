@@ -95,7 +95,7 @@ func (x *Transposer) Sweep() (remains bool) {
 	x.mu.Lock()
 	x.dropIf(func(c *seqCopy) bool {
 		idle := now.Sub(c.usedAt)
-		return idle >= copyIdle || c.isFinished() && idle >= copyInUse
+		return idle >= copyIdle || (c.isFinished() && idle >= copyInUse)
 	})
 	remains = len(x.copies) > 0
 	x.mu.Unlock()
@@ -130,7 +130,8 @@ func (x *Transposer) dropIf(matches func(*seqCopy) bool) {
 		if !matches(c) {
 			return false
 		}
-		if c.isDropped.Store(true); c.file != nil {
+		c.isDropped.Store(true)
+		if c.file != nil {
 			x.dropped = append(x.dropped, c.file)
 		}
 		return true
@@ -209,7 +210,7 @@ func (x *Transposer) keepLoaded(b *loadedBucket) {
 	c.usedAt = now
 	c.enterBucket(b.first)
 	x.loaded = append(slices.DeleteFunc(x.loaded, func(old *loadedBucket) bool { return old.copy == c && old.first == b.first }), b)
-	for len(x.loaded) > maxLoadedBuckets || len(x.loaded) > 1 && x.loadedBytes() > x.share {
+	for len(x.loaded) > maxLoadedBuckets || (len(x.loaded) > 1 && x.loadedBytes() > x.share) {
 		x.loaded = slices.Delete(x.loaded, 0, 1)
 	}
 }

@@ -92,7 +92,7 @@ func (w *verifier) verifyEntry(e *Entry, p *partition, block uint64) error {
 			return err
 		}
 	}
-	if e.Seq == t.props.FirstSeq && e.Time != t.props.FirstTime || e.Seq == t.props.LastSeq && e.Time != t.props.LastTime {
+	if (e.Seq == t.props.FirstSeq && e.Time != t.props.FirstTime) || (e.Seq == t.props.LastSeq && e.Time != t.props.LastTime) {
 		return t.corruptError(block, fmt.Errorf("time %d of entry %d does not match the segment's properties", e.Time, e.Seq))
 	}
 	if e.Op != tlog.OpSegment {
@@ -164,7 +164,8 @@ func (w *verifier) hashValue(b *dataBlock, i int) (sum merkle.Hash, err error) {
 		}
 		digest.Write(piece)
 	}
-	if digest.Sum(sum[:0]); sum != large.hash {
+	digest.Sum(sum[:0])
+	if sum != large.hash {
 		return sum, w.t.corruptError(large.at.Offset, fmt.Errorf("value of entry %d hashes to %s, not to %s", b.seq(i), sum,
 			large.hash))
 	}

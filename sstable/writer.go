@@ -353,7 +353,8 @@ func (w *Writer) Finish() (Info, error) {
 	if w.err != nil {
 		return Info{}, w.err
 	}
-	if w.err = w.finish(); w.err != nil {
+	w.err = w.finish()
+	if w.err != nil {
 		return Info{}, w.err
 	}
 	w.err = errors.New("sstable: writer is finished")

@@ -70,7 +70,7 @@ func (t *Daemon) findUnpublishedWrite() {
 	switch size := t.host.Ledger().NextSeq(); {
 	case !isTracked:
 		lag = lagState{}
-	case published != lag.published || !lag.isFound && size != lag.size:
+	case published != lag.published || (!lag.isFound && size != lag.size):
 		lag.published, lag.size = published, size
 		lag.oldest, lag.isFound = FindWrite(t.host.Ledger(), published)
 	}

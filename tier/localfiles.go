@@ -123,7 +123,7 @@ func (t *Daemon) fetchFile(ctx context.Context, p placement) {
 	err := t.host.Ledger().Fetch(limited, p.id)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if errors.Is(err, ledger.ErrNoSegment) || ctx.Err() != nil && err != nil {
+	if errors.Is(err, ledger.ErrNoSegment) || (ctx.Err() != nil && err != nil) {
 		return
 	}
 	t.recordResult(jobFetch, err)

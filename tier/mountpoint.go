@@ -38,7 +38,7 @@ func (t *Daemon) checkClaimable(ctx context.Context) error {
 	if t.opts.Claim == nil || t.opts.Private {
 		return nil
 	}
-	if c := t.opts.Claim(); c == ClaimNew || c == ClaimJoined && t.IsLeader() && len(t.host.Ledger().Objects()) == 0 {
+	if c := t.opts.Claim(); c == ClaimNew || (c == ClaimJoined && t.IsLeader() && len(t.host.Ledger().Objects()) == 0) {
 		return nil
 	}
 	err := t.checkMounted(ctx)

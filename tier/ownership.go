@@ -127,7 +127,7 @@ func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Late
 		// A partitioned region may have published more entries than this cluster has. That region
 		// must still lose ownership, or it would sweep objects that this cluster reads.
 		known, err := t.checkExtends(now.Manifest, now.TreeSize, now.Root)
-		if !known || err != nil && !t.host.FailedOver {
+		if !known || (err != nil && !t.host.FailedOver) {
 			return now, cmp.Or(err, errNotTakenOver)
 		}
 		taken, err := archive.TakeOver(ctx, t.opts.Store, func(now archive.Latest) string {

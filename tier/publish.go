@@ -83,7 +83,8 @@ func (t *Daemon) runPublication(ctx context.Context, was published, known bool, 
 		t.host.Logger.Info("archive published", "size", now.size, "segments", len(now.objects))
 	}
 	if a.term == term {
-		if now.at = a.published.at; now.size != a.published.size || !known {
+		now.at = a.published.at
+		if now.size != a.published.size || !known {
 			now.at = t.host.TimeOfDay()
 		}
 		now.term = term
@@ -166,7 +167,7 @@ func (t *Daemon) withKeyChanges(state *manifest.State) (*manifest.State, error) 
 
 // WithKeyChanges returns the state to publish, including the ledger's key changes if there are any.
 func WithKeyChanges(l *ledger.Ledger, state *manifest.State) (*manifest.State, error) {
-	if s := l.Signing(); s == nil || s.Changes == 1 && s.Restored == "" {
+	if s := l.Signing(); s == nil || (s.Changes == 1 && s.Restored == "") {
 		return state, nil
 	}
 	notes, err := l.KeyChanges()

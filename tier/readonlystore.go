@@ -176,7 +176,8 @@ func (t *Daemon) setUnfetched(segments int, why string) {
 	if !t.opts.Backup {
 		return
 	}
-	if t.access.problem = backupProblem; segments > 0 {
+	t.access.problem = backupProblem
+	if segments > 0 {
 		t.access.problem = nodeapi.Line(fmt.Sprintf("only this store has %s, %s; %s", humanize.Count(segments, "segment", "segments"), why, backupProblem))
 	}
 }

@@ -99,7 +99,7 @@ func (t *Daemon) planRegionMoves(placed []ledger.Placed, now time.Time) {
 func (t *Daemon) regionPolicy(must func(*manifest.Segment) bool) (localBytes uint64, keep func(*manifest.Segment) bool) {
 	return 1, func(g *manifest.Segment) bool {
 		v, _ := t.opts.Region.classifyRange(g.MinKey, g.MaxKey)
-		return must(g) || v == kept && t.opts.MaxLocalBytes <= 0
+		return must(g) || (v == kept && t.opts.MaxLocalBytes <= 0)
 	}
 }
 

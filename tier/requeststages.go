@@ -22,7 +22,7 @@ func (t *Daemon) advanceRequests(now time.Time) {
 			t.abandonRequest(r)
 		}
 		// Keep a finished forwarded request for a while in case its response was lost.
-		if r.stage != stageEnded || r.origin != 0 && !late {
+		if r.stage != stageEnded || (r.origin != 0 && !late) {
 			left = append(left, r)
 		}
 	}
@@ -130,14 +130,14 @@ func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
 	}
 	lacking := false
 	for _, g := range t.host.Ledger().Recorded() {
-		lacking = lacking || !g.Object.Exists() && g.LastSeq < r.throughSeq
+		lacking = lacking || (!g.Object.Exists() && g.LastSeq < r.throughSeq)
 	}
 	if lacking {
 		if t.uploadFailures == r.failuresBefore { // a segment may have stopped waiting for its compaction
 			t.uploadsDue = true
 			return false
 		}
-		if t.running[jobUpload] > 0 || t.uploadsDue && !now.Before(t.uploadBackoff.until) {
+		if t.running[jobUpload] > 0 || (t.uploadsDue && !now.Before(t.uploadBackoff.until)) {
 			return false
 		}
 		r.problem = jobUpload.String() + ": " + cmp.Or(t.problemOf(jobUpload).Message, "not all segments have objects")

@@ -30,7 +30,7 @@ func holdFor(st *raft.Status, recordedAt uint64, lost []uint64) hold {
 		if isPlaceholder := m.Instance == 0 && m.Role.IsNonVoting() && p.Match == 0; isPlaceholder {
 			continue
 		}
-		if p.Match < recordedAt || p.Lost && recordedAt > 0 {
+		if p.Match < recordedAt || (p.Lost && recordedAt > 0) {
 			h.lagging = append(h.lagging, p.ID)
 		}
 	}

@@ -48,7 +48,7 @@ func (t *Daemon) publishRevocations(now time.Time) {
 	c := keyComparison{l.Access().Revision(), was.manifest, l.Candidate()}
 	if c != r.compared && c.revision > max(was.size, r.through.Load()) && t.archive.known {
 		r.compared = c
-		if was.size > 0 && l.RevokedSince(was.keys) || c.sealed != nil && l.RevokedSince(c.sealed.Access) {
+		if (was.size > 0 && l.RevokedSince(was.keys)) || (c.sealed != nil && l.RevokedSince(c.sealed.Access)) {
 			r.through.Store(c.revision)
 			t.host.WakeRaftLoop()
 		}

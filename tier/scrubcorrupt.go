@@ -57,7 +57,7 @@ func (s *Scrubber) recheckStep(now time.Time) bool {
 	if due == nil {
 		return false
 	}
-	if corruption, err := s.readObject(s.ctx, due.recorded.Object, s.throttleRead); corruption == nil && err == nil || !s.isRecorded(due.recorded) {
+	if corruption, err := s.readObject(s.ctx, due.recorded.Object, s.throttleRead); (corruption == nil && err == nil) || !s.isRecorded(due.recorded) {
 		s.MarkGood(id)
 	}
 	return true

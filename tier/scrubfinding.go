@@ -129,7 +129,7 @@ func (s *Scrubber) UnderRepair(what, id string) bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		b := s.corruptObjects[id]
-		return s.retrying == id || b != nil && (b.fileRequested || !b.retryAt.IsZero() && !s.host.Now().Before(b.retryAt))
+		return s.retrying == id || (b != nil && (b.fileRequested || (!b.retryAt.IsZero() && !s.host.Now().Before(b.retryAt))))
 	}
 	return what == whatFile && s.host.Repairing(id)
 }

@@ -79,7 +79,8 @@ func (s *Scrubber) noteVersion(id string, etag string) bool {
 func listSegmentObjects(ctx context.Context, store objstore.Store) (etags map[string]string, pages int, err error) {
 	etags = make(map[string]string)
 	for page, err := range objstore.Pages(ctx, store, objstore.SegmentPrefix, "") {
-		if pages++; err != nil {
+		pages++
+		if err != nil {
 			return nil, pages, err
 		}
 		for _, o := range page.Objects {

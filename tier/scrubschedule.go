@@ -20,7 +20,8 @@ type schedule struct {
 // nextDue returns the index of the copy that is due, or false if none is. draw selects the copy at
 // which the first pass starts.
 func (r *schedule) nextDue(now time.Time, draw uint64, firsts []uint64) (i int, ok bool) {
-	if r.empty = len(firsts) == 0; r.empty || now.Before(r.due) {
+	r.empty = len(firsts) == 0
+	if r.empty || now.Before(r.due) {
 		return 0, false
 	}
 	if !r.started {
@@ -69,7 +70,7 @@ func (s *Scrubber) Step() (worked bool) {
 		return false
 	}
 	return s.repairStep(now) || s.suspectStep(now) || s.recheckStep(now) ||
-		s.runsPasses() && (s.presenceStep(now) || s.unreadableStep(now) || s.fileStep(now) || s.objectStep(now))
+		(s.runsPasses() && (s.presenceStep(now) || s.unreadableStep(now) || s.fileStep(now) || s.objectStep(now)))
 }
 
 // Woken returns a channel that is signaled when there may be work.

@@ -49,7 +49,8 @@ func (s *Scrubber) addSuspect(id string) {
 	now := s.host.Now()
 	s.mu.Lock()
 	_, known := s.suspects[id]
-	if known = known || s.corruptObjects[id] != nil; !known {
+	known = known || s.corruptObjects[id] != nil
+	if !known {
 		s.suspects[id] = now
 		if until := s.checkedUntil[id]; now.Before(until) {
 			s.suspects[id] = until
@@ -107,7 +108,7 @@ func (s *Scrubber) checkOutdated(id string, o manifest.Object) {
 	corruption, err := s.confirmCorruption(s.ctx, o, s.throttleRead)
 	switch _, outdated := s.host.Ledger().Outdated(id); {
 	case !outdated || s.ctx.Err() != nil:
-	case err != nil || corruption != nil && s.hasIntactCompaction(id):
+	case err != nil || (corruption != nil && s.hasIntactCompaction(id)):
 		s.addSuspect(id) // recheck after a delay
 	case corruption != nil && len(s.host.OtherMembers()) > 0:
 		s.metrics.copies.WithLabelValues(whatObject).Inc()

@@ -32,7 +32,8 @@ func (s *Scrubber) trialUpload(ctx context.Context, file io.ReaderAt, r manifest
 	locked := false
 	if err == nil {
 		var corruption *vfs.CorruptError
-		if corruption, err = s.readObject(ctx, o, pace); corruption != nil {
+		corruption, err = s.readObject(ctx, o, pace)
+		if corruption != nil {
 			err = fmt.Errorf("the data read back differs from what was uploaded: %w", transferError(o.Name))
 		}
 		derr := s.store.Delete(ctx, o.Name) // on failure a sweep deletes it
@@ -53,7 +54,7 @@ func (s *Scrubber) hasTrialUpload(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := s.corruptObjects[id]
-	return b != nil && (b.locked || !b.trialAt.IsZero() && s.host.Now().Sub(b.trialAt) < trialValidity)
+	return b != nil && (b.locked || (!b.trialAt.IsZero() && s.host.Now().Sub(b.trialAt) < trialValidity))
 }
 
 // setUploading sets the name of the object that a repair is uploading, or "". The caller must hold

@@ -134,7 +134,8 @@ func (t *Daemon) Damaged(out []nodeapi.Damage) []nodeapi.Damage {
 		return out
 	}
 	// The owner of a backup may delete the objects of the segments that this node has fetched.
-	if out = t.scrubber.appendCorruptObjects(out, t.IsLeader() && !t.opts.Backup); !t.IsLeader() {
+	out = t.scrubber.appendCorruptObjects(out, t.IsLeader() && !t.opts.Backup)
+	if !t.IsLeader() {
 		return out
 	}
 	return t.appendFailedUploads(out)

@@ -177,7 +177,7 @@ func (t *Daemon) isNeeded(name string) bool {
 // object belongs to another cluster that was restored from an earlier state.
 func (t *Daemon) crossesRecorded(span manifest.Range) bool {
 	return slices.ContainsFunc(t.host.Ledger().Recorded(), func(r manifest.Recorded) bool {
-		return r.FirstSeq < span.FirstSeq && span.FirstSeq <= r.LastSeq || r.FirstSeq <= span.LastSeq && span.LastSeq < r.LastSeq
+		return (r.FirstSeq < span.FirstSeq && span.FirstSeq <= r.LastSeq) || (r.FirstSeq <= span.LastSeq && span.LastSeq < r.LastSeq)
 	})
 }
 
@@ -190,7 +190,7 @@ func (t *Daemon) compactedObject(name string) string {
 		return ""
 	}
 	now, ok := t.host.Ledger().SegmentContaining(manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq})
-	if !ok || now.FirstSeq == p.FirstSeq && now.LastSeq == p.LastSeq {
+	if !ok || (now.FirstSeq == p.FirstSeq && now.LastSeq == p.LastSeq) {
 		return ""
 	}
 	return now.Object.Name

@@ -76,7 +76,7 @@ func (f *Fault) Hook(op Op) Decision {
 	}
 	n := f.seen
 	f.seen++
-	if n < f.n || n > f.n && !f.forever {
+	if n < f.n || (n > f.n && !f.forever) {
 		return Decision{}
 	}
 	f.fired.Add(1)

@@ -195,7 +195,7 @@ func (c *crash) chooseSectors(n *memNode, pages []*memPage) {
 		var v memPage
 		readPage(&v, pageAt(n.vol, i)) // read once, because a mapping may store concurrently
 		d := pageAt(n.dur, i)
-		if v == *d || c.keep == KeepRandom && c.rand.Float64() >= share {
+		if v == *d || (c.keep == KeepRandom && c.rand.Float64() >= share) {
 			continue
 		}
 		out := copyPage(d)

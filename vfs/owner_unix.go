@@ -32,7 +32,7 @@ func KeepOwner(dir string) error {
 		return nil
 	}
 	return fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.IsDir() && !entry.Type().IsRegular() {
+		if err != nil || (!entry.IsDir() && !entry.Type().IsRegular()) {
 			return err
 		}
 		f, err := root.Open(name) // check and change the same file
@@ -44,7 +44,7 @@ func KeepOwner(dir string) error {
 		if err != nil {
 			return err
 		}
-		if st := info.Sys().(*syscall.Stat_t); st.Uid != 0 || !info.IsDir() && st.Nlink > 1 {
+		if st := info.Sys().(*syscall.Stat_t); st.Uid != 0 || (!info.IsDir() && st.Nlink > 1) {
 			return nil
 		}
 		return f.Chown(int(owner.Uid), int(owner.Gid))

@@ -71,7 +71,8 @@ func (l *Log) appendTo(f *logFile, hs *raft.HardState, entries []raft.Entry) err
 	e.appendMarker(f.batchEnd, first, next-1)
 	batch, size, good, goodSum := len(e.buf), e.offset()-f.end, e.offset(), e.prev
 	e.appendNote(good, next-1)
-	if l.buf = e.buf; cap(l.buf) > maxRetainedBuffer {
+	l.buf = e.buf
+	if cap(l.buf) > maxRetainedBuffer {
 		l.buf = nil
 	}
 

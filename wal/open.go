@@ -71,7 +71,8 @@ func (l *Log) recoverFiles() error {
 	if err := fs.MkdirAll(dir); err != nil {
 		return fmt.Errorf("wal: create %s: %w", dir, err)
 	}
-	if l.inPlace = fs.DisableCopyOnWrite(dir); !l.inPlace {
+	l.inPlace = fs.DisableCopyOnWrite(dir)
+	if !l.inPlace {
 		l.opts.Logger.Warn("copy-on-write file system: log space cannot be reserved, so the node exits if the disk "+
 			"fills up; use a dedicated volume, or ext4 or XFS", "dir", dir)
 	}

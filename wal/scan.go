@@ -51,7 +51,8 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 	sc := scanResult{batchEnd: headerSize, batchSum: origin, end: headerSize, endSum: origin}
 	limit := int64(len(f.buf))
 	if successor != nil {
-		if limit = successor.prevEnd; limit < headerSize || limit > int64(len(f.buf)) {
+		limit = successor.prevEnd
+		if limit < headerSize || limit > int64(len(f.buf)) {
 			return sc, f.corruptError(0, "the next file records an end offset of %d, but this file has %d bytes; %s",
 				limit, len(f.buf), remedy)
 		}

@@ -144,7 +144,8 @@ func (l *Log) makeSpare(size int64, paced bool) (spare, vfs.File, error) {
 	zeros := make([]byte, min(size, zeroChunk))
 	for off := int64(0); err == nil && off < size; off += int64(len(zeros)) {
 		n, werr := f.WriteAt(zeros[:min(int64(len(zeros)), size-off)], off)
-		if err = werr; err == nil && paced && ((off+int64(n))%pacedBytes == 0 || off+int64(n) == size) {
+		err = werr
+		if err == nil && paced && ((off+int64(n))%pacedBytes == 0 || off+int64(n) == size) {
 			err = f.Sync()
 		}
 	}

@@ -125,7 +125,8 @@ func (c *Cosigner) beginRound(signed sign.Signed, now time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := c.policyMismatch
-	if c.policyMismatch = c.o.Policy.checkLog(&signed); c.policyMismatch != nil && before == nil {
+	c.policyMismatch = c.o.Policy.checkLog(&signed)
+	if c.policyMismatch != nil && before == nil {
 		c.o.Logger.Error("witness policy does not match this ledger; verifiers that use it will reject all checkpoints", "problem", c.policyMismatch)
 	}
 	return c.scheduler.setTarget(signed, now)

@@ -35,7 +35,7 @@ func (p *Policy) Askable() error {
 func checkURL(text string) string {
 	u, err := url.Parse(text)
 	switch {
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+	case err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https"):
 		return "is not an http or https URL"
 	case u.User != nil:
 		return "must not contain a user or password"

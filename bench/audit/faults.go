@@ -46,7 +46,7 @@ func (f *fault) namedBy(x audit.Finding) bool {
 	case f.edit == editedBoth:
 		return x.Last != nil && *x.Seq <= f.seq && f.seq <= *x.Last && *x.Last-*x.Seq < merkle.TileWidth
 	}
-	return x.Offset != nil && *x.Offset == f.block && (f.edit == rotten || x.Seq != nil && *x.Seq == f.seq)
+	return x.Offset != nil && *x.Offset == f.block && (f.edit == rotten || (x.Seq != nil && *x.Seq == f.seq))
 }
 
 // findFaults injects faults into a copy of the ledger and audits the copy.

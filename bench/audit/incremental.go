@@ -64,7 +64,8 @@ func measureIncremental(ctx context.Context, bin string, entries int) error {
 	for i := range 10 {
 		check(tenant.MakeEvidence(ctx, client.EvidenceOptions{Query: &client.IndexQuery{Index: "by-customer", Eq: []string{fmt.Sprint(i)}}}))
 	}
-	if check(c.Tier(ctx, true)); err != nil {
+	check(c.Tier(ctx, true))
+	if err != nil {
 		return err
 	}
 	return measureAudit(ctx, "incremental", bin, dir, node)

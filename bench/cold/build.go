@@ -65,7 +65,8 @@ func (m *benchNode) settle() error {
 		if err := m.Ledger().CompactError(); err != nil {
 			return err
 		}
-		if idle++; !m.Ledger().MergesDone() || len(m.Ledger().MergesLeft(false)) > 0 {
+		idle++
+		if !m.Ledger().MergesDone() || len(m.Ledger().MergesLeft(false)) > 0 {
 			idle = 0
 		}
 	}

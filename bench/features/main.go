@@ -55,7 +55,7 @@ func (c command) execute(args []string) (err error) {
 		c.flags.DurationVar(&l.window, "window", c.window, "duration of one measurement")
 	}
 	c.flags.Parse(args) // exits on an error
-	if l.rounds < 1 || c.window > 0 && l.window <= 0 {
+	if l.rounds < 1 || (c.window > 0 && l.window <= 0) {
 		return errors.New("-rounds and -window must be positive")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

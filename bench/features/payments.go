@@ -152,7 +152,8 @@ func (b *bank) checkBalances(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if total += balance - openingBalance; e.Key == accountKey(0) {
+		total += balance - openingBalance
+		if e.Key == accountKey(0) {
 			hot = balance - openingBalance
 		}
 	}

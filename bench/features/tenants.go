@@ -101,7 +101,8 @@ func openSite(ctx context.Context, l *lab, n int) (s site, err error) {
 		s.unlimited = append(s.unlimited, s.connect(o))
 	}
 	for i := 0; i < n && err == nil; i++ {
-		if o.Key, err = s.addKey(ctx, client.AccessKey{Name: fmt.Sprint("t", i), Role: "writer", Prefixes: []string{prefixOf(i)}}); i < *active {
+		o.Key, err = s.addKey(ctx, client.AccessKey{Name: fmt.Sprint("t", i), Role: "writer", Prefixes: []string{prefixOf(i)}})
+		if i < *active {
 			s.limited = append(s.limited, s.connect(o))
 		}
 	}

@@ -108,7 +108,7 @@ func (f *flood) sendValid(i int) error {
 		defer resp.Body.Close()
 		_, err = io.Copy(io.Discard, resp.Body)
 	}
-	if err != nil || resp.StatusCode/100 != 2 && resp.StatusCode != http.StatusNotFound {
+	if err != nil || (resp.StatusCode/100 != 2 && resp.StatusCode != http.StatusNotFound) {
 		f.failed.Add(1)
 	}
 	return nil

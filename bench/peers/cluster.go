@@ -62,7 +62,7 @@ func (c *cluster) awaitIdle(ctx context.Context) error {
 			running, _ := children(pid) // cpu reports the error.
 			return len(running) > 0
 		})
-		if err = cmp.Or(err, errAfter); err != nil || !forked && after-before < step*time.Duration(3+2*len(c.procs))/100 {
+		if err = cmp.Or(err, errAfter); err != nil || (!forked && after-before < step*time.Duration(3+2*len(c.procs))/100) {
 			return err
 		}
 	}

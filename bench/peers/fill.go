@@ -104,7 +104,8 @@ func putVersion(ctx context.Context, c *clientv3.Client, w *work, first, end, ve
 	for range 5 {
 		call, cancel := context.WithTimeout(ctx, callTime)
 		_, err = c.Txn(call).If(isNew).Then(puts...).Commit()
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			break
 		}
 		time.Sleep(time.Second)

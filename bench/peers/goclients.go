@@ -86,7 +86,8 @@ func writeInBackground(l load, write call) (stop func() error) {
 	}
 	return func() error {
 		isOver.Store(true)
-		if writers.Wait(); failure.Load() != nil {
+		writers.Wait()
+		if failure.Load() != nil {
 			return fmt.Errorf("a background write: %w", *failure.Load())
 		}
 		return nil

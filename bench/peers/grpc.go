@@ -226,7 +226,7 @@ func (g *grpc) checkResponse(s stream) string {
 	if g.status == "0" && g.kind == page && s.received > 5 {
 		return g.checkProtoPage(g.pages[s.slot][5:s.received], s.key)
 	}
-	if g.status == "0" && (g.kind == put && s.received > 0 || s.received > g.valueSize() && s.mentions == 2) {
+	if g.status == "0" && ((g.kind == put && s.received > 0) || (s.received > g.valueSize() && s.mentions == 2)) {
 		return ""
 	}
 	return fmt.Sprintf("grpc-status %q, %d bytes: %s", g.status, s.received, g.message)

@@ -103,7 +103,7 @@ func (h *http1) checkResponse(status string, body []byte) string {
 	case h.kind == page && status == "200":
 		return h.checkJSONPage(body, h.key)
 	case h.kind == put && status == "201" && (h.bare || isReceipt(body, h.key)),
-		h.kind == get && status == "200" && (h.bare && len(body) == h.valueSize() || h.isValue(body, h.key)):
+		h.kind == get && status == "200" && ((h.bare && len(body) == h.valueSize()) || h.isValue(body, h.key)):
 		return ""
 	}
 	return fmt.Sprintf("status %s, %d bytes: %.200q", status, len(body), body)

@@ -121,7 +121,8 @@ func (lp *loop) run() error {
 			return fmt.Errorf("epoll: %w", err)
 		}
 		lp.now = time.Since(lp.base)
-		if lp.step(); lp.stopping && drainUntil == 0 {
+		lp.step()
+		if lp.stopping && drainUntil == 0 {
 			drainUntil = lp.now + drainTime
 		}
 		for _, e := range events[:max(n, 0)] {

@@ -61,7 +61,8 @@ func (lp *loop) sendDue() error {
 	p.touched = p.touched[:0]
 	until := min(lp.now, lp.warm+lp.measured-1)
 	for busy := 0; busy < len(lp.conns) && lp.due(p.sent) <= until; p.next = (p.next + 1) % len(lp.conns) {
-		if busy++; lp.issue(lp.conns[p.next], lp.due(p.sent)) {
+		busy++
+		if lp.issue(lp.conns[p.next], lp.due(p.sent)) {
 			p.sent, p.touched, busy = p.sent+1, append(p.touched, p.next), 0
 		}
 	}

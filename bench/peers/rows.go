@@ -134,10 +134,11 @@ func (r row) title() string {
 func (r row) load(o Options) load {
 	l := load{kind: put, conns: o.Conns, keys: o.Keys, value: o.Value, warm: o.Warm, measured: o.Measured,
 		stale: r.name == "stale", pipelined: r.name == "stream"}
-	if l.stale || r.op() == "get" || r.isGo() && r.op() != "put" {
+	if l.stale || r.op() == "get" || (r.isGo() && r.op() != "put") {
 		l.kind = get
 	}
-	if l.versions = r.setup().versions; l.versions > 0 {
+	l.versions = r.setup().versions
+	if l.versions > 0 {
 		l.kind, l.keys, l.sorted = page, rangeKeys, sortedKeys(rangeKeys)
 	}
 	switch {

@@ -120,7 +120,8 @@ func addEtcdWriter(ctx context.Context, c *cluster) (string, error) {
 		check(admin.UserGrantRole(ctx, name, name))
 	}
 	check(admin.RoleGrantPermission(ctx, "writer", "\x00", "\x00", clientv3.PermissionType(clientv3.PermReadWrite)))
-	if check(admin.AuthEnable(ctx)); err != nil {
+	check(admin.AuthEnable(ctx))
+	if err != nil {
 		return "", err
 	}
 	session, err := admin.Authenticate(ctx, "writer", password)

@@ -33,7 +33,8 @@ func (s *writeStream) ready() bool { return true }
 // request appends one operation to the current chunk. It relies on the loop to append a whole
 // pipeline before writing any of it.
 func (s *writeStream) request(out []byte, slot, key int, w *work) []byte {
-	if s.queue.push(slot, key); len(s.queue.all) == 1 {
+	s.queue.push(slot, key)
+	if len(s.queue.all) == 1 {
 		out, s.chunk = append(out, chunkHead...), 0
 	} else {
 		out = out[:len(out)-len(crlf)]

@@ -120,7 +120,8 @@ func (s scribeTransactor) update(ctx context.Context, keys []string, change func
 		}
 		balances := make([]int, len(keys))
 		for i, v := range values {
-			if balances[i] = openingBalance; v != nil {
+			balances[i] = openingBalance
+			if v != nil {
 				balances[i] = parseBalance(string(v.Data))
 			}
 		}

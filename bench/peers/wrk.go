@@ -69,7 +69,8 @@ func (d wrk) run(l load) (outcome, error) {
 			}
 			out, err := exec.Command("wrk", "-t", "1", "-c", strconv.Itoa(conns), "-d", fmt.Sprintf("%ds", max(1, int(l.measured.Seconds()))),
 				"-s", script, "http://"+addr, "--", file, strconv.Itoa(size), strconv.FormatUint(l.seed+uint64(i), 10)).CombinedOutput()
-			if results[i], errs[i] = parseWrk(string(out)); err != nil {
+			results[i], errs[i] = parseWrk(string(out))
+			if err != nil {
 				errs[i] = fmt.Errorf("wrk: %w: %s", err, out)
 			}
 		})

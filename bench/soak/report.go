@@ -99,7 +99,8 @@ func printOutliers(out io.Writer, periods []figures) {
 		}
 		ratio := f[p99] / median[p99]
 		fmt.Fprintf(out, "%7.1f", ratio)
-		if worst = max(worst, ratio); ratio >= p99Goal {
+		worst = max(worst, ratio)
+		if ratio >= p99Goal {
 			outliers = append(outliers, i)
 		}
 	}

@@ -81,7 +81,7 @@ func advertisedAddr(set, configured string, bound net.Addr) string {
 	if err != nil {
 		return bound.String()
 	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+	if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) {
 		addrs, _ := net.InterfaceAddrs() // an error is treated as no addresses
 		host = firstRoutableHost(addrs)
 	}

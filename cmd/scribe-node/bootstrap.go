@@ -123,7 +123,8 @@ func (p *process) runBootstrapper(opts *node.Options, restored bool) error {
 	f := &bootstrapper{self: bootstrap.InitialMember{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
 		callers: make(chan transport.Presence, maxCallers), results: make(chan probeResult), triggers: map[uint64]probeTriggers{},
 		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}, began: time.Now(), restored: restored}
-	if f.finder = p.finder; !strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
+	f.finder = p.finder
+	if !strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
 		f.listenFor = contactWait // no peer can know an ephemeral port
 	}
 	f.store = watchStore(*opts, opts.Restore != nil)

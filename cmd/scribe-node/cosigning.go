@@ -75,7 +75,8 @@ func (c *cosigning) addStatus(s *nodeapi.SigningStatus) {
 	for _, w := range c.Status() {
 		s.Witnesses = append(s.Witnesses, nodeapi.WitnessStatus{Name: w.Name, Cosigned: w.Entries, CosignedAt: w.Signed, Problem: w.Problem})
 	}
-	if s.Warning = c.Problem(); s.Warning == "" && s.Problem != "" && c.required {
+	s.Warning = c.Problem()
+	if s.Warning == "" && s.Problem != "" && c.required {
 		s.Warning = "no newer checkpoint is published: " + s.Problem
 	}
 }

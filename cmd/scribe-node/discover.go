@@ -241,7 +241,8 @@ func (p *process) newSeeker(opts *node.Options, store *storeWatch) discovery.See
 		Clearance: func() (c discovery.Clearance) {
 			var newest *archive.Published
 			verdict, newest = store.evaluate(bootstrap.Member{}) // discovery itself joins any member
-			if c.Veto = verdict.Reason; newest != nil {
+			c.Veto = verdict.Reason
+			if newest != nil {
 				c.Restores = newest.SHA256.String()
 			}
 			if announced == nil && newest != nil {

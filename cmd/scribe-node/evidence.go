@@ -71,7 +71,8 @@ func (w *storeWatch) inspect(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	store.WasInUse = w.store.WasInUse || w.store.InUse
-	if w.store, w.inspected = store, true; read != nil {
+	w.store, w.inspected = store, true
+	if read != nil {
 		w.publications = append(w.publications[max(0, len(w.publications)+1-keptPublications):], read)
 	}
 	trySignal(w.changed)

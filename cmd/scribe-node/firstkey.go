@@ -36,7 +36,7 @@ var errKeyNotNeeded = errors.New("the ledger does not need this access key")
 // machine is good practice.
 func adminKey(c config.Config) (*access.Secret, error) {
 	file := c.Access.AdminKeyFile
-	if file == "" || isMissing(file) && isProtectedDir(c.Node.DataDir) {
+	if file == "" || (isMissing(file) && isProtectedDir(c.Node.DataDir)) {
 		return nil, nil
 	}
 	text, err := client.ReadKey(file)

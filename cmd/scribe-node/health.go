@@ -126,7 +126,7 @@ func fetchHealth(url string, transport *http.Transport) (r healthReport, err err
 	defer resp.Body.Close()
 	r.passed, r.httpStatus = resp.StatusCode == http.StatusOK, resp.Status
 	err = json.NewDecoder(io.LimitReader(resp.Body, maxHealthBytes)).Decode(&r)
-	if err != nil || resp.StatusCode == http.StatusBadRequest || r.passed && r.Status != "ok" && r.Status != "degraded" {
+	if err != nil || resp.StatusCode == http.StatusBadRequest || (r.passed && r.Status != "ok" && r.Status != "degraded") {
 		return r, fmt.Errorf("%s returned %s, which is not a node's health report; give this command the node's "+
 			"network.listen_addr and tls.cert_file", url, resp.Status)
 	}

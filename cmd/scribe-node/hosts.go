@@ -14,7 +14,7 @@ import (
 // already protected, so it accepts any name.
 func (p *process) hostPolicy(l net.Listener) *httpapi.HostPolicy {
 	c := p.config
-	if c.TLS.ClientCAFile != "" || isBeyondLoopback(l) && len(c.Access.AllowedHosts) == 0 {
+	if c.TLS.ClientCAFile != "" || (isBeyondLoopback(l) && len(c.Access.AllowedHosts) == 0) {
 		return nil
 	}
 	hosts := slices.Concat(c.Access.AllowedHosts, []string{c.Network.ListenAddr, c.Network.AdvertiseHTTP})

@@ -22,7 +22,8 @@ func (p *process) serveHTTP(l net.Listener) {
 	}
 	api := p.apiOptions()
 	api.Hosts = p.hostPolicy(l)
-	if api.Debug = p.logs.recent; api.Debug != nil {
+	api.Debug = p.logs.recent
+	if api.Debug != nil {
 		p.registry.MustRegister(api.Debug.Metric(), p.logs.droppedMetric())
 	}
 	p.api = httpapi.New(api)
@@ -51,7 +52,8 @@ func stopListening(l net.Listener) bool {
 	backlog := false
 	_ = raw.Control(func(fd uintptr) { // a closed listener has no backlog
 		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
-		if backlog = n > 0 || err != nil; !backlog {
+		backlog = n > 0 || err != nil
+		if !backlog {
 			_ = unix.Shutdown(int(fd), unix.SHUT_RD) // not every system supports shutdown on a listener
 		}
 	})

@@ -54,5 +54,5 @@ func (p *process) instanceAt(addr string) uint64 {
 // isConnectedTo reports whether a dialed connection leads directly to a listener of this process.
 func isConnectedTo(conn net.Conn, l net.Listener) bool {
 	from, to, own := conn.LocalAddr().(*net.TCPAddr), conn.RemoteAddr().(*net.TCPAddr), l.Addr().(*net.TCPAddr)
-	return to.Port == own.Port && (to.IP.Equal(own.IP) || own.IP.IsUnspecified() && (to.IP.IsLoopback() || to.IP.Equal(from.IP)))
+	return to.Port == own.Port && (to.IP.Equal(own.IP) || (own.IP.IsUnspecified() && (to.IP.IsLoopback() || to.IP.Equal(from.IP))))
 }

@@ -48,7 +48,8 @@ func protectDashArgs(root *cobra.Command, args []string) []string {
 			f = short
 		}
 		if f != nil && f.NoOptDefVal == "" { // the next argument is the flag's value
-			if i++; i == len(args) {
+			i++
+			if i == len(args) {
 				return args
 			}
 			flags = append(flags, args[i])
@@ -91,7 +92,7 @@ func flagError(cmd *cobra.Command, err error) error {
 func explainUsage(cmd *cobra.Command, args []string, err error) error {
 	for i, arg := range args {
 		for _, flag := range []string{"--key", "--verifier-key"} {
-			if (strings.HasPrefix(arg, flag+"=") || i > 0 && args[i-1] == flag) && hasAccessKey(arg) {
+			if (strings.HasPrefix(arg, flag+"=") || (i > 0 && args[i-1] == flag)) && hasAccessKey(arg) {
 				return &usageError{flag + " does not accept an access key" + accessKeyHint}
 			}
 		}

@@ -193,7 +193,7 @@ func raftPortHint(err error) string {
 	if !errors.As(err, &request) || request.Timeout() || errors.As(err, new(*objstore.Error)) {
 		return ""
 	}
-	if errors.Is(err, io.EOF) || errors.As(err, &op) && op.Op != "dial" || errors.As(err, new(x509.UnknownAuthorityError)) ||
+	if errors.Is(err, io.EOF) || (errors.As(err, &op) && op.Op != "dial") || errors.As(err, new(x509.UnknownAuthorityError)) ||
 		strings.Contains(request.Err.Error(), "malformed HTTP") { // net/http has no type for this error
 		return portHint
 	}

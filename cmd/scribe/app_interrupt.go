@@ -32,7 +32,8 @@ func superviseCommand(signals <-chan os.Signal, stderr io.Writer, run func(conte
 		case code := <-ended:
 			return code
 		case <-signals:
-			if cancel(); overdue == nil {
+			cancel()
+			if overdue == nil {
 				overdue = time.After(firstSignalGrace)
 			} else {
 				overdue, signals = time.After(secondSignalGrace), nil

@@ -121,7 +121,7 @@ func (ac *auditCmd) run(cmd *cobra.Command, _ []string) error {
 	if (ac.flags.bucket != "" || ac.flags.dir != "") && cmd.Flags().Changed("endpoint") && ac.flags.cosign == "" {
 		return &usageError{"--endpoint cannot be combined with --bucket or --data-dir, which read without a server"}
 	}
-	if cmd.Flags().Changed("cosign") && ac.flags.cosign == "" || slices.Contains(ac.flags.answers, "") {
+	if (cmd.Flags().Changed("cosign") && ac.flags.cosign == "") || slices.Contains(ac.flags.answers, "") {
 		return &usageError{"--cosign and --answers need a path, but got an empty value"}
 	}
 	if ac.flags.cosign != "" && ac.flags.noValues {
@@ -130,7 +130,7 @@ func (ac *auditCmd) run(cmd *cobra.Command, _ []string) error {
 	if ac.flags.cosign != "" && ac.flags.state == "" {
 		return &usageError{"--cosign requires --state, which keeps the findings that forbid a confirmation"}
 	}
-	if ac.flags.follow < 0 || ac.flags.metrics != "" && ac.flags.follow == 0 {
+	if ac.flags.follow < 0 || (ac.flags.metrics != "" && ac.flags.follow == 0) {
 		return &usageError{"--follow must be a duration such as 1m, and --metrics requires --follow"}
 	}
 	if ac.flags.metrics != "" {
@@ -157,7 +157,8 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 	if opts.Keys, policy, err = loadTrust(ac.env, ac.exit, ac.flags.keys, ac.flags.policy); err != nil {
 		return err
 	}
-	if opts.Confirm = ac.flags.cosign != ""; opts.Confirm {
+	opts.Confirm = ac.flags.cosign != ""
+	if opts.Confirm {
 		if ac.cosigner, err = ac.openCosigner(policy); err != nil {
 			return err
 		}
@@ -182,7 +183,8 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 	var end func()
 	if ac.flags.follow == 0 {
 		var move func(done, total int64)
-		if move, end = ac.out.startProgressWith("auditing", progressbar.OptionShowIts(), progressbar.OptionSetItsString("entries")); move != nil {
+		move, end = ac.out.startProgressWith("auditing", progressbar.OptionShowIts(), progressbar.OptionSetItsString("entries"))
+		if move != nil {
 			opts.Progress = func(done, total uint64) { move(int64(done), int64(total)) }
 		}
 	}

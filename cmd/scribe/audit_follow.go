@@ -58,7 +58,8 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 		}
 		pause := ac.flags.follow
 		if r != nil && !r.Clean() {
-			if found = max(found, len(r.Findings)); r.Audited < r.Checkpoint.Size {
+			found = max(found, len(r.Findings))
+			if r.Audited < r.Checkpoint.Size {
 				pause = max(pause, findingsBackoff*time.Since(began))
 			}
 		}
@@ -149,7 +150,8 @@ func (m *auditMetrics) recordAudit(r *audit.Report, err error, audited uint64) {
 	m.answers.Add(float64(r.Answers.Checked))
 	m.skipped.Add(float64(r.Answers.Skipped()))
 	m.pending.Set(float64(r.Answers.Pending))
-	if m.newer.Set(float64(r.Newer + r.Uncovered)); r.ConfirmedBy != "" {
+	m.newer.Set(float64(r.Newer + r.Uncovered))
+	if r.ConfirmedBy != "" {
 		m.confirmed.Set(float64(r.Checkpoint.Size))
 	}
 	m.behind.Set(0)
@@ -174,7 +176,7 @@ func (m *auditMetrics) recordAudit(r *audit.Report, err error, audited uint64) {
 // local scraper.
 func checkMetricsAddress(address string) error {
 	host, _, err := net.SplitHostPort(address)
-	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
+	if ip := net.ParseIP(host); err != nil || (host != "localhost" && (ip == nil || !ip.IsLoopback())) {
 		return &usageError{fmt.Sprintf("--metrics %s is not a loopback address with a port; use 127.0.0.1:9101", address)}
 	}
 	return nil

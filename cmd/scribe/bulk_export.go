@@ -203,7 +203,8 @@ func (ec *exportCmd) writeExport(ctx context.Context, c *client.Client) (err err
 		_, err = bulk.Export(ctx, c, ec.out.stdout, ec.flags.ExportOptions)
 		return err
 	}
-	if end(); err == nil && ec.out.json {
+	end()
+	if err == nil && ec.out.json {
 		_, err = fmt.Fprintf(ec.out.stdout, "{\"records\":%d}\n", n)
 	} else if err == nil {
 		_, err = fmt.Fprintf(ec.out.stdout, "%s written to %s\n", humanize.Count(int(n), "record", "records"),
@@ -217,8 +218,9 @@ const parquetHeapBytes = 192 << 20
 
 func (o *exportFlags) addParquetFlags(cmd *cobra.Command) {
 	cmd.Flags().Func("parquet", "add the new history as Parquet files to `DEST`: a directory or s3://bucket/prefix", func(text string) error {
-		if o.parquet = strings.TrimPrefix(text, "dir:"); o.parquet == "" || o.parquet == "-" ||
-			strings.Contains(text, "://") && !strings.HasPrefix(text, "s3://") {
+		o.parquet = strings.TrimPrefix(text, "dir:")
+		if o.parquet == "" || o.parquet == "-" ||
+			(strings.Contains(text, "://") && !strings.HasPrefix(text, "s3://")) {
 			return errors.New("expected a directory or s3://bucket/prefix")
 		}
 		return nil

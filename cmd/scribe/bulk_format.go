@@ -30,7 +30,8 @@ func addContainerFlags(cmd *cobra.Command, o *datafile.ReadOptions) {
 	f.StringVar(&o.Workbook.Sheet, "sheet", "", "`NAME` or number of a workbook's sheet (default the only one with data)")
 	f.Func("numbers", "`FORM` of a workbook's numbers: displayed, or stored for all digits (default displayed, unless that hides a part)",
 		func(text string) error {
-			if o.Workbook.Numbers = xlsx.Numbers(text); o.Workbook.Numbers != xlsx.Displayed && o.Workbook.Numbers != xlsx.Stored {
+			o.Workbook.Numbers = xlsx.Numbers(text)
+			if o.Workbook.Numbers != xlsx.Displayed && o.Workbook.Numbers != xlsx.Stored {
 				return errors.New("expected displayed or stored")
 			}
 			return nil

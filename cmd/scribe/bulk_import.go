@@ -122,7 +122,8 @@ func (ic *importCmd) run(ctx context.Context, c *client.Client, args []string) e
 	ic.opts.Stdin = ic.env.stdin
 	end := ic.out.observeBulk(&ic.opts.Observer)
 	result, err := bulk.Import(ctx, c, args, ic.opts)
-	if end(); err != nil {
+	end()
+	if err != nil {
 		return err
 	}
 	return ic.printSummary(result, ic.opts.DryRun)
@@ -163,7 +164,8 @@ func addAmbiguityFlags(cmd *cobra.Command, o *datafile.ReadOptions) {
 	f := cmd.Flags()
 	addChoice := func(choice *datafile.Choice, name, drop, what, otherwise string) {
 		f.Func(name, fmt.Sprintf("`ACTION` for %s: %s or keep (default %s)", what, drop, otherwise), func(text string) error {
-			if *choice = map[string]datafile.Choice{drop: datafile.Drop, "keep": datafile.Keep}[text]; *choice == datafile.Undecided {
+			*choice = map[string]datafile.Choice{drop: datafile.Drop, "keep": datafile.Keep}[text]
+			if *choice == datafile.Undecided {
 				return fmt.Errorf("the action must be %s or keep", drop)
 			}
 			return nil
@@ -185,7 +187,7 @@ func addAmbiguityFlags(cmd *cobra.Command, o *datafile.ReadOptions) {
 func addFormatFlags(cmd *cobra.Command, format *datafile.Format, separator *byte) {
 	set := func(name string) error {
 		named := datafile.FormatNamed(name)
-		if named == "" || *format != "" && *format != named {
+		if named == "" || (*format != "" && *format != named) {
 			return errors.New("the format must be exactly one of csv, tsv, ndjson and json, or xlsx")
 		}
 		*format = named
@@ -258,7 +260,8 @@ func addTypeFlags(cmd *cobra.Command, o *datafile.TypeOptions) {
 	addVariant := func(variant *string, name, what string, all ...string) {
 		list := "'" + strings.Join(all, "' or '") + "'"
 		f.Func(name, what+": "+list+" (default from the column's cells)", func(text string) error {
-			if *variant = text; !slices.Contains(all, text) {
+			*variant = text
+			if !slices.Contains(all, text) {
 				return errors.New("expected " + list)
 			}
 			return nil

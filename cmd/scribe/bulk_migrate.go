@@ -84,7 +84,8 @@ func (mc *migrateCmd) run(ctx context.Context, c *client.Client, args []string) 
 	end := mc.out.observeBulk(&o)
 	result, err := migrate.Run(ctx, c, source,
 		migrate.Options{Prefix: mc.opts.Prefix, DryRun: mc.opts.DryRun, Note: o.Note, Progress: o.Progress})
-	if end(); err != nil {
+	end()
+	if err != nil {
 		return err
 	}
 	return mc.printResult(result)

@@ -170,7 +170,7 @@ func (r *target) queryMembers(ctx context.Context, first *client.Status, o clien
 		}
 		// The node may belong to another cluster. A node that is not in any cluster yet is kept,
 		// because its status explains why.
-		if s != nil && (s.ClusterID == first.ClusterID || s.ClusterID == "" && view.byNode[s.NodeID] == nil) {
+		if s != nil && (s.ClusterID == first.ClusterID || (s.ClusterID == "" && view.byNode[s.NodeID] == nil)) {
 			view.byNode[s.NodeID] = s
 		}
 	}

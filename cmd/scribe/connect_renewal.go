@@ -12,7 +12,7 @@ import (
 // followCredentials returns a source that rereads the files and the saved login that the target's
 // credentials came from. report receives the outcome of each change.
 func (r *target) followCredentials(usesTLS bool, report func(error)) (source client.CredentialSource, err error) {
-	if r.keySaved && r.key != "" || r.keyFile != "" && !reload.IsStream(r.keyFile) {
+	if (r.keySaved && r.key != "") || (r.keyFile != "" && !reload.IsStream(r.keyFile)) {
 		key, err := reload.NewValue(r.key, r.rereadKey, func(key string) (string, error) { return key, nil }, report)
 		if err != nil {
 			return source, err

@@ -159,8 +159,11 @@ func (f benchFlags) runClients(ctx context.Context, request benchRequest,
 				mu.Lock()
 				if err != nil {
 					failed = cmp.Or(failed, err)
-				} else if latencies = append(latencies, took); move != nil {
-					move(int64(len(latencies)), int64(f.requests))
+				} else {
+					latencies = append(latencies, took)
+					if move != nil {
+						move(int64(len(latencies)), int64(f.requests))
+					}
 				}
 			}
 		})

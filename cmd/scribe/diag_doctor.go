@@ -92,7 +92,8 @@ func (e *factCollector) collectFacts(ctx context.Context) (f doctor.Facts, err e
 			if e.options.Client.TLS != nil {
 				url = strings.Replace(url, "http://", "https://", 1)
 			}
-			if endpoints = append(endpoints, url); f.Local.IsOwnEndpoint(url) {
+			endpoints = append(endpoints, url)
+			if f.Local.IsOwnEndpoint(url) {
 				named = append(named, url)
 			}
 		}
@@ -101,7 +102,8 @@ func (e *factCollector) collectFacts(ctx context.Context) (f doctor.Facts, err e
 		endpoints, named = r.namedURLs(), r.namedURLs()
 	}
 	e.options.CanSendKey = func(url string) bool { return r.canSendKey(url, named...) }
-	if f.Nodes = doctor.Ask(ctx, endpoints, e.options); ledgerNamed && !localNamed && f.LocalIsForeign() {
+	f.Nodes = doctor.Ask(ctx, endpoints, e.options)
+	if ledgerNamed && !localNamed && f.LocalIsForeign() {
 		f.Local = nil
 	}
 	return f, ctx.Err()

@@ -54,7 +54,8 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 	}
 	claim := [][2]string{{"keys", describeKeys(c)}, {"period", describePeriod(c)}}
 	if f.Index != nil {
-		if claim, selected = describeAnswer(f), "each key whose newest version matches"; c.History {
+		claim, selected = describeAnswer(f), "each key whose newest version matches"
+		if c.History {
 			selected = "every matching put, also if it was replaced or deleted"
 		}
 	}
@@ -172,7 +173,8 @@ func (r *evidenceReport) printJSON(w io.Writer, withRecords bool) error {
 	if !withRecords {
 		doc.Records = nil
 	}
-	if doc.Audited = r.audited.Entries; doc.Audited {
+	doc.Audited = r.audited.Entries
+	if doc.Audited {
 		doc.ConfirmedBy = r.audited.Auditor
 	}
 	doc.Index = toAnswerJSON(f.Index)

@@ -115,7 +115,8 @@ func (pr *printer) printIndexes(indexes []client.Index) error {
 		if n := x.Counts; n != nil {
 			text += fmt.Sprintf("\ndocuments  %d\nrows       %d\nskipped    %s", n.Documents, n.Rows, cmp.Or(describeSkipped(n), "0"))
 		}
-		if text += "\nsupplement " + describeSupplement(x); len(x.Clear) > 0 {
+		text += "\nsupplement " + describeSupplement(x)
+		if len(x.Clear) > 0 {
 			text += "\nin clear   " + humanize.Line(strings.Join(x.Clear, ", "))
 		}
 		if i > 0 {

@@ -44,7 +44,8 @@ func (env *environment) parseFilter(f *filterFlags) (out *client.Filter, err err
 	if slices.Contains(f.exprs, "") {
 		return nil, &usageError{"--filter is empty"}
 	}
-	if out.Expr = strings.Join(f.exprs, ") and ("); len(f.exprs) > 1 {
+	out.Expr = strings.Join(f.exprs, ") and (")
+	if len(f.exprs) > 1 {
 		out.Expr = "(" + out.Expr + ")"
 	}
 	if out.From, err = env.parseTimeFlag("--from-time", f.from); err != nil {

@@ -213,7 +213,8 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 		if err != nil {
 			return err
 		}
-		if pr.noteSigned(e.Proven); header {
+		pr.noteSigned(e.Proven)
+		if header {
 			fmt.Fprintf(out, "%10s  %-27s  %-7s  %12s  %s\n", "SEQ", "TIME", "OP", "BYTES", "KEY")
 			header = false
 		}
@@ -223,7 +224,8 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 			_, err = io.WriteString(out, change.appendToRow(entryRow(e)))
 		}
 		missing.add(e.KeyMissing, e.Lost)
-		if listed++; err != nil || listed == limit {
+		listed++
+		if err != nil || listed == limit {
 			return cmp.Or(err, missing.check())
 		}
 	}

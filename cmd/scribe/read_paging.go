@@ -22,7 +22,7 @@ func (f *pagingFlags) addFlags(cmd *cobra.Command) {
 
 // begin returns the options for a list with this limit.
 func (f *pagingFlags) begin(pr *printer, limit uint64) client.Paging {
-	if f.showCursor || limit > 0 && pr.isTerminal(pr.stderr) {
+	if f.showCursor || (limit > 0 && pr.isTerminal(pr.stderr)) {
 		return client.Paging{After: f.after, Cursor: &f.cursor}
 	}
 	return client.Paging{After: f.after}

@@ -164,7 +164,8 @@ func (wc *watchCmd) printBatches(batches iter.Seq2[[]*client.Entry, error]) erro
 		for _, e := range entries {
 			missing.add(e.KeyMissing, e.Lost)
 		}
-		if listed += uint64(len(entries)); err != nil || wc.limit > 0 && listed >= wc.limit {
+		listed += uint64(len(entries))
+		if err != nil || (wc.limit > 0 && listed >= wc.limit) {
 			return cmp.Or(err, missing.check())
 		}
 	}

@@ -238,7 +238,7 @@ func (k *keyPlaces) close() (err error) {
 // withKeyBackup passes use the objects of a key store in the format of scribe subject backup. name is
 // such a file, or the location of a ledger's backup.
 func (env *environment) withKeyBackup(ctx context.Context, name string, use func(io.Reader) error) error {
-	if info, err := os.Stat(name); err == nil && !info.IsDir() || err != nil && !strings.HasPrefix(name, "s3://") && !strings.HasPrefix(name, "dir:") {
+	if info, err := os.Stat(name); (err == nil && !info.IsDir()) || (err != nil && !strings.HasPrefix(name, "s3://") && !strings.HasPrefix(name, "dir:")) {
 		return env.withTextStream(name, use)
 	}
 	places := keyPlaces{env: env}
@@ -290,7 +290,8 @@ func writeKeys(ctx context.Context, w io.Writer, keys *subject.Copy, warnings io
 		if err == nil {
 			err = lines.Encode(o)
 		}
-		if count++; err != nil {
+		count++
+		if err != nil {
 			return err
 		}
 	}

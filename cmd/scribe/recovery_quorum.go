@@ -100,7 +100,7 @@ func (rc *recoverCmd) recoverDirectory(opts recovery.Options, yes bool) (err err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	out := recoveryOutput{Printer: &humanize.Printer{W: rc.out.stdout}, json: rc.out.json, dir: opts.Dir}
-	if err := out.printPlan(r.Survivor, r.Plan); err != nil || r.Plan.Nothing && !r.Survivor.Identity.Unfinished() {
+	if err := out.printPlan(r.Survivor, r.Plan); err != nil || (r.Plan.Nothing && !r.Survivor.Identity.Unfinished()) {
 		return err
 	}
 	if !yes {

@@ -145,7 +145,7 @@ func regionState(r client.Region) string {
 
 // printRegionNotes prints any notices about the region layout below a table.
 func (pr *printer) printRegionNotes(r *client.Regions) {
-	if r == nil || len(r.Notices) == 0 && r.HeldSeconds == 0 {
+	if r == nil || (len(r.Notices) == 0 && r.HeldSeconds == 0) {
 		return
 	}
 	fmt.Fprintln(pr.stdout)

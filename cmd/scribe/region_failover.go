@@ -155,7 +155,8 @@ func (rc *regionFailoverCmd) printTable(p client.FailoverPlan) error {
 		if m.Voter {
 			role = "voter"
 		}
-		if fmt.Fprintf(w, "%d\t%s\t%s\t", m.NodeID, humanize.Address(m.Region), role); m.SurvivorProgress == nil {
+		fmt.Fprintf(w, "%d\t%s\t%s\t", m.NodeID, humanize.Address(m.Region), role)
+		if m.SurvivorProgress == nil {
 			fmt.Fprintln(w, "-\t-\t-\t-\t-\t-")
 			continue
 		}

@@ -205,10 +205,12 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 		if r.out.json {
 			return json.NewEncoder(r.out.stdout).Encode(rowJSON(row))
 		}
-		if seen[row.State]++; choice != "" || r.limit > 0 && seen[row.State] > r.limit {
+		seen[row.State]++
+		if choice != "" || (r.limit > 0 && seen[row.State] > r.limit) {
 			return nil
 		}
-		if rows++; rows%alignedRows == 1 {
+		rows++
+		if rows%alignedRows == 1 {
 			_ = table.Flush() // the final Flush reports any error
 			fmt.Fprintln(table, "SEQ\tTIME\tKEY\tLOST REGION\tSTATE\tWRITTEN SINCE")
 		}

@@ -169,7 +169,8 @@ func writeSubjects(ctx context.Context, c *client.Client, to io.Writer, asJSON, 
 		if err == nil && header {
 			_, err = fmt.Fprintf(w, "%-32s  %-27s  %-4s  %s\n", "ID", "CHANGED", "HOLD", "ERASED")
 		}
-		if header = false; err == nil && asJSON {
+		header = false
+		if err == nil && asJSON {
 			err = json.NewEncoder(w).Encode(s)
 		} else if err == nil {
 			_, err = fmt.Fprintf(w, "%s  %s  %-4s  %s\n", humanize.Line(s.ID), s.Time.Format(humanize.TimeLayout), describeHold(s), describeErasure(s))

@@ -316,7 +316,7 @@ func findNamesakes(ctx context.Context, c *client.Client, subject client.Subject
 
 // newNamesakeReport returns nil if found is nil or empty.
 func newNamesakeReport(found *client.Namesakes, subject client.Subject) *namesakeReport {
-	if found == nil || len(found.Subjects) == 0 && found.Incomplete == "" {
+	if found == nil || (len(found.Subjects) == 0 && found.Incomplete == "") {
 		return nil
 	}
 	r := &namesakeReport{Subjects: []namesake{}, Incomplete: found.Incomplete}

@@ -105,7 +105,8 @@ func (r *plaintextReport) addVersions(ctx context.Context, c *client.Client, sub
 		if err != nil {
 			return err
 		}
-		if r.Count++; len(r.Examples) < maxPlaintextExamples {
+		r.Count++
+		if len(r.Examples) < maxPlaintextExamples {
 			r.Examples = append(r.Examples, e)
 		}
 	}
@@ -172,7 +173,7 @@ const maxShownPrefixes = 10
 // checkPrefixes rejects the erasure of a subject with values under the prefixes of different writers,
 // which may have given one name to different people. With --all-prefixes, it only warns before the prompt.
 func (ec *eraseCmd) checkPrefixes(ctx context.Context, c *client.Client, subject client.Subject) error {
-	if ec.allPrefixes && ec.yes || subject.Tenant != "" || whoAmI(ctx, c).Tenant != "" {
+	if (ec.allPrefixes && ec.yes) || subject.Tenant != "" || whoAmI(ctx, c).Tenant != "" {
 		return nil
 	}
 	prefixes, err := findWriterPrefixes(ctx, c, subject, ec.allPrefixes)

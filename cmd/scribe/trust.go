@@ -120,7 +120,7 @@ func (tc *trustCmd) selectLedgers(args []string) (ledgers []ledgerJSON, err erro
 				l.Addresses, names = append(l.Addresses, a.Address), append(names, a.Address, hostPort)
 			}
 		}
-		if len(args) == 0 || args[0] != "" && slices.Contains(names, strings.TrimRight(args[0], "/")) {
+		if len(args) == 0 || (args[0] != "" && slices.Contains(names, strings.TrimRight(args[0], "/"))) {
 			ledgers = append(ledgers, l)
 		}
 	}
@@ -134,10 +134,13 @@ func (tc *trustCmd) show(args []string) (err error) {
 	var ledgers []ledgerJSON
 	if tc.state == "" {
 		ledgers, err = tc.selectLedgers(args)
-	} else if ledgers = append(ledgers, describeState(tc.state)); len(args) > 0 {
-		err = &usageError{"--state cannot be combined with LEDGER"}
-	} else if ledgers[0].Problem != "" {
-		err = errors.New(ledgers[0].Problem)
+	} else {
+		ledgers = append(ledgers, describeState(tc.state))
+		if len(args) > 0 {
+			err = &usageError{"--state cannot be combined with LEDGER"}
+		} else if ledgers[0].Problem != "" {
+			err = errors.New(ledgers[0].Problem)
+		}
 	}
 	if err == nil && len(ledgers) == 0 && !tc.out.json {
 		_, err = fmt.Fprintln(tc.out.stdout, "no ledger is known yet; scribe verify remembers those that it checks")

@@ -121,7 +121,8 @@ func (t *ledgerTrust) loadKnownLedger(ctx context.Context, c *client.Client, pre
 	}
 	prefix := filePrefix(t.origin, t.archive)
 	files, err := t.env.known.listFiles(prefix)
-	if t.unusable = err; err != nil {
+	t.unusable = err
+	if err != nil {
 		return nil
 	}
 	if t.file, err = t.env.known.findFile(files, keys, nil); err != nil {
@@ -193,7 +194,7 @@ func (t *ledgerTrust) continueFormer(c *client.Client, keys, changes []string) e
 		change, _, err := sign.ParseChange(text)
 		return err == nil && change.Reason == sign.Lost
 	})
-	if t.former.File == "" || !sign.Descends(t.former.Origin, t.origin) || t.former.Origin == t.origin && !lostKey {
+	if t.former.File == "" || !sign.Descends(t.former.Origin, t.origin) || (t.former.Origin == t.origin && !lostKey) {
 		return nil
 	}
 	s, err := trust.Load(t.env.known.path(t.former.File))
@@ -233,8 +234,8 @@ func (t *ledgerTrust) sourceAddresses() (addresses []string, archive string, err
 // a signature. It reports whether the caller should try again. The pin still applies.
 func (t *ledgerTrust) continueUnsigned(c *client.Client, err error) bool {
 	unsigned, ok := errors.AsType[*client.UnsignedError](err)
-	required := t.exit.hasTrustedKey || t.flags.state != "" && t.keyed
-	if required || t.unsigned || !client.IsCode(err, client.CodeNoSigner) && (!ok || len(unsigned.By) > 0) {
+	required := t.exit.hasTrustedKey || (t.flags.state != "" && t.keyed)
+	if required || t.unsigned || (!client.IsCode(err, client.CodeNoSigner) && (!ok || len(unsigned.By) > 0)) {
 		return false
 	}
 	t.warn("the ledger does not sign at present, so the newest entries are checked only against the server's own root")
@@ -269,7 +270,8 @@ func (t *ledgerTrust) remember(ctx context.Context, c *client.Client) (file stri
 		t.unusable = os.MkdirAll(t.env.known.dir, 0o700)
 	}
 	if t.unusable == nil {
-		if t.unusable = c.SaveState(ctx, t.env.known.path(t.file)); t.unusable != nil && !errors.Is(t.unusable, client.ErrStateNotSaved) {
+		t.unusable = c.SaveState(ctx, t.env.known.path(t.file))
+		if t.unusable != nil && !errors.Is(t.unusable, client.ErrStateNotSaved) {
 			return "", t.unusable
 		}
 	}

@@ -182,7 +182,8 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 	e, err := vc.verifyVersion(ctx, c, key)
 	if err == nil {
 		var file string
-		if file, err = vc.trust.remember(ctx, c); file != "" {
+		file, err = vc.trust.remember(ctx, c)
+		if file != "" {
 			e.Steps = append(e.Steps, client.Step{Name: "state", Detail: "the checkpoint is remembered in " + file})
 		}
 	}

@@ -218,7 +218,7 @@ func (vc *verifyCmd) saveRange(ctx context.Context, c *client.Client) error {
 // saveLatest implements --latest with --save: it writes an evidence file for one key.
 func (vc *verifyCmd) saveLatest(ctx context.Context, c *client.Client, key string) error {
 	saver, flags := evidenceSaver{vc.out, vc.trust}, &vc.flags
-	f, err := saver.fetch(ctx, c, client.EvidenceOptions{Start: key, End: key + "\x00", NoValues: flags.opts.NoValue || flags.opts.HasValue && flags.saveValue == ""})
+	f, err := saver.fetch(ctx, c, client.EvidenceOptions{Start: key, End: key + "\x00", NoValues: flags.opts.NoValue || (flags.opts.HasValue && flags.saveValue == "")})
 	switch {
 	case err != nil || !flags.opts.HasValue:
 	case len(f.Records) > 0 && f.Records[0].SubjectID != "": // The file may lack the salt.

@@ -84,7 +84,8 @@ func (d *prefixDelete) run(ctx context.Context, move func(done, total int64)) er
 		if err := d.sendBatches(ctx, ops); err != nil {
 			return err
 		}
-		if ops = ops[:0]; move != nil {
+		ops = ops[:0]
+		if move != nil {
 			move(int64(d.Deleted), int64(d.Counted))
 		}
 	}

@@ -143,10 +143,12 @@ func (a *Add) To(b Balance) (sum integer.Int, failure AddFailure) {
 
 // Append appends the encoding of a.
 func (a *Add) Append(b []byte) []byte {
-	if b = wire.AppendBool(appendInteger(b, a.Amount), a.HasMin); a.HasMin {
+	b = wire.AppendBool(appendInteger(b, a.Amount), a.HasMin)
+	if a.HasMin {
 		b = appendInteger(b, a.Min)
 	}
-	if b = wire.AppendBool(b, a.HasMax); a.HasMax {
+	b = wire.AppendBool(b, a.HasMax)
+	if a.HasMax {
 		b = appendInteger(b, a.Max)
 	}
 	return b
@@ -154,10 +156,12 @@ func (a *Add) Append(b []byte) []byte {
 
 func decodeAdd(d *wire.Decoder) *Add {
 	a := &Add{Amount: decodeInteger(d)}
-	if a.HasMin = d.Bool(); a.HasMin {
+	a.HasMin = d.Bool()
+	if a.HasMin {
 		a.Min = decodeInteger(d)
 	}
-	if a.HasMax = d.Bool(); a.HasMax {
+	a.HasMax = d.Bool()
+	if a.HasMax {
 		a.Max = decodeInteger(d)
 	}
 	return a

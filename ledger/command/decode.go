@@ -139,7 +139,8 @@ func decodeWrite(d *wire.Decoder, w *Write) {
 }
 
 func decodeOp(d *wire.Decoder, op *Op) {
-	if op.Op = tlog.Op(d.U8()); op.Op == opAdd || op.Op == opAddToBalance {
+	op.Op = tlog.Op(d.U8())
+	if op.Op == opAdd || op.Op == opAddToBalance {
 		op.Add = decodeAdd(d)
 		op.Op, op.Add.OnlyBalance = tlog.OpPut, op.Op == opAddToBalance
 	}

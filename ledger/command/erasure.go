@@ -51,7 +51,7 @@ func (c *Command) unwrap(d *wire.Decoder) {
 	if c.Kind == KindIndexed {
 		c.unwrapIndexed(d)
 	}
-	d.FailIf(isEncrypted && !c.Write.DependsOnSubjects() || c.Write.DependsOnSubjects() && !c.Kind.IsWrite())
+	d.FailIf((isEncrypted && !c.Write.DependsOnSubjects()) || (c.Write.DependsOnSubjects() && !c.Kind.IsWrite()))
 }
 
 // EncodeErasure returns the command that applies c.
@@ -68,7 +68,8 @@ func EncodeErasure(c *erasure.Change) []byte {
 }
 
 func decodeErasure(d *wire.Decoder) (c erasure.Change) {
-	if c.Revision = d.BE64(); c.Revision == 0 {
+	c.Revision = d.BE64()
+	if c.Revision == 0 {
 		d.Copy(c.Store[:])
 		return c
 	}

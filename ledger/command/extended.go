@@ -35,11 +35,12 @@ func (w *Write) IsExtended() bool { return w.flags()&^flagClaims != 0 }
 // retention and the batch mark. Checks decide the outcome and cannot be dropped, so below that level
 // AtLevel returns ErrLevel for a write that has checks.
 func (w *Write) AtLevel(level uint16) (*Write, error) {
-	if level >= LevelPayments || !w.IsExtended() || level >= LevelExtended && !w.CountsRejections {
+	if level >= LevelPayments || !w.IsExtended() || (level >= LevelExtended && !w.CountsRejections) {
 		return w, nil
 	}
 	plain := *w
-	if plain.CountsRejections = false; level >= LevelExtended {
+	plain.CountsRejections = false
+	if level >= LevelExtended {
 		return &plain, nil
 	}
 	if len(w.Checks) > 0 {
@@ -113,7 +114,8 @@ func decodeExtended(d *wire.Decoder, w *Write) (keysUnusedBelow uint64) {
 	if flags&flagChecks != 0 {
 		w.Checks = decodeChecks(d)
 	}
-	if w.CountsRejections = flags&flagRejections != 0; w.CountsRejections {
+	w.CountsRejections = flags&flagRejections != 0
+	if w.CountsRejections {
 		w.Rejections = d.Uvarint()
 	}
 	decodeWrite(d, w)

@@ -42,7 +42,7 @@ func newCommand(kind Kind, size int) []byte {
 func (c *Command) unwrapIndexed(d *wire.Decoder) {
 	c.Kind, c.IndexRevision = Kind(d.U8()), d.Uvarint()
 	c.Rows.encoded = d.Take(d.Uvarint())
-	d.FailIf(c.IndexRevision == 0 || !c.Kind.IsWrite() && c.Kind != KindReserved)
+	d.FailIf(c.IndexRevision == 0 || (!c.Kind.IsWrite() && c.Kind != KindReserved))
 }
 
 // An IndexChange adds, rebuilds or drops an index.
@@ -94,7 +94,7 @@ func decodeIndexChange(d *wire.Decoder, kind Kind) IndexChange {
 	}
 	principal := string(d.Take(uint64(d.U8())))
 	definition, ready, err := index.ParseDefinition(d.Take(uint64(d.Left())))
-	if err != nil || ready || clearFields > len(definition.Fields) || kind != KindSupplement && (definition.ID == 0) != (kind == KindAddIndex) {
+	if err != nil || ready || clearFields > len(definition.Fields) || (kind != KindSupplement && (definition.ID == 0) != (kind == KindAddIndex)) {
 		d.Fail()
 		return IndexChange{}
 	}
@@ -118,7 +118,8 @@ func (r *Rows) AddVersion(def *index.Definition, version *tlog.Record, value []b
 // built, and adds the result to r, for EncodeBackfill.
 func (r *Rows) AddPendingVersion(x *index.Index, version *tlog.Record, value *index.Value) {
 	d := Document{Index: x.ID, Position: version.Seq, Key: version.Key}
-	if d.Tuples, d.Outcome = x.Tuples(d.Key, value); !x.Ready {
+	d.Tuples, d.Outcome = x.Tuples(d.Key, value)
+	if !x.Ready {
 		r.add(&d, d.Key)
 	}
 	if x.Pending.Exists {

@@ -139,7 +139,8 @@ func (r *Rows) addPut(x *index.Index, position uint64, key []byte, value *index.
 // Large rows are therefore discarded before the meter can wait, and derived again afterwards.
 func (r *Rows) addCharged(meter RowMeter, add func()) error {
 	before := *r
-	if add(); !r.isWithinLimits() {
+	add()
+	if !r.isWithinLimits() {
 		return ErrTooManyRows
 	}
 	if meter == nil {
@@ -163,7 +164,8 @@ func (r *Rows) isWithinLimits() bool {
 
 // addToSupplement appends any rows that the document d, with its ordinary outcome, has in s.
 func (r *Rows) addToSupplement(x *index.Index, s index.Supplement, d Document, value *index.Value, storedKey []byte) {
-	if d.Supplement, d.Tuples = s, x.SupplementTuples(s, d.Key, value, d.Outcome); len(d.Tuples) > 0 {
+	d.Supplement, d.Tuples = s, x.SupplementTuples(s, d.Key, value, d.Outcome)
+	if len(d.Tuples) > 0 {
 		r.add(&d, storedKey)
 	}
 }
@@ -173,7 +175,8 @@ func (r *Rows) count(d *Document) (fits bool) {
 	for _, t := range d.Tuples {
 		row := d.Row(t)
 		n := row.KeyBytes()
-		if r.Count, r.Bytes = r.Count+1, r.Bytes+n; !d.Supplement.Exists {
+		r.Count, r.Bytes = r.Count+1, r.Bytes+n
+		if !d.Supplement.Exists {
 			r.ordinaryCount, r.ordinaryBytes = r.ordinaryCount+1, r.ordinaryBytes+n
 		}
 		if n > MaxKeyBytes {
@@ -192,11 +195,13 @@ func (r *Rows) add(d *Document, storedKey []byte) {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(d.Index)), d.Position)
 	outcome := byte(d.Outcome)
 	if d.Supplement.Exists {
-		if outcome = inSupplement | byte(d.Supplement.Clear); d.Outcome == index.Encrypted {
+		outcome = inSupplement | byte(d.Supplement.Clear)
+		if d.Outcome == index.Encrypted {
 			outcome |= encryptedValue
 		}
 	}
-	if b = append(b, outcome); len(d.Tuples) > 0 {
+	b = append(b, outcome)
+	if len(d.Tuples) > 0 {
 		b = binary.AppendUvarint(wire.AppendBytes(b, storedKey), uint64(len(d.Tuples)))
 		for _, t := range d.Tuples {
 			b = wire.AppendBytes(b, t)
@@ -225,7 +230,8 @@ func (c *Command) decodeDocument(d *wire.Decoder) bool {
 	maxRows := uint64(index.MaxRowsPerDocument)
 	if flags := byte(doc.Outcome); flags&inSupplement != 0 {
 		doc.Supplement = index.Supplement{Exists: true, Clear: int(flags &^ (inSupplement | encryptedValue))}
-		if doc.Outcome = index.Indexed; flags&encryptedValue != 0 {
+		doc.Outcome = index.Indexed
+		if flags&encryptedValue != 0 {
 			doc.Outcome, maxRows = index.Encrypted, 1
 		}
 	}

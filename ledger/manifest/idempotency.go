@@ -83,7 +83,8 @@ func (w *IdempotencyWindow) Since(seq uint64) (writes []*KeyedWrite, complete ui
 	w.mu.Lock()
 	order := w.Snapshot()
 	w.mu.Unlock()
-	if complete = seq; len(order) == w.size {
+	complete = seq
+	if len(order) == w.size {
 		complete = max(seq, order[0].FirstSeq)
 	}
 	for _, r := range order {

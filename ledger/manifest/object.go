@@ -45,7 +45,8 @@ func (o *Object) append(dst []byte) []byte {
 }
 
 func (d *decoder) decodeObject() (o Object) {
-	if o.Name = d.string(); !o.Exists() {
+	o.Name = d.string()
+	if !o.Exists() {
 		return Object{}
 	}
 	o.Bytes = d.LE64()

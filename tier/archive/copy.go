@@ -212,7 +212,8 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 		c.result.Present++
 	}
 	delete(c.need, o.Key)
-	if c.done += o.Size; c.Progress != nil {
+	c.done += o.Size
+	if c.Progress != nil {
 		c.Progress(c.done, total)
 	}
 	return nil

@@ -106,7 +106,8 @@ func (h *History) rewindLatest(ctx context.Context, s objstore.Store, now Latest
 		if err != nil {
 			return Latest{}, err
 		}
-		if p.Version = now.Version + 1; h.Cluster != "" {
+		p.Version = now.Version + 1
+		if h.Cluster != "" {
 			p.Owner = Owner{Cluster: h.Cluster, Since: p.Version}
 		}
 		b, err := p.encode()

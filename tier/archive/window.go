@@ -96,7 +96,8 @@ func ParseWindow(field []byte) (w Window, err error) {
 		p.Bytes = d.BE32()
 		w.Parts, total = append(w.Parts, p), total+uint64(p.Bytes)
 	}
-	if w.tail = d.Take(uint64(d.Left())); d.Failed() || total > 2*maxWindowBytes {
+	w.tail = d.Take(uint64(d.Left()))
+	if d.Failed() || total > 2*maxWindowBytes {
 		return Window{}, errors.New("the split idempotency window is malformed")
 	}
 	return w, nil

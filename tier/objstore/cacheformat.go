@@ -120,7 +120,8 @@ func parseCacheTable(b []byte, tableAt uint32) ([]cacheLocation, bool) {
 		if uint64(p.at) < end || p.id.off < 0 {
 			return nil, false
 		}
-		if end = uint64(p.at) + cacheRecordLen + uint64(p.id.n); end > uint64(tableAt) {
+		end = uint64(p.at) + cacheRecordLen + uint64(p.id.n)
+		if end > uint64(tableAt) {
 			return nil, false
 		}
 		places[i] = p

@@ -98,7 +98,7 @@ func (c *circuit) isOpen(object string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.objects[object]
-	return c.store.pause > 0 || b != nil && b.pause > 0
+	return c.store.pause > 0 || (b != nil && b.pause > 0)
 }
 
 // openCause returns the error that opened a breaker. It checks the store's breaker first, and then

@@ -56,7 +56,7 @@ func NewDir(fsys vfs.FS, root string, opts DirOptions) (*Dir, error) {
 		}
 	}
 	info, err := fsys.Stat(root)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir) {
 		err = ErrNoBucket
 	}
 	if err != nil {
@@ -179,7 +179,8 @@ func (b *dirBody) Read(p []byte) (int, error) {
 		return 0, ContextError("get", b.key, err)
 	}
 	n, err := b.r.Read(p)
-	if b.off += int64(n); err != nil && !errors.Is(err, io.EOF) {
+	b.off += int64(n)
+	if err != nil && !errors.Is(err, io.EOF) {
 		err = b.d.wrapError("get", b.key, vfs.ClassifyReadError(b.file.Name(), b.off, err))
 	}
 	return n, err
@@ -221,7 +222,7 @@ func (d *Dir) Delete(ctx context.Context, key string) error {
 func (d *Dir) removeObject(key string) error {
 	name := d.keyPath(key)
 	info, err := d.fs.Stat(name)
-	if errors.Is(err, fs.ErrNotExist) || vfs.IsNotDir(err) || err == nil && info.IsDir {
+	if errors.Is(err, fs.ErrNotExist) || vfs.IsNotDir(err) || (err == nil && info.IsDir) {
 		return nil
 	}
 	if err == nil {

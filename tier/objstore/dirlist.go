@@ -145,7 +145,7 @@ func (w *dirWalk) listDir(dir string, temp func(Upload)) ([]string, error) {
 			temp(Upload{Key: dir + base, ID: id, Started: started})
 		}
 		key := dir + name
-		if !IsListable(key) || !w.mayMatch(key) && !w.mayMatch(key+"/") {
+		if !IsListable(key) || (!w.mayMatch(key) && !w.mayMatch(key+"/")) {
 			continue
 		}
 		info, err := w.d.fs.Stat(path.Join(w.d.root, key))

@@ -27,7 +27,8 @@ func (d *doorkeeper) testAndAdd(hash uint64) bool {
 		d.newer[word] |= mask
 	}
 	if !inNewer {
-		if d.count++; d.count > doorkeeperKeys {
+		d.count++
+		if d.count > doorkeeperKeys {
 			d.older, d.newer, d.count = d.newer, [doorkeeperWords]uint64{}, 0
 		}
 	}

@@ -25,7 +25,8 @@ func (r *Ranges) readHedged(ctx context.Context, o *SealedObject, off, n int64) 
 	send := func(second bool) bool {
 		return r.startGoroutine(func() {
 			var a result
-			if a.second = second; second {
+			a.second = second
+			if second {
 				a.err = r.acquireSlot(ctx, o)
 			}
 			if a.err == nil {
@@ -92,7 +93,8 @@ func (l *latencies) add(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last[l.count%latencyWindow] = d
-	if l.count++; l.count >= minLatencySamples && l.count%16 == 0 {
+	l.count++
+	if l.count >= minLatencySamples && l.count%16 == 0 {
 		kept := slices.Clone(l.last[:min(l.count, latencyWindow)])
 		slices.Sort(kept)
 		l.at95 = kept[len(kept)*95/100]

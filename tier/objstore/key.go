@@ -70,7 +70,7 @@ func checkChars(s string) error {
 }
 
 func isAlnum(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	return ('0' <= c && c <= '9') || ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
 }
 
 // Metadata holds caller-defined attributes of an object. It has at most 16 names of 1 to 40
@@ -116,7 +116,7 @@ func isMetaName(name string) bool {
 		return false
 	}
 	for i := range len(name) {
-		if c := name[i]; c != '-' && (!isAlnum(c) || 'A' <= c && c <= 'Z') {
+		if c := name[i]; c != '-' && (!isAlnum(c) || ('A' <= c && c <= 'Z')) {
 			return false
 		}
 	}

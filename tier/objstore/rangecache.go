@@ -230,7 +230,8 @@ func (c *RangeCache) Close() error {
 
 // releaseFile drops a reader's reference to f. The caller must hold mu.
 func (c *RangeCache) releaseFile(f *cacheFile) {
-	if f.readers--; f.readers > 0 {
+	f.readers--
+	if f.readers > 0 {
 		return
 	}
 	if f.evicted || c.closed {

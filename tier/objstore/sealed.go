@@ -122,7 +122,8 @@ func (c *Cold) readAt(p []byte, off int64, from cachePolicy) (int, error) {
 	}
 	if n := len(remote); n < len(p) {
 		got, err := c.meta.ReadAt(p[n:], off+int64(n)-c.object.MetaOffset)
-		if got += n; got < len(p) {
+		got += n
+		if got < len(p) {
 			return got, err // from the local file; io.EOF means that it is truncated
 		}
 	}
@@ -145,5 +146,5 @@ func (c *Cold) Prefetch(off, n int64) bool {
 // IsPrefetched implements segfile.Prefetcher. It reports whether the byte at off is buffered or in
 // flight. It also returns true for bytes that are never prefetched.
 func (c *Cold) IsPrefetched(off int64) bool {
-	return c.meta != nil && off >= c.object.MetaOffset || c.ranges.ahead.contains(&c.object, off)
+	return (c.meta != nil && off >= c.object.MetaOffset) || c.ranges.ahead.contains(&c.object, off)
 }

@@ -77,7 +77,8 @@ func ParseSegmentMetadata(in Metadata) (SegmentMetadata, error) {
 	offset, errs[2] = strconv.ParseUint(in[metaMetaOffset], 10, 63)
 	m.MetaOffset = int64(offset)
 	root, err := hex.DecodeString(in[metaRoot])
-	if errs[3] = err; err == nil && copy(m.Root[:], root) != len(root) || len(root) != len(m.Root) {
+	errs[3] = err
+	if (err == nil && copy(m.Root[:], root) != len(root)) || len(root) != len(m.Root) {
 		errs[3] = fmt.Errorf("the root hash has an invalid length of %d bytes", len(root))
 	}
 	m.MinKey, errs[4] = parseBound(in[metaMinKey])

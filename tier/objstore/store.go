@@ -146,7 +146,8 @@ func Pages(ctx context.Context, s Store, prefix, after string) iter.Seq2[Page, e
 	return func(yield func(Page, error) bool) {
 		for next := after; ; {
 			page, err := s.List(ctx, prefix, next, 0)
-			if next = page.Next; !yield(page, err) || err != nil || next == "" {
+			next = page.Next
+			if !yield(page, err) || err != nil || next == "" {
 				return
 			}
 		}

@@ -214,7 +214,8 @@ func (s *sweep) sweepObjectPage(ctx context.Context, prefix string,
 			return err
 		}
 	}
-	if s.at.after = page.Next; page.Next == "" {
+	s.at.after = page.Next
+	if page.Next == "" {
 		s.at.stage++
 	}
 	return nil
@@ -279,7 +280,7 @@ func (s *sweep) sweepUploadPage(ctx context.Context) error {
 	for _, u := range page.Uploads {
 		s.result.Listed++
 		s.at.afterUpload = u
-		if !u.Started.Before(s.cutoff) || s.opts.Uploading != nil && s.opts.Uploading(u.Key) {
+		if !u.Started.Before(s.cutoff) || (s.opts.Uploading != nil && s.opts.Uploading(u.Key)) {
 			continue
 		}
 		err := s.store.AbortUpload(ctx, u)

@@ -41,7 +41,8 @@ func (s *sweep) sweepManifestPage(ctx context.Context) error {
 			break
 		}
 	}
-	if s.at.after = page.Next; page.Next == "" {
+	s.at.after = page.Next
+	if page.Next == "" {
 		s.at.stage++
 	}
 	return nil

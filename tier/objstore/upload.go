@@ -109,7 +109,7 @@ func (u *Uploader) putAndVerify(ctx context.Context, f SegmentFile, body Body, n
 			made = true
 		}
 		// created by an earlier attempt or another uploader
-		if errors.Is(err, ErrExists) || instead != "" && errors.Is(err, ErrChanged) {
+		if errors.Is(err, ErrExists) || (instead != "" && errors.Is(err, ErrChanged)) {
 			other, err = u.inspectExisting(ctx, f, body, &o)
 		}
 		if err == nil {

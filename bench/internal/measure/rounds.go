@@ -46,7 +46,8 @@ func Together(workers, n int, do func(i int) error) error {
 	for w := range workers {
 		group.Go(func() {
 			for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
-				if errs[w] = do(int(i)); errs[w] != nil {
+				errs[w] = do(int(i))
+				if errs[w] != nil {
 					next.Store(int64(n))
 				}
 			}

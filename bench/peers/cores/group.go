@@ -86,7 +86,8 @@ func (g *Group) settle() error {
 		if err != nil {
 			return err
 		}
-		if idle++; moved {
+		idle++
+		if moved {
 			idle = 0
 		}
 	}

@@ -149,7 +149,8 @@ func (s *deviceStore) writeTables() {
 		if _, err = f.WriteAt(piece, off); err == nil {
 			err = f.StartSync(off, tablePiece)
 		}
-		if off += tablePiece; err == nil && off%tableSync == 0 {
+		off += tablePiece
+		if err == nil && off%tableSync == 0 {
 			err = f.Sync()
 		}
 		if err == nil && off == tableBytes {

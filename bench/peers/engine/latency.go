@@ -49,7 +49,8 @@ func (l *latencies) quantile(q float64) time.Duration {
 	}
 	left := int64(q * float64(total))
 	for i := range l.counts {
-		if left -= l.counts[i].Load(); left < 0 {
+		left -= l.counts[i].Load()
+		if left < 0 {
 			return floor(i)
 		}
 	}

@@ -80,7 +80,8 @@ func runRound(ctx context.Context, o Options, round int, dir string, out results
 		for _, side := range sides {
 			p := plan{Side: side, Phase: x.name, Entries: o.Entries, CacheBytes: o.CacheBytes, Writers: o.Writers,
 				Batch: o.Batch, LogBytes: o.LogBytes, Durable: o.Durable, Soak: o.Soak, Zstd: o.Zstd}
-			switch p.Dir = filepath.Join(dir, side); x.name {
+			p.Dir = filepath.Join(dir, side)
+			switch x.name {
 			case "durable", "crash", "recover":
 				p.Dir += "-" + map[bool]string{true: "durable", false: "crash"}[x.name == "durable"]
 			}

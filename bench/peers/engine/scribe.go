@@ -72,7 +72,8 @@ func (s *scribeStore) Settle() error {
 			return err
 		}
 		// Include the compactions that are deferred until writes slow down.
-		if idle++; !s.ledger.MergesDone() || len(s.ledger.MergesLeft(false)) > 0 {
+		idle++
+		if !s.ledger.MergesDone() || len(s.ledger.MergesLeft(false)) > 0 {
 			idle = 0
 		}
 	}
@@ -89,7 +90,8 @@ func (s *scribeStore) Get(key, value []byte) (bool, error) {
 
 func (s *scribeStore) Scan(start []byte, reverse bool, limit int) (n int, err error) {
 	o := ledger.ScanOptions{Reverse: reverse, AsOf: s.ledger.NextSeq() - 1}
-	if o.Start = start; reverse {
+	o.Start = start
+	if reverse {
 		o.Start, o.End = nil, start
 	}
 	it, err := s.ledger.Scan(o)

@@ -128,7 +128,7 @@ func (c *answerCheck) compare(got, want []uint64) error {
 	q := c.Question
 	omitted := slices.IndexFunc(want, func(seq uint64) bool { return !slices.Contains(got, seq) })
 	extra := slices.IndexFunc(got, func(seq uint64) bool { return !slices.Contains(want, seq) })
-	if extra >= 0 && (q.Kind <= stateproof.AskRange || q.Kind == stateproof.AskQuery && !q.Superseded) {
+	if extra >= 0 && (q.Kind <= stateproof.AskRange || (q.Kind == stateproof.AskQuery && !q.Superseded)) {
 		e, err := c.entries.entry(got[extra])
 		newer, found, newerErr := c.entries.newest(e.Key, e.Seq+1, c.Size)
 		if err = cmp.Or(err, newerErr); err != nil || found {
@@ -171,7 +171,7 @@ func (c *answerCheck) visitListed(visit func(*sstable.Entry) bool) error {
 	}
 	if q.Kind == stateproof.AskRange {
 		return c.entries.visitNewest(only.Spans, c.Size, q.Reverse, func(e *sstable.Entry) bool {
-			return e.Op != tlog.OpPut && !q.Superseded || visit(e)
+			return (e.Op != tlog.OpPut && !q.Superseded) || visit(e)
 		})
 	} else if q.Kind == stateproof.AskHistory {
 		slices.Reverse(tables)

@@ -90,7 +90,7 @@ func New(state *State, opts Options) *Auditor {
 		a.state.Keys, a.state.answers = keys, nil // A new key may have signed skipped answers.
 	}
 	a.reported = a.state.findings
-	if opts.All || a.state.NoValues && !opts.NoValues || opts.Confirm && !a.state.isComplete {
+	if opts.All || (a.state.NoValues && !opts.NoValues) || (opts.Confirm && !a.state.isComplete) {
 		a.state.restart()
 		a.state.answers, a.state.isComplete = nil, a.state.isComplete || opts.Confirm
 	}

@@ -103,7 +103,8 @@ func (c *catalog) newest(key []byte, from, end uint64) (sstable.Entry, bool, err
 // visitNewest passes the newest version below size of each key in spans to visit, until it returns false.
 func (c *catalog) visitNewest(spans []sstable.KeySpan, size uint64, reverse bool, visit func(*sstable.Entry) bool) (err error) {
 	pick := slices.MinFunc[[]*sstable.Iter]
-	if spans = slices.Clone(spans); reverse {
+	spans = slices.Clone(spans)
+	if reverse {
 		pick = slices.MaxFunc
 		slices.Reverse(spans)
 	}

@@ -111,7 +111,8 @@ func (c *catalog) adoptFile(path string, t catalogTable) error {
 		return err
 	}
 	size, err := file.Seek(0, io.SeekEnd)
-	if t.file = file; err == nil {
+	t.file = file
+	if err == nil {
 		t.Table, err = c.openTable(file, size)
 	}
 	if err != nil || c.pathOf(t) != path {

@@ -108,7 +108,8 @@ func (s *copyAudit) run(ctx context.Context) error {
 	}
 	reads := make([][]span, len(segments))
 	for i, g := range segments {
-		if reads[i] = s.spansToCompute(g); len(reads[i]) > 0 {
+		reads[i] = s.spansToCompute(g)
+		if len(reads[i]) > 0 {
 			s.total += g.Last - g.First + 1
 		}
 	}
@@ -194,7 +195,7 @@ func (s *copyAudit) spansToCompute(g Segment) (spans []span) {
 			spans = append(spans, w)
 		}
 	}
-	if len(spans) > 0 || g.Last >= s.r.Before && g.First < s.p.to.Size {
+	if len(spans) > 0 || (g.Last >= s.r.Before && g.First < s.p.to.Size) {
 		spans = append(spans, g.span()) // its own root, to compare with the file and the manifest
 	}
 	return spans

@@ -67,12 +67,14 @@ func (x *diagnosis) readSalvageable(ctx context.Context, f *forest) (found walkR
 			found.records = append(found.records, r)
 		}
 		s.addKey(f, &sortKey{e.Op, e.Seq, e.Key})
-		if s.add(e.Seq, leaf); len(s.seqs) == bucketEntries {
+		s.add(e.Seq, leaf)
+		if len(s.seqs) == bucketEntries {
 			s.flushTo(f)
 		}
 		return ctx.Err()
 	}, func(h sstable.Hole) error {
-		if x.holes = append(x.holes, h); len(x.holes) == maxReported {
+		x.holes = append(x.holes, h)
+		if len(x.holes) == maxReported {
 			return errEnough
 		}
 		return nil
@@ -97,7 +99,7 @@ func (x *diagnosis) addFinding(f Finding, ordinal uint64) {
 // corruption.
 func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []chunkCorruption) error {
 	// a tile with a gap cannot be verified without proofs
-	x.s.r.More = x.s.r.More || u.more || u.missing && x.s.p.proofMissing
+	x.s.r.More = x.s.r.More || u.more || (u.missing && x.s.p.proofMissing)
 	var reported []uint64 // ordinals
 	changed, err := x.locateEntries(u.changed)
 	if err != nil {
@@ -135,7 +137,7 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 		}
 	}
 	for _, d := range damage {
-		if u.isEmpty() && len(reported) == 0 || !slices.ContainsFunc(reported, func(at uint64) bool { return d.first <= at && at < d.end }) {
+		if (u.isEmpty() && len(reported) == 0) || !slices.ContainsFunc(reported, func(at uint64) bool { return d.first <= at && at < d.end }) {
 			x.s.r.add(corruptionFinding(x.g, d.err, x.src))
 		}
 	}

@@ -58,7 +58,8 @@ func Export(ctx context.Context, from Feed, keys []string, fsys vfs.FS, dir stri
 		own.Sum()
 		own.Leaf = own.LeafHash()
 		entries, leaves = append(entries, own), append(leaves, own.Leaf)
-		if size += len(e.Key) + len(e.Value); size > maxExportedBytes {
+		size += len(e.Key) + len(e.Value)
+		if size > maxExportedBytes {
 			return ErrTooLarge
 		}
 	}

@@ -63,7 +63,7 @@ func (c *extractCheck) appendVersions(ctx context.Context, tree *tlog.Frontier, 
 	}
 	var previous []byte
 	return visitMerged(ctx, from, func(x *item) (bool, error) {
-		if c.Kind == stateproof.ExtractVersions || c.History || x.op == tlog.OpPut && !bytes.Equal(x.key, previous) {
+		if c.Kind == stateproof.ExtractVersions || c.History || (x.op == tlog.OpPut && !bytes.Equal(x.key, previous)) {
 			tree.Append(x.leaf)
 		}
 		previous = append(previous[:0], x.key...)

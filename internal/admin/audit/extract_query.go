@@ -31,7 +31,8 @@ func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs [
 	if c.Reverse {
 		isFirstPage = len(c.End) == 0 || bytes.Compare(c.End, page.End) >= 0
 	}
-	if page = page.Intersect(index.Span{Start: c.Start, End: page.End}); len(c.End) > 0 {
+	page = page.Intersect(index.Span{Start: c.Start, End: page.End})
+	if len(c.End) > 0 {
 		page = page.Intersect(index.Span{End: c.End})
 	}
 	selected := []rowSpan{{page, x.Rows()}}

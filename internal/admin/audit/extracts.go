@@ -25,7 +25,8 @@ func (a *Auditor) checkExtracts(ctx context.Context, l *catalogLoader, r *Report
 		if err != nil {
 			return err
 		}
-		if a.state.nextExtract = nil; end < l.to.Size {
+		a.state.nextExtract = nil
+		if end < l.to.Size {
 			a.state.nextExtract = &end
 		}
 		if err := cmp.Or(a.saveFindings(r), ctx.Err()); err != nil {

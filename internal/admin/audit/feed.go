@@ -120,7 +120,8 @@ func (s *feedAudit) readEntries(ctx context.Context, to uint64) error {
 			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
 		}
 		s.recordEntry(e)
-		if next++; run.add(&s.a.catalog, e, s.leaf.hashRecord(&e.Record)) || next == to {
+		next++
+		if run.add(&s.a.catalog, e, s.leaf.hashRecord(&e.Record)) || next == to {
 			if err := s.verifyRun(ctx, run); err != nil || s.p.frontier.Size() != next {
 				return err
 			}
@@ -139,7 +140,8 @@ func (s *feedAudit) recordEntry(e *sstable.Entry) {
 	s.times.add(e.Seq, e.Time)
 	s.rows.add(e)
 	s.r.ValueBytes += uint64(len(e.Value))
-	if s.r.Entries++; s.r.Entries%merkle.TileWidth == 0 || s.r.Entries == s.total {
+	s.r.Entries++
+	if s.r.Entries%merkle.TileWidth == 0 || s.r.Entries == s.total {
 		s.a.reportProgress(s.r.Entries, s.total)
 	}
 	if r, ok := parseFilterRecord(&e.Record); ok {
@@ -168,7 +170,7 @@ func (s *feedAudit) verifyRun(ctx context.Context, run *entryRun) error {
 		return err
 	}
 	s.times.report(s.r, u.isEmpty() && !p.proofMissing, "", s.feed.Name())
-	s.r.More = s.r.More || u.more || p.ended && len(u.changed) == 0
+	s.r.More = s.r.More || u.more || (p.ended && len(u.changed) == 0)
 	for _, c := range u.changed {
 		f := Finding{Kind: KindEntry, File: s.feed.Name(), Seq: &c.first, Problem: "the entry's record and value are not what the log has signed"}
 		if c.first != c.last {

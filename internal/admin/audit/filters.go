@@ -96,7 +96,8 @@ func (r *Report) checkFilter(record *segmentRecord, root, filter merkle.Hash, fi
 	if record.Root != root {
 		return
 	}
-	if r.Filters++; *record.filter != filter {
+	r.Filters++
+	if *record.filter != filter {
 		r.add(Finding{Kind: KindSegment, Segment: record.ID(), File: file, Seq: new(record.seq), Problem: fmt.Sprintf(
 			"its key filter has root %s, but the ledger records a different root: absence and "+
 				"latest-version proofs from this segment may be false", filter)})

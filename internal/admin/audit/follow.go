@@ -39,7 +39,8 @@ const maxChanged = 100
 // checkpoint, they are verified against the signed root.
 func (p *treeCursor) extendRun(ctx context.Context, first uint64, run leafRun) (u mismatches, err error) {
 	begin, good, whole := p.frontier, p.provenSize, p.frontier.Size() == first
-	if p.tiles = p.tiles[:0]; whole {
+	p.tiles = p.tiles[:0]
+	if whole {
 		if whole, err = p.appendRun(run); err != nil {
 			return u, err
 		}

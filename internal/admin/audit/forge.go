@@ -37,7 +37,7 @@ func Forge(file, key []byte) (*Forgery, error) {
 	it := t.ByOrdinal(sstable.ScanOptions{NoFill: true})
 	for ordinal := uint64(0); it.Next(); ordinal++ {
 		e := it.Entry()
-		if e.Op != tlog.OpPut || len(e.Value) == 0 || len(e.Value) > maxForged || key != nil && !bytes.Equal(e.Key, key) || !isText(e.Value) {
+		if e.Op != tlog.OpPut || len(e.Value) == 0 || len(e.Value) > maxForged || (key != nil && !bytes.Equal(e.Key, key)) || !isText(e.Value) {
 			continue
 		}
 		block, err := t.BlockOf(ordinal)

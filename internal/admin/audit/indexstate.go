@@ -158,16 +158,18 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 	slices.SortFunc(t.changes, func(a, b indexChange) int { return cmp.Compare(a.seq, b.seq) })
 	for _, c := range t.changes {
 		isOmitted := s.Previewed != nil && c.seq < s.Next && !slices.Contains(s.Previewed, c.seq)
-		if isOmitted || (c.seq >= s.Next || c.supplement.Exists) && !s.apply(c) {
+		if isOmitted || ((c.seq >= s.Next || c.supplement.Exists) && !s.apply(c)) {
 			s.Invalid = cmp.Or(s.Invalid, &c.seq)
 		}
 		s.Next = max(s.Next, c.seq+1)
 	}
-	if s.Invalid = cmp.Or(s.Invalid, t.invalid); t.lastID > s.lastID() {
+	s.Invalid = cmp.Or(s.Invalid, t.invalid)
+	if t.lastID > s.lastID() {
 		s.Invalid = cmp.Or(s.Invalid, &t.lastRow)
 	}
 	s.applyStatuses(t.statuses)
-	if s.Fence = earliest(s.Fence, t.fence); s.KeyStore != nil || len(s.Indexes) > 0 {
+	s.Fence = earliest(s.Fence, t.fence)
+	if s.KeyStore != nil || len(s.Indexes) > 0 {
 		s.Fence = nil
 	} else if s.Fence != nil && *s.Fence+1 < audited { // The key store's entry directly follows its fence.
 		s.Invalid = cmp.Or(s.Invalid, s.Fence)
@@ -197,7 +199,8 @@ func parseIndexChange(e *sstable.Entry) (c indexChange, ok bool) {
 	if c.name, ok = index.DefinitionName(e.Key); !ok {
 		return c, false
 	}
-	if c.seq = e.Seq; e.Op == tlog.OpDelete {
+	c.seq = e.Seq
+	if e.Op == tlog.OpDelete {
 		return c, true
 	}
 	var err error
@@ -237,7 +240,7 @@ func (s *indexState) declare(c indexChange) bool {
 	}
 	i, isRepeated := slices.BinarySearchFunc(x.Supplements, c.supplement.Clear, func(a auditedSupplement, n int) int { return a.Clear - n })
 	isInOrder := (i == 0 || x.Supplements[i-1].Declared < c.seq) && (i == len(x.Supplements) || c.seq < x.Supplements[i].Declared)
-	if isRepeated || !isInOrder || x.Dropped != nil && *x.Dropped < c.seq || c.supplement.Clear > len(x.Fields) {
+	if isRepeated || !isInOrder || (x.Dropped != nil && *x.Dropped < c.seq) || c.supplement.Clear > len(x.Fields) {
 		return false
 	}
 	s.HasSupplements = true

@@ -28,7 +28,7 @@ type keyedCopy interface{ Keys() []string }
 func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, pin sign.Signed) (keys trust.Keys, problem string, err error) {
 	_, err = sign.Open(note, trusted.Permanent()...)
 	signed := err == nil
-	if signed && !trusted.MayBeOutdated(note) || !signed && !errors.Is(err, sign.ErrUnsigned) {
+	if (signed && !trusted.MayBeOutdated(note)) || (!signed && !errors.Is(err, sign.ErrUnsigned)) {
 		return trusted, "", err
 	}
 	c, signatures, _ := tlog.ParseCheckpoint(note) // Open has already parsed it

@@ -59,7 +59,7 @@ func (a *Auditor) noteProvenTrue(r *Report, f Finding) {
 // for a real finding, and only such a step has found that one again.
 func (a *Auditor) clearFalseFindings(r *Report) error {
 	wasFull := len(a.state.findings) >= maxReported
-	if len(r.provenTrue) == 0 || wasFull && r.hasUndecidedLies {
+	if len(r.provenTrue) == 0 || (wasFull && r.hasUndecidedLies) {
 		return nil
 	}
 	known := a.state.findings

@@ -44,7 +44,8 @@ func mergeStreams(ctx context.Context, from []stream, within span, f *forest, pu
 				return err
 			}
 			s.addKey(f, &x.sortKey)
-			if s.add(x.seq, x.leaf); len(s.seqs) == bucketEntries {
+			s.add(x.seq, x.leaf)
+			if len(s.seqs) == bucketEntries {
 				if err := ctx.Err(); err != nil {
 					return err
 				}

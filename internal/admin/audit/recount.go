@@ -85,7 +85,7 @@ func (c *recount) newTally(s *indexState, from uint64, indexes ...auditedIndex) 
 func (c *recount) checkNewlyReservedKeys(ctx context.Context, after *indexState) error {
 	var reserved sstable.KeySpan
 	switch {
-	case c.before == nil || len(c.before.Indexes) == 0 && c.before.KeyStore == nil:
+	case c.before == nil || (len(c.before.Indexes) == 0 && c.before.KeyStore == nil):
 		reserved = sstable.KeySpan(stateproof.PrefixSpan(system.Root))
 	case after.HasSupplements && !c.before.HasSupplements:
 		reserved = sstable.KeySpan(new(index.Definition).Rows()) // Supplements use the rows of the index ID 0.

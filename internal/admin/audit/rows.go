@@ -129,7 +129,7 @@ func (t *rowTally) addDocument(e *sstable.Entry) {
 	value := index.NewValue(erasure.IsEnvelope(e.ContentType), e.Value, nil)
 	for i := range t.known.Indexes {
 		x := &t.known.Indexes[i]
-		if !x.Covers(e.Key) || x.Dropped != nil && e.Seq > *x.Dropped {
+		if !x.Covers(e.Key) || (x.Dropped != nil && e.Seq > *x.Dropped) {
 			continue
 		}
 		require := func(s index.Supplement, tuples []index.Tuple) {
@@ -155,7 +155,7 @@ func (t *rowTally) addIndexEntry(e *sstable.Entry) {
 		return
 	}
 	id, document, isRow := index.RowHeader(e.Key)
-	if e.Op != tlog.OpPut || e.ValueSize > 0 || !isRow && string(e.Key) != system.FenceKey {
+	if e.Op != tlog.OpPut || e.ValueSize > 0 || (!isRow && string(e.Key) != system.FenceKey) {
 		t.invalid = new(e.Seq)
 		return
 	}
@@ -167,7 +167,8 @@ func (t *rowTally) addIndexEntry(e *sstable.Entry) {
 	var supplement index.Supplement
 	if isRow && id == 0 {
 		t.hasSupplements = true
-		if id, supplement, isRow = index.SupplementHeader(e.Key); id == 0 {
+		id, supplement, isRow = index.SupplementHeader(e.Key)
+		if id == 0 {
 			t.invalid = new(e.Seq)
 		}
 	}
@@ -232,7 +233,7 @@ func (t *rowTally) negate() {
 
 // earliest returns the lower of two optional seqs.
 func earliest(a, b *uint64) *uint64 {
-	if a == nil || b != nil && *b < *a {
+	if a == nil || (b != nil && *b < *a) {
 		return b
 	}
 	return a

@@ -140,7 +140,7 @@ func StateOf(shared trust.State) (*State, error) {
 	if err != nil {
 		return wrong("checkpoint", err)
 	}
-	if c.Size > s.Pin.Size || c.Size == s.Pin.Size && c.Root != s.Pin.Root {
+	if c.Size > s.Pin.Size || (c.Size == s.Pin.Size && c.Root != s.Pin.Root) {
 		return wrong("checkpoint", errors.New("the audited checkpoint is not covered by the pinned one"))
 	}
 	s.Checkpoint = sign.Signed{Checkpoint: c, Note: t.Checkpoint}
@@ -153,15 +153,17 @@ func StateOf(shared trust.State) (*State, error) {
 	if s.Edge, err = tlog.UnmarshalFrontier(edge); err != nil {
 		return wrong("frontier", err)
 	}
-	if n := s.Edge.Size(); n > c.Size || n == c.Size && s.Edge.Root() != c.Root {
+	if n := s.Edge.Size(); n > c.Size || (n == c.Size && s.Edge.Root() != c.Root) {
 		return wrong("frontier", errors.New("does not match the checkpoint"))
 	}
-	if s.indexes = t.Indexes; s.indexes != nil {
+	s.indexes = t.Indexes
+	if s.indexes != nil {
 		if err := s.indexes.parseDefinitions(); err != nil {
 			return wrong("indexes", err)
 		}
 	}
-	if s.nextExtract = t.NextExtract; s.nextExtract != nil && *s.nextExtract >= s.Audited() {
+	s.nextExtract = t.NextExtract
+	if s.nextExtract != nil && *s.nextExtract >= s.Audited() {
 		return wrong("next_extract", errors.New("is not an audited entry"))
 	}
 	if len(t.Sorted) > maxSorted {

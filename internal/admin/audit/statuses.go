@@ -23,10 +23,12 @@ type statusChange struct {
 }
 
 func parseStatusChange(e *sstable.Entry) (c statusChange, ok bool) {
-	if c.seq = e.Seq; e.Op != tlog.OpPut || e.ContentType != erasure.ContentType {
+	c.seq = e.Seq
+	if e.Op != tlog.OpPut || e.ContentType != erasure.ContentType {
 		return c, false
 	}
-	if c.isStore = string(e.Key) == erasure.StoreKey; c.isStore {
+	c.isStore = string(e.Key) == erasure.StoreKey
+	if c.isStore {
 		return c, keyStoreValue.Match(e.Value)
 	}
 	_, ok = erasure.ParseStatusKey(e.Key)

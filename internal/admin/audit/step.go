@@ -35,7 +35,8 @@ func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Repo
 	if isCatalogCorruption(err) {
 		a.catalog.remove(0, math.MaxUint64)
 		first := r
-		if r, err = attempt(); r.Before > first.Before {
+		r, err = attempt()
+		if r.Before > first.Before {
 			r.Entries, r.Before = r.Entries+r.Before-first.Before, first.Before
 		}
 	}

@@ -73,7 +73,8 @@ func (s *feedAudit) recoverLastTime(ctx context.Context) error {
 		if !s.a.opts.NoValues {
 			e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
 		}
-		if p.frontier.AppendLeaves([]merkle.Hash{s.leaf.hashRecord(&e.Record)}); p.frontier.Root() == s.p.frontier.Root() {
+		p.frontier.AppendLeaves([]merkle.Hash{s.leaf.hashRecord(&e.Record)})
+		if p.frontier.Root() == s.p.frontier.Root() {
 			s.times.last = new(e.Time)
 			return nil
 		}

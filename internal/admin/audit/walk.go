@@ -157,7 +157,8 @@ func (w *chunkWalker) readChunk(ctx context.Context, t *sstable.Table, f *forest
 	var wrong, unread error
 	err := v.Piece(ctx, n, func(e *sstable.Entry) merkle.Hash {
 		leaf := w.leaf.hashRecord(&e.Record)
-		if w.add(e.Seq, leaf); w.keep != nil {
+		w.add(e.Seq, leaf)
+		if w.keep != nil {
 			w.kept = append(w.kept, catalogEntry(e, leaf))
 		}
 		w.addKey(f, &sortKey{e.Op, e.Seq, e.Key})
@@ -225,7 +226,7 @@ func (p *sortKey) sortsBefore(o *sortKey) bool {
 		return p.op == tlog.OpSegment && (o.op != tlog.OpSegment || p.seq < o.seq)
 	}
 	c := bytes.Compare(p.key, o.key)
-	return c < 0 || c == 0 && p.seq > o.seq
+	return c < 0 || (c == 0 && p.seq > o.seq)
 }
 
 // checkPrecedes returns an error if o is out of order after p.

@@ -128,7 +128,8 @@ func (s *Server) records(ctx context.Context, from, to uint64) iter.Seq2[*sstabl
 				return
 			}
 			for _, r := range records[next%merkle.TileWidth:] {
-				if next++; !yield(&sstable.Entry{Record: r}, nil) {
+				next++
+				if !yield(&sstable.Entry{Record: r}, nil) {
 					return
 				}
 			}

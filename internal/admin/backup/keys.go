@@ -76,7 +76,8 @@ func (k *keyBackup) open(ctx context.Context, recheck bool) (err error) {
 		k.next.Former = slices.DeleteFunc(append(slices.Clone(k.was.Former), k.was.Place), func(place string) bool { return place == k.Place })
 	}
 	k.copy, k.failure = k.openCopy(ctx, k.next.Place)
-	if k.result.Incomplete = k.failure != nil; k.failure != nil || !recheck || !k.copy.HasKeyring() {
+	k.result.Incomplete = k.failure != nil
+	if k.failure != nil || !recheck || !k.copy.HasKeyring() {
 		return nil
 	}
 	for _, err := range k.copy.Objects(ctx) {
@@ -97,7 +98,8 @@ func (k *keyBackup) openCopy(ctx context.Context, place string) (*subject.Copy, 
 
 // request completes r. With all, the node is asked for the objects that the backup has too.
 func (k *keyBackup) request(r *client.BackupRequest, all bool) {
-	if r.SubjectKeys = k.copy != nil; r.SubjectKeys && !all {
+	r.SubjectKeys = k.copy != nil
+	if r.SubjectKeys && !all {
 		r.KeyDigests = k.copy.Digests()
 	}
 }
@@ -108,7 +110,7 @@ func (k *keyBackup) isMoving() bool { return k.next.Place != k.was.Place }
 // leaveOut makes the next snapshot omit the keys if err is a failure of their place. It returns the
 // error that ends this snapshot.
 func (k *keyBackup) leaveOut(err error) error {
-	if k.isMoving() || !errors.Is(err, ErrNoDeletion) && !errors.As(err, new(*subject.StoreError)) {
+	if k.isMoving() || (!errors.Is(err, ErrNoDeletion) && !errors.As(err, new(*subject.StoreError))) {
 		return err
 	}
 	k.copy, k.failure, k.result.Incomplete, k.result.Lacking = nil, err, true, 0
@@ -220,7 +222,8 @@ func (k *keyBackup) add(ctx context.Context, objects iter.Seq2[subject.Object, e
 
 // writeRecord states where the keys of a publication are, and whether it may lack some.
 func (k *keyBackup) writeRecord(ctx context.Context, entries uint64) error {
-	if k.next.IncompleteAt = 0; k.result.Incomplete {
+	k.next.IncompleteAt = 0
+	if k.result.Incomplete {
 		k.next.IncompleteAt = entries
 	}
 	was := k.stored
@@ -271,7 +274,8 @@ func readKeyStore(ctx context.Context, c *client.Client) iter.Seq2[subject.Objec
 
 // finish runs after the publication. It removes the erased keys, and those in an earlier place.
 func (k *keyBackup) finish(ctx context.Context, warn func(string)) error {
-	if k.result.Declined = k.Decline; k.Decline {
+	k.result.Declined = k.Decline
+	if k.Decline {
 		if earlier, err := k.openCopy(ctx, k.was.Place); err == nil && earlier.Len() > 0 {
 			warn(fmt.Sprintf("%s still has the subject keys of an earlier backup, and erased ones are not removed from it while they are declined",
 				earlier.Store().Name()))

@@ -44,7 +44,7 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 			return err
 		}
 		// The record of a place that the backup already uses may have been lost.
-		if isKnown := i == 0 && t.before != nil || i > 0 && t.keys.was.Format != 0 && t.keys.was.Place == t.keys.next.Place; !isKnown {
+		if isKnown := (i == 0 && t.before != nil) || (i > 0 && t.keys.was.Format != 0 && t.keys.was.Place == t.keys.next.Place); !isKnown {
 			if err := claims[i].rejectUnrecordedUse(ctx, from); err != nil {
 				return err
 			}

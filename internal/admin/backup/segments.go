@@ -138,7 +138,8 @@ func eachSegment(segments []manifest.Segment, progress func(done, total int64), 
 		if err := work(&segments[i]); err != nil {
 			return err
 		}
-		if done += int64(segments[i].Bytes); progress != nil {
+		done += int64(segments[i].Bytes)
+		if progress != nil {
 			progress(done, total)
 		}
 	}
@@ -250,7 +251,8 @@ func prune(ctx context.Context, store objstore.Store, p *archive.Published, age 
 	}
 	for at := new(objstore.SweepCursor); ; {
 		r, err := objstore.Sweep(ctx, store, opts, at)
-		if result = (pruneResult{result.bytes + r.Bytes, result.locked + r.Locked}); err != nil {
+		result = (pruneResult{result.bytes + r.Bytes, result.locked + r.Locked})
+		if err != nil {
 			return result, err
 		}
 		if r.Done {

@@ -88,7 +88,8 @@ func (s *Survivors) examineKeyStore(ctx context.Context, store objstore.Store, l
 	if err != nil {
 		return err
 	}
-	if s.HasKeyStore = keys.HasKeyring(); s.HasKeyStore {
+	s.HasKeyStore = keys.HasKeyring()
+	if s.HasKeyStore {
 		s.keyStore = keys
 	}
 	for id, generation := range keys.Erasures() {

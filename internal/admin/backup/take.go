@@ -130,7 +130,8 @@ func (t *backupRun) publish(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		if idle++; t.result.Copied+t.keys.result.Copied > copied {
+		idle++
+		if t.result.Copied+t.keys.result.Copied > copied {
 			idle = 0
 		}
 		if ctx.Err() != nil || !errors.As(err, new(retryError)) || idle == maxIdleSnapshots || n == maxSnapshots {
@@ -162,7 +163,8 @@ func (t *backupRun) removeObsolete(ctx context.Context) error {
 		return nil
 	}
 	pruned, err := prune(ctx, t.store, t.result.Published, t.PruneAfter)
-	if t.result.PrunedBytes = pruned.bytes; err != nil {
+	t.result.PrunedBytes = pruned.bytes
+	if err != nil {
 		return fmt.Errorf("the backup is complete, but pruning failed: %w", err)
 	}
 	if pruned.locked > 0 {
@@ -308,7 +310,8 @@ func assignObjects(s *manifest.State, objects map[string]manifest.Object) {
 	named := make(map[string]manifest.Object, len(s.Segments))
 	for i := range s.Segments {
 		g := &s.Segments[i]
-		if g.Tier, g.Object = manifest.Local, objects[objectName(g)]; g.Object.Exists() {
+		g.Tier, g.Object = manifest.Local, objects[objectName(g)]
+		if g.Object.Exists() {
 			g.Tier, g.Bytes, named[g.Object.Name] = manifest.Cold, g.Object.Bytes, g.Object
 		}
 	}

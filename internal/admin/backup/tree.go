@@ -63,7 +63,7 @@ func tileRoots(level []merkle.Hash) (out []merkle.Hash) {
 // TileHashes implements archive.HashReader.
 func (t *tree) TileHashes(tile merkle.Tile) ([]merkle.Hash, error) {
 	width := merkle.TileWidthAt(tile.Level, tile.Index, t.size)
-	if width < tile.Width || tile.Level == 0 && tile.Index < t.from {
+	if width < tile.Width || (tile.Level == 0 && tile.Index < t.from) {
 		return nil, fmt.Errorf("%w: %s", merkle.ErrRange, tile.Path())
 	}
 	if tile.Level > 0 {

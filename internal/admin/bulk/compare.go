@@ -88,7 +88,7 @@ func (m *importer) skipIfSettled(it *item, e *client.Entry) bool {
 	switch {
 	case it.isSatisfiedBy(e):
 		m.result.Unchanged++
-	case e != nil && (m.KeepExisting || m.File.Log && m.Duplicates == First):
+	case e != nil && (m.KeepExisting || (m.File.Log && m.Duplicates == First)):
 		m.result.Kept++
 	case e != nil && !e.Erased && m.File.Log && m.File.Key == nil && it.Line == 1: // earlier versions stored a pipe's leading NULs
 		m.result.Kept++
@@ -123,13 +123,15 @@ func (c *cursor) seekKey(ctx context.Context, key string) (*client.Entry, error)
 			if err != nil {
 				return nil, fmt.Errorf("listing the ledger's keys: %w", err)
 			}
-			if c.page, held = append(c.page, e), held+len(e.Value); held > maxPageBytes {
+			c.page, held = append(c.page, e), held+len(e.Value)
+			if held > maxPageBytes {
 				break
 			}
 		}
 		c.used, c.last = 0, uint64(len(c.page)) < size && held <= maxPageBytes
 	}
-	if c.used++; len(c.page) > 0 && c.page[0].Key == key {
+	c.used++
+	if len(c.page) > 0 && c.page[0].Key == key {
 		return c.page[0], nil
 	}
 	return nil, nil

@@ -29,7 +29,8 @@ func ExportDirectory(ctx context.Context, c *client.Client, dir string, o Export
 		hasSubjects = hasSubjects || it.Subject != ""
 		err := createFile(root, it.Key[skip:], it.Value)
 		if why := invalidPathReason(err); why != "" {
-			if unfit++; unfit <= maxRejected {
+			unfit++
+			if unfit <= maxRejected {
 				o.notef("skipped the key %q: %s", it.Key, why)
 			}
 			return nil

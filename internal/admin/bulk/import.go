@@ -174,7 +174,8 @@ func (m *importer) writeMissing(ctx context.Context) error {
 			m.result.countWrite(it)
 		} else if failure == nil {
 			before := m.result.Refused
-			if failure = m.handleRejection(ctx, it, out.Err); m.result.Refused > before {
+			failure = m.handleRejection(ctx, it, out.Err)
+			if m.result.Refused > before {
 				refusal = out.Err
 			}
 		}
@@ -210,7 +211,8 @@ func (m *importer) handleRejection(ctx context.Context, it *item, why error) err
 		why = fmt.Errorf("the key was changed during the import: %w", why)
 	}
 	m.notef("%s: the key %q was not written: %v", m.describeOrigin(it), it.Key, why)
-	if m.result.Refused++; m.result.Refused == maxRejected {
+	m.result.Refused++
+	if m.result.Refused == maxRejected {
 		return fmt.Errorf("giving up after %d rejections: %w", maxRejected, why)
 	}
 	return nil

@@ -22,7 +22,8 @@ func (m *importer) readInput(ctx context.Context) error {
 		o, isMeasured := m.File, false
 		o.Note = func(text string) { m.notef("%s: %s", sourceName(name), text) }
 		o.Progress = func(done, total int64) error {
-			if isMeasured = true; m.FileProgress != nil && total > 0 {
+			isMeasured = true
+			if m.FileProgress != nil && total > 0 {
 				m.FileProgress(sourceName(name), done, total)
 			}
 			return ctx.Err()
@@ -90,7 +91,8 @@ func cancelableReader(ctx context.Context, in io.Reader) io.ReadCloser {
 
 // addRecord adds a record to the input, or fails if no ledger could accept it.
 func (m *importer) addRecord(rec datafile.Record, source int) error {
-	switch rec.Key = m.Prefix + rec.Key; {
+	rec.Key = m.Prefix + rec.Key
+	switch {
 	case rec.Key == m.Prefix:
 		return errors.New("the key is empty")
 	case len(rec.Key) > tlog.MaxKeyBytes:

@@ -45,7 +45,8 @@ type extent struct {
 // add adds an item and retains its value.
 func (s *sorter) add(it *item) error {
 	s.items, s.count = append(s.items, it), s.count+1
-	if s.bytes += itemOverhead + len(it.Key) + len(it.ContentType) + len(it.Subject) + len(it.Value); s.bytes < cmp.Or(s.limit, runBytes) {
+	s.bytes += itemOverhead + len(it.Key) + len(it.ContentType) + len(it.Subject) + len(it.Value)
+	if s.bytes < cmp.Or(s.limit, runBytes) {
 		return nil
 	}
 	return s.spillRun()
@@ -103,7 +104,8 @@ func (s *sorter) mergeRuns(each func(*item) error) error {
 	h := &runHeap{compare: s.compare}
 	for _, e := range s.runs {
 		r := &runReader{in: bufio.NewReaderSize(io.NewSectionReader(s.file, e.offset, e.size), runBuffer), left: e.items}
-		if r.readHead(); r.err != nil {
+		r.readHead()
+		if r.err != nil {
 			return tempError(r.err)
 		}
 		heap.Push(h, r)
@@ -111,7 +113,8 @@ func (s *sorter) mergeRuns(each func(*item) error) error {
 	for h.Len() > 0 {
 		r := h.runs[0]
 		it := r.head
-		if it.Value = r.readBytes(); r.left == 0 {
+		it.Value = r.readBytes()
+		if r.left == 0 {
 			heap.Pop(h)
 		} else {
 			r.readHead()

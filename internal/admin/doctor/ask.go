@@ -160,9 +160,9 @@ func parseGauge(metrics []byte, name string) uint64 {
 func distinctNodes(nodes []Node) (out []*Node) {
 	for i := range nodes {
 		n := &nodes[i]
-		if n.Health == nil || n.Withheld && slices.ContainsFunc(nodes, func(o Node) bool {
+		if n.Health == nil || (n.Withheld && slices.ContainsFunc(nodes, func(o Node) bool {
 			return o.Health != nil && !o.Withheld && o.Health.NodeID == n.Health.NodeID
-		}) {
+		})) {
 			continue
 		}
 		at := slices.IndexFunc(out, func(o *Node) bool {

@@ -141,7 +141,7 @@ func (d *diagnosis) checkAccess() {
 		case n.Barred:
 			d.addFinding(Warning, runbook.CannotAsk, "some checks were not possible with this access key and these certificates", n.URL+": "+n.Failure,
 				accessSteps(n)...)
-		case n.Failure != "" && d.leader != 0 && (n.Health == nil && d.best == nil || n.Health != nil && n.Health.Leader != 0):
+		case n.Failure != "" && d.leader != 0 && ((n.Health == nil && d.best == nil) || (n.Health != nil && n.Health.Leader != 0)):
 			d.reportUnreachable(n.URL + ": " + n.Failure)
 		}
 	}

@@ -20,7 +20,7 @@ func (d *diagnosis) checkLocal() {
 		if evidence == "" {
 			return
 		}
-		if l.Stopped || l.Dir == "" && len(d.nodes) == 0 {
+		if l.Stopped || (l.Dir == "" && len(d.nodes) == 0) {
 			urgency, d.explained[l.NodeID] = d.outageUrgency(), d.best == nil || d.isLocalInCluster()
 		}
 		d.addFinding(urgency, h, problem, evidence, steps...)

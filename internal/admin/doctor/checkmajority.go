@@ -96,7 +96,8 @@ func describeLostMajority(voters []client.Member, missing map[uint64]bool) strin
 			if m.Joint == set.excludes {
 				continue
 			}
-			if size++; !missing[m.NodeID] {
+			size++
+			if !missing[m.NodeID] {
 				up++
 			}
 		}

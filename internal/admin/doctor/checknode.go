@@ -37,7 +37,8 @@ func (d *diagnosis) checkDetails() {
 		case h.WritesRejected:
 			urgency = Critical
 		}
-		if d.explained[h.NodeID] = true; h.Detail == "" {
+		d.explained[h.NodeID] = true
+		if h.Detail == "" {
 			d.addFinding(urgency, runbook.CannotAsk, "a node is unhealthy and does not give this caller the reason", n.name()+" is "+h.Status,
 				Step{"Read its log, on its machine", logCommand})
 			continue

@@ -51,7 +51,7 @@ func (d *diagnosis) checkRegions() {
 func (d *diagnosis) reportSilentRegion(r client.Region, look string) {
 	evidence := []string{"region " + r.Name + " has been silent for " + humanize.Seconds(r.SilentSeconds) + regionFigures(r)}
 	for _, m := range d.members {
-		if m.Region != r.Name || d.explained[m.NodeID] || d.local.Stopped && d.local.NodeID == m.NodeID {
+		if m.Region != r.Name || d.explained[m.NodeID] || (d.local.Stopped && d.local.NodeID == m.NodeID) {
 			continue
 		}
 		state := d.failedAttempt(m).Failure
@@ -107,7 +107,8 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 	}
 	switch n.Health.condition() {
 	case condition.Fenced:
-		if at = " --endpoint SURVIVOR"; d.leader != 0 && d.best != nil && d.best.cluster() != n.cluster() {
+		at = " --endpoint SURVIVOR"
+		if d.leader != 0 && d.best != nil && d.best.cluster() != n.cluster() {
 			at = " --endpoint " + shellQuote(d.best.URL)
 		}
 		add(Warning, "the ledger has failed over without a node", Step{"Keep the node's data, and list the writes that exist only there", "scribe reconcile" + at},

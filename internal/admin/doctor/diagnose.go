@@ -59,7 +59,8 @@ func newDiagnosis(f Facts) *diagnosis {
 			d.foreign = append(d.foreign, n)
 			continue
 		}
-		if d.nodes = append(d.nodes, n); n.Health.Status != "failed" && (d.leader == 0 || n == d.best) {
+		d.nodes = append(d.nodes, n)
+		if n.Health.Status != "failed" && (d.leader == 0 || n == d.best) {
 			d.leader = cmp.Or(n.Health.Leader, d.leader)
 		}
 	}
@@ -97,7 +98,8 @@ func (d *diagnosis) addFinding(u Urgency, h runbook.Heading, problem, evidence s
 		at, d.findings = len(d.findings), append(d.findings, Finding{Heading: h, Runbook: h.Link(), Problem: problem, Steps: []Step{}})
 	}
 	f := &d.findings[at]
-	if f.Urgency = max(f.Urgency, u); !slices.Contains(f.Evidence, evidence) {
+	f.Urgency = max(f.Urgency, u)
+	if !slices.Contains(f.Evidence, evidence) {
 		f.Evidence = append(f.Evidence, evidence)
 	}
 	for _, s := range steps {

@@ -129,7 +129,7 @@ func (l *Local) IsOwnEndpoint(url string) bool {
 func (f Facts) LocalIsForeign() bool {
 	told := false
 	for _, n := range f.Nodes {
-		if f.Local == nil || n.cluster() != "" && n.cluster() == f.Local.ClusterID {
+		if f.Local == nil || (n.cluster() != "" && n.cluster() == f.Local.ClusterID) {
 			return false
 		}
 		told = told || n.cluster() != ""

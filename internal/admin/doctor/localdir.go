@@ -41,7 +41,8 @@ func (l *Local) readDir(ctx context.Context, storage config.Storage, username st
 	case record == nil:
 		l.Empty = true
 	default:
-		if l.NodeID, l.ClusterID = record.NodeID, record.ClusterID; l.Stopped {
+		l.NodeID, l.ClusterID = record.NodeID, record.ClusterID
+		if l.Stopped {
 			l.findCorruption(ctx)
 		}
 		// an unreadable record stops the node, whose log names the file
@@ -65,10 +66,12 @@ func (l *Local) isStopped() bool {
 
 func (l *Local) findCorruption(ctx context.Context) {
 	report, err := fsck.Check(ctx, fsck.Options{FS: vfs.NewOS(), Dir: l.Dir})
-	if l.Stopped = l.isStopped(); !l.Stopped {
+	l.Stopped = l.isStopped()
+	if !l.Stopped {
 		return // a node has started, and files that it is changing look corrupt
 	}
-	if l.Unchecked = err != nil || report.Unread > 0; err != nil {
+	l.Unchecked = err != nil || report.Unread > 0
+	if err != nil {
 		return
 	}
 	for _, f := range report.Findings {
@@ -85,7 +88,8 @@ func (l *Local) findForeign(ctx context.Context, username string) {
 		return
 	}
 	uid := ownerOf(info)
-	if l.Owner = uid; username != "" {
+	l.Owner = uid
+	if username != "" {
 		if u, err := user.Lookup(username); err == nil {
 			uid, l.Owner = u.Uid, username
 		}
@@ -100,7 +104,7 @@ func (l *Local) findForeign(ctx context.Context, username string) {
 		}
 		info, err := d.Info()
 		// the service takes ownership of root's files at startup
-		if err != nil || ownerOf(info) == "0" && username != "" && l.Stopped {
+		if err != nil || (ownerOf(info) == "0" && username != "" && l.Stopped) {
 			return ctx.Err()
 		}
 		if ownerOf(info) != uid && info.Mode().Perm()&0o022 == 0 {
@@ -118,14 +122,16 @@ func recordedAddrs(dir string, record *identity.Record) (addrs, own []string) {
 	if state, err := manifest.Decode(b); err == nil {
 		members, _ := raft.ParseMembership(state.Members)
 		for _, m := range members.Members {
-			if addrs = append(addrs, m.HTTPAddr); m.ID == record.NodeID && m.Instance == uint64(record.Instance) {
+			addrs = append(addrs, m.HTTPAddr)
+			if m.ID == record.NodeID && m.Instance == uint64(record.Instance) {
 				own = append(own, m.HTTPAddr)
 			}
 		}
 	}
 	if len(addrs) == 0 {
 		for _, m := range slices.Concat(record.Founding, record.Contacts) {
-			if addrs = append(addrs, m.HTTPAddr); m.NodeID == record.NodeID {
+			addrs = append(addrs, m.HTTPAddr)
+			if m.NodeID == record.NodeID {
 				own = append(own, m.HTTPAddr)
 			}
 		}

@@ -57,7 +57,8 @@ func Pack(ctx context.Context, w io.Writer, f Facts, o Options) (Contents, error
 	taken := map[uint64]int{}
 	for _, n := range nodes {
 		folder := fmt.Sprintf("node-%d", n.Health.NodeID)
-		if taken[n.Health.NodeID]++; taken[n.Health.NodeID] > 1 {
+		taken[n.Health.NodeID]++
+		if taken[n.Health.NodeID] > 1 {
 			folder += fmt.Sprintf(".%d", taken[n.Health.NodeID])
 		}
 		asked.Go(func() { p.addNode(ctx, folder, n, o) })

@@ -151,7 +151,8 @@ func (s *Survey) reach(ctx context.Context, l *Lost) (*Contact, error) {
 	var failure error
 	for _, addr := range addrs {
 		c, err := QueryNode(ctx, s.dial, addr)
-		if failure = err; err != nil {
+		failure = err
+		if err != nil {
 			continue
 		}
 		if c.NodeID == l.NodeID && c.LedgerID == s.Ledger.ID {

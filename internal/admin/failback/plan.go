@@ -44,7 +44,7 @@ func (s *Survey) Plan(lost []*Lost) (*Plan, error) {
 		isBack, err := s.checkReturn(l)
 		// A member of an earlier failover may be long gone, so it blocks the failback only if it
 		// has already rejoined.
-		isRequired := !l.Unlisted && (at == len(chain)-1 || l.Contact == nil && findMember(s.members, l.NodeID) != nil)
+		isRequired := !l.Unlisted && (at == len(chain)-1 || (l.Contact == nil && findMember(s.members, l.NodeID) != nil))
 		switch {
 		case err != nil && slices.Contains(s.returned, l.NodeID) && findMember(s.members, l.NodeID) == nil:
 			continue // it has returned and was removed
@@ -57,7 +57,8 @@ func (s *Survey) Plan(lost []*Lost) (*Plan, error) {
 		case !isBack:
 			p.Return, p.SetAside = append(p.Return, l.NodeID), max(p.SetAside, l.Tail.Size-l.Tail.From)
 		}
-		if p.lost = append(p.lost, l); l.Voter {
+		p.lost = append(p.lost, l)
+		if l.Voter {
 			first = min(first, at)
 		}
 	}
@@ -76,7 +77,8 @@ func (s *Survey) Plan(lost []*Lost) (*Plan, error) {
 // checkReturn reports whether a lost member has already rejoined, or returns why it cannot.
 func (s *Survey) checkReturn(l *Lost) (isBack bool, err error) {
 	now := findMember(s.members, l.NodeID)
-	switch isBack = l.Contact != nil && l.Contact.ClusterID == s.Ledger.ClusterID; {
+	isBack = l.Contact != nil && l.Contact.ClusterID == s.Ledger.ClusterID
+	switch {
 	case isBack && now == nil:
 		return false, errors.New("the node already rejoined the cluster and was later removed")
 	case isBack:
@@ -104,7 +106,7 @@ func (s *Survey) planVotes(p *Plan, failovers []*identity.Failover) {
 	}
 	for _, l := range p.lost {
 		role, known := FormerRole(l.NodeID, failovers, former)
-		if role == raft.Voter || !known && l.Voter {
+		if role == raft.Voter || (!known && l.Voter) {
 			p.Leaders = append(p.Leaders, l.NodeID)
 			if now := findMember(s.members, l.NodeID); now == nil || !now.Voter {
 				p.Promote = append(p.Promote, l.NodeID)

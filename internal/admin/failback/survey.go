@@ -184,7 +184,8 @@ func (s *Survey) addFailovers(c *Contact) {
 		if at < 0 {
 			break
 		}
-		if cluster = s.known[at].Former; s.Failover == nil {
+		cluster = s.known[at].Former
+		if s.Failover == nil {
 			s.Failover = s.known[at]
 		} else {
 			s.Earlier = append(s.Earlier, s.known[at])

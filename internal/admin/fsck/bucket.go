@@ -134,7 +134,8 @@ func (b *bucketChecker) listObjects() error {
 			b.classifyObject(&page.Objects[i])
 		}
 		b.seen.objects += len(page.Objects)
-		if after = page.Next; after == "" {
+		after = page.Next
+		if after == "" {
 			b.report.Archive.Objects = b.seen.objects
 			return nil
 		}

@@ -115,7 +115,8 @@ func newChecker(ctx context.Context, opts Options) *checker {
 	if opts.CacheBytes == 0 {
 		opts.CacheBytes = 32 << 20
 	}
-	if opts.Dir = strings.TrimRight(opts.Dir, "/"); opts.Dir == "" {
+	opts.Dir = strings.TrimRight(opts.Dir, "/")
+	if opts.Dir == "" {
 		opts.Dir = "/"
 	}
 	c := &checker{ctx: ctx, opts: opts, cache: sstable.NewBlockCache(opts.CacheBytes),

@@ -90,7 +90,8 @@ func (c *checker) visitRecord(r *wal.Record) error {
 	switch r.Kind {
 	case raft.EntryNormal:
 		var info command.Info
-		if info, cmd.bad = command.Describe(r.Data); cmd.bad == nil {
+		info, cmd.bad = command.Describe(r.Data)
+		if cmd.bad == nil {
 			cmd.desc, cmd.check = info.Recorded, info.Check
 		}
 	case raft.EntryMembers:

@@ -116,7 +116,7 @@ func (b *bucketChecker) checkObjectAs(s *manifest.Segment, name string, size int
 	}
 	info := t.Info()
 	p, _ := objstore.ParseSegmentName(name)
-	if [8]byte(info.Root[:8]) != p.Root || s.Object.Exists() && describeMismatch(info, s) != "" {
+	if [8]byte(info.Root[:8]) != p.Root || (s.Object.Exists() && describeMismatch(info, s) != "") {
 		b.addCorruption(KindSegmentWrong, name, 0, lostOf(s), remedyObject,
 			"the object holds segment %s with root %s, which does not match its name",
 			info.ID, info.Root)

@@ -79,7 +79,8 @@ func (b *bucketChecker) checkPointers() error {
 func (b *bucketChecker) checkManifests() error {
 	named := b.latest.Manifest
 	if named != "" {
-		if b.state = b.readManifest(named); b.state != nil {
+		b.state = b.readManifest(named)
+		if b.state != nil {
 			b.places.manifest = named
 			if root, ok := frontierRoot(b.state); !ok || b.state.TreeSize != b.latest.TreeSize || root != b.latest.Root {
 				b.addCorruption(KindPointer, objstore.LatestName, 0, "", remedyPointer,
@@ -99,7 +100,7 @@ func (b *bucketChecker) checkManifests() error {
 		s := b.readManifest(name)
 		switch {
 		case s == nil:
-		case named == "" && (b.state == nil || b.state.TreeSize == s.TreeSize && len(s.Segments) < len(b.state.Segments)):
+		case named == "" && (b.state == nil || (b.state.TreeSize == s.TreeSize && len(s.Segments) < len(b.state.Segments))):
 			b.state, b.places.manifest = s, name
 		case named != "" && s.TreeSize > b.latest.TreeSize:
 			b.reportStale(b.latest.TreeSize, "it names a manifest of %d entries, but %s has %d: "+interrupted,
@@ -170,7 +171,7 @@ func (b *bucketChecker) readManifest(name string) *manifest.State {
 		return nil
 	}
 	switch {
-	case [8]byte(sum[:8]) != parsed.SHA256 || name == b.latest.Manifest && sum != b.latest.ManifestSHA256:
+	case [8]byte(sum[:8]) != parsed.SHA256 || (name == b.latest.Manifest && sum != b.latest.ManifestSHA256):
 		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest,
 			"the manifest's SHA-256 is %s, which does not match its name: it was replaced by another manifest", sum)
 		return nil

@@ -166,7 +166,8 @@ func (b *bucketChecker) checkTiles() error {
 		b.streams.checkPartial(t, size)
 	}
 	for level, n := range b.seen.tiles {
-		if size >>= merkle.TileHeight; n > 0 && b.seen.newest[level] >= size {
+		size >>= merkle.TileHeight
+		if n > 0 && b.seen.newest[level] >= size {
 			b.addNotice(KindLeftOver, objstore.TilePrefix, "nothing: the next publication reuses them if they match",
 				"there are tiles of level %d beyond the newest manifest", level)
 		}

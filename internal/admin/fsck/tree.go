@@ -131,7 +131,8 @@ func (t *treeCheck) addLeaf(leaf merkle.Hash) {
 	if t.leaf != nil {
 		t.leaf(leaf)
 	}
-	if t.tile = append(t.tile, leaf); len(t.tile) == merkle.TileWidth {
+	t.tile = append(t.tile, leaf)
+	if len(t.tile) == merkle.TileWidth {
 		t.tiles = append(t.tiles, merkle.RootOf(t.tile))
 		t.tile = t.tile[:0]
 	}

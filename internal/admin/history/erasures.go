@@ -72,7 +72,8 @@ func (f *erasureFeed) watch(ctx context.Context, c *client.Client, from, end uin
 		return nil
 	}
 	o.Interrupted = func(err error) {
-		if failures++; failures == maxInterruptions {
+		failures++
+		if failures == maxInterruptions {
 			f.cancel(err)
 		}
 	}
@@ -89,7 +90,8 @@ func (f *erasureFeed) watch(ctx context.Context, c *client.Client, from, end uin
 // nextBefore returns the next status below seq, or nil.
 func (f *erasureFeed) nextBefore(seq uint64) (s *status, _ error) {
 	if f.head == nil && f.covered < seq {
-		if f.head = <-f.statuses; f.head == nil {
+		f.head = <-f.statuses
+		if f.head == nil {
 			f.covered = math.MaxUint64
 			return nil, f.err
 		}

@@ -82,7 +82,7 @@ func (r *Reader) ForEach(ctx context.Context, handle func(Row) error) error {
 // exported only if the prefix selects them explicitly.
 func (r *Reader) isInternal(e *client.Entry) bool {
 	return e.Op == client.OpSegment || system.IsPrincipal(e.Principal) || e.Principal == system.FilterPrincipal ||
-		strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(r.Prefix, access.DefaultPrefix)
+		(strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(r.Prefix, access.DefaultPrefix))
 }
 
 // handleEntry handles the erasures before e, and then e.
@@ -108,7 +108,8 @@ func (r *Reader) handleRow(row Row, handle func(Row) error) error {
 	if err := handle(row); err != nil {
 		return err
 	}
-	if r.Cursor.Next++; row.Omitted == "subject" {
+	r.Cursor.Next++
+	if row.Omitted == "subject" {
 		r.omitted++
 	}
 	r.Cursor.HasSubjects = r.Cursor.HasSubjects || row.SubjectID != ""

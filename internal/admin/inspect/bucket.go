@@ -58,7 +58,8 @@ func (in *inspection) showPublished(ctx context.Context, b *bucket, names []stri
 	}
 	segments := make([]*manifest.Segment, len(names))
 	for i, name := range names {
-		if segments[i] = b.findSegment(name); segments[i] == nil {
+		segments[i] = b.findSegment(name)
+		if segments[i] == nil {
 			return fmt.Errorf("%s: no such segment in the archive %s; inspect the archive without a name to list its segments",
 				humanize.Key(name), b.store.Name())
 		}

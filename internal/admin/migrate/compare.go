@@ -59,7 +59,8 @@ func (m *migration) compare(ctx context.Context, stage string, size uint64) (*co
 			return nil, err
 		}
 		fmt.Fprintf(history, "%d %x\n", t.revision, sum)
-		if c.counts.add(t); c.counts.Revisions%64 == 1 {
+		c.counts.add(t)
+		if c.counts.Revisions%64 == 1 {
 			m.reportProgress(stage, t.revision)
 		}
 	}

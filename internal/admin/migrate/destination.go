@@ -91,7 +91,7 @@ func (d destination) entries(ctx context.Context, prefix string, size uint64) it
 			if err != nil || e.Seq >= size {
 				return err
 			}
-			isWrite := e.Op == client.OpPut || e.Op == client.OpDelete && e.Principal != system.FilterPrincipal
+			isWrite := e.Op == client.OpPut || (e.Op == client.OpDelete && e.Principal != system.FilterPrincipal)
 			if isWrite && (prefix == d.records || !d.isReserved(e.Key)) {
 				if err := emit(e); err != nil {
 					return err
@@ -142,7 +142,7 @@ func (d destination) checkEntries(r *record, next func() (*client.Entry, error, 
 		if e == nil || e.Seq > r.seq {
 			break
 		}
-		if e.Op != c.Op || c.Key != nil && e.Key != *c.Key {
+		if e.Op != c.Op || (c.Key != nil && e.Key != *c.Key) {
 			return d.foreignWriteError(e)
 		}
 		sum := hashChange(e.Key[len(d.prefix):], e.Value, e.Op == client.OpDelete)

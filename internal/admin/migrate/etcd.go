@@ -137,7 +137,8 @@ func (e *etcd) checkHeader(h etcdHeader) error {
 	if h.ClusterID == 0 {
 		return errNotGateway
 	}
-	if e.cluster = cmp.Or(e.cluster, h.ClusterID); h.ClusterID != e.cluster {
+	e.cluster = cmp.Or(e.cluster, h.ClusterID)
+	if h.ClusterID != e.cluster {
 		return fmt.Errorf("the responses come from two clusters, %x and %x", e.cluster, h.ClusterID)
 	}
 	return nil

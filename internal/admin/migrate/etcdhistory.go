@@ -42,7 +42,8 @@ func (g *grouper) add(kv *etcdKeyValue, isDelete bool) error {
 
 func (g *grouper) flush() error {
 	t := g.current
-	if g.current = nil; t == nil || len(t.changes) == 0 && t.Part == 0 {
+	g.current = nil
+	if t == nil || (len(t.changes) == 0 && t.Part == 0) {
 		return nil
 	}
 	return g.emit(t)
@@ -99,7 +100,7 @@ func (e *etcd) replayEvents(ctx context.Context, first, last int64, g *grouper) 
 			return e.describe(err)
 		}
 		switch revision := event.KV.ModRevision; {
-		case revision < first || revision != seen && revision != seen+1:
+		case revision < first || (revision != seen && revision != seen+1):
 			return fmt.Errorf("etcd sent revision %d after %d; repeat the command, or name another member", revision, seen)
 		case revision > last:
 			return nil

@@ -41,7 +41,7 @@ func (g *gateway) call(ctx context.Context, path string, request, response any) 
 			}
 		}
 		err = g.exchange(ctx, path, request, response)
-		if g.user == "" || !hasText(err, "invalid auth token") && !hasText(err, "revision of auth store is old") {
+		if g.user == "" || (!hasText(err, "invalid auth token") && !hasText(err, "revision of auth store is old")) {
 			break
 		}
 		g.token = ""
@@ -51,7 +51,8 @@ func (g *gateway) call(ctx context.Context, path string, request, response any) 
 
 // authenticate obtains a new token, if there is a user and etcd has authentication enabled.
 func (g *gateway) authenticate(ctx context.Context) error {
-	if g.token = ""; g.user == "" {
+	g.token = ""
+	if g.user == "" {
 		return nil
 	}
 	var response struct{ Token string }
@@ -84,7 +85,8 @@ func (g *gateway) open(ctx context.Context, path string, request any) (*stream, 
 		cancel(nil)
 		return nil, err
 	}
-	if r.Header.Set("Content-Type", jsonType); g.token != "" {
+	r.Header.Set("Content-Type", jsonType)
+	if g.token != "" {
 		r.Header.Set("Authorization", g.token)
 	}
 	timer := time.AfterFunc(gatewayTimeout, func() { cancel(fmt.Errorf("no response for %v", gatewayTimeout)) })

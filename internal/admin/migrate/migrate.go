@@ -117,7 +117,7 @@ func (m *migration) attempt(ctx context.Context) (Result, error) {
 		c.reportNotes()
 		return c.result(), nil
 	}
-	if !m.DryRun && (c.pending > 0 || c.previous != nil && c.nextRevision() <= m.extent.last) {
+	if !m.DryRun && (c.pending > 0 || (c.previous != nil && c.nextRevision() <= m.extent.last)) {
 		if size, err = m.write(ctx, c.matched, size); err != nil {
 			return Result{}, err
 		}

@@ -156,7 +156,8 @@ func (j *journal) replay(ctx context.Context, files []dataFile, visit func(*tran
 // link makes b the last block. It fails unless b follows the previous one.
 func (j *journal) link(b *block) error {
 	previous := j.last
-	if j.last = b; previous == nil {
+	j.last = b
+	if previous == nil {
 		return nil
 	}
 	problem := ""
@@ -199,7 +200,8 @@ func (j *journal) apply(b *block, emit func(*transaction) error) (*transaction, 
 			j.unknownDeletes++
 			continue
 		}
-		if j.live[c.key] = hashChange(c.key, c.value, false); c.isDelete {
+		j.live[c.key] = hashChange(c.key, c.value, false)
+		if c.isDelete {
 			delete(j.live, c.key)
 		}
 		t.Time = cmp.Or(t.Time, r.Metadata.TxTime, b.Timestamp)

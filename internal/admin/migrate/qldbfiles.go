@@ -178,7 +178,7 @@ func (b *block) parse(line []byte) error {
 	if err := json.Unmarshal(line, b); err != nil {
 		return fmt.Errorf("expected a journal block on one line of JSON: %w", err)
 	}
-	if b.Address.StrandID == "" || b.Address.SequenceNo == nil || *b.Address.SequenceNo < 0 || b.Hash == "" && b.TransactionID == "" && b.Revisions == nil {
+	if b.Address.StrandID == "" || b.Address.SequenceNo == nil || *b.Address.SequenceNo < 0 || (b.Hash == "" && b.TransactionID == "" && b.Revisions == nil) {
 		return errors.New("expected a journal block, with blockAddress and blockHash")
 	}
 	return nil

@@ -28,7 +28,8 @@ func (l listing) isExcluded(path string) bool {
 		if err != nil {
 			return !hasBlocks && !dataName.MatchString(name)
 		}
-		if hasBlocks = true; !l.hasBlock(*b.Address.SequenceNo) {
+		hasBlocks = true
+		if !l.hasBlock(*b.Address.SequenceNo) {
 			return false
 		}
 	}

@@ -94,7 +94,7 @@ type details struct {
 // changes as a part, and t becomes the next part.
 func (t *transaction) add(c change, emit func(*transaction) error) error {
 	size := 2*len(c.key) + len(c.value) + changeOverhead
-	if len(t.changes) == maxChanges || len(t.changes) > 0 && t.size+size > maxTransactionBytes {
+	if len(t.changes) == maxChanges || (len(t.changes) > 0 && t.size+size > maxTransactionBytes) {
 		full := *t
 		full.Part, full.Continued = max(t.Part, 1), true
 		if err := emit(&full); err != nil {
@@ -151,7 +151,8 @@ func sequence[T any](produce func(emit func(*T) error) error) iter.Seq2[*T, erro
 	return func(yield func(*T, error) bool) {
 		isStopped := false
 		err := produce(func(v *T) error {
-			if isStopped = !yield(v, nil); isStopped {
+			isStopped = !yield(v, nil)
+			if isStopped {
 				return context.Canceled
 			}
 			return nil

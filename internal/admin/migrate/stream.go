@@ -69,7 +69,8 @@ func (s *stream) receiveElements(open json.Delim, visit func() error) error {
 
 // finishRead resets the size limit after a call of the decoder, and translates that call's error.
 func (s *stream) finishRead(err error) error {
-	switch s.unparsed = 0; {
+	s.unparsed = 0
+	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, new(*json.SyntaxError)), errors.As(err, new(*json.UnmarshalTypeError)):

@@ -67,7 +67,8 @@ func (w *writer) writeRest(ctx context.Context) error {
 		if err := w.add(ctx, t); err != nil {
 			return err
 		}
-		if w.queued++; !t.Continued {
+		w.queued++
+		if !t.Continued {
 			w.count++
 		}
 	}

@@ -20,7 +20,7 @@ const (
 )
 
 func (c Choice) selects(r *Row) bool {
-	return c == All && r.isPending() || c == Unchanged && r.State == Missing
+	return (c == All && r.isPending()) || (c == Unchanged && r.State == Missing)
 }
 
 // maxReplans limits how often concurrent writes may invalidate the plan for one window. With

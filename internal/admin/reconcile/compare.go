@@ -176,7 +176,8 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 			key := keys[r.Key()]
 			envelope, isEncrypted := erasure.ParseEnvelope(r.ContentType)
 			key.isEncryptedInTail = key.isEncryptedInTail || isEncrypted
-			if r.Since = key.since; r.State != Missing || isEncrypted && p.planner.reads.erased[envelope.Key.Subject.String()] {
+			r.Since = key.since
+			if r.State != Missing || (isEncrypted && p.planner.reads.erased[envelope.Key.Subject.String()]) {
 				p.planner.reads.markStale(r.Key(), w.position+1)
 			}
 		}
@@ -200,7 +201,8 @@ func (t *Tail) markReconciled(ctx context.Context, window []*write) error {
 		isDone := done[t.names.companionKey(&w.rows[0].Origin)]
 		if w.isPending() && !isDone && len(w.carried) > 0 {
 			got, err := loadJSON(ctx, t.client, w.carried[0].Key, new(companion))
-			if isDone = got != nil; err != nil {
+			isDone = got != nil
+			if err != nil {
 				return err
 			}
 		}

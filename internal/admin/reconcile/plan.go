@@ -173,7 +173,7 @@ func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, l
 		if _, known := live[key]; !known {
 			live[key] = key.live
 		}
-		isVoid := r.Op == client.OpDelete && !live[key] || i < lastDelete[r.Key()]
+		isVoid := (r.Op == client.OpDelete && !live[key]) || i < lastDelete[r.Key()]
 		s.keys = append(s.keys, key)
 		s.companions = append(s.companions, companion{Origin: r.Origin, Conflict: r.State == Conflict, Void: isVoid})
 		if isVoid {

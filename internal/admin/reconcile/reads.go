@@ -124,7 +124,7 @@ func (p *pass) scanReads(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		isWrite := e.Op == client.OpPut || e.Op == client.OpDelete && e.Principal != system.FilterPrincipal
+		isWrite := e.Op == client.OpPut || (e.Op == client.OpDelete && e.Principal != system.FilterPrincipal)
 		if isWrite && !strings.HasPrefix(e.Key, Prefix) && len(s.findFresh(e.Key, 0)) > 0 {
 			if c, err := p.companionOf(ctx, e, p.precedingKeyspaces()); err != nil {
 				return err

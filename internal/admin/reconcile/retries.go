@@ -160,7 +160,7 @@ func (f *retryFinder) findDeclined(ctx context.Context, window []*write) error {
 func (f *retryFinder) findUse(request *manifest.KeyedWrite) *manifest.KeyedWrite {
 	sent := sentKey(request.Key)
 	for _, k := range f.used[sent] {
-		if k.Key == request.Key || k.Request == request.Request && (k.Key == sent || request.Key == sent) {
+		if k.Key == request.Key || (k.Request == request.Request && (k.Key == sent || request.Key == sent)) {
 			return k
 		}
 	}
@@ -232,7 +232,7 @@ func (f *retryFinder) hasCopy(ctx context.Context, r *Row, before uint64) (bool,
 		if err != nil || v.Seq < f.tail.Common {
 			return false, err
 		}
-		if r.Principal != "" && v.Principal != r.Principal || !r.hasContentOf(v) {
+		if (r.Principal != "" && v.Principal != r.Principal) || !r.hasContentOf(v) {
 			continue
 		}
 		if c, err := f.tail.companionOf(ctx, v, f.ignored); c == nil {

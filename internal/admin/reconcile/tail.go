@@ -100,10 +100,12 @@ func (t *Tail) findKeyspaces(ctx context.Context) error {
 			return err
 		}
 		cluster, _, ok := strings.Cut(strings.TrimPrefix(e.Key, Prefix), "/")
-		if start = e.Key + "\x00"; !ok {
+		start = e.Key + "\x00"
+		if !ok {
 			continue
 		}
-		if start = string(access.After(string(keyspaceOf(cluster)))); keyspaceOf(cluster) != t.names {
+		start = string(access.After(string(keyspaceOf(cluster))))
+		if keyspaceOf(cluster) != t.names {
 			t.keyspaces = append(t.keyspaces, keyspaceOf(cluster))
 		}
 	}
@@ -125,5 +127,5 @@ func (t *Tail) initialState(e *recovery.TailEntry) State {
 // changesSigners reports whether e is a signing key change, including one from before the ledger
 // was protected.
 func (t *Tail) changesSigners(e *recovery.TailEntry) bool {
-	return bytes.Equal(e.Key, command.SignersKey(t.Reserved)) || e.Principal == "" && bytes.Equal(e.Key, command.SignersKey(""))
+	return bytes.Equal(e.Key, command.SignersKey(t.Reserved)) || (e.Principal == "" && bytes.Equal(e.Key, command.SignersKey("")))
 }

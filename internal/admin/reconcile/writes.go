@@ -148,7 +148,8 @@ func (r *writeReader) next() (w *write, err error) {
 		if row == nil || r.followsIndexRows || r.requests[row.Seq] != nil || !w.continuesWith(row) {
 			break
 		}
-		if w.bytes += len(row.Value); isCompanionKey(row.Key()) {
+		w.bytes += len(row.Value)
+		if isCompanionKey(row.Key()) {
 			w.carried = append(w.carried, client.BatchOp{Op: row.Op, Key: row.Key(), Value: row.Value, ContentType: row.ContentType})
 		} else {
 			w.rows = append(w.rows, row)

@@ -54,7 +54,7 @@ func Parse(text []byte) (Int, error) {
 	if isNegative {
 		x = x.negate()
 	}
-	if excess != 0 || x != (Int{}) && x.hi < 0 != isNegative {
+	if excess != 0 || (x != (Int{}) && x.hi < 0 != isNegative) {
 		return Int{}, ErrRange
 	}
 	return x, nil

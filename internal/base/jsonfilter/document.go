@@ -37,12 +37,12 @@ func ParsePath(dotted string) (path Path, ok bool) {
 func (d Document) Visit(path Path, f func(Value) bool) { visit(d.root, path, f) }
 
 func visit(at gjson.Result, path Path, f func(Value) bool) (more bool) {
-	if !at.IsArray() || len(path) > 0 && path[0].IsIndex {
+	if !at.IsArray() || (len(path) > 0 && path[0].IsIndex) {
 		return visitOne(at, path, f)
 	}
 	more = true
 	at.ForEach(func(_, element gjson.Result) bool {
-		more = element.IsArray() && len(path) > 0 || visitOne(element, path, f)
+		more = (element.IsArray() && len(path) > 0) || visitOne(element, path, f)
 		return more
 	})
 	return more

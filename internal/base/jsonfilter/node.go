@@ -91,7 +91,7 @@ func (n *OneOf) holds(root gjson.Result) bool {
 
 func (n *Contains) holds(root gjson.Result) (found bool) {
 	array, want := n.Array.find(root), n.Element.evaluate(root)
-	if !array.IsArray() || n.Element.IsField && want.Kind == Null {
+	if !array.IsArray() || (n.Element.IsField && want.Kind == Null) {
 		return false
 	}
 	array.ForEach(func(_, element gjson.Result) bool {
@@ -117,7 +117,7 @@ func (o *Operand) evaluate(root gjson.Result) Value {
 func (o *Operand) find(at gjson.Result) gjson.Result {
 	for i := range o.Path {
 		step := &o.Path[i]
-		if step.IsIndex && !at.IsArray() || !step.IsIndex && !at.IsObject() {
+		if (step.IsIndex && !at.IsArray()) || (!step.IsIndex && !at.IsObject()) {
 			return gjson.Result{}
 		}
 		at = gjson.Get(at.Raw, step.pattern)

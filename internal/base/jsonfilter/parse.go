@@ -50,7 +50,8 @@ type parser struct {
 }
 
 func (p *parser) addCost() {
-	if p.cost++; p.cost > MaxCost {
+	p.cost++
+	if p.cost > MaxCost {
 		p.fail(p.peek(), "the filter has more than %d comparisons and field names; use in [...] for a list of values", MaxCost)
 	}
 }
@@ -78,7 +79,8 @@ func (p *parser) parseAnd() Node {
 }
 
 func (p *parser) parseUnary() Node {
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		p.fail(p.peek(), "the filter is nested more than %d levels deep", maxDepth)
 	}
 	defer func() { p.depth-- }()
@@ -182,7 +184,8 @@ func (p *parser) parseMembership(left parsedOperand) Node {
 			p.fail(item.first, "a list cannot mix times with other values")
 		}
 		p.checkLiteral(left, item)
-		if n.List = append(n.List, item.Literal); len(n.List)%16 == 0 {
+		n.List = append(n.List, item.Literal)
+		if len(n.List)%16 == 0 {
 			p.addCost()
 		}
 	}
@@ -207,8 +210,11 @@ func (p *parser) parseOperand() parsedOperand {
 	o := p.parseFieldOrLiteral(p.next())
 	if o.IsField {
 		o.As = kind
-	} else if o.Literal = o.Literal.convert(kind); o.Literal.Kind != kind {
-		p.fail(o.first, "%s requires %s", t.Value, remedy)
+	} else {
+		o.Literal = o.Literal.convert(kind)
+		if o.Literal.Kind != kind {
+			p.fail(o.first, "%s requires %s", t.Value, remedy)
+		}
 	}
 	p.expect(")")
 	return o

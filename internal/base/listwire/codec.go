@@ -24,7 +24,8 @@ func (d *decoder) bytes() []byte { return d.Take(d.Uvarint()) }
 func decodeAll(b []byte, read func(*decoder), each func() error) error {
 	d := decoder{wire.NewDecoder(b)}
 	for d.Left() > 0 {
-		if read(&d); d.Failed() {
+		read(&d)
+		if d.Failed() {
 			break
 		}
 		if err := each(); err != nil {

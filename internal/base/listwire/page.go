@@ -64,11 +64,12 @@ func (d *decoder) entry(op uint8, e *Entry) {
 	e.Key, e.ContentType, e.Principal = d.bytes(), d.bytes(), d.bytes()
 	e.BatchFirst, e.BatchCount = d.Uvarint(), d.Uvarint()
 	e.SubjectID, e.Subject, e.Salt = d.bytes(), d.bytes(), d.bytes()
-	if e.Size, e.Value = d.Uvarint(), nil; e.Flags&HasValue != 0 {
+	e.Size, e.Value = d.Uvarint(), nil
+	if e.Flags&HasValue != 0 {
 		e.Value = d.Take(e.Size)
 	}
 	d.FailIf(op > maxOp || e.Flags&^allFlags != 0 ||
-		len(e.SubjectID) != 0 && len(e.SubjectID) != subjectIDSize || len(e.Salt) != 0 && len(e.Salt) != saltSize)
+		(len(e.SubjectID) != 0 && len(e.SubjectID) != subjectIDSize) || (len(e.Salt) != 0 && len(e.Salt) != saltSize))
 }
 
 // AppendAbsent appends the item for a key that is not live.
@@ -102,8 +103,11 @@ func DecodePage(b []byte, each func(*Entry) error) (t Trailer, err error) {
 	for tag := d.U8(); tag != tagTrailer; tag = d.U8() {
 		if tag == tagAbsent {
 			err = each(nil)
-		} else if d.entry(tag, e); !d.Failed() {
-			err = each(e)
+		} else {
+			d.entry(tag, e)
+			if !d.Failed() {
+				err = each(e)
+			}
 		}
 		if err != nil {
 			return t, err

@@ -49,7 +49,7 @@ func DecodeWrites(b []byte, each func(*Write) error) error {
 	var w Write
 	return decodeAll(b, func(d *decoder) {
 		w.Kind, w.Key, w.Value = Kind(d.U8()), d.bytes(), d.bytes()
-		d.FailIf(w.Kind > Batch || w.Kind == Delete && len(w.Value) > 0 || w.Kind == Batch && len(w.Key) > 0)
+		d.FailIf(w.Kind > Batch || (w.Kind == Delete && len(w.Value) > 0) || (w.Kind == Batch && len(w.Key) > 0))
 		for i := range w.Headers {
 			if value := d.bytes(); string(value) != w.Headers[i] { // Most headers repeat.
 				w.Headers[i] = string(value)
@@ -77,7 +77,8 @@ type Result struct {
 
 // AppendResult appends an item of a list of results.
 func AppendResult(b []byte, r *Result) []byte {
-	if b = appendUint(appendUint(b, uint64(r.Status)), r.Seq); r.Status != 0 {
+	b = appendUint(appendUint(b, uint64(r.Status)), r.Seq)
+	if r.Status != 0 {
 		return wire.AppendBytes(wire.AppendBytes(wire.AppendBool(b, r.HasSeq), r.SubjectID), r.Document)
 	}
 	b = append(binary.AppendVarint(b, r.Time), r.Leaf[:]...)
@@ -89,8 +90,9 @@ func DecodeResults(b []byte, each func(*Result) error) error {
 	var r Result
 	return decodeAll(b, func(d *decoder) {
 		status := d.Uvarint()
-		if r = (Result{Status: int(status), Seq: d.Uvarint()}); status != 0 {
-			d.FailIf(status < http.StatusBadRequest && status != http.StatusCreated || status > 599)
+		r = (Result{Status: int(status), Seq: d.Uvarint()})
+		if status != 0 {
+			d.FailIf((status < http.StatusBadRequest && status != http.StatusCreated) || status > 599)
 			r.HasSeq, r.SubjectID, r.Document = d.Bool(), d.bytes(), d.bytes()
 			return
 		}

@@ -71,7 +71,8 @@ func (l *Latency) Quantiles(qs ...float64) (count uint64, at []time.Duration) {
 		rank := max(uint64(q*float64(count)+0.5), 1)
 		var seen uint64
 		for b, n := range counts {
-			if seen += n; seen >= rank {
+			seen += n
+			if seen >= rank {
 				at[i] = latencyUpper(b)
 				break
 			}
@@ -87,7 +88,7 @@ func (l *Latency) Buckets() iter.Seq2[time.Duration, uint64] {
 		var count uint64
 		for b := range latencyBuckets {
 			count += l.buckets[b].Load()
-			if count == 0 || b%(latencySteps/4) != 0 && b < latencyBuckets-1 {
+			if count == 0 || (b%(latencySteps/4) != 0 && b < latencyBuckets-1) {
 				continue
 			}
 			if !yield(latencyUpper(b), count) {

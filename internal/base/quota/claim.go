@@ -57,7 +57,8 @@ func (c *Claim) Shrink(n int64) {
 	}
 	b, small := c.budget, c.isSmall(0)
 	if small {
-		if c.tryResize(-n); b.waiting.Load() == 0 {
+		c.tryResize(-n)
+		if b.waiting.Load() == 0 {
 			return
 		}
 	}
@@ -104,7 +105,7 @@ func (c *Claim) tryResize(n int64) bool {
 		to.all, to.large = min(to.all, c.held.all), min(to.large, c.held.large)
 	}
 	large, unread := to.large-c.held.large, to.unread-c.held.unread
-	if large > 0 && b.large+large > b.limit.large || unread > 0 && b.unread+unread > b.limit.unread ||
+	if (large > 0 && b.large+large > b.limit.large) || (unread > 0 && b.unread+unread > b.limit.unread) ||
 		!b.tryAcquire(to.all-c.held.all, b.ceilingFor(c.bytes+n)) {
 		return false
 	}

@@ -41,7 +41,8 @@ func (o *Open) Leave(c Caller) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.counts[c]--; o.counts[c] <= 0 {
+	o.counts[c]--
+	if o.counts[c] <= 0 {
 		delete(o.counts, c)
 	}
 }

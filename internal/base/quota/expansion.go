@@ -22,7 +22,8 @@ func (c *Claim) tryExpand(n int64) bool {
 	}
 	switch fits := others+c.bytes+n <= b.limit.all/2; {
 	case fits:
-		if c.held.all = c.bytes + n; b.overdrawn == c {
+		c.held.all = c.bytes + n
+		if b.overdrawn == c {
 			b.overdrawn = nil
 		}
 	case b.overdrawn == nil || b.overdrawn == c:

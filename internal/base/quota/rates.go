@@ -51,7 +51,8 @@ func (r *Rates) Admit(now time.Time, c Caller) (wait time.Duration) {
 	}
 	s, at := r.lockSet(now, c)
 	defer s.mu.Unlock()
-	if wait = s.paidOffAt(c) - r.burst - at; wait > 0 {
+	wait = s.paidOffAt(c) - r.burst - at
+	if wait > 0 {
 		return wait
 	}
 	r.addDebt(s, at, c, 1)

@@ -103,7 +103,7 @@ func (t *Table) regionRank(at int, w Class) int {
 // because stale reads that alternate between nodes could go back in time.
 func (t *Table) effectiveLatency(at int, w Class) time.Duration {
 	e := &t.endpoints[at]
-	if w.Kind == Write && e.Leads || w.Kind != Write && t.current[w.Kind] == at {
+	if (w.Kind == Write && e.Leads) || (w.Kind != Write && t.current[w.Kind] == at) {
 		return e.RoundTrip - e.RoundTrip/5 - noise
 	}
 	return e.RoundTrip

@@ -25,8 +25,8 @@ func (t *Table) IsSurveyDue(w Class, now time.Time) (due, first bool) {
 	unknown, ideal := false, w.Kind == Any
 	for at := range t.endpoints {
 		e := &t.endpoints[at]
-		unknown = unknown || !e.measured && e.missed.IsZero()
-		ideal = ideal || t.availabilityOf(at, w, now) == fit && t.regionRank(at, w) == 0
+		unknown = unknown || (!e.measured && e.missed.IsZero())
+		ideal = ideal || (t.availabilityOf(at, w, now) == fit && t.regionRank(at, w) == 0)
 	}
 	first = unknown && !ideal
 	return first || !happenedWithin(surveyInterval, t.surveyed, now), first
@@ -92,7 +92,7 @@ func (s *Survey) RemainingWait(now time.Time) time.Duration {
 		}
 		// Wait half as long again as this response took. That leaves time for neighbouring
 		// endpoints, and for a nearer one that must connect first.
-		if rank, until := s.t.regionRank(at, s.class), min(SurveyTimeout, p.after+p.after/2); rank < best || rank == best && until < grace {
+		if rank, until := s.t.regionRank(at, s.class), min(SurveyTimeout, p.after+p.after/2); rank < best || (rank == best && until < grace) {
 			best, grace = rank, until
 		}
 	}
@@ -123,7 +123,7 @@ func (s *Survey) Finish(now time.Time) {
 	for at, p := range s.probes {
 		if e := &s.t.endpoints[at]; p.isPending() {
 			e.RoundTrip = max(e.RoundTrip, took)
-			if took >= e.slowThreshold() || cut && !e.measured {
+			if took >= e.slowThreshold() || (cut && !e.measured) {
 				e.down, e.missed = true, now
 			}
 		}

@@ -69,7 +69,8 @@ func (d *directConn) Read(b []byte) (int, error) {
 	defer c.mu.Unlock()
 	c.buf = b
 	err := d.raw.Read(c.try)
-	switch c.buf = nil; {
+	c.buf = nil
+	switch {
 	case err != nil || c.errno != 0:
 		return 0, d.newOpError("read", err, c.errno)
 	case c.n == 0:
@@ -88,8 +89,9 @@ func (d *directConn) Write(b []byte) (int, error) {
 	}
 	c.buf = b
 	err := d.raw.Write(c.try)
-	switch c.buf = nil; {
-	case err != nil || c.errno != 0 && c.errno != syscall.EAGAIN:
+	c.buf = nil
+	switch {
+	case err != nil || (c.errno != 0 && c.errno != syscall.EAGAIN):
 		return 0, d.newOpError("write", err, c.errno)
 	case c.n == len(b):
 		return c.n, nil

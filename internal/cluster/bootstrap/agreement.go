@@ -36,7 +36,8 @@ func ParseAgreed(text string) ([]uint64, error) {
 	}
 	agreed := make([]uint64, len(b)/8)
 	for i := range agreed {
-		if agreed[i] = binary.BigEndian.Uint64(b[8*i:]); agreed[i] == 0 {
+		agreed[i] = binary.BigEndian.Uint64(b[8*i:])
+		if agreed[i] == 0 {
 			return nil, fmt.Errorf("%w: instance 0", errAgreed)
 		}
 	}

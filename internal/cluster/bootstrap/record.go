@@ -37,7 +37,7 @@ const OtherPlan = "the directory has agreed to bootstrap a cluster with a differ
 // MatchesPlan reports whether the record is compatible with p. A record without an agreement is
 // compatible with every plan.
 func (r *Record) MatchesPlan(p Plan) bool {
-	return r.Agreed == nil || len(r.Agreed) == len(p.Members) && r.Cluster == p.Cluster(r.Agreed).String()
+	return r.Agreed == nil || (len(r.Agreed) == len(p.Members) && r.Cluster == p.Cluster(r.Agreed).String())
 }
 
 type recordFile struct {

@@ -32,7 +32,7 @@ func (s *Copier) WakeFetch() { wake(s.fetchWoken) }
 func (s *Copier) needsPolling() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.phase != phaseIdle && s.phase != phaseStaged || s.phase == phaseIdle && (len(s.damaged) > 0 || s.opts.Stuck())
+	return (s.phase != phaseIdle && s.phase != phaseStaged) || (s.phase == phaseIdle && (len(s.damaged) > 0 || s.opts.Stuck()))
 }
 
 // FetchWait returns how long to wait for a wakeup before calling FetchStep again. Zero means

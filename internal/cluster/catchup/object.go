@@ -52,9 +52,10 @@ func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 	if !c.storeBegun {
 		mayGive := s.sourceFilter(c, now)
 		suits := func(o *source) bool {
-			return (s.current.repair || o.id != s.current.From && !o.far) && mayGive(o)
+			return (s.current.repair || (o.id != s.current.From && !o.far)) && mayGive(o)
 		}
-		if c.from = s.idleSource(now, suits); c.from != nil {
+		c.from = s.idleSource(now, suits)
+		if c.from != nil {
 			return memberProvides
 		}
 		if slices.ContainsFunc(s.sources, suits) {

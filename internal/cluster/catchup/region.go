@@ -97,7 +97,7 @@ func (s *Copier) sourceFilter(c *segmentCopy, now time.Time) func(*source) bool 
 // farSource returns the best member in another region that can supply the segment, or nil.
 func (s *Copier) farSource(able func(*source) bool) (best *source) {
 	for _, o := range s.sources {
-		if o.far && able(o) && (best == nil || o.failures < best.failures || o.failures == best.failures && s.rankSource(o) < s.rankSource(best)) {
+		if o.far && able(o) && (best == nil || o.failures < best.failures || (o.failures == best.failures && s.rankSource(o) < s.rankSource(best))) {
 			best = o
 		}
 	}
@@ -133,5 +133,5 @@ func (s *Copier) isOutdated() bool {
 	if s.phase == phaseIdle || s.phase == phaseStaged || s.current.repair || s.current.beyond {
 		return false
 	}
-	return s.withdrawn || s.goal != nil && s.goal.From != s.current.From && (s.goal.Relayed || s.current.Relayed)
+	return s.withdrawn || (s.goal != nil && s.goal.From != s.current.From && (s.goal.Relayed || s.current.Relayed))
 }

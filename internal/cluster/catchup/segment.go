@@ -71,7 +71,7 @@ func (s *Copier) copySegments(now time.Time) (some bool, err error) {
 			return some, err
 		}
 		some = some || asked
-		if s.phase != phaseCopy || asked && c.from == nil { // the segment may have left the list
+		if s.phase != phaseCopy || (asked && c.from == nil) { // the segment may have left the list
 			return true, nil
 		}
 	}

@@ -101,7 +101,8 @@ func (k *locationKeeper) begin(id *identity.Record, isNew bool) {
 	if k.opts.Location.ClusterName == "" {
 		return
 	}
-	if k.current = locationOf(k.opts, id); isNew || k.recorded.IsUnstartedIn(id.ClusterID) || k.recorded.RaftAddr == k.current.RaftAddr {
+	k.current = locationOf(k.opts, id)
+	if isNew || k.recorded.IsUnstartedIn(id.ClusterID) || k.recorded.RaftAddr == k.current.RaftAddr {
 		k.record(k.current)
 		return
 	}

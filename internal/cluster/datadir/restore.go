@@ -82,7 +82,8 @@ func CheckRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 		return reject("the archive's ledger ID %.80q… is longer than %d bytes", p.Identity.LedgerID,
 			identity.MaxLedgerIDBytes)
 	}
-	if id.FirstCluster = p.Identity.LedgerID; id.FirstCluster == id.ClusterID {
+	id.FirstCluster = p.Identity.LedgerID
+	if id.FirstCluster == id.ClusterID {
 		id.FirstCluster = ""
 	}
 	if origin := opts.Origin; origin != "" && origin != p.Identity.Origin {

@@ -81,7 +81,7 @@ func (b *Beacons) Receive(data []byte, keys [][]byte) (addr string, hint Hint, v
 	}
 	fresh := slices.Contains(got.echoes, b.own.incarnation)
 	b.senders = append(b.senders, sender{got.incarnation, got.counter, confirmed || fresh})
-	b.awaited = b.awaited || !confirmed || b.own.member && !got.member
+	b.awaited = b.awaited || !confirmed || (b.own.member && !got.member)
 	switch {
 	case !fresh:
 		return "", Unproven, Unconfirmed

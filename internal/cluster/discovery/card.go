@@ -72,7 +72,7 @@ func isValidCluster(id string) bool {
 
 func isValidPublication(hash string) bool {
 	b, err := hex.DecodeString(hash)
-	return hash == "" || err == nil && len(b) == sha256.Size
+	return hash == "" || (err == nil && len(b) == sha256.Size)
 }
 
 // canBootstrap reports whether the node's settings allow it to be an initial member.

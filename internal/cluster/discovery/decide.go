@@ -149,7 +149,8 @@ func (c *Core) draftProposal(candidates, peers []*Card) *Proposal {
 	var id uint64
 	for i := range p.Founders {
 		for p.Founders[i].NodeID == 0 {
-			if id++; id != c.self.NodeID && !slices.ContainsFunc(peers, func(o *Card) bool { return o.NodeID == id }) {
+			id++
+			if id != c.self.NodeID && !slices.ContainsFunc(peers, func(o *Card) bool { return o.NodeID == id }) {
 				p.Founders[i].NodeID = id
 			}
 		}
@@ -189,7 +190,8 @@ func (c *Core) promisedStep(now time.Duration) Step {
 	}
 	var missing []string
 	for _, f := range p.Founders {
-		if c.addTarget(now, f.Addr, OfNode); slices.Contains(step.Waits, f.NodeID) {
+		c.addTarget(now, f.Addr, OfNode)
+		if slices.Contains(step.Waits, f.NodeID) {
 			missing = append(missing, f.Addr)
 		}
 	}

@@ -197,7 +197,8 @@ func sleep(ctx context.Context, d time.Duration, news <-chan struct{}) bool {
 func (f *Finder) logThrottled(level slog.Level, message string, args ...any) {
 	var due bool
 	f.withLock(func(time.Duration) {
-		if due = time.Since(f.logged[message]) >= logPause; due {
+		due = time.Since(f.logged[message]) >= logPause
+		if due {
 			f.logged[message] = time.Now()
 		}
 	})

@@ -50,7 +50,8 @@ func (f *Finder) sendLoop(ctx context.Context, s sockets) {
 	for pause := time.Duration(0); sleep(ctx, pause, nil); pause = BeaconPause {
 		if time.Since(looked) >= linksPause {
 			links, err := machineLinks()
-			if routes, looked = f.o.beaconRoutes(links), time.Now(); len(routes) == 0 {
+			routes, looked = f.o.beaconRoutes(links), time.Now()
+			if len(routes) == 0 {
 				f.logThrottled(slog.LevelWarn, "no network of the raft address supports broadcast or multicast; use discovery.seeds", "error", err)
 			}
 		}
@@ -95,7 +96,8 @@ func (f *Finder) handleDatagram(datagram []byte) (verdict Verdict) {
 	keys := f.beaconKeys()
 	f.withLock(func(now time.Duration) {
 		addr, hint, v := f.beacons.Receive(datagram, keys)
-		if verdict = v; v == Accepted {
+		verdict = v
+		if v == Accepted {
 			f.core.Suggest(now, addr, hint)
 		}
 	})

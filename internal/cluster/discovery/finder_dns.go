@@ -31,7 +31,8 @@ const (
 func (f *Finder) listLoop(ctx context.Context) {
 	for pause := time.Duration(0); sleep(ctx, pause, nil); {
 		listing, aliases := f.buildListing(ctx)
-		if pause = seekLookups; f.isMember() {
+		pause = seekLookups
+		if f.isMember() {
 			pause = memberLookups
 		} else if f.o.More != nil {
 			f.o.More(ctx, &listing)
@@ -74,7 +75,7 @@ func (f *Finder) buildListing(ctx context.Context) (l Listing, aliases []string)
 		}
 		f.metrics.failedLookups.Inc()
 		var dns *net.DNSError
-		if r.err == nil || errors.As(r.err, &dns) && dns.IsNotFound {
+		if r.err == nil || (errors.As(r.err, &dns) && dns.IsNotFound) {
 			l.Unknown = append(l.Unknown, f.o.DNS[i])
 		} else {
 			l.Blind = fmt.Sprintf("DNS lookup failed (discovery.dns): %v", r.err)
@@ -110,7 +111,8 @@ func (f *Finder) lookUp(ctx context.Context, name string) (r records) {
 			r.aliases = append(r.aliases, addr)
 		}
 	}
-	if r.err = err; r.addrs == nil {
+	r.err = err
+	if r.addrs == nil {
 		r.addrs, r.aliases = r.aliases, nil
 	}
 	return r

@@ -60,7 +60,8 @@ func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 			return Outcome{Bootstrap: step.Bootstrap}, nil
 		case step.Join != nil:
 			addr := step.Join[tries%len(step.Join)]
-			if tries++; tries == 1 {
+			tries++
+			if tries == 1 {
 				s.Waits("a ledger exists, and this node is joining it at " + addr)
 			}
 			joined, err := f.requestJoin(ctx, addr, s.HTTPAddr)

@@ -48,7 +48,7 @@ func (o *FinderOptions) beaconRoutes(links []link) (routes []route) {
 	for _, l := range links {
 		own := l.prefix.Addr()
 		hasBound := slices.ContainsFunc(links, func(x link) bool { return x.index == l.index && x.prefix.Contains(bound) })
-		if own.IsLoopback() != bound.IsLoopback() || !bound.IsUnspecified() && !hasBound {
+		if own.IsLoopback() != bound.IsLoopback() || (!bound.IsUnspecified() && !hasBound) {
 			continue
 		}
 		if o.Broadcast && own.Is4() && l.prefix.Bits() < 31 && (own.IsLoopback() || l.flags&net.FlagBroadcast != 0) {

@@ -27,7 +27,7 @@ type State struct {
 }
 
 func (s *State) isValid() bool {
-	return s.Instance != 0 && isValidCluster(s.Seen) && (s.Promise == nil || s.Promise.isValid() && s.Promise.Member(s.Instance).NodeID != 0)
+	return s.Instance != 0 && isValidCluster(s.Seen) && (s.Promise == nil || (s.Promise.isValid() && s.Promise.Member(s.Instance).NodeID != 0))
 }
 
 // withBacking returns a state that backs the given instance (0 for none) and has no promise.

@@ -71,7 +71,7 @@ func (c *Core) Suggest(now time.Duration, addr string, hint Hint) { c.addTarget(
 func (c *Core) addTarget(now time.Duration, addr string, hint Hint) *target {
 	i, known := c.findTarget(addr)
 	if !known {
-		if addr == c.self.Addr || !isValidAddr(addr) || len(c.targets) == MaxAddresses && !c.evictTarget(hint) {
+		if addr == c.self.Addr || !isValidAddr(addr) || (len(c.targets) == MaxAddresses && !c.evictTarget(hint)) {
 			return nil
 		}
 		i, _ = c.findTarget(addr)
@@ -90,7 +90,7 @@ func (c *Core) addTarget(now time.Duration, addr string, hint Hint) *target {
 func (c *Core) evictTarget(hint Hint) bool {
 	oldest := -1
 	for i, t := range c.targets {
-		kept := t.listed || t.calling || c.isPeer(t) && t.failure == "" || t.proven && hint == Unproven
+		kept := t.listed || t.calling || (c.isPeer(t) && t.failure == "") || (t.proven && hint == Unproven)
 		if !kept && (oldest < 0 || t.wanted < c.targets[oldest].wanted) {
 			oldest = i
 		}
@@ -126,7 +126,8 @@ func (c *Core) Due(now time.Duration) (addrs []string) {
 	var due []*target
 	calls, weak := 0, 0
 	count := func(t *target) {
-		if calls++; !t.proven {
+		calls++
+		if !t.proven {
 			weak++
 		}
 	}

@@ -21,7 +21,8 @@ func (a *Agent) Serve(payload []byte) []byte {
 		a.metrics.calls.WithLabelValues("refused").Inc()
 		return nil
 	}
-	if a.handleFailover(m.Failover, m.Cluster); a.leaving {
+	a.handleFailover(m.Failover, m.Cluster)
+	if a.leaving {
 		return nil
 	}
 	id := a.id.Load()
@@ -98,7 +99,8 @@ func (a *Agent) handleStep(m *message) error {
 	if err := a.amendIdentity(func(id *identity.Record) { id.Promise = next }); err != nil || next.Halted == was.Halted {
 		return err
 	}
-	if a.own.Final = false; next.Halted {
+	a.own.Final = false
+	if next.Halted {
 		a.host.Logger.Warn(a.Fault().Message, "asked_by", m.Ballot.Node)
 	} else {
 		a.host.Logger.Warn("failover aborted; following the leader again", "asked_by", m.Ballot.Node)
@@ -117,7 +119,8 @@ func (a *Agent) buildReport() *report {
 	for _, m := range st.Members.Removed {
 		r.Removed = append(r.Removed, identity.Elector{NodeID: m.ID, Instance: m.Instance})
 	}
-	if r.Size, r.Signed = a.host.Ledger.NextSeq(), signing.Signed; r.Size > 0 {
+	r.Size, r.Signed = a.host.Ledger.NextSeq(), signing.Signed
+	if r.Size > 0 {
 		r.Newest = a.host.Ledger.Time().UTC()
 	}
 	if !r.HeardAt.IsZero() { // otherwise the time would be that of the node's start
@@ -182,7 +185,8 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 // fence stops this member permanently, unless f is nil.
 func (a *Agent) fence(f *identity.Failover) {
 	fenced := *a.id.Load()
-	if fenced.Fenced = f; f != nil {
+	fenced.Fenced = f
+	if f != nil {
 		a.id.Store(&fenced)
 		a.host.Logger.Error(a.Fault().Message)
 		a.unsaved = true

@@ -74,7 +74,7 @@ func (a *Agent) recordAdmins(from *adminKeys, f *identity.Failover, asked time.T
 	was := a.fencedKeys.Load()
 	switch {
 	case was != nil && (from.Generation < was.from.Generation ||
-		from.Generation == was.from.Generation && (from.Revision < was.from.Revision || asked.Before(was.confirmedAt))):
+		(from.Generation == was.from.Generation && (from.Revision < was.from.Revision || asked.Before(was.confirmedAt)))):
 		return
 	case was != nil && was.own == own && from.Generation == was.from.Generation && from.Revision == was.from.Revision:
 		next.table = was.table
@@ -96,7 +96,7 @@ func (a *Agent) isWrittenSince(key []byte, seq uint64) bool {
 		return true
 	}
 	defer it.Close()
-	return it.Next() && it.Entry().Seq >= seq || it.Err() != nil
+	return (it.Next() && it.Entry().Seq >= seq) || it.Err() != nil
 }
 
 // FencedKeys returns the access keys of a fenced member, and when a survivor last confirmed its

@@ -183,7 +183,7 @@ func (a *Agent) Fault() condition.Report {
 // until it has received the head's log.
 func (a *Agent) Passive() bool {
 	f := a.host.Identity.Failover
-	return a.Halted() || f != nil && a.host.Identity.Recovered != nil && a.host.Status().MembersIndex <= f.Index
+	return a.Halted() || (f != nil && a.host.Identity.Recovered != nil && a.host.Status().MembersIndex <= f.Index)
 }
 
 // ObserveMessage records a received raft message. Only the raft loop may call it.
@@ -219,7 +219,7 @@ func (a *Agent) Tick(withdrawn bool) (commitAll bool) {
 	a.clearInterim(st)
 	a.gossipFailovers(st)
 	a.advanceAttempts()
-	return withdrawn && (a.leading != nil || a.Fenced() != nil && !a.unsaved)
+	return withdrawn && (a.leading != nil || (a.Fenced() != nil && !a.unsaved))
 }
 
 func spansRegions(m raft.Membership) bool {

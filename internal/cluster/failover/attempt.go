@@ -48,8 +48,8 @@ func (a *Agent) Begin(r Request) *Attempt {
 	f := a.Failover()
 	// A request is a repeat of the completed failover if it names the former cluster, or if it asks
 	// for nothing that differs from that failover.
-	repeated := f != nil && !r.Abort && (r.Cluster == f.Former || r.Cluster == "" && !a.Halted() && (!r.Force || st.Leader != 0) &&
-		(r.Region == f.Region || named == "" && !r.Force && st.Leader != 0) && (home == f.Region || a.Passive() || a.id.Load().Interim != 0))
+	repeated := f != nil && !r.Abort && (r.Cluster == f.Former || (r.Cluster == "" && !a.Halted() && (!r.Force || st.Leader != 0) &&
+		(r.Region == f.Region || (named == "" && !r.Force && st.Leader != 0)) && (home == f.Region || a.Passive() || a.id.Load().Interim != 0)))
 	switch {
 	case a.Fenced() != nil:
 		t.finish(nil, conflictError("%s", a.Fault().Message))
@@ -171,7 +171,7 @@ func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 func (t *Attempt) isRemovedBy(r *report) bool {
 	id := &t.agent.host.Identity
 	return slices.Contains(r.Removed, identity.Elector{NodeID: id.NodeID, Instance: uint64(id.Instance)}) ||
-		r.MembersIndex > t.membersIndex && !memberList(r.Members).has(id.NodeID)
+		(r.MembersIndex > t.membersIndex && !memberList(r.Members).has(id.NodeID))
 }
 
 // advanceStep completes the current step once all required members have responded.
@@ -187,7 +187,7 @@ func (t *Attempt) advanceStep() {
 		t.finish(nil, conflictError("%s", a.Fault().Message))
 	case t.call.Step == stepSurvey:
 		needed := t.members.candidatesFor(t.request.Region).filter(func(m identity.RegionMember) bool { return t.waiting[m.NodeID] })
-		if len(t.waiting) == 0 || len(needed) == 0 && a.host.Now().Sub(t.began) >= lostRegionTimeout {
+		if len(t.waiting) == 0 || (len(needed) == 0 && a.host.Now().Sub(t.began) >= lostRegionTimeout) {
 			t.finishSurvey()
 		}
 	case len(t.waiting) > 0:
@@ -209,7 +209,8 @@ func (t *Attempt) finishSurvey() {
 		t.finish(nil, err)
 		return
 	}
-	if t.setPlan(d, Planned, overruled); !t.request.Confirm {
+	t.setPlan(d, Planned, overruled)
+	if !t.request.Confirm {
 		t.finish(t.plan, nil)
 		return
 	}
@@ -221,7 +222,7 @@ func (t *Attempt) finishSurvey() {
 	t.startStep(message{Step: stepPromise, Ballot: identity.Ballot{Round: a.round, Node: a.host.Identity.NodeID}},
 		t.respondingMembers().filter(func(m identity.RegionMember) bool {
 			return electorate.has(m.NodeID) || t.isDeclared(m.NodeID) || t.reports[m.NodeID].Promise.Halted ||
-				d != nil && slices.Contains(d.Members, m.NodeID)
+				(d != nil && slices.Contains(d.Members, m.NodeID))
 		}))
 }
 
@@ -246,7 +247,8 @@ func (t *Attempt) finishPromise() {
 
 // setPlan sets the plan that the attempt returns on success.
 func (t *Attempt) setPlan(d *identity.Decision, state State, warnings []string) {
-	if t.plan = (&Plan{Survivors: []Survivor{}, Lost: memberList{}}); d != nil {
+	t.plan = (&Plan{Survivors: []Survivor{}, Lost: memberList{}})
+	if d != nil {
 		t.plan = t.survey.buildPlan(d)
 	}
 	t.plan.State, t.plan.Cluster, t.plan.Warnings = state, t.agent.host.Identity.ClusterID, warnings

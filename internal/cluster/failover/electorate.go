@@ -109,7 +109,7 @@ func AddressesFirst(current, target raft.Membership) raft.Membership {
 // new declaration.
 func isObsolete(e *identity.Electorates, st *raft.Status, appliedTerm uint64) bool {
 	return e.Term < appliedTerm ||
-		!st.MembersPending && st.MembersIndex > e.Index && len(e.Sets) > 0 && !isSameSet(electorsOf(st.Members), e.Sets[0])
+		(!st.MembersPending && st.MembersIndex > e.Index && len(e.Sets) > 0 && !isSameSet(electorsOf(st.Members), e.Sets[0]))
 }
 
 // declaredShortfall explains why the responding members are not a majority of each electorate that

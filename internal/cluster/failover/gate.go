@@ -43,7 +43,7 @@ func (g *gate) hasSlept(now time.Time) bool { return g.since(now)-g.ticked.Load(
 // isResuming reports whether the process was paused, and has not queried the other regions since. It
 // reads the fields in the reverse of the order in which tick writes them.
 func (g *gate) isResuming(now time.Time) bool {
-	return g.ticked.Load() != 0 && g.hasSlept(now) || !g.asked.Load() && g.resumed.Load()
+	return (g.ticked.Load() != 0 && g.hasSlept(now)) || (!g.asked.Load() && g.resumed.Load())
 }
 
 func (g *gate) tick(now time.Time, leads bool) {
@@ -79,7 +79,8 @@ func (a *Agent) updateGate() {
 	if all || now.Sub(g.woken) >= wakeCheckTimeout {
 		g.asked.Store(true)
 	}
-	if slices.SortFunc(grants, time.Time.Compare); len(grants) > 0 {
+	slices.SortFunc(grants, time.Time.Compare)
+	if len(grants) > 0 {
 		g.leased.Store(g.since(grants[len(grants)/2].Add(a.opts.FenceAfter)))
 	} else {
 		g.leased.Store(0)
@@ -123,7 +124,7 @@ func (a *Agent) isLeaseExpired() bool {
 // Withheld returns the error to report instead of a committed write's receipt, or nil if the write
 // may be acknowledged. A write that was admitted before a pause may commit after a failover.
 func (a *Agent) Withheld() error {
-	if a.Halted() || a.regional.Load() && (a.isLeaseExpired() || a.gate.isResuming(a.host.Now())) {
+	if a.Halted() || (a.regional.Load() && (a.isLeaseExpired() || a.gate.isResuming(a.host.Now()))) {
 		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the ledger may have failed over before the write was confirmed"}
 	}
 	return nil

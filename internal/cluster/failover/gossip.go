@@ -200,7 +200,7 @@ func (a *Agent) pollMembers(st *raft.Status) {
 				}
 				// Below identity.LevelElectorates, a fresh lease is the only confirmation
 				// available.
-				if reply != nil && (reply.Recorded || reply.Granted && ask.Lease > 0 && ask.Electorates == nil) {
+				if reply != nil && (reply.Recorded || (reply.Granted && ask.Lease > 0 && ask.Electorates == nil)) {
 					a.declared.noteRecorded(m.NodeID, declared)
 				}
 				a.updateGate()

@@ -98,10 +98,10 @@ func parseMessage(b []byte) (*message, error) {
 	isMalformed := func(f *identity.Failover) bool {
 		return f == nil || len(f.Members)+len(f.Lost) > raft.MaxMembers || len(f.Instances) > raft.MaxMembers
 	}
-	if m.Lease < 0 || m.Lease > MaxLease || !m.Decision.WellFormed() || m.Step == stepLead && m.Decision == nil ||
-		m.Failover != nil && isMalformed(m.Failover) || !m.Electorates.WellFormed() || len(m.Returned) > identity.MaxReturns ||
+	if m.Lease < 0 || m.Lease > MaxLease || !m.Decision.WellFormed() || (m.Step == stepLead && m.Decision == nil) ||
+		(m.Failover != nil && isMalformed(m.Failover)) || !m.Electorates.WellFormed() || len(m.Returned) > identity.MaxReturns ||
 		len(m.Earlier) > identity.MaxEarlierFailovers || slices.ContainsFunc(m.Earlier, isMalformed) ||
-		r != nil && (len(r.Members) > raft.MaxMembers || !r.Promise.Decision.WellFormed() || !r.Electorates.WellFormed()) {
+		(r != nil && (len(r.Members) > raft.MaxMembers || !r.Promise.Decision.WellFormed() || !r.Electorates.WellFormed())) {
 		return nil, errMessage
 	}
 	return m, nil

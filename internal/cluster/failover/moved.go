@@ -27,7 +27,7 @@ func (a *Agent) announceAddress(f *identity.Failover) {
 // noteAddress remembers the address that a fenced member has announced. from may be nil.
 func (a *Agent) noteAddress(from *identity.Member) {
 	known := a.Moved()
-	if from == nil || len(from.HTTPAddr) > raft.MaxAddrBytes || known[from.NodeID] == "" && len(known) == raft.MaxMembers {
+	if from == nil || len(from.HTTPAddr) > raft.MaxAddrBytes || (known[from.NodeID] == "" && len(known) == raft.MaxMembers) {
 		return
 	}
 	next := map[uint64]string{}

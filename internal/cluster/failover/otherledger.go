@@ -40,7 +40,8 @@ func (a *Agent) noteOtherLedger(m *message) {
 	if next.isLonger {
 		next.message += fmt.Sprintf("; it has stopped serving, because that ledger is longer (%d entries)", m.Entries)
 	}
-	if a.other.Store(next); was == nil || next.isLonger {
+	a.other.Store(next)
+	if was == nil || next.isLonger {
 		a.host.Logger.Error(next.message)
 	}
 }
@@ -49,7 +50,7 @@ func (a *Agent) noteOtherLedger(m *message) {
 // Report. If mustStop is set, the node must not serve. It takes no lock.
 func (a *Agent) OtherLedger() (_ condition.Report, mustStop bool) {
 	o := a.other.Load()
-	if o == nil || !o.isLonger && a.host.Now().Sub(o.calledAt) > otherLedgerTTL {
+	if o == nil || (!o.isLonger && a.host.Now().Sub(o.calledAt) > otherLedgerTTL) {
 		return condition.Report{}, false
 	}
 	return condition.Report{Code: condition.OtherLedger, Message: o.message}, o.isLonger

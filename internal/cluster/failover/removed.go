@@ -33,7 +33,7 @@ func isVoid(id *identity.Record, st *raft.Status, f *identity.Failover) bool {
 			listed = false // below identity.LevelElectorates, only the address identifies the directory
 		}
 		// A membership that is older than f says nothing about the members that joined after it.
-		return st.MembersIndex <= f.Index || listed && e.Is(identity.Elector{NodeID: now.ID, Instance: now.Instance})
+		return st.MembersIndex <= f.Index || (listed && e.Is(identity.Elector{NodeID: now.ID, Instance: now.Instance}))
 	}
 	return len(f.Members) > 0 && !slices.ContainsFunc(f.Members, mayBeMember)
 }

@@ -150,7 +150,7 @@ func (s *survey) chooseHead(survivors memberList, region string) uint64 {
 	base := at(slices.MaxFunc(survivors, func(a, b identity.RegionMember) int { return cmp.Compare(at(a).Commit, at(b).Commit) }))
 	complete := survivors.filter(func(m identity.RegionMember) bool {
 		p := at(m)
-		return p.Commit == base.Commit || p.Last >= base.Commit && (p.LastTerm == base.LastTerm || p.LastTerm >= base.Term)
+		return p.Commit == base.Commit || (p.Last >= base.Commit && (p.LastTerm == base.LastTerm || p.LastTerm >= base.Term))
 	})
 	return slices.MaxFunc(append(complete.inRegion(region), complete...), func(a, b identity.RegionMember) int {
 		return cmp.Or(cmp.Compare(at(a).LastTerm, at(b).LastTerm), cmp.Compare(at(a).Last, at(b).Last))

@@ -74,7 +74,8 @@ func fenceBy(id *identity.Record, f *identity.Failover) *identity.Failover {
 		return nil
 	}
 	fence := *f
-	if fence.Former = id.ClusterID; own.Size < f.Size {
+	fence.Former = id.ClusterID
+	if own.Size < f.Size {
 		fence.Size, fence.Root, fence.Index = own.Size, own.Root, own.Index
 	}
 	return &fence

@@ -42,6 +42,6 @@ func (e *Electorates) IsAfter(o *Electorates) bool {
 
 // WellFormed reports whether e is nil or within its limits.
 func (e *Electorates) WellFormed() bool {
-	return e == nil || len(e.Sets) <= MaxElectorates &&
-		!slices.ContainsFunc(e.Sets, func(set []Elector) bool { return len(set) > raft.MaxMembers })
+	return e == nil || (len(e.Sets) <= MaxElectorates &&
+		!slices.ContainsFunc(e.Sets, func(set []Elector) bool { return len(set) > raft.MaxMembers }))
 }

@@ -36,7 +36,7 @@ type Location struct {
 // directory is known to be the same, the port may differ.
 func (l Location) IsSamePlace(o Location) bool {
 	withoutPort := func(addr string) string { return strings.TrimRight(addr, "0123456789") }
-	return l.Host == o.Host && (l.RaftAddr == o.RaftAddr || l.Host != "" && withoutPort(l.RaftAddr) == withoutPort(o.RaftAddr))
+	return l.Host == o.Host && (l.RaftAddr == o.RaftAddr || (l.Host != "" && withoutPort(l.RaftAddr) == withoutPort(o.RaftAddr)))
 }
 
 // IsCopyIn reports whether the directory was marked as a copy while it belonged to the given

@@ -63,10 +63,10 @@ type MembersEntry struct {
 // isWellFormed reports whether r is valid. A nil r is valid. Otherwise r must list at least one
 // former cluster, and every listed cluster ID must be valid.
 func (r *Recovered) isWellFormed() bool {
-	return r == nil || len(r.Former) > 0 && !slices.ContainsFunc(r.Former, func(id string) bool {
+	return r == nil || (len(r.Former) > 0 && !slices.ContainsFunc(r.Former, func(id string) bool {
 		_, err := raft.ParseClusterID(id)
 		return err != nil
-	})
+	}))
 }
 
 // Moved returns m with the address to dial. While the log still has the member's old address, the

@@ -127,7 +127,7 @@ func (e *eraser) resume(ctx context.Context) error {
 // new term, so each is followed by a sweep. So is becoming the store's owner.
 func (e *eraser) sweep(ctx context.Context) error {
 	term, isOwner := e.host.Status().Term, e.host.ownsKeyStore()
-	if !e.isLeader() || term == e.sweptTerm && (e.sweptAsOwner || !isOwner) && e.host.Now().Sub(e.sweptAt) < sweepInterval {
+	if !e.isLeader() || (term == e.sweptTerm && (e.sweptAsOwner || !isOwner) && e.host.Now().Sub(e.sweptAt) < sweepInterval) {
 		return nil
 	}
 	r, err := e.keys.Sweep(ctx)
@@ -158,7 +158,7 @@ func (e *eraser) search(ctx context.Context) error {
 		_ = e.keys.UpdateIndex(ctx) // other conditions report an unreadable ledger
 		e.searchAt = nextSearch(began)
 	}
-	if err != nil || !isDue && !e.mustSearch {
+	if err != nil || (!isDue && !e.mustSearch) {
 		return err
 	}
 	missing, err := e.keys.FindMissing(ctx, subject.Listing)

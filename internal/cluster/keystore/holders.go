@@ -253,7 +253,7 @@ func (m *Maintainer) CheckChange(c *membership.Change, survey *uint64, target ra
 		next, _ := target.Get(m.ID)
 		return m.Instance != 0 && next.Instance != m.Instance
 	})
-	if !h.isTracked() || c.Op.IsForced() || !removes && c.Op != membership.Promote {
+	if !h.isTracked() || c.Op.IsForced() || (!removes && c.Op != membership.Promote) {
 		return false, nil
 	}
 	if *survey == 0 {

@@ -63,7 +63,8 @@ func New(host *Host, o subject.Options) *Maintainer {
 	m := &Maintainer{host: host, checker: &keyStoreChecker{host: host}, restorer: newKeyRestorer(host)}
 	if host.KeyStore != nil {
 		o.Store, o.CheckStore, o.CheckRotation, o.CheckLoss = *host.KeyStore, m.checker.checkStore, m.checker.checkRotation, m.checkLoss
-		if o.CheckWrite, o.CheckDestroy = host.checkKeyWrite, host.checkKeyDestroy; host.Owner != nil {
+		o.CheckWrite, o.CheckDestroy = host.checkKeyWrite, host.checkKeyDestroy
+		if host.Owner != nil {
 			o.Owner = keyStoreOwner{host, host.Owner}
 		}
 		m.Keys = subject.New(o)

@@ -80,7 +80,8 @@ func (p *Process) Close(cause error) (Stop, error) {
 		return stop, cause
 	}
 	p.opts.Host.CloseNode(stop)
-	if p.node = nil; stop.DropsStore {
+	p.node = nil
+	if stop.DropsStore {
 		p.nodeOpts.Tier = nil
 	}
 	switch stop.Reason {

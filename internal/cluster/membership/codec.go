@@ -56,7 +56,8 @@ func ParseChange(b []byte) (Change, error) {
 	c.NodeID, c.Learner, c.RaftAddr, c.HTTPAddr = d.BE64(), d.Bool(), d.Text(raft.MaxAddrBytes), d.Text(raft.MaxAddrBytes)
 	long := c.Op == Join && d.Left() >= 8
 	if long {
-		if c.Instance = d.BE64(); c.Instance == 0 && d.Left() <= 1 {
+		c.Instance = d.BE64()
+		if c.Instance == 0 && d.Left() <= 1 {
 			d.Fail()
 		}
 	}
@@ -64,7 +65,8 @@ func ParseChange(b []byte) (Change, error) {
 		c.Keyed = d.Bool()
 	}
 	if long && d.Left() > 0 {
-		if c.Region = d.Text(raft.MaxRegionBytes); c.Region == "" {
+		c.Region = d.Text(raft.MaxRegionBytes)
+		if c.Region == "" {
 			d.Fail()
 		}
 	}

@@ -78,17 +78,20 @@ func (d *Detector) Tick(now, heartbeat time.Duration, st *raft.Status) (report b
 	d.setMembers(st.Members)
 	for i := range d.members {
 		w := &d.members[i]
-		if w.missed += heartbeat; st.Role != raft.Leader || st.Term != d.term {
+		w.missed += heartbeat
+		if st.Role != raft.Leader || st.Term != d.term {
 			w.missed = 0
 		}
 		last, _ := w.lastContact()
 		w.missed = min(w.missed, now-last)
-		if w.alone = min(w.alone+heartbeat, w.missed); w.alone > 0 && !d.isRegionReachable(st.Members, st.Members.Members[i].Region) {
+		w.alone = min(w.alone+heartbeat, w.missed)
+		if w.alone > 0 && !d.isRegionReachable(st.Members, st.Members.Members[i].Region) {
 			w.alone = 0
 		}
 	}
 	d.term = st.Term
-	if report = now >= d.reportAt; report {
+	report = now >= d.reportAt
+	if report {
 		d.reportAt = now + reportInterval
 	}
 	return report
@@ -103,7 +106,7 @@ func (d *Detector) isRegionReachable(members raft.Membership, region string) boo
 		if region == "" || m.Region != region {
 			continue
 		}
-		if last, ever := d.members[i].lastContact(); m.ID == d.self || ever && d.now-last < d.limit/2 {
+		if last, ever := d.members[i].lastContact(); m.ID == d.self || (ever && d.now-last < d.limit/2) {
 			return true
 		}
 	}
@@ -167,7 +170,7 @@ func (d *Detector) Draining() (ids []uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, w := range d.members {
-		if w.id == d.self && d.isDraining || w.isDraining && d.now-w.reported < d.limit {
+		if (w.id == d.self && d.isDraining) || (w.isDraining && d.now-w.reported < d.limit) {
 			ids = append(ids, w.id)
 		}
 	}
@@ -205,7 +208,8 @@ func (d *Detector) Liveness(id uint64, wall time.Time) (l nodeapi.Liveness, vers
 	if id == d.self {
 		last, ever = d.now, true
 	}
-	if l.Silence = d.now - last; ever {
+	l.Silence = d.now - last
+	if ever {
 		l.State, l.LastHeard = nodeapi.Alive, wall.Add(-l.Silence)
 	}
 	if l.Silence >= d.limit {

@@ -59,7 +59,7 @@ func (h Holdings) LastHolder(st *raft.Status, target raft.Membership) (id uint64
 	for _, m := range st.Members.Members {
 		next, stays := target.Get(m.ID)
 		// A member that was rolled back rejoins at its address under a new instance, with its key.
-		stays = stays && (next.Instance == m.Instance || m.Role == raft.Joining && next.RaftAddr == m.RaftAddr)
+		stays = stays && (next.Instance == m.Instance || (m.Role == raft.Joining && next.RaftAddr == m.RaftAddr))
 		switch has := h(m.ID); {
 		case stays && has == Holds && isPresent(st, m.ID):
 			return 0

@@ -64,7 +64,7 @@ func (p Policy) Postponed(st *raft.Status, c Change, refusal error) error {
 		return refusal
 	}
 	for _, m := range st.Members.Members {
-		wanted := m.RaftAddr == c.RaftAddr || m.ID == c.NodeID && !isPresent(st, m.ID)
+		wanted := m.RaftAddr == c.RaftAddr || (m.ID == c.NodeID && !isPresent(st, m.ID))
 		if !wanted || m.Role != raft.Voter || m.ID == st.ID || m.Instance == c.Instance {
 			continue
 		}
@@ -94,7 +94,7 @@ func (p Policy) isOverdue(st *raft.Status, e Evidence, m raft.Member) bool {
 	if p.ReplaceAfter <= 0 || st.Role != raft.Leader || st.MembersPending || e.Term != st.Term {
 		return false
 	}
-	return (m.Role == raft.Voter || m.Role == raft.Joining && m.Instance != 0) && e.Missed[m.ID] >= p.ReplaceAfter && !isPresent(st, m.ID)
+	return (m.Role == raft.Voter || (m.Role == raft.Joining && m.Instance != 0)) && e.Missed[m.ID] >= p.ReplaceAfter && !isPresent(st, m.ID)
 }
 
 // planReplacement returns the membership with a member removed and its successor promoted in the

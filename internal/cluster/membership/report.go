@@ -67,7 +67,8 @@ func ParseReport(b []byte) (Report, error) {
 		}
 		r.Heard = append(r.Heard, c)
 	}
-	if r.IsDraining = d.Left() > 0; r.IsDraining && !d.Bool() {
+	r.IsDraining = d.Left() > 0
+	if r.IsDraining && !d.Bool() {
 		d.Fail()
 	}
 	if !d.Done() || kind != KindReport || len(r.Heard) > raft.MaxMembers {

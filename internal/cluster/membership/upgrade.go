@@ -118,7 +118,8 @@ func (l Levels) Upgrade(members raft.Membership) nodeapi.Upgrade {
 	if u.Target == members.Level {
 		return u
 	}
-	if u.State, u.WaitsFor = nodeapi.UpgradeUnconfirmed, below(u.Target); len(u.WaitsFor) > 0 {
+	u.State, u.WaitsFor = nodeapi.UpgradeUnconfirmed, below(u.Target)
+	if len(u.WaitsFor) > 0 {
 		u.State = nodeapi.UpgradeRolling
 	}
 	for level := members.Level + 1; level <= min(u.Target, identity.Level+1); level++ {

@@ -154,7 +154,8 @@ func (a *applier) fitRows(b *applyBatch) bool {
 		if e := &b.entries[i]; e.Kind == raft.EntryNormal {
 			rows = ledger.RowMemoryOf(e.Data)
 		}
-		if capacity -= rows; rows > 0 && capacity < 0 && (i > 0 || isFlushing) {
+		capacity -= rows
+		if rows > 0 && capacity < 0 && (i > 0 || isFlushing) {
 			a.applyQueue.pushFront(applyBatch{entries: b.entries[i:]})
 			b.entries = b.entries[:i]
 			return i > 0
@@ -173,7 +174,7 @@ func isColdError(err error) bool { return errors.As(err, new(*ledger.ColdError))
 // less memory (ledger.Options.MemtableBytes) therefore requests seals as an operator would, and
 // leaves entries unapplied until its flusher has freed memory.
 func (a *applier) requestSealIfOverdue() {
-	if a.seal != nil && len(a.seal.done) == 0 || !a.ledger.OverdueSeal() || a.status.Load().Role == raft.Leader {
+	if (a.seal != nil && len(a.seal.done) == 0) || !a.ledger.OverdueSeal() || a.status.Load().Role == raft.Leader {
 		return
 	}
 	p := newProposal(ledger.SealNow())

@@ -35,7 +35,7 @@ func (n *Node) LastAccess() *access.Table {
 // revocation of an admin access key.
 func (n *Node) CheckAdmins() error {
 	_, confirmedAt := n.failover.FencedKeys()
-	if n.failover.Fenced() == nil || !confirmedAt.IsZero() && n.opts.Now().Sub(confirmedAt) <= n.opts.OfflineGrace {
+	if n.failover.Fenced() == nil || (!confirmedAt.IsZero() && n.opts.Now().Sub(confirmedAt) <= n.opts.OfflineGrace) {
 		return nil
 	}
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is fenced and reaches no survivor that can confirm " +
@@ -171,7 +171,7 @@ func (a *authState) checkFresh(keys *access.Table) error {
 		return reject(nodeapi.NoLeader,
 			"this node has had no contact with a leader for %s, so its access keys may be outdated",
 			time.Duration(now-leaderSeen).Round(time.Second))
-	case lags && (!a.lifecycle.caughtUp.Load() || laggingSince != 0 && now-laggingSince > int64(maxKeyLag)):
+	case lags && (!a.lifecycle.caughtUp.Load() || (laggingSince != 0 && now-laggingSince > int64(maxKeyLag))):
 		return reject(nodeapi.NotReady, "this node is lagging and does not have the newest access keys yet")
 	}
 	return nil

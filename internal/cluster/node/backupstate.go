@@ -109,7 +109,7 @@ func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
 		if state := k.State(); state.Err != nil {
 			owner := state.Record.Cluster
 			s.NotOwner = state.Err.Error()
-			s.IsReader = s.IsReader || owner != "" && (owner != n.ClusterID() || errors.As(state.Err, new(*ownership.Error)))
+			s.IsReader = s.IsReader || (owner != "" && (owner != n.ClusterID() || errors.As(state.Err, new(*ownership.Error))))
 		} else if until := k.KeptUntil(time.Time{}); until.After(s.KeptUntil) {
 			s.KeptUntil = until
 		}

@@ -58,7 +58,8 @@ func (n *Node) advanceBackupTime(at time.Time) {
 	if at.UnixMicro() <= limit {
 		micros = max(micros, at.UnixMicro())
 	}
-	if b.micros.Store(micros); micros == b.saved || n.FeatureLevel() < identity.LevelBackupTime || n.Err() != nil {
+	b.micros.Store(micros)
+	if micros == b.saved || n.FeatureLevel() < identity.LevelBackupTime || n.Err() != nil {
 		return
 	}
 	if err := vfs.WriteFileAtomic(n.opts.FS, n.opts.Dir, identity.BackupTimeName, n.encodeBackupTime()); err != nil {

@@ -394,7 +394,8 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		return rejection != nil, rejection
 	}
 	if objection := cc.failover.ApproveChange(st, target); objection != nil {
-		if c.objectedAt = cmp.Or(c.objectedAt, cc.raft.ticks); time.Duration(cc.raft.ticks-c.objectedAt)*cc.opts.Heartbeat < failover.ApprovalTimeout {
+		c.objectedAt = cmp.Or(c.objectedAt, cc.raft.ticks)
+		if time.Duration(cc.raft.ticks-c.objectedAt)*cc.opts.Heartbeat < failover.ApprovalTimeout {
 			return false, nil
 		}
 		if rejection := unapprovedChange(c.Op, objection); rejection != nil {

@@ -183,7 +183,7 @@ func (d *diskMonitor) logBytesNeeded(size, count int) int64 {
 func (d *diskMonitor) fitsInLog(size, count int) bool {
 	need := d.logBytesNeeded(size, count)
 	return need <= d.log.ActiveCapacity() ||
-		need <= d.log.Capacity() && (d.log.Spares() > 1 || d.checkSpaceForFile(d.log.FileBytes()) == nil)
+		(need <= d.log.Capacity() && (d.log.Spares() > 1 || d.checkSpaceForFile(d.log.FileBytes()) == nil))
 }
 
 // checkSpaceForFile returns an error if a log file of the given size would leave too little space

@@ -37,7 +37,8 @@ func (p *Pending) Outcome() (receipt ledger.Receipt, err error, done bool) {
 		p.done, p.err = true, <-p.read.done
 	case p.write != nil && len(p.write.done) > 0:
 		o := <-p.write.done
-		if p.done, p.err = true, o.err; o.err == nil {
+		p.done, p.err = true, o.err
+		if o.err == nil {
 			p.receipt, p.err = o.result.Receipt, o.result.Err
 		}
 	}

@@ -32,7 +32,8 @@ func InspectStore(ctx context.Context, t *tier.Options) (s bootstrap.Store) {
 		return false
 	}
 	latest, err := archive.ReadLatest(ctx, t.Store)
-	if s.Published, s.Ledger = note(err), latest.LedgerID; s.Published || s.Problem != "" {
+	s.Published, s.Ledger = note(err), latest.LedgerID
+	if s.Published || s.Problem != "" {
 		return s
 	}
 	id, err := archive.ReadIdentity(ctx, t.Store)

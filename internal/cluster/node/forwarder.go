@@ -199,7 +199,7 @@ func (fw *forwarder) expireInFlight(now instant) {
 	known := fw.raft.core.SoftState()
 	for _, s := range fw.inFlight {
 		replaced := fw.health.removed.Load() ||
-			known.Leader != 0 && (s.to.Leader != known.Leader || s.to.Term != known.Term)
+			(known.Leader != 0 && (s.to.Leader != known.Leader || s.to.Term != known.Term))
 		if replaced || s.broken {
 			s.stale++
 		}

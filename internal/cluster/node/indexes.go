@@ -63,7 +63,7 @@ func (c indexChange) isRebuild() bool { return c.add != nil && c.add.ID != 0 }
 
 // needsLevel returns the feature level that the change requires, and the name of that feature.
 func (c indexChange) needsLevel() (uint16, string) {
-	if c.isRebuild() || c.add != nil && c.add.Clear > 0 {
+	if c.isRebuild() || (c.add != nil && c.add.Clear > 0) {
 		return command.LevelSupplements, "index rebuilds and clear fields"
 	}
 	return command.LevelIndexes, "indexes"

@@ -115,7 +115,7 @@ func (in *introducer) introduce() {
 	if ok && leader != 0 && self.matches(m) && in.raft.ticks >= in.rolledBackUntil {
 		in.health.rejection.Store(nil)
 	}
-	if leader == 0 || !ok || self.matches(m) || in.raft.ticks < in.nextAt && self == in.lastSent {
+	if leader == 0 || !ok || self.matches(m) || (in.raft.ticks < in.nextAt && self == in.lastSent) {
 		return
 	}
 	in.nextAt, in.lastSent = in.raft.ticks+uint64(in.opts.ElectionTicks), self

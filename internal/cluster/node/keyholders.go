@@ -65,7 +65,8 @@ func (k *keyHolders) tick(st *raft.Status) {
 	}
 	var now nodeapi.KeyHolders
 	now.Voters, now.Quorum = membership.Holdings(k.holding).CountVoters(st.Members)
-	if k.shortTicks++; now.Voters >= now.Quorum {
+	k.shortTicks++
+	if now.Voters >= now.Quorum {
 		k.shortTicks = 0
 	}
 	if time.Duration(k.shortTicks)*k.opts.Heartbeat > keySpreadTime {

@@ -145,5 +145,5 @@ func (e *leaderStatusExchange) isDiskLow(id uint64) bool {
 		return false
 	}
 	i := slices.IndexFunc(ls.members, func(p raft.PeerStatus) bool { return p.ID == id })
-	return i >= 0 && ls.memberDiskLow[i] || id == ls.from && ls.low
+	return (i >= 0 && ls.memberDiskLow[i]) || (id == ls.from && ls.low)
 }

@@ -132,7 +132,7 @@ func (n *Node) Admit(from, instance uint64) error {
 // call Refused from any goroutine.
 func (n *Node) Refused(peer uint64, reason string) {
 	n.failover.NoteRejection(peer)
-	if f := n.identity.Record.Failover; n.failover.Passive() || f != nil && n.status.Load().Term <= f.Term {
+	if f := n.identity.Record.Failover; n.failover.Passive() || (f != nil && n.status.Load().Term <= f.Term) {
 		return // the survivors of a failover switch to the new cluster one at a time
 	}
 	if st := n.status.Load(); st != nil && st.Leader == 0 && n.health.rejection.Load() == nil {

@@ -108,7 +108,8 @@ func (n *Node) admitKeyStore(ctx context.Context) (hasFormer bool, err error) {
 func (d Driver) OwnStep() (worked bool, err error) {
 	for _, k := range d.n.owners.all {
 		did, err := d.n.stepKeeper(k)
-		if worked = worked || did; err != nil {
+		worked = worked || did
+		if err != nil {
 			return worked, err
 		}
 	}

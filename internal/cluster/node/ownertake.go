@@ -28,7 +28,8 @@ const maxForeignErasures = 10_000
 // InspectStores returns the owner of each store, and the entries and erasures that TakeStores would
 // drop now. It returns the same errors.
 func (n *Node) InspectStores(ctx context.Context) (out nodeapi.StoreInspection, _ error) {
-	if out.Stores = n.owners.status(); n.owners.archive != nil {
+	out.Stores = n.owners.status()
+	if n.owners.archive != nil {
 		surplus, err := n.tier.FindSurplus(ctx, currentTree{ctx, n})
 		if err != nil {
 			return out, asConflict(err)

@@ -70,7 +70,7 @@ func (t *peerTracker) tick(now instant) {
 	isDue, hasKey := t.detector.Tick(time.Duration(now), t.opts.Heartbeat, st), t.signer.HasNewestKey()
 	t.keyHolders.tick(st)
 	isDraining := slices.Contains(t.detector.Draining(), st.ID)
-	if !isDue && hasKey == t.reportedKey && isDraining == t.reportedDraining || st.Removed {
+	if (!isDue && hasKey == t.reportedKey && isDraining == t.reportedDraining) || st.Removed {
 		return
 	}
 	t.reportedKey, t.reportedDraining = hasKey, isDraining

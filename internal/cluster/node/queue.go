@@ -66,7 +66,7 @@ func (q *proposalQueue) push(proposals []*proposal) {
 func (q *proposalQueue) nextBatch(rowCapacity int64) (count, size int, rows int64) {
 	for count < len(q.pending) {
 		more, bytes, moreRows := firstChain(q.pending[count:])
-		if count > 0 && (count+more > maxBatchProposals || size+bytes > maxBatchBytes || moreRows > 0 && rows+moreRows > rowCapacity) {
+		if count > 0 && (count+more > maxBatchProposals || size+bytes > maxBatchBytes || (moreRows > 0 && rows+moreRows > rowCapacity)) {
 			break
 		}
 		count, size, rows = count+more, size+bytes, rows+moreRows

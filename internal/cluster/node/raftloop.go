@@ -265,7 +265,8 @@ func (l *raftLoop) turn() (worked bool, err error) {
 // withdrawIfHalted disconnects the core from its cluster while this member is promised to a
 // failover or is fenced.
 func (l *raftLoop) withdrawIfHalted() {
-	if l.raft.withdrawn = l.failover.Halted(); !l.raft.withdrawn {
+	l.raft.withdrawn = l.failover.Halted()
+	if !l.raft.withdrawn {
 		return
 	}
 	l.raft.core.Withdraw()

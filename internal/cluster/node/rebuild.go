@@ -148,7 +148,7 @@ func (r *rebuilder) finishInstallation() error {
 	// Earlier versions could remove the marker before they had reset the log. The symptom is a log
 	// from a different history that is trimmed exactly to the state.
 	forgotten := !marked && index+1 == r.log.FirstIndex()
-	if (forgotten || marked && index == marker.Index) && !r.log.Continues(index, term) {
+	if (forgotten || (marked && index == marker.Index)) && !r.log.Continues(index, term) {
 		hs := r.log.HardState()
 		if hs.Term < term {
 			// The leader of that term was elected without this node's vote.

@@ -107,7 +107,7 @@ func (r *frameRouter) handleRequest(from uint64, payload []byte) error {
 	case requestRollback:
 		return r.introducer.handleRollbackNotice(from, payload)
 	}
-	if kind := requestKind(payload[0]); kind >= firstSigningRequest && kind <= lastSigningRequest ||
+	if kind := requestKind(payload[0]); (kind >= firstSigningRequest && kind <= lastSigningRequest) ||
 		clock.IsFreshnessKind(payload[0]) || signer.IsKeyKind(payload[0]) {
 		return r.signer.Deliver(from, payload)
 	}

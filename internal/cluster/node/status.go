@@ -127,7 +127,8 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 			out.Code = condition.Other
 		}
 	}
-	if out.Level, out.LevelKnown = r.net.peerLevel(m.ID); m.ID == r.opts.NodeID {
+	out.Level, out.LevelKnown = r.net.peerLevel(m.ID)
+	if m.ID == r.opts.NodeID {
 		out.Version = r.opts.Version
 	} else if out.Level < membership.Level {
 		out.Version = "" // it was downgraded to a version that does not report one

@@ -72,7 +72,8 @@ func (l StepList) Split(names ...string) (named, rest StepList) {
 func (l StepList) Run(n *Node) (worked bool, err error) {
 	for _, s := range l {
 		did, err := s.Run(n.Driver())
-		if worked = worked || did; err != nil {
+		worked = worked || did
+		if err != nil {
 			return worked, err
 		}
 	}

@@ -44,7 +44,8 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 	}
 	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, HasTenants: func() bool { return n.ledger.Access().HasTenants() },
 		Index: subject.IndexOptions{History: subjectLedger{n}, FS: o.FS, Dir: path.Join(o.Dir, "cache")}})
-	if n.subjects = n.keyStore.Keys; n.subjects != nil {
+	n.subjects = n.keyStore.Keys
+	if n.subjects != nil {
 		lo.OnSubjectChange = n.subjects.Forget
 	}
 }
@@ -60,7 +61,7 @@ func keyStoreRisk(opts *Options, state *erasure.State) string {
 		return isDir && err == nil && filepath.IsLocal(rel)
 	}
 	if state.Revision == 0 || opts.KeyStore == nil || opts.Tier == nil || opts.Tier.Private || opts.Tier.Backup ||
-		!opts.KeyStore.IsPrivate && !isOnDisk(opts.KeyStore.Objects) || isOnDisk(opts.Tier.Store) {
+		(!opts.KeyStore.IsPrivate && !isOnDisk(opts.KeyStore.Objects)) || isOnDisk(opts.Tier.Store) {
 		return ""
 	}
 	return "the key store is in this node's data directory, so no value that has a subject could be restored from the archive " +

@@ -53,7 +53,7 @@ func readPublishedCheckpoint(ctx context.Context, opts *Options, ledgerID string
 		return c, nil
 	}
 	latest, err := archive.ReadLatest(ctx, opts.Tier.Store)
-	if errors.Is(err, archive.ErrNothingPublished) || err == nil && latest.LedgerID != ledgerID {
+	if errors.Is(err, archive.ErrNothingPublished) || (err == nil && latest.LedgerID != ledgerID) {
 		return c, nil
 	}
 	return tlog.Checkpoint{Size: latest.TreeSize, Root: latest.Root}, err

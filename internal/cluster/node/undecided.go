@@ -52,7 +52,7 @@ func (u *undecidedWrites) checkRange(start, end []byte) error {
 	}
 	u.once.Do(u.loadKeys)
 	i, _ := slices.BinarySearchFunc(u.keys, start, bytes.Compare)
-	if !u.all && (i == len(u.keys) || end != nil && bytes.Compare(u.keys[i], end) >= 0) {
+	if !u.all && (i == len(u.keys) || (end != nil && bytes.Compare(u.keys[i], end) >= 0)) {
 		return nil
 	}
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady,

@@ -102,7 +102,7 @@ func (s *submitter) write(ctx context.Context, cmds []*ledger.Command, out []led
 		// A stale command appends nothing. The commands are adjacent in the log, so the later ones are stale
 		// too, unless a check was the reason.
 		from = slices.IndexFunc(out, func(r ledger.Result) bool { return errors.Is(r.Err, ledger.ErrStaleLookups) })
-		if from < 0 || err == nil && len(cmds[from].Checks) > 0 && from < len(cmds)-1 {
+		if from < 0 || (err == nil && len(cmds[from].Checks) > 0 && from < len(cmds)-1) {
 			break
 		}
 		// A follower learns of a stale command before it has applied the cause.
@@ -200,7 +200,9 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 		}
 		if errors.Is(err, command.ErrTooManyRows) {
 			return err
-		} else if a.failure = err; err != nil {
+		}
+		a.failure = err
+		if err != nil {
 			break
 		}
 		p.chained, p.follows = isChain, len(a.proposals) > 0
@@ -224,7 +226,8 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 func (a *writeAttempt) storeDecisions(out []ledger.Result) (covered int) {
 	proposed, failure, rest := len(a.proposals), a.failure, error(ledger.ErrStaleLookups)
 	for i, w := range a.plan.Writes {
-		switch out[i] = (ledger.Result{Err: w.Err}); {
+		out[i] = (ledger.Result{Err: w.Err})
+		switch {
 		case w.Err != nil:
 		case proposed == 0:
 			out[i].Err, failure = failure, errChainBroken
@@ -246,7 +249,8 @@ func (a *writeAttempt) storeDecisions(out []ledger.Result) (covered int) {
 
 // failChain stores the results of a chain of which nothing was proposed.
 func failChain(out []ledger.Result, err error) {
-	if fillResults(out, err); !errors.Is(err, command.ErrTooManyRows) && !errors.Is(err, ledger.ErrStaleLookups) {
+	fillResults(out, err)
+	if !errors.Is(err, command.ErrTooManyRows) && !errors.Is(err, ledger.ErrStaleLookups) {
 		fillResults(out[1:], errChainBroken)
 	}
 }

@@ -62,8 +62,8 @@ type RejoinOrder struct {
 // continues reports whether the order's cluster is the cluster that f created, descends from that
 // cluster, or was created by a failover that overrules f.
 func (o *RejoinOrder) continues(f *identity.Failover) bool {
-	return f.Cluster == o.ClusterID || o.Failover != nil && o.Failover.Cluster == o.ClusterID &&
-		(slices.Contains(o.Via, f.Cluster) || o.Failover.Overrules(f))
+	return f.Cluster == o.ClusterID || (o.Failover != nil && o.Failover.Cluster == o.ClusterID &&
+		(slices.Contains(o.Via, f.Cluster) || o.Failover.Overrules(f)))
 }
 
 // RejoinOptions is a RejoinService's interface to its node.

@@ -87,7 +87,8 @@ func readMetadata(fsys vfs.FS, dir string) (*Survivor, error) {
 	}
 	s.First, s.Last, s.Term, s.Commit = log.First, log.Last, log.Hard.Term, max(log.Hard.Commit, state.AppliedIndex)
 	s.fileBytes = log.Files[len(log.Files)-1].Bytes
-	if s.LastTerm = state.AppliedTerm; s.Last > state.AppliedIndex {
+	s.LastTerm = state.AppliedTerm
+	if s.Last > state.AppliedIndex {
 		s.LastTerm, _ = log.Term(s.Last)
 	}
 	if state.LastTime > 0 {
@@ -98,7 +99,8 @@ func readMetadata(fsys vfs.FS, dir string) (*Survivor, error) {
 	}
 	for _, m := range s.Members.Members {
 		m = id.Recovered.Moved(m)
-		if s.dialled = append(s.dialled, m); m.ID == id.NodeID {
+		s.dialled = append(s.dialled, m)
+		if m.ID == id.NodeID {
 			s.RaftAddr = m.RaftAddr
 		}
 	}

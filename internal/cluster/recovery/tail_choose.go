@@ -99,7 +99,8 @@ func UnreachedMembers(tails []FoundTail, survivors []uint64) (voters []uint64) {
 	members, votes := NewestTail(tails).Membership(), map[uint64]bool{}
 	for _, m := range members.Members {
 		seen := slices.Contains(survivors, m.ID) || slices.ContainsFunc(tails, func(t FoundTail) bool { return t.NodeID == m.ID })
-		if votes[m.ID] = !seen; !seen && !m.Role.IsNonVoting() {
+		votes[m.ID] = !seen
+		if !seen && !m.Role.IsNonVoting() {
 			voters = append(voters, m.ID)
 		}
 	}

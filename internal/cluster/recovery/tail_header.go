@@ -145,7 +145,7 @@ func ReadTailHeader(r io.Reader) (*TailHeader, error) {
 	if _, err := raft.ParseMembership(h.Members); err != nil {
 		return nil, corruptError("header: %v", err)
 	}
-	if h.From > h.Size || h.From == h.Size && h.FromRoot != h.Root {
+	if h.From > h.Size || (h.From == h.Size && h.FromRoot != h.Root) {
 		return nil, corruptError("the tail's end is inconsistent with its start")
 	}
 	return h, nil

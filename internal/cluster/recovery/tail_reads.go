@@ -96,7 +96,8 @@ func (h history) collectReads(from uint64) (_ *TailReads, err error) {
 		return nil, err
 	}
 	if err := live.visitEntries(h.fs, h.dir, func(e *wal.Record) error {
-		if ordinal++; live.isLive(e.Index, ordinal) && e.Kind == raft.EntryNormal {
+		ordinal++
+		if live.isLive(e.Index, ordinal) && e.Kind == raft.EntryNormal {
 			r.add(e.Data, live.first == 1)
 		}
 		return nil

@@ -42,7 +42,8 @@ type follower struct {
 
 func (l *leaderState) recordNote(from uint64, n note, now time.Duration) {
 	f := l.followers[from]
-	if f.note, f.at = n, now; !n.fit {
+	f.note, f.at = n, now
+	if !n.fit {
 		f.steady = 0
 	}
 	l.followers[from], l.chosen = f, l.chosen || n.chosen

@@ -104,7 +104,8 @@ func (m *Monitor) Tick(now time.Duration, st *raft.Status, self Self) (w Work) {
 		w.Transfer = m.chooseTransferee(st)
 	}
 	// A new checkpoint alone waits for the next report. Any other change is sent immediately.
-	if was.checkpoint = self.Checkpoint; now < m.reportAt && was == m.own {
+	was.checkpoint = self.Checkpoint
+	if now < m.reportAt && was == m.own {
 		return w
 	}
 	m.reportAt, w.Notices = now+reportInterval, m.log.takeUnlogged(m.buildNotices(st), now)

@@ -22,7 +22,8 @@ func regionLayout(members raft.Membership) (list []nodeapi.Region, voters int) {
 		if x.Role.IsNonVoting() {
 			vote = 0
 		}
-		if voters += vote; x.Region == "" {
+		voters += vote
+		if x.Region == "" {
 			continue
 		}
 		i, found := slices.BinarySearchFunc(list, x.Region, func(r nodeapi.Region, name string) int { return strings.Compare(r.Name, name) })

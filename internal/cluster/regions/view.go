@@ -53,7 +53,8 @@ func (m *Monitor) describeRegion(r *nodeapi.Region, st *raft.Status, d *membersh
 			continue
 		}
 		l, _ := d.Liveness(x.ID, time.Time{})
-		if silence = min(silence, l.Silence); l.State != nodeapi.Silent {
+		silence = min(silence, l.Silence)
+		if l.State != nodeapi.Silent {
 			r.Heard++
 		}
 		r.Leads = r.Leads || x.ID == st.Leader
@@ -65,7 +66,7 @@ func (m *Monitor) describeRegion(r *nodeapi.Region, st *raft.Status, d *membersh
 		}
 		// For equal checkpoints use the earliest arrival, because a restarted member sees its old
 		// one again.
-		if have := r.Checkpoint; c.Seen && (have == nil || c.Size > have.Size || c.Size == have.Size && seconds(c.Age) > have.AgeSeconds) {
+		if have := r.Checkpoint; c.Seen && (have == nil || c.Size > have.Size || (c.Size == have.Size && seconds(c.Age) > have.AgeSeconds)) {
 			r.Checkpoint = &nodeapi.RegionCheckpoint{Size: c.Size, AgeSeconds: seconds(c.Age)}
 		}
 	}

@@ -50,7 +50,8 @@ func (t *Transport) Call(to uint64, addr string, payload []byte, done func(reply
 	t.wg.Go(func() {
 		reply, _ := t.doCall(to, addr, payload) // the target may be down; the caller counts failures
 		t.mu.Lock()
-		if t.calls[addr]--; t.calls[addr] == 0 {
+		t.calls[addr]--
+		if t.calls[addr] == 0 {
 			delete(t.calls, addr)
 		}
 		t.mu.Unlock()

@@ -111,7 +111,7 @@ func readHello(r io.Reader) (hello, error) {
 		addr:      string(b[helloHeader:n]),
 		replyOnly: b[12]&flagReplyOnly != 0,
 	}
-	if !slices.Contains(classes[:], h.class) && h.class != classCall || h.from == 0 || b[12]&^flagReplyOnly|b[13]|b[14]|b[15] != 0 {
+	if (!slices.Contains(classes[:], h.class) && h.class != classCall) || h.from == 0 || b[12]&^flagReplyOnly|b[13]|b[14]|b[15] != 0 {
 		return hello{}, newRejection(rejectedMagic, "invalid hello: class %d, node %d", h.class, h.from)
 	}
 	return h, nil

@@ -168,7 +168,7 @@ func (l *Lobby) serveHello(raw net.Conn) {
 		}
 	}
 	h, err := readHello(conn)
-	if err != nil || !h.isGuest() && l.verifyCertificate(conn, h.from) != nil {
+	if err != nil || (!h.isGuest() && l.verifyCertificate(conn, h.from) != nil) {
 		return
 	}
 	a := helloReply{verdict: rejectedBootstrap, agreement: *l.agreed.Load(), nonce: rand.Uint64(), cluster: l.o.Cluster, from: l.o.ID,

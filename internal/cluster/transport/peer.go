@@ -149,7 +149,8 @@ func (t *Transport) countUnlisted() int {
 func (t *Transport) releasePeer(p *peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if p.inbound--; p.inbound == 0 && !p.listed && t.peerTable()[p.id] == p {
+	p.inbound--
+	if p.inbound == 0 && !p.listed && t.peerTable()[p.id] == p {
 		t.dropPeer(p)
 	}
 }

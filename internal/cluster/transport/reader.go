@@ -95,7 +95,8 @@ func (r *reader) fill(b []byte, within bool) (got int, err error) {
 		}
 		n, err := r.r.Read(b[got:])
 		r.moved(n)
-		if got += n; err != nil && got < len(b) {
+		got += n
+		if err != nil && got < len(b) {
 			return got, err
 		}
 	}

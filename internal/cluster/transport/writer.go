@@ -86,7 +86,8 @@ func (w *writer) write(p []byte) error {
 }
 
 func (w *writer) reset() {
-	if w.buf = w.buf[:0]; cap(w.buf) > keepBytes {
+	w.buf = w.buf[:0]
+	if cap(w.buf) > keepBytes {
 		w.buf = nil
 	}
 }
@@ -111,7 +112,8 @@ func nextChunk(rest *net.Buffers) net.Buffers {
 		if n > 0 {
 			piece = append(piece, b[:n])
 		}
-		if room -= n; n == len(b) {
+		room -= n
+		if n == len(b) {
 			*rest = (*rest)[1:]
 		} else {
 			(*rest)[0] = b[n:]

@@ -38,7 +38,8 @@ func (p *Plan) Decide(cmd *ledger.Command, f Facts) {
 		return
 	}
 	p.Writes = append(p.Writes, w)
-	if p.hasEnded = len(p.Writes) == p.chainLength || isRejected && len(cmd.Ops) > 1; p.hasEnded || p.hasNoSubjects() {
+	p.hasEnded = len(p.Writes) == p.chainLength || (isRejected && len(cmd.Ops) > 1)
+	if p.hasEnded || p.hasNoSubjects() {
 		return
 	}
 	if cmd.CannotInherit {
@@ -79,7 +80,8 @@ func (p *Plan) inherit(w *Write, sources []subjectSource) error {
 		if s.problem != "" {
 			return &ledger.SubjectError{OpIndex: s.index, Reason: s.problem}
 		}
-		if op.Subject = s.name; s.key != nil {
+		op.Subject = s.name
+		if s.key != nil {
 			if p.inherited == nil {
 				p.inherited = make(map[*ledger.WriteOp]*subject.Key)
 			}
@@ -97,7 +99,7 @@ func (p *Plan) optOut(w *Write, sources []subjectSource) error {
 	cmd.Ops = slices.Clone(cmd.Ops)
 	for _, s := range sources {
 		op := &cmd.Ops[s.index]
-		if p.IsStrict || p.access.HasTenants() && p.access.TenantOf(op.Key) != "" {
+		if p.IsStrict || (p.access.HasTenants() && p.access.TenantOf(op.Key) != "") {
 			return &ledger.SubjectError{OpIndex: s.index, Reason: "this client cannot check the receipt of a write that inherits it " +
 				"(upgrade the client, or send X-Scribe-Inherit-Subject: 1)"}
 		}

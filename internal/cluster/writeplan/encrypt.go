@@ -45,10 +45,11 @@ func (p *Plan) Encrypt(ctx context.Context) (err error) {
 	if err == nil && p.checksErased && p.Ledger.Erasure().Revision != p.revision {
 		err = ledger.ErrStaleLookups
 	}
-	if guard.Size = p.size; p.level < command.LevelGuard {
+	guard.Size = p.size
+	if p.level < command.LevelGuard {
 		guard = command.Guard{}
 	}
-	if err != nil || names == nil && !guard.IsSet() {
+	if err != nil || (names == nil && !guard.IsSet()) {
 		return err
 	}
 	if names == nil && p.Ledger.Erasure().Revision == 0 {
@@ -139,10 +140,12 @@ func encryptCommand(cmd *ledger.Command, keys []*subject.Key) (*ledger.Command, 
 		}
 	}
 	// The caller's hashes cover plaintext, and would let anyone confirm a guess of it.
-	if out.RequestHash = (merkle.Hash{}); out.IdempotencyKey != "" {
+	out.RequestHash = (merkle.Hash{})
+	if out.IdempotencyKey != "" {
 		out.RequestHash = hashEncrypted(out.Ops, out.Checks)
 	}
-	if out.Claims = slices.Clone(cmd.Claims); out.ValidateClaims() == nil { // otherwise encoding fails
+	out.Claims = slices.Clone(cmd.Claims)
+	if out.ValidateClaims() == nil { // otherwise encoding fails
 		for i, c := range cmd.Claims {
 			if from, to := c.FirstSeq, c.FirstSeq+c.Count; hasSubject(cmd.Ops[from:to]) {
 				out.Claims[i] = &command.Claim{Key: c.Key, Request: hashEncrypted(out.Ops[from:to], nil), FirstSeq: from, Count: c.Count}

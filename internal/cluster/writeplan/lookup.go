@@ -38,7 +38,7 @@ func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command) (f Facts, err er
 		return f, nil
 	}
 	// Applying a write detects any other retry, without this lookup.
-	if p.Keys != nil && (p.Ledger.Erasure().HasStatuses() && hasSubject(cmd.Ops) || p.revision > 0 && p.dependsOnSubjects(cmd)) {
+	if p.Keys != nil && ((p.Ledger.Erasure().HasStatuses() && hasSubject(cmd.Ops)) || (p.revision > 0 && p.dependsOnSubjects(cmd))) {
 		f.isKeyUsed = p.isUsed(cmd.IdempotencyKey)
 		f.isClaimUsed = slices.ContainsFunc(cmd.Claims, func(c *command.Claim) bool { return p.isUsed(c.Key) })
 		if f.isKeyUsed || f.isClaimUsed {
@@ -121,7 +121,8 @@ func (p *Plan) findSources(ctx context.Context, ops []ledger.WriteOp) (sources [
 				}
 				stored = stored[1:]
 			}
-			if s.index = i; s.name != "" || s.id.Generation > 0 {
+			s.index = i
+			if s.name != "" || s.id.Generation > 0 {
 				sources = append(sources, s)
 			}
 		case op.IsPut():

@@ -29,8 +29,8 @@ func (p *Planner) dependsOnSubjects(cmd *ledger.Command) bool {
 // word. The request hash does not cover plaintext, and the plan may have chosen other subjects than the
 // first attempt did.
 func (p *Planner) IsLateRetry(cmd *ledger.Command, r *ledger.Result) bool {
-	return p.Keys != nil && cmd.IdempotencyKey != "" && (r.Receipt.Replayed && (r.Receipt.Inherited || hasSubject(cmd.Ops)) ||
-		errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && p.dependsOnSubjects(cmd))
+	return p.Keys != nil && cmd.IdempotencyKey != "" && ((r.Receipt.Replayed && (r.Receipt.Inherited || hasSubject(cmd.Ops))) ||
+		(errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && p.dependsOnSubjects(cmd)))
 }
 
 // CompareRetry returns the receipt of the first attempt with the idempotency key of cmd, or
@@ -62,7 +62,7 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 	}
 	stored := make([]erasure.Envelope, len(cmd.Ops)) // zero unless the op's first attempt was encrypted here
 	for i := range cmd.Ops {
-		if op := &cmd.Ops[i]; op.Subject != "" || op.CanInherit() && !cmd.CannotInherit {
+		if op := &cmd.Ops[i]; op.Subject != "" || (op.CanInherit() && !cmd.CannotInherit) {
 			e, err := p.Ledger.Peek(op.Key, at(i))
 			if errors.Is(err, ledger.ErrVersionNotFound) || errors.As(err, new(*ledger.NotFoundError)) {
 				return ledger.ErrIdempotencyMismatch

@@ -16,7 +16,8 @@ func (t *Table) Admins(maxBytes int) map[string][]byte {
 		if k.Role != Admin {
 			continue
 		}
-		if maxBytes -= len(k.Name) + len(t.Value(k.Name)); maxBytes < 0 {
+		maxBytes -= len(k.Name) + len(t.Value(k.Name))
+		if maxBytes < 0 {
 			break
 		}
 		values[k.Name] = t.Value(k.Name)

@@ -121,7 +121,7 @@ func (t *Table) rotate(name string, fresh Hash, until, now time.Time, hasExtract
 		return Change{}, errSecretInUse
 	}
 	k := h.key
-	k.Extracts = k.Extracts || hasExtracts && len(k.Prefixes) > 0
+	k.Extracts = k.Extracts || (hasExtracts && len(k.Prefixes) > 0)
 	k.Secrets = []Secret{{SHA256: fresh}}
 	for _, s := range h.key.Secrets {
 		if s.Expires.IsZero() || until.Before(s.Expires) {

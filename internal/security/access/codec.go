@@ -51,7 +51,7 @@ func Decode(b []byte) (*Table, error) {
 	last := ""
 	for i := range n {
 		name, value := string(d.Take(d.Uvarint())), d.Take(d.Uvarint())
-		if d.Failed() || i > 0 && name <= last {
+		if d.Failed() || (i > 0 && name <= last) {
 			return nil, ErrMalformed
 		}
 		last = name

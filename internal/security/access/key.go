@@ -112,7 +112,7 @@ func validateName(name string) error {
 		return fmt.Errorf("an access key name can have at most %d bytes", MaxNameBytes)
 	}
 	for i, r := range name {
-		letter := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9'
+		letter := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9')
 		if !letter && (i == 0 || !strings.ContainsRune("._@-", r)) {
 			return fmt.Errorf("invalid name %.40q: use letters, digits and . _ @ -, starting with a letter or digit", name)
 		}

@@ -24,10 +24,10 @@ type Principal struct {
 // May reports whether the principal's role grants a permission. For a request on a specific key,
 // the caller must also check Covers.
 func (p *Principal) May(need Permission) bool {
-	if p.Prefixes != nil && (need == InspectAll || need == InspectNeighbors && !p.NeighborProofs) {
+	if p.Prefixes != nil && (need == InspectAll || (need == InspectNeighbors && !p.NeighborProofs)) {
 		return false
 	}
-	return slices.Contains(grants[p.Role], need) || need == ManageSubjects && p.ManageSubjects
+	return slices.Contains(grants[p.Role], need) || (need == ManageSubjects && p.ManageSubjects)
 }
 
 // HasSameRights reports whether p and other may do the same things.
@@ -63,7 +63,7 @@ func (p *Principal) Spans(whole Span) []Span {
 		if bytes.Compare(s.Start, whole.Start) < 0 {
 			s.Start = whole.Start
 		}
-		if s.End == nil || whole.End != nil && bytes.Compare(whole.End, s.End) < 0 {
+		if s.End == nil || (whole.End != nil && bytes.Compare(whole.End, s.End) < 0) {
 			s.End = whole.End
 		}
 		if s.End == nil || bytes.Compare(s.Start, s.End) < 0 {
@@ -80,7 +80,8 @@ func (p *Principal) CoversSpan(whole Span) bool {
 		if !bytes.Equal(s.Start, next) {
 			return false
 		}
-		if next = s.End; bytes.Equal(next, whole.End) {
+		next = s.End
+		if bytes.Equal(next, whole.End) {
 			return true
 		}
 	}

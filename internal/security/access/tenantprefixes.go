@@ -77,7 +77,7 @@ func (x prefixIndex) findCovering(key string) (tenantPrefix, bool) {
 
 // findOverlap returns a prefix of another tenant that covers prefix, or that prefix covers.
 func (x prefixIndex) findOverlap(prefix, tenant string) (tenantPrefix, bool) {
-	if p, ok := x.findCovering(prefix); len(x) == 0 || ok && p.key.Tenant != tenant {
+	if p, ok := x.findCovering(prefix); len(x) == 0 || (ok && p.key.Tenant != tenant) {
 		return p, ok
 	}
 	for b, i := x.seek(func(q tenantPrefix) bool { return q.prefix > prefix }); b < len(x); b, i = b+1, 0 {

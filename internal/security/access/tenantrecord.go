@@ -52,7 +52,8 @@ func (t *Table) Tenant(name string) *Tenant {
 		out.CreatedBy, out.IsClosed = r.CreatedBy, r.IsClosed
 	}
 	for _, k := range t.holders[shardOf(name)][name] {
-		if out.Prefixes = append(out.Prefixes, k.Prefixes...); !isRecord(k.Name) {
+		out.Prefixes = append(out.Prefixes, k.Prefixes...)
+		if !isRecord(k.Name) {
 			out.Keys = append(out.Keys, k.Name)
 		}
 	}
@@ -145,7 +146,8 @@ func (t *Table) setRecord(entry string, value []byte, isCopy bool) {
 	records := t.records.edit(shardOf(name), isCopy)
 	if before := records[name]; before != nil {
 		t.removeHolder(&Key{Name: entry, Tenant: name, Prefixes: before.Prefixes}, isCopy)
-		if t.recordCount--; before.IsClosed {
+		t.recordCount--
+		if before.IsClosed {
 			t.closed--
 		}
 		delete(records, name)
@@ -156,7 +158,8 @@ func (t *Table) setRecord(entry string, value []byte, isCopy bool) {
 	}
 	r.Prefixes, records[name] = normalizePrefixes(r.Prefixes), r
 	t.addHolder(&Key{Name: entry, Tenant: name, Prefixes: r.Prefixes}, isCopy)
-	if t.recordCount++; r.IsClosed {
+	t.recordCount++
+	if r.IsClosed {
 		t.closed++
 	}
 }

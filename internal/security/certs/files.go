@@ -170,7 +170,7 @@ func (f Files) pairWithKey(chain []*x509.Certificate, keyPEM string) (tls.Certif
 
 // certProblem explains why a certificate cannot be used, or returns "".
 func certProblem(x *x509.Certificate, use x509.ExtKeyUsage, now time.Time) string {
-	everything := slices.Contains(x.ExtKeyUsage, x509.ExtKeyUsageAny) || len(x.ExtKeyUsage) == 0 && len(x.UnknownExtKeyUsage) == 0
+	everything := slices.Contains(x.ExtKeyUsage, x509.ExtKeyUsageAny) || (len(x.ExtKeyUsage) == 0 && len(x.UnknownExtKeyUsage) == 0)
 	switch {
 	case now.After(x.NotAfter):
 		return fmt.Sprintf("holds a certificate that expired on %s; replace it", formatTime(x.NotAfter))

@@ -163,7 +163,8 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 		err = c.authenticatePeer(nil)
 	default:
 		stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-		if err = c.runDialer(); !stop() {
+		err = c.runDialer()
+		if !stop() {
 			err = ctx.Err()
 		}
 	}
@@ -344,7 +345,7 @@ func (c *handshake) verifyName(leaf *x509.Certificate) error {
 	if c.m.name != "" && err != nil {
 		return leaf.VerifyHostname(c.m.name)
 	}
-	if c.host == "" || c.m.name != "" && leaf.VerifyHostname(c.m.name) == nil {
+	if c.host == "" || (c.m.name != "" && leaf.VerifyHostname(c.m.name) == nil) {
 		return nil
 	}
 	return leaf.VerifyHostname(c.host)

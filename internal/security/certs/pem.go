@@ -146,7 +146,8 @@ func CheckSystemBundle(name string) error {
 		return err
 	}
 	loaded := x509.NewCertPool()
-	if loaded.AppendCertsFromPEM([]byte(data)); !loaded.Equal(poolOf(all)) {
+	loaded.AppendCertsFromPEM([]byte(data))
+	if !loaded.Equal(poolOf(all)) {
 		return &Error{Part: CA, File: name, Problem: "holds certificates that are not loaded; save it as UTF-8 without a " +
 			"byte-order mark, and start each certificate on a new line"}
 	}

@@ -82,7 +82,8 @@ func (s *State) Apply(c *Change) (*State, error) {
 	next := *s
 	next.Revision++
 	if c.Loss != nil {
-		if next.Losses++; len(c.Loss.Keys) == 0 {
+		next.Losses++
+		if len(c.Loss.Keys) == 0 {
 			next.Store, next.LostThrough = c.Loss.Store, max(s.LostThrough, c.Loss.Through)
 		}
 		return &next, nil
@@ -128,9 +129,10 @@ func DecodeState(setting string) (*State, error) {
 	b, err := base64.StdEncoding.Strict().DecodeString(setting)
 	d := wire.NewDecoder(b)
 	version := d.U8()
-	d.FailIf(err != nil || version != stateVersion && version != lossStateVersion)
+	d.FailIf(err != nil || (version != stateVersion && version != lossStateVersion))
 	d.Copy(s.Store[:])
-	if s.Revision = d.BE64(); version == lossStateVersion {
+	s.Revision = d.BE64()
+	if version == lossStateVersion {
 		s.Losses, s.LostThrough = d.BE32(), d.BE32()
 		d.FailIf(s.Losses == 0)
 	}

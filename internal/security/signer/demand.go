@@ -123,7 +123,8 @@ func (p *Pending) Outcome() (signed sign.Signed, err error, done bool) {
 		t = &fault{reason: reasonLate, detail: "timed out waiting for a signed checkpoint"}
 	}
 	if !p.rejected {
-		if p.rejected = true; waited { // later callers fail fast
+		p.rejected = true
+		if waited { // later callers fail fast
 			p.d.recordFault(t.reason, t.detail, p.began)
 		}
 		p.d.metrics.rejections.WithLabelValues(string(t.reason)).Inc()

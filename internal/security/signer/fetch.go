@@ -104,7 +104,7 @@ func (d *Daemon) handleKeyRequest(from uint64, request *keyMessage, now time.Tim
 			d.host.Logger.Warn("cannot record that the signing key was generated; not sharing it yet", "key", k, "error", err)
 		}
 	}
-	mayReceive := slices.Contains(d.opts.Holders, from) || len(d.opts.Holders) == 0 && !member.Role.IsNonVoting()
+	mayReceive := slices.Contains(d.opts.Holders, from) || (len(d.opts.Holders) == 0 && !member.Role.IsNonVoting())
 	if !mayReceive || d.opts.Sources.of(request.verifier) != sourceGenerated {
 		return
 	}

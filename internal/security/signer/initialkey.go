@@ -72,10 +72,10 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	}
 	waited := now.Sub(b.since)
 	// a silent member may be busy checking the origin against the archive and the witnesses
-	other = other || silent && state != nil
+	other = other || (silent && state != nil)
 	// a follower with the former key generates the new one after keyHolderTimeout
 	awaitsEndorser := len(st.Members.Members) > 1 && d.needsOtherEndorser(state) && waited < keyHolderTimeout+silentMemberTimeout
-	if silent && waited < silentMemberTimeout || other && waited < keyHolderTimeout || awaitsEndorser {
+	if (silent && waited < silentMemberTimeout) || (other && waited < keyHolderTimeout) || awaitsEndorser {
 		return d.pollForKeys(st, now)
 	}
 	if !d.opts.mayHold(d.host.NodeID) {
@@ -90,7 +90,7 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 // key time to propose it.
 func (d *Daemon) makeKeyForLeader(state *sign.State, st *raft.Status, now time.Time) bool {
 	canEndorse := !d.hasFailedOver(state) && len(d.formerKeys(state)) > 0
-	if d.opts.mayHold(st.Leader) && !canEndorse || !d.opts.mayHold(d.host.NodeID) {
+	if (d.opts.mayHold(st.Leader) && !canEndorse) || !d.opts.mayHold(d.host.NodeID) {
 		return false
 	}
 	b, wait := &d.initialKey, silentMemberTimeout

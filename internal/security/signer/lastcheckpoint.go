@@ -32,7 +32,7 @@ func (d *Daemon) keyToKeepOrigin(state *sign.State, origin string) (*sign.Key, e
 	if d.hasFailedOver(state) {
 		return nil, nil // the lost region may still be signing; ignore settings left from a restore
 	}
-	if d.opts.LastCheckpoint == "" || !v.at.IsZero() && (v.err == nil || now.Sub(v.at) < proposeRetryInterval) {
+	if d.opts.LastCheckpoint == "" || (!v.at.IsZero() && (v.err == nil || now.Sub(v.at) < proposeRetryInterval)) {
 		return v.key, v.err
 	}
 	*v = originCheck{at: now}

@@ -63,7 +63,8 @@ func (d *Daemon) distributeKeys(state *sign.State, st *raft.Status, now time.Tim
 	if own, _ := d.localSigners(state); len(own) == 0 || len(st.Members.Members) == 1 {
 		return false
 	}
-	if d.pause = cmp.Or(d.pause, keyPollInterval); now.Sub(d.members.polledAt) < keyPollInterval {
+	d.pause = cmp.Or(d.pause, keyPollInterval)
+	if now.Sub(d.members.polledAt) < keyPollInterval {
 		return false
 	}
 	d.members.polledAt = now

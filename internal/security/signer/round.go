@@ -49,7 +49,8 @@ func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time)
 	d.pause = d.host.Heartbeat / 2
 	if !r.agreed {
 		worked = d.requestRoots(r, st, now) || worked
-		if r.agreed = d.checkQuorumRoot(r, st); !r.agreed {
+		r.agreed = d.checkQuorumRoot(r, st)
+		if !r.agreed {
 			return worked
 		}
 		worked = true
@@ -69,7 +70,7 @@ func isCovered(state *sign.State, size uint64) bool {
 // shouldStartRound reports whether to start a round now. If it is too early, it schedules a wakeup.
 func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 	size := d.host.Ledger().NextSeq()
-	if isCovered(state, size) || size == 0 && d.opts.Cosign != nil {
+	if isCovered(state, size) || (size == 0 && d.opts.Cosign != nil) {
 		return false
 	}
 	wait := d.opts.Interval
@@ -79,7 +80,8 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 		}
 		wait = d.waiters.roundInterval(size - state.Newest.Size)
 	}
-	if wait -= now.Sub(d.lastRound); wait > 0 && !d.lastRound.IsZero() {
+	wait -= now.Sub(d.lastRound)
+	if wait > 0 && !d.lastRound.IsZero() {
 		d.pause = wait
 		return false
 	}
@@ -159,7 +161,7 @@ func (d *Daemon) collectSignatures(r *round, state *sign.State, st *raft.Status,
 		return false
 	}
 	if !all && !isSignedByAll(r.note, d.activeVerifiers(state)) {
-		if r.signRequestedAt.IsZero() || now.Sub(r.signRequestedAt) >= 2*d.host.Heartbeat && r.note == "" {
+		if r.signRequestedAt.IsZero() || (now.Sub(r.signRequestedAt) >= 2*d.host.Heartbeat && r.note == "") {
 			r.signRequestedAt = now
 			return d.requestSignatures(r, st)
 		}

@@ -115,7 +115,8 @@ func (d *Daemon) confirmTime(st *raft.Status, now time.Time) {
 		if !done {
 			return
 		}
-		if t.current = nil; err == nil {
+		t.current = nil
+		if err == nil {
 			d.sendConfirmedTime(c, st)
 		}
 	}

@@ -39,7 +39,8 @@ func ParseClaim(b []byte, kind QuestionKind) (c Claim, _ error) {
 	d := newDecoder(b)
 	d.flags([]*bool{&c.More, &c.Exact})
 	c.Time, c.Scope = int64(d.uint()), decodeAtMost(d, maxPrefixes, "prefixes", d.string)
-	if c.Results = decodeAtMost(d, MaxLimit, "results", d.uint); kind == AskQuery {
+	c.Results = decodeAtMost(d, MaxLimit, "results", d.uint)
+	if kind == AskQuery {
 		c.Cursor, c.Definition, c.Supplement, c.Uncovered = d.bytes(), d.bytes(), d.uint(), d.uint()
 	}
 	d.FailIf(!c.Scope.isValid())

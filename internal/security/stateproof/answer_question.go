@@ -65,7 +65,8 @@ func (q *Question) Append(b []byte) []byte {
 		return b
 	}
 	b = append(append(b, byte(q.Kind), packFlags(q.flags())), q.Nonce[:]...)
-	if b = appendUint(appendUint(b, min(q.AtLeast, maxUint)), min(q.AsOf, maxUint)); q.ByTime {
+	b = appendUint(appendUint(b, min(q.AtLeast, maxUint)), min(q.AsOf, maxUint))
+	if q.ByTime {
 		b = binary.BigEndian.AppendUint64(b, uint64(q.Time))
 	}
 	switch q.Kind {
@@ -97,11 +98,12 @@ func ParseQuestion(b []byte) (*Question, error) {
 	q := &Question{Kind: QuestionKind(d.U8())}
 	d.flags(q.flags())
 	d.Copy(q.Nonce[:])
-	if q.AtLeast, q.AsOf = d.uint(), d.uint(); q.ByTime {
+	q.AtLeast, q.AsOf = d.uint(), d.uint()
+	if q.ByTime {
 		q.Time = int64(d.BE64())
 	}
-	d.FailIf(q.Kind < AskKeys || q.Kind > AskQuery || q.ByTime && q.AsOf > 0 ||
-		(q.Reverse || q.Superseded) && q.Kind != AskRange && q.Kind != AskQuery)
+	d.FailIf(q.Kind < AskKeys || q.Kind > AskQuery || (q.ByTime && q.AsOf > 0) ||
+		((q.Reverse || q.Superseded) && q.Kind != AskRange && q.Kind != AskQuery))
 	switch q.Kind {
 	case AskKeys:
 		q.Keys = decodeAtMost(d, MaxLimit, "keys", func() KeyAt { return KeyAt{d.string(), d.uint()} })

@@ -129,7 +129,7 @@ func (s *Statement) validateList() error {
 			continue
 		}
 		ascends := n > s.Results[i-1]
-		if q.Kind == AskHistory && ascends || q.Kind == AskChanges && !ascends {
+		if (q.Kind == AskHistory && ascends) || (q.Kind == AskChanges && !ascends) {
 			return errors.New("the answer has its results in the wrong order")
 		}
 	}
@@ -183,7 +183,7 @@ func (s *Statement) validateCursor() error {
 // validateCoverage allows a count of uncovered documents only where an audit can recompute it.
 func (s *Statement) validateCoverage() error {
 	// An empty state has no documents, so its count of 0 is exact on any page of any index.
-	claimsCount := s.Uncovered > 0 || s.Exact && s.Size > 0
+	claimsCount := s.Uncovered > 0 || (s.Exact && s.Size > 0)
 	switch {
 	case claimsCount && s.Supplement == 0:
 		return errors.New("the answer counts uncovered documents without a supplement")

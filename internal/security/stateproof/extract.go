@@ -92,7 +92,8 @@ func ParseExtract(r *tlog.Record) *Extract {
 	d.Copy(x.Nonce[:])
 	x.Scope, x.Span = decodeAtMost(d, maxPrefixes, "prefixes", d.string), Span{d.bytes(), d.bytes()}
 	x.First, x.Size, x.Since, x.Until, x.Count = d.uint(), d.uint(), int64(d.BE64()), int64(d.BE64()), d.uint()
-	if d.Copy(x.Root[:]); x.Kind == ExtractQuery {
+	d.Copy(x.Root[:])
+	if x.Kind == ExtractQuery {
 		x.Index = d.string()
 		d.Copy(x.Definition[:])
 		x.Eq, x.From, x.To, x.Supplement, x.Uncovered = decodeAtMost(d, maxIndexFields, "values of eq", d.string), d.string(), d.string(), d.uint(), d.uint()
@@ -122,7 +123,7 @@ func (x *Extract) isValid() bool {
 // keys and times.
 func (x *Extract) IsCandidate(r *tlog.Record) bool {
 	return r.Op != tlog.OpSegment && r.Seq >= x.First && r.Seq < x.Size && !system.IsRecord(r) && x.Scope.HasKey(r.Key) &&
-		(x.Kind != ExtractPeriod || x.contains(r.Key) && r.Time >= x.Since && r.Time < x.Until)
+		(x.Kind != ExtractPeriod || (x.contains(r.Key) && r.Time >= x.Since && r.Time < x.Until))
 }
 
 // Descriptor describes the tree of x. Unlike a segment, it has fewer entries than seqs.

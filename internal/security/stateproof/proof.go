@@ -124,7 +124,8 @@ func Decode(b []byte) (*Proof, error) {
 	d.FailIf(d.U8() != version)
 	p := &Proof{Checkpoint: string(d.bytes()), Consistency: d.hashes(), Position: string(d.bytes()), Size: d.uint(), Sorted: d.uint()}
 	p.Entries = decodeList(d, minRecordBytes, func(e *Entry, _ int) {
-		if e.Record = d.bytes(); len(e.Record) > 1 && tlog.Op(e.Record[1]) == tlog.OpSegment {
+		e.Record = d.bytes()
+		if len(e.Record) > 1 && tlog.Op(e.Record[1]) == tlog.OpSegment {
 			e.Descriptor = d.Take(tlog.DescriptorSize)
 		}
 	})
@@ -134,7 +135,8 @@ func Decode(b []byte) (*Proof, error) {
 	var seq uint64
 	p.Values = decodeList(d, 3, func(v *Value, i int) {
 		seq = d.step(i, seq)
-		if v.Seq, v.Subject = seq, string(d.bytes()); v.Subject != "" {
+		v.Seq, v.Subject = seq, string(d.bytes())
+		if v.Subject != "" {
 			v.Salt = d.Take(saltBytes)
 		}
 		v.Data = d.bytes()

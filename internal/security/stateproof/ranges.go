@@ -20,7 +20,8 @@ func (s Span) contains(key []byte) bool { return bytes.Compare(key, s.Start) >= 
 // an error unless that span is the next part of r.
 func (r Range) After(proven Span) (rest Range, hasRest bool, _ error) {
 	hasStart, hasEnd := bytes.Equal(proven.Start, r.Start), bytes.Equal(proven.End, r.End)
-	switch rest = r; {
+	rest = r
+	switch {
 	case hasStart && hasEnd:
 		return rest, false, nil
 	case proven.isEmpty():
@@ -74,13 +75,13 @@ func (s *State) Range(span Span) (newest []tlog.Record, _ error) {
 // isHarmlessGap reports whether the leaves between a and b hold no newest version in span. a and b
 // are nil at the ends of a segment.
 func (s *State) isHarmlessGap(span Span, a, b *tlog.Record) bool {
-	if b != nil && (b.Op == tlog.OpSegment || bytes.Compare(b.Key, span.Start) < 0 || bytes.Equal(b.Key, span.Start) && b.Seq >= s.Size) {
+	if b != nil && (b.Op == tlog.OpSegment || bytes.Compare(b.Key, span.Start) < 0 || (bytes.Equal(b.Key, span.Start) && b.Seq >= s.Size)) {
 		return true
 	}
 	if a == nil || a.Op == tlog.OpSegment {
 		return false
 	}
 	isLastKey := len(span.End) == len(a.Key)+1 && bytes.HasPrefix(span.End, a.Key) && span.End[len(a.Key)] == 0
-	return system.IsRecord(a) || !span.endsAfter(a.Key) || isLastKey && a.Seq < s.Size ||
-		b != nil && bytes.Equal(a.Key, b.Key) && (a.Seq < s.Size || b.Seq >= s.Size)
+	return system.IsRecord(a) || !span.endsAfter(a.Key) || (isLastKey && a.Seq < s.Size) ||
+		(b != nil && bytes.Equal(a.Key, b.Key) && (a.Seq < s.Size || b.Seq >= s.Size))
 }

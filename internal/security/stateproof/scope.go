@@ -16,7 +16,7 @@ type Scope []string
 
 func (s Scope) isValid() bool {
 	for i, prefix := range s {
-		if prefix == "" || i > 0 && (prefix < s[i-1] || strings.HasPrefix(prefix, s[i-1])) {
+		if prefix == "" || (i > 0 && (prefix < s[i-1] || strings.HasPrefix(prefix, s[i-1]))) {
 			return false
 		}
 	}

@@ -47,7 +47,7 @@ func (g *Segment) Search(key []byte, maxSeq uint64) (int, *tlog.Record) {
 	i := sort.Search(len(g.Records), func(i int) bool {
 		r := &g.Records[i]
 		order := bytes.Compare(r.Key, key)
-		return r.Op != tlog.OpSegment && (order > 0 || order == 0 && r.Seq <= maxSeq)
+		return r.Op != tlog.OpSegment && (order > 0 || (order == 0 && r.Seq <= maxSeq))
 	})
 	return i, g.versionAt(i, key)
 }

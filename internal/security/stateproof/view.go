@@ -120,7 +120,7 @@ func (v View) pruned(sorted uint64, parts []Segment) View {
 	}
 	var out View
 	for _, e := range v.entries {
-		if d := e.segment; e.Seq >= sorted || d != (tlog.Descriptor{}) && (d.LastSeq < oldest || isCurrent[d]) {
+		if d := e.segment; e.Seq >= sorted || (d != (tlog.Descriptor{}) && (d.LastSeq < oldest || isCurrent[d])) {
 			out.entries = append(out.entries, e)
 		}
 	}

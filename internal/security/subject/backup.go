@@ -89,7 +89,7 @@ func (k *Keys) NeededExcept(ctx context.Context, has Digests) iter.Seq2[Object, 
 				if err == nil && !has.Contains(name) {
 					isNeeded, err = k.isNeeded(id)
 				}
-				if err != nil || isNeeded && !yield(Object{Name: name}, nil) {
+				if err != nil || (isNeeded && !yield(Object{Name: name}, nil)) {
 					return err
 				}
 			}

@@ -134,7 +134,8 @@ func (c *Copy) Add(ctx context.Context, objects []Object) (added int, _ error) {
 	for _, o := range objects {
 		switch id, isTombstone, ok := parseObject(o.Name); {
 		case isKeyringObject(o.Name):
-			if c.keyring = o; !slices.Contains(c.keyrings, o.Name) {
+			c.keyring = o
+			if !slices.Contains(c.keyrings, o.Name) {
 				puts = append(puts, o)
 			}
 		case !ok:
@@ -319,7 +320,8 @@ func (c *Copy) RemoveFrom(ctx context.Context, earlier *Copy) (left int, _ error
 			names = append(names, keyObject(id))
 		}
 	}
-	if left = len(earlier.keys) - len(names); left == 0 {
+	left = len(earlier.keys) - len(names)
+	if left == 0 {
 		names = append(names, earlier.keyrings...)
 	}
 	return left, forEach(ctx, slices.Values(names), earlier.store.deleteUnchecked)

@@ -164,7 +164,8 @@ func (k *Keys) EraseNamed(ctx context.Context, id erasure.SubjectID, name string
 		if err != nil {
 			return s, err
 		}
-		if s.Erased, failure = v.liveGeneration(s, k.ledger.Erasure()), v.failure; v.isPartial {
+		s.Erased, failure = v.liveGeneration(s, k.ledger.Erasure()), v.failure
+		if v.isPartial {
 			s.Erased += unseenGenerations
 		}
 		return s, nil
@@ -244,7 +245,8 @@ func (k *Keys) Resume(ctx context.Context) error {
 		}
 		limited, cancel := context.WithTimeout(ctx, completeTimeout)
 		_, err := k.complete(limited, id)
-		if cancel(); unlessPending(err) != nil {
+		cancel()
+		if unlessPending(err) != nil {
 			return err
 		}
 	}

@@ -86,7 +86,8 @@ func (x *keyIndex) update(ctx context.Context) error {
 			}
 			return err
 		}
-		if covered = next; covered >= end || time.Since(savedAt) > saveInterval {
+		covered = next
+		if covered >= end || time.Since(savedAt) > saveInterval {
 			if err := save(); err != nil {
 				return err
 			}
@@ -137,7 +138,8 @@ func (x *keyIndex) readTrailer() (covered uint64, root merkle.Hash, _ error) {
 	}
 	d := wire.NewDecoder(trailer)
 	covered = d.BE64()
-	if d.Copy(root[:]); d.BE32() != sum.Sum32() {
+	d.Copy(root[:])
+	if d.BE32() != sum.Sum32() {
 		return 0, root, ErrCorrupt
 	}
 	return covered, root, nil

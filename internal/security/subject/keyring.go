@@ -106,7 +106,8 @@ func (r *keyring) unwrapKey(id erasure.KeyID, content []byte) (*Key, error) {
 	b, err := r.wrapping[version-1].wrapper().Open(nil, nil, content[d.Offset():], []byte(keyObject(id)))
 	k, d := &Key{ID: id}, wire.NewDecoder(b)
 	d.Copy(k.secret[:])
-	if k.Name = string(d.Take(uint64(d.U8()))); err != nil || d.Failed() {
+	k.Name = string(d.Take(uint64(d.U8())))
+	if err != nil || d.Failed() {
 		return nil, corrupt()
 	}
 	return k, nil

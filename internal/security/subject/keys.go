@@ -152,7 +152,7 @@ var (
 // keyring returns the keyring of the ledger's key store.
 func (k *Keys) keyring(ctx context.Context) (*keyring, error) {
 	old := k.ring.Load()
-	if old == nil || old.store != k.ledger.Erasure().Store || (k.isArchive || k.isLost.Load()) && time.Now().After(old.expires) {
+	if old == nil || old.store != k.ledger.Erasure().Store || ((k.isArchive || k.isLost.Load()) && time.Now().After(old.expires)) {
 		return k.reloadKeyring(ctx, old)
 	}
 	return old.keyring, nil
@@ -176,7 +176,8 @@ func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring,
 		return nil, err
 	}
 	want := k.ledger.Erasure().Store
-	if k.isLost.Store(r.store != want); isSuccessor(r.store, want) {
+	k.isLost.Store(r.store != want)
+	if isSuccessor(r.store, want) {
 		return nil, k.store.wrapError(errReplaced)
 	} else if r.store != want {
 		return nil, k.store.wrapError(errOtherStore)
@@ -260,7 +261,8 @@ func (k *Keys) Identify(ctx context.Context, name string) (id erasure.SubjectID,
 	if err != nil {
 		return id, salt, err
 	}
-	if id, salt = r.identify(name); k.ledger.Erasure().LostThrough > 0 {
+	id, salt = r.identify(name)
+	if k.ledger.Erasure().LostThrough > 0 {
 		var status erasure.Status
 		if status, err = k.status(id); err == nil {
 			_, err = k.findInventory(ctx, id, status, true)

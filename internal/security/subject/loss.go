@@ -43,7 +43,7 @@ func (k *Keys) RecordLoss(ctx context.Context, o LossOptions) (result LossResult
 		return result, k.store.wrapError(errOtherStore)
 	case err == nil && !o.MayReplaceStore:
 		return result, k.store.wrapError(errReplaced)
-	case err == nil || o.MayReplaceStore && isKeyringLost(err):
+	case err == nil || (o.MayReplaceStore && isKeyringLost(err)):
 		return k.replaceStore(ctx, state, r, o)
 	}
 	return result, err
@@ -62,13 +62,15 @@ func (k *Keys) recordLostKeys(ctx context.Context, o LossOptions) (result LossRe
 		return result, k.store.wrapError(err)
 	}
 	err := k.forEachMissing(ctx, Reading, func(batch []*MissingKeyError) error {
-		if result.Keys += len(batch); o.IsDryRun {
+		result.Keys += len(batch)
+		if o.IsDryRun {
 			return nil
 		}
 		loss, d := new(erasure.Loss), k.store.newDestroyer(ctx)
 		for _, m := range batch {
 			// A corrupt key would fail the subject's writes, and every backup of the store.
-			if loss.Keys = append(loss.Keys, m.Key); m.Corruption != nil {
+			loss.Keys = append(loss.Keys, m.Key)
+			if m.Corruption != nil {
 				if err := d.delete(ctx, keyObject(m.Key)); err != nil {
 					return err
 				}
@@ -108,7 +110,8 @@ func (k *Keys) replaceStore(ctx context.Context, state *erasure.State, successor
 			if err != nil {
 				return err
 			}
-			if through = max(through, id.Generation); isNeeded {
+			through = max(through, id.Generation)
+			if isNeeded {
 				result.Keys++
 			}
 		}
@@ -150,7 +153,8 @@ func (k *Keys) putSuccessor(ctx context.Context, lost erasure.StoreID, through u
 		if err != nil {
 			return nil, err
 		}
-		if hasObjects = true; len(v.keys) > 0 {
+		hasObjects = true
+		if len(v.keys) > 0 {
 			through = max(through, v.keys[len(v.keys)-1].Generation)
 		}
 	}

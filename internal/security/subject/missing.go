@@ -32,7 +32,8 @@ type Missing struct {
 }
 
 func (m *Missing) add(id erasure.KeyID) {
-	if m.Keys++; len(m.Examples) < maxExamples {
+	m.Keys++
+	if len(m.Examples) < maxExamples {
 		m.Examples = append(m.Examples, id)
 	}
 }
@@ -167,7 +168,8 @@ func (k *Keys) forEachMissing(ctx context.Context, depth Depth, visit func([]*Mi
 		var suspects []erasure.KeyID
 		flush := func() error {
 			missing, err := k.confirmMissing(ctx, suspects, depth)
-			if suspects = suspects[:0]; err != nil || len(missing) == 0 {
+			suspects = suspects[:0]
+			if err != nil || len(missing) == 0 {
 				return err
 			}
 			return visit(missing)
@@ -201,7 +203,7 @@ func (s *store) withoutListed(ctx context.Context, ids iter.Seq2[erasure.KeyID, 
 			for err == nil && hasMore && listed < object {
 				listed, err, hasMore = next()
 			}
-			if (err != nil || listed != object) && !yield(id, err) || err != nil {
+			if ((err != nil || listed != object) && !yield(id, err)) || err != nil {
 				return
 			}
 		}

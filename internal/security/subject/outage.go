@@ -42,7 +42,8 @@ func (k *Keys) inventoryFromLedger(ctx context.Context, id erasure.SubjectID, s 
 	defer cancel()
 	v := &inventory{subject: id, failure: cause, isPartial: k.UpdateIndex(limited) != nil}
 	for key, err := range k.index.keys() {
-		if v.isPartial = v.isPartial || err != nil; key.Subject == id {
+		v.isPartial = v.isPartial || err != nil
+		if key.Subject == id {
 			v.keys = append(v.keys, key)
 		}
 	}

@@ -163,7 +163,8 @@ func (r *Reader) checkStatus(id erasure.KeyID) error {
 // confirm decides once whether r can use the cache.
 func (r *Reader) confirm(ctx context.Context) {
 	if !r.isCurrent && r.own == nil {
-		if r.isCurrent = r.keys.passBarrier(ctx); !r.isCurrent {
+		r.isCurrent = r.keys.passBarrier(ctx)
+		if !r.isCurrent {
 			r.own = make(map[erasure.KeyID]*Key)
 		}
 	}

@@ -168,7 +168,7 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 		}
 	}
 	if !isNeeded && k.ledger.Erasure().LostThrough == 0 { // an older keyring may need a retired master key
-		if r, err := unwrapKeyring(k.master(), o.Name, o.Content); err == nil && r.store != current.store || err != nil && o.Name == current.object() {
+		if r, err := unwrapKeyring(k.master(), o.Name, o.Content); (err == nil && r.store != current.store) || (err != nil && o.Name == current.object()) {
 			return false, ErrInvalidBackup
 		}
 	}
@@ -195,5 +195,5 @@ func (d destroyer) putOrRepair(ctx context.Context, o Object) error {
 
 func isCorrupt(err error) bool {
 	_, isInTransit := objstore.Temporary(err)
-	return errors.Is(err, objstore.ErrMismatch) && !isInTransit || errors.As(err, new(*vfs.CorruptError))
+	return (errors.Is(err, objstore.ErrMismatch) && !isInTransit) || errors.As(err, new(*vfs.CorruptError))
 }

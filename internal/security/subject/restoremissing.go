@@ -68,5 +68,5 @@ func (c *Copy) supersedes(name string) bool {
 		return c.HasKeyring() && slices.Max(c.keyrings) >= name
 	}
 	id, isTombstone, ok := parseObject(name)
-	return ok && (c.IsErased(id) || !isTombstone && c.Has(id))
+	return ok && (c.IsErased(id) || (!isTombstone && c.Has(id)))
 }

@@ -111,7 +111,8 @@ func (s *store) list(ctx context.Context, prefix string) iter.Seq2[string, error
 					return
 				}
 			}
-			if next = page.Next; next == "" {
+			next = page.Next
+			if next == "" {
 				return
 			}
 		}

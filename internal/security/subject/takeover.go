@@ -76,7 +76,8 @@ func (k *Keys) findKept(ctx context.Context, v *inventory, through uint32) (kept
 		if until.IsZero() || !k.owner.Now().Before(deadline) {
 			continue
 		}
-		if kept.keys = append(kept.keys, key); kept.deadline.IsZero() { // older generations come first
+		kept.keys = append(kept.keys, key)
+		if kept.deadline.IsZero() { // older generations come first
 			kept.deadline = deadline
 		}
 		if deadline.Before(until) {

@@ -58,7 +58,7 @@ func (k *Keys) CheckTenant(ctx context.Context, id erasure.SubjectID, tenant str
 // CheckNameHold returns an ErrHold if a subject is a tenant's, and the subject of the same name without a
 // tenant is under a legal hold. If the plain name is empty, it is read from the key store.
 func (k *Keys) CheckNameHold(ctx context.Context, id erasure.SubjectID, name string) (err error) {
-	if !k.ledger.Erasure().HasStatuses() || name == "" && (k.hasTenants == nil || !k.hasTenants()) {
+	if !k.ledger.Erasure().HasStatuses() || (name == "" && (k.hasTenants == nil || !k.hasTenants())) {
 		return nil
 	}
 	if name == "" {

@@ -29,7 +29,8 @@ func ChainLine(note string, changes []string) string {
 	}
 	start, size := end, 0
 	for start > 0 && (start == end || isHandover(changes[start])) {
-		if size += len(changes[start-1]) + len(chainSeparator); size > maxChainBytes {
+		size += len(changes[start-1]) + len(chainSeparator)
+		if size > maxChainBytes {
 			break
 		}
 		start--

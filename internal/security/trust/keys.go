@@ -78,12 +78,12 @@ func (k Keys) Follow(changes ...string) Keys {
 func (k *Keys) applySuccession(change *sign.Change, signed []string, text string, endorsed bool) (applied, trusted bool) {
 	at, _ := change.End()
 	end, known := k.ends[at.Origin]
-	if known && (end.Checkpoint != at || end.Next != change.Origin) || !known && len(k.ends) >= MaxChanges {
+	if (known && (end.Checkpoint != at || end.Next != change.Origin)) || (!known && len(k.ends) >= MaxChanges) {
 		return false, false
 	}
 	next, applied := sign.Succeed(k.Current, change, signed)
 	unchecked := len(k.Current) == 0 && strings.Contains(text, "\n— "+at.Origin+" ")
-	if applied || !known && (endorsed || unchecked) {
+	if applied || (!known && (endorsed || unchecked)) {
 		k.setEnd(End{at, change.Origin, text, k.Current})
 	}
 	k.Current = next

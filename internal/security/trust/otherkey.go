@@ -40,10 +40,10 @@ func FileMayHaveOtherKey(note string, trusted []string) bool {
 func CopyMayPredate(note string, trusted, own, changes []string, pin string) bool {
 	signers := otherSigners(note, trusted)
 	seen, _, _ := tlog.ParseCheckpoint(note)
-	if c, err := sign.Open(pin, trusted...); len(signers) == 0 || err == nil && c.Origin == seen.Origin && c.Size <= seen.Size {
+	if c, err := sign.Open(pin, trusted...); len(signers) == 0 || (err == nil && c.Origin == seen.Origin && c.Size <= seen.Size) {
 		return false
 	}
-	return len(own) > 0 && !slices.ContainsFunc(own, func(key string) bool { return slices.Contains(trusted, key) }) ||
+	return (len(own) > 0 && !slices.ContainsFunc(own, func(key string) bool { return slices.Contains(trusted, key) })) ||
 		slices.ContainsFunc(changes, func(text string) bool {
 			_, signatures, _ := strings.Cut(text, "\n\n")
 			ids, _ := parseSigners(signatures)

@@ -19,8 +19,8 @@ func KeptEntries(changes []string, pinned, seen string) (kept uint64, isDeclared
 		leadsToSeen := sign.Descends(change.Origin, seen)
 		if err == nil && change.Former.Origin != "" && leadsToSeen != sign.Descends(change.Origin, pinned) {
 			kept = min(kept, change.Former.Size)
-			isDeclared = isDeclared || leadsToSeen && sign.Descends(change.Former.Origin, pinned)
-			hasUnlisted = hasUnlisted || leadsToSeen && IsAcrossRestore(change.Former.Origin, []string{pinned})
+			isDeclared = isDeclared || (leadsToSeen && sign.Descends(change.Former.Origin, pinned))
+			hasUnlisted = hasUnlisted || (leadsToSeen && IsAcrossRestore(change.Former.Origin, []string{pinned}))
 		}
 	}
 	if hasUnlisted && !isDeclared {

@@ -160,7 +160,8 @@ func (t *stateText) toState() (State, error) {
 		key := sign.Public{Verifier: k.Key}
 		if k.Until != "" {
 			until, err := time.Parse(timeLayout, k.Until)
-			if key.Until = until.UnixMicro(); err != nil || key.Until <= 0 {
+			key.Until = until.UnixMicro()
+			if err != nil || key.Until <= 0 {
 				return State{}, fmt.Errorf("invalid expiry %.40q", k.Until)
 			}
 		}

@@ -34,7 +34,7 @@ func (c *Content) Check(r *tlog.Record) error {
 		return invalidProof("value", "entry %d is not encrypted, so it has no subject and cannot be erased", r.Seq)
 	case isEncrypted && c.SubjectID != envelope.Key.Subject.String():
 		return invalidProof("value", "entry %d has subject id %s, but the response has %.40q", r.Seq, envelope.Key.Subject, c.SubjectID)
-	case c.HasValue && c.Erased || !c.HasValue && (c.Subject != "" || c.Salt != nil):
+	case (c.HasValue && c.Erased) || (!c.HasValue && (c.Subject != "" || c.Salt != nil)):
 		return invalidProof("value", "the value of entry %d is missing or unexpected", r.Seq)
 	case !c.HasValue:
 		return nil

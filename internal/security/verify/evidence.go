@@ -74,7 +74,8 @@ func CheckStatement(document string) (_ *Statement, err error) {
 	if s.Attestation, err = w.open(document); err != nil {
 		return nil, err
 	}
-	if s.ID = s.Claim.ID(&s.chain.checkpoint); *w.ID != s.ID.String() {
+	s.ID = s.Claim.ID(&s.chain.checkpoint)
+	if *w.ID != s.ID.String() {
 		return nil, invalidProof("claim", "the keys, period or checkpoint differ from the file's id")
 	}
 	prove := s.segmentVersions
@@ -124,7 +125,8 @@ func (s *Statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 			return nil, invalidProof("leaf", "the range may have more records between leaves %d and %d of segment %s",
 				ordinals[i-1], ordinals[i], d.ID())
 		}
-		if s.reveal(r); IsClientVersionIn(r, s.keys.start, s.keys.end) && r.Time >= s.Claim.From && r.Time < s.Claim.To {
+		s.reveal(r)
+		if IsClientVersionIn(r, s.keys.start, s.keys.end) && r.Time >= s.Claim.From && r.Time < s.Claim.To {
 			dst = append(dst, *r)
 		}
 	}
@@ -135,7 +137,7 @@ func (s *Statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 // Between two versions of one key lie only other versions of it, with times between theirs.
 func (s *Statement) canSkipBetween(a, b *tlog.Record) bool {
 	c := &s.Claim
-	return a.Op != tlog.OpSegment && bytes.Equal(a.Key, b.Key) && (b.Time >= c.To || a.Time < c.From || !c.History && a.Time < c.To)
+	return a.Op != tlog.OpSegment && bytes.Equal(a.Key, b.Key) && (b.Time >= c.To || a.Time < c.From || (!c.History && a.Time < c.To))
 }
 
 // checkPeriod verifies that the entries which the chain does not cover are outside the period.
@@ -143,7 +145,8 @@ func (s *Statement) checkPeriod(w *wireEvidence) (err error) {
 	if s.After, err = w.After.verify(&s.chain.checkpoint); err != nil {
 		return invalidProof("period", "after: %w", err)
 	}
-	if s.reveal(&s.After); s.After.Seq > *w.AsOf || s.After.Time < s.Claim.To {
+	s.reveal(&s.After)
+	if s.After.Seq > *w.AsOf || s.After.Time < s.Claim.To {
 		return invalidProof("period", "the end of the period may have more records")
 	}
 	rest := s.chain.next
@@ -157,7 +160,8 @@ func (s *Statement) checkPeriod(w *wireEvidence) (err error) {
 		if err != nil {
 			return invalidProof("period", "before: %w", err)
 		}
-		if s.reveal(&before); before.Seq >= rest-1 && before.Time < s.Claim.From {
+		s.reveal(&before)
+		if before.Seq >= rest-1 && before.Time < s.Claim.From {
 			return nil
 		}
 	}

@@ -42,7 +42,8 @@ func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog
 	for i := range records {
 		if r := &records[i]; r.Erased {
 			envelope, _, _ := EnvelopeOf(&r.Record)
-			if used[envelope.Key.Subject] = true; !proven[envelope.Key.Subject].IsErased(envelope.Key) {
+			used[envelope.Key.Subject] = true
+			if !proven[envelope.Key.Subject].IsErased(envelope.Key) {
 				return invalidProof("status", "the file does not prove that entry %d is erased", r.Seq)
 			}
 		}

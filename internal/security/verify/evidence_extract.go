@@ -93,10 +93,11 @@ func checkDistinct(records []tlog.Record, history bool) error {
 	seqs, keys := make(map[uint64]bool, len(records)), make(map[string]bool)
 	for i := range records {
 		r := &records[i]
-		if seqs[r.Seq] || !history && (r.Op != tlog.OpPut || keys[string(r.Key)]) {
+		if seqs[r.Seq] || (!history && (r.Op != tlog.OpPut || keys[string(r.Key)])) {
 			return invalidProof("leaf", "entry %d is repeated, or is not the live version of its key", r.Seq)
 		}
-		if seqs[r.Seq] = true; !history {
+		seqs[r.Seq] = true
+		if !history {
 			keys[string(r.Key)] = true
 		}
 	}

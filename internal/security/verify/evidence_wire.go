@@ -84,14 +84,14 @@ func decodeEvidence(document string) (*wireEvidence, error) {
 		return nil, formatError(*w.Format, "this version of Scribe reads only "+evidence.Format+" and "+evidence.IndexFormat+", and their version 2")
 	case err != nil:
 		return nil, invalidProof("document", "%w", err)
-	case w.Claim == nil || w.After == nil && !w.isExtract():
+	case w.Claim == nil || (w.After == nil && !w.isExtract()):
 		return nil, invalidProof("document", "a required field is missing: claim or after")
 	}
 	return &w, cmp.Or(w.checkFields(), w.checkExtractFields(w.Before != nil || w.After != nil))
 }
 
 func (w *wireStatement) checkFields() error {
-	if w.Format == nil || w.ID == nil || w.Records == nil || w.VerifierKey == nil || w.Segments == nil && !w.isExtract() {
+	if w.Format == nil || w.ID == nil || w.Records == nil || w.VerifierKey == nil || (w.Segments == nil && !w.isExtract()) {
 		return invalidProof("document", "a required field is missing: format, id, records, verifier_key or segments")
 	}
 	return checkNamedKey(*w.VerifierKey)
@@ -112,7 +112,7 @@ func (w *wireStatement) open(document string) (a Attestation, err error) {
 
 func (w *wireClaim) parse() (c evidence.Claim, err error) {
 	switch {
-	case w.History == nil || w.Values == nil || w.ToTime == nil && w.AsOfTime == nil:
+	case w.History == nil || w.Values == nil || (w.ToTime == nil && w.AsOfTime == nil):
 		return c, errors.New("a required field is missing: history, values or the end of the period")
 	case w.AsOfTime != nil && (w.FromTime != nil || w.ToTime != nil):
 		return c, errors.New("as_of_time excludes from_time and to_time")
@@ -122,7 +122,8 @@ func (w *wireClaim) parse() (c evidence.Claim, err error) {
 	c.Prefix, errs[0] = optionalBytes(w.Prefix, w.PrefixB64)
 	c.Start, errs[1] = optionalBytes(w.Start, w.StartB64)
 	c.End, errs[2] = optionalBytes(w.End, w.EndB64)
-	if c.To, errs[3] = exactTime(*cmp.Or(w.ToTime, w.AsOfTime)); c.AsOf {
+	c.To, errs[3] = exactTime(*cmp.Or(w.ToTime, w.AsOfTime))
+	if c.AsOf {
 		c.To++
 	}
 	if w.FromTime != nil {
@@ -145,7 +146,8 @@ func exactTime(text string) (micros int64, err error) {
 
 // exactBytes is like JoinBytes, but accepts base64 only for bytes that are not UTF-8.
 func exactBytes(text, b64 *string) (s string, ok bool, err error) {
-	if s, ok, err = JoinBytes(text, b64); ok && b64 != nil && utf8.ValidString(s) {
+	s, ok, err = JoinBytes(text, b64)
+	if ok && b64 != nil && utf8.ValidString(s) {
 		return "", false, errors.New("text is encoded as base64")
 	}
 	return s, ok, err
@@ -185,7 +187,8 @@ func (w *wireEvidenceRecord) match(r *tlog.Record, values bool) (e EvidenceRecor
 	if err := cmp.Or(keyErr, typeErr, principalErr, valueErr, subjectErr, envelopeErr); err != nil {
 		return e, err
 	}
-	if c.HasValue = hasValue; hasValue {
+	c.HasValue = hasValue
+	if hasValue {
 		c.Value = []byte(value)
 	}
 	e = EvidenceRecord{Record: *r, Value: c.Value, Subject: c.Subject, Erased: c.Erased}
@@ -197,8 +200,8 @@ func (w *wireEvidenceRecord) match(r *tlog.Record, values bool) (e EvidenceRecor
 		*w.Size != r.ValueSize || contentType != e.ContentType || principal != r.Principal || *w.ValueHash != r.ValueHash.String() ||
 		c.SubjectID != e.SubjectID:
 		return e, errors.New("it differs from that entry")
-	case (hasValue || c.Erased) != (values && r.Op == tlog.OpPut) || w.Erased != nil && !c.Erased ||
-		!IsEncrypted(r) && w.WireSubject != WireSubject{}:
+	case (hasValue || c.Erased) != (values && r.Op == tlog.OpPut) || (w.Erased != nil && !c.Erased) ||
+		(!IsEncrypted(r) && w.WireSubject != WireSubject{}):
 		return e, errors.New("its value is missing or unexpected")
 	case IsEncrypted(r):
 		return e, errors.Unwrap(c.Check(r))

@@ -73,7 +73,8 @@ func CheckIndexStatement(document string) (*IndexStatement, error) {
 
 // checkSegmentFile verifies the segments and the rows of a document of version 1.
 func (s *IndexStatement) checkSegmentFile(w *wireIndexProof) error {
-	if s.AsOf = *w.AsOf; s.Claim.Size == 0 || s.Claim.Size > s.AsOf {
+	s.AsOf = *w.AsOf
+	if s.Claim.Size == 0 || s.Claim.Size > s.AsOf {
 		return invalidProof("claim", "size is %d, want 1 to %d", s.Claim.Size, s.AsOf)
 	}
 	if err := s.checkSegments(w.Segments); err != nil {
@@ -93,7 +94,8 @@ func CheckIndexState(state *stateproof.State, proof *stateproof.Proof, seen tlog
 	}
 	s := &IndexStatement{Claim: want, AsOf: state.Size, segments: state.Segments, Contents: make(map[uint64]Content)}
 	s.Checkpoint, s.Note = seen, proof.Checkpoint
-	if s.Claim.PageStart, s.Claim.PageEnd = nil, nil; s.Claim.Size == 0 || s.Claim.Size > s.AsOf {
+	s.Claim.PageStart, s.Claim.PageEnd = nil, nil
+	if s.Claim.Size == 0 || s.Claim.Size > s.AsOf {
 		s.Claim.Size = s.AsOf
 	}
 	if len(proof.Spans) > 0 {
@@ -194,12 +196,13 @@ func (s *IndexStatement) setSpan(isPage bool) (err error) {
 	if s.Whole, err = s.Definition.PortableSpan(q); err != nil {
 		return invalidProof("claim", "%w", err)
 	}
-	if s.Span, s.reach = s.Whole, s.Definition.Reach(q); !isPage {
+	s.Span, s.reach = s.Whole, s.Definition.Reach(q)
+	if !isPage {
 		return nil
 	}
 	s.Span = index.Span{Start: c.PageStart, End: c.PageEnd}
 	left, right := bytes.Compare(s.Whole.Start, c.PageStart), bytes.Compare(c.PageEnd, s.Whole.End)
-	if left > 0 || right > 0 || left == 0 && right == 0 || bytes.Compare(c.PageStart, c.PageEnd) >= 0 {
+	if left > 0 || right > 0 || (left == 0 && right == 0) || bytes.Compare(c.PageStart, c.PageEnd) >= 0 {
 		return invalidProof("claim", "the page is not a proper part of the query's rows")
 	}
 	return nil

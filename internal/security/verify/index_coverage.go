@@ -23,7 +23,7 @@ func (s *IndexStatement) checkSupplement(isRequired bool) error {
 		return err
 	case isRequired && len(matches) == 0:
 		return invalidProof("row", "no row of the supplement has a result")
-	case err != nil || !isRequired && len(matches) > 0: // The proof covers only the ordinary rows.
+	case err != nil || (!isRequired && len(matches) > 0): // The proof covers only the ordinary rows.
 		return nil
 	}
 	s.addSupplement(supplement, rows)
@@ -86,7 +86,7 @@ func (s *IndexStatement) isUncoveredRow(key []byte) bool {
 
 // isSelectedRow reports whether key is that of a row that the proof's span selects.
 func (s *IndexStatement) isSelectedRow(key []byte) bool {
-	return s.Span.Contains(key) || s.Supplement.Exists && s.selectedIn(s.Supplement).Contains(key)
+	return s.Span.Contains(key) || (s.Supplement.Exists && s.selectedIn(s.Supplement).Contains(key))
 }
 
 // coverageOf counts the documents that rows name, which must be all shown rows of uncovered ones.

@@ -13,7 +13,7 @@ import (
 // IsRedefinedBy reports whether r changes the definition or the supplement of the index.
 func (s *IndexStatement) IsRedefinedBy(r tlog.Record) bool {
 	id, isDeclaration := index.DeclaredIndex(r.Key)
-	return isDeclaration && id == s.Definition.ID || bytes.Equal(r.Key, index.DefinitionKey(s.Claim.Index))
+	return (isDeclaration && id == s.Definition.ID) || bytes.Equal(r.Key, index.DefinitionKey(s.Claim.Index))
 }
 
 // IsAffectedBy reports whether r, a later entry, may change the answer.

@@ -25,7 +25,8 @@ func (s *IndexStatement) checkExtract(definition []byte) error {
 	if x.Index != c.Index || !slices.Equal(x.Eq, c.Eq) || x.From != c.From || x.To != c.To || x.History != c.History || x.Size != c.Size || x.Size == 0 {
 		return invalidProof("claim", "the extract is not for the claimed query")
 	}
-	if s.AsOf = x.Size; x.Definition != sha256.Sum256(definition) {
+	s.AsOf = x.Size
+	if x.Definition != sha256.Sum256(definition) {
 		return invalidProof("definition", "the definition differs from entry %d", s.ExtractSeq)
 	}
 	if err := s.parseDefinition(definition, s.ExtractSeq); err != nil {

@@ -38,7 +38,7 @@ var ErrOtherFormat = errors.New("the format is missing or is not " + evidence.In
 func decodeIndexProof(document string) (*wireIndexProof, error) {
 	var w wireIndexProof
 	switch err := decodeExact(document, &w); {
-	case w.Format == nil || *w.Format != evidence.IndexFormat && *w.Format != evidence.IndexExtractFormat:
+	case w.Format == nil || (*w.Format != evidence.IndexFormat && *w.Format != evidence.IndexExtractFormat):
 		return nil, invalidProof("document", "%w", errors.Join(ErrOtherFormat, err))
 	case err != nil:
 		return nil, invalidProof("document", "%w", err)

@@ -120,7 +120,7 @@ func (w *wireLatest) check(claim LatestClaim) (*Latest, error) {
 	switch {
 	case l.Newest == nil && s.next != 0:
 		return nil, invalidProof("segment", "no segment covers the entries below %d", s.next)
-	case *w.Found != l.Live() || (w.Seq != nil) != (l.Newest != nil) || w.Seq != nil && *w.Seq != l.Newest.Seq:
+	case *w.Found != l.Live() || (w.Seq != nil) != (l.Newest != nil) || (w.Seq != nil && *w.Seq != l.Newest.Seq):
 		return nil, invalidProof("document", "the found or seq field contradicts the proof")
 	case w.Data != nil || w.WireSubject != WireSubject{}:
 		if err := l.addContent(w.Data, &w.WireSubject); err != nil {

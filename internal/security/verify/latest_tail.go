@@ -34,7 +34,8 @@ func (l *Latest) addTail(key string, w *wireTail) error {
 		if want := l.AsOf + uint64(i); l.Last.Seq != want {
 			return invalidProof("record", "got entry %d, want %d", l.Last.Seq, want)
 		}
-		if leaves[i] = merkle.LeafHash(record); l.Last.Op != tlog.OpSegment && string(l.Last.Key) == key {
+		leaves[i] = merkle.LeafHash(record)
+		if l.Last.Op != tlog.OpSegment && string(l.Last.Key) == key {
 			l.Newest = new(*l.Last)
 		}
 	}
@@ -56,13 +57,14 @@ func (l *Latest) addTail(key string, w *wireTail) error {
 // addContent verifies the base64 value of l.Newest, which may be nil, and stores it in l.
 func (l *Latest) addContent(data *string, subject *WireSubject) error {
 	c, err := subject.ToContent()
-	if c.HasValue = data != nil; err == nil && c.HasValue {
+	c.HasValue = data != nil
+	if err == nil && c.HasValue {
 		c.Value, err = decodeBase64(*data)
 	}
 	switch {
 	case err != nil:
 		return invalidProof("value", "%w", err)
-	case !l.Live() || c.HasValue && uint64(len(c.Value)) != l.Newest.ValueSize || c.Check(l.Newest) != nil:
+	case !l.Live() || (c.HasValue && uint64(len(c.Value)) != l.Newest.ValueSize) || c.Check(l.Newest) != nil:
 		return invalidProof("value", "content is not the value of the newest version")
 	}
 	l.Content = c

@@ -62,7 +62,8 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.AsOf = claim.AsOf; p.AsOf == 0 {
+	p.AsOf = claim.AsOf
+	if p.AsOf == 0 {
 		p.AsOf = min(s.next, cmp.Or(claim.AtMost, s.next))
 	}
 	if s.next < p.AsOf {
@@ -100,9 +101,9 @@ func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 	}
 	p := &Complete{Start: start, End: end}
 	switch {
-	case !hasStart || w.Segments == nil || hasEnd && end == "" || w.Next != nil && (*w.Next == "" || !hasEnd):
+	case !hasStart || w.Segments == nil || (hasEnd && end == "") || (w.Next != nil && (*w.Next == "" || !hasEnd)):
 		return nil, invalidProof("document", "a required field is missing: start, end, segments or next")
-	case start != claim.Start || hasEnd && end <= start:
+	case start != claim.Start || (hasEnd && end <= start):
 		return nil, invalidProof("document", "proof covers keys from %.100q to %.100q, want start %.100q", start, end, claim.Start)
 	case w.Next == nil && end != claim.End, w.Next != nil && claim.End != "" && end >= claim.End:
 		return nil, invalidProof("document", "proof covers keys up to %.100q, want %.100q", end, claim.End)
@@ -148,7 +149,7 @@ func (p *Complete) canSkipBetween(a, b *tlog.Record) bool {
 // startsAfter reports whether a run that starts at r misses no newest version in the range. If r
 // has the range's first key, any earlier records of that key are versions past AsOf.
 func (p *Complete) startsAfter(r *tlog.Record) bool {
-	return isBefore(r, p.Start) || string(r.Key) == p.Start && r.Seq >= p.AsOf
+	return isBefore(r, p.Start) || (string(r.Key) == p.Start && r.Seq >= p.AsOf)
 }
 
 // endsBefore reports whether a run that ends at r misses no newest version in the range. If r has
@@ -160,5 +161,5 @@ func (p *Complete) endsBefore(r *tlog.Record) bool {
 	if r.Op == tlog.OpSegment || p.End == "" {
 		return false
 	}
-	return string(r.Key) >= p.End || string(r.Key)+"\x00" >= p.End && r.Seq < p.AsOf
+	return string(r.Key) >= p.End || (string(r.Key)+"\x00" >= p.End && r.Seq < p.AsOf)
 }

@@ -81,5 +81,5 @@ func inOrder(a, b *tlog.Record) bool {
 		return a.Op == tlog.OpSegment && (b.Op != tlog.OpSegment || a.Seq < b.Seq)
 	}
 	c := bytes.Compare(a.Key, b.Key)
-	return c < 0 || c == 0 && a.Seq > b.Seq
+	return c < 0 || (c == 0 && a.Seq > b.Seq)
 }

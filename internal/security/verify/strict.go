@@ -43,7 +43,8 @@ func (d *strictDecoder) decodeDocument(to any) error {
 	if err := d.decodeValue(reflect.ValueOf(to).Elem()); err != nil {
 		return err
 	}
-	if d.skipSpace(); d.rest != "" {
+	d.skipSpace()
+	if d.rest != "" {
 		return errors.New("unexpected data after the document")
 	}
 	return nil
@@ -102,7 +103,8 @@ func (d *strictDecoder) decodeValue(v reflect.Value) error {
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // an empty array differs from a missing one
 		return d.decodeItems("[", "]", func() error {
-			if d.items++; d.items > maxItems {
+			d.items++
+			if d.items > maxItems {
 				return fmt.Errorf("document has more than %d array elements", maxItems)
 			}
 			if v.Len() == v.Cap() {
@@ -116,7 +118,8 @@ func (d *strictDecoder) decodeValue(v reflect.Value) error {
 		v.SetString(s)
 		return err
 	case reflect.Bool:
-		if v.SetBool(d.consume("true")); !v.Bool() && !d.consume("false") {
+		v.SetBool(d.consume("true"))
+		if !v.Bool() && !d.consume("false") {
 			return d.unexpected("true or false")
 		}
 		return nil
@@ -154,7 +157,8 @@ func (d *strictDecoder) decodeObject(v reflect.Value) error {
 		if i < 0 || seen&(1<<i) != 0 {
 			return fmt.Errorf("unknown or duplicate field %.40q", name)
 		}
-		if seen |= 1 << i; !d.consume(":") {
+		seen |= 1 << i
+		if !d.consume(":") {
 			return d.unexpected("a colon")
 		}
 		return d.decodeValue(v.FieldByIndex(fields[i].index))
@@ -221,7 +225,8 @@ func hasLoneSurrogate(text string) bool {
 	for i := 0; i < len(text); i++ {
 		var unit uint64
 		if text[i] == '\\' {
-			if i++; text[i] == 'u' {
+			i++
+			if text[i] == 'u' {
 				unit, _ = strconv.ParseUint(text[i+1:i+5], 16, 16)
 				i += 4
 			}
@@ -252,7 +257,7 @@ func (d *strictDecoder) readUint() (uint64, error) {
 	rest := strings.TrimLeft(d.rest, "0123456789")
 	digits := d.rest[:len(d.rest)-len(rest)]
 	n, err := strconv.ParseUint(digits, 10, 64)
-	if err != nil || len(digits) > 1 && digits[0] == '0' {
+	if err != nil || (len(digits) > 1 && digits[0] == '0') {
 		return 0, d.unexpected("an unsigned 64-bit integer")
 	}
 	d.rest = rest

@@ -55,7 +55,8 @@ func newQueue(awaitIdle func()) *Queue {
 func (q *Queue) Close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.closed = true; !q.dispatching {
+	q.closed = true
+	if !q.dispatching {
 		q.release()
 	}
 }

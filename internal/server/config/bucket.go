@@ -43,7 +43,7 @@ func (t Tier) Private() bool { return t.Backend == "dir" && t.Dir == "" }
 
 // Named reports whether the store's location is configured or tiering is explicitly disabled.
 func (t Tier) Named() bool {
-	return t.Backend == "none" || t.Backend == "s3" && t.S3.Bucket != "" || t.Backend == "dir" && t.Dir != ""
+	return t.Backend == "none" || (t.Backend == "s3" && t.S3.Bucket != "") || (t.Backend == "dir" && t.Dir != "")
 }
 
 // Place returns the store's location as a URL that At accepts, or a description if it has no URL.

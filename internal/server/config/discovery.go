@@ -146,7 +146,7 @@ type dnsValue struct{ listValue }
 
 func (v dnsValue) setText(s string) bool {
 	return v.setValid(s, func(name string) bool {
-		return plainName.MatchString(name) || isValidAddr(name, false) && name[0] != '_'
+		return plainName.MatchString(name) || (isValidAddr(name, false) && name[0] != '_')
 	})
 }
 func (v dnsValue) describeValid() string {
@@ -185,7 +185,8 @@ type groupValue struct{ p *string }
 func (v groupValue) setText(s string) bool {
 	var on bool
 	if s == "" || (boolValue{&on}).setText(s) {
-		if *v.p = ""; on {
+		*v.p = ""
+		if on {
 			*v.p = DefaultGroup
 		}
 		return true

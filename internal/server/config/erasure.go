@@ -47,7 +47,8 @@ func erasureFields(c *Erasure) []field {
 	onlyForTier := []string{"storage_class", "object_lock", "object_lock_mode", "object_lock_retention", "part_bytes"}
 	for _, f := range storeFields(&c.S3) {
 		if name := lastPart(f.key); !slices.Contains(onlyForTier, name) {
-			if f.key = "erasure.s3." + name; name == "bucket" {
+			f.key = "erasure.s3." + name
+			if name == "bucket" {
 				f.help += "; must have neither Object Lock nor soft deletion"
 			}
 			fields = append(fields, f)
@@ -89,7 +90,7 @@ func (l *loader) checkErasure() error {
 
 // overlaps reports whether one store contains the other.
 func overlaps(a, b Tier) bool {
-	if a.Backend != b.Backend || a.Backend == "s3" && a.S3.Endpoint != b.S3.Endpoint {
+	if a.Backend != b.Backend || (a.Backend == "s3" && a.S3.Endpoint != b.S3.Endpoint) {
 		return false
 	}
 	place := func(t Tier) string {

@@ -89,7 +89,8 @@ func joinArray(toml any) (text string, ok bool) {
 	array, ok := toml.([]any)
 	items := make([]string, len(array))
 	for i, v := range array {
-		if items[i] = fmt.Sprint(v); !isString(v) && !isInteger(v) || items[i] == "" || strings.Contains(items[i], ",") {
+		items[i] = fmt.Sprint(v)
+		if (!isString(v) && !isInteger(v)) || items[i] == "" || strings.Contains(items[i], ",") {
 			return "", false
 		}
 	}

@@ -57,7 +57,8 @@ func load(args, environ []string, readFile func(string) ([]byte, error), validat
 	if c.File, err = l.expandHome(c.File, origin{source: c.File}); err != nil {
 		return Config{}, err
 	}
-	if c.Invalid = l.loadFile(); c.Invalid != nil && !c.Mode.IsProbe() {
+	c.Invalid = l.loadFile()
+	if c.Invalid != nil && !c.Mode.IsProbe() {
 		return Config{}, c.Invalid
 	}
 	if err := l.applyEnviron(vars); err != nil {

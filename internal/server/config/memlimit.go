@@ -77,7 +77,7 @@ func (f *limitFinder) cgroupDirs(fsType, group string) (dirs []string) {
 	for _, line := range f.readLines("/proc/self/mountinfo") {
 		before, after, _ := strings.Cut(line, " - ")
 		mount, system := strings.Fields(before), strings.Fields(after)
-		if len(mount) < 5 || len(system) < 3 || system[0] != fsType || fsType == "cgroup" && !hasMemory(system[2]) {
+		if len(mount) < 5 || len(system) < 3 || system[0] != fsType || (fsType == "cgroup" && !hasMemory(system[2])) {
 			continue
 		}
 		root, point := unescape(mount[3]), unescape(mount[4])

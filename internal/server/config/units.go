@@ -46,7 +46,7 @@ func ParseSize(s string) (int64, error) {
 		"t": 1 << 40, "ti": 1 << 40, "tib": 1 << 40, "tb": 1e12,
 	}[strings.ToLower(name)]
 	n, ok := multiplyByUnit(number, unit)
-	if !ok || unit == 1 && strings.Contains(number, ".") { // 4.000 means four thousand in many locales
+	if !ok || (unit == 1 && strings.Contains(number, ".")) { // 4.000 means four thousand in many locales
 		return 0, errSize
 	}
 	return n, nil

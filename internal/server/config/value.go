@@ -29,7 +29,7 @@ func isBoolean(v any) bool { _, ok := v.(bool); return ok }
 // isList reports whether v is an array of strings or a single comma-separated string.
 func isList(v any) bool {
 	_, ok := joinArray(v)
-	return ok && !slices.ContainsFunc(v.([]any), isInteger) || isString(v)
+	return (ok && !slices.ContainsFunc(v.([]any), isInteger)) || isString(v)
 }
 
 type textValue struct {
@@ -96,7 +96,7 @@ type choiceValue struct {
 
 func (v choiceValue) setText(s string) bool {
 	for _, c := range v.choices {
-		if strings.EqualFold(s, c) || c == "warn" && strings.EqualFold(s, "warning") {
+		if strings.EqualFold(s, c) || (c == "warn" && strings.EqualFold(s, "warning")) {
 			*v.p = c
 			return true
 		}

@@ -117,7 +117,8 @@ func (h *Hub) removeWatcher(w *Watcher) (last bool) {
 		if len(h.byPrefix[prefix]) == 0 {
 			delete(h.byPrefix, prefix)
 		}
-		if h.lengths[len(prefix)]--; h.lengths[len(prefix)] == 0 {
+		h.lengths[len(prefix)]--
+		if h.lengths[len(prefix)] == 0 {
 			delete(h.lengths, len(prefix))
 		}
 	}

@@ -36,7 +36,8 @@ func (o *byRow) open(l Source, _ *ledger.Entry) (ledger.Iterator, error) {
 	if len(o.parts) > 0 {
 		q.Span, q.Reach = o.parts[0], o.parts[0]
 	}
-	if q.Rest = &o.at.After; q.MaxWork > 0 {
+	q.Rest = &o.at.After
+	if q.MaxWork > 0 {
 		q.MaxWork = max(1, q.MaxWork-o.at.work)
 	}
 	it, err := l.QueryIndex(q)
@@ -46,7 +47,8 @@ func (o *byRow) open(l Source, _ *ledger.Entry) (ledger.Iterator, error) {
 func (o *byRow) isDone(*ledger.Entry) bool { return o.isEnded }
 
 func (o *byRow) endPart() {
-	if o.isEnded = len(o.parts) <= 1 || o.at.IsTruncated; !o.isEnded {
+	o.isEnded = len(o.parts) <= 1 || o.at.IsTruncated
+	if !o.isEnded {
 		o.parts, o.at.After.End = o.parts[1:], o.query.Span.End
 	}
 }

@@ -35,7 +35,8 @@ func (o *byLookup) Next() bool {
 	for len(o.left) > 0 && o.err == nil {
 		var e *ledger.Entry
 		e, o.err = PeekLive(o.source, o.left[0].Key, o.left[0].AsOf+1)
-		if o.left = o.left[1:]; e != nil {
+		o.left = o.left[1:]
+		if e != nil {
 			o.entry = *e
 			return true
 		}

@@ -122,7 +122,8 @@ func (o *byKey) clone() order { return new(*o) }
 
 // After returns the options that resume a scan after key.
 func After(opts ledger.ScanOptions, key []byte) ledger.ScanOptions {
-	if key = bytes.Clone(key); opts.Reverse {
+	key = bytes.Clone(key)
+	if opts.Reverse {
 		opts.End = key
 	} else {
 		opts.Start = append(key, 0) // the smallest greater key

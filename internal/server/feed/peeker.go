@@ -39,7 +39,7 @@ func (p *Peeker) isLate() bool { return time.Until(p.deadline) <= 0 }
 
 // HasNext reports whether Next may be called.
 func (p *Peeker) HasNext() bool {
-	return len(p.ahead) > 0 || len(p.keys) > 0 && (!p.isBegun || !p.isLate())
+	return len(p.ahead) > 0 || (len(p.keys) > 0 && (!p.isBegun || !p.isLate()))
 }
 
 // Next returns the result of PeekLive for the next key.
@@ -62,7 +62,8 @@ func (p *Peeker) Next() (e *ledger.Entry, err error) {
 			return nil, err
 		}
 	}
-	if e, p.ahead = p.ahead[0], p.ahead[1:]; e == nil {
+	e, p.ahead = p.ahead[0], p.ahead[1:]
+	if e == nil {
 		return nil, nil
 	}
 	return ledger.WithLeaf(e), nil
@@ -88,7 +89,8 @@ func (o *byPeeker) clone() order                                        { return
 func (o *byPeeker) Next() bool {
 	for o.err == nil && o.peeker.HasNext() {
 		var e *ledger.Entry
-		if e, o.err = o.peeker.Next(); e != nil {
+		e, o.err = o.peeker.Next()
+		if e != nil {
 			o.entry = *e
 			return true
 		}

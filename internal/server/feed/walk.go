@@ -42,7 +42,8 @@ func (w *Walk) Next() bool {
 	for w.err == nil && !w.order.isDone(w.last) {
 		if w.it == nil {
 			it, err := w.order.open(w.ledger, w.last)
-			if w.err = err; err != nil {
+			w.err = err
+			if err != nil {
 				break
 			}
 			w.it = it
@@ -84,7 +85,8 @@ func (w *Walk) Load() (err error) {
 	if e.Value != nil || e.ValueSize == 0 {
 		return nil
 	}
-	if w.resume(); w.it != nil {
+	w.resume()
+	if w.it != nil {
 		e.Value, err = w.it.Value()
 		return err
 	}
@@ -99,7 +101,8 @@ func (w *Walk) Load() (err error) {
 // valid.
 func (w *Walk) Pause() {
 	w.mu.Lock()
-	if w.paused = true; w.it != nil && w.unwatch == nil {
+	w.paused = true
+	if w.it != nil && w.unwatch == nil {
 		w.unwatch = context.AfterFunc(w.it.Current(), w.closeOutdated)
 	}
 	w.mu.Unlock()

@@ -42,10 +42,11 @@ func (w *Watcher) Close() {
 
 // addSpan appends s to the pending spans and wakes the watcher. The caller must hold hub.mu.
 func (w *Watcher) addSpan(s Span) {
-	if s.First = max(s.First, w.from); s.First >= s.End {
+	s.First = max(s.First, w.from)
+	if s.First >= s.End {
 		return
 	}
-	if n := len(w.spans); n == maxSpans || n > 0 && w.spans[n-1].End >= s.First { // several prefixes may match
+	if n := len(w.spans); n == maxSpans || (n > 0 && w.spans[n-1].End >= s.First) { // several prefixes may match
 		w.spans[n-1].End = s.End
 		return
 	}

@@ -59,10 +59,12 @@ func (c *conn) moveTo(to *queue) {
 		}
 		from.len--
 	}
-	if c.in, c.prev, c.next = to, nil, nil; to == nil {
+	c.in, c.prev, c.next = to, nil, nil
+	if to == nil {
 		return
 	}
-	if c.prev = to.last; c.prev == nil {
+	c.prev = to.last
+	if c.prev == nil {
 		to.first = c
 	} else {
 		c.prev.next = c

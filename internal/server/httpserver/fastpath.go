@@ -91,7 +91,7 @@ func (l *fastPath) readRequest() bool {
 		if form == incomplete {
 			head, form = r.parseHead(l.unread, min(maxHead, s.fallback.MaxHeaderBytes), s.opt.Common)
 		}
-		if form == unsupported || form == supported && l.conn.rejected {
+		if form == unsupported || (form == supported && l.conn.rejected) {
 			return false
 		}
 		if end := head + int(r.ContentLength); form == supported && end <= len(l.unread) {

@@ -53,7 +53,7 @@ func (*body) Close() error { return nil }
 func (r *request) parseHead(b []byte, limit int, common func(path string) bool) (int, parseResult) {
 	end := bytes.Index(b[:min(len(b), limit)], []byte("\r\n\r\n"))
 	if end < 0 {
-		if len(b) >= limit || len(b) > 0 && !isUpper(b[0]) || bytes.Count(b, []byte("\n")) > bytes.Count(b, []byte("\r\n")) {
+		if len(b) >= limit || (len(b) > 0 && !isUpper(b[0])) || bytes.Count(b, []byte("\n")) > bytes.Count(b, []byte("\r\n")) {
 			return 0, unsupported
 		}
 		return 0, incomplete
@@ -121,7 +121,7 @@ func (r *request) applyField(name, value string) bool {
 	case "Content-Length":
 		n, err := strconv.ParseUint(value, 10, 31)
 		r.ContentLength = int64(n)
-		return err == nil && (n == 0 || n <= maxBody && r.Method == http.MethodPut)
+		return err == nil && (n == 0 || (n <= maxBody && r.Method == http.MethodPut))
 	case "Connection":
 		r.Close = strings.EqualFold(value, "close")
 		return r.Close || strings.EqualFold(value, "keep-alive")
@@ -133,7 +133,8 @@ func (r *request) applyField(name, value string) bool {
 
 func (r *request) setBody(b []byte) {
 	r.body.Reset(b)
-	if r.Body = &r.body; len(b) == 0 {
+	r.Body = &r.body
+	if len(b) == 0 {
 		r.Body = http.NoBody
 	}
 }
@@ -151,7 +152,7 @@ func isUpper(c byte) bool   { return 'A' <= c && c <= 'Z' }
 func isVisible(c byte) bool { return '!' <= c && c <= '~' }
 func isValue(c byte) bool   { return ' ' <= c && c <= '~' }
 func isName(c byte) bool {
-	return 'a' <= c && c <= 'z' || isUpper(c) || '0' <= c && c <= '9' || c == '-'
+	return ('a' <= c && c <= 'z') || isUpper(c) || ('0' <= c && c <= '9') || c == '-'
 }
 func isHost(c byte) bool {
 	return isName(c) || c == '.' || c == ':' || c == '_' || c == '[' || c == ']'

@@ -139,7 +139,8 @@ func (r *replayConn) Read(b []byte) (int, error) {
 		return r.Conn.Read(b)
 	}
 	n := copy(b, r.buffered)
-	if r.buffered = r.buffered[n:]; len(r.buffered) == 0 {
+	r.buffered = r.buffered[n:]
+	if len(r.buffered) == 0 {
 		r.buffered = nil
 	}
 	return n, nil

@@ -146,7 +146,8 @@ func (w *response) Write(p []byte) (int, error) {
 	if len(p) > 0 && w.isBodyless() {
 		return 0, http.ErrBodyNotAllowed
 	}
-	if w.written += int64(len(p)); w.announced >= 0 && w.written > w.announced {
+	w.written += int64(len(p))
+	if w.announced >= 0 && w.written > w.announced {
 		return 0, http.ErrContentLength
 	}
 	switch {

@@ -140,7 +140,8 @@ const rejectionTimeout = time.Second
 func (s *Server) serveConn(c *conn) {
 	if !s.slots.acquireSlot(c) {
 		_ = backoff.Sleep(s.alive, minIdleTime) // by then, a currently idle connection can be evicted
-		if c.rejected = !s.slots.acquireSlot(c); c.rejected {
+		c.rejected = !s.slots.acquireSlot(c)
+		if c.rejected {
 			s.rejected.Inc()
 			time.AfterFunc(rejectionTimeout, func() { _ = c.Close() })
 		}
@@ -152,7 +153,8 @@ func (s *Server) serveConn(c *conn) {
 		if !ok {
 			return
 		}
-		if stream, state = secure, new(secure.ConnectionState()); state.NegotiatedProtocol == "h2" {
+		stream, state = secure, new(secure.ConnectionState())
+		if state.NegotiatedProtocol == "h2" {
 			s.handOver(secure, s.fallback)
 			return
 		}

@@ -85,7 +85,7 @@ func (s *slotTable) addWaiting(raw net.Conn) *conn {
 func (s *slotTable) acquireSlot(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.in == nil || s.isFull() && !s.evictIfIdle(s.pickVictim(), minIdleTime) {
+	if c.in == nil || (s.isFull() && !s.evictIfIdle(s.pickVictim(), minIdleTime)) {
 		return false
 	}
 	s.moveConn(c, &s.silent)
@@ -100,7 +100,7 @@ func (s *slotTable) isFull() bool { return s.silent.len+s.idle.len+s.busy.len >=
 // that a flood of such connections does not evict the clients' pooled connections.
 func (s *slotTable) pickVictim() *conn {
 	silent, idle := s.silent.first, s.idle.first
-	if idle == nil || silent != nil && (s.silent.len > s.limit/4 || silent.since < idle.since) {
+	if idle == nil || (silent != nil && (s.silent.len > s.limit/4 || silent.since < idle.since)) {
 		return silent
 	}
 	return idle
@@ -176,7 +176,8 @@ func (s *slotTable) markEvictable(c *conn) (full bool) {
 	if c.in != &s.busy {
 		return false
 	}
-	if c.guarded--; c.guarded > 0 {
+	c.guarded--
+	if c.guarded > 0 {
 		return false
 	}
 	s.moveConn(c, &s.silent)

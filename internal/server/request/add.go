@@ -11,7 +11,8 @@ const opAdd = opCheck - 1
 // decodeAddField decodes the amount or a bound, which is a number or a string, into a.
 func decodeAddField(s *Scanner, a *command.Add, field int, name []byte) (err error) {
 	var text []byte
-	if s.skipSpace(); s.pos < len(s.b) && s.b[s.pos] == '"' {
+	s.skipSpace()
+	if s.pos < len(s.b) && s.b[s.pos] == '"' {
 		text, err = s.scanString()
 	} else {
 		text, err = s.scanRawValue()

@@ -16,7 +16,8 @@ func ClientAddress(remote netip.Addr, header http.Header, trusted []netip.Prefix
 		for line, more := lines[i], true; more; {
 			comma := strings.LastIndexByte(line, ',')
 			item := strings.TrimSpace(line[comma+1:])
-			if more = comma >= 0; more {
+			more = comma >= 0
+			if more {
 				line = line[:comma]
 			}
 			if item == "" { // empty items are ignored (RFC 9110 §5.6.1.2)

@@ -93,7 +93,7 @@ func cutSubject(b []byte) (name, rest []byte, ok bool) {
 // cutSized splits a length-prefixed byte string off the front of b.
 func cutSized(b []byte) (piece, rest []byte, ok bool) {
 	n, w := binary.Uvarint(b)
-	if w <= 0 || w > 1 && b[w-1] == 0 || n > uint64(len(b)-w) {
+	if w <= 0 || (w > 1 && b[w-1] == 0) || n > uint64(len(b)-w) {
 		return nil, nil, false
 	}
 	end := w + int(n)

@@ -38,7 +38,7 @@ func (f *Filter) MatchesRecord(r *tlog.Record) bool {
 			return false
 		}
 	}
-	return len(f.Prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.Prefix)
+	return len(f.Prefix) == 0 || (r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.Prefix))
 }
 
 // IsBeforeStart reports whether r, and therefore every earlier entry, precedes the time range.

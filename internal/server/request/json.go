@@ -154,7 +154,7 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 	seen, set := 0, 0
 	err := s.scanObject(func(name []byte) error {
 		field := opField(name)
-		if field == 0 || field == fieldIdempotency && idem == nil || field == fieldIfUnchanged && idem != nil {
+		if field == 0 || (field == fieldIdempotency && idem == nil) || (field == fieldIfUnchanged && idem != nil) {
 			return s.unknownField(name)
 		}
 		if seen&field != 0 {
@@ -233,7 +233,8 @@ const ErasedTagSuffix = "-erased"
 
 // decodeIfMatch decodes a seq, "*", or the tag of an erased value.
 func decodeIfMatch(s *Scanner) (command.Condition, error) {
-	if s.skipSpace(); s.pos == len(s.b) || s.b[s.pos] != '"' {
+	s.skipSpace()
+	if s.pos == len(s.b) || s.b[s.pos] != '"' {
 		seq, err := s.Number("a seq")
 		return command.Condition{Kind: command.IfMatch, Seqs: []uint64{seq}}, err
 	}

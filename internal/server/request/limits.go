@@ -76,7 +76,7 @@ func CheckContentType(s string) error {
 		return errMalformed("the content type is not UTF-8")
 	}
 	for i := 0; i < len(s); i++ {
-		if s[i] < 0x20 && s[i] != '\t' || s[i] == 0x7f {
+		if (s[i] < 0x20 && s[i] != '\t') || s[i] == 0x7f {
 			return errMalformed("the content type has a control character")
 		}
 	}

@@ -120,7 +120,7 @@ func (s *Scanner) Number(what string) (uint64, error) {
 	}
 	digits := string(s.b[start:min(s.pos, start+21)])
 	n, err := strconv.ParseUint(digits, 10, 64)
-	if err != nil || len(digits) > 1 && digits[0] == '0' {
+	if err != nil || (len(digits) > 1 && digits[0] == '0') {
 		return 0, s.Errorf("%s must be a whole number below 2^64", what)
 	}
 	return n, nil

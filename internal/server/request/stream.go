@@ -53,12 +53,14 @@ func (l *LineSplitter) CompletePrefix(b []byte, last bool) (n, ops int, err erro
 func (*LineSplitter) Decode(ops []StreamOp, b []byte) []StreamOp {
 	var s Scanner
 	for line := range bytes.Lines(b) {
-		if s = (Scanner{b: bytes.TrimPrefix(line, []byte("\ufeff")), source: "line"}); s.atEnd() {
+		s = (Scanner{b: bytes.TrimPrefix(line, []byte("\ufeff")), source: "line"})
+		if s.atEnd() {
 			continue
 		}
 		ops = append(ops, StreamOp{})
 		op := &ops[len(ops)-1]
-		if op.Op, op.Rejected = decodeOp(&s, &op.IdempotencyKey); op.Rejected == nil && !s.atEnd() {
+		op.Op, op.Rejected = decodeOp(&s, &op.IdempotencyKey)
+		if op.Rejected == nil && !s.atEnd() {
 			op.Rejected = s.Errorf("unexpected data after the operation; a line must have exactly one")
 		}
 	}
@@ -78,10 +80,11 @@ func (BinarySplitter) CompletePrefix(b []byte, last bool) (n, ops int, err error
 		rest = rest[1:]
 		for range 2 { // key and value
 			_, behind, ok := cutSized(rest)
-			if size, width := binary.Uvarint(rest); !ok && !last && (width == 0 || width > 0 && size > uint64(len(rest)-width)) {
+			if size, width := binary.Uvarint(rest); !ok && !last && (width == 0 || (width > 0 && size > uint64(len(rest)-width))) {
 				return n, ops, nil // wait for more data
 			}
-			if rest = behind; !ok {
+			rest = behind
+			if !ok {
 				return n, ops, errMalformed("an operation is truncated or has a malformed length")
 			}
 		}

@@ -24,7 +24,7 @@ func ParseTime(s string) (t time.Time, valid bool) {
 		}
 		zone = zone[digits:]
 	}
-	if zone != "Z" && (!hasShape(zone, "+00:00") && !hasShape(zone, "-00:00") || zone[1:3] > "23" || zone[4:] > "59") {
+	if zone != "Z" && ((!hasShape(zone, "+00:00") && !hasShape(zone, "-00:00")) || zone[1:3] > "23" || zone[4:] > "59") {
 		return t, false
 	}
 	t, err := time.Parse(time.RFC3339, s)
@@ -37,7 +37,7 @@ func hasShape(s, shape string) bool {
 		return false
 	}
 	for i := range len(s) {
-		if shape[i] == '0' && (s[i] < '0' || s[i] > '9') || shape[i] != '0' && s[i] != shape[i] {
+		if (shape[i] == '0' && (s[i] < '0' || s[i] > '9')) || (shape[i] != '0' && s[i] != shape[i]) {
 			return false
 		}
 	}

@@ -108,7 +108,8 @@ func (n *node) decode(d wire.Decoder) bool {
 	right := node{offset: n.offset + left.bytes, bytes: below - left.bytes, nodeBytes: d.Uvarint(), first: n.first + half, count: n.count - half}
 	d.Copy(left.hash[:])
 	d.Copy(right.hash[:])
-	if n.split = (version{seq: d.Uvarint(), key: d.Take(d.Uvarint())}); left.bytes > below {
+	n.split = (version{seq: d.Uvarint(), key: d.Take(d.Uvarint())})
+	if left.bytes > below {
 		return false
 	}
 	if n.data != nil {
@@ -120,7 +121,7 @@ func (n *node) decode(d wire.Decoder) bool {
 
 // verify checks a loaded node against its hash.
 func (n *node) verify() error {
-	if c := n.children; c != nil && merkle.NodeHash(c[0].hash, c[1].hash) == n.hash || c == nil && rootOf(n.records) == n.hash {
+	if c := n.children; (c != nil && merkle.NodeHash(c[0].hash, c[1].hash) == n.hash) || (c == nil && rootOf(n.records) == n.hash) {
 		return nil
 	}
 	return ErrUnreadable
@@ -218,7 +219,8 @@ func (r *Reader) Scan() Source {
 			if err := errors.Join(r.load(&n, scanBytes), n.verify()); err != nil {
 				return nil, err
 			}
-			if stack, records = stack[:len(stack)-1], n.records; n.children != nil {
+			stack, records = stack[:len(stack)-1], n.records
+			if n.children != nil {
 				stack = append(stack, n.children[1], n.children[0])
 			}
 		}

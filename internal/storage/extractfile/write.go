@@ -58,7 +58,7 @@ func Merge(sources []Source) Source {
 			}
 		}
 		i := 0
-		if heads[0] == nil || heads[1] != nil && Compare(heads[1], heads[0]) < 0 {
+		if heads[0] == nil || (heads[1] != nil && Compare(heads[1], heads[0]) < 0) {
 			i = 1
 		}
 		isLoaded[i] = heads[i] == nil

@@ -71,7 +71,7 @@ func ParseField(path string, t Type) (Field, error) {
 // CheckName returns an error unless name can name an index.
 func CheckName(name string) error {
 	isInvalid := func(r rune) bool {
-		return r >= utf8.RuneSelf || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-", r)
+		return r >= utf8.RuneSelf || (!unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-", r))
 	}
 	if name == "" || len(name) > MaxNameBytes || strings.ContainsFunc(name, isInvalid) || strings.IndexAny(name, "._-") == 0 {
 		return fmt.Errorf("invalid index name %.80q: use up to %d letters, digits and . _ -, starting with a letter or digit",

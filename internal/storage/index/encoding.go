@@ -30,7 +30,8 @@ const textEnd = "\x00\x01"
 // appendText encodes a zero byte as 00 FF, and ends with 00 01.
 func appendText[T string | []byte](dst []byte, text T) []byte {
 	for i := range len(text) {
-		if dst = append(dst, text[i]); text[i] == 0 {
+		dst = append(dst, text[i])
+		if text[i] == 0 {
 			dst = append(dst, 0xff)
 		}
 	}
@@ -62,7 +63,8 @@ func appendNumber(dst []byte, n jsonfilter.Decimal) ([]byte, bool) {
 	if len(n.Digits) > MaxValueBytes || n.Exponent < math.MinInt16 || n.Exponent > math.MaxInt16 {
 		return dst, false
 	}
-	if dst = append(dst, byte(zero+n.Sign)); n.Sign == 0 {
+	dst = append(dst, byte(zero+n.Sign))
+	if n.Sign == 0 {
 		return dst, true
 	}
 	start := len(dst)

@@ -132,7 +132,7 @@ func (d *Definition) ParseRow(key []byte) (r Row, ok bool) {
 	}
 	r.Tuple, r.HasSiblings, r.IsEncrypted = body[:n], key[len(key)-1] == flagSiblings, key[len(key)-1] == flagEncrypted
 	r.Key, ok = parseText(body[n:])
-	return r, ok && (len(r.Key) > 0 || r.Supplement.Exists && string(r.Tuple) == marker)
+	return r, ok && (len(r.Key) > 0 || (r.Supplement.Exists && string(r.Tuple) == marker))
 }
 
 func startsWithSymbol(b []byte) bool {

@@ -123,7 +123,7 @@ func (c *constraint) add(node jsonfilter.Node) {
 // could match values that are not indexed.
 func (c *constraint) isField(o jsonfilter.Operand) bool {
 	t := c.field.Type
-	return (o.As == jsonfilter.Null || o.As == jsonfilter.Time && t == Time || o.As == jsonfilter.Number && t == Number && c.areTypesRight) &&
+	return (o.As == jsonfilter.Null || (o.As == jsonfilter.Time && t == Time) || (o.As == jsonfilter.Number && t == Number && c.areTypesRight)) &&
 		slices.EqualFunc(o.Path, c.field.steps, func(a, b jsonfilter.Step) bool { return a.Name == b.Name })
 }
 
@@ -134,7 +134,7 @@ func (c *constraint) addText(text string) {
 	switch {
 	case c.field.Type == Number && isNumber && c.areTypesRight:
 		c.addOneOf(number)
-	case !isLiteral || c.field.Type == Text && (isNumber || text == "true" || text == "false"):
+	case !isLiteral || (c.field.Type == Text && (isNumber || text == "true" || text == "false")):
 		c.addOneOf(asString)
 	}
 }

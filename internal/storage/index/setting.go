@@ -51,7 +51,7 @@ func DecodeTable(setting string) (*Table, error) {
 	for i := 1; i < len(lines) && err == nil; i++ {
 		err = t.decodeIndex(lines[i])
 	}
-	if err == nil && (t.Encode() != setting || t.changes == 0 && t.lastID > 0) {
+	if err == nil && (t.Encode() != setting || (t.changes == 0 && t.lastID > 0)) {
 		err = errors.New("not in its canonical form")
 	}
 	if err != nil {

@@ -98,7 +98,8 @@ func (t *Table) Revision() uint64 {
 // whether the table already has it. It ignores d's ID.
 func (t *Table) CheckAdd(d Definition) (exists bool, err error) {
 	if x := t.Find(d.Name); x != nil {
-		if d.ID = x.ID; !bytes.Equal(d.Encode(false), x.Encode(false)) {
+		d.ID = x.ID
+		if !bytes.Equal(d.Encode(false), x.Encode(false)) {
 			return false, ErrExists
 		}
 		if d.Clear > x.NewestSupplement().Clear {

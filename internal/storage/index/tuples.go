@@ -60,7 +60,8 @@ func (d *Definition) Tuples(key []byte, v *Value) ([]Tuple, Outcome) {
 	if v.IsEncrypted {
 		return nil, Encrypted
 	}
-	if v.hasIgnoredValues = false; !v.parse() {
+	v.hasIgnoredValues = false
+	if !v.parse() {
 		return nil, NotJSON
 	}
 	var tuples []Tuple

@@ -69,7 +69,8 @@ func ReadRecord(ctx context.Context, backup objstore.Store) (r Record, _ error) 
 
 // Write stores r in a backup, unless it equals the record was, which the backup has.
 func (r Record) Write(ctx context.Context, backup objstore.Store, was Record) error {
-	if r.Format = format; was.Format == format && r.Place == was.Place && r.Declined == was.Declined && r.IncompleteAt == was.IncompleteAt &&
+	r.Format = format
+	if was.Format == format && r.Place == was.Place && r.Declined == was.Declined && r.IncompleteAt == was.IncompleteAt &&
 		slices.Equal(r.Former, was.Former) {
 		return nil
 	}

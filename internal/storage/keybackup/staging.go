@@ -81,7 +81,7 @@ func Stage(ctx context.Context, backup objstore.Store, p *archive.Published, fro
 		return s, err
 	}
 	isArchive := p.Owner.Cluster != "" // it publishes without keys, even if it once was a backup
-	record.Declined = record.Declined || isArchive && from.Place == ""
+	record.Declined = record.Declined || (isArchive && from.Place == "")
 	mayLack := record.IncompleteAt >= p.State.TreeSize
 	var keys *subject.Copy
 	store, err := from.Open.Store(backup, record.Place)

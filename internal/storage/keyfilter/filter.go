@@ -103,7 +103,7 @@ func (f *Filter) Prove(indexes []uint64) ([]stateproof.Block, []merkle.Hash, err
 		return nil, nil, nil
 	}
 	for i, index := range indexes {
-		if index >= f.blocks || i > 0 && index <= indexes[i-1] {
+		if index >= f.blocks || (i > 0 && index <= indexes[i-1]) {
 			return nil, nil, merkle.ErrRange
 		}
 	}

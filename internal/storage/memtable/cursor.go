@@ -77,10 +77,12 @@ func (c *Cursor) advanceToVisible() bool {
 	skipped := uint64(0)
 	for slot, ok := c.nextSlot(); ok && c.isInBounds(slot); slot, ok = c.nextSlot() {
 		key := c.at.leaf.key[slot]
-		if c.ref = c.t.asOf(Ref(c.t.order.keys.at(key).newest.Load()), c.AsOf); c.ref != 0 && c.t.Seq(c.ref) >= c.Since {
+		c.ref = c.t.asOf(Ref(c.t.order.keys.at(key).newest.Load()), c.AsOf)
+		if c.ref != 0 && c.t.Seq(c.ref) >= c.Since {
 			return true
 		}
-		if skipped++; skipped*writesPerKeyStep > end-from && !c.jumpToWrite(c.t.order.keyBytesOf(key, &c.t.data), from, end) {
+		skipped++
+		if skipped*writesPerKeyStep > end-from && !c.jumpToWrite(c.t.order.keyBytesOf(key, &c.t.data), from, end) {
 			break
 		}
 	}

@@ -41,7 +41,8 @@ func (x *keyIndex) findKey(o *keyOrder, d *arena, hash uint64, key []byte) (numb
 // addKey adds a key that is not already present.
 func (x *keyIndex) addKey(hash uint64, number uint32) {
 	slots := *x.slots.Load()
-	if x.keys++; x.keys > len(slots)/4*3 {
+	x.keys++
+	if x.keys > len(slots)/4*3 {
 		slots = x.doubleSlots(slots)
 	}
 	insertSlot(slots, hash<<32|uint64(number))

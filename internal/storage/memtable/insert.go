@@ -95,7 +95,7 @@ func (o *keyOrder) linkKeys(fresh []freshKey, d *arena) {
 	var bound pathStep
 	for _, f := range fresh {
 		h := head{f.hi, f.lo, o.keyBytesOf(f.number, d)}
-		if leaf == nil || bound.n != nil && o.compareSlot(bound.n, bound.slot, &h, d) <= 0 {
+		if leaf == nil || (bound.n != nil && o.compareSlot(bound.n, bound.slot, &h, d) <= 0) {
 			leaf, bound = o.findLeaf(&h, d)
 		}
 		if !o.insertKey(leaf, &h, f.number, d) {
@@ -185,7 +185,8 @@ func (o *keyOrder) insertChild(left *node, s slotEntry, d *arena) {
 	order := p.n.order.Load()
 	i := 0 // the index after the child on the path
 	for p.slot != firstChild && i < nodeSlots {
-		if i++; slotOf(order, i-1) == p.slot {
+		i++
+		if slotOf(order, i-1) == p.slot {
 			break
 		}
 	}

@@ -131,7 +131,7 @@ func (o *keyOrder) searchNode(n *node, order uint64, h *head, past bool, d *aren
 	lo, end := 0, countOf(order)
 	for lo < end {
 		mid := (lo + end) / 2
-		if c := o.compareSlot(n, slotOf(order, mid), h, d); c < 0 || past && c == 0 {
+		if c := o.compareSlot(n, slotOf(order, mid), h, d); c < 0 || (past && c == 0) {
 			lo = mid + 1
 		} else {
 			end = mid

@@ -172,7 +172,8 @@ func (t *Table) SkipHashes() { t.hasher.skip = true }
 // linkVersion makes a version the newest of its key.
 func (t *Table) linkVersion(r Ref, v *version, key uint32) {
 	newest := &t.order.keys.at(key).newest
-	if v.older = Ref(newest.Load()); v.older != 0 {
+	v.older = Ref(newest.Load())
+	if v.older != 0 {
 		v.depth = t.version(v.older).depth + 1
 		v.jump = t.jumpOf(v.older)
 	}

@@ -50,7 +50,7 @@ func (x *Tree) Find(key []byte, maxSeq uint64) (ordinal uint64, found bool) {
 			return false
 		}
 		c := bytes.Compare(t.keyOf(r), key)
-		return c > 0 || c == 0 && t.Seq(r) <= maxSeq
+		return c > 0 || (c == 0 && t.Seq(r) <= maxSeq)
 	})
 	return uint64(i), i < len(x.order) && bytes.Equal(t.keyOf(x.order[i]), key)
 }
@@ -123,7 +123,8 @@ func (t *Table) sortEntries(first, end uint64) []Ref {
 	items := make([]item, end-first)
 	for i := range items {
 		r := t.At(first + uint64(i))
-		if items[i].ref = r; t.Op(r) != tlog.OpSegment {
+		items[i].ref = r
+		if t.Op(r) != tlog.OpSegment {
 			h := headOf(t.keyOf(r))
 			items[i].hi, items[i].lo = h.hi, h.lo
 		}

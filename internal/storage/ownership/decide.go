@@ -45,7 +45,7 @@ func (k *Keeper) decide(ctx context.Context, r Record, readErr error) (Record, e
 // checkUse returns an error if the store has another use. A restored ledger can continue in its backup,
 // after Take.
 func (k *Keeper) checkUse(r *Record) error {
-	if r.Kind == k.opts.Kind || r.Kind == Backup && k.opts.Kind == Archive {
+	if r.Kind == k.opts.Kind || (r.Kind == Backup && k.opts.Kind == Archive) {
 		return nil
 	}
 	return &Error{Message: fmt.Sprintf("%s is the %s of cluster %.64s; configure another location for the %s",
@@ -119,7 +119,7 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	// After a restart, only its directory remembers that, and so would an exact image.
 	ranBeside := k.host.Sessions.Has(r.Session)
 	isSuccessor := hasReplaced && (r.Members == nil || slices.Contains(r.Members, k.host.Instance)) &&
-		(ranBeside || k.watch.Session == r.Session && k.watch.Place == k.host.Place)
+		(ranBeside || (k.watch.Session == r.Session && k.watch.Place == k.host.Place))
 	isExpired := k.watch.observe(&r)
 	switch {
 	case isVoid:
@@ -136,7 +136,7 @@ func (k *Keeper) contest(ctx context.Context, r Record, role Role) (Record, erro
 	if _, err := k.opts.Admit(ctx); err != nil && !errors.Is(err, ErrUnprepared) {
 		return r, err
 	}
-	if role != Leading || !isExpired && !isSuccessor && !isVoid {
+	if role != Leading || (!isExpired && !isSuccessor && !isVoid) {
 		return r, k.waitingError()
 	}
 	if k.watch.hasFailed && !isSuccessor && !isVoid && r.lease() > 0 { // the lease starts again once the store accepts writes

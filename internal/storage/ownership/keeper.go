@@ -55,7 +55,7 @@ type Host struct {
 // isAt reports whether a place has this member's host name and path.
 func (h *Host) isAt(place string) bool {
 	withoutInode := func(p string) string { return p[:max(strings.LastIndex(p, ":"), 0)] }
-	return place == h.Place || withoutInode(place) != "" && withoutInode(place) == withoutInode(h.Place)
+	return place == h.Place || (withoutInode(place) != "" && withoutInode(place) == withoutInode(h.Place))
 }
 
 // Options configures a Keeper.
@@ -213,7 +213,7 @@ func (k *Keeper) Check(ctx context.Context) error { return k.update(ctx, k.decid
 
 // CheckRecent is like Check, but uses the result of an earlier check while that is current.
 func (k *Keeper) CheckRecent(ctx context.Context) error {
-	if s := k.State(); k.isConfirmed(s) || s.Err != nil && k.host.Now().Sub(s.at) < RetryPause {
+	if s := k.State(); k.isConfirmed(s) || (s.Err != nil && k.host.Now().Sub(s.at) < RetryPause) {
 		return s.Err
 	}
 	return k.Check(ctx)
@@ -281,15 +281,16 @@ func (k *Keeper) Release(ctx context.Context, isLast bool) error {
 	_, err := k.readAndAct(ctx, func(ctx context.Context, r Record, readErr error) (Record, error) {
 		next := k.stamped(r)
 		// A member that is cut off cannot tell whether the others continue, so it believes the record.
-		endsLease := len(r.Members) == 1 && r.Members[0] == k.host.Instance ||
-			isLast && k.host.Role() != Following && (r.Node == k.host.NodeID || r.Stopped)
-		if readErr != nil || !k.isOwn(&r) || !endsLease && next.Size <= r.Size && r.Node != k.host.NodeID {
+		endsLease := (len(r.Members) == 1 && r.Members[0] == k.host.Instance) ||
+			(isLast && k.host.Role() != Following && (r.Node == k.host.NodeID || r.Stopped))
+		if readErr != nil || !k.isOwn(&r) || (!endsLease && next.Size <= r.Size && r.Node != k.host.NodeID) {
 			return r, nil
 		}
 		if next.Size < r.Size {
 			next.Size, next.Root = r.Size, r.Root
 		}
-		if next.Stopped, next.Members, next.LeaseMillis = true, r.Members, r.LeaseMillis; endsLease {
+		next.Stopped, next.Members, next.LeaseMillis = true, r.Members, r.LeaseMillis
+		if endsLease {
 			next.LeaseMillis = 0
 		}
 		return Write(ctx, k.opts.Store, r, next)
@@ -324,9 +325,11 @@ func (k *Keeper) update(ctx context.Context, act action, mayRenewUnread bool) (e
 		r, err = k.readAndAct(limited, act)
 	}
 	s := State{Record: r, Err: err, at: k.host.Now(), confirmedAt: began, wroteAt: k.wroteAt}
-	if s.hasFailed = IsStoreFailure(err); s.hasFailed {
+	s.hasFailed = IsStoreFailure(err)
+	if s.hasFailed {
 		k.watch.hasFailed = true
-		if s.Record, s.confirmedAt = was.Record, was.confirmedAt; k.isConfirmed(was) {
+		s.Record, s.confirmedAt = was.Record, was.confirmedAt
+		if k.isConfirmed(was) {
 			s.Err = nil
 		}
 	}
@@ -409,7 +412,8 @@ func (k *Keeper) write(ctx context.Context, was, next Record) (Record, error) {
 	k.wroteAt = began
 	if versions, ok := k.opts.Store.(objstore.VersionTrimmer); ok && now.Version%trimEvery == 0 && !k.isRetained {
 		err := versions.DeleteOldVersions(ctx, objstore.OwnerName)
-		if k.isRetained = errors.Is(err, objstore.ErrLocked); k.isRetained {
+		k.isRetained = errors.Is(err, objstore.ErrLocked)
+		if k.isRetained {
 			k.host.Logger.Warn("the bucket's default retention keeps every version of the owner record; "+
 				"replace it with tier.s3.object_lock, or expire noncurrent versions with a lifecycle rule", "store", k.StoreName())
 		} else if err != nil {

@@ -52,13 +52,15 @@ func newOwnerWatch(host *Host, opts Options) ownerWatch {
 // load reads the mark.
 func (w *ownerWatch) load() {
 	b, err := vfs.ReadFile(w.host.FS, path.Join(w.host.Dir, w.file), maxMarkBytes)
-	if w.loadErr = nil; err != nil {
+	w.loadErr = nil
+	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			w.loadErr = err
 		}
 		return
 	}
-	if err = json.Unmarshal(b, &w.saved); w.saved.Store == w.Store {
+	err = json.Unmarshal(b, &w.saved)
+	if w.saved.Store == w.Store {
 		w.mark = w.saved
 	} else {
 		w.IsReader = err != nil // a corrupt mark may be for this store
@@ -69,7 +71,7 @@ func (w *ownerWatch) load() {
 // unchanged for its lease.
 func (w *ownerWatch) observe(r *Record) (isExpired bool) {
 	if isSame := r.Session == w.last.Session && r.Cluster == w.last.Cluster; !isSame || r.Version != w.last.Version {
-		w.IsReader = w.IsReader || isSame && !r.Stopped
+		w.IsReader = w.IsReader || (isSame && !r.Stopped)
 		w.last, w.lastAt, w.hasFailed = *r, w.host.Now(), false
 	}
 	if w.IsReader {

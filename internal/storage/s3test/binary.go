@@ -87,7 +87,7 @@ func buildBinary(module, pkg, path string) error {
 func waitLock(name string) (closer interface{ Close() error }, err error) {
 	for end := time.Now().Add(20 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
 		lock, err := vfs.NewOS().Lock(name)
-		if err == nil || !errors.Is(err, vfs.ErrLocked) && !errors.Is(err, fs.ErrExist) {
+		if err == nil || (!errors.Is(err, vfs.ErrLocked) && !errors.Is(err, fs.ErrExist)) {
 			return lock, err
 		}
 		if time.Now().After(end) {

@@ -19,7 +19,8 @@ func (s *Server) EnforcesPolicies() bool { return s.kind == MinIO || s.kind == C
 func (s *Server) Restrict(ctx context.Context, buckets map[string][]Statement) (aws.Credentials, error) {
 	var all []Statement
 	for bucket, statements := range buckets {
-		if all = append(all, statements...); s.kind != Ceph {
+		all = append(all, statements...)
+		if s.kind != Ceph {
 			continue
 		}
 		for _, statement := range statements {

@@ -70,7 +70,7 @@ func testMetadata(t *testing.T, _ Kit, s objstore.Store) {
 			t.Fatalf("put with %v: %v", m, err)
 		}
 		o, err := s.Head(deadline(t), key)
-		if err != nil || fmt.Sprint(o.Metadata) != fmt.Sprint(m) && len(o.Metadata)+len(m) > 0 {
+		if err != nil || (fmt.Sprint(o.Metadata) != fmt.Sprint(m) && len(o.Metadata)+len(m) > 0) {
 			t.Errorf("metadata %v came back as %v, %v", m, o.Metadata, err)
 		}
 	}

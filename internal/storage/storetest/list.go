@@ -223,7 +223,8 @@ func collectUploads(t *testing.T, s objstore.Store, prefix string, limit int, go
 			}
 			got[u.ID], after = true, u
 		}
-		if more = page.More; more && len(page.Uploads) == 0 {
+		more = page.More
+		if more && len(page.Uploads) == 0 {
 			t.Fatal("an empty page reports more results")
 		}
 	}

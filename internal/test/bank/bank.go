@@ -92,7 +92,8 @@ func (b *Bank) complete(ctx context.Context, c *client.Client, id string, transa
 			switch {
 			case err == nil:
 				b.committed[id] = result.Receipt.LastSeq
-				if b.counts.Committed++; result.Repeated {
+				b.counts.Committed++
+				if result.Repeated {
 					b.counts.Repeated++
 				}
 			case isDone:

@@ -44,7 +44,7 @@ func (p *Peer) Attempt(c *http.Client, timeout time.Duration, method, path strin
 	}
 	resp, err := c.Do(req)
 	if err != nil {
-		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" || errors.Is(err, syscall.ECONNREFUSED) {
+		if op, ok := errors.AsType[*net.OpError](err); (ok && op.Op == "dial") || errors.Is(err, syscall.ECONNREFUSED) {
 			return nil, NotApplied, err
 		}
 		return nil, Indeterminate, err

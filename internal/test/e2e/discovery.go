@@ -35,11 +35,11 @@ func CheckOneLedger(t testing.TB, voters int, all []ClusterStatus) (missing stri
 				votes++
 			}
 		}
-		if st.Status != "ok" && st.Status != "degraded" || len(st.Members) != len(all) || votes != voters {
+		if (st.Status != "ok" && st.Status != "degraded") || len(st.Members) != len(all) || votes != voters {
 			missing = fmt.Sprintf("node %d is %s with %d members and %d voters: %s", st.NodeID, st.Status, len(st.Members), votes, st.Detail)
 		}
 	}
-	if len(ledgers) > 2 || missing == "" && len(ids) != len(all) {
+	if len(ledgers) > 2 || (missing == "" && len(ids) != len(all)) {
 		t.Fatalf("two ledgers, or a duplicate node ID: %+v", all)
 	}
 	return missing

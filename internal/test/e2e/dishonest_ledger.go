@@ -65,7 +65,8 @@ func (w *ProxiedLedger) newClient(pin tlog.Checkpoint) {
 		HTTPClient: &http.Client{Transport: w.Proxy},
 		Now:        func() time.Time { return time.Now().Add(w.skew) },
 		Sleep: func(context.Context, time.Duration) error {
-			if w.sleeps++; w.sleeps > 10 {
+			w.sleeps++
+			if w.sleeps > 10 {
 				return errors.New("the call retries without end")
 			}
 			return nil
@@ -185,7 +186,7 @@ func (w *ProxiedLedger) CheckCall(pinned uint64, call func() CallResult) {
 		correct = slices.Equal(o.Got, want)
 	}
 	switch {
-	case !correct || honest && o.Err != nil:
+	case !correct || (honest && o.Err != nil):
 		w.T.Fatalf("%.500s, knowing %d of %d entries:\ngot  %.200q, %v\nwant %.200q\n%s", o.Call, known, len(w.Entries), o.Got, o.Err,
 			o.Want(w.Entries), strings.Join(w.Proxy.Log, "\n"))
 	case !honest && o.Err != nil:
@@ -216,10 +217,12 @@ func describeEntries(entries []*client.Entry, limit uint64, withValues bool) (ou
 
 func (o *CallResult) collect(list iter.Seq2[*client.Entry, error], limit uint64, withValues bool) {
 	for e, err := range list {
-		if o.Err = err; err != nil {
+		o.Err = err
+		if err != nil {
 			return
 		}
-		if o.Got = append(o.Got, describeEntry(e, withValues)); uint64(len(o.Got)) == limit {
+		o.Got = append(o.Got, describeEntry(e, withValues))
+		if uint64(len(o.Got)) == limit {
 			return
 		}
 	}
@@ -273,7 +276,8 @@ func (w *ProxiedLedger) get() (o CallResult) {
 	}
 	o.Call = fmt.Sprintf("Get(%.50q, %+v)", key, opts)
 	var r *client.ValueReader
-	if r, o.Err = w.c.GetReader(w.T.Context(), key, opts); o.Err == nil {
+	r, o.Err = w.c.GetReader(w.T.Context(), key, opts)
+	if o.Err == nil {
 		e := client.Entry{Seq: r.Seq, Op: client.OpPut, Time: r.Time, Key: key, ContentType: r.ContentType}
 		e.Value, o.Err = io.ReadAll(r)
 		o.Got = []string{describeEntry(&e, true)}
@@ -290,7 +294,8 @@ func (w *ProxiedLedger) getMany() (o CallResult) {
 	keys := []string{w.RandomKey(), w.RandomKey(), w.RandomKey()}
 	o.Call = fmt.Sprintf("GetMany(%.50q)", keys)
 	var got *client.Values
-	if got, o.Err = w.c.GetMany(w.T.Context(), keys, client.GetOptions{}); o.Err == nil {
+	got, o.Err = w.c.GetMany(w.T.Context(), keys, client.GetOptions{})
+	if o.Err == nil {
 		for i, v := range got.Values {
 			if v != nil {
 				o.Got = append(o.Got, describeEntry(&client.Entry{Seq: v.Seq, Op: client.OpPut, Time: v.Time, Key: keys[i],
@@ -311,7 +316,8 @@ func (w *ProxiedLedger) latest() (o CallResult) {
 	key := w.RandomKey()
 	o.Call = fmt.Sprintf("VerifyLatest(%.50q)", key)
 	var l *client.Latest
-	if l, o.Err = w.c.VerifyLatest(w.T.Context(), key, client.LatestOptions{}); o.Err == nil && l.Newest != nil {
+	l, o.Err = w.c.VerifyLatest(w.T.Context(), key, client.LatestOptions{})
+	if o.Err == nil && l.Newest != nil {
 		r := l.Newest
 		o.Got = []string{describeEntry(&client.Entry{Seq: r.Seq, Op: client.Op(r.Op.String()), Time: time.UnixMicro(r.Time),
 			Key: string(r.Key), ContentType: r.ContentType}, false)}
@@ -369,7 +375,7 @@ func (w *ProxiedLedger) feed() (o CallResult) {
 		KeysOnly: w.Rand.IntN(2) == 0}
 	o.Want = func(entries []*client.Entry) []string {
 		return describeEntries(slices.DeleteFunc(slices.Clone(entries), func(e *client.Entry) bool {
-			return e.Seq < opts.From || opts.Prefix != "" && (e.Op == client.OpSegment || !strings.HasPrefix(e.Key, opts.Prefix))
+			return e.Seq < opts.From || (opts.Prefix != "" && (e.Op == client.OpSegment || !strings.HasPrefix(e.Key, opts.Prefix)))
 		}), opts.Limit, !opts.KeysOnly)
 	}
 	if existing := len(o.Want(w.Entries)); existing > 0 && w.Rand.IntN(2) == 0 {

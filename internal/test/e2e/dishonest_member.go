@@ -62,7 +62,8 @@ func (m *DishonestMember) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	f := &Forgery{node: m.Node, authorization: r.Header.Get("Authorization"), pin: request.Held.Pin}
 	var receipt struct{ Answer []byte }
-	if f.Question = request.Question; !isWrite && x.status == http.StatusOK {
+	f.Question = request.Question
+	if !isWrite && x.status == http.StatusOK {
 		x.Body = m.forge(f, x.Body)
 	} else if json.Unmarshal(x.Body, &receipt) == nil && receipt.Answer != nil {
 		_, _ = fmt.Sscan(r.URL.Query().Get("since"), &f.pin) // It is absent without a pin.
@@ -78,7 +79,8 @@ func (m *DishonestMember) RoundTrip(r *http.Request) (*http.Response, error) {
 // forge applies the lie to an encoded answer.
 func (m *DishonestMember) forge(f *Forgery, body []byte) []byte {
 	a, err := stateproof.DecodeAnswer(body)
-	if f.Question = cmp.Or(f.Question, a.Question); !f.check(err) || f.Question == nil {
+	f.Question = cmp.Or(f.Question, a.Question)
+	if !f.check(err) || f.Question == nil {
 		return body
 	}
 	f.load(a)
@@ -101,7 +103,8 @@ func (m *DishonestMember) forge(f *Forgery, body []byte) []byte {
 		f.Signatures, err = sign.Answer(f.Append(nil), m.Key)
 		f.check(err)
 	}
-	if a.Proof, a.Claim, a.Signatures = f.Proof, f.Claim.Append(nil, f.Question.Kind), f.Signatures; a.Question != nil {
+	a.Proof, a.Claim, a.Signatures = f.Proof, f.Claim.Append(nil, f.Question.Kind), f.Signatures
+	if a.Question != nil {
 		a.Question = f.Question
 	}
 	return a.Append(nil)

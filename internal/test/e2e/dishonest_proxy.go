@@ -169,7 +169,7 @@ func readUntilSilent(body io.ReadCloser) (lines []byte) {
 func (p *DishonestProxy) replay(r *http.Request, samePath bool) (exchange, bool) {
 	route, _ := SplitRoute(r.URL.Path)
 	similar := slices.DeleteFunc(slices.Clone(p.seen), func(x exchange) bool {
-		return x.method != r.Method || !strings.HasPrefix(x.path, route) || samePath && x.path != r.URL.Path
+		return x.method != r.Method || !strings.HasPrefix(x.path, route) || (samePath && x.path != r.URL.Path)
 	})
 	if len(similar) == 0 {
 		return exchange{}, false

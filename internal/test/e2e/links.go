@@ -263,7 +263,7 @@ func (l *links) awaitOpen(w *proxiedConn) bool {
 		l.mu.Lock()
 		c, changed := l.state[w.direction], l.changed
 		l.mu.Unlock()
-		if stalled := c.Stalled || c.AppendsStalled && w.appends; !stalled {
+		if stalled := c.Stalled || (c.AppendsStalled && w.appends); !stalled {
 			return true
 		}
 		select {

@@ -88,7 +88,7 @@ func CountEntries(t testing.TB, r io.Reader, n int) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), 1<<20)
 	for n > 0 {
-		if !lines.Scan() || len(lines.Bytes()) > 0 && !bytes.HasPrefix(lines.Bytes(), []byte(`{"seq":`)) {
+		if !lines.Scan() || (len(lines.Bytes()) > 0 && !bytes.HasPrefix(lines.Bytes(), []byte(`{"seq":`))) {
 			t.Fatalf("%d lines are missing: %s %v", n, lines.Bytes(), lines.Err())
 		}
 		n -= min(1, len(lines.Bytes()))

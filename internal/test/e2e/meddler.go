@@ -23,7 +23,8 @@ func (m *Meddler) RoundTrip(r *http.Request) (*http.Response, error) {
 	if m.hidesStateProofs && r.URL.Path == "/v1/proof/state" {
 		return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody}, nil
 	}
-	if r = r.Clone(r.Context()); m.Answer != nil {
+	r = r.Clone(r.Context())
+	if m.Answer != nil {
 		if resp := m.Answer(r); resp != nil {
 			return resp, nil
 		}

@@ -41,7 +41,7 @@ func (c *Cluster) AwaitMembers(voters []*Peer, nodes ...*Peer) {
 			}
 			for _, v := range voters {
 				m := members[v.ID]
-				if !m.Voter || m.RaftAddr != v.Raft || m.HTTPAddr != v.Addr || !m.Healthy && (v == p || members[p.ID].Role == "leader") {
+				if !m.Voter || m.RaftAddr != v.Raft || m.HTTPAddr != v.Addr || (!m.Healthy && (v == p || members[p.ID].Role == "leader")) {
 					return fmt.Sprintf("node %d knows node %d, raft %s, http %s, as %+v", p.ID, v.ID, v.Raft, v.Addr, m)
 				}
 			}
@@ -70,7 +70,7 @@ func (p *Peer) ChangeMembers(what, body string) {
 	client := NewHTTPClient(p.C.T)
 	Eventually(p.C.T, func() string {
 		a, v, err := p.Attempt(client, WaitTimeout, "POST", "/cluster/"+what, []byte(body), "Content-Type", "application/json")
-		if v == Malformed || v == Definite && a.Status != 200 {
+		if v == Malformed || (v == Definite && a.Status != 200) {
 			p.C.T.Fatalf("%s %s at node %d: status %d: %.300s (%v)", what, body, p.ID, a.Status, a.Body, err)
 		}
 		if v != Definite {

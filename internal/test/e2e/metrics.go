@@ -33,7 +33,7 @@ func (p *Peer) Metric(name string, labels ...string) (float64, error) {
 next:
 	for lines.Scan() {
 		series, value, ok := strings.Cut(lines.Text(), " ")
-		if !ok || series != name && !strings.HasPrefix(series, name+"{") {
+		if !ok || (series != name && !strings.HasPrefix(series, name+"{")) {
 			continue
 		}
 		for _, l := range labels {

@@ -102,7 +102,8 @@ func AwaitDiagnosis(t testing.TB, heading string, args ...string) (out string) {
 		var report struct {
 			Findings []struct{ Urgency, Heading string }
 		}
-		if out = stdout; json.Unmarshal([]byte(out), &report) != nil {
+		out = stdout
+		if json.Unmarshal([]byte(out), &report) != nil {
 			t.Fatalf("exit %d, %s%s", code, out, stderr)
 		}
 		named := ""
@@ -111,7 +112,7 @@ func AwaitDiagnosis(t testing.TB, heading string, args ...string) (out string) {
 				named += f.Heading
 			}
 		}
-		if named != heading || code != min(len(heading), 1) || heading != "" && report.Findings[0].Heading != heading {
+		if named != heading || code != min(len(heading), 1) || (heading != "" && report.Findings[0].Heading != heading) {
 			return fmt.Sprintf("want %q: exit %d, %s", heading, code, out)
 		}
 		return ""

@@ -74,7 +74,8 @@ func (s *Process) AwaitSigned() (text string) {
 	s.T.Helper()
 	Eventually(s.T, func() string {
 		a := s.Get("/checkpoint")
-		if text = string(a.Body); a.Status != 200 {
+		text = string(a.Body)
+		if a.Status != 200 {
 			return text
 		}
 		if size, _ := ParseCheckpoint(s.T, text); size != s.Status().TreeSize {

@@ -26,7 +26,8 @@ func VerifyingClient(t testing.TB, url, verifier string, o client.Options) *clie
 func (s *Process) VerifierKey() (key string) {
 	Eventually(s.T, func() string {
 		a := s.Get("/checkpoint/key")
-		if key = strings.TrimSpace(string(a.Body)); a.Status != 200 {
+		key = strings.TrimSpace(string(a.Body))
+		if a.Status != 200 {
 			return key
 		}
 		return ""
@@ -45,7 +46,8 @@ func (s *Process) AwaitSignedTime(verifier string) (signed sign.Time) {
 	began := time.Now()
 	Eventually(s.T, func() string {
 		var err error
-		if signed, err = s.Get("/checkpoint?consistency=stale").SignedTime(verifier); !signed.At.After(began) {
+		signed, err = s.Get("/checkpoint?consistency=stale").SignedTime(verifier)
+		if !signed.At.After(began) {
 			return fmt.Sprintf("the signed time is %v: %v", signed.At, err)
 		}
 		return ""

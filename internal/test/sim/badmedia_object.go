@@ -44,8 +44,8 @@ func (b *bucket) isBadObjectError(err error) bool {
 	var away *objstore.UnavailableError
 	var cold *ledger.ColdError
 	var failed *objstore.Error
-	return errors.As(err, &damaged) && (damaged.File == o.fileName() || damaged.File == o.name) || errors.As(err, &away) && away.Object == o.name ||
-		errors.As(err, &cold) && cold.Object == o.name || errors.As(err, &failed) && failed.Key == o.name
+	return (errors.As(err, &damaged) && (damaged.File == o.fileName() || damaged.File == o.name)) || (errors.As(err, &away) && away.Object == o.name) ||
+		(errors.As(err, &cold) && cold.Object == o.name) || (errors.As(err, &failed) && failed.Key == o.name)
 }
 
 // injectBadObject makes the object of a recorded segment corrupt or unreadable for a long time. It

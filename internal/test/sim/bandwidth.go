@@ -38,7 +38,7 @@ func (f *frame) laneOf(kind raft.MessageKind, oldBinary bool) lane {
 	switch {
 	case f.class == bulkFrame:
 		return bulkLane
-	case !oldBinary && (f.class == messageFrame && kind.CarriesEntries() || f.class == requestFrame && len(f.payload) >= raft.LargeBytes):
+	case !oldBinary && ((f.class == messageFrame && kind.CarriesEntries()) || (f.class == requestFrame && len(f.payload) >= raft.LargeBytes)):
 		return entryLane
 	}
 	return messageLane

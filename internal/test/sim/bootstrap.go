@@ -53,7 +53,7 @@ func (r *replica) queryPeers(plan bootstrap.Plan) map[uint64]bootstrap.Response 
 	answers := map[uint64]bootstrap.Response{}
 	for _, f := range plan.Members {
 		x := w.replica(f.NodeID)
-		if x == nil || x == r || w.links[r.index][x.index].cut || w.links[x.index][r.index].cut || w.faults && w.rand.IntN(8) == 0 {
+		if x == nil || x == r || w.links[r.index][x.index].cut || w.links[x.index][r.index].cut || (w.faults && w.rand.IntN(8) == 0) {
 			continue
 		}
 		switch {

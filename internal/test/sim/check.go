@@ -110,7 +110,7 @@ func (w *World) checkSegment(e *ledger.Entry, recorded *recordedRanges) {
 		w.failf("entry %d records segment %q as %x", e.Seq, e.Key, e.Value)
 	case d.LastSeq < end:
 		w.stats.Compactions++
-	case d.FirstSeq < end && !w.cfg.Trees || !recorded.extend(d):
+	case (d.FirstSeq < end && !w.cfg.Trees) || !recorded.extend(d):
 		w.failf("entry %d records segment %s after seq %d", e.Seq, e.Key, end)
 	case d.FirstSeq < end:
 		w.stats.Absorbed++
@@ -137,7 +137,7 @@ func (w *World) checkEntry(e *ledger.Entry, key int32) {
 			o.keyCount)
 		return
 	}
-	if (e.Op == tlog.OpDelete) != (o.kind == opDelete) || e.Op == tlog.OpPut && !h.matchesValue(e, a.op, i) {
+	if (e.Op == tlog.OpDelete) != (o.kind == opDelete) || (e.Op == tlog.OpPut && !h.matchesValue(e, a.op, i)) {
 		w.failf("entry %d, %s, differs from the request of attempt %d", e.Seq, e.Key, n)
 	}
 }
@@ -183,7 +183,8 @@ func (w *World) checkAttempts(size uint64) {
 		if a.state == attemptRejected {
 			w.failf("attempt %d was rejected as not applied, but is entry %d", a.number, a.seq)
 		}
-		if effects[a.op]++; effects[a.op] > 1 {
+		effects[a.op]++
+		if effects[a.op] > 1 {
 			w.failf("operation %d (idempotent: %t) has taken effect twice; the second time was attempt %d in entry %d", a.op, o.idempotent,
 				a.number, a.seq)
 		}

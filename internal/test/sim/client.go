@@ -131,7 +131,8 @@ func (h *history) drawOperation(w *World, client int32) int32 {
 func (c *client) sendAttempt() {
 	w := c.w
 	r := w.nodes[w.rand.IntN(len(w.nodes))]
-	if c.tries++; c.tries > maxTries {
+	c.tries++
+	if c.tries > maxTries {
 		c.giveUp(opNotDone)
 		return
 	}

@@ -30,7 +30,8 @@ const (
 
 // drawClocks selects the clock faults from its own random source.
 func drawClocks(r *rand.Rand, p *Plan) {
-	if p.Clocks = pick(r, NoClock, OneClock, OneClock, AnyClock); p.Clocks != NoClock {
+	p.Clocks = pick(r, NoClock, OneClock, OneClock, AnyClock)
+	if p.Clocks != NoClock {
 		p.Rate[ClockJump] = 0.05 + 0.2*r.Float64()
 	}
 }
@@ -59,7 +60,8 @@ func (w *World) initClocks() {
 	}
 	one := pick(w.rand, w.nodes...)
 	for _, r := range w.nodes {
-		if r.wall.bad = r == one || w.plan.Clocks == AnyClock; r.wall.bad {
+		r.wall.bad = r == one || w.plan.Clocks == AnyClock
+		if r.wall.bad {
 			w.jumpClock(r)
 		}
 	}
@@ -104,7 +106,8 @@ func (r *replica) checkClocks() {
 	})
 	for i := range o.writes {
 		if x := &o.writes[i]; r.clock().After(x.deadline) {
-			if x.late++; x.late > lateTicks {
+			x.late++
+			if x.late > lateTicks {
 				w.failf("attempt %d at node %d has no outcome %d ticks after its deadline", x.number, r.id, x.late)
 			}
 		}

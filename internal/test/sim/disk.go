@@ -59,7 +59,7 @@ func (d *disk) hook(op vfs.Op) vfs.Decision {
 	}
 	f := &d.fail
 	isSync := op.Kind == vfs.OpSync || op.Kind == vfs.OpMapSync || op.Kind == vfs.OpSyncDir
-	if f.kind == noFault || !op.Kind.Mutates() || f.kind == failSync && !isSync {
+	if f.kind == noFault || !op.Kind.Mutates() || (f.kind == failSync && !isSync) {
 		return vfs.Decision{}
 	}
 	if f.after > 0 {
@@ -101,7 +101,7 @@ func (d *disk) hasPower() bool {
 // removesSegment reports whether op permanently removes a segment file. Quarantining a corrupt file
 // does not count.
 func removesSegment(op vfs.Op) bool {
-	return (op.Kind == vfs.OpRemove || op.Kind == vfs.OpRename && path.Dir(op.NewName) != "data/damaged") &&
+	return (op.Kind == vfs.OpRemove || (op.Kind == vfs.OpRename && path.Dir(op.NewName) != "data/damaged")) &&
 		path.Dir(op.Name) == segmentDir && path.Ext(op.Name) == ".seg"
 }
 

@@ -41,7 +41,7 @@ type event struct {
 	kind        eventKind
 }
 
-func (e *event) before(o *event) bool { return e.at < o.at || e.at == o.at && e.seq < o.seq }
+func (e *event) before(o *event) bool { return e.at < o.at || (e.at == o.at && e.seq < o.seq) }
 
 // eventQueue is a priority queue of events: a 4-ary heap, which is shallow and holds no pointers.
 type eventQueue struct {

@@ -84,7 +84,8 @@ func (w *World) checkAllServe() bool {
 		for i, r := range w.nodes {
 			// it restarted to rebuild its state and lost the requests
 			if asked[i] != nil && asked[i] != r.node {
-				if all = false; r.node != nil {
+				all = false
+				if r.node != nil {
 					ask(i, r)
 				}
 				continue

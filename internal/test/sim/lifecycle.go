@@ -17,7 +17,8 @@ var errBootstrapping = errors.New("waiting for the other initial members")
 // openNode starts a process, or reopens the node of the running one.
 func (r *replica) openNode() (err error) {
 	life := r.life
-	if r.life = nil; life != nil && r.lifeDisk == r.disk.mem {
+	r.life = nil
+	if life != nil && r.lifeDisk == r.disk.mem {
 		err = life.Reopen()
 	} else {
 		opts := r.options()

@@ -146,7 +146,7 @@ func (m *Model) canApply(w *ledger.Command) bool {
 		for _, c := range op.Conditions {
 			named := live && c.Any
 			for _, s := range c.Seqs {
-				named = named || live && s == uint64(seq)
+				named = named || (live && s == uint64(seq))
 			}
 			if named != (c.Kind == ledger.IfMatch) {
 				return false

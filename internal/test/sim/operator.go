@@ -71,7 +71,8 @@ func (o *operator) poll() {
 	}
 	err, done := o.pending.Outcome()
 	if !done {
-		if o.pollsLeft--; o.pollsLeft > 0 {
+		o.pollsLeft--
+		if o.pollsLeft > 0 {
 			return
 		}
 		err = errors.New("no response")
@@ -129,7 +130,7 @@ func (o *operator) changeMembership() {
 			machines++
 		}
 	}
-	grow := voters < 3 && w.plan.Nodes > 1 || w.plan.Nodes == 1 && voters < 2 || voters < 5 && w.rand.IntN(2) == 0
+	grow := (voters < 3 && w.plan.Nodes > 1) || (w.plan.Nodes == 1 && voters < 2) || (voters < 5 && w.rand.IntN(2) == 0)
 	switch {
 	case machines >= 8:
 	case grow:
@@ -380,7 +381,8 @@ func (w *World) isFullyReplicated(r *replica) bool {
 			return false
 		}
 		var its uint64
-		if its, err = w.replica(m.ID).node.Driver().LogReader().Term(last); its != term {
+		its, err = w.replica(m.ID).node.Driver().LogReader().Term(last)
+		if its != term {
 			return false
 		}
 	}

@@ -122,7 +122,8 @@ func (l *soloNode) writeKey(key string) (seq uint64) {
 				time.Time{})
 		}
 		receipt, err, done := write.Outcome()
-		if seq = receipt.FirstSeq; done && err != nil {
+		seq = receipt.FirstSeq
+		if done && err != nil {
 			write = nil
 		}
 		return done && err == nil

@@ -23,7 +23,7 @@ func (p *Plan) regionOf(id uint64) string {
 	switch founders := uint64(p.Nodes); {
 	case p.Relays.Replicas == 0:
 		return ""
-	case id > founders || id == founders && p.Relays.Spread:
+	case id > founders || (id == founders && p.Relays.Spread):
 		return "far"
 	}
 	return "home"

@@ -189,7 +189,7 @@ func (r *replica) handleStartError(err error) {
 
 // scheduleStep schedules a step of the node, unless one of that kind is already queued.
 func (r *replica) scheduleStep(kind eventKind) {
-	if r.scheduled[kind] || r.node == nil || kind == evTier && r.w.bucket == nil {
+	if r.scheduled[kind] || r.node == nil || (kind == evTier && r.w.bucket == nil) {
 		return
 	}
 	r.scheduled[kind] = true
@@ -243,7 +243,8 @@ func (r *replica) step(kind eventKind) {
 		r.scheduleStep(evServe)
 		r.scheduleStep(evMaintain)
 	case evTurn:
-		if worked, err = r.node.Driver().Turn(); worked {
+		worked, err = r.node.Driver().Turn()
+		if worked {
 			r.scheduleStep(evPersist)
 			r.scheduleStep(evApply)
 		}
@@ -296,7 +297,7 @@ func (r *replica) step(kind eventKind) {
 		r.disk.installs = false
 		r.crashBeforeLogReset()
 	}
-	if kind == evTick || worked && (kind == evTurn || kind == evApply) {
+	if kind == evTick || (worked && (kind == evTurn || kind == evApply)) {
 		r.scheduleStep(evSign)
 	}
 	if worked && kind != evTurn {

@@ -84,7 +84,8 @@ func (b *bucket) configureNode(r *replica, o *node.Options) {
 	o.ScrubBytesPerSecond, o.ScrubObjectsInterval = -1, -1
 	if p.ScrubFiles+p.ScrubObjects > 0 {
 		o.ScrubBytesPerSecond = 4 << 20
-		if o.ScrubInterval = p.ScrubFiles; o.ScrubInterval == 0 {
+		o.ScrubInterval = p.ScrubFiles
+		if o.ScrubInterval == 0 {
 			o.ScrubInterval = 24 * time.Hour
 		}
 		if p.ScrubObjects > 0 {

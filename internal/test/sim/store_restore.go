@@ -42,7 +42,8 @@ func (b *bucket) checkRestore(versions [][]version) {
 		return
 	}
 	b.compareRestored(n.Ledger(), p, versions)
-	if alone.n = n; w.failed == nil {
+	alone.n = n
+	if w.failed == nil {
 		if seq := alone.writeKey("restored"); seq < b.watch.newest.State.TreeSize {
 			w.failf("the restored ledger gives a write seq %d", seq)
 		}
@@ -104,7 +105,7 @@ func matchesVersions(versions []version, e *ledger.Entry, err error) bool {
 	case err == nil:
 		return last >= 0 && e.Seq == versions[last].seq && !versions[last].deleted
 	case errors.As(err, &missing):
-		return last < 0 && !missing.Tombstone || last >= 0 && versions[last].deleted && missing.Seq == versions[last].seq
+		return (last < 0 && !missing.Tombstone) || (last >= 0 && versions[last].deleted && missing.Seq == versions[last].seq)
 	}
 	return false
 }

@@ -128,8 +128,8 @@ func (c *storeWatch) checkWrite(r *replica, key string) {
 func (c *storeWatch) checkLatest(s objstore.Store, r *replica) {
 	w := c.b.w
 	latest, err := archive.ReadLatest(context.Background(), s)
-	if errors.Is(err, archive.ErrNothingPublished) && c.newest == nil || err == nil && c.newest != nil &&
-		latest.Version == c.newest.Version {
+	if (errors.Is(err, archive.ErrNothingPublished) && c.newest == nil) || (err == nil && c.newest != nil &&
+		latest.Version == c.newest.Version) {
 		return
 	}
 	p, err := archive.Read(context.Background(), s)

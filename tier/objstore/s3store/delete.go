@@ -29,7 +29,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 		return s.deleteVersions(ctx, key, 0) // hidden by a delete marker but still stored
 	case mayBeMissing(err):
 		_, failure := s.confirmNotFound(ctx, key)
-		if errors.Is(failure, objstore.ErrNotFound) || failure == nil && statusOf(err) == http.StatusNotFound {
+		if errors.Is(failure, objstore.ErrNotFound) || (failure == nil && statusOf(err) == http.StatusNotFound) {
 			return nil
 		}
 		return cmp.Or(failure, s.classifyError(ctx, "delete", key, err))
@@ -211,7 +211,7 @@ func (s *Store) isLocked(ctx context.Context, key, version string, failure error
 	if err != nil {
 		return false
 	}
-	return out.ObjectLockRetainUntilDate == nil && namesObjectLock(failure) ||
+	return (out.ObjectLockRetainUntilDate == nil && namesObjectLock(failure)) ||
 		aws.ToTime(out.ObjectLockRetainUntilDate).After(s.storeTime(dateOf(out.ResultMetadata)).Add(-lockSkew)) ||
 		out.ObjectLockLegalHoldStatus == types.ObjectLockLegalHoldStatusOn
 }

@@ -73,7 +73,8 @@ func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (
 		page.Objects = page.Objects[:limit]
 		page.Next = page.Objects[limit-1].Key
 	} else if aws.ToBool(out.IsTruncated) {
-		if page.Next = last; last == after {
+		page.Next = last
+		if last == after {
 			// truncated, but with no key to continue from
 			return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore)
 		}
@@ -125,7 +126,8 @@ func (s *Store) listUploads(ctx context.Context, prefix string, after objstore.U
 		if err != nil {
 			return page, err
 		}
-		if page.More = next.More; page.More {
+		page.More = next.More
+		if page.More {
 			last := next.Uploads[len(next.Uploads)-1].Key
 			same, err := s.uploadsOf(ctx, last)
 			if err != nil {

@@ -92,7 +92,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.Endpoint != "" {
 		u, err := url.Parse(o.Endpoint)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return o, invalidOptionf("the endpoint %q is not an http or https URL", o.Endpoint)
 		}
 	}

@@ -64,7 +64,8 @@ func (u *upload) createUpload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if u.id = aws.ToString(out.UploadId); u.id == "" {
+	u.id = aws.ToString(out.UploadId)
+	if u.id == "" {
 		return objstore.ErrNoStore
 	}
 	return nil

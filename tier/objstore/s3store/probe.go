@@ -23,7 +23,7 @@ func (s *Store) canUseParts(ctx context.Context, key string, size int64) (bool, 
 		return false, s.classifyError(ctx, "put", key, err)
 	}
 	defer s.probeTurn.Release(1)
-	if known := s.hasSafeParts.Load(); known == nil || !*known && size > maxPutBytes {
+	if known := s.hasSafeParts.Load(); known == nil || (!*known && size > maxPutBytes) {
 		isSafe, err := objstore.ProbeParts(ctx, s, s, rand.Text())
 		if _, again := objstore.Temporary(err); again || ctx.Err() != nil {
 			return false, s.classifyError(ctx, "put", key, cmp.Or(err, ctx.Err()))

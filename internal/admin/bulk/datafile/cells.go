@@ -19,7 +19,7 @@ type lineReader struct {
 
 func (l *lineReader) readByte() (byte, error) {
 	c, err := l.in.ReadByte()
-	if c == '\r' || c == '\n' && l.last != '\r' {
+	if c == '\r' || (c == '\n' && l.last != '\r') {
 		l.ended++
 	}
 	l.last = c
@@ -70,7 +70,8 @@ func (s *rowScanner) next() (row, error) {
 			for i, end := range s.ends {
 				r.cells[i], from = text[from:end], end
 			}
-			if r.breaks = s.ended - r.line; err != nil { // the last line has no line break
+			r.breaks = s.ended - r.line
+			if err != nil { // the last line has no line break
 				r.breaks++
 			}
 			r.marked, s.marked = s.marked, false
@@ -105,7 +106,8 @@ func (s *rowScanner) scanRow() error {
 		case state == quoted, state == closed && c == '"':
 			s.text, state = appendToRecord(s.text, c), quoted
 		case c == s.separator:
-			if s.ends, state = append(s.ends, len(s.text)), beginning; len(s.ends) == maxColumns {
+			s.ends, state = append(s.ends, len(s.text)), beginning
+			if len(s.ends) == maxColumns {
 				return fmt.Errorf("the row has more than %d cells", maxColumns)
 			}
 		case state == closed:

@@ -67,7 +67,8 @@ type tally struct {
 }
 
 func (t *tally) add(item any) {
-	if t.count++; t.count <= 10 {
+	t.count++
+	if t.count <= 10 {
 		t.first = append(t.first, fmt.Sprint(item))
 	}
 }

@@ -74,7 +74,7 @@ func (c *columns) cellsOf(object gjson.Result) []string {
 			texts++
 		}
 	}
-	c.lossy = c.lossy || c.rows > 0 && texts < len(cells)
+	c.lossy = c.lossy || (c.rows > 0 && texts < len(cells))
 	return cells
 }
 

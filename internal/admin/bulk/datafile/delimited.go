@@ -25,7 +25,8 @@ func (r *reader) readDelimited(head []byte) error {
 	s := r.newScanner(r.in, l.separator)
 	s.titlesEnd = l.first.line
 	hasHeader := r.Columns == nil || r.HeaderLine > 0
-	if s.spaced = hasHeader && r.Separator == 0 && r.hasSpacedHeader(head, l); s.spaced {
+	s.spaced = hasHeader && r.Separator == 0 && r.hasSpacedHeader(head, l)
+	if s.spaced {
 		r.notef("a space after %q is treated as part of the separator, as in the header; use --separator to keep it", l.separator)
 	}
 	if r.wantedColumns() == nil && r.HeaderLine == 0 { // there are no titles
@@ -108,13 +109,13 @@ func (d *delimitedRows) checkQuotes(r row) error {
 	isRow := func(line string) bool {
 		n := strings.Count(line, separator) + 1
 		isProse := !d.scanner.spaced && strings.Contains(",;", separator) && strings.Contains(line, separator+" ")
-		return !isProse && (n == d.width || n == len(cells) && n > d.width || d.Pad && 1 < n && n < d.width)
+		return !isProse && (n == d.width || (n == len(cells) && n > d.width) || (d.Pad && 1 < n && n < d.width))
 	}
 	// Below a numeric id, a line that starts with a word is prose.
 	hasID := kindOf(cells[0]) == figureCell
 	isText := func(line string) bool {
 		id, _, _ := strings.Cut(line, separator)
-		return !isRow(line) || isBlank(id) && column > 0 || hasID && kindOf(id) != figureCell
+		return !isRow(line) || (isBlank(id) && column > 0) || (hasID && kindOf(id) != figureCell)
 	}
 	// A quote within the cell was doubled in the file, so its writer leaves no stray quotes.
 	if d.width > 1 && !strings.Contains(r.cells[column], `"`) && !slices.ContainsFunc(lines, isText) {

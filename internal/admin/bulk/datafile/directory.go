@@ -75,7 +75,8 @@ func ReadDirectory(dir string, o ReadOptions, each func(Record) error) error {
 		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1))
 		if err == nil {
 			var admitted bool
-			if admitted, err = filter.admit(filepath.ToSlash(name), value); admitted {
+			admitted, err = filter.admit(filepath.ToSlash(name), value)
+			if admitted {
 				err = each(Record{Key: filepath.ToSlash(name), Value: value, Subject: subject})
 			}
 		}

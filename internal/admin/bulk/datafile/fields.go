@@ -26,7 +26,8 @@ func (r *reader) nameFields(names []string) []string {
 			uses[name]++
 			fields[i] = fmt.Sprint(base, "_", uses[name])
 		}
-		if taken[fields[i]] = true; name != "" {
+		taken[fields[i]] = true
+		if name != "" {
 			r.notef("repeated column names get a number: column %d is imported as %s", i+1, quoteExcerpt(fields[i]))
 		}
 	}
@@ -45,7 +46,7 @@ func (t *table) admitUnnamed(r row) error {
 		if name != "" || isBlank(r.cell(i)) {
 			continue
 		}
-		if t.Columns != nil || t.Key == nil || t.isHeaderAssumed() && i > 0 && 2*t.header.named <= len(t.names) {
+		if t.Columns != nil || t.Key == nil || (t.isHeaderAssumed() && i > 0 && 2*t.header.named <= len(t.names)) {
 			return fmt.Errorf("line %d: column %d holds %s but has no name; name it, or use --header-line with --columns",
 				r.line, i+1, quoteExcerpt(r.cell(i)))
 		}
@@ -59,7 +60,7 @@ func (t *table) admitUnnamed(r row) error {
 // displayed, so that an import with other types updates the same keys.
 func (t *table) emitRow(r row) error {
 	err := t.admitUnnamed(r)
-	if err == nil && (t.isSurvey || !t.Types.IsSet() && t.rows < sampleRows) { // a sample suffices for a note
+	if err == nil && (t.isSurvey || (!t.Types.IsSet() && t.rows < sampleRows)) { // a sample suffices for a note
 		err = t.observeTypes(r)
 	}
 	if err != nil || t.isSurvey {
@@ -71,14 +72,16 @@ func (t *table) emitRow(r row) error {
 		if t.names[i] == "" && isBlank(r.cell(i)) {
 			continue
 		}
-		if t.displayed = appendField(t.displayed, field, r.cell(i)); !isConverted {
+		t.displayed = appendField(t.displayed, field, r.cell(i))
+		if !isConverted {
 			continue
 		}
 		if t.object, err = t.appendCell(appendName(t.object, field), r, i); err != nil {
 			return fmt.Errorf("line %d: %w", r.line, err)
 		}
 	}
-	if t.displayed, t.object = append(t.displayed, '}'), append(t.object, '}'); !isConverted {
+	t.displayed, t.object = append(t.displayed, '}'), append(t.object, '}')
+	if !isConverted {
 		return t.emitObject(t.displayed, t.displayed, r.line)
 	}
 	return t.emitObject(t.object, t.displayed, r.line)
@@ -87,7 +90,7 @@ func (t *table) emitRow(r row) error {
 // appendCell appends the JSON value of a row's cell in column i.
 func (t *table) appendCell(b []byte, r row, i int) ([]byte, error) {
 	text, stored := r.cell(i), r.value(i)
-	if stored.IsHidden && (t.isInKey(i) || t.Key == nil && !strings.EqualFold(t.fields[i], "value")) {
+	if stored.IsHidden && (t.isInKey(i) || (t.Key == nil && !strings.EqualFold(t.fields[i], "value"))) {
 		t.notef("line %d: keys use cells as they are displayed, such as %q for %s", r.line, text, stored.Text)
 		stored.IsHidden = t.Key != nil
 	}

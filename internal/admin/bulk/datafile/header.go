@@ -58,7 +58,7 @@ func (r *reader) findHeader(rows rowSource) (h header, err error) {
 			continue
 		}
 		h.named++
-		if h.anchor == "" || h.wanted != nil && sameName(name, h.wanted[0]) {
+		if h.anchor == "" || (h.wanted != nil && sameName(name, h.wanted[0])) {
 			h.anchor = name
 		}
 	}
@@ -75,19 +75,20 @@ func (r *reader) findHeader(rows rowSource) (h header, err error) {
 // skipTitles returns the row at HeaderLine, or else the first row with the wanted columns. It also
 // returns the first few of the rows above that row.
 func (r *reader) skipTitles(rows rowSource, wanted []string) (found row, titles []row, err error) {
-	for size := 0; len(titles) < sampleRows && size < 2*headBytes || r.HeaderLine > 0; {
+	for size := 0; (len(titles) < sampleRows && size < 2*headBytes) || r.HeaderLine > 0; {
 		next, err := rows.next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if err != nil || next.line >= r.HeaderLine && next.hasNames(wanted) {
+		if err != nil || (next.line >= r.HeaderLine && next.hasNames(wanted)) {
 			return next, titles, err
 		}
 		if r.HeaderLine > 0 && next.line >= r.HeaderLine {
 			titles = []row{next}
 			break
 		}
-		if size += len(next.cells) + len(strings.Join(next.cells, "")); r.HeaderLine == 0 || size < headBytes && len(titles) < sampleRows {
+		size += len(next.cells) + len(strings.Join(next.cells, ""))
+		if r.HeaderLine == 0 || (size < headBytes && len(titles) < sampleRows) {
 			titles = append(titles, next)
 		}
 	}
@@ -134,7 +135,8 @@ func (r *reader) columnNames(header row) ([]string, error) {
 	seen := make(map[string]int)
 	for i, typed := range names {
 		name := cleanName(typed)
-		if names[i] = name; name != typed {
+		names[i] = name
+		if name != typed {
 			r.notef("removed the spaces around column names such as %s", quoteExcerpt(typed))
 		}
 		if err := r.checkText([]byte(name)); err != nil {

@@ -18,10 +18,12 @@ func (h *header) matchRepeat(r row) (order []int, ok bool) {
 	order = make([]int, len(h.cells))
 	for i, name := range h.cells {
 		matches := func(cell string) bool { return sameName(cell, cleanName(name)) }
-		if order[i] = i; matches(r.cell(i)) {
+		order[i] = i
+		if matches(r.cell(i)) {
 			continue
 		}
-		if order[i] = slices.IndexFunc(r.cells, matches); order[i] < 0 {
+		order[i] = slices.IndexFunc(r.cells, matches)
+		if order[i] < 0 {
 			return nil, false
 		}
 	}
@@ -74,7 +76,7 @@ func (t *table) skipRepeatedHeader(r row, order []int) error {
 		return fmt.Errorf("line %d repeats the header, as in joined files; use --repeated-headers skip to leave "+
 			"such lines out, or --repeated-headers keep to import them as data", r.line)
 	case !t.KeepLines.has(t.before.line) &&
-		(slices.ContainsFunc(t.header.titles, isTitle) || len(t.header.titles) > 0 && len(t.names) > 1 && t.before.isLone()):
+		(slices.ContainsFunc(t.header.titles, isTitle) || (len(t.header.titles) > 0 && len(t.names) > 1 && t.before.isLone())):
 		return fmt.Errorf("line %d looks like a title above the header on line %d: %s; --skip-lines %s skips it, "+
 			"--keep-lines %[1]d imports it", t.before.line, r.line, t.quoteRow(t.before), t.before.lines())
 	}
@@ -108,8 +110,8 @@ func (t *table) startsOtherTable(r row) bool {
 	if t.header.wanted == nil || !r.hasNames(t.header.wanted) {
 		return false
 	}
-	return len(r.cells) > len(t.names) || !t.profile.hasFigures &&
-		(r.marked || t.HeaderLine == 0 && t.header.isLabelAndValue() && t.countContrasts() > 0)
+	return len(r.cells) > len(t.names) || (!t.profile.hasFigures &&
+		(r.marked || (t.HeaderLine == 0 && t.header.isLabelAndValue() && t.countContrasts() > 0)))
 }
 
 // resemblesHeader reports whether the current row could be a header. With one column, it could also
@@ -118,15 +120,15 @@ func (t *table) resemblesHeader(r row) bool {
 	if t.header.line > 0 && len(t.names) == 1 && strings.HasSuffix(r.cells[0], t.header.anchor) {
 		return true
 	}
-	return !t.profile.hasFigures && (r.marked || t.header.hasAnchor(r) || t.countContrasts() > 1 || r.apart && t.countContrasts() > 0)
+	return !t.profile.hasFigures && (r.marked || t.header.hasAnchor(r) || t.countContrasts() > 1 || (r.apart && t.countContrasts() > 0))
 }
 
 // countContrasts returns the number of words in the current row whose column has only figures above
 // them, or has its first figure in the next row.
 func (t *table) countContrasts() (n int) {
 	for i, c := range t.profile.columns {
-		if c.kind == wordCell && (c.seen[figureCell] > 0 && c.isNovel() ||
-			c.seen[figureCell] == 0 && kindOf(t.window.ahead.cell(i)) == figureCell) {
+		if c.kind == wordCell && ((c.seen[figureCell] > 0 && c.isNovel()) ||
+			(c.seen[figureCell] == 0 && kindOf(t.window.ahead.cell(i)) == figureCell)) {
 			n++
 		}
 	}

@@ -75,7 +75,8 @@ func (s *objectScanner) scanObject(inArray bool) ([]byte, error) {
 		if errors.Is(err, io.EOF) {
 			break // Compact reports the error
 		}
-		switch s.text = appendToRecord(s.text, c); {
+		s.text = appendToRecord(s.text, c)
+		switch {
 		case err != nil:
 			return nil, err
 		case len(s.text) > MaxRecordBytes:

@@ -51,7 +51,7 @@ func labelOf(cell string, isGroup func(words []string) bool) labelKind {
 	for n := 1; n <= 2 && n < len(words) && kind != totalLabel; n++ {
 		end := len(words) - n
 		first, last := labels[strings.Join(words[:n], " ")], labels[strings.Join(words[end:], " ")]
-		if first == totalLabel && isGroup(words[n:]) || last == totalLabel && isGroup(words[:end]) {
+		if (first == totalLabel && isGroup(words[n:])) || (last == totalLabel && isGroup(words[:end])) {
 			return totalLabel
 		}
 		if word := max(first, last); word >= wordLabel {

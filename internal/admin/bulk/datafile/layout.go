@@ -37,7 +37,8 @@ func (r *reader) findLayout(head []byte) (layout, error) {
 	var malformed error
 	for _, separator := range []byte(candidates) {
 		l, err := r.tryLayout(head, separator, from, wanted)
-		if malformed = cmp.Or(malformed, err); l.first.cells != nil {
+		malformed = cmp.Or(malformed, err)
+		if l.first.cells != nil {
 			found = append(found, l)
 		}
 	}
@@ -76,7 +77,7 @@ func (r *reader) tryLayout(head []byte, separator byte, from int, wanted []strin
 			return l, nil
 		case l.first.cells != nil:
 			l.even = l.even && len(next.cells) == len(l.first.cells)
-			l.rival = l.rival || wanted != nil && len(next.cells) > 1 && next.hasNames(wanted)
+			l.rival = l.rival || (wanted != nil && len(next.cells) > 1 && next.hasNames(wanted))
 		case err == nil && next.hasNames(wanted):
 			l.first = next
 		case wanted == nil || r.HeaderLine > 0:
@@ -107,7 +108,8 @@ func (r *reader) chooseLayout(found []layout, named bool) (layout, error) {
 		prefer(func(l layout) bool { return l.rival })
 		return found[0], nil
 	}
-	if prefer(func(l layout) bool { return l.even }); len(found) > 1 {
+	prefer(func(l layout) bool { return l.even })
+	if len(found) > 1 {
 		return layout{}, fmt.Errorf("line %d: both %q and %q could be the separator; use --separator", line, found[0].separator, found[1].separator)
 	}
 	return found[0], nil

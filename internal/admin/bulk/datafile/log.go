@@ -57,7 +57,8 @@ func skipHole(in *bufio.Reader, w io.Writer) (size int64, _ error) {
 		n := len(head) - len(bytes.TrimLeft(head, "\x00"))
 		_, _ = w.Write(head[:n])
 		_, _ = in.Discard(n)
-		if size += int64(n); n < len(head) || err != nil {
+		size += int64(n)
+		if n < len(head) || err != nil {
 			return size, nil
 		}
 	}
@@ -105,7 +106,8 @@ func (r *reader) readLog(in io.Reader) error {
 		if first == nil {
 			first = chain.Sum(nil)
 		}
-		if r.rows = line; isBlank || r.SkipLines.has(line) {
+		r.rows = line
+		if isBlank || r.SkipLines.has(line) {
 			continue // it is hashed, so that the other lines keep their keys
 		}
 		rec := Record{Key: fmt.Sprintf("%.6x/%012d-%.8x", first, line, chain.Sum(nil)), Value: text, ContentType: lineType(text), Line: line}

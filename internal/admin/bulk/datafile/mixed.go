@@ -75,7 +75,7 @@ func (d *lineDecoder) Read(p []byte) (int, error) {
 
 func (d *lineDecoder) decodeLine(text []byte) ([]byte, error) {
 	line, end := d.ended+1, text[len(text)-1]
-	if end == '\r' || end == '\n' && (len(text) > 1 || d.last != '\r') {
+	if end == '\r' || (end == '\n' && (len(text) > 1 || d.last != '\r')) {
 		d.ended++
 	}
 	d.last = end
@@ -100,7 +100,7 @@ func (d *lineDecoder) isUTF8(text []byte) bool {
 		return false
 	}
 	continuations := len(text) - utf8.RuneCount(text)
-	if d.singleByte || d.MixedEncodings && bytes.ContainsFunc(text, func(c rune) bool { return c >= 0x800 }) {
+	if d.singleByte || (d.MixedEncodings && bytes.ContainsFunc(text, func(c rune) bool { return c >= 0x800 })) {
 		return continuations > 0
 	}
 	return continuations > 3 || bytes.HasPrefix(text, []byte(byteOrderMark))
@@ -116,7 +116,7 @@ func isUTF16Mark(text string) bool {
 // checkSeam fails if the first cell of a row starts a concatenated file with a different encoding:
 // only one of the two files is UTF-16, or their byte orders differ.
 func (r *reader) checkSeam(cell string) error {
-	if isUTF16Mark(cell) || strings.HasPrefix(r.Encoding, "UTF-16") && (strings.HasPrefix(cell, "\ufffe") || isWidenedText(cell)) {
+	if isUTF16Mark(cell) || (strings.HasPrefix(r.Encoding, "UTF-16") && (strings.HasPrefix(cell, "\ufffe") || isWidenedText(cell))) {
 		return errJoinedUTF16
 	}
 	return nil

@@ -71,7 +71,7 @@ func numberParser(mark, group string) func(string) string {
 	return func(text string) string {
 		sign, text := cutSign(text)
 		match := pattern.FindStringSubmatch(text)
-		if match == nil || match[1] == "" && match[2] == "" {
+		if match == nil || (match[1] == "" && match[2] == "") {
 			return ""
 		}
 		whole := strings.Join(strings.FieldsFunc(match[1], func(c rune) bool { return !unicode.IsDigit(c) }), "")
@@ -98,7 +98,7 @@ func dateParser(regional ...string) func(string) string {
 		day := reformatTime(match[1], time.DateOnly, layouts...)
 		clock := reformatTime(strings.ReplaceAll(match[2], " ", ""), "T15:04:05.999999999", "15:04:05", "15:04", "3:04:05PM", "3:04PM")
 		zone := reformatTime(match[3], "Z07:00", "Z07:00", "Z0700", "Z07", "UTC")
-		if day == "" || clock == "" || zone == "" && match[3] != "" {
+		if day == "" || clock == "" || (zone == "" && match[3] != "") {
 			return ""
 		}
 		return day + clock + zone

@@ -27,7 +27,8 @@ func kindOf(cell string) cellKind {
 	for _, c := range cell {
 		switch {
 		case '0' <= c && c <= '9':
-			if digits++; digits == 1 && letters > 0 {
+			digits++
+			if digits == 1 && letters > 0 {
 				return codeCell
 			}
 		case unicode.IsLetter(c):
@@ -72,7 +73,7 @@ func amountOf(figure string) (value, unit float64) {
 			value, decimals, hasDigit = value*10+float64(c-'0'), decimals+1, true
 		case c == '.' || c == ',':
 			decimals, hasMark, isWhole = 0, true, value > 0
-		case c == '(' || c == '-' && (!hasDigit || i == len(figure)-1):
+		case c == '(' || (c == '-' && (!hasDigit || i == len(figure)-1)):
 			sign = -1
 		case c == ':':
 			hours, value, scale = hours+value*scale, 0, scale/60
@@ -134,7 +135,8 @@ func (p *profile) measure(r row) {
 	p.hasFigures = false
 	for i := range p.columns {
 		c, cell := &p.columns[i], strings.Map(toASCII, r.cell(i))
-		if c.kind, c.amount, c.unit = kindOf(cell), 0, 0; c.kind == figureCell {
+		c.kind, c.amount, c.unit = kindOf(cell), 0, 0
+		if c.kind == figureCell {
 			c.amount, c.unit = amountOf(cell)
 			p.hasFigures = true
 		}

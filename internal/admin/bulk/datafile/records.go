@@ -198,7 +198,8 @@ func (r *reader) emitObject(object, fields []byte, line int) error {
 	if err == nil && wanted && r.Subject != nil && rec.Subject == "" && !rec.Delete {
 		rec.Subject, err = r.expand(r.Subject, "subject", fields, line)
 	}
-	if rec.Line = line; err == nil && wanted {
+	rec.Line = line
+	if err == nil && wanted {
 		err = r.each(rec)
 	}
 	if err != nil {

@@ -48,7 +48,8 @@ func (r row) reorder(order []int) row {
 	moved := r
 	moved.cells, moved.values = nil, nil
 	for _, from := range order {
-		if moved.cells = append(moved.cells, r.cell(from)); r.values != nil {
+		moved.cells = append(moved.cells, r.cell(from))
+		if r.values != nil {
 			moved.values = append(moved.values, r.value(from))
 		}
 	}
@@ -122,12 +123,13 @@ func (w *rowWindow) advance() {
 	if w.lastLine > 0 && next.line > w.lastLine {
 		err = io.EOF
 	}
-	if w.err = err; err != nil {
+	w.err = err
+	if err != nil {
 		w.ahead = row{}
 		return
 	}
 	// In a double-spaced file, an empty line does not set a row apart.
 	spaced := end > 0 && next.line-1 > end && !w.skip.has(next.line-1)
-	next.apart = next.marked || spaced && !w.spaced
+	next.apart = next.marked || (spaced && !w.spaced)
 	w.ahead, w.spaced = next, spaced
 }

@@ -106,11 +106,12 @@ func (t *table) readRow(next row) error {
 	if t.profile.rows == 0 && !isPadded {
 		t.adoptWidth(next, width)
 	}
-	if width > t.width || width < t.width && !isPadded || !next.isBlankFrom(len(t.names)) {
+	if width > t.width || (width < t.width && !isPadded) || !next.isBlankFrom(len(t.names)) {
 		return t.widthError(next, width)
 	}
 	t.profile.add(found != noEvidence)
-	if t.before = next; t.opener.cells == nil {
+	t.before = next
+	if t.opener.cells == nil {
 		t.opener = next
 	}
 	return t.emitRow(next)

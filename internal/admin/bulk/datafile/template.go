@@ -124,7 +124,7 @@ func findField(object gjson.Result, name string) (found gjson.Result, matches in
 	}
 	for _, exact := range []bool{true, false} {
 		for field, value := range object.ForEach {
-			if field.Str == name || !exact && sameName(field.Str, name) {
+			if field.Str == name || (!exact && sameName(field.Str, name)) {
 				found, matches = value, matches+1
 			}
 		}

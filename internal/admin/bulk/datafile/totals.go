@@ -73,7 +73,8 @@ func (t *table) totalEvidence(r row) (found evidence) {
 	for i, leads := lead, true; i < len(p.columns); i++ {
 		kind := p.columns[i].kind
 		if kind == wordCell || kind == codeCell {
-			if found = max(found, t.labelEvidence(r, i, leads)); sums == 0 {
+			found = max(found, t.labelEvidence(r, i, leads))
+			if sums == 0 {
 				break // most rows end here, which keeps wide tables fast
 			}
 		}
@@ -100,7 +101,7 @@ func (t *table) labelEvidence(r row, column int, leads bool) evidence {
 		kind = totalLabel
 	}
 	switch sums, others := p.matchAmounts(column, (*columnProfile).isSum); {
-	case kind == totalLabel && (sums > others || leads && sums > 0):
+	case kind == totalLabel && (sums > others || (leads && sums > 0)):
 		return proof
 	case !leads:
 	case kind == totalLabel && p.rows == 0:
@@ -133,7 +134,7 @@ func (t *table) footerEvidence(r row) evidence {
 		return noEvidence
 	case isTrailer && t.window.isAtEnd() && strings.HasPrefix(strings.TrimLeft(text, " ("), strconv.Itoa(t.profile.rows)+" "):
 		return proof // it counts the rows above it
-	case isAlone && (isTrailer || len(r.cells) < len(t.names) && !r.sparse), text == "\x1a":
+	case isAlone && (isTrailer || (len(r.cells) < len(t.names) && !r.sparse)), text == "\x1a":
 		return likelihood
 	}
 	return resemblance
@@ -146,7 +147,7 @@ func (t *table) skipSummary(r row, kind string) error {
 		if t.Note != nil { // notef would report only the first
 			t.Note(fmt.Sprintf("line %d: skipped %s: %s", r.line, kind, t.quoteRow(r)))
 		}
-		t.hasSubtotals = t.hasSubtotals || t.profile.hasFigures && kind == totalsRow
+		t.hasSubtotals = t.hasSubtotals || (t.profile.hasFigures && kind == totalsRow)
 		t.beginGroup()
 		return nil
 	case t.window.isAtEnd():

@@ -81,7 +81,7 @@ func (n notation) isEvident(text string, stored xlsx.Value) bool {
 	if n.of == Number {
 		return !identifierPattern.MatchString(text)
 	}
-	return stored.Kind == xlsx.Date || stored.Text == "" && strings.Trim(text, "0123456789") != ""
+	return stored.Kind == xlsx.Date || (stored.Text == "" && strings.Trim(text, "0123456789") != "")
 }
 
 // observe drops the candidates that do not fit a cell.
@@ -89,19 +89,21 @@ func (c *columnType) observe(text string, stored xlsx.Value, line int) {
 	if isMissing(text) && stored.Text == "" {
 		return
 	}
-	if c.hasOtherCells = c.hasOtherCells || !shortYearLast.MatchString(text); len(c.candidates) == 0 {
+	c.hasOtherCells = c.hasOtherCells || !shortYearLast.MatchString(text)
+	if len(c.candidates) == 0 {
 		return
 	}
 	c.hasValues = true
 	if symbol := cmp.Or(stored.Unit, strings.TrimFunc(text, func(c rune) bool { return !isCurrency(c) })); symbol != "" {
-		if c.currency = cmp.Or(c.currency, symbol); symbol != c.currency {
+		c.currency = cmp.Or(c.currency, symbol)
+		if symbol != c.currency {
 			c.candidates = nil
 		}
 	}
 	fitting, values := c.candidates[:0], make([]string, 0, 4)
 	for _, n := range c.candidates {
 		value := n.parseCell(text, stored)
-		if value == "" || c.named == "" && !n.isEvident(text, stored) {
+		if value == "" || (c.named == "" && !n.isEvident(text, stored)) {
 			continue
 		}
 		for i, other := range values {
@@ -208,7 +210,7 @@ func (t *table) checkAmbiguity(i int) error {
 	err := fmt.Errorf("line %d: %s in the column %q is ambiguous; %s '%s' reads it as %s, and %[4]s '%[7]s' as %s",
 		x.line, quoteExcerpt(x.text), t.fields[i], flag, x.a.variant, x.a.parse(x.text), x.b.variant, x.b.parse(x.text))
 	points := strings.Count(x.text, ".")
-	if isConventional := points > 1 || monthName.MatchString(x.text) || points == 1 && x.a.of == Number && t.detected == ',' && !t.hasDecimalComma; !isConventional {
+	if isConventional := points > 1 || monthName.MatchString(x.text) || (points == 1 && x.a.of == Number && t.detected == ',' && !t.hasDecimalComma); !isConventional {
 		return err
 	}
 	if t.Note != nil { // notef would report only one column

@@ -43,14 +43,16 @@ func (r *reader) readWorkbook(file *io.SectionReader) error {
 	// records also counts toward the expansion limit.
 	each, size := r.each, int64(0)
 	r.each = func(rec Record) error {
-		if size += int64(len(rec.Value)); size > limit {
+		size += int64(len(rec.Value))
+		if size > limit {
 			return expansionError(limit)
 		}
 		return each(rec)
 	}
 	r.Format, r.Encoding = XLSX, ""
 	rows := &sheetRows{sheet: sheet}
-	if err = r.readTable(rows); rows.isEmpty() && r.HeaderLine == 0 && r.LastLine == 0 {
+	err = r.readTable(rows)
+	if rows.isEmpty() && r.HeaderLine == 0 && r.LastLine == 0 {
 		return nil // like an empty text file, it needs no header
 	}
 	return err
@@ -58,7 +60,7 @@ func (r *reader) readWorkbook(file *io.SectionReader) error {
 
 // skipsLine reports whether the options exclude a row.
 func (r *reader) skipsLine(line int) bool {
-	return line < r.HeaderLine || r.LastLine > 0 && line > r.LastLine || r.SkipLines.has(line)
+	return line < r.HeaderLine || (r.LastLine > 0 && line > r.LastLine) || r.SkipLines.has(line)
 }
 
 // sheetRows is the rowSource of a sheet.

@@ -84,7 +84,8 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 
 // Survey registers a record to be written, and rejects one that the file cannot represent.
 func (w *Writer) Survey(rec Record) (err error) {
-	if w.surveyed++; w.o.Format == XLSX && w.surveyed == xlsx.MaxRows {
+	w.surveyed++
+	if w.o.Format == XLSX && w.surveyed == xlsx.MaxRows {
 		return fmt.Errorf("a sheet holds at most %d rows below its header; export fewer keys, or to .csv.gz", xlsx.MaxRows-1)
 	}
 	w.entryFields[fieldFor("key", []byte(rec.Key))] = true
@@ -118,7 +119,8 @@ func (w *Writer) Survey(rec Record) (err error) {
 
 // Write writes a record that was previously passed to Survey.
 func (w *Writer) Write(rec Record) error {
-	if w.written++; w.written == 1 {
+	w.written++
+	if w.written == 1 {
 		w.writePreamble()
 	} else if w.o.Format == JSON {
 		w.out.WriteString("," + w.newline)

@@ -40,7 +40,8 @@ func (s *Sheet) readCell(a attributes) cell {
 // textOf returns the text of the current cell, and sets s.value. An error completes the sentence
 // "the cell …".
 func (s *Sheet) textOf(c cell) (string, error) {
-	if s.value = (Value{}); c.isFormula {
+	s.value = (Value{})
+	if c.isFormula {
 		if err := s.trackFormula(c); err != nil {
 			return "", err
 		}

@@ -80,8 +80,8 @@ func (s *section) resolveDate(isForeign bool) {
 		if t.kind == month && len(t.text) <= 2 && (afterHours || beforeSeconds) {
 			t.kind = minute
 		}
-		isName := (t.kind == month || t.kind == day) && len(t.text) > 2 || t.kind == meridiem
-		s.needsLibrary = s.needsLibrary || t.kind == era || isForeign && isName
+		isName := ((t.kind == month || t.kind == day) && len(t.text) > 2) || t.kind == meridiem
+		s.needsLibrary = s.needsLibrary || t.kind == era || (isForeign && isName)
 	}
 	s.isDate = fields != nil
 }
@@ -96,7 +96,7 @@ func (s *section) displayedTime(serial float64, c calendar) (time.Time, error) {
 		return t, errNoDate
 	}
 	rounded := t.Round(s.resolution())
-	if s.has(digit) || s.showsDay() && s.has(hour) && rounded.Day() != t.Day() {
+	if s.has(digit) || (s.showsDay() && s.has(hour) && rounded.Day() != t.Day()) {
 		return rounded, nil
 	}
 	return t.Truncate(time.Second), nil

@@ -183,7 +183,7 @@ func (f *format) selectSection(v float64) (*section, float64) {
 			operator = ">"
 		}
 		if strings.Contains(operator, string("<=>"[cmp.Compare(v, operand)+1])) {
-			if operator == "<" && operand <= 0 || operator == "<=" && operand < 0 {
+			if (operator == "<" && operand <= 0) || (operator == "<=" && operand < 0) {
 				v = -v
 			}
 			return s, v

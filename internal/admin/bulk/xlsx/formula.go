@@ -49,7 +49,7 @@ func (s *Sheet) trackFormula(c cell) error {
 		results.order, isTracked = len(s.formulas), len(s.formulas) < maxShapes
 	}
 	switch {
-	case c.value != "0" || c.kind != "" && c.kind != "n":
+	case c.value != "0" || (c.kind != "" && c.kind != "n"):
 		results.hasResult = true
 	case !isTracked || math.Abs(s.evaluateFormula(c.formula)) > maxRoundingError:
 		return errors.New("has a formula whose result was not saved, except for a placeholder 0; " + zeroRemedy)

@@ -36,7 +36,7 @@ func (l *libraryRenderer) render(f *format, s *section, v float64, c calendar) (
 	// Excelize returns the plain number for a format that it does not support, and its dates before
 	// March 1900 differ from those of calendar.
 	isPlain := text == strconv.FormatFloat(v, 'f', -1, 64) && (s.isDate || v != math.Trunc(v))
-	if err != nil || isPlain || s.showsDay() && v < 61 {
+	if err != nil || isPlain || (s.showsDay() && v < 61) {
 		return "", fmt.Errorf("cannot be displayed in its number format %q; give it another format, or save the sheet as CSV", f.code)
 	}
 	if !s.isDate && v != 0 && math.Abs(v) < 1 && strings.HasPrefix(f.code, "#") && zeroAndFraction.MatchString(text) {

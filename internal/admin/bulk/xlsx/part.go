@@ -75,7 +75,8 @@ func (p *part) nextToken() xml.Token {
 	token, err := p.decoder.Token()
 	switch token.(type) {
 	case xml.StartElement:
-		if p.depth++; p.depth > maxDepth {
+		p.depth++
+		if p.depth > maxDepth {
 			p.fail(errors.New("elements are nested too deeply"))
 		}
 	case xml.EndElement:
@@ -118,7 +119,8 @@ func (p *part) readText() string {
 	var text strings.Builder
 	for depth := p.depth; p.depth >= depth && p.err == nil; {
 		if data, ok := p.nextToken().(xml.CharData); ok {
-			if text.Write(data); text.Len() > maxTextBytes {
+			text.Write(data)
+			if text.Len() > maxTextBytes {
 				p.fail(errTextTooLong)
 			}
 		}

@@ -39,7 +39,8 @@ func (w *Workbook) newSheet(info sheetInfo) *Sheet {
 func (s *Sheet) Next() (int, []string, error) {
 	for s.inData || s.enterData() {
 		e, ok := s.p.nextChild(2)
-		if s.inData = ok; !ok || e.Name.Local != "row" {
+		s.inData = ok
+		if !ok || e.Name.Local != "row" {
 			continue
 		}
 		s.advanceRow(attributes(e.Attr).get("r"))
@@ -130,7 +131,8 @@ func (s *Sheet) readCells() ([]string, error) {
 		}
 		s.advanceColumn(a.get("r"))
 		text, err := s.textOf(s.readCell(a))
-		if size += len(text); size > maxRowBytes {
+		size += len(text)
+		if size > maxRowBytes {
 			err = errors.New("makes its row larger than 16 MiB")
 		}
 		if err != nil {
@@ -144,7 +146,8 @@ func (s *Sheet) readCells() ([]string, error) {
 			isBlank = isBlank && strings.TrimSpace(text) == ""
 		}
 	}
-	if s.width = len(cells); isBlank {
+	s.width = len(cells)
+	if isBlank {
 		return nil, nil
 	}
 	return cells, nil

@@ -89,7 +89,7 @@ func isExactFraction(v float64, text string) bool {
 // dateValue returns the date, time or duration that a serial number represents in this section.
 func (s *section) dateValue(serial float64, c calendar) Value {
 	t, exists := c.timeOf(serial)
-	if !exists || s.has(elapsed) || !s.showsDay() && serial < maxDurationDays {
+	if !exists || s.has(elapsed) || (!s.showsDay() && serial < maxDurationDays) {
 		t = durationOf(serial)
 		text := fmt.Sprintf("%02d:%s", t.Unix()/3600, t.Format("04:05.999"))
 		if serial < 0 {
@@ -112,7 +112,7 @@ func (s *section) showsAllOf(serial float64, c calendar) bool {
 		})
 	}
 	hasYear := hasField(year, 3, maxFormatBytes) ||
-		s.has(year) && firstShortYear <= t.Year() && t.Year() < firstShortYear+100 ||
+		(s.has(year) && firstShortYear <= t.Year() && t.Year() < firstShortYear+100) ||
 		slices.ContainsFunc(s.tokens, func(f token) bool { return f.kind == era && strings.ContainsAny(f.text, "ebEB") })
 	unit := int64(math.MaxInt64) // an elapsed field includes all parts of at least this many seconds
 	if _, rest := cutTokens(s.tokens, elapsed); rest != nil {

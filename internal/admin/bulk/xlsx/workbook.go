@@ -141,7 +141,8 @@ func (w *Workbook) advance(n int) error {
 
 // retain accounts for a list entry of p that stays in memory, and returns its text.
 func (w *Workbook) retain(p *part, text string) string {
-	if w.indexBytes += 32 + len(text); w.indexBytes > maxIndexBytes {
+	w.indexBytes += 32 + len(text)
+	if w.indexBytes > maxIndexBytes {
 		p.fail(errors.New("there are too many sheets or styles; copy the data to a new workbook, or save it as CSV"))
 	}
 	return text

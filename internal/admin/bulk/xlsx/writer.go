@@ -57,7 +57,7 @@ func (w *Writer) AddRow(cells []string) error {
 func checkCell(text string) error {
 	length := 0
 	for _, r := range text {
-		if r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == 0xfffe || r == 0xffff {
+		if (r < ' ' && r != '\t' && r != '\n' && r != '\r') || r == 0xfffe || r == 0xffff {
 			return fmt.Errorf("has the control character %U", r)
 		}
 		length += utf16.RuneLen(r)

@@ -11,7 +11,7 @@ func diskFaultMutations() []Mutation {
 		{Bug: 72, Name: "denial-is-transient",
 			What: "a member waits forever for a denied object that only it needs to apply a write",
 			Edits: []Edit{{File: "ledger/write_preconditions.go", In: "func isObjectFault(",
-				Old: " || errors.As(err, &refused) && refused.Refused()",
+				Old: " || (errors.As(err, &refused) && refused.Refused())",
 				New: " || errors.As(err, &refused) && false"}},
 			Tests: []string{"./internal/cluster/node"}, SkipSim: smallFiles},
 		{Bug: 78, Name: "block-size-omits-prefix",

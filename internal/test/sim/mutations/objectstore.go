@@ -76,7 +76,7 @@ func objectStoreMutations() []Mutation {
 			Tests: []string{"./tier/objstore"}},
 		{Bug: 61, Name: "one-page", What: "only the first page of a listing is read",
 			Edits: []Edit{{File: "tier/objstore/sweep.go", In: "func (s *sweep) sweepObjectPage(",
-				Old: `if s.at.after = page.Next; page.Next == "" {`, New: `if s.at.after = ""; s.at.after == "" {`}},
+				Old: "s.at.after = page.Next", New: `s.at.after, page.Next = "", ""`}},
 			Tests: []string{"./tier/objstore"}, SkipSim: "its clusters create too few objects for a second page"},
 		{Bug: 61, Name: "listed-is-left-over",
 			What: "a sweep deletes every sufficiently old object, even a recorded one",

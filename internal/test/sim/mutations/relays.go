@@ -18,7 +18,7 @@ func relayMutations() []Mutation {
 			Tests: []string{"./raft"}, SkipSim: noTrafficCheck},
 		{Bug: 112, Name: "relay-ignores-gap", What: "a relay does not resend lost entries",
 			Edits: []Edit{{File: "raft/relay.go", In: "func (r *relaySet) onRelayRequest(",
-				Old: " || m.Reject && m.Context == n.epoch", New: ""}},
+				Old: " || (m.Reject && m.Context == n.epoch)", New: ""}},
 			Tests: []string{"./raft"}},
 		{Bug: 112, Name: "relay-not-waited-for",
 			What: "a node fetches from another region a segment that its relay is still fetching",

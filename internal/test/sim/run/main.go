@@ -140,7 +140,7 @@ func (r *runner) runWorker() {
 	for {
 		r.mu.Lock()
 		seed := r.next
-		stop := seed >= r.from+uint64(r.seeds) || len(r.failed) > 0 && !r.keepGoing
+		stop := seed >= r.from+uint64(r.seeds) || (len(r.failed) > 0 && !r.keepGoing)
 		r.next++
 		r.mu.Unlock()
 		if stop {

@@ -105,7 +105,7 @@ func run(args []string, out, errs io.Writer) error {
 }
 
 // includesBug reports whether the bug number is selected.
-func (o *options) includesBug(bug int) bool { return o.to == 0 || o.from <= bug && bug <= o.to }
+func (o *options) includesBug(bug int) bool { return o.to == 0 || (o.from <= bug && bug <= o.to) }
 
 func selectMutations(o *options) ([]mutations.Mutation, error) {
 	all := mutations.All()
